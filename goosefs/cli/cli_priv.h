@@ -53,8 +53,6 @@ int gfsi_cli_run_completion(struct gfs_command *cmd);
 
 /* The i-th operand as an absolute, normalised path; "gfs://host:port" in front is cut off. */
 int gfsi_cli_path(struct gfs_command *cmd, size_t i, char out[GFSI_CLI_PATH_MAX]);
-/* Whether a path is `dir`, or below it. */
-bool gfsi_cli_is_within(const char *path, const char *dir);
 /* Calls `each` for all operands from the first on, whatever fails, unless no master answers. All errors are printed but the last one, which is
  * returned. */
 typedef int (*gfsi_cli_path_fn)(struct gfs_command *cmd, const char *path, void *arg);

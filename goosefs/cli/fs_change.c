@@ -303,7 +303,7 @@ int gfsi_cli_run_mv(struct gfs_command *cmd)
         rc = gfsi_cli_path(cmd, i, paths[i]);
     }
     rc = rc < 0 ? rc : gfsi_cli_find_target(cmd, paths[0], paths[1]);
-    if (rc == 0 && strcmp(paths[0], paths[1]) != 0 && gfsi_cli_is_within(paths[1], paths[0])) {
+    if (rc == 0 && strcmp(paths[0], paths[1]) != 0 && gfs_path_is_within(paths[1], paths[0])) {
         return gfs_err_set(&cmd->error, GFS_EINVAL, "%s can't be moved into itself", paths[0]);
     }
     for (size_t i = 0; rc == 0 && i < 2; i++) {

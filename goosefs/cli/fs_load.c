@@ -141,8 +141,8 @@ static int show_load(struct gfs_command *cmd, const char *id)
 static bool concerns(const Goosefs__V1__LoadInfo *load, const char *path)
 {
     for (size_t i = 0; i < load->n_targets; i++) {
-        if (gfsi_cli_is_within(load->targets[i]->path, path) ||
-            gfsi_cli_is_within(path, load->targets[i]->path)) {
+        if (gfs_path_is_within(load->targets[i]->path, path) ||
+            gfs_path_is_within(path, load->targets[i]->path)) {
             return true;
         }
     }

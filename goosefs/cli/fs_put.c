@@ -476,7 +476,7 @@ int gfsi_cli_run_cp(struct gfs_command *cmd)
     }
     rc = rc < 0 ? rc : gfsi_cli_path(cmd, 1, to);
     rc = rc < 0 ? rc : gfsi_cli_find_target(cmd, from, to);
-    if (rc == 0 && status->info->directory && gfsi_cli_is_within(to, from)) {
+    if (rc == 0 && status->info->directory && gfs_path_is_within(to, from)) {
         return gfs_err_set(&cmd->error, GFS_EINVAL, "%s can't be copied into itself", from);
     }
     rc = rc < 0 ? rc : gfsi_cli_count(cmd, from, &counted);

@@ -29,13 +29,6 @@ int gfsi_cli_path(struct gfs_command *cmd, size_t i, char out[GFSI_CLI_PATH_MAX]
     return rc < 0 ? gfs_cfg_misuse(cmd, "'%.200s' is not a path", cmd->operands[i]) : 0;
 }
 
-bool gfsi_cli_is_within(const char *path, const char *dir)
-{
-    const size_t len = strcmp(dir, "/") == 0 ? 0 : strlen(dir);
-
-    return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0');
-}
-
 int gfsi_cli_path_error(struct gfs_command *cmd, int rc, const char *path)
 {
     if (rc == GFS_ENOENT) {

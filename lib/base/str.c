@@ -299,6 +299,13 @@ int gfs_path_normalize(const char *path, char *out, size_t size)
     return GFS_OK;
 }
 
+bool gfs_path_is_within(const char *path, const char *dir)
+{
+    const size_t len = strcmp(dir, "/") == 0 ? 0 : strlen(dir);
+
+    return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0');
+}
+
 int gfs_path_join(char *out, size_t size, const char *a, const char *b)
 {
     size_t n = strlen(a);

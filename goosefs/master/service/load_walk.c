@@ -245,13 +245,6 @@ static int give_file(struct page *page, const struct gfsi_master_inode *inode, b
     return give_parts(job, inode, &ticket);
 }
 
-static bool is_within(const char *path, const char *dir)
-{
-    size_t len = strcmp(dir, "/") == 0 ? 0 : strlen(dir);
-
-    return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0');
-}
-
 /* Paths of a load may lie within one another. A file belongs to the one that wants the most copies, or to the first of them. */
 static bool is_of_other(const struct gfsi_load_job *job, const char *path)
 {
@@ -266,17 +259,17 @@ static bool is_of_other(const struct gfsi_load_job *job, const char *path)
             continue;
         }
 
-        if (is_within(own->path, other->path)) {
+        if (gfs_path_is_within(own->path, other->path)) {
             return true;
         }
 
-        if (is_within(other->path, own->path)) {
+        if (gfs_path_is_within(other->path, own->path)) {
             if (*whole == '\0') {
                 snprintf(whole, sizeof(whole), "%s/%s",
                          strcmp(own->path, "/") == 0 ? "" : own->path, path);
             }
 
-            if (is_within(whole, other->path)) {
+            if (gfs_path_is_within(whole, other->path)) {
                 return true;
             }
         }

@@ -154,6 +154,15 @@ TEST(Str, PathsAreNormalised)
     EXPECT_EQ(GFS_ENAMETOOLONG, gfs_path_normalize("/abcd", out, 5));
 }
 
+TEST(Str, APathIsWithinWholeNamesOnly)
+{
+    EXPECT_TRUE(gfs_path_is_within("/a/b", "/a"));
+    EXPECT_TRUE(gfs_path_is_within("/a", "/a"));
+    EXPECT_TRUE(gfs_path_is_within("/a", "/"));
+    EXPECT_FALSE(gfs_path_is_within("/ab", "/a"));
+    EXPECT_FALSE(gfs_path_is_within("/", "/a"));
+}
+
 TEST(Str, PathsJoinWithOneSlash)
 {
     char out[16];

@@ -53,6 +53,9 @@ bool gfs_dns1035_valid(const char *s);
  * GFS_EINVAL when not absolute, GFS_ENAMETOOLONG when it does not fit. */
 int gfs_path_normalize(const char *path, char *out, size_t size);
 
+/* Whether `path` is `dir`, or below it. Both are normalised. */
+bool gfs_path_is_within(const char *path, const char *dir);
+
 /* Joins "a" and "b" with exactly one '/'. */
 int gfs_path_join(char *out, size_t size, const char *a, const char *b);
 
