@@ -49,8 +49,6 @@ static bool is_steady(struct gfsi_master_abandoned *a, uint64_t term, int64_t no
 /* When a leader looked first; 0: that is not known yet, or nothing was ever changed by a client. */
 static int64_t find_first_look(struct gfs_master *m)
 {
-    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
-    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     struct gfsi_master_state state = {.written = false};
     struct gfsi_master_view *view = NULL;
     int64_t now_ms = gfs_clock_wall_ms();
@@ -73,11 +71,7 @@ static int64_t find_first_look(struct gfs_master *m)
     }
 
     snprintf(value, sizeof(value), "%" PRId64, now_ms);
-    setting.key = (char *)(uintptr_t)FIRST_LOOK;
-    setting.value = value;
-    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
-    entry.setting = &setting;
-    return gfsi_master_propose(m, &entry, NULL, NULL) == 0 ? now_ms : 0;
+    return gfsi_master_propose_setting(m, FIRST_LOOK, value, NULL, NULL) == 0 ? now_ms : 0;
 }
 
 /* A file that has a writer is not looked at: a writer that is gone ends first (silent.c). */

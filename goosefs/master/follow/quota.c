@@ -8,11 +8,8 @@
 
 void gfsi_master_quota_record(struct gfs_master *m)
 {
-    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
-    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     struct gfsi_master_view *view = NULL;
     struct gfsi_master_state state;
-    struct gfs_err err = GFS_ERR_INIT;
     char value[24];
 
     if (gfsi_master_view_open(m->ns, &view, NULL) != 0) {
@@ -26,11 +23,7 @@ void gfsi_master_quota_record(struct gfs_master *m)
     }
 
     snprintf(value, sizeof(value), "%" PRIu64, m->opts.quota);
-    setting.key = (char *)(uintptr_t)GFSI_QUOTA;
-    setting.value = value;
-    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
-    entry.setting = &setting;
-    if (gfsi_master_propose(m, &entry, NULL, &err) == 0) {
+    if (gfsi_master_propose_setting(m, GFSI_QUOTA, value, NULL, NULL) == 0) {
         gfs_info(GFSI_LOG, "quota of the namespace", "bytes=%" PRIu64, m->opts.quota);
     }
 }

@@ -200,3 +200,20 @@ int gfsi_master_propose(struct gfs_master *m, const Goosefs__V1__JournalEntry *e
 
     return 0;
 }
+
+int gfsi_master_propose_setting(struct gfs_master *m, const char *key, const char *value,
+                                const ProtobufCBinaryData *operation_id, struct gfs_err *err)
+{
+    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+
+    setting.key = (char *)(uintptr_t)key;
+    setting.value = (char *)(uintptr_t)value;
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
+    entry.setting = &setting;
+    if (operation_id != NULL) {
+        entry.operation_id = *operation_id;
+    }
+
+    return gfsi_master_propose(m, &entry, NULL, err);
+}

@@ -65,6 +65,9 @@ int gfsi_master_flight_end(struct gfsi_master_flight *flight);
  * may be NULL. */
 int gfsi_master_propose(struct gfs_master *m, const Goosefs__V1__JournalEntry *entry,
                         int64_t *out_result, struct gfs_err *err);
+/* The same for a setting, which an empty value removes. `operation_id` may be NULL. */
+int gfsi_master_propose_setting(struct gfs_master *m, const char *key, const char *value,
+                                const ProtobufCBinaryData *operation_id, struct gfs_err *err);
 
 /* ---- ticket_key.c --------------------------------------------------------------------------- */
 

@@ -101,8 +101,6 @@ int gfsi_load_record_next(struct gfsi_master_view *view, char id[GFSI_LOAD_ID_MA
 int gfsi_load_record_put(struct gfs_master *m, const Goosefs__V1__LoadInfo *info, bool forget,
                          const ProtobufCBinaryData *operation_id, struct gfs_err *err)
 {
-    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
-    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     Goosefs__V1__LoadInfo fits = *info;
     char *value gfs_auto_free = NULL;
     char key[KEY_MAX];
@@ -118,13 +116,5 @@ int gfsi_load_record_put(struct gfs_master *m, const Goosefs__V1__LoadInfo *info
     }
 
     snprintf(key, sizeof(key), PREFIX "%s", info->id);
-    setting.key = key;
-    setting.value = value;
-    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
-    entry.setting = &setting;
-    if (operation_id != NULL) {
-        entry.operation_id = *operation_id;
-    }
-
-    return gfsi_master_propose(m, &entry, NULL, err);
+    return gfsi_master_propose_setting(m, key, value, operation_id, err);
 }

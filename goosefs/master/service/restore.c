@@ -182,16 +182,10 @@ static int read_file(const struct gfsi_master_restore *r, struct run *run,
 
 static int note(struct gfs_master *m, const char *state, int64_t time_ms, struct gfs_err *err)
 {
-    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
-    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     char value[64];
 
     snprintf(value, sizeof(value), "%s %" PRId64, state, time_ms);
-    setting.key = (char *)(uintptr_t)SETTING;
-    setting.value = value;
-    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
-    entry.setting = &setting;
-    return gfsi_master_propose(m, &entry, NULL, err);
+    return gfsi_master_propose_setting(m, SETTING, value, NULL, err);
 }
 
 /* Reads all of the file before it believes any of it. */
