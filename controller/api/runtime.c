@@ -155,7 +155,7 @@ static const struct gfsi_plan_field FUSE[] = {
 
 static const struct gfsi_plan_field DATA[] = {
     {.name = "replicas", AT(data_replicas), .read = read_copies},
-    {.name = "pin", .no_effect = "a full cache drops what was not read for longest"},
+    {.name = "pin", .no_effect = "`goosefs fs pin PATH` keeps files in the caches"},
     {.name = NULL},
 };
 

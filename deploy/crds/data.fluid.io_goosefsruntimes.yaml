@@ -175,7 +175,7 @@ spec:
                   properties:
                     replicas:
                       {type: integer, format: int32, minimum: 0, description: "How many workers may cache the same part of a file, at most 8, for data that many nodes read; default 1."}
-                    pin: {type: boolean, description: "No effect: a full cache drops what was not read for longest."}
+                    pin: {type: boolean, description: "No effect: `goosefs fs pin PATH` keeps files in the caches."}
                 runAs:
                   type: object
                   description: >-

@@ -251,7 +251,24 @@ int gfsi_cli_run_load_metadata(struct gfs_command *cmd); /* fs_load.c */
 int gfsi_cli_load_names(struct gfs_command *cmd, const char *path, bool recursive, bool force,
                         Goosefs__V1__LoadMetadataResponse **out);
 int gfsi_cli_run_load(struct gfs_command *cmd);
+/* Shows `what` and how far a load is until it ends, and then what it lacks. *out has that one load. */
+int gfsi_cli_wait_for_load(struct gfs_command *cmd, const char *id, const char *what,
+                           Goosefs__V1__GetLoadsResponse **out);
 int gfsi_cli_run_free(struct gfs_command *cmd);
+int gfsi_cli_run_pin(struct gfs_command *cmd); /* fs_policy.c */
+int gfsi_cli_run_unpin(struct gfs_command *cmd);
+int gfsi_cli_run_set_replication(struct gfs_command *cmd);
+int gfsi_cli_run_set_ttl(struct gfs_command *cmd);
+int gfsi_cli_run_unset_ttl(struct gfs_command *cmd);
+
+/* The pins and times to live that concern a path. */
+struct gfsi_cli_policies {
+    uint32_t copies; /* the most that it or a directory above it is pinned with; 0: none is */
+    char pinned[GFSI_CLI_PATH_MAX]; /* such a path, or else one below it that is pinned; "": none */
+    int64_t ends_ms; /* the first end of a time to live, of it or above; 0: there is none */
+    bool deletes;
+};
+int gfsi_cli_policies_of(struct gfs_command *cmd, const char *path, struct gfsi_cli_policies *out);
 int gfsi_cli_run_master_journal(struct gfs_command *cmd); /* quorum.c */
 int gfsi_cli_run_journal(struct gfs_command *cmd);        /* journal.c */
 int gfsi_cli_run_report(struct gfs_command *cmd);         /* report.c */

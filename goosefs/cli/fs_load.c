@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/str.h>
 #include <gfs/cli/cli.h>
@@ -255,7 +256,8 @@ static int start_load(struct gfs_command *cmd, char id[32])
 }
 
 /* The masters go on whatever becomes of this command. */
-static int wait_for_load(struct gfs_command *cmd, const char *id)
+int gfsi_cli_wait_for_load(struct gfs_command *cmd, const char *id, const char *what,
+                           Goosefs__V1__GetLoadsResponse **out)
 {
     struct gfsi_cli_progress progress = {.err = NULL};
     uint64_t done = 0;
@@ -272,7 +274,7 @@ static int wait_for_load(struct gfs_command *cmd, const char *id)
         const Goosefs__V1__LoadInfo *load = answer->loads[0];
 
         if (progress.err == NULL && !load->listing) {
-            gfsi_cli_progress_start(&progress, cmd->err, cmd->operands[0], load->bytes);
+            gfsi_cli_progress_start(&progress, cmd->err, what, load->bytes);
         }
         if (progress.err != NULL && load->bytes_done > done) {
             gfsi_cli_progress_add(&progress, load->bytes_done - done);
@@ -282,19 +284,33 @@ static int wait_for_load(struct gfs_command *cmd, const char *id)
             if (progress.err != NULL) {
                 gfsi_cli_progress_end(&progress);
             }
-            print_load(cmd, load);
             print_missing(cmd->err, load);
-            return load->state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE
-                       ? 0
-                       : gfs_err_set(&cmd->error, GFS_EIO, "load %s has %s: %s", id,
-                                     load->state == GOOSEFS__V1__LOAD_STATE__LOAD_FAILED
-                                         ? "failed"
-                                         : "been stopped",
-                                     load->error);
+            *out = GFS_TAKE_PTR(answer);
+            return 0;
         }
         gfs_clock_sleep_until(gfs_clock_mono() + pause);
         pause = pause * 2 < POLL_NS ? pause * 2 : POLL_NS;
     }
+}
+
+static int wait_and_print(struct gfs_command *cmd, const char *id)
+{
+    Goosefs__V1__GetLoadsResponse *answer gfsi_auto_answer = NULL;
+    const int rc = gfsi_cli_wait_for_load(cmd, id, cmd->operands[0], &answer);
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    const Goosefs__V1__LoadInfo *load = answer->loads[0];
+
+    print_load(cmd, load);
+    return load->state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE
+               ? 0
+               : gfs_err_set(&cmd->error, GFS_EIO, "load %s has %s: %s", id,
+                             load->state == GOOSEFS__V1__LOAD_STATE__LOAD_FAILED ? "failed"
+                                                                                 : "been stopped",
+                             load->error);
 }
 
 /* Calls `each` for the ids that are given. */
@@ -332,7 +348,7 @@ int gfsi_cli_run_load(struct gfs_command *cmd)
     const int rc = start_load(cmd, id);
 
     if (rc < 0 || !submit) {
-        return rc < 0 ? rc : wait_for_load(cmd, id);
+        return rc < 0 ? rc : wait_and_print(cmd, id);
     }
     fprintf(cmd->out, "%s\n", id);
     return 0;
@@ -341,9 +357,16 @@ int gfsi_cli_run_load(struct gfs_command *cmd)
 int gfsi_cli_run_free(struct gfs_command *cmd)
 {
     char path[GFSI_CLI_PATH_MAX];
+    struct gfsi_cli_policies policies;
     int rc = gfsi_cli_path(cmd, 0, path);
+    rc = rc < 0 ? rc : gfsi_cli_policies_of(cmd, path, &policies);
     if (rc < 0) {
         return rc;
+    }
+    if (*policies.pinned != '\0' && !gfs_cfg_bool(cmd->cfg, "-f")) {
+        return gfs_err_set(&cmd->error, GFS_EPERM,
+                           "%s is pinned: unpin it, or free it all the same with -f",
+                           policies.pinned);
     }
     Goosefs__V1__FreeRequest request = GOOSEFS__V1__FREE_REQUEST__INIT;
     request.path = path;

@@ -76,7 +76,7 @@ static void print_format(FILE *out, const char *format, const Goosefs__V1__FileI
     fputc('\n', out);
 }
 
-static void print_info(FILE *out, const Goosefs__V1__FileInfo *info, const char *path)
+static void print_info(FILE *out, const Goosefs__V1__FileInfo *info, const char *path, bool pinned)
 {
     const char *slash = strrchr(path, '/');
 
@@ -85,14 +85,15 @@ static void print_info(FILE *out, const Goosefs__V1__FileInfo *info, const char 
             "FileInfo{fileId=%" PRIu64 ", name=%s, path=%s, ufsPath=%s, length=%" PRIu64
             ", blockSizeBytes=%" PRIu64 ", creationTimeMs=%" PRId64
             ", lastModificationTimeMs=%" PRId64 ", completed=%s, folder=%s, "
-            "pinned=false, cacheable=true, persisted=%s, "
+            "pinned=%s, cacheable=true, persisted=%s, "
             "inMemoryPercentage=%u, inGooseFSPercentage=%u, owner=%s, group=%s, mode=%u, "
             "persistenceState=%s, mountPoint=%s, mountId=%" PRIu32 ", ufsFingerprint=%s}\n",
             info->id, slash != NULL ? slash + 1 : path, path,
             info->ufs_uri[0] != '\0' ? info->ufs_uri : info->ufs_path, info->length,
             (uint64_t)GFS_EXTENT_SIZE, info->ctime_ms, info->mtime_ms,
             info->open ? "false" : "true", info->directory ? "true" : "false",
-            info->written ? "false" : "true", gfsi_cli_percent(info->cached_bytes, info->length),
+            pinned ? "true" : "false", info->written ? "false" : "true",
+            gfsi_cli_percent(info->cached_bytes, info->length),
             gfsi_cli_percent(info->cached_bytes, info->length), info->owner, info->group,
             info->mode, gfsi_cli_persistence(info), info->mount_point ? "true" : "false",
             info->mount_id, info->version);
@@ -119,7 +120,7 @@ static json_t *hosts_json(const Goosefs__V1__ListWorkersResponse *list,
 }
 
 static int print_json(struct gfs_command *cmd, const Goosefs__V1__GetStatusResponse *status,
-                      const char *path)
+                      const char *path, const struct gfsi_cli_policies *policies)
 {
     const Goosefs__V1__FileInfo *info = status->info;
     Goosefs__V1__ListWorkersResponse *list gfsi_auto_answer = NULL;
@@ -146,6 +147,8 @@ static int print_json(struct gfs_command *cmd, const Goosefs__V1__GetStatusRespo
     json_object_set_new(row, "origin", gfsi_cli_json_text(info->ufs_uri));
     json_object_set_new(row, "version", gfsi_cli_json_text(info->version));
     json_object_set_new(row, "originError", gfsi_cli_json_text(info->origin_error));
+    json_object_set_new(row, "pinnedCopies", json_integer(policies->copies));
+    json_object_set_new(row, "ttlEnds", gfsi_cli_json_time(policies->ends_ms));
     json_object_set_new(row, "blocks", blocks);
     return gfsi_cli_print_json(cmd, row);
 }
@@ -190,14 +193,17 @@ int gfsi_cli_run_stat(struct gfs_command *cmd)
 {
     char path[GFSI_CLI_PATH_MAX];
     Goosefs__V1__GetStatusResponse *status gfsi_auto_answer = NULL;
-    const int rc = gfsi_cli_stat(cmd, path, false, &status);
+    struct gfsi_cli_policies policies;
+    char date[32];
+    int rc = gfsi_cli_stat(cmd, path, false, &status);
+    rc = rc < 0 ? rc : gfsi_cli_policies_of(cmd, path, &policies);
     if (rc < 0) {
         return rc;
     }
     const Goosefs__V1__FileInfo *info = status->info;
     const char *format = gfs_cfg_repeated(cmd->cfg, "-f", 0);
     if (gfsi_cli_json(cmd)) {
-        return print_json(cmd, status, path);
+        return print_json(cmd, status, path, &policies);
     }
     if (format != NULL) {
         print_format(cmd->out, format, info, path);
@@ -207,7 +213,11 @@ int gfsi_cli_run_stat(struct gfs_command *cmd)
     if (info->origin_error[0] != '\0') {
         fprintf(cmd->out, "The origin does not have it yet: %s\n", info->origin_error);
     }
-    print_info(cmd->out, info, path);
+    if (policies.ends_ms != 0) {
+        fprintf(cmd->out, "It is %s at %s.\n", policies.deletes ? "deleted" : "freed",
+                gfs_clock_format_rfc3339(policies.ends_ms, date, sizeof(date)));
+    }
+    print_info(cmd->out, info, path, policies.copies > 0);
     return info->directory ? 0 : print_blocks(cmd, status);
 }
 

@@ -24,13 +24,6 @@ static const struct {
     {"fs", "getSyncPathList",
      "'getConf goosefs.user.file.metadata.sync.interval' shows how often "
      "names are compared with their origin"},
-    {"fs", "pin",
-     "nothing can be pinned: what was not used for longest goes first, so enlarge the caches"},
-    {"fs", "unpin", "nothing is pinned here"},
-    {"fs", "setTtl",
-     "files have no end: remove them with 'fs rm', or free the cache with 'fs free'"},
-    {"fs", "unsetTtl", "files have no end here"},
-    {"fs", "setReplication", "'fs load --replicas N PATH' caches files on several workers"},
     {"fs", "setfacl", "there are modes, and no lists: use 'fs chmod', 'fs chown' and 'fs chgrp'"},
     {"fs", "updateMount",
      "'fs unmount' and 'fs mount' with the new options; on Kubernetes, change "

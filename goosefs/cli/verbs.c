@@ -149,7 +149,35 @@ static const struct gfs_cfg_option persist_options[] = {
     SWITCH("replace", "also what somebody else has changed at the origin"),
     END,
 };
-static const struct gfs_cfg_option free_options[] = {SWITCH("-f", "also what is pinned"), END};
+static const struct gfs_cfg_option free_options[] = {
+    SWITCH("-f", "also what is pinned; the masters load it again within ten minutes"), END};
+#define SUBMIT_PIN SWITCH("submit", "do not wait until it is cached")
+static const struct gfs_cfg_option pin_options[] = {
+    SUBMIT_PIN, SWITCH("list", "what is pinned, or what of it concerns PATH"), FORMAT, END};
+static const struct gfs_cfg_option replication_options[] = {
+    {.flag = "min",
+     .type = GFS_CFG_INT,
+     .default_value = "0",
+     .max = 16,
+     .metavar = "N",
+     .help = "pin it on so many workers; 0: unpin it"},
+    {.flag = "max",
+     .type = GFS_CFG_INT,
+     .default_value = "-1",
+     .min = -1,
+     .max = INT32_MAX,
+     .metavar = "N",
+     .help = "accepted and without effect: only loads and --min make copies"},
+    SWITCH("-R", "accepted: it always holds for all that is below"),
+    SUBMIT_PIN,
+    END,
+};
+static const struct gfs_cfg_option ttl_options[] = {
+    VALUE("action", "free|delete", "drop it from the caches, or remove it here and at its origin"),
+    SWITCH("list", "times to live, or those that concern PATH"),
+    FORMAT,
+    END,
+};
 static const struct gfs_cfg_option quorum_options[] = {
     VALUE("-domain", "DOMAIN", "MASTER"),
     VALUE("-address", "H:P", "journal address of the master meant"),
@@ -266,13 +294,22 @@ const struct gfs_cfg_verb gfsi_cli_verbs[] = {
     {"fs", "mv", "FROM TO", "rename, or move into a directory", NULL, gfsi_cli_run_mv},
     {"fs", "persist", "PATH...", "bring written files to their origin, and wait for that",
      persist_options, gfsi_cli_run_persist},
+    {"fs", "pin", "[PATH...]", "cache files and directories, and never evict them", pin_options,
+     gfsi_cli_run_pin},
     {"fs", "rm", "PATH...", "remove files, and with -R directories", rm_options, gfsi_cli_run_rm},
+    {"fs", "setReplication", "PATH", "keep a file or a directory cached on several workers",
+     replication_options, gfsi_cli_run_set_replication},
+    {"fs", "setTtl", "[PATH] [TIME]",
+     "free or delete a file or a directory after a time, such as 12h", ttl_options,
+     gfsi_cli_run_set_ttl},
     {"fs", "stat", "PATH", "all about a file or a directory", stat_options, gfsi_cli_run_stat},
     {"fs", "tail", "PATH", "print the end of a file", bytes_options, gfsi_cli_run_tail},
     {"fs", "test", "PATH", "exit 0 if it is so, 1 if not", test_options, gfsi_cli_run_test},
     {"fs", "touch", "PATH", "make an empty file, or give one the present date", NULL,
      gfsi_cli_run_touch},
     {"fs", "unmount", "PATH", "remove a mount", NULL, gfsi_cli_run_unmount},
+    {"fs", "unpin", "PATH...", "let what was pinned be evicted again", NULL, gfsi_cli_run_unpin},
+    {"fs", "unsetTtl", "PATH...", "take a time to live back", NULL, gfsi_cli_run_unset_ttl},
 
     {"fsadmin", NULL, NULL, "the cluster", NULL, NULL},
     {"fsadmin", "backup", "PATH", "copy mounts and names to a file, for masters that begin anew",

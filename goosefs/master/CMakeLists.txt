@@ -39,7 +39,7 @@ gfs_component(master
             service/backup_service.c service/restore.c service/change_service.c service/count_service.c service/crowd.c service/find.c service/fs_service.c service/info.c service/block_service.c
             service/lease_changes.c service/lease_dirs.c service/lease_service.c service/lease_thread.c
             service/load_job.c service/load_list.c service/load_record.c service/load_service.c service/load_thread.c
-            service/load_walk.c service/load_work.c
+            service/load_walk.c service/load_work.c service/load_pinned.c service/policy.c service/ttl.c service/ttl_end.c
             service/list_service.c service/lock_service.c service/meta_service.c service/mount_service.c
             service/permit.c service/persist_service.c service/pins.c service/progress_service.c
             service/quorum_service.c service/removed.c service/request.c service/worker_service.c
@@ -74,7 +74,7 @@ gfs_test(master_test
             quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
             registry/cachemap_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc
             service/change_service_test.cc service/crowd_test.cc service/fs_service_test.cc service/permit_test.cc
-            service/load_service_test.cc
+            service/load_service_test.cc service/load_pinned_test.cc service/ttl_test.cc
             service/worker_service_test.cc service/write_service_test.cc rights_test.cc
     DEPS gfs_master gfs_master_ns gfs_worker gfs_data_proto gfs_sdk_model gfs_ticket gfs_raft_node gfs_rpc_tls gfs_pki gfs_http
          gfs_proto_goosefs gfs_proto_sdk gfs_ufs

@@ -27,6 +27,7 @@
 #include "service/backup_priv.h"
 #include "service/lease_priv.h"
 #include "service/load_priv.h"
+#include "service/policy_priv.h"
 #include "service/request_priv.h"
 
 #define POOL_THREADS   4
@@ -226,6 +227,7 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_lockers_new(GFSI_LOCKED_MAX, &m->lockers);
     rc = rc != 0 ? rc : gfsi_master_pins_new(m, &m->pins);
     rc = rc != 0 ? rc : gfsi_master_leases_new(m, &m->leases);
+    rc = rc != 0 ? rc : gfsi_master_ttls_new(m, &m->ttls);
     rc = rc != 0 ? rc : gfsi_master_backups_new(&m->backups);
     rc = rc != 0 ? rc : gfsi_master_restore_new(m, &m->restore);
     rc = rc != 0 ? rc : gfsi_master_web_new(m, &m->web);
@@ -328,6 +330,7 @@ int gfs_master_start(struct gfs_master *m, struct gfs_err *err)
 
     m->expirer_runs = true;
     rc = gfsi_master_rejoin_start(m, err);
+    rc = rc != 0 ? rc : gfsi_master_ttls_start(m->ttls, err);
     rc = rc != 0 ? rc : gfsi_master_restore_start(m->restore, err);
     if (rc != 0) {
         gfs_master_stop(m, 0);
@@ -385,6 +388,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     if (m->expirer_runs) {
         pthread_join(m->expirer, NULL);
     }
+    gfsi_master_ttls_join(m->ttls);
     gfsi_master_rejoin_join(m);
     gfsi_master_restore_join(m->restore);
 
@@ -402,6 +406,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_pins_free(m->pins);
     gfsi_master_walks_free(m->walks);
     gfsi_master_loads_free(m->loads);
+    gfsi_master_ttls_free(m->ttls);
     gfsi_master_loader_free(m->loader);
     gfsi_master_away_free(m->away);
     gfsi_master_origins_free(m->origins);
@@ -429,6 +434,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     m->lockers = NULL;
     m->follow = NULL;
     m->loads = NULL;
+    m->ttls = NULL;
     m->pins = NULL;
     m->leases = NULL;
     m->restore = NULL;

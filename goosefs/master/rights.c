@@ -39,6 +39,9 @@ const struct gfs_rpc_right gfsi_master_rights[] = {
     {LOAD "StartLoad", LOADER},
     {LOAD "GetLoads", LOADER},
     {LOAD "StopLoad", LOADER},
+    {LOAD "Pin", GFS_RPC_ADMIN},
+    {LOAD "SetTtl", GFS_RPC_ADMIN},
+    {LOAD "GetPolicies", CALLER},
 
     {META "GetMasterInfo", ALL}, /* who leads */
     {META "GetQuorumInfo", GFS_RPC_ADMIN},

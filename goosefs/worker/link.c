@@ -74,6 +74,9 @@ static void take_response(struct master *m, int64_t asked_ns,
         gfsi_worker_store_free(link->worker->store, response->free[i]->inode_id,
                                response->free[i]->version_id);
     }
+    if (response->spared_from != 0) {
+        gfsi_worker_store_spare_from(link->worker->store, response->spared_from);
+    }
     if (response->loads) { /* after what is to be freed */
         gfsi_worker_loads_wake(link->worker->loads);
     }

@@ -39,6 +39,7 @@ struct part {
     TAILQ_ENTRY(part) next;
     uint64_t id;
     uint32_t load;
+    uint64_t spares;                  /* not 0: it is pinned */
     struct gfsi_worker_target target; /* its texts are in `ticket` */
     uint64_t at;                      /* the next block, or the end */
     uint64_t end;
@@ -115,6 +116,7 @@ static void end_read(struct part *part, struct gfsi_worker_read *read)
     struct gfs_err err = GFS_ERR_INIT;
     int n = gfsi_worker_read_pieces(read, pieces, &err);
 
+    n = n < 0 || part->spares == 0 ? n : gfsi_worker_read_spare(read, part->spares, &err);
     if (n < 0) {
         fail_part(part, n, gfs_err_text(&err, n));
     }
@@ -267,6 +269,7 @@ static void take_part(struct gfsi_worker_loads *loads, const Goosefs__V1__LoadPa
     }
     part->id = given->id;
     part->load = given->load;
+    part->spares = given->spares;
     part->at = given->offset;
     part->end = given->offset + given->length;
     memcpy(part->ticket, given->ticket.data, given->ticket.len);

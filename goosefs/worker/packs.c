@@ -193,10 +193,11 @@ void gfsi_worker_pack_unpin(struct gfsi_worker_store *store, struct gfsi_worker_
 /* ---- files come ----------------------------------------------------------------------------- */
 
 bool gfsi_worker_packs_reserve(struct gfsi_worker_store *store, uint32_t dir, uint32_t length,
-                               struct gfsi_worker_room *out)
+                               uint64_t mark, struct gfsi_worker_room *out)
 {
     struct gfsi_worker_dir *d = &store->dirs[dir];
-    struct gfsi_worker_pack *pack = d->filling;
+    struct gfsi_worker_pack **newest = mark != 0 ? &d->sparing : &d->filling;
+    struct gfsi_worker_pack *pack = *newest;
 
     if (pack == NULL || pack->taken == GFSI_PACK_FILES_MAX ||
         (pack->end > 0 && pack->end + length > store->config.pack_size)) {
@@ -205,8 +206,9 @@ bool gfsi_worker_packs_reserve(struct gfsi_worker_store *store, uint32_t dir, ui
             return false;
         }
         gfsi_worker_space_add(&d->space, &pack->space, ++store->stamp);
-        d->filling = pack;
+        *newest = pack;
     }
+    gfsi_worker_space_spare(&d->space, &pack->space, mark);
 
     uint64_t cost = gfsi_worker_pack_cost(pack->end + length, pack->taken + 1) -
                     gfsi_worker_pack_cost(pack->end, pack->taken);
@@ -344,6 +346,7 @@ void gfsi_worker_pack_retire(struct gfsi_worker_store *store, struct gfsi_worker
     }
     pack->over = true;
     dir->filling = dir->filling == pack ? NULL : dir->filling;
+    dir->sparing = dir->sparing == pack ? NULL : dir->sparing;
     for (uint32_t i = 0; i < pack->n; i++) {
         gfsi_worker_pack_drop(store, pack, i);
     }

@@ -53,9 +53,9 @@ bool gfsi_worker_packs_find(struct gfsi_worker_store *store,
                             struct gfsi_worker_place *out);
 void gfsi_worker_pack_pin(struct gfsi_worker_pack *pack);
 void gfsi_worker_pack_unpin(struct gfsi_worker_store *store, struct gfsi_worker_pack *pack);
-/* Reserves it in a directory of a tier. False: the quota is full. */
+/* Reserves it in a directory of a tier; with a `mark`, in a pack that is spared (space.h). False: the quota is full. */
 bool gfsi_worker_packs_reserve(struct gfsi_worker_store *store, uint32_t dir, uint32_t length,
-                               struct gfsi_worker_room *out);
+                               uint64_t mark, struct gfsi_worker_room *out);
 /* Enters a file whose bytes are there. False: it is out of memory. `loaded`: nobody has asked for its bytes yet. */
 bool gfsi_worker_packs_enter(struct gfsi_worker_store *store, const struct gfsi_worker_room *room,
                              uint64_t inode_id, uint64_t version_id, bool loaded,
@@ -83,6 +83,9 @@ size_t gfsi_worker_packs_changes(const struct gfsi_worker_store *store, uint64_t
 /* Writes the bytes of a file into its room. False: the disk did not take them. */
 bool gfsi_worker_room_write(struct gfsi_worker_store *store, struct gfsi_worker_room *room,
                             const char *data, struct gfs_err *err);
+/* Reserves, writes and enters a file whose bytes are at hand. False: there is no room, or the disk did not take them. */
+bool gfsi_worker_packs_put(struct gfsi_worker_store *store, uint32_t dir, uint64_t inode_id,
+                           uint64_t version_id, const char *data, uint32_t length, uint64_t mark);
 /* Where the bytes are. EABORTED: they are damaged or gone, and forgotten. */
 int gfsi_worker_place_piece(struct gfsi_worker_store *store, const struct gfsi_worker_place *place,
                             uint64_t offset, size_t length, struct gfsi_worker_piece *out,

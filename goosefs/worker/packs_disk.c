@@ -95,6 +95,31 @@ bool gfsi_worker_room_write(struct gfsi_worker_store *store, struct gfsi_worker_
     return fd >= 0 && error == 0;
 }
 
+bool gfsi_worker_packs_put(struct gfsi_worker_store *store, uint32_t dir, uint64_t inode_id,
+                           uint64_t version_id, const char *data, uint32_t length, uint64_t mark)
+{
+    struct gfsi_worker_room room = {.pack = NULL};
+    struct gfsi_worker_place place;
+
+    gfsi_worker_store_evict(store, &store->dirs[dir], gfsi_worker_space_round(length));
+    pthread_mutex_lock(&store->mutex);
+
+    bool ok = gfsi_worker_packs_reserve(store, dir, length, mark, &room);
+
+    pthread_mutex_unlock(&store->mutex);
+    if (!ok) {
+        return false;
+    }
+    room.crc = gfsi_worker_crc32c(0, data, length);
+    ok = gfsi_worker_room_write(store, &room, data, NULL);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+
+    ok = ok && gfsi_worker_packs_enter(store, &room, inode_id, version_id, false, &place);
+    gfsi_worker_pack_unpin(store, room.pack);
+    return ok;
+}
+
 static bool matches(int fd, const struct gfsi_worker_packed *file)
 {
     char *data gfs_auto_free = malloc(file->length);

@@ -17,6 +17,21 @@ void gfsi_worker_space_init(struct gfsi_worker_space *space, uint64_t quota, dou
         space->low = space->high;
     }
     TAILQ_INIT(&space->order);
+    TAILQ_INIT(&space->spared);
+}
+
+static struct gfsi_worker_space_order *list_of(struct gfsi_worker_space *space,
+                                               const struct gfsi_worker_space_entry *entry)
+{
+    return entry->spared != 0 ? &space->spared : &space->order;
+}
+
+/* Takes an entry out of its list. It has no mark afterwards. */
+static void unlist(struct gfsi_worker_space *space, struct gfsi_worker_space_entry *entry)
+{
+    TAILQ_REMOVE(list_of(space, entry), entry, in_order);
+    space->spared_bytes -= entry->spared != 0 ? entry->bytes : 0;
+    entry->spared = 0;
 }
 
 uint64_t gfsi_worker_space_round(uint64_t bytes)
@@ -38,8 +53,39 @@ void gfsi_worker_space_touch(struct gfsi_worker_space *space, struct gfsi_worker
 {
     if (!entry->leaving) {
         entry->stamp = stamp;
-        TAILQ_REMOVE(&space->order, entry, in_order);
-        TAILQ_INSERT_TAIL(&space->order, entry, in_order);
+        TAILQ_REMOVE(list_of(space, entry), entry, in_order);
+        TAILQ_INSERT_TAIL(list_of(space, entry), entry, in_order);
+    }
+}
+
+void gfsi_worker_space_spare(struct gfsi_worker_space *space, struct gfsi_worker_space_entry *entry,
+                             uint64_t mark)
+{
+    if (entry->leaving || mark <= entry->spared || mark < space->spared_from) {
+        return;
+    }
+    unlist(space, entry);
+    entry->spared = mark;
+    space->spared_bytes += entry->bytes;
+    TAILQ_INSERT_TAIL(&space->spared, entry, in_order);
+}
+
+void gfsi_worker_space_spare_from(struct gfsi_worker_space *space, uint64_t from)
+{
+    struct gfsi_worker_space_entry *before = NULL;
+
+    if (from == space->spared_from) {
+        return;
+    }
+    space->spared_from = from;
+    for (struct gfsi_worker_space_entry *entry =
+             TAILQ_LAST(&space->spared, gfsi_worker_space_order);
+         entry != NULL; entry = before) {
+        before = TAILQ_PREV(entry, gfsi_worker_space_order, in_order);
+        if (entry->spared < from) {
+            unlist(space, entry);
+            TAILQ_INSERT_HEAD(&space->order, entry, in_order);
+        }
     }
 }
 
@@ -62,6 +108,7 @@ void gfsi_worker_space_charge(struct gfsi_worker_space *space,
                               struct gfsi_worker_space_entry *entry, uint64_t bytes)
 {
     entry->bytes += bytes;
+    space->spared_bytes += entry->spared != 0 ? bytes : 0;
     if (entry->leaving) {
         space->leaving += bytes;
     }
@@ -72,6 +119,7 @@ void gfsi_worker_space_uncharge(struct gfsi_worker_space *space,
 {
     GFS_ASSERT_LE(bytes, entry->bytes);
     entry->bytes -= bytes;
+    space->spared_bytes -= entry->spared != 0 ? bytes : 0;
     space->used -= bytes;
     if (entry->leaving) {
         space->leaving -= bytes;
@@ -84,7 +132,7 @@ void gfsi_worker_space_remove(struct gfsi_worker_space *space,
     if (entry->leaving) {
         return;
     }
-    TAILQ_REMOVE(&space->order, entry, in_order);
+    unlist(space, entry);
     space->count--;
     entry->leaving = true;
     space->leaving += entry->bytes;
@@ -142,7 +190,7 @@ int gfsi_worker_space_choose(const struct gfsi_worker_space *const *spaces, size
         const struct gfsi_worker_space_entry *first = TAILQ_FIRST(&space->order);
         uint64_t stamp = first != NULL ? first->stamp : UINT64_MAX - 1;
 
-        if (bytes <= space->quota && stamp < oldest_stamp) {
+        if (bytes + space->spared_bytes <= space->quota && stamp < oldest_stamp) {
             oldest = (int)i;
             oldest_stamp = stamp;
         }
@@ -153,18 +201,28 @@ int gfsi_worker_space_choose(const struct gfsi_worker_space *const *spaces, size
 bool gfsi_worker_space_consistent(const struct gfsi_worker_space *space)
 {
     uint64_t charged = 0;
+    uint64_t spared = 0;
     size_t count = 0;
 
     const struct gfsi_worker_space_entry *e = NULL;
 
     TAILQ_FOREACH(e, &space->order, in_order)
     {
-        if (e->leaving) {
+        if (e->leaving || e->spared != 0) {
             return false;
         }
         charged += e->bytes;
         count++;
     }
-    return count == space->count && charged + space->leaving <= space->used &&
-           space->low <= space->high && space->high <= space->quota;
+    TAILQ_FOREACH(e, &space->spared, in_order)
+    {
+        if (e->leaving || e->spared == 0) {
+            return false;
+        }
+        spared += e->bytes;
+        count++;
+    }
+    return count == space->count && spared == space->spared_bytes &&
+           charged + spared + space->leaving <= space->used && space->low <= space->high &&
+           space->high <= space->quota;
 }

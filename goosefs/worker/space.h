@@ -6,7 +6,8 @@
  *                  \-> false                   the bytes are served without being cached
  *   plan(bytes)    --> victims                 the caller unlinks them, then forget(victim)
  *
- * An entry in use (pins > 0) is never a victim. The caller holds the store's mutex. */
+ * An entry in use (pins > 0) is never a victim. Nor is a spared one, which `goosefs fs pin` wants: it
+ * is in a list of its own, so that no search for victims passes it. The caller holds the store's mutex. */
 #ifndef GFSI_WORKER_SPACE_H
 #define GFSI_WORKER_SPACE_H
 
@@ -28,6 +29,7 @@ struct gfsi_worker_space_entry {
     TAILQ_ENTRY(gfsi_worker_space_entry) in_order; /* until it is leaving */
     uint64_t bytes;                                /* charged */
     uint64_t stamp;                                /* of the last touch; higher is newer */
+    uint64_t spared;                               /* its mark; 0: it may be evicted */
     uint32_t pins;
     bool leaving; /* a victim: its bytes count until forget */
     enum gfsi_worker_space_kind kind;
@@ -41,6 +43,9 @@ struct gfsi_worker_space {
     uint64_t leaving; /* part of `used` that is being deleted */
     size_t count;
     TAILQ_HEAD(gfsi_worker_space_order, gfsi_worker_space_entry) order; /* oldest first */
+    struct gfsi_worker_space_order spared;
+    uint64_t spared_bytes; /* part of `used` */
+    uint64_t spared_from;  /* lower marks are void */
 };
 
 void gfsi_worker_space_init(struct gfsi_worker_space *space, uint64_t quota, double high_ratio,
@@ -57,6 +62,13 @@ void gfsi_worker_space_add(struct gfsi_worker_space *space, struct gfsi_worker_s
 /* Makes it the newest. */
 void gfsi_worker_space_touch(struct gfsi_worker_space *space, struct gfsi_worker_space_entry *entry,
                              uint64_t stamp);
+
+/* Keeps it from being evicted until `mark` is void. A lower mark than it has changes nothing. */
+void gfsi_worker_space_spare(struct gfsi_worker_space *space, struct gfsi_worker_space_entry *entry,
+                             uint64_t mark);
+
+/* Marks below `from` are void. Their entries are the next victims. */
+void gfsi_worker_space_spare_from(struct gfsi_worker_space *space, uint64_t from);
 
 /* true: used += bytes, to be charged to an entry or given back. */
 bool gfsi_worker_space_reserve(struct gfsi_worker_space *space, uint64_t bytes);

@@ -189,6 +189,7 @@ static void record_order(struct gfsi_worker_store *store)
     struct gfsi_worker_space_entry *e = NULL;
 
     for (size_t i = 0; i < store->n_dirs; i++) {
+        gfsi_worker_space_spare_from(&store->dirs[i].space, UINT64_MAX); /* all into one list */
         TAILQ_FOREACH(e, &store->dirs[i].space.order, in_order)
         {
             struct gfsi_worker_extent *extent = (struct gfsi_worker_extent *)e;

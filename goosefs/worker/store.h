@@ -182,6 +182,15 @@ int gfsi_worker_store_open_extent(struct gfsi_worker_store *store,
 void gfsi_worker_store_free(struct gfsi_worker_store *store, uint64_t inode_id,
                             uint64_t version_id);
 
+/* ---- what is pinned by `goosefs fs pin` ---- */
+
+/* The bytes of a read that is ready, and whose pieces were had, are not evicted until `mark` is void (disk). GFS_ENOSPC: a
+ * small file found no room beside the other spared ones. */
+int gfsi_worker_read_spare(struct gfsi_worker_read *read, uint64_t mark, struct gfs_err *err);
+
+/* Marks below `from` are void. */
+void gfsi_worker_store_spare_from(struct gfsi_worker_store *store, uint64_t from);
+
 /* ---- reporting ---- */
 
 struct gfsi_worker_tier_usage {

@@ -110,13 +110,14 @@ void gfsi_worker_extent_destroy(struct gfsi_worker_store *store, struct gfsi_wor
     free(extent);
 }
 
-/* The oldest unused extent of all directories. */
-static struct gfsi_worker_extent *oldest_unused(struct gfsi_worker_store *store)
+/* The oldest unused extent of all directories, among the spared ones or the others. */
+static struct gfsi_worker_extent *oldest_unused(struct gfsi_worker_store *store, bool spared)
 {
     struct gfsi_worker_space_entry *oldest = NULL;
 
     for (size_t i = 0; i < store->n_dirs; i++) {
-        struct gfsi_worker_space_entry *e = TAILQ_FIRST(&store->dirs[i].space.order);
+        struct gfsi_worker_space *space = &store->dirs[i].space;
+        struct gfsi_worker_space_entry *e = TAILQ_FIRST(spared ? &space->spared : &space->order);
 
         while (e != NULL && (e->pins > 0 || e->kind != GFSI_SPACE_EXTENT)) {
             e = TAILQ_NEXT(e, in_order);
@@ -131,8 +132,10 @@ static struct gfsi_worker_extent *oldest_unused(struct gfsi_worker_store *store)
 int gfsi_worker_extent_room(struct gfsi_worker_store *store, size_t n, struct gfs_err *err)
 {
     while (store->n_attached + n > store->config.extents_max) {
-        struct gfsi_worker_extent *oldest = oldest_unused(store);
+        struct gfsi_worker_extent *oldest = oldest_unused(store, false);
 
+        /* No read of another file could begin while spared extents fill the table. */
+        oldest = oldest != NULL ? oldest : oldest_unused(store, true);
         if (oldest == NULL) {
             return gfs_err_set(err, GFS_EBUSY, "all %zu extents are in use", store->n_attached);
         }

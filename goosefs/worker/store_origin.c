@@ -385,7 +385,8 @@ static bool put_into_pack(struct gfsi_worker_store *store, struct gfsi_worker_wo
     gfsi_worker_space_unreserve(&w->dir->space, w->reserved);
     w->reserved = 0;
 
-    bool room = gfsi_worker_packs_reserve(store, w->fetch->extent->dir, (uint32_t)w->len, &w->room);
+    bool room =
+        gfsi_worker_packs_reserve(store, w->fetch->extent->dir, (uint32_t)w->len, 0, &w->room);
 
     pthread_mutex_unlock(&store->mutex);
     w->room.crc = w->crc;

@@ -47,6 +47,7 @@ struct gfsi_worker_dir {
     struct gfsi_worker_space space;
     struct gfsi_worker_index *index;
     struct gfsi_worker_pack *filling; /* small files go there; NULL: into a new one */
+    struct gfsi_worker_pack *sparing; /* the same for those that are spared */
     int lock_fd;
     uint64_t not_cached; /* blocks since the last warning about them */
     int64_t warned;

@@ -21,7 +21,6 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/log.h>
 
-#include "crc32c.h"
 #include "written_priv.h"
 
 /* ---- the version's name --------------------------------------------------------------------- */
@@ -237,29 +236,11 @@ void gfsi_worker_written_pack(struct gfsi_worker_written_file *file, uint64_t ve
     uint64_t size = atomic_load(&file->length);
     uint32_t length = size <= store->config.small_max ? (uint32_t)size : 0;
     char *data gfs_auto_free = version_id != 0 && length > 0 ? malloc(length) : NULL;
-    struct gfsi_worker_room room = {.pack = NULL};
-    struct gfsi_worker_place place;
     int fd = data != NULL ? gfsi_worker_written_fd(file, NULL) : -1;
 
-    if (fd < 0 || pread(fd, data, length, GFSI_WRITTEN_HEADER) != (ssize_t)length) {
-        return;
+    if (fd >= 0 && pread(fd, data, length, GFSI_WRITTEN_HEADER) == (ssize_t)length) {
+        (void)gfsi_worker_packs_put(store, file->dir, file->inode_id, version_id, data, length, 0);
     }
-    gfsi_worker_store_evict(store, &store->dirs[file->dir], gfsi_worker_space_round(length));
-    pthread_mutex_lock(&store->mutex);
-
-    bool ok = gfsi_worker_packs_reserve(store, file->dir, length, &room);
-
-    pthread_mutex_unlock(&store->mutex);
-    if (!ok) {
-        return;
-    }
-    room.crc = gfsi_worker_crc32c(0, data, length);
-    ok = gfsi_worker_room_write(store, &room, data, NULL);
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
-
-    ok = ok && gfsi_worker_packs_enter(store, &room, file->inode_id, version_id, false, &place);
-    gfsi_worker_pack_unpin(store, room.pack);
 }
 
 void gfsi_worker_written_remember(struct gfsi_worker_written *written, uint64_t file_id)

@@ -28,14 +28,15 @@ int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, u
     pthread_mutex_lock(&store->mutex);
 
     bool ok = gfsi_worker_space_reserve(&dir->space, wanted);
+    bool pinned = dir->space.spared_bytes > 0;
 
     if (ok) {
         file->all->bytes[file->dir] += wanted;
     }
     pthread_mutex_unlock(&store->mutex);
     if (!ok && !is_there(fd, from, to)) {
-        return gfs_err_set(err, GFS_ENOSPC, "the quota of tier %s is full of written files",
-                           dir->tier.alias);
+        return gfs_err_set(err, GFS_ENOSPC, "the quota of tier %s is full of written%s files",
+                           dir->tier.alias, pinned ? " and pinned" : "");
     }
     *reserved = ok ? wanted : 0;
     return 0;
@@ -103,9 +104,9 @@ static uint64_t room_of(struct gfsi_worker_written *written, uint32_t i)
     struct statvfs st;
     const bool known = statvfs(dir->folder, &st) == 0;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
-    const uint64_t mine = written->bytes[i];
-    const uint64_t cached = dir->space.used > mine ? dir->space.used - mine : 0;
-    const uint64_t room = dir->space.quota > mine ? dir->space.quota - mine : 0;
+    const uint64_t stays = written->bytes[i] + dir->space.spared_bytes;
+    const uint64_t cached = dir->space.used > stays ? dir->space.used - stays : 0;
+    const uint64_t room = dir->space.quota > stays ? dir->space.quota - stays : 0;
     const uint64_t on_disk = known ? (uint64_t)st.f_bavail * st.f_frsize + cached : room;
 
     return on_disk < room ? on_disk : room;

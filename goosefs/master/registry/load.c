@@ -192,6 +192,12 @@ bool gfsi_load_is_hopeless(const struct gfsi_load *l)
     return l->failed >= HOPELESS && l->there + l->fetched == 0;
 }
 
+bool gfsi_load_has_seen_all(const struct gfsi_load *l)
+{
+    return l->state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE ||
+           (l->round > 1 && !gfsi_load_is_hopeless(l));
+}
+
 /* Files may have come and gone since they were counted. */
 static void finish(struct gfsi_load *l)
 {

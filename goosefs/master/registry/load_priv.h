@@ -111,5 +111,7 @@ void gfsi_load_part_ends(struct gfsi_load *l, uint64_t bytes, bool fetched, int 
 void gfsi_load_walked(struct gfsi_load *l);
 /* Too much fails for the rest of a pass to be worth a try. */
 bool gfsi_load_is_hopeless(const struct gfsi_load *l);
+/* Of one that has ended: whether workers were told of each of its files. */
+bool gfsi_load_has_seen_all(const struct gfsi_load *l);
 
 #endif

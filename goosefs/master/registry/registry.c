@@ -549,7 +549,8 @@ size_t gfsi_master_registry_load_workers(struct gfsi_master_registry *r, int64_t
             continue;
         }
 
-        out[n] = (struct gfsi_load_worker){.id = w->id, .loads = w->loads};
+        out[n] = (struct gfsi_load_worker){
+            .id = w->id, .started_ms = w->start_time_ms, .loads = w->loads};
         snprintf(out[n].host, sizeof(out[n].host), "%.*s", (int)sizeof(out[n].host) - 1, w->host);
         for (size_t t = 0; t < w->n_tiers; t++) {
             out[n].capacity +=

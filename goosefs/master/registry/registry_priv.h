@@ -68,8 +68,9 @@ Goosefs__V1__ListWorkersResponse *gfsi_master_registry_list(struct gfsi_master_r
 struct gfsi_load_worker {
     uint64_t id;
     uint64_t capacity; /* bytes that stay cached */
-    bool loads;        /* older ones take no part in loads */
-    char host[64];     /* the begin of its name */
+    int64_t started_ms;
+    bool loads;    /* older ones take no part in loads */
+    char host[64]; /* the begin of its name */
 };
 /* All of them, by id. */
 size_t gfsi_master_registry_load_workers(struct gfsi_master_registry *registry, int64_t now_ms,

@@ -4,6 +4,8 @@
 
 #include <sys/queue.h>
 
+#include <gfs/client/placement.h>
+
 #include "registry/load_parts_priv.h"
 #include "registry/load_priv.h"
 #include "registry/registry_priv.h"
@@ -63,8 +65,11 @@ struct gfsi_master_loads {
     struct gfs_master *m;
     pthread_t thread;
     atomic_bool running; /* there are jobs */
+    _Atomic uint64_t spared_from;
 
     pthread_mutex_t records; /* who changes a record holds it. Comes before `mutex` */
+    uint64_t
+        pinned_with; /* the workers with which this leader began the load of pins; under `records` */
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     bool stopping;
@@ -79,6 +84,7 @@ struct gfsi_master_loads {
     int64_t since_ms;  /* it leads */
     int64_t looked_ms; /* at the workers */
     int64_t scanned_ms;
+    int64_t pinned_ms; /* the last look at the pins */
     uint32_t numbers;
     struct gfsi_load_worker workers[GFSI_WORKERS_MAX];
     uint64_t ids[GFSI_WORKERS_MAX];
@@ -95,6 +101,9 @@ int gfsi_load_record_next(struct gfsi_master_view *view, char id[GFSI_LOAD_ID_MA
 /* Replaces it; `forget`: removes it. `operation_id` may be NULL. Blocks; no view may be open. */
 int gfsi_load_record_put(struct gfs_master *m, const Goosefs__V1__LoadInfo *info, bool forget,
                          const ProtobufCBinaryData *operation_id, struct gfs_err *err);
+
+/* load_service.c */
+bool gfsi_load_has_same_targets(const Goosefs__V1__LoadInfo *a, const Goosefs__V1__LoadInfo *b);
 
 /* The journal may have other records, or workers have told something. Under the mutex. load_thread.c */
 void gfsi_load_wake(struct gfsi_master_loads *loads, bool scan);
@@ -118,6 +127,12 @@ void gfsi_load_part_end(struct gfsi_load_part *part, uint64_t fetched, int rc, c
 
 /* A file ends when its last part has. Under the mutex. */
 void gfsi_load_file_check(struct gfsi_load_file *file);
+
+/* ---- load_pinned.c -------------------------------------------------------------------------- */
+
+/* Begins, replaces or ends the load of pins, if it is time. On the thread. */
+void gfsi_load_pinned_turn(struct gfsi_master_loads *loads);
+int gfsi_load_run_pin(struct gfsi_master_request *r, struct gfs_err *err);
 
 /* ---- load_list.c, load_walk.c: on the thread -------------------------------------------------- */
 

@@ -6,7 +6,8 @@
  *   load_thread.c    one thread carries out what the rules say (registry/load_priv.h)
  *   load_job.c       the loads that run, and the parts that workers have
  *   load_list.c      questions to origins
- *   load_walk.c      from files to parts for workers */
+ *   load_walk.c      from files to parts for workers
+ *   load_pinned.c    the load that keeps pinned files cached */
 #ifndef GFSI_LOAD_SERVICE_PRIV_H
 #define GFSI_LOAD_SERVICE_PRIV_H
 
@@ -23,6 +24,8 @@ void gfsi_master_loads_free(struct gfsi_master_loads *loads);
 
 /* Whether workers are to ask for parts. Any thread; does not block. */
 bool gfsi_master_loads_run(const struct gfsi_master_loads *loads);
+/* Which marks of pinned files count at the workers; 0: this master does not know. The same. */
+uint64_t gfsi_master_loads_spared_from(const struct gfsi_master_loads *loads);
 
 int gfsi_master_load_service_add(struct gfs_master *m, struct gfs_err *err);
 /* LoadWork of the workers' service. */

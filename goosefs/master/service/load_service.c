@@ -9,6 +9,7 @@
 
 #include "quorum/quorum_priv.h"
 #include "service/load_job_priv.h"
+#include "service/policy_priv.h"
 
 #define LIST_MAX ((size_t)2 << 20) /* bytes of all loads: half of what a message may have */
 
@@ -20,6 +21,15 @@ static bool is_id(const char *id)
 
     return len > 0 && len <= GFSI_LOAD_ID_MAX &&
            strspn(id, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._") == len;
+}
+
+static int check_own(const char *id, struct gfs_err *err)
+{
+    return strcmp(id, GFS_LOAD_PINNED) != 0
+               ? 0
+               : gfs_err_set(err, GFS_EINVAL,
+                             "the load %s is the masters' own: 'fs pin' and 'fs unpin' change it",
+                             id);
 }
 
 static int check_start(const Goosefs__V1__StartLoadRequest *q, struct gfs_err *err)
@@ -35,7 +45,7 @@ static int check_start(const Goosefs__V1__StartLoadRequest *q, struct gfs_err *e
                            GFSI_LOAD_TARGETS_MAX, q->n_targets);
     }
 
-    return 0;
+    return check_own(q->id, err);
 }
 
 /* The request as a record, in the arena. */
@@ -85,7 +95,7 @@ static int make_record(struct gfsi_master_request *r, const Goosefs__V1__StartLo
                              GFSI_LOAD_PATHS_MAX);
 }
 
-static bool is_same(const Goosefs__V1__LoadInfo *a, const Goosefs__V1__LoadInfo *b)
+bool gfsi_load_has_same_targets(const Goosefs__V1__LoadInfo *a, const Goosefs__V1__LoadInfo *b)
 {
     for (size_t i = 0; i < a->n_targets && a->n_targets == b->n_targets; i++) {
         if (strcmp(a->targets[i]->path, b->targets[i]->path) != 0 ||
@@ -108,7 +118,8 @@ static int find_room(struct gfsi_master_view *view, Goosefs__V1__LoadInfo **old,
 
     while ((rc = gfsi_load_record_next(view, id, &info)) == 1) {
         n++;
-        if (info->ended_ms != 0 && (*old == NULL || info->ended_ms < (*old)->ended_ms)) {
+        if (info->ended_ms != 0 && info->spares == 0 &&
+            (*old == NULL || info->ended_ms < (*old)->ended_ms)) {
             goosefs__v1__load_info__free_unpacked(*old, NULL);
             *old = info;
         } else {
@@ -139,7 +150,9 @@ static int describe(struct gfsi_master_request *r, struct gfsi_master_view *view
         return 0;
     }
 
-    if (job == NULL) { /* a moment ago it was begun, or this master has become the leader */
+    if (job == NULL ||
+        job->info->spares !=
+            record->spares) { /* a moment ago it was begun, or this master has become the leader */
         out->listing = true;
         return 0;
     }
@@ -178,7 +191,7 @@ static int run_start_load(struct gfsi_master_request *r, struct gfs_err *err)
     rc = gfsi_master_view_open(r->m->ns, &view, err);
     rc = rc != 0 ? rc : gfsi_load_record_get(view, q->id, &before);
     if (rc == 0) {
-        rc = is_same(before, &info)
+        rc = gfsi_load_has_same_targets(before, &info)
                  ? describe(r, view, before, &now)
                  : gfs_err_set(err, GFS_EEXIST, "load %s has other paths", q->id);
         gfsi_master_view_close(view);
@@ -292,7 +305,8 @@ static int run_stop_load(struct gfsi_master_request *r, struct gfs_err *err)
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&loads->records);
 
-    rc = gfsi_master_view_open(r->m->ns, &view, err);
+    rc = check_own(q->id, err);
+    rc = rc != 0 ? rc : gfsi_master_view_open(r->m->ns, &view, err);
     if (rc != 0) {
         return rc;
     }
@@ -332,6 +346,9 @@ static int run_stop_load(struct gfsi_master_request *r, struct gfs_err *err)
 }
 
 GFSI_METHOD(stop_load, run_stop_load, GFSI_CHANGE)
+GFSI_METHOD(pin, gfsi_load_run_pin, GFSI_CHANGE)
+GFSI_METHOD(set_ttl, gfsi_master_run_set_ttl, GFSI_CHANGE)
+GFSI_METHOD(get_policies, gfsi_master_run_get_policies, GFSI_READ)
 
 int gfsi_master_load_service_add(struct gfs_master *m, struct gfs_err *err)
 {
@@ -339,6 +356,9 @@ int gfsi_master_load_service_add(struct gfs_master *m, struct gfs_err *err)
         {"StartLoad", on_start_load},
         {"GetLoads", on_get_loads},
         {"StopLoad", on_stop_load},
+        {"Pin", on_pin},
+        {"SetTtl", on_set_ttl},
+        {"GetPolicies", on_get_policies},
         {NULL, NULL},
     };
 

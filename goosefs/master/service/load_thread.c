@@ -18,6 +18,7 @@
 #define IDLE      (1 * GFS_NS_PER_S) /* until a new leader finds the loads that it has */
 #define LOOK_MS   500                /* between two looks at the workers */
 #define SETTLE_MS 5000 /* until a new leader has heard of all workers: they report each second */
+#define PINS_MS   1000 /* between two looks at the pins */
 #define SCAN_MS   (INT64_C(3600) * 1000) /* to forget old loads */
 
 void gfsi_load_wake(struct gfsi_master_loads *loads, bool scan)
@@ -30,6 +31,11 @@ void gfsi_load_wake(struct gfsi_master_loads *loads, bool scan)
 bool gfsi_master_loads_run(const struct gfsi_master_loads *loads)
 {
     return atomic_load(&loads->running);
+}
+
+uint64_t gfsi_master_loads_spared_from(const struct gfsi_master_loads *loads)
+{
+    return atomic_load(&loads->spared_from);
 }
 
 /* ---- workers -------------------------------------------------------------------------------- */
@@ -130,7 +136,7 @@ static void meet(struct gfsi_master_loads *loads, Goosefs__V1__LoadInfo *info)
     pthread_mutex_lock(&loads->mutex);
     job = gfsi_load_job_find(loads, info->id);
     pthread_mutex_unlock(&loads->mutex);
-    if (job == NULL) {
+    if (job == NULL || job->info->spares != info->spares) { /* the scan drops an earlier run */
         gfsi_load_job_add(loads, info);
         return;
     }
@@ -215,9 +221,13 @@ static bool finish(struct gfsi_load_job *job)
     int rc = gfsi_master_view_open(loads->m->ns, &view, NULL);
 
     rc = rc != 0 ? rc : gfsi_load_record_get(view, job->info->id, &before);
-    if (rc == 0 && before->state == GOOSEFS__V1__LOAD_STATE__LOAD_RUNNING) {
+    if (rc == 0 && before->state == GOOSEFS__V1__LOAD_STATE__LOAD_RUNNING &&
+        before->spares == job->info->spares) {
         pthread_mutex_lock(&loads->mutex);
         rc = gfsi_load_job_describe(job, view, &arena, &info);
+        if (gfsi_load_has_seen_all(&job->rules)) { /* what is still pinned has its mark */
+            info.spared_from = info.spares;
+        }
         pthread_mutex_unlock(&loads->mutex);
         gfsi_master_view_close(view);
         view = NULL;
@@ -271,6 +281,7 @@ static bool leads(struct gfsi_master_loads *loads, int64_t now_ms)
     gfsi_load_parts_free(loads->parts);
     loads->parts = info.term != 0 ? gfsi_load_parts_new(info.term) : NULL;
     loads->term = loads->parts != NULL ? info.term : 0;
+    atomic_store(&loads->spared_from, 0);
     loads->since_ms = now_ms;
     loads->looked_ms = now_ms - LOOK_MS;
     loads->scan = true;
@@ -303,6 +314,11 @@ static bool take_turn(struct gfsi_master_loads *loads)
     bool scans;
 
     if (leads(loads, now_ms)) {
+        if (now_ms - loads->since_ms >= SETTLE_MS && now_ms - loads->pinned_ms >= PINS_MS) {
+            loads->pinned_ms = now_ms;
+            gfsi_load_pinned_turn(loads);
+        }
+
         pthread_mutex_lock(&loads->mutex);
         scans = loads->scan || now_ms - loads->scanned_ms > SCAN_MS;
         loads->scan = false;

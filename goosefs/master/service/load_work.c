@@ -74,6 +74,7 @@ static int give(struct work *w)
         goosefs__v1__load_part__init(&rows[i]);
         rows[i].id = parts[i]->id;
         rows[i].load = parts[i]->file->job->number;
+        rows[i].spares = parts[i]->file->job->info->spares;
         rows[i].offset = parts[i]->offset;
         rows[i].length = parts[i]->length;
         rows[i].ticket.len = parts[i]->ticket_len;

@@ -43,6 +43,7 @@ static int beat(struct gfs_master *m, uint64_t host, const Goosefs__V1__WorkerHe
     }
 
     response->loads = gfsi_master_loads_run(m->loads);
+    response->spared_from = gfsi_master_loads_spared_from(m->loads);
     response->mounts_epoch = state.mounts_epoch;
     response->next_mount_id = (uint32_t)state.next_mount_id;
     response->mounts_changed = state.mounts_epoch > q->mounts_epoch;

@@ -116,6 +116,9 @@ const char *gfs_client_master(const struct gfs_client *client, size_t i);
     X(start_load, load_master, StartLoad, LEADER)                                                  \
     X(get_loads, load_master, GetLoads, LEADER)                                                    \
     X(stop_load, load_master, StopLoad, LEADER)                                                    \
+    X(pin, load_master, Pin, LEADER_SLOW)                                                          \
+    X(set_ttl, load_master, SetTtl, LEADER)                                                        \
+    X(get_policies, load_master, GetPolicies, READ)                                                \
     X(get_master_info, meta_master, GetMasterInfo, ANY)                                            \
     X(get_quorum_info, meta_master, GetQuorumInfo, LEADER)                                         \
     X(transfer_leadership, meta_master, TransferLeadership, LEADER_ONCE)                           \

@@ -14,6 +14,9 @@
 extern "C" {
 #endif
 
+/* The id of the load that keeps pinned files at their places. */
+#define GFS_LOAD_PINNED "pinned"
+
 /* The finaliser of MurmurHash3 (Appleby): every input bit reaches every output bit. */
 static inline uint64_t gfs_placement_mix(uint64_t x)
 {
