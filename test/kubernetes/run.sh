@@ -5,6 +5,7 @@ cd "$(dirname "$0")/../.."
 . script/lib/common.sh
 . script/lib/mirror.sh
 . script/lib/bucket.sh
+. script/lib/goosefs_clients.sh
 . test/kubernetes/binaries.sh
 . test/kubernetes/lib.sh
 . test/kubernetes/readers.sh
@@ -14,12 +15,12 @@ done
 
 # The cases share one shell: of two functions with one name the last one would run for both.
 twice=$(sed -nE 's/^([a-z0-9_]+)\(\).*/\1/p' test/kubernetes/*.sh test/kubernetes/cases/*.sh script/lib/common.sh \
-    script/lib/mirror.sh script/lib/bucket.sh | sort | uniq -d)
+    script/lib/mirror.sh script/lib/bucket.sh script/lib/goosefs_clients.sh | sort | uniq -d)
 [ -z "$twice" ] || { echo "run.sh: defined more than once:" $twice >&2; exit 2; }
 
 # In this order: readers of the first go on through the next ones, the walk-throughs begin empty.
 CASES=(document certificates policies faults reboot upgrade apiserver node lost objects scaling affinity toleration sharing root clients demand
-    tenants bucket claims writes loads samples references webhook backup migrate)
+    tenants bucket claims writes sdk loads samples references webhook backup migrate)
 
 LIMIT=$((${GFS_KUBERNETES_MINUTES:-1440} * 60))
 

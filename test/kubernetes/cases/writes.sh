@@ -3,7 +3,7 @@
 
 WRITES=(writes w) # the bucket, and the directory in it
 
-# writable_dataset MODE: the bucket as data set "writes", with two workers.
+# writable_dataset MODE [MORE_OF_THE_RUNTIME]: the bucket as data set "writes", with two workers.
 writable_dataset() {
     k apply -f - <<YAML
 apiVersion: data.fluid.io/v1alpha1
@@ -19,7 +19,8 @@ spec:
         - {name: fs.s3a.access.key, valueFrom: {secretKeyRef: {name: bucket, key: id}}}
         - {name: fs.s3a.secret.key, valueFrom: {secretKeyRef: {name: bucket, key: secret}}}
 YAML
-    runtime writes 2 SSD /mnt/disk1 1Gi "  master: {replicas: 3}"
+    runtime writes 2 SSD /mnt/disk1 1Gi "  master: {replicas: 3}
+${2:-}"
 }
 
 # writer_yaml NAME NODE [READ_ONLY] [SECURITY_CONTEXT]; NODE "": the scheduler chooses.
