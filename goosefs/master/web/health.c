@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include <gfs/client/placement.h>
+
 #define BEHIND      20000                  /* journal entries */
 #define SLOW_MS     1000                   /* a block from an origin, on average; 100 are usual */
 #define LOADS_MS    (INT64_C(3600) * 1000) /* a load that failed longer ago is no news */
@@ -195,8 +197,15 @@ static void jobs(struct health *h)
         const char *state = str(load, "state");
         const char *path = json_string_value(json_array_get(json_object_get(load, "paths"), 0));
 
-        if (strcmp(state, "FAILED") == 0 &&
-            num(h->all, "timeMs") - num(load, "endedMs") < LOADS_MS) {
+        if (strcmp(state, "FAILED") != 0) {
+            continue;
+        }
+        if (strcmp(str(load, "id"), GFS_LOAD_PINNED) == 0) {
+            find(h, WARNING,
+                 "The masters try again each minute. goosefs fs load --progress pinned names what "
+                 "is missing.",
+                 "Not all that is pinned is cached: %s", str(load, "error"));
+        } else if (num(h->all, "timeMs") - num(load, "endedMs") < LOADS_MS) {
             find(h, WARNING,
                  "Start it again when the reason is gone. goosefs fs load --progress names what it "
                  "lacks.",

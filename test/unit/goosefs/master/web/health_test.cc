@@ -130,6 +130,13 @@ TEST_F(HealthTest, ACacheIsTooSmallIfItForgetsWhatIsRead)
     EXPECT_TRUE(Has(Health(), "The cache is too small for what is read: 75 %")) << Health();
 }
 
+TEST_F(HealthTest, PinsThatAreNotCachedAreNoLoadOfAnybody)
+{
+    Change(
+        R"({"loads": [{"id": "pinned", "paths": ["/a", "/b"], "state": "FAILED", "error": "why"}]})");
+    EXPECT_EQ(Health(), "warning: Not all that is pinned is cached: why");
+}
+
 TEST_F(HealthTest, AFailedLoadIsNewsForAnHour)
 {
     Change(
