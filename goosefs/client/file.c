@@ -104,8 +104,8 @@ size_t gfsi_client_file_candidates(const struct gfsi_client_workers *workers, ui
                                    uint64_t extent, struct gfsi_client_worker **out)
 {
     uint32_t order[GFSI_CANDIDATES_MAX];
-    const size_t n =
-        gfs_placement_order(workers->ids, workers->n, inode_id, extent, order, GFSI_CANDIDATES_MAX);
+    const size_t n = gfs_placement_order(workers->ids, workers->n_placed, inode_id, extent, order,
+                                         GFSI_CANDIDATES_MAX);
     gfs_placement_spread(order, n, workers->copies, workers->client, inode_id, extent);
     const int64_t now = gfs_clock_mono();
     bool suspect[GFSI_CANDIDATES_MAX];

@@ -129,7 +129,8 @@ static size_t find_sockets(const struct gfsi_client_workers *workers, uint64_t i
 {
     struct gfsi_client_worker *order[GFSI_CANDIDATES_MAX];
     const size_t first = gfsi_client_file_candidates(workers, inode_id, extent, order);
-    const size_t all = first + (workers->n < LOOKED_AT_MAX ? workers->n : LOOKED_AT_MAX);
+    const size_t all =
+        first + (workers->n_placed < LOOKED_AT_MAX ? workers->n_placed : LOOKED_AT_MAX);
     size_t n = 0;
     for (size_t i = 0; i < all; i++) {
         struct gfsi_client_worker *worker = i < first ? order[i] : workers->list[i - first];

@@ -93,6 +93,27 @@ static struct gfsi_client_worker *same_or_new(const struct gfs_client *client,
     return worker_new(client, info);
 }
 
+static void list_add(struct gfsi_client_workers *workers, const struct gfs_client *client,
+                     const struct gfsi_client_workers *present,
+                     const Goosefs__V1__ListWorkersResponse *response, bool decommissioned)
+{
+    for (size_t i = 0; i < response->n_workers && workers->n < GFS_CLIENT_WORKERS_MAX; i++) {
+        const Goosefs__V1__WorkerInfo *info = response->workers[i];
+        struct gfsi_client_worker *worker = info->live &&
+                                                    (info->decommissioned != 0) == decommissioned &&
+                                                    info->data_address[0] != '\0'
+                                                ? same_or_new(client, present, info)
+                                                : NULL;
+        if (worker != NULL) {
+            workers->ids[workers->n] = worker->id;
+            workers->list[workers->n++] = worker;
+            for (size_t t = 0; t < info->n_tiers; t++) {
+                workers->capacity += info->tiers[t]->capacity;
+            }
+        }
+    }
+}
+
 static struct gfsi_client_workers *list_make(const struct gfs_client *client,
                                              const struct gfsi_client_workers *present,
                                              const Goosefs__V1__ListWorkersResponse *response)
@@ -104,18 +125,10 @@ static struct gfsi_client_workers *list_make(const struct gfs_client *client,
     workers->refs = 1;
     workers->copies = client->copies;
     workers->client = client->number;
-    for (size_t i = 0; i < response->n_workers && workers->n < GFS_CLIENT_WORKERS_MAX; i++) {
-        const Goosefs__V1__WorkerInfo *info = response->workers[i];
-        struct gfsi_client_worker *worker =
-            info->live && info->data_address[0] != '\0' ? same_or_new(client, present, info) : NULL;
-        if (worker != NULL) {
-            workers->ids[workers->n] = worker->id;
-            workers->list[workers->n++] = worker;
-            for (size_t t = 0; t < info->n_tiers; t++) {
-                workers->capacity += info->tiers[t]->capacity;
-            }
-        }
-    }
+    list_add(workers, client, present, response, false);
+    const size_t staying = workers->n;
+    list_add(workers, client, present, response, true);
+    workers->n_placed = staying > 0 ? staying : workers->n; /* reads go on while any worker lives */
     return workers;
 }
 

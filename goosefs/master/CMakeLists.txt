@@ -29,7 +29,8 @@ gfs_component(master
             follow/access.c follow/conflict.c follow/copies.c follow/follow.c follow/follow_step.c follow/late.c
             follow/late_dirs.c follow/lockers.c follow/quota.c follow/rest.c follow/silent.c follow/step_make.c follow/step_tree.c
             follow/steps.c follow/uploads.c follow/write_id.c follow/writers.c follow/look.c follow/pauses.c
-            follow/copied.c follow/moved.c follow/waits.c follow/abandoned.c
+            follow/copied.c follow/moved.c follow/waits.c follow/abandoned.c follow/decommission.c
+            service/decommission_service.c service/mount_amend.c
             origin/ahead.c origin/away.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
             quorum/callbacks.c quorum/founding.c quorum/identity.c quorum/journal.c quorum/link.c
             quorum/members.c quorum/propose.c quorum/rejoin.c quorum/space.c quorum/ticket_key.c
@@ -75,6 +76,7 @@ gfs_test(master_test
             registry/cachemap_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc
             service/change_service_test.cc service/crowd_test.cc service/fs_service_test.cc service/permit_test.cc
             service/load_service_test.cc service/load_pinned_test.cc service/ttl_test.cc
+            service/decommission_service_test.cc service/mount_amend_test.cc
             service/worker_service_test.cc service/write_service_test.cc rights_test.cc
     DEPS gfs_master gfs_master_ns gfs_worker gfs_data_proto gfs_sdk_model gfs_ticket gfs_raft_node gfs_rpc_tls gfs_pki gfs_http
          gfs_proto_goosefs gfs_proto_sdk gfs_ufs

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "follow/decommission_priv.h"
 #include "namespace/ns_priv.h"
 #include "registry/registry_priv.h"
 #include "service/lease_priv.h"
@@ -29,14 +30,28 @@ static int64_t silent_masters(const struct raft_node_info *info)
     return n;
 }
 
+/* A decommissioned worker is expected to stop. */
+static size_t count_lost(struct gfs_master *m)
+{
+    Goosefs__V1__ListWorkersResponse *list = gfsi_master_list_workers(m, NULL);
+    size_t n = 0;
+
+    for (size_t i = 0; list != NULL && i < list->n_workers; i++) {
+        n += !list->workers[i]->live && !list->workers[i]->decommissioned ? 1 : 0;
+    }
+
+    goosefs__v1__list_workers_response__free_unpacked(list, NULL);
+    return n;
+}
+
 void gfsi_master_counters_refresh(struct gfs_master *m)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct raft_node_info info;
     struct gfsi_lease_stats leases;
     size_t live;
-    size_t known = gfsi_master_registry_count(m->registry, gfs_clock_mono() / GFS_NS_PER_MS, &live);
 
+    gfsi_master_registry_count(m->registry, gfs_clock_mono() / GFS_NS_PER_MS, &live);
     gfsi_master_leases_stats(m->leases, &leases);
     gfs_metric_set(m->count.lease_sessions, (int64_t)leases.sessions);
     gfs_metric_set(m->count.leases, (int64_t)leases.leases);
@@ -51,7 +66,7 @@ void gfsi_master_counters_refresh(struct gfs_master *m)
     gfs_metric_set(m->count.silent, silent_masters(&info));
     gfs_metric_set(m->count.certificate_end, gfs_rpc_identity_end(m->identity));
     gfs_metric_set(m->count.workers_live, (int64_t)live);
-    gfs_metric_set(m->count.workers_lost, (int64_t)(known - live));
+    gfs_metric_set(m->count.workers_lost, (int64_t)count_lost(m));
     if (gfsi_master_view_open(m->ns, &view, NULL) == 0) {
         gfs_metric_set(m->count.inodes, (int64_t)gfsi_master_view_inodes(view));
         gfs_metric_set(m->count.mounts, (int64_t)gfsi_master_view_mounts(view));

@@ -161,6 +161,8 @@ int gfs_master_new(const struct gfs_master_opts *opts, struct gfs_master **out, 
 
     pthread_mutex_init(&m->mutex, NULL);
     pthread_mutex_init(&m->key_mutex, NULL);
+    pthread_mutex_init(&m->decommission_mutex, NULL);
+    pthread_mutex_init(&m->amend_mutex, NULL);
     gfs_cond_init(&m->changed);
     atomic_init(&m->stopping, false);
     atomic_init(&m->making_key, false);
@@ -461,6 +463,8 @@ struct gfs_master *gfs_master_free(struct gfs_master *m)
     pthread_cond_destroy(&m->changed);
     pthread_mutex_destroy(&m->mutex);
     pthread_mutex_destroy(&m->key_mutex);
+    pthread_mutex_destroy(&m->decommission_mutex);
+    pthread_mutex_destroy(&m->amend_mutex);
     free(m);
     return NULL;
 }

@@ -63,7 +63,7 @@ static void learn(struct gfsi_sdk_workers *w, const Goosefs__V1__ListWorkersResp
     atomic_init(&live->refs, 1);
     live->n = 0;
     for (size_t i = 0; i < list->n_workers; i++) {
-        if (serves(list->workers[i])) {
+        if (serves(list->workers[i]) && !list->workers[i]->decommissioned) {
             live->ids[live->n++] = list->workers[i]->id;
         }
     }

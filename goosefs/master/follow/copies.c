@@ -6,7 +6,10 @@
  *       +--------------------------------------------+--- failed, or a worker of it is lost -------+
  *
  * A worker copies one file after the other, and not as fast as it can, so this can't take much of a network. What is lost with this leader, the
- * next one finds again. */
+ * next one finds again.
+ *
+ * The same files are handed over when one of their workers is decommissioned: the new worker takes its place in the mark.
+ * That needs no knowledge of silent workers, so a new leader begins with it at once. */
 #include "follow/copies_priv.h"
 
 #include <inttypes.h>
@@ -17,6 +20,7 @@
 #include <gfs/base/str.h>
 #include <gfs/ticket/ticket.h>
 
+#include "follow/decommission_priv.h"
 #include "follow/writers_priv.h"
 #include "quorum/quorum_priv.h"
 #include "registry/placement_priv.h"
@@ -25,6 +29,7 @@
 #define GONE     (INT64_C(20) * 1000) /* ms; a worker that is started anew is back by then */
 #define EACH     5000                 /* ms between two searches */
 #define REST     (INT64_C(30) * 1000)
+#define SOON     1000 /* ms after a hand-over: its rest, and the next search */
 #define LOOK_MAX 2000 /* marks in one go */
 #define EACH_MAX 64   /* that one worker has to copy */
 
@@ -104,6 +109,61 @@ static bool stays(struct gfsi_master_follow *f, uint64_t inode_id,
     return at->kept || (step != NULL && step->state == GFSI_STEP_PAUSES);
 }
 
+/* Begins a copy to a worker that is none of the n `workers`, if there is a place for it. These have room for one more. */
+static bool begin(struct gfsi_master_follow *f, const workers_list *list,
+                  const struct gfsi_master_holders *at, uint64_t *workers, size_t n,
+                  struct gfsi_master_copy *copy)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    struct gfsi_master_copy *place = find_place(f);
+
+    if (place == NULL || !stays(f, copy->inode_id, at) || find_copy(f, at->writer) != NULL ||
+        gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==
+            0 ||
+        is_busy(f, workers[n - 1])) {
+        return false;
+    }
+
+    copy->state = GFSI_COPY_RUNS;
+    copy->writer = at->writer;
+    copy->to = workers[n - 1];
+    find_address(list, copy);
+    *place = *copy;
+    return true;
+}
+
+/* Begins to hand a file over, if it needs a decommissioned worker. Its live workers take turns as the source: one of them
+ * may have lost the bytes. */
+static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                      const workers_list *list, const struct gfsi_master_inode *inode,
+                      const struct gfsi_master_holders *at)
+{
+    struct gfsi_master_copy copy = {.inode_id = inode->id};
+    uint64_t workers[GFSI_HOLDERS_MAX + 1];
+    int64_t now_ms = gfsi_master_now_ms();
+    size_t turn = (size_t)(now_ms / REST);
+
+    for (size_t i = 0; i < at->n; i++) {
+        uint64_t worker = at->workers[(i + turn) % at->n];
+
+        workers[i] = worker;
+        copy.replaces = gfsi_master_is_decommissioned(view, worker) ? worker : copy.replaces;
+        copy.from =
+            gfsi_master_placement_is_live(f->m->placement, worker, now_ms) ? worker : copy.from;
+    }
+
+    if (copy.replaces == 0 || copy.from == 0 ||
+        gfsi_master_has_enough_staying(f->m, view, inode, at) ||
+        !begin(f, list, at, workers, at->n, &copy)) {
+        return false;
+    }
+
+    gfs_info(GFSI_LOG, "a written file leaves a decommissioned worker",
+             "inode=%" PRIu64 " bytes=%" PRIu64 " worker=%016" PRIx64 " to=%016" PRIx64, inode->id,
+             inode->length, copy.replaces, copy.to);
+    return true;
+}
+
 /* Begins the copy of a file that has lost a worker, if there is a place for it. */
 static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                  const workers_list *list, uint64_t inode_id)
@@ -111,7 +171,7 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     uint64_t workers[GFSI_HOLDERS_MAX + 1];
     struct gfsi_master_inode inode;
     struct gfsi_master_holders at;
-    struct gfsi_master_copy *place;
+    struct gfsi_master_copy copy = {.inode_id = inode_id};
     size_t n;
 
     if (gfsi_master_view_holders(view, inode_id, &at) != 0 || at.n == 0 ||
@@ -120,30 +180,22 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         return;
     }
 
+    /* A new leader has to hear of all workers before it takes one for lost. */
+    if (hand_over(f, view, list, &inode, &at) || gfsi_master_now_ms() - f->begins_ms < GONE) {
+        return;
+    }
+
     n = find_present(f, &at, workers);
     if (n == 0 || n >= gfsi_master_copies_of(f->m, view, inode.mount_id)) {
         return;
     }
 
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-
-    place = find_place(f);
-    if (place == NULL || !stays(f, inode_id, &at) || find_copy(f, at.writer) != NULL ||
-        gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==
-            0 ||
-        is_busy(f, workers[n - 1])) {
-        return;
+    copy.from = workers[0];
+    if (begin(f, list, &at, workers, n, &copy)) {
+        gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
+                 "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode_id,
+                 inode.length, copy.from, copy.to);
     }
-
-    *place = (struct gfsi_master_copy){.state = GFSI_COPY_RUNS,
-                                       .inode_id = inode_id,
-                                       .writer = at.writer,
-                                       .from = workers[0],
-                                       .to = workers[n - 1]};
-    find_address(list, place);
-    gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
-             "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode_id,
-             inode.length, place->from, place->to);
 }
 
 static void search(struct gfsi_master_follow *f, const workers_list *list)
@@ -166,41 +218,82 @@ static void search(struct gfsi_master_follow *f, const workers_list *list)
 
 /* ---- the end of copies ---------------------------------------------------------------------- */
 
-/* A worker that is back with its copy while another one was made: then the new one is too many. */
+/* The workers of a file with the one that has copied it. 0: the copy is too many. A lost worker may be back with its own,
+ * or a decommissioned one takes part again. */
+static size_t find_holders(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                           const struct gfsi_master_copy *copy, uint64_t out[GFSI_HOLDERS_MAX])
+{
+    struct gfsi_master_inode inode;
+    struct gfsi_master_holders at;
+    bool found = false;
+    size_t n;
+
+    if (gfsi_master_view_inode(view, copy->inode_id, &inode) != 0 ||
+        gfsi_master_view_holders(view, copy->inode_id, &at) != 0 ||
+        gfsi_master_is_decommissioned(view, copy->to)) {
+        return 0;
+    }
+
+    if (copy->replaces != 0) {
+        for (size_t i = 0; i < at.n; i++) {
+            found = found || at.workers[i] == copy->replaces;
+            out[i] = at.workers[i] == copy->replaces ? copy->to : at.workers[i];
+        }
+
+        return found && gfsi_master_is_decommissioned(view, copy->replaces) ? at.n : 0;
+    }
+
+    n = find_present(f, &at, out);
+    if (n == 0 || n >= gfsi_master_copies_of(f->m, view, inode.mount_id)) {
+        return 0;
+    }
+
+    out[n] = copy->to;
+    return n + 1;
+}
+
+/* A worker may have many files to hand over, so their places are not kept for long. */
+static void hurry(struct gfsi_master_follow *f, uint64_t writer)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    struct gfsi_master_copy *copy = find_copy(f, writer);
+    int64_t soon_ms = gfsi_master_now_ms() + SOON;
+
+    if (copy != NULL) {
+        copy->rests_ms = soon_ms;
+    }
+
+    f->copies_ms = f->copies_ms < soon_ms ? f->copies_ms : soon_ms;
+}
+
 static void record(struct gfsi_master_follow *f, const struct gfsi_master_copy *copy)
 {
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     Goosefs__V1__HoldersEntry holders = GOOSEFS__V1__HOLDERS_ENTRY__INIT;
     uint64_t workers[GFSI_HOLDERS_MAX];
     struct gfsi_master_view *view = NULL;
-    struct gfsi_master_inode inode;
-    struct gfsi_master_holders at;
-    size_t want = 0;
-    size_t n = 0;
+    size_t n;
 
     if (gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
         return;
     }
 
-    if (gfsi_master_view_inode(view, copy->inode_id, &inode) == 0 &&
-        gfsi_master_view_holders(view, copy->inode_id, &at) == 0) {
-        want = gfsi_master_copies_of(f->m, view, inode.mount_id);
-        n = find_present(f, &at, workers);
-    }
-
+    n = find_holders(f, view, copy, workers);
     gfsi_master_view_close(view); /* the journal waits for views */
-    if (n == 0 || n >= want) {
+    if (n == 0) {
         return;
     }
 
-    workers[n++] = copy->to;
     holders.inode_id = copy->inode_id;
     holders.writer = copy->writer;
     holders.workers = workers;
     holders.n_workers = n;
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_HOLDERS;
     entry.holders = &holders;
-    (void)gfsi_master_propose(f->m, &entry, NULL, NULL); /* else it is copied again */
+    /* After a failure it is copied again. */
+    if (gfsi_master_propose(f->m, &entry, NULL, NULL) == 0 && copy->replaces != 0) {
+        hurry(f, copy->writer);
+    }
 }
 
 /* The next one that is to be recorded, which rests from now on. Others whose worker is lost, or whose rest is over,
@@ -235,11 +328,6 @@ void gfsi_master_copies_turn(struct gfsi_master_follow *f)
 {
     struct gfsi_master_copy copy;
     workers_list *list;
-
-    /* A new leader has to hear of all workers first. */
-    if (gfsi_master_now_ms() - f->begins_ms < GONE) {
-        return;
-    }
 
     while (next_done(f, &copy)) {
         record(f, &copy);

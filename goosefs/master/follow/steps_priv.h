@@ -45,6 +45,7 @@ struct gfsi_master_copy {
     uint64_t writer;
     uint64_t from;
     uint64_t to;
+    uint64_t replaces; /* a decommissioned worker, whose place `to` takes; 0: one was lost */
     char address[GFSI_ADDRESS_MAX + 1]; /* of `from` */
     bool proves;                        /* `from` can prove who it is */
     int64_t rests_ms;

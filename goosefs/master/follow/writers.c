@@ -119,6 +119,25 @@ static struct row *find(struct gfsi_master_writers *w, uint64_t inode_id)
     return NULL;
 }
 
+void gfsi_master_writers_each(struct gfsi_master_writers *w, uint64_t term,
+                              void (*each)(void *arg, const struct gfsi_master_writer *writer),
+                              void *arg)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    int64_t now_ms = gfsi_master_now_ms();
+    const struct row *row;
+
+    enter_term(w, term);
+    for (size_t i = 0; i < BUCKETS; i++) {
+        LIST_FOREACH(row, &w->buckets[i], next)
+        {
+            if (now_ms - row->writer.heard_ms <= gfsi_master_writer_patience(&row->writer)) {
+                each(arg, &row->writer);
+            }
+        }
+    }
+}
+
 bool gfsi_master_writers_get(struct gfsi_master_writers *w, uint64_t term, uint64_t inode_id,
                              struct gfsi_master_writer *out)
 {

@@ -67,6 +67,11 @@ void gfsi_master_writers_free(struct gfsi_master_writers *w); /* NULL is fine */
 bool gfsi_master_writers_get(struct gfsi_master_writers *w, uint64_t term, uint64_t inode_id,
                              struct gfsi_master_writer *out);
 
+/* Calls `each` for all writers that are not silent, under the table's mutex. */
+void gfsi_master_writers_each(struct gfsi_master_writers *w, uint64_t term,
+                              void (*each)(void *arg, const struct gfsi_master_writer *writer),
+                              void *arg);
+
 /* Whether this leader is so new that a writer which it has not heard of may be one of the leader before. */
 bool gfsi_master_writers_is_new(struct gfsi_master_writers *w, uint64_t term);
 

@@ -231,15 +231,15 @@ static int unmount_below(struct gfsi_master_view *tx, const struct gfsi_master_i
 }
 
 /* Whether the origin lacks something that clients have changed: it would be lost. */
-static int is_behind(struct gfsi_master_view *tx, uint32_t mount_id)
+int gfsi_master_view_is_behind(struct gfsi_master_view *view, uint32_t mount_id)
 {
     MDB_val key;
     MDB_val rec;
-    int rc = gfsi_master_view_first_of(tx, GFSI_T_TODO, mount_id, &key, &rec);
+    int rc = gfsi_master_view_first_of(view, GFSI_T_TODO, mount_id, &key, &rec);
 
-    return rc != 0
-               ? rc
-               : gfsi_master_view_first_of(tx, GFSI_T_TODO, GFSI_TODO_KEPT | mount_id, &key, &rec);
+    return rc != 0 ? rc
+                   : gfsi_master_view_first_of(view, GFSI_T_TODO, GFSI_TODO_KEPT | mount_id, &key,
+                                               &rec);
 }
 
 int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx, const char *path)
@@ -261,7 +261,7 @@ int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx, const char *path)
     /* Mounts below "/" outlive the root's; elsewhere the directory they are in would go. */
     mount_id = place.dir.mount_id;
     rc = at_root ? 0 : gfsi_master_tx_has_mount_below(tx, place.dir.id);
-    rc = rc != 0 ? rc : is_behind(tx, mount_id);
+    rc = rc != 0 ? rc : gfsi_master_view_is_behind(tx, mount_id);
     if (rc != 0) {
         return rc < 0 ? rc : GFS_EPRECONDITION;
     }

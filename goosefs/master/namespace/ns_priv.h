@@ -122,6 +122,8 @@ struct gfsi_master_mount {
     bool writable; /* false for mounts from before there was a choice, too */
     bool for_all;  /* ... and who may read a file of the origin may write it */
     bool shared;
+    bool given_writable; /* as its entry had them: these two hold again when read_only ends */
+    bool given_for_all;
     uint64_t inode_id;
     const char *path;
     const char *uri;
@@ -416,6 +418,8 @@ struct gfsi_master_todo {
     uint64_t inode_id;
 };
 int gfsi_master_view_next_todo(struct gfsi_master_view *view, struct gfsi_master_todo *at);
+/* 1: the origin of this mount lacks a change, or a file is being written there. 0, or an error. */
+int gfsi_master_view_is_behind(struct gfsi_master_view *view, uint32_t mount_id);
 
 /* What a directory has left at its old place, and nobody has deleted yet. */
 struct gfsi_master_left {

@@ -287,6 +287,8 @@ int gfsi_master_mount_decode(const MDB_val *rec, struct gfsi_master_mount *out)
         .shared = (get32(r + 4) & 2) != 0,
         .writable = (get32(r + 4) & 5) == 4,
         .for_all = (get32(r + 4) & 13) == 12,
+        .given_writable = (get32(r + 4) & 4) != 0,
+        .given_for_all = (get32(r + 4) & 8) != 0,
         .inode_id = get64(r + 12),
         .n_props = get32(r + 8),
     };

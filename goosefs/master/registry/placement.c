@@ -22,6 +22,7 @@ struct place {
     int64_t beat_ms;
     int64_t failed_ms; /* when a client could not reach it */
     bool leaving;
+    bool decommissioned;
     bool full; /* its quota or its disk, which may be the smaller one */
 };
 
@@ -107,6 +108,7 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
                             .free = worker->has_room && worker->room < room ? worker->room : room,
                             .beat_ms = now_ms,
                             .leaving = worker->leaving != 0,
+                            .decommissioned = worker->decommissioned != 0,
                             .full = worker->has_room && worker->room < ROOM_MIN};
 }
 
@@ -117,6 +119,17 @@ void gfsi_master_placement_failed(struct gfsi_master_placement *p, uint64_t work
 
     if (place != NULL) {
         place->failed_ms = now_ms;
+    }
+}
+
+void gfsi_master_placement_decommission(struct gfsi_master_placement *p, uint64_t worker,
+                                        bool decommissioned)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+    struct place *place = find(p, worker);
+
+    if (place != NULL) {
+        place->decommissioned = decommissioned;
     }
 }
 
@@ -145,6 +158,25 @@ static bool has(const uint64_t *workers, size_t n, uint64_t worker)
     }
 
     return false;
+}
+
+static bool can_be_added(const struct gfsi_master_placement *p, const struct place *place,
+                         const uint64_t *workers, size_t n, int64_t now_ms)
+{
+    return is_live(p, place, now_ms) && !place->decommissioned && !has(workers, n, place->worker);
+}
+
+size_t gfsi_master_placement_others(struct gfsi_master_placement *p, const uint64_t *workers,
+                                    size_t n, int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+    size_t others = 0;
+
+    for (size_t i = 0; i < p->n; i++) {
+        others += can_be_added(p, &p->v[i], workers, n, now_ms) ? 1 : 0;
+    }
+
+    return others;
 }
 
 /* How good a worker's host is: for the first copy the writer's, then any that has none yet. */
@@ -186,7 +218,7 @@ size_t gfsi_master_placement_choose(struct gfsi_master_placement *p, uint64_t ho
             struct place *place = &p->v[i];
             bool good = is_good_host(p, place, host, workers, *n);
 
-            if (is_live(p, place, now_ms) && !has(workers, *n, place->worker) &&
+            if (can_be_added(p, place, workers, *n, now_ms) &&
                 (best == NULL || is_better(place, good, best, best_good, now_ms))) {
                 best = place;
                 best_good = good;

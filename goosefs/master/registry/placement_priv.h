@@ -28,6 +28,14 @@ bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t wor
 bool gfsi_master_placement_heard(struct gfsi_master_placement *p, uint64_t worker,
                                  int64_t since_ms);
 
+/* A decommissioned worker is never chosen. Its next heartbeat replaces this by WorkerInfo.decommissioned. */
+void gfsi_master_placement_decommission(struct gfsi_master_placement *p, uint64_t worker,
+                                        bool decommissioned);
+
+/* How many workers can be chosen, besides these. */
+size_t gfsi_master_placement_others(struct gfsi_master_placement *p, const uint64_t *workers,
+                                    size_t n, int64_t now_ms);
+
 /* A client could not reach a worker. Until its next heartbeat it is chosen last. */
 void gfsi_master_placement_failed(struct gfsi_master_placement *p, uint64_t worker, int64_t now_ms);
 

@@ -10,6 +10,7 @@
 #include <gfs/base/str.h>
 #include <gfs/client/placement.h>
 
+#include "follow/decommission_priv.h"
 #include "follow/follow_priv.h"
 #include "quorum/quorum_priv.h"
 #include "service/load_job_priv.h"
@@ -91,12 +92,29 @@ static void count_workers(struct gfsi_load_job *job)
     job->workers = n;
 }
 
+/* Leaves out those that are decommissioned, as readers do. Returns how many remain. */
+static size_t keep_staying(struct gfsi_master_view *view, struct gfsi_load_worker *workers,
+                           size_t n)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (!gfsi_master_is_decommissioned(view, workers[i].id)) {
+            workers[kept++] = workers[i];
+        }
+    }
+
+    return kept;
+}
+
 static void look_at_workers(struct gfsi_master_loads *loads, int64_t now_ms)
 {
     struct gfsi_load_cluster *cluster = &loads->cluster;
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_load_job *job;
 
-    if (now_ms - loads->looked_ms < LOOK_MS) {
+    if (now_ms - loads->looked_ms < LOOK_MS ||
+        gfsi_master_view_open(loads->m->ns, &view, NULL) != 0) {
         return;
     }
 
@@ -106,6 +124,7 @@ static void look_at_workers(struct gfsi_master_loads *loads, int64_t now_ms)
     *cluster = (struct gfsi_load_cluster){.settled = now_ms - loads->since_ms >= SETTLE_MS};
     cluster->workers = gfsi_master_registry_load_workers(
         loads->m->registry, gfs_clock_mono() / GFS_NS_PER_MS, loads->workers);
+    cluster->workers = keep_staying(view, loads->workers, cluster->workers);
     for (size_t i = 0; i < cluster->workers; i++) {
         loads->ids[i] = loads->workers[i].id;
         cluster->capacity += loads->workers[i].capacity;

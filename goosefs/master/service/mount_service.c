@@ -148,6 +148,16 @@ static int list_origin(struct gfs_master *m, const Goosefs__V1__MountEntry *moun
     return rc == 0 ? 0 : gfs_err_wrap(err, rc, "mount %s", mount->path);
 }
 
+int gfsi_master_mount_try(struct gfs_master *m, const Goosefs__V1__MountEntry *mount,
+                          struct gfs_err *err)
+{
+    struct gfs_ufs_listing *listing = NULL;
+    int rc = list_origin(m, mount, &listing, err);
+
+    gfs_ufs_listing_free(listing);
+    return rc;
+}
+
 /* Without a listing the loader asks for it, and nobody waits. When anything fails, the first access lists
  * again. */
 static void apply_listing(struct gfs_master *m, int64_t mount_id, int64_t time_ms, uint64_t since,
@@ -245,6 +255,10 @@ int gfsi_master_run_mount(struct gfsi_master_request *r, struct gfs_err *err)
     if (gfs_path_normalize(q->path, path, sizeof(path)) != 0) {
         return gfs_err_set(err, GFS_EINVAL, "mount point '%.256s' is not an absolute path",
                            q->path);
+    }
+
+    if (q->amend) {
+        return gfsi_master_mount_amend(r, path, err);
     }
 
     mount.path = path;

@@ -249,5 +249,12 @@ int gfsi_master_run_load_metadata(struct gfsi_master_request *r, struct gfs_err 
 int gfsi_master_run_mount(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *err);
+int gfsi_master_run_decommission(struct gfsi_master_request *r, struct gfs_err *err);
+
+/* mount_amend.c: a MountRequest with `amend`, for this normalised path. */
+int gfsi_master_mount_amend(struct gfsi_master_request *r, const char *path, struct gfs_err *err);
+/* mount_service.c: whether the origin can be listed with these options. Blocks. */
+int gfsi_master_mount_try(struct gfs_master *m, const Goosefs__V1__MountEntry *mount,
+                          struct gfs_err *err);
 
 #endif

@@ -4,6 +4,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/ticket/proof.h>
 
+#include "follow/decommission_priv.h"
 #include "follow/follow_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
@@ -22,6 +23,7 @@ static int beat(struct gfs_master *m, uint64_t host, const Goosefs__V1__WorkerHe
                 Goosefs__V1__WorkerHeartbeatResponse *response)
 {
     struct gfsi_master_state state;
+    Goosefs__V1__WorkerInfo worker;
     int rc = gfsi_master_registry_beat(m->registry, q, mono_ms(), arena, response);
 
     if (rc != 0) {
@@ -35,7 +37,9 @@ static int beat(struct gfs_master *m, uint64_t host, const Goosefs__V1__WorkerHe
     }
 
     gfsi_master_view_state(view, &state);
-    gfsi_master_placement_beat(m->placement, q->worker, host, gfsi_master_now_ms());
+    worker = *q->worker;
+    worker.decommissioned = gfsi_master_is_decommissioned(view, worker.id);
+    gfsi_master_placement_beat(m->placement, &worker, host, gfsi_master_now_ms());
     rc = gfsi_master_follow_uploads(m->follow, view, q, arena, response);
     rc = rc != 0 ? rc : gfsi_master_follow_drops(m->follow, view, q, arena, response);
     if (rc != 0) {
@@ -88,7 +92,7 @@ static void on_list_workers(struct gfs_rpc_call *call, const ProtobufCMessage *r
 {
     struct gfs_master *m = user;
     struct gfs_proof proof;
-    Goosefs__V1__ListWorkersResponse *list = gfsi_master_registry_list(m->registry, mono_ms());
+    Goosefs__V1__ListWorkersResponse *list = gfsi_master_list_workers(m, NULL);
 
     (void)request;
     if (list == NULL) {
@@ -174,6 +178,7 @@ static int run_free(struct gfsi_master_request *r, struct gfs_err *err)
 }
 
 GFSI_METHOD(free, run_free, GFSI_CHANGE)
+GFSI_METHOD(decommission, gfsi_master_run_decommission, GFSI_CHANGE)
 
 static int run_report_upload(struct gfsi_master_request *r, struct gfs_err *err)
 {
@@ -234,6 +239,7 @@ int gfsi_master_worker_service_add(struct gfs_master *m, struct gfs_err *err)
         {"Heartbeat", on_heartbeat},
         {"ListWorkers", on_list_workers},
         {"Free", on_free},
+        {"Decommission", on_decommission},
         {"PinVersion", gfsi_master_on_pin_version},
         {"ReportUpload", on_report_upload},
         {"FindCached", on_find_cached},

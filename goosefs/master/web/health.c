@@ -92,12 +92,13 @@ static void workers(struct health *h)
 {
     const json_t *list = json_object_get(h->all, "workers");
     const json_t *worker;
-    size_t live = 0, i;
+    size_t live = 0, staying = 0, i;
 
     json_array_foreach(list, i, worker)
     {
         live += is(worker, "live");
-        if (!is(worker, "live")) {
+        staying += is(worker, "live") && !is(worker, "decommissioned");
+        if (!is(worker, "live") && !is(worker, "decommissioned")) {
             find(h, WARNING,
                  "Look at its pod or process. What only it had cached is read from the origin "
                  "again.",
@@ -106,6 +107,10 @@ static void workers(struct health *h)
     }
     if (live == 0) {
         find(h, ERROR, "Start one: without a worker no file can be read.", "No worker lives.");
+    } else if (staying == 0) {
+        find(h, ERROR,
+             "Start another one, or use goosefs fsadmin enableWorker: no file can be written.",
+             "All live workers are decommissioned.");
     }
 }
 

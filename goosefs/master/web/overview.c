@@ -9,6 +9,7 @@
 #include <gfs/base/str.h>
 #include <gfs/base/version.h>
 
+#include "follow/decommission_priv.h"
 #include "namespace/ns_priv.h"
 #include "origin/loader_priv.h"
 #include "quorum/quorum_priv.h"
@@ -105,10 +106,10 @@ static json_t *failing(const Goosefs__V1__WorkerInfo *w)
     return list;
 }
 
-static json_t *workers(struct gfsi_master_web *web)
+static json_t *workers(struct gfsi_master_web *web, struct gfsi_master_view *view)
 {
     const int64_t now_ms = gfs_clock_mono() / GFS_NS_PER_MS;
-    Goosefs__V1__ListWorkersResponse *all = gfsi_master_registry_list(web->m->registry, now_ms);
+    Goosefs__V1__ListWorkersResponse *all = gfsi_master_list_workers(web->m, view);
     json_t *list = all == NULL ? NULL : json_array();
 
     for (size_t i = 0; all != NULL && i < all->n_workers; i++) {
@@ -117,10 +118,11 @@ static json_t *workers(struct gfsi_master_web *web)
 
         gfsi_history_worker_rates(web->history, now_ms, w->id, &r);
         json_array_append_new(
-            list, json_pack("{s:o,s:o,s:b,s:I,s:o,s:I,s:o,s:o,s:o}", "host", text(w->host),
+            list, json_pack("{s:o,s:o,s:b,s:b,s:I,s:o,s:I,s:o,s:o,s:o}", "host", text(w->host),
                             "dataAddress", text(w->data_address), "live", w->live ? 1 : 0,
-                            "lastHeartbeatMs", (json_int_t)w->heartbeat_age_ms, "tiers", tiers(w),
-                            "cachedFiles", (json_int_t)w->cached_files, "version", text(w->version),
+                            "decommissioned", w->decommissioned ? 1 : 0, "lastHeartbeatMs",
+                            (json_int_t)w->heartbeat_age_ms, "tiers", tiers(w), "cachedFiles",
+                            (json_int_t)w->cached_files, "version", text(w->version),
                             "failingMounts", failing(w), "perSecond", rates(&r)));
     }
 
@@ -275,7 +277,7 @@ json_t *gfsi_master_overview(struct gfsi_master_web *web)
         (json_int_t)raft.term, "commitIndex", (json_int_t)raft.commit_index, "appliedIndex",
         (json_int_t)raft.applied_index, "paths", (json_int_t)gfsi_master_view_inodes(view),
         "startTimeMs", (json_int_t)m->start_ms, "version", gfs_version(), "clusterId",
-        text(m->cluster), "masters", masters(m, &raft), "workers", workers(web), "clients",
+        text(m->cluster), "masters", masters(m, &raft), "workers", workers(web, view), "clients",
         clients(web), "mounts", mounts(web, view), "loads", all_loads, "unsaved", all_unsaved,
         "perSecond", cluster_rates(web), "events", gfsi_events_json(web->events));
     if (root != NULL) {

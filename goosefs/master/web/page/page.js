@@ -151,13 +151,14 @@ function tile(title, value, more) {
 function overviewPart() {
   const now = overview.perSecond, room = tiers();
   const live = overview.workers.filter(worker => worker.live).length;
+  const lost = overview.workers.filter(worker => !worker.live && !worker.decommissioned).length;
   return [health(),
     el("div", { class: "tiles" },
       tile("Read", speed(now.readBytes), speed(overview.mounts.reduce((sum, mount) => sum + mount.origin.bytes, 0)) + " from the origins"),
       tile("Found in the cache", percent(now.hitRatio), "of the last minute"),
       tile("A read takes", ms(now.readMs), now.errors > 0 ? now.errors.toFixed(1) + " errors/s" : "no errors"),
       tile("Cache", percent(room.capacity > 0 ? room.used / room.capacity : -1), size(room.used) + " of " + size(room.capacity)),
-      tile("Workers", String(live), overview.workers.length > live ? overview.workers.length - live + " lost" : "all there"),
+      tile("Workers", String(live), lost > 0 ? lost + " lost" : "all there"),
       tile("Clients", String(overview.clients.all), "mounts")),
     el("div", { class: "head" }, el("h2", {}, "The last hours"), ranges()), historyCharts(), mountsPart(), masters()];
 }
@@ -172,7 +173,8 @@ function masters() {
 function workersPart() {
   return [card(el("h2", {}, "Workers"), table(["Worker", "State", "Cache", "#Read", "#In the cache", "#Evicted", "#Files"],
     overview.workers.map(worker => el("tr", {},
-      el("td", {}, worker.host), el("td", {}, worker.live ? worker.failingMounts.length > 0 ? state("error", "can't read an origin")
+      el("td", {}, worker.host), el("td", {}, worker.decommissioned ? worker.live ? "decommissioned, still runs" : "decommissioned, stopped"
+        : worker.live ? worker.failingMounts.length > 0 ? state("error", "can't read an origin")
         : state("ok", "works") : state("error", "lost since " + time(worker.lastHeartbeatMs / 1000))),
       el("td", {}, worker.tiers.map(tier => el("div", {}, tier.alias + " ", bar(tier.used, tier.capacity), " of " + size(tier.capacity)))),
       number(speed(worker.perSecond.cachedBytes + worker.perSecond.missedBytes)), number(percent(worker.perSecond.hitRatio)),

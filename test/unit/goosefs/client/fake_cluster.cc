@@ -234,6 +234,7 @@ void FakeMaster::ListWorkers(gfs_rpc_call *call, const ProtobufCMessage *, void 
             Goosefs__V1__WorkerInfo info = GOOSEFS__V1__WORKER_INFO__INIT;
             info.id = worker->id();
             info.live = worker->live;
+            info.decommissioned = self->cluster_->decommissioned.count(info.id) != 0;
             info.local_socket = worker->local_socket.data();
             info.proves = worker->proves;
             infos.push_back(info);

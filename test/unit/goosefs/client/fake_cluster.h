@@ -49,6 +49,7 @@ struct FakeCluster {
     bool follower_reads = true;
     std::vector<std::string> addresses;
     std::vector<FakeWorker *> workers;
+    std::set<uint64_t> decommissioned;
     std::set<std::string> operations; // ids of mounts applied
     int mounts_applied = 0;
     gfs_rpc_identity *identity = nullptr; // of the masters that start next; null: plain text

@@ -133,6 +133,22 @@ TEST_F(FileTest, ExtentsGoWhereTheyArePlaced)
     }
 }
 
+TEST_F(FileTest, ADecommissionedWorkerGetsNoExtent)
+{
+    cluster_.decommissioned = {Owner(0)->id()};
+    Open();
+    ASSERT_EQ(Read(10, 0), 10);
+    EXPECT_EQ(Owner(0)->requests, 0);
+    EXPECT_EQ(Owner(0, 1)->requests, 1);
+}
+
+TEST_F(FileTest, DecommissionedWorkersServeWhenNoOtherLives)
+{
+    cluster_.decommissioned = {11, 22, 33};
+    Open();
+    EXPECT_EQ(Read(10, 0), 10) << err_.text;
+}
+
 TEST_F(FileTest, TheNextWorkerServesForOneThatIsDown)
 {
     Open();

@@ -130,6 +130,7 @@ const char *gfs_client_master(const struct gfs_client *client, size_t i);
     X(backup, meta_master, Backup, ANY)                                                            \
     X(list_workers, worker_master, ListWorkers, ANY)                                               \
     X(free_data, worker_master, Free, LEADER)                                                      \
+    X(decommission, worker_master, Decommission, LEADER)                                           \
     X(find_block, worker_master, FindBlock, READ)
 
 enum gfs_client_method {

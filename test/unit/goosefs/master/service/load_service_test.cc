@@ -34,6 +34,24 @@ TEST_F(LoadService, copies_are_on_as_many_workers)
     EXPECT_EQ(Cached(), 41500u);
 }
 
+TEST_F(LoadService, a_decommissioned_worker_gets_no_part)
+{
+    Goosefs__V1__DecommissionRequest q = GOOSEFS__V1__DECOMMISSION_REQUEST__INIT;
+    uint64_t id = Add(2).id;
+
+    q.workers = &id;
+    q.n_workers = 1;
+    q.begin = true;
+    const Reply reply = OnLeader([&](Caller &c) {
+        return c.Call(goosefs__v1__worker_master__descriptor, "Decommission", &q.base);
+    });
+    ASSERT_EQ(reply.code, 0) << reply.text;
+    ASSERT_EQ(Start("a", {{"/m"}}).code, 0);
+    EXPECT_EQ(Load(Finish("a"))->state, GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE);
+    EXPECT_EQ(workers[1].fetched, 20500u);
+    EXPECT_EQ(workers[2].fetched, 0u);
+}
+
 TEST_F(LoadService, a_file_below_several_of_its_paths_counts_once)
 {
     ASSERT_EQ(Start("a", {{"/m"}}).code, 0);

@@ -112,6 +112,17 @@ TEST_F(HealthTest, ErrorsComeBeforeWarnings)
     EXPECT_EQ(Health(), "warning: Worker w1 is lost.");
 }
 
+TEST_F(HealthTest, ADecommissionedWorkerIsNotLost)
+{
+    const std::string well = Health();
+
+    Change(R"({"workers": [{"host": "w1", "live": true},
+        {"host": "w2", "live": false, "decommissioned": true}]})");
+    EXPECT_EQ(Health(), well);
+    Change(R"({"workers": [{"host": "w1", "live": true, "decommissioned": true}]})");
+    EXPECT_TRUE(Has(Health(), "error: All live workers are decommissioned."));
+}
+
 TEST_F(HealthTest, WhatWorkersAndOriginsSayIsPassedOn)
 {
     Change(R"({"workers": [{"host": "w1", "live": true, "failingMounts":

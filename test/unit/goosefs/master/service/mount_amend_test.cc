@@ -1,0 +1,128 @@
+// A mount gets some other options, and keeps the rest.
+#include "unit/goosefs/master/follow/follow_fixture.h"
+
+using namespace gfs_test;
+
+namespace
+{
+
+using Options = std::map<std::string, std::string>;
+
+const std::string kType = "goosefs.user.file.writetype.default";
+const std::string kCopies = "goosefs.user.file.replication.durable";
+
+class Amend : public Follow
+{
+  protected:
+    void SetUp() override
+    {
+        origin.Write("old", "12345");
+        cluster.StartAll([](gfs_master_opts &o) { o.quota = 1000; });
+        ASSERT_NO_FATAL_FAILURE(Mount("/m", false, true));
+        PassHandOver();
+        dir = Node("/m");
+        Beat(1);
+    }
+    Reply Ask(Goosefs__V1__MountRequest q, std::string path = "/m")
+    {
+        q.path = path.data();
+        q.amend = true;
+        return OnLeader("Mount", &q.base);
+    }
+    int SetReadOnly(bool read_only, const std::string &path = "/m")
+    {
+        Goosefs__V1__MountRequest q = GOOSEFS__V1__MOUNT_REQUEST__INIT;
+        q.has_read_only = true;
+        q.read_only = read_only;
+        return Ask(q, path).code;
+    }
+    Reply Set(std::string key, std::string value)
+    {
+        Goosefs__V1__MountRequest q = GOOSEFS__V1__MOUNT_REQUEST__INIT;
+        Goosefs__V1__KeyValue option = GOOSEFS__V1__KEY_VALUE__INIT;
+        Goosefs__V1__KeyValue *options[] = {&option};
+        option.key = key.data();
+        option.value = value.data();
+        q.properties = options;
+        q.n_properties = 1;
+        return Ask(q);
+    }
+    // As workers get them.
+    Options Properties()
+    {
+        const Reply beat = Beat(1);
+        const auto *mount = beat.As<Goosefs__V1__WorkerHeartbeatResponse>()->mounts[0];
+        Options all;
+        for (size_t i = 0; i < mount->n_properties; i++) {
+            all[mount->properties[i]->key] = mount->properties[i]->value;
+        }
+        return all;
+    }
+    uint64_t QuotaUsed()
+    {
+        return cluster.At(1).Info().As<Goosefs__V1__GetMasterInfoResponse>()->quota_used;
+    }
+};
+
+TEST_F(Amend, properties_that_are_not_named_stay)
+{
+    ASSERT_EQ(Set(kType, "MUST_CACHE").code, 0);
+    const Reply reply = Set(kCopies, "3");
+    ASSERT_EQ(reply.code, 0) << reply.text;
+    EXPECT_EQ(reply.As<Goosefs__V1__MountResponse>()->mount->n_properties, 0u);
+    ASSERT_EQ(SetReadOnly(true), 0);
+    ASSERT_EQ(Set(kCopies, "1").code, 0);
+    EXPECT_EQ(Properties(), (Options{{kType, "MUST_CACHE"}, {kCopies, "1"}}));
+    EXPECT_EQ(edit.MakeDirectory(dir, "d").code, GFS_EROFS);
+
+    EXPECT_NE(Set(kType, "SOMETIMES").code, 0);
+    ASSERT_EQ(Set(kCopies, "").code, 0);
+    EXPECT_EQ(Properties(), (Options{{kType, "MUST_CACHE"}}));
+}
+
+TEST_F(Amend, a_mount_is_as_before_when_read_only_ends)
+{
+    EXPECT_EQ(QuotaUsed(), 5u);
+    ASSERT_EQ(SetReadOnly(true), 0);
+    EXPECT_EQ(edit.Create(dir, "x", 7).code, GFS_EROFS);
+    EXPECT_EQ(QuotaUsed(), 0u);
+
+    ASSERT_EQ(SetReadOnly(false), 0);
+    EXPECT_EQ(QuotaUsed(), 5u);
+    EXPECT_EQ(Stat("/m").As<Goosefs__V1__GetStatusResponse>()->info->mode & 0777, 0777u);
+    EXPECT_EQ(edit.Create(dir, "x", 7).code, 0);
+}
+
+TEST_F(Amend, a_mount_stays_writable_until_its_origin_has_everything)
+{
+    const Reply made = edit.Create(dir, "x", 7);
+    const auto *created = made.As<Goosefs__V1__CreateResponse>();
+    EXPECT_EQ(SetReadOnly(true), GFS_EPRECONDITION);
+
+    contents[created->write->writer] = "hello";
+    ASSERT_EQ(
+        edit.WriteProgress(created->info->id, created->write->writer, {.length = 5, .closes = true})
+            .code,
+        0);
+    EXPECT_EQ(SetReadOnly(true), GFS_EPRECONDITION);
+    EXPECT_TRUE(Eventually([&] {
+        Upload(1);
+        return SetReadOnly(true) == 0;
+    }));
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(Amend, a_writer_that_still_copies_its_file_keeps_the_mount_writable)
+{
+    ASSERT_EQ(edit.OpenWrite(Node("/m/old"), 7).code, 0);
+    EXPECT_EQ(SetReadOnly(true), GFS_EPRECONDITION);
+}
+
+TEST_F(Amend, a_mount_for_reading_does_not_become_writable)
+{
+    ASSERT_NO_FATAL_FAILURE(Mount("/r", true));
+    EXPECT_EQ(SetReadOnly(false, "/r"), GFS_EPRECONDITION);
+    EXPECT_EQ(SetReadOnly(true, "/m/old"), GFS_EINVAL);
+}
+
+} // namespace
