@@ -119,6 +119,22 @@ static void print_table(FILE *out, const Goosefs__V1__ListWorkersResponse *list,
     }
 }
 
+/* Below the table, whose columns scripts parse. */
+static void print_decommissioned(FILE *out, const Goosefs__V1__ListWorkersResponse *list)
+{
+    const char *head = "\nDecommissioned workers:\n";
+
+    for (size_t i = 0; i < list->n_workers; i++) {
+        const Goosefs__V1__WorkerInfo *w = list->workers[i];
+
+        if (w->decommissioned) {
+            fprintf(out, "%s    %s (%s): %s\n", head, w->host, w->data_address,
+                    w->live ? "still runs" : "stopped");
+            head = "";
+        }
+    }
+}
+
 json_t *gfsi_cli_workers_json(const Goosefs__V1__ListWorkersResponse *list)
 {
     json_t *rows = json_array();
@@ -134,9 +150,11 @@ json_t *gfsi_cli_workers_json(const Goosefs__V1__ListWorkersResponse *list)
                                  (json_int_t)w->tiers[k]->used));
         }
         json_array_append_new(
-            rows, json_pack("{s:o,s:b,s:I,s:o,s:o}", "host", gfsi_cli_json_text(w->host), "live",
-                            w->live != 0, "lastHeartbeatMs", (json_int_t)w->heartbeat_age_ms,
-                            "version", gfsi_cli_json_text(w->version), "tiers", tiers));
+            rows, json_pack("{s:o,s:o,s:b,s:b,s:I,s:o,s:o}", "host", gfsi_cli_json_text(w->host),
+                            "dataAddress", gfsi_cli_json_text(w->data_address), "live",
+                            w->live != 0, "decommissioned", w->decommissioned != 0,
+                            "lastHeartbeatMs", (json_int_t)w->heartbeat_age_ms, "version",
+                            gfsi_cli_json_text(w->version), "tiers", tiers));
     }
     return rows;
 }
@@ -169,6 +187,7 @@ int gfsi_cli_report_capacity(struct gfs_command *cmd)
     gfsi_cli_tiers_print(cmd->out, &all);
     fprintf(cmd->out, "    Used Percentage: %u%%\n    Free Percentage: %u%%\n\n", used, 100 - used);
     print_table(cmd->out, list, &all);
+    print_decommissioned(cmd->out, list);
     return 0;
 }
 

@@ -241,6 +241,8 @@ int gfsi_cli_run_chown(struct gfs_command *cmd);
 int gfsi_cli_run_chgrp(struct gfs_command *cmd);
 int gfsi_cli_run_mount(struct gfs_command *cmd); /* fs_mount.c */
 int gfsi_cli_run_unmount(struct gfs_command *cmd);
+int gfsi_cli_run_update_mount(struct gfs_command *cmd);
+int gfsi_cli_run_ufs(struct gfs_command *cmd);
 int gfsi_cli_print_mounts(struct gfs_command *cmd);
 void gfsi_cli_hide_user(char *uri); /* "http://USER:PASSWORD@HOST/": asterisks up to the '@' */
 int gfsi_cli_run_persist(struct gfs_command *cmd); /* fs_persist.c */
@@ -274,6 +276,9 @@ int gfsi_cli_run_journal(struct gfs_command *cmd);        /* journal.c */
 int gfsi_cli_run_report(struct gfs_command *cmd);         /* report.c */
 int gfsi_cli_run_collect(struct gfs_command *cmd);        /* collect.c */
 int gfsi_cli_run_doctor(struct gfs_command *cmd);         /* doctor.c */
+int gfsi_cli_run_metrics(struct gfs_command *cmd);        /* report.c */
+int gfsi_cli_run_decommission(struct gfs_command *cmd);   /* decommission.c */
+int gfsi_cli_run_enable_worker(struct gfs_command *cmd);
 /* Headings of docs/operations.md that it names; NULL behind the last. */
 const char *gfsi_cli_doctor_heading(size_t i);
 int gfsi_cli_run_fuse_stat(struct gfs_command *cmd); /* fuse_stat.c */

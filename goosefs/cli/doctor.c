@@ -210,16 +210,17 @@ static void check_masters(struct doctor *d, const struct gfsi_cli_cluster *c)
 
 /* ---- workers -------------------------------------------------------------------------------- */
 
-/* One that has said that it leaves is not missing. */
+/* One that has said that it leaves, or is decommissioned, is not missing. */
 static void check_workers(struct doctor *d, const struct gfsi_cli_cluster *c)
 {
-    size_t live = 0;
+    size_t live = 0, staying = 0;
 
     for (size_t i = 0; i < c->workers->n_workers; i++) {
         const Goosefs__V1__WorkerInfo *w = c->workers->workers[i];
 
         live += w->live;
-        if (!w->live && !w->leaving) {
+        staying += w->live && !w->decommissioned;
+        if (!w->live && !w->leaving && !w->decommissioned) {
             found(d, WORKER, c->workers_ms - w->heartbeat_age_ms, "worker %s is silent", w->host);
         }
         if (w->live && w->kept_s != 0) {
@@ -229,6 +230,8 @@ static void check_workers(struct doctor *d, const struct gfsi_cli_cluster *c)
     }
     if (live == 0) {
         found(d, WORKER, 0, "no worker is there: nothing can be read");
+    } else if (staying == 0) {
+        found(d, WORKER, 0, "all live workers are decommissioned: nothing can be written");
     }
 }
 

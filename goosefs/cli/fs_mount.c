@@ -1,4 +1,4 @@
-/* mount, unmount and the list of mounts. */
+/* mount, unmount, changes of a mount, and the list of mounts. */
 #include "cli_priv.h"
 
 #include <stdlib.h>
@@ -155,7 +155,7 @@ int gfsi_cli_run_mount(struct gfs_command *cmd)
         request.path = path;
         request.ufs_uri = (char *)(uintptr_t)cmd->operands[1];
         request.read_only = gfs_cfg_bool(cmd->cfg, "readonly");
-        request.writable = !request.read_only && !is_web(request.ufs_uri);
+        request.writable = !is_web(request.ufs_uri); /* holds whenever it is not read-only */
         request.shared = gfs_cfg_bool(cmd->cfg, "shared");
         request.n_properties = properties.n;
         request.properties = properties.pointers;
@@ -189,4 +189,115 @@ int gfsi_cli_run_unmount(struct gfs_command *cmd)
         fprintf(cmd->out, "Unmounted %s\n", path);
     }
     return gfsi_cli_path_error(cmd, rc, path);
+}
+
+/* ---- updateMount, fsadmin ufs --------------------------------------------------------------- */
+
+#define NOT_FOR_EVER                                                                               \
+    "If a Dataset or `goosefs up` has made this mount, its own options come back when the "        \
+    "controller or `up` starts again, or the Dataset's mount changes. Make a lasting change "      \
+    "there.\n"
+
+/* The masters merge the options: values of properties never leave them. */
+static int amend(struct gfs_command *cmd, char *path, Goosefs__V1__MountRequest *request)
+{
+    Goosefs__V1__MountResponse *answer gfsi_auto_answer = NULL;
+    struct gfsi_cli_operation operation;
+
+    request->path = path;
+    request->amend = true;
+    request->operation_id = gfsi_cli_new_operation(&operation);
+
+    const int rc = gfs_client_mount(gfsi_cli_client(cmd), request, &answer, 0, &cmd->error);
+
+    request->operation_id = (ProtobufCBinaryData){0, NULL};
+    if (rc == 0 && answer->mount != NULL) {
+        fprintf(cmd->out, "Updated mount point options at %s (%sread-only, %sshared)\n", path,
+                answer->mount->writable ? "not " : "", answer->mount->shared ? "" : "not ");
+    }
+    return rc;
+}
+
+int gfsi_cli_run_update_mount(struct gfs_command *cmd)
+{
+    Goosefs__V1__MountRequest request = GOOSEFS__V1__MOUNT_REQUEST__INIT;
+    struct properties properties = {0};
+    char path[GFSI_CLI_PATH_MAX];
+    int rc = gfsi_cli_path(cmd, 0, path);
+
+    rc = rc != 0 ? rc : take_options(cmd, &properties);
+    request.has_read_only = gfs_cfg_is_set(cmd->cfg, "readonly");
+    request.read_only = gfs_cfg_bool(cmd->cfg, "readonly");
+    request.has_shared = gfs_cfg_is_set(cmd->cfg, "shared");
+    request.shared = gfs_cfg_bool(cmd->cfg, "shared");
+    request.n_properties = properties.n;
+    request.properties = properties.pointers;
+    if (rc == 0 && !request.has_read_only && !request.has_shared && properties.n == 0) {
+        rc = gfs_cfg_misuse(cmd, "nothing to change: give --readonly, --shared or --option");
+    }
+    rc = rc != 0 ? rc : amend(cmd, path, &request);
+    if (rc == 0) {
+        fputs(NOT_FOR_EVER, cmd->err);
+    }
+    for (size_t i = 0; i < OPTIONS_MAX; i++) {
+        free(properties.copies[i]);
+    }
+    return rc;
+}
+
+/* Whether a mount's origin is `root`, or lies below it. */
+static bool is_of_origin(const char *uri, const char *root)
+{
+    size_t len = strlen(root);
+
+    while (len > 0 && root[len - 1] == '/') {
+        len--;
+    }
+    return root[0] != '\0' && strncmp(uri, root, len) == 0 && (uri[len] == '\0' || uri[len] == '/');
+}
+
+static int take_mode(struct gfs_command *cmd, Goosefs__V1__MountRequest *request)
+{
+    const char *mode = gfs_cfg_str(cmd->cfg, "mode");
+
+    if (strcmp(mode, "noAccess") == 0) {
+        return gfs_err_set(&cmd->error, GFS_EUNSUPPORTED,
+                           "there is no mode noAccess: 'fs unmount' ends all access to an origin. "
+                           "For its maintenance, use --mode readOnly and 'fs load': what is cached "
+                           "is served while the origin is away");
+    }
+    request->has_read_only = true;
+    request->read_only = strcmp(mode, "readOnly") == 0;
+    return request->read_only || strcmp(mode, "readWrite") == 0
+               ? 0
+               : gfs_cfg_misuse(cmd, "--mode: expected readOnly or readWrite");
+}
+
+int gfsi_cli_run_ufs(struct gfs_command *cmd)
+{
+    const Goosefs__V1__ListMountsRequest all = GOOSEFS__V1__LIST_MOUNTS_REQUEST__INIT;
+    Goosefs__V1__ListMountsResponse *list gfsi_auto_answer = NULL;
+    Goosefs__V1__MountRequest request = GOOSEFS__V1__MOUNT_REQUEST__INIT;
+    size_t changed = 0;
+    int rc = take_mode(cmd, &request);
+
+    rc = rc != 0 ? rc : gfs_client_list_mounts(gfsi_cli_client(cmd), &all, &list, 0, &cmd->error);
+    for (size_t i = 0; rc == 0 && i < list->n_mounts; i++) {
+        char *uri = list->mounts[i]->ufs_uri;
+        const bool named = is_of_origin(uri, cmd->operands[0]);
+
+        gfsi_cli_hide_user(uri); /* as `report ufs` prints it */
+        if (named || is_of_origin(uri, cmd->operands[0])) {
+            rc = amend(cmd, list->mounts[i]->path, &request);
+            changed += rc == 0 ? 1 : 0;
+        }
+    }
+    if (changed > 0) {
+        fputs(NOT_FOR_EVER, cmd->err);
+    }
+    /* The operand may have a password in it: not repeated. */
+    return rc != 0 || changed > 0
+               ? rc
+               : gfs_err_set(&cmd->error, GFS_ENOENT,
+                             "no mount has this origin: 'fsadmin report ufs' shows the origins");
 }

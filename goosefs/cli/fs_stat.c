@@ -21,7 +21,7 @@ static uint64_t place_of(const Goosefs__V1__ListWorkersResponse *list, uint64_t 
     const uint64_t weight = gfs_placement_weight(worker_id, inode_id, extent);
     uint64_t before = 0;
     for (size_t i = 0; i < list->n_workers; i++) {
-        before += list->workers[i]->live &&
+        before += list->workers[i]->live && !list->workers[i]->decommissioned &&
                   gfs_placement_weight(list->workers[i]->id, inode_id, extent) > weight;
     }
     return before;

@@ -25,23 +25,10 @@ static const struct {
      "'getConf goosefs.user.file.metadata.sync.interval' shows how often "
      "names are compared with their origin"},
     {"fs", "setfacl", "there are modes, and no lists: use 'fs chmod', 'fs chown' and 'fs chgrp'"},
-    {"fs", "updateMount",
-     "'fs unmount' and 'fs mount' with the new options; on Kubernetes, change "
-     "the Dataset's mounts"},
-    {"fsadmin", "decommissionWorker",
-     "stop the worker: it tells the masters that it leaves, and "
-     "ends what it sends. Run 'fs persist /' before"},
-    {"fsadmin", "enableWorker", "a worker that is started takes part by itself"},
-    {"fsadmin", "metrics",
-     "counters are never cleared: 'fsadmin report metrics' and /metrics of "
-     "the web ports show them"},
     {"fsadmin", "pathConf",
      "give the properties to the mount: 'fs mount --option', or `options` of "
      "the Dataset's mount"},
     {"fsadmin", "statelock", "masters have no such lock: backups and checkpoints stop nobody"},
-    {"fsadmin", "ufs",
-     "'fsadmin report ufs' shows the origins; 'fs mount --readonly' and "
-     "`readOnly` of the Dataset's mount keep one from being changed"},
     {"fsadmin", "updateConf", "change the properties file, and restart the program"},
     {"", "collectInfo", "use 'fsadmin collectInfo'"},
     {"", "collectLogs", "use 'fsadmin collectInfo'"},

@@ -63,14 +63,14 @@ static void print_summary_head(struct gfs_command *cmd,
 
 static void print_workers(struct gfs_command *cmd, const Goosefs__V1__ListWorkersResponse *list)
 {
-    size_t live = 0;
+    size_t live = 0, lost = 0;
     for (size_t i = 0; i < list->n_workers; i++) {
         live += list->workers[i]->live ? 1 : 0;
+        lost += !list->workers[i]->live && !list->workers[i]->decommissioned ? 1 : 0;
     }
     struct gfsi_cli_tiers tiers;
     gfsi_cli_tiers_sum(&tiers, list);
-    fprintf(cmd->out, "    Live Workers: %zu\n    Lost Workers: %zu\n", live,
-            list->n_workers - live);
+    fprintf(cmd->out, "    Live Workers: %zu\n    Lost Workers: %zu\n", live, lost);
     gfsi_cli_tiers_print(cmd->out, &tiers);
     char size[32];
     fprintf(cmd->out, "    Free Capacity: %s\n",
@@ -213,6 +213,20 @@ static int report_metrics(struct gfs_command *cmd)
     }
     json_decref(values);
     return 0;
+}
+
+int gfsi_cli_run_metrics(struct gfs_command *cmd)
+{
+    if (cmd->n_operands == 0) {
+        return report_metrics(cmd);
+    }
+    if (strcmp(cmd->operands[0], "clear") != 0) {
+        return gfs_cfg_misuse(cmd, "expected 'clear' or nothing, not '%.32s'", cmd->operands[0]);
+    }
+    return gfs_err_set(&cmd->error, GFS_EUNSUPPORTED,
+                       "counters are never cleared: Prometheus computes rates from them, and takes "
+                       "one that falls for a restart. Use increase() or rate() there, or subtract "
+                       "two readings of /metrics");
 }
 
 int gfsi_cli_run_report(struct gfs_command *cmd)

@@ -107,6 +107,29 @@ static const struct gfs_cfg_option mount_options[] = {
     FORMAT,
     END,
 };
+static const struct gfs_cfg_option update_mount_options[] = {
+    SWITCH("readonly", "nothing may be written through it; --readonly=false ends that"),
+    SWITCH("shared", "every user may read it; --shared=false ends that"),
+    VALUE("option", "K=V", "property of the origin; K= removes it; may be repeated"),
+    END,
+};
+static const struct gfs_cfg_option ufs_options[] = {
+    VALUE("mode", "MODE", "readOnly or readWrite"),
+    END,
+};
+#define ADDRESSES                                                                                  \
+    VALUE("addresses", "HOST[:PORT],...",                                                          \
+          "as `report capacity` names them; without a port, all of that host")
+static const struct gfs_cfg_option enable_options[] = {ADDRESSES, END};
+static const struct gfs_cfg_option decommission_options[] = {
+    ADDRESSES,
+    {.flag = "wait",
+     .type = GFS_CFG_DURATION,
+     .default_value = "5m",
+     .metavar = "TIME",
+     .help = "give up waiting after this; -1: never. The masters go on"},
+    END,
+};
 static const struct gfs_cfg_option load_metadata_options[] = {
     SWITCH("-R", "directories below too"),
     SWITCH("-F", "also what is loaded and fresh"),
@@ -310,6 +333,8 @@ const struct gfs_cfg_verb gfsi_cli_verbs[] = {
     {"fs", "unmount", "PATH", "remove a mount", NULL, gfsi_cli_run_unmount},
     {"fs", "unpin", "PATH...", "let what was pinned be evicted again", NULL, gfsi_cli_run_unpin},
     {"fs", "unsetTtl", "PATH...", "take a time to live back", NULL, gfsi_cli_run_unset_ttl},
+    {"fs", "updateMount", "PATH", "change options of a mount; the others stay",
+     update_mount_options, gfsi_cli_run_update_mount},
 
     {"fsadmin", NULL, NULL, "the cluster", NULL, NULL},
     {"fsadmin", "backup", "PATH", "copy mounts and names to a file, for masters that begin anew",
@@ -317,17 +342,26 @@ const struct gfs_cfg_verb gfsi_cli_verbs[] = {
     {"fsadmin", "collectInfo", "PATH",
      "pack what a report of a bug needs, without secrets, to a file.tar.gz or into a directory",
      collect_options, gfsi_cli_run_collect},
+    {"fsadmin", "decommissionWorker", NULL,
+     "move written files off workers; exit 0 when these can be stopped", decommission_options,
+     gfsi_cli_run_decommission},
     {"fsadmin", "doctor", "[configuration|storage]",
      "find frequent problems; exit 0 if there is none, 1 if there is one", format_options,
      gfsi_cli_run_doctor},
+    {"fsadmin", "enableWorker", NULL, "let decommissioned workers take part again", enable_options,
+     gfsi_cli_run_enable_worker},
     {"fsadmin", "getBlockInfo", "ID", "length and workers of a block, and its file", NULL,
      gfsi_cli_run_block_info},
     {"fsadmin", "help", "[COMMAND]", "what there is, or how one command is used", NULL,
      gfsi_cli_run_help},
     {"fsadmin", "journal", "checkpoint|quorum [info|elect|add-learner|promote|remove|found]",
      "the masters' Raft group", quorum_options, gfsi_cli_run_master_journal},
+    {"fsadmin", "metrics", "[clear]", "the same as `report metrics`; counters are never cleared",
+     format_options, gfsi_cli_run_metrics},
     {"fsadmin", "report", "[summary|capacity|ufs|metrics]", "state of the cluster", format_options,
      gfsi_cli_run_report},
+    {"fsadmin", "ufs", "ORIGIN", "make the mounts of an origin read-only, or writable again",
+     ufs_options, gfsi_cli_run_ufs},
 
     {"fluid", NULL, NULL, "pods of a CacheRuntime, for Fluid's own controllers", NULL, NULL},
     {"fluid", "certificates", "NAMESPACE", "Secrets for all CacheRuntimes of a namespace", NULL,

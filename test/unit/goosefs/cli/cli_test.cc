@@ -503,7 +503,7 @@ TEST_F(CliTest, MountListsMountsAndUnmounts)
                           "cosn://bucket/"});
     EXPECT_EQ(r.code, 0) << r.err;
     EXPECT_EQ(r.out, "Mounted cosn://bucket/ at /new\n");
-    EXPECT_EQ(fs_.mounted.get(), "/new cosn://bucket/ ro a=b c=d=e");
+    EXPECT_EQ(fs_.mounted.get(), "/new cosn://bucket/ ro rw a=b c=d=e");
     EXPECT_EQ(Run({"fs", "unmount", "/new"}).out, "Unmounted /new\n");
     EXPECT_EQ(Run({"fs", "mount", "/new", "cosn://bucket/"}).code, 0);
     EXPECT_EQ(fs_.mounted.get(), "/new cosn://bucket/ rw");

@@ -289,6 +289,9 @@ void Mount(gfs_rpc_call *call, const ProtobufCMessage *message, void *user)
     std::string text = std::string(request->path) + " " + request->ufs_uri;
     text += request->read_only ? " ro" : "";
     text += request->writable ? " rw" : "";
+    text += request->amend ? " amend" : "";
+    text += request->has_read_only ? " mode" : "";
+    text += request->has_shared ? " shared" : "";
     for (size_t i = 0; i < request->n_properties; i++) {
         text +=
             std::string(" ") + request->properties[i]->key + "=" + request->properties[i]->value;
@@ -478,6 +481,27 @@ void ListWorkers(gfs_rpc_call *call, const ProtobufCMessage *, void *user)
     gfs_rpc_reply(call, &response.base);
 }
 
+void Decommission(gfs_rpc_call *call, const ProtobufCMessage *message, void *user)
+{
+    const auto *request = As<Goosefs__V1__DecommissionRequest>(message);
+    Goosefs__V1__DecommissionState state = GOOSEFS__V1__DECOMMISSION_STATE__INIT;
+    Goosefs__V1__DecommissionState *states[] = {&state};
+    Goosefs__V1__DecommissionResponse response = GOOSEFS__V1__DECOMMISSION_RESPONSE__INIT;
+    EXPECT_EQ(request->n_workers, 1u);
+    if (request->begin || request->end) {
+        Fs(user)->Note(request->begin ? "decommission" : "enable", request->workers[0], "");
+    }
+    state.id = request->workers[0];
+    state.live = true;
+    state.decommissioned = !request->end;
+    if (Fs(user)->edit_decommission) {
+        Fs(user)->edit_decommission(&state);
+    }
+    response.workers = states;
+    response.n_workers = 1;
+    gfs_rpc_reply(call, &response.base);
+}
+
 void Free(gfs_rpc_call *call, const ProtobufCMessage *, void *)
 {
     Goosefs__V1__FreeResponse response = GOOSEFS__V1__FREE_RESPONSE__INIT;
@@ -594,8 +618,10 @@ FakeFs::FakeFs(FakeWorker *the_worker) : worker(the_worker)
                                     {"GetLoads", GetLoads},
                                     {"StopLoad", StopLoad},
                                     {nullptr, nullptr}};
-    const gfs_rpc_method workers[] = {
-        {"ListWorkers", ListWorkers}, {"Free", Free}, {nullptr, nullptr}};
+    const gfs_rpc_method workers[] = {{"ListWorkers", ListWorkers},
+                                      {"Free", Free},
+                                      {"Decommission", Decommission},
+                                      {nullptr, nullptr}};
     EXPECT_EQ(gfs_rpc_server_add_service(server_, &goosefs__v1__file_system_master__descriptor, fs,
                                          this, &err),
               0);

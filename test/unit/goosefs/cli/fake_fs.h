@@ -83,6 +83,7 @@ class FakeFs
     std::function<void(Goosefs__V1__GetQuorumInfoResponse *)> edit_quorum;
     std::function<void(Goosefs__V1__GetUnsavedResponse *)> edit_unsaved;
     std::function<void(Goosefs__V1__ListWorkersResponse *)> edit_workers;
+    std::function<void(Goosefs__V1__DecommissionState *)> edit_decommission;
     std::function<void()> on_refresh; // LoadMetadata
     bool no_mounts = false;
     int origin_rc = 0; // of who wants names compared with the origin
