@@ -203,7 +203,7 @@ static int check_workers(struct gfs_command *cmd, int64_t copies)
     int64_t live = 0;
 
     for (size_t i = 0; rc == 0 && i < list->n_workers; i++) {
-        live += list->workers[i]->live ? 1 : 0;
+        live += list->workers[i]->live && !list->workers[i]->decommissioned ? 1 : 0;
     }
     return rc < 0 || live >= copies
                ? rc

@@ -56,8 +56,6 @@ int gfsi_master_decommissioned_all(struct gfsi_master_view *view,
 int gfsi_master_decommission_put(struct gfs_master *m, uint64_t worker, bool decommissioned,
                                  struct gfs_err *err)
 {
-    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
-    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     char key[KEY_MAX];
     char value[VALUE_MAX] = "";
     int rc;
@@ -67,11 +65,7 @@ int gfsi_master_decommission_put(struct gfs_master *m, uint64_t worker, bool dec
         snprintf(value, sizeof(value), "%" PRId64, gfs_clock_wall_ms());
     }
 
-    setting.key = key;
-    setting.value = value;
-    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
-    entry.setting = &setting;
-    rc = gfsi_master_propose(m, &entry, NULL, err);
+    rc = gfsi_master_propose_setting(m, key, value, NULL, err);
     if (rc == 0) { /* other masters notice it with the worker's next heartbeat */
         gfsi_master_placement_decommission(m->placement, worker, decommissioned);
     }

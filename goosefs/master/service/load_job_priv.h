@@ -105,6 +105,10 @@ int gfsi_load_record_put(struct gfs_master *m, const Goosefs__V1__LoadInfo *info
 /* load_service.c */
 bool gfsi_load_has_same_targets(const Goosefs__V1__LoadInfo *a, const Goosefs__V1__LoadInfo *b);
 
+/* The live workers, by id, without those that are decommissioned: readers leave these out, too. load_thread.c */
+size_t gfsi_load_find_workers(struct gfs_master *m, struct gfsi_master_view *view,
+                              struct gfsi_load_worker workers[GFSI_WORKERS_MAX]);
+
 /* The journal may have other records, or workers have told something. Under the mutex. load_thread.c */
 void gfsi_load_wake(struct gfsi_master_loads *loads, bool scan);
 

@@ -77,13 +77,15 @@ static int pins_init(struct pins *pins, struct gfs_master *m, struct gfs_err *er
 static int fit_to_workers(struct pins *pins, struct gfs_master *m, uint64_t *out)
 {
     struct gfsi_load_worker *workers gfs_auto_free = malloc(GFSI_WORKERS_MAX * sizeof(*workers));
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    const int rc = workers == NULL ? GFS_ENOMEM : gfsi_master_view_open(m->ns, &view, NULL);
     size_t n;
 
-    if (workers == NULL) {
-        return GFS_ENOMEM;
+    if (rc != 0) {
+        return rc;
     }
 
-    n = gfsi_master_registry_load_workers(m->registry, gfs_clock_mono() / GFS_NS_PER_MS, workers);
+    n = gfsi_load_find_workers(m, view, workers);
     *out = 1;
     for (size_t i = 0; i < n; i++) {
         *out = gfs_placement_mix(*out + workers[i].id + (uint64_t)workers[i].started_ms);

@@ -92,10 +92,11 @@ static void count_workers(struct gfsi_load_job *job)
     job->workers = n;
 }
 
-/* Leaves out those that are decommissioned, as readers do. Returns how many remain. */
-static size_t keep_staying(struct gfsi_master_view *view, struct gfsi_load_worker *workers,
-                           size_t n)
+size_t gfsi_load_find_workers(struct gfs_master *m, struct gfsi_master_view *view,
+                              struct gfsi_load_worker workers[GFSI_WORKERS_MAX])
 {
+    const size_t n =
+        gfsi_master_registry_load_workers(m->registry, gfs_clock_mono() / GFS_NS_PER_MS, workers);
     size_t kept = 0;
 
     for (size_t i = 0; i < n; i++) {
@@ -122,9 +123,7 @@ static void look_at_workers(struct gfsi_master_loads *loads, int64_t now_ms)
 
     loads->looked_ms = now_ms;
     *cluster = (struct gfsi_load_cluster){.settled = now_ms - loads->since_ms >= SETTLE_MS};
-    cluster->workers = gfsi_master_registry_load_workers(
-        loads->m->registry, gfs_clock_mono() / GFS_NS_PER_MS, loads->workers);
-    cluster->workers = keep_staying(view, loads->workers, cluster->workers);
+    cluster->workers = gfsi_load_find_workers(loads->m, view, loads->workers);
     for (size_t i = 0; i < cluster->workers; i++) {
         loads->ids[i] = loads->workers[i].id;
         cluster->capacity += loads->workers[i].capacity;
