@@ -274,8 +274,9 @@ int gfsi_master_run_write_progress(struct gfsi_master_request *r, struct gfs_err
     bool open = rc == 0 && (inode.flags & GFSI_OPEN) != 0;
     bool own = rc == 0 && is_writer(r, &at);
 
-    /* An operation that was applied may have been another one, on a file of the caller's. */
-    if (rc != 0 || (r->edited && (own || !open))) {
+    /* An operation that was applied may have been another one, on a file of the caller's. So only the writer gets a grant. A
+     * close gets none, and holds also if the next writer has opened the file before this answer. */
+    if (rc != 0 || (r->edited && (own || !open || q->closes))) {
         return rc != 0 ? rc : answer_applied(r, &inode, err);
     }
 

@@ -167,6 +167,26 @@ TEST_F(Writers, who_opens_an_empty_file_at_the_same_moment_as_another_client_ask
     EXPECT_EQ(refused, 0) << "an error that nobody repeats";
 }
 
+TEST_F(Writers, a_close_holds_when_the_next_writer_comes_before_its_answer)
+{
+    const Reply made = edit.Create(dir, "x", 7);
+    const uint64_t id = Created(made)->info->id;
+    const uint64_t writer = Created(made)->write->writer;
+    edit.repeat = "a close, twice..";
+    ASSERT_EQ(edit.WriteProgress(id, writer, {.closes = true}).code, 0);
+    edit.repeat = "";
+    const Reply next = edit.OpenWrite(id, 8);
+    ASSERT_EQ(next.code, 0);
+
+    edit.repeat = "a close, twice..";
+    const Reply again = edit.WriteProgress(id, writer, {.closes = true});
+    ASSERT_EQ(again.code, 0) << again.text;
+    EXPECT_EQ(again.As<Goosefs__V1__WriteProgressResponse>()->write, nullptr);
+    edit.repeat = "";
+    const uint64_t other = next.As<Goosefs__V1__OpenWriteResponse>()->write->writer;
+    EXPECT_EQ(edit.WriteProgress(id, other, {.length = 1}).code, 0) << "it is still the next one's";
+}
+
 TEST_F(Writers, a_silent_writer_is_replaced_and_what_it_reported_stays)
 {
     const Reply made = edit.Create(dir, "x", 7);
