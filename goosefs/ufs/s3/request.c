@@ -200,13 +200,29 @@ static void note_region(struct call *call, const struct gfsi_http_answer *answer
     call->moved = true;
 }
 
+/* A store may repeat the session token in its message. Errors go to logs and to the masters' page. */
+static void cut_at_token(const char *token, struct gfs_err *err)
+{
+    char *at = err != NULL && token[0] != '\0' ? strstr(err->text, token) : NULL;
+
+    if (at != NULL) {
+        snprintf(at, sizeof(err->text) - (size_t)(at - err->text), "***");
+    }
+}
+
 static int on_failure(void *arg, const struct gfsi_http_answer *answer, const char *body,
                       struct gfs_err *err)
 {
     struct call *call = arg;
 
     note_region(call, answer, body);
-    return gfsi_s3_error(answer->status, body, call->url, call->keys.id[0] != '\0', err);
+
+    int rc = gfsi_s3_error(answer->status, body, call->url, call->keys.id[0] != '\0', err);
+
+    if (rc != 0) {
+        cut_at_token(call->keys.token, err);
+    }
+    return rc;
 }
 
 /* ---- sending -------------------------------------------------------------------------------- */

@@ -377,6 +377,23 @@ TEST_F(S3, RefusalsSayWhatToDo)
     }
 }
 
+TEST_F(S3, ASessionTokenThatTheStoreRepeatsIsInNoError)
+{
+    const std::string token = "FwoGZXIvYXdz" + std::string(100, 'T');
+
+    Set("s3a.accessKeyId", "id");
+    Set("s3a.secretKey", "hunter2");
+    Set("s3a.sessionToken", token.c_str());
+    Open();
+    store_.before = [&](const FakeRequest &) {
+        return FakeServer::Answer("400 Bad Request", "",
+                                  "<Error><Code>Odd</Code><Message>bad " + token +
+                                      "</Message></Error>");
+    };
+    EXPECT_NE(std::string::npos, List().find("Odd: bad ***")) << err_.text;
+    EXPECT_EQ(std::string::npos, std::string(err_.text).find("TTT")) << err_.text;
+}
+
 TEST_F(S3, WithoutAKeyRequestsAreNotSigned)
 {
     store_.objects = {{"x", "1"}};
