@@ -48,12 +48,24 @@ static int run(struct gfs_command *cmd, struct gfs_cfg *cfg, struct app *app)
 }
 
 /* The addresses belong to every message about masters that do not answer. */
+/* Errors have names that others chose. A terminal would obey their control characters, also those of C1. */
+static void print_harmless(FILE *out, const char *text)
+{
+    for (const unsigned char *p = (const unsigned char *)text; *p != '\0'; p++) {
+        const bool c1 = p[0] == 0xc2 && p[1] >= 0x80 && p[1] < 0xa0;
+
+        fputc(c1 || (*p < ' ' && *p != '\n') || *p == 0x7f ? '?' : *p, out);
+        p += c1 ? 1 : 0;
+    }
+}
+
 void gfsi_cli_print_error(const struct gfs_command *cmd, int rc)
 {
     const struct app *app = cmd->app;
     const char *group = cmd->verb->group;
-    fprintf(cmd->err, "goosefs: %s%s%s: %s", group != NULL ? group : "", group != NULL ? " " : "",
-            cmd->verb->name, gfs_err_text(&cmd->error, rc));
+    fprintf(cmd->err, "goosefs: %s%s%s: ", group != NULL ? group : "", group != NULL ? " " : "",
+            cmd->verb->name);
+    print_harmless(cmd->err, gfs_err_text(&cmd->error, rc));
     if (app->client != NULL && gfs_err_retryable(rc)) {
         fprintf(cmd->err, " (masters:");
         for (size_t i = 0; i < gfs_client_n_masters(app->client); i++) {

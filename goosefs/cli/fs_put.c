@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/log.h>
 #include <gfs/base/str.h>
 #include <gfs/client/file.h>
 #include <gfs/client/write.h>
@@ -308,7 +309,7 @@ static int put_entry(struct put *p, const struct entry *e)
         return gfsi_cli_path_error(p->cmd, rc, to);
     }
     if (rc == 0 && e->type != S_IFREG) {
-        fprintf(p->cmd->err, "%s is left out: it is no file, directory or link\n", e->from);
+        fprintf(p->cmd->err, "%s is left out: it is no file, directory or link\n", GFS_Q(e->from));
         return 0;
     }
     if (rc == 0) {

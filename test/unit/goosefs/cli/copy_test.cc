@@ -173,6 +173,13 @@ TEST_F(CliTest, CheckConsistencyNamesWhatTheOriginHasOtherwise)
               "/hbase/z2/evil\n/hbase/z3\n/hbase/z4\n/hbase/zz\n");
 }
 
+TEST_F(CliTest, ErrorsHaveNoControlCharactersOfNames)
+{
+    const Result r = Run({"fs", "copyFromLocal", "/nowhere/\033[2J\302\233é", "/hbase"});
+    EXPECT_EQ(r.code, 1);
+    EXPECT_NE(r.err.find("/nowhere/?[2J?é"), std::string::npos) << r.err;
+}
+
 TEST(Cli, CommandsThatHaveNoSenseHereSayWhatToDoInstead)
 {
     const Result r = Goosefs({"fs", "setfacl", "-m", "user:x:r", "/a"});
