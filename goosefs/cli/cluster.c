@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include <gfs/base/clock.h>
+#include <gfs/client/placement.h>
 
 #define ASK_NS     (2 * GFS_NS_PER_S)  /* one master */
 #define ELECT_NS   (3 * GFS_NS_PER_S)  /* an election takes less */
@@ -113,6 +114,7 @@ void gfsi_cli_cluster_look(struct gfs_command *cmd, struct gfsi_cli_cluster *out
     const Goosefs__V1__GetQuorumInfoRequest quorum = GOOSEFS__V1__GET_QUORUM_INFO_REQUEST__INIT;
     const Goosefs__V1__GetUnsavedRequest unsaved = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
     const Goosefs__V1__ListWorkersRequest workers = GOOSEFS__V1__LIST_WORKERS_REQUEST__INIT;
+    Goosefs__V1__GetLoadsRequest pinned = GOOSEFS__V1__GET_LOADS_REQUEST__INIT;
     struct gfs_client *client = gfsi_cli_client(cmd);
 
     *out = (struct gfsi_cli_cluster){.cmd = cmd};
@@ -122,6 +124,8 @@ void gfsi_cli_cluster_look(struct gfs_command *cmd, struct gfsi_cli_cluster *out
     }
     gfs_client_get_quorum_info(client, &quorum, &out->quorum, gfs_clock_mono() + LEADER_NS, NULL);
     gfs_client_get_unsaved(client, &unsaved, &out->unsaved, gfs_clock_mono() + LEADER_NS, NULL);
+    pinned.id = (char *)(uintptr_t)GFS_LOAD_PINNED;
+    gfs_client_get_loads(client, &pinned, &out->pinned, gfs_clock_mono() + LEADER_NS, NULL);
     gfs_client_list_workers(client, &workers, &out->workers, gfs_clock_mono() + LEADER_NS, NULL);
     out->workers_ms = gfs_clock_wall_ms();
     look_at_origins(out);
@@ -132,6 +136,7 @@ void gfsi_cli_cluster_fini(struct gfsi_cli_cluster *c)
     forget_masters(c);
     protobuf_c_message_free_unpacked((ProtobufCMessage *)c->quorum, NULL);
     protobuf_c_message_free_unpacked((ProtobufCMessage *)c->unsaved, NULL);
+    protobuf_c_message_free_unpacked((ProtobufCMessage *)c->pinned, NULL);
     protobuf_c_message_free_unpacked((ProtobufCMessage *)c->workers, NULL);
     protobuf_c_message_free_unpacked((ProtobufCMessage *)c->mounts, NULL);
     free(c->origins);

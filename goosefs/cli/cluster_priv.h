@@ -19,6 +19,7 @@ struct gfsi_cli_cluster {
 
     Goosefs__V1__GetQuorumInfoResponse *quorum;
     Goosefs__V1__GetUnsavedResponse *unsaved;
+    Goosefs__V1__GetLoadsResponse *pinned; /* has that one load */
     Goosefs__V1__ListWorkersResponse *workers;
     int64_t workers_ms; /* when they were listed, by this machine's clock */
     Goosefs__V1__ListMountsResponse *mounts;

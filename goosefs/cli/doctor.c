@@ -44,6 +44,8 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
       "Correct them in the Secret, or give others to the mount.")                                  \
     X(CACHE, STORAGE, "cache-too-small", "The cache is too small",                                 \
       "Enlarge the caches, or add workers.")                                                       \
+    X(PINS, STORAGE, "pins-not-cached", "Pinned files are not cached",                             \
+      "Correct what it says, or unpin something.")                                                 \
     X(VERSIONS, CONFIGURATION, "versions-differ", "Versions differ", "Update the older one.")      \
     X(CLOCKS, CONFIGURATION, "clocks-differ", "Clocks differ",                                     \
       "Let all machines take the time from a server (NTP).")                                       \
@@ -338,6 +340,16 @@ static void check_unsaved(struct doctor *d, const struct gfsi_cli_cluster *c)
     }
 }
 
+static void check_pins(struct doctor *d, const struct gfsi_cli_cluster *c)
+{
+    const Goosefs__V1__LoadInfo *load =
+        c->pinned != NULL && c->pinned->n_loads > 0 ? c->pinned->loads[0] : NULL;
+
+    if (load != NULL && load->state == GOOSEFS__V1__LOAD_STATE__LOAD_FAILED) {
+        found(d, PINS, 0, "not all that is pinned is cached: %s", load->error);
+    }
+}
+
 static void check_quota(struct doctor *d, const struct gfsi_cli_cluster *c)
 {
     const Goosefs__V1__GetMasterInfoResponse *info = c->leader != NULL ? c->leader->info : NULL;
@@ -433,6 +445,7 @@ int gfsi_cli_run_doctor(struct gfs_command *cmd)
     check_agreement(&d, &cluster);
     check_origins(&d, &cluster);
     check_unsaved(&d, &cluster);
+    check_pins(&d, &cluster);
     check_quota(&d, &cluster);
     check_certificates(&d);
 

@@ -163,6 +163,14 @@ TEST_F(Doctor, FindsFilesThatTheOriginLacks)
     EXPECT_EQ(Find(), Names{"origin-behind"});
 }
 
+TEST_F(Doctor, FindsPinsWhoseLoadHasFailed)
+{
+    fs_.load_asked = 3;
+    EXPECT_EQ(Find(), Names());
+    fs_.load_fails = true;
+    EXPECT_EQ(Find(), Names{"pins-not-cached"});
+}
+
 TEST_F(Doctor, FindsCertificatesThatNobodyRenews)
 {
     TempDir dir;
@@ -190,9 +198,9 @@ TEST_F(Doctor, FindsCertificatesThatNobodyRenews)
 
 TEST_F(Doctor, NamesHeadingsThatThePageHas)
 {
-    std::ifstream page("docs/operations.md");
+    std::ifstream page(GFS_SOURCE_DIR "/docs/operations.md");
     const std::string text{std::istreambuf_iterator<char>(page), {}};
-    ASSERT_NE(text, "") << "the test runs in the source directory";
+    ASSERT_NE(text, "");
     for (size_t i = 0; gfsi_cli_doctor_heading(i) != nullptr; i++) {
         const std::string heading = std::string("\n### ") + gfsi_cli_doctor_heading(i) + "\n";
         EXPECT_NE(text.find(heading), std::string::npos) << heading;

@@ -55,8 +55,9 @@ class Kubectl : public testing::Test
     {
         std::filesystem::remove(dir_ / "calls");
         const std::string command = "FAKE=" + dir_.path() + " PATH=" + dir_.path() +
-                                    ":$PATH deploy/kubectl/kubectl-goosefs " + args + " >" +
-                                    (dir_ / "out") + " 2>" + (dir_ / "err") + " </dev/null";
+                                    ":$PATH " GFS_SOURCE_DIR "/deploy/kubectl/kubectl-goosefs " +
+                                    args + " >" + (dir_ / "out") + " 2>" + (dir_ / "err") +
+                                    " </dev/null";
         const int status = system(command.c_str());
         return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     }
