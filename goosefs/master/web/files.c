@@ -7,7 +7,7 @@
 #include <gfs/base/str.h>
 
 #include "namespace/ns_priv.h"
-#include "service/request_priv.h"
+#include "service/change_priv.h"
 
 #define ENTRIES 200
 
@@ -35,8 +35,10 @@ int gfsi_master_files_print(struct gfs_master *m, const char *path, const char *
 
     rc = rc != 0 ? rc : gfsi_master_view_open(m->ns, &view, NULL);
     rc = rc != 0 ? rc : gfsi_master_view_resolve(view, normal, &inode, &rest);
-    if (rc == 0 && (inode.flags & GFSI_DIRECTORY) == 0) {
-        rc = GFS_ENOTDIR;
+    /* Each user of this host can ask, so a directory that is closed to others is as one that is not there. */
+    if (rc == GFS_ENOTDIR || (rc == 0 && ((inode.flags & GFSI_DIRECTORY) == 0 ||
+                                          (gfsi_master_permits_all(view, &inode) & 05) != 05))) {
+        rc = GFS_ENOENT;
     }
     rc = rc != 0 ? rc : gfsi_master_cursor_open(view, inode.id, after, strlen(after), &cursor);
     if (rc != 0) {

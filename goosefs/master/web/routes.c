@@ -132,10 +132,11 @@ static void on_files(const struct gfs_http_request *request, struct gfs_http_res
     response->content_type = "application/json";
     if (rc != 0) {
         gfs_buf_clear(&response->body);
-        gfs_buf_printf(&response->body, "{\"error\":\"%s\"}\n", gfs_err_string(rc));
-        response->status = rc == GFS_EPERM                         ? 403
-                           : rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 404
-                                                                   : 500;
+        gfs_buf_printf(&response->body, "{\"error\":\"%s\"}\n",
+                       rc == GFS_ENOENT ? "There is no such directory that all users may list. "
+                                          "goosefs fs ls shows the others."
+                                        : gfs_err_string(rc));
+        response->status = rc == GFS_EPERM ? 403 : rc == GFS_ENOENT ? 404 : 500;
     }
 }
 

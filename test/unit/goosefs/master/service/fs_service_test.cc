@@ -391,6 +391,23 @@ TEST_F(DebugLines, tell_why_the_origin_was_asked)
     EXPECT_NE(refused.find("why=\"path /none does not exist\""), std::string::npos) << refused;
 }
 
+TEST_F(FsService, the_page_lists_no_directory_that_is_closed_to_others)
+{
+    origin.Write("closed/open/secret", "");
+    origin.Write("open/public", "");
+    ASSERT_EQ(chmod(origin.path.c_str(), 0755), 0);
+    ASSERT_EQ(chmod((origin.path + "/closed").c_str(), 0700), 0);
+    ASSERT_EQ(master().Mount("/m", Uri()).code, 0);
+    ASSERT_EQ(master().Count("/m").code, 0);
+    EXPECT_NE(HttpGet(1, "/api/v1/files?path=/m/open").find("public"), std::string::npos);
+    for (const char *path :
+         {"/m/closed", "/m/closed/open", "/m/closed/open/secret", "/m/closed/no"}) {
+        const std::string answer = HttpGet(1, std::string("/api/v1/files?path=") + path);
+        EXPECT_NE(answer.find("no such directory that all users may list"), std::string::npos)
+            << answer;
+    }
+}
+
 TEST_F(FsService, tells_metrics_health_and_status)
 {
     origin.Write("<b>", "");
