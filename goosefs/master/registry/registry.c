@@ -576,6 +576,22 @@ size_t gfsi_master_registry_count(struct gfsi_master_registry *r, int64_t now_ms
     return r->n;
 }
 
+/* A worker whose disk was emptied comes back with another id. The former one will never come. */
+static bool is_replaced(const struct gfsi_master_registry *r, const struct record *rec)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        const struct record *other = r->v[i];
+
+        if (other != NULL && other->live && other->beat_ms > rec->beat_ms &&
+            strcmp(other->worker->host, rec->worker->host) == 0 &&
+            strcmp(other->worker->data_address, rec->worker->data_address) == 0) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
 void gfsi_master_registry_expire(struct gfsi_master_registry *r, int64_t now_ms)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
@@ -592,10 +608,11 @@ void gfsi_master_registry_expire(struct gfsi_master_registry *r, int64_t now_ms)
                      GFS_Q(rec->worker->host), GFS_Q(rec->worker->data_address), rec->worker->id);
         }
 
-        if (age > FORGET_FACTOR * r->timeout_ms) {
+        if (age > FORGET_FACTOR * r->timeout_ms || (age > r->timeout_ms && is_replaced(r, rec))) {
             gfs_debug(LOG, "worker is forgotten", "host=%s id=%016" PRIx64,
                       GFS_Q(rec->worker->host), rec->worker->id);
             record_free(r, rec);
+            r->v[i] = NULL;
             continue;
         }
 

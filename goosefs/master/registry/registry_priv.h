@@ -80,6 +80,6 @@ size_t gfsi_master_registry_load_workers(struct gfsi_master_registry *registry, 
 size_t gfsi_master_registry_count(struct gfsi_master_registry *registry, int64_t now_ms,
                                   size_t *out_live);
 
-/* Notices workers that have been silent for too long, and forgets the long lost. */
+/* Notices workers that have been silent for too long, and forgets those that are long lost, or whose name and address another one has. */
 void gfsi_master_registry_expire(struct gfsi_master_registry *registry, int64_t now_ms);
 #endif

@@ -55,7 +55,7 @@ class Registry : public testing::Test
         beat.cached = list.data();
         beat.n_cached = n;
         gfs_arena arena = GFS_ARENA_INIT(SIZE_MAX);
-        int rc = gfsi_master_registry_beat(registry, &beat, 1, &arena, &out);
+        int rc = gfsi_master_registry_beat(registry, &beat, now_ms, &arena, &out);
         freed.clear();
         for (size_t i = 0; i < out.n_free; i++) {
             freed.emplace_back(out.free[i]->inode_id, out.free[i]->version_id);
@@ -67,9 +67,24 @@ class Registry : public testing::Test
     {
         return gfsi_master_registry_cached(registry, inode, 1);
     }
+    int64_t now_ms = 1;
     gfsi_master_registry *registry = nullptr;
     std::vector<std::pair<uint64_t, uint64_t>> freed; // by the last beat: inode and version
 };
+
+TEST_F(Registry, a_worker_that_is_back_with_another_id_is_not_lost)
+{
+    size_t live = 0;
+    ASSERT_EQ(Beat(1, 10, 0, 0), 0);
+    now_ms = 2000;
+    gfsi_master_registry_expire(registry, now_ms);
+    EXPECT_EQ(gfsi_master_registry_count(registry, now_ms, &live), 1u);
+    EXPECT_EQ(live, 0u);
+    ASSERT_EQ(Beat(2, 10, 0, 0), 0);
+    gfsi_master_registry_expire(registry, now_ms);
+    EXPECT_EQ(gfsi_master_registry_count(registry, now_ms, &live), 1u);
+    EXPECT_EQ(live, 1u);
+}
 
 TEST_F(Registry, counts_no_more_files_than_fit_into_the_workers_tiers)
 {
