@@ -237,6 +237,7 @@ static void on_answer(void *arg, const struct gfs_rpc_result *result, ProtobufCM
 {
     struct gfsi_sdk_task *t = arg;
     ProtobufCMessage *before = t->answer;
+    int rc = result->code;
 
     if (result->code == GFS_EABORTED && t->asked.times++ < GFSI_SDK_AGAIN &&
         !gfsi_sdk_is_cancelled(t)) {
@@ -247,11 +248,14 @@ static void on_answer(void *arg, const struct gfs_rpc_result *result, ProtobufCM
     t->answer = response;
     t->err.code = 0;
     t->err.text[0] = '\0';
-    if (result->code != 0) {
+    if (result->code == GFS_EPERM && t->trust != GFS_SDK_TRUSTED) {
+        /* Two texts would tell a missing name from a closed one. */
+        rc = gfs_sdk_refuse(t->trust, &t->err);
+    } else if (result->code != 0) {
         gfs_err_set(&t->err, result->code, "%s", result->text);
     }
 
-    t->next(t, result->code, response);
+    t->next(t, rc, response);
     if (before != NULL) {
         protobuf_c_message_free_unpacked(before, NULL);
     }

@@ -55,7 +55,7 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
                                Goosefs__V1__WorkerHeartbeatResponse *response);
 
 /* How an upload ended. One that this master does not wait for has no effect. */
-void gfsi_master_follow_report(struct gfsi_master_follow *f,
+void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                                const Goosefs__V1__ReportUploadRequest *q);
 
 /* Adds which of the written files that a worker has named may go: the journal has not needed them for a minute. */

@@ -189,11 +189,12 @@ static void note_loss(struct gfsi_master_follow *f, struct gfsi_master_step *ste
     }
 }
 
-void gfsi_master_follow_report(struct gfsi_master_follow *f,
+void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                                const Goosefs__V1__ReportUploadRequest *q)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_step *step = gfsi_master_steps_find(f, q->inode_id);
+    struct gfsi_master_state state;
 
     if (q->copied != 0) {
         gfsi_master_copies_report(f, q);
@@ -219,12 +220,16 @@ void gfsi_master_follow_report(struct gfsi_master_follow *f,
     step->rc = step->rc > 0 || step->rc < GFS_ERR_LAST ? GFS_EPROTO : step->rc;
     gfs_str_copy(step->version, sizeof(step->version), q->version);
     gfs_err_set(&step->err, step->rc, "%.400s", q->text);
-    if (step->rc == GFS_ESTALE || step->rc == GFS_ECORRUPT) {
-        note_loss(f, step);
-    }
-
     if (step->rc != 0 && !is_refused(step->rc)) {
         gfsi_master_late_note(f, step);
+    }
+
+    /* A worker that is short of room drops the bytes of a file as soon as that is written anew. Nothing is lost then. */
+    gfsi_master_view_state(view, &state);
+    if (step->rc == GFS_ESTALE && is_outdated(view, &state, step)) {
+        step->rc = GFS_EABORTED;
+    } else if (step->rc == GFS_ESTALE || step->rc == GFS_ECORRUPT) {
+        note_loss(f, step);
     }
 
     step->state = GFSI_STEP_ENDED;

@@ -91,6 +91,29 @@ int gfsi_policy_put(struct gfs_master *m, const struct gfsi_policy *policy, stru
     return gfsi_master_propose_setting(m, key, value, NULL, err);
 }
 
+/* Whether it is of `wanted`, of a directory above, or of something below. Then `out` is its own path. */
+static bool concerns(struct gfsi_master_view *view, const struct gfsi_policy *policy,
+                     const char *wanted, char out[GFSI_PATH_MAX])
+{
+    return gfsi_policy_path(view, policy, out) == 0 &&
+           (gfs_path_is_within(out, wanted) || gfs_path_is_within(wanted, out));
+}
+
+int gfsi_policy_check_unpinned(struct gfsi_master_view *view, const char *path, struct gfs_err *err)
+{
+    struct gfsi_policy pin = {.kind = GFSI_POLICY_PIN};
+    char pinned[GFSI_PATH_MAX];
+    int rc;
+
+    while ((rc = gfsi_policy_next(view, &pin)) == 1) {
+        if (concerns(view, &pin, path, pinned)) {
+            return gfs_err_set(err, GFS_EPERM, "%s is pinned: only administrators free it", pinned);
+        }
+    }
+
+    return rc;
+}
+
 /* ---- GetPolicies ---------------------------------------------------------------------------- */
 
 static int add_row(struct gfsi_master_request *r, const struct gfsi_policy *policy,
@@ -121,8 +144,7 @@ static int add_rows(struct gfsi_master_request *r, enum gfsi_policy_kind kind, c
 
     while (rc == 0 && !out->more && (rc = gfsi_policy_next(r->view, &policy)) == 1) {
         rc = 0;
-        if (gfsi_policy_path(r->view, &policy, path) == 0 &&
-            (gfs_path_is_within(path, wanted) || gfs_path_is_within(wanted, path))) {
+        if (concerns(r->view, &policy, wanted, path)) {
             out->more =
                 out->n_policies == GFSI_PINS_MAX + GFSI_TTLS_MAX || r->arena.total > ANSWER_MAX;
             rc = out->more ? 0 : add_row(r, &policy, path, out);

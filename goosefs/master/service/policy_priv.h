@@ -35,6 +35,10 @@ int gfsi_policy_path(struct gfsi_master_view *view, const struct gfsi_policy *po
 /* Records it; one without a number is removed. Blocks; no view may be open. */
 int gfsi_policy_put(struct gfs_master *m, const struct gfsi_policy *policy, struct gfs_err *err);
 
+/* PERM if something at, above or below the path is pinned. */
+int gfsi_policy_check_unpinned(struct gfsi_master_view *view, const char *path,
+                               struct gfs_err *err);
+
 int gfsi_master_run_get_policies(struct gfsi_master_request *r, struct gfs_err *err);
 
 /* ---- ttl.c ---------------------------------------------------------------------------------- */

@@ -10,6 +10,7 @@
 #include "registry/registry_priv.h"
 #include "service/change_priv.h"
 #include "service/load_priv.h"
+#include "service/policy_priv.h"
 
 static int64_t mono_ms(void)
 {
@@ -157,6 +158,12 @@ static int run_free(struct gfsi_master_request *r, struct gfs_err *err)
     char path[GFSI_PATH_MAX];
     int rc = gfsi_master_find_path(r, q->path, true, path, &inode, err);
 
+    /* This master asks so for GooseFS's own clients. Links may have led to the inode. */
+    if (rc == 0 && gfs_rpc_call_caller(r->call)->role == GFS_RPC_MASTER) {
+        rc = gfsi_master_view_path(r->view, inode.id, path, sizeof(path));
+        rc = rc != 0 ? rc : gfsi_policy_check_unpinned(r->view, path, err);
+    }
+
     if (rc != 0) {
         return rc;
     }
@@ -189,7 +196,8 @@ static int run_report_upload(struct gfsi_master_request *r, struct gfs_err *err)
         return GFSI_RUN_SURE;
     }
 
-    gfsi_master_follow_report(r->m->follow, (const Goosefs__V1__ReportUploadRequest *)r->message);
+    gfsi_master_follow_report(r->m->follow, r->view,
+                              (const Goosefs__V1__ReportUploadRequest *)r->message);
     gfs_rpc_reply(r->call, &response.base);
     return 0;
 }

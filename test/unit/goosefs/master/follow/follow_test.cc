@@ -230,6 +230,21 @@ TEST_F(Follow, an_empty_file_needs_no_worker_and_can_t_be_lost)
     EXPECT_EQ(reply.As<Goosefs__V1__GetUnsavedResponse>()->n_workers, 0u);
 }
 
+TEST_F(Follow, bytes_that_a_worker_has_dropped_because_they_were_written_anew_are_no_loss)
+{
+    Beat(1);
+    WriteFile(dir, "x", "one");
+    std::vector<Task> tasks;
+    ASSERT_TRUE(Eventually([&] { return !(tasks = Tasks(1)).empty(); }));
+    const uint64_t id = Stat("/m/x").As<Goosefs__V1__GetStatusResponse>()->info->id;
+    ASSERT_EQ(edit.OpenWrite(id, 8, true).code, 0);
+
+    testing::internal::CaptureStderr();
+    Report(tasks[0], "", GFS_ESTALE, "this worker does not have the file");
+    const std::string log = testing::internal::GetCapturedStderr();
+    EXPECT_EQ(log.find("is lost"), std::string::npos) << log;
+}
+
 // As when one file after the other gets the same name. A worker that was told to stop may have been faster.
 TEST_F(Follow, what_a_former_file_of_the_name_has_left_at_the_origin_is_no_surprise)
 {

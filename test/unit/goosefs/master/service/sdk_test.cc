@@ -308,6 +308,7 @@ TEST_F(SdkMaster, whoProvesNothingReadsWhatEverybodyMayReadAndChangesNothing)
     const Reply secret = Status("/m/closed/secret");
     EXPECT_FALSE(Found(FindBlock(Info(secret)->file_id))->for_all);
     EXPECT_EQ(Status("/m/closed/none", &anybody).code, GFS_EPERM) << "what there is says nothing";
+    EXPECT_EQ(Status("/m/closed/none", &anybody).text, Status("/m/closed/secret", &anybody).text);
     EXPECT_EQ(Status("/m/closed/none/more", &anybody).code, GFS_EPERM);
     EXPECT_EQ(Status("/m/closed/none").code, GFS_ENOENT);
     EXPECT_EQ(Status("/m/none/more", &anybody).code, GFS_ENOENT);
@@ -556,6 +557,11 @@ TEST_F(SdkMaster, whatIsDoneElsewhereIsRefusedWithAHint)
     Sdk__FreeRequest free_data = SDK__FREE_REQUEST__INIT;
     free_data.path = Text("/m/old");
     EXPECT_EQ(Call("Free", free_data).code, 0);
+    Goosefs__V1__PinRequest pin = GOOSEFS__V1__PIN_REQUEST__INIT;
+    pin.path = Text("/m");
+    pin.copies = 1;
+    ASSERT_EQ(admin.Call(goosefs__v1__load_master__descriptor, "Pin", &pin.base).code, 0);
+    EXPECT_EQ(Call("Free", free_data).code, GFS_EPERM);
 
     Sdk__Done nothing = SDK__DONE__INIT;
     const Reply refused = Call("Mount", nothing);
