@@ -289,8 +289,11 @@ int gfsi_cli_run_set_ttl(struct gfs_command *cmd)
     if (gfsi_cli_json(cmd)) {
         return gfs_cfg_misuse(cmd, "--format json is for --list");
     }
-    if (cmd->n_operands != 2 || gfs_parse_duration(cmd->operands[1], &ns) < 0 || ns < 0) {
-        return gfs_cfg_misuse(cmd, "give a path and a time, such as 30s, 15m, 12h or 7d");
+    /* A number alone would be milliseconds, where seconds may be meant. */
+    if (cmd->n_operands != 2 || gfs_parse_duration(cmd->operands[1], &ns) < 0 ||
+        strpbrk(cmd->operands[1], "smhdSMHD") == NULL) {
+        return gfs_cfg_misuse(cmd,
+                              "give a path and a time with its unit, such as 30s, 15m, 12h or 7d");
     }
 
     int rc = read_action(cmd, &deletes);

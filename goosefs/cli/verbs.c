@@ -173,7 +173,7 @@ static const struct gfs_cfg_option persist_options[] = {
     END,
 };
 static const struct gfs_cfg_option free_options[] = {
-    SWITCH("-f", "also what is pinned; the masters load it again within ten minutes"), END};
+    SWITCH("-f", "also what is pinned; the masters load it again"), END};
 #define SUBMIT_PIN SWITCH("submit", "do not wait until it is cached")
 static const struct gfs_cfg_option pin_options[] = {
     SUBMIT_PIN, SWITCH("list", "what is pinned, or what of it concerns PATH"), FORMAT, END};

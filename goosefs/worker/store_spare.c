@@ -23,8 +23,10 @@ static bool mark_in_place(struct gfsi_worker_read *read, uint64_t mark)
         }
         return !moves;
     }
-    if (read->written != NULL && read->written->clean) { /* before that it is not evicted anyway */
+    if (read->written != NULL && read->written->clean) {
         gfsi_worker_space_spare(&dirs[read->written->dir].space, &read->written->space, mark);
+    } else if (read->written != NULL) {
+        read->written->spares = mark;
     }
     for (size_t i = 0; i < read->n_extents; i++) {
         gfsi_worker_space_spare(&dirs[read->extents[i]->dir].space, &read->extents[i]->space, mark);

@@ -156,6 +156,7 @@ void gfsi_worker_written_keep(struct gfsi_worker_written *written, uint64_t file
         file->space.bytes = file->charged;
         file->charged = 0;
         gfsi_worker_space_add(space, &file->space, ++store->stamp);
+        gfsi_worker_space_spare(space, &file->space, file->spares);
     }
     pthread_mutex_unlock(&store->mutex);
     pthread_mutex_unlock(&file->io);

@@ -35,6 +35,7 @@ struct gfsi_worker_written_file {
     /* Under the store's mutex: written_clean.c. */
     struct gfsi_worker_file *served;                 /* its version, if reads of that come here */
     TAILQ_ENTRY(gfsi_worker_written_file) in_unread; /* while it is clean and `unread` */
+    uint64_t spares;                                 /* its mark (space.h) for when it is clean */
     bool clean;
     bool unread;
     bool read;

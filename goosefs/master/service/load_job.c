@@ -138,6 +138,7 @@ void gfsi_load_job_add(struct gfsi_master_loads *loads, Goosefs__V1__LoadInfo *i
     job->info = info;
     job->number = ++loads->numbers;
     job->found = true;
+    job->lenient = info->spares != 0 && info->spares != loads->pinned_by_hand;
     LIST_INIT(&job->files);
     gfsi_load_begin(&job->rules, copies);
 

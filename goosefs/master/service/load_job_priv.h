@@ -54,7 +54,11 @@ struct gfsi_load_job {
     bool found; /* in the journal, by the scan that runs */
     uint64_t refreshed;
     uint64_t roots[GFSI_LOAD_TARGETS_MAX]; /* inodes */
-    size_t target;                         /* where the walk is */
+    uint64_t bytes[GFSI_LOAD_TARGETS_MAX]; /* as they were counted, with all copies */
+    bool left_out[GFSI_LOAD_TARGETS_MAX];
+    bool lenient;         /* it goes on without targets that are too large or can't be listed ... */
+    struct gfs_err lacks; /* ... and fails with this in the end */
+    size_t target;        /* where the walk is */
     char after[GFSI_PATH_MAX];
     size_t asked; /* names whose questions were answered, as far as they are; 0: none */
     struct gfsi_load_file *file; /* whose parts are being given out ... */
@@ -70,6 +74,7 @@ struct gfsi_master_loads {
     pthread_mutex_t records; /* who changes a record holds it. Comes before `mutex` */
     uint64_t
         pinned_with; /* the workers with which this leader began the load of pins; under `records` */
+    uint64_t pinned_by_hand; /* the last run that a new pin began; the same */
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     bool stopping;
@@ -114,7 +119,7 @@ void gfsi_load_wake(struct gfsi_master_loads *loads, bool scan);
 
 /* ---- load_job.c ----------------------------------------------------------------------------- */
 
-/* Begins a load that the journal has, and takes `info` over. On the thread. */
+/* Begins a load that the journal has, and takes `info` over. On the thread, under `records`. */
 void gfsi_load_job_add(struct gfsi_master_loads *loads, Goosefs__V1__LoadInfo *info);
 /* Ends it, with all parts of its files. Under the mutex. */
 void gfsi_load_job_drop(struct gfsi_load_job *job);

@@ -165,6 +165,11 @@ bool gfsi_load_list(struct gfsi_load_job *job)
 
     job->tree_listed = false;
     job->refreshed = 0;
+    if (rc != 0 && job->lenient) { /* what is known of the target has to do */
+        gfs_err_set(&job->lacks, rc, "%s", gfs_err_text(&err, rc));
+        rc = 0;
+    }
+
     if (rc == 0 && ++job->target < job->info->n_targets) {
         return true;
     }

@@ -1,6 +1,9 @@
 /* All pins together are one load, which the leader runs again and again. Workers mark what it finds with the number of the run, and
  * evict nothing that has a mark. When a run has come to all files, the marks of earlier runs are void. That frees what is not
- * pinned any more, and former versions of what is. */
+ * pinned any more, and former versions of what is.
+ *
+ * A run that a new pin begins fails as a whole, before anything is fetched, and so refuses that pin. All others go on without the
+ * pins that are in trouble: one directory that has grown must not cost the other pins their marks. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,8 +13,9 @@
 #include "service/load_job_priv.h"
 #include "service/policy_priv.h"
 
-#define AGAIN_MS  (INT64_C(600) * 1000) /* to find files that are new or have changed */
-#define FAILED_MS (INT64_C(60) * 1000)
+#define REST_MIN_MS (INT64_C(10) * 1000)
+#define REST_MAX_MS (INT64_C(600) * 1000)
+#define FAILED_MS   (INT64_C(60) * 1000)
 
 _Static_assert(GFSI_PINS_MAX <= GFSI_LOAD_TARGETS_MAX, "pins are the targets of one load");
 
@@ -98,6 +102,16 @@ static int fit_to_workers(struct pins *pins, struct gfs_master *m, uint64_t *out
     return 0;
 }
 
+/* Only a run finds files that are new, changed or gone. Runs take a tenth of the time. */
+static int64_t rest_ms(const Goosefs__V1__LoadInfo *run)
+{
+    const int64_t least =
+        run->state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE ? REST_MIN_MS : FAILED_MS;
+    const int64_t ms = 9 * (run->ended_ms - run->started_ms);
+
+    return ms < least ? least : ms > REST_MAX_MS ? REST_MAX_MS : ms;
+}
+
 static bool is_due(const struct pins *pins, bool other_workers, int64_t now_ms)
 {
     const Goosefs__V1__LoadInfo *before = pins->before;
@@ -108,8 +122,7 @@ static bool is_due(const struct pins *pins, bool other_workers, int64_t now_ms)
 
     return before->state != GOOSEFS__V1__LOAD_STATE__LOAD_RUNNING &&
            (other_workers || now_ms < before->ended_ms ||
-            now_ms - before->ended_ms >=
-                (before->state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE ? AGAIN_MS : FAILED_MS));
+            now_ms - before->ended_ms >= rest_ms(before));
 }
 
 static int record(struct gfsi_master_loads *loads, const struct pins *pins, struct gfs_err *err)
@@ -146,6 +159,7 @@ static int follow_pins(struct gfsi_master_loads *loads, struct pins *pins, bool 
         return rc;
     }
 
+    loads->pinned_by_hand = now ? mark : 0;
     rc = record(loads, pins, err);
     loads->pinned_with = rc == 0 ? workers : loads->pinned_with;
     return rc;

@@ -214,12 +214,15 @@ static void scan(struct gfsi_master_loads *loads)
     pthread_mutex_unlock(&loads->mutex);
 }
 
-static void log_end(const Goosefs__V1__LoadInfo *info)
+/* `usual`: it is one of the runs for pins that come by themselves. */
+static void log_end(const Goosefs__V1__LoadInfo *info, bool usual)
 {
     const bool failed = info->state == GOOSEFS__V1__LOAD_STATE__LOAD_FAILED;
 
-    GFS_LOG_(failed ? GFS_LOG_WARN : GFS_LOG_INFO, GFSI_LOG,
-             failed ? "load has failed" : "load is complete",
+    GFS_LOG_(failed  ? GFS_LOG_WARN
+             : usual ? GFS_LOG_DEBUG
+                     : GFS_LOG_INFO,
+             GFSI_LOG, failed ? "load has failed" : "load is complete",
              "load=%s files=%" PRIu64 " of=%" PRIu64 " bytes=%" PRIu64 " seconds=%" PRId64
              " missing=%s why=%s",
              GFS_Q(info->id), info->files_done, info->files, info->bytes_done,
@@ -243,6 +246,11 @@ static bool finish(struct gfsi_load_job *job)
         before->spares == job->info->spares) {
         pthread_mutex_lock(&loads->mutex);
         rc = gfsi_load_job_describe(job, view, &arena, &info);
+        if (job->lacks.code != 0 && info.state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE) {
+            info.state = GOOSEFS__V1__LOAD_STATE__LOAD_FAILED;
+            info.error = job->lacks.text;
+        }
+
         if (gfsi_load_has_seen_all(&job->rules)) { /* what is still pinned has its mark */
             info.spared_from = info.spares;
         }
@@ -252,7 +260,7 @@ static bool finish(struct gfsi_load_job *job)
         info.ended_ms = gfs_clock_wall_ms();
         rc = rc != 0 ? rc : gfsi_load_record_put(loads->m, &info, false, NULL, NULL);
         if (rc == 0) {
-            log_end(&info);
+            log_end(&info, job->lenient);
             gfs_metric_add(loads->m->count.job_failures,
                            info.state == GOOSEFS__V1__LOAD_STATE__LOAD_FAILED ? 1 : 0);
         }

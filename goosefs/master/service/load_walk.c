@@ -62,6 +62,7 @@ static void count_file(struct page *page, const struct gfsi_master_inode *inode,
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&page->job->loads->mutex);
 
+    page->job->bytes[page->job->target] += counted ? inode->length * copies_of(page->job) : 0;
     gfsi_load_count(&page->job->rules, counted ? inode->length : 0, copies_of(page->job));
 }
 
@@ -254,7 +255,7 @@ static bool is_of_other(const struct gfsi_load_job *job, const char *path)
     for (size_t i = 0; i < job->info->n_targets; i++) {
         const Goosefs__V1__LoadTarget *other = job->info->targets[i];
 
-        if (i == job->target || other->copies < own->copies ||
+        if (i == job->target || job->left_out[i] || other->copies < own->copies ||
             (other->copies == own->copies && i > job->target)) {
             continue;
         }
@@ -348,7 +349,9 @@ static int walk_page(struct page *page)
     int rc = gfsi_load_look(job, &page->r, &page->err);
 
     while (rc == 0 && job->target < job->info->n_targets) {
-        rc = page->counts || copies_of(job) > job->rules.pass ? walk_target(page) : 1;
+        rc = !job->left_out[job->target] && (page->counts || copies_of(job) > job->rules.pass)
+                 ? walk_target(page)
+                 : 1;
         if (rc != 1 || page->n_lacks > 0) {
             break;
         }
@@ -375,6 +378,28 @@ static bool ask_for_lacks(struct page *page)
     return false;
 }
 
+/* Under the mutex. The rest is counted again: it may lie within that target. */
+static void leave_out_largest(struct gfsi_load_job *job)
+{
+    char bytes[32];
+    char room[32];
+    size_t largest = 0;
+
+    for (size_t i = 1; i < job->info->n_targets; i++) {
+        largest = job->bytes[i] > job->bytes[largest] ? i : largest;
+    }
+
+    gfs_err_set(
+        &job->lacks, GFS_ENOSPC,
+        "%.200s is left out, and may be evicted: all pins have %s, and the workers' caches keep %s",
+        job->info->targets[largest]->path,
+        gfs_format_size(job->rules.total.bytes, bytes, sizeof(bytes)),
+        gfs_format_size(job->loads->cluster.capacity, room, sizeof(room)));
+    job->left_out[largest] = true;
+    job->rules.total = (struct gfsi_load_sum){0};
+    memset(job->bytes, 0, sizeof(job->bytes));
+}
+
 static void end_walk(struct gfsi_load_job *job, bool counts)
 {
     struct gfsi_master_loads *loads = job->loads;
@@ -390,8 +415,14 @@ static void end_walk(struct gfsi_load_job *job, bool counts)
         return;
     }
 
+    if (job->lenient && loads->cluster.workers > 0 &&
+        job->rules.total.bytes > loads->cluster.capacity) {
+        leave_out_largest(job);
+        return;
+    }
+
     gfsi_load_counted(&job->rules, &loads->cluster);
-    gfs_info(GFSI_LOG, "load has begun",
+    GFS_LOG_(job->lenient ? GFS_LOG_DEBUG : GFS_LOG_INFO, GFSI_LOG, "load has begun",
              "load=%s files=%" PRIu64 " bytes=%" PRIu64 " workers=%zu capacity=%" PRIu64,
              GFS_Q(job->info->id), job->rules.total.files, job->rules.total.bytes,
              loads->cluster.workers, loads->cluster.capacity);

@@ -188,6 +188,13 @@ static int check_removable(struct gfsi_master_request *r, const struct gfsi_mast
         return gfs_err_set(err, GFS_EINVAL, "%s is a mount, which can't be deleted", path);
     }
 
+    /* The time to live is the inode's, so it could not tell which name is meant. */
+    if ((inode->flags & GFSI_DIRECTORY) == 0 &&
+        ((inode->flags & GFSI_LINK) != 0 || inode->links > 0)) {
+        return gfs_err_set(err, GFS_EINVAL,
+                           "%s has several names: give the time to live to its directory", path);
+    }
+
     return gfsi_master_edit_check(r, inode, err);
 }
 
@@ -234,8 +241,8 @@ int gfsi_master_run_set_ttl(struct gfsi_master_request *r, struct gfs_err *err)
     rc = ttl.number != 0 ? check_room(r->m, ttl.inode_id, err) : 0;
     rc = rc != 0 ? rc : gfsi_policy_put(r->m, &ttl, err);
     if (rc == 0) {
-        gfs_info(GFSI_LOG, "a time to live is set", "path=%s ms=%" PRId64 " action=%s", GFS_Q(path),
-                 q->ttl_ms,
+        gfs_info(GFSI_LOG, q->ttl_ms < 0 ? "a time to live is taken back" : "a time to live is set",
+                 "path=%s ms=%" PRId64 " action=%s", GFS_Q(path), q->ttl_ms,
                  q->ttl_ms < 0 ? "none"
                  : q->deletes  ? "delete"
                                : "free");

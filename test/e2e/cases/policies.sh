@@ -60,6 +60,16 @@ expect "a large file on both workers" has_workers /model/part-1 2
 expect "a small one, too" has_workers /model/small/7 2
 expect "every byte" diff -r "$ORIGIN/model" "$STATE/mnt/model"
 
+# A file that the origin does not have yet is marked by a later run.
+noise 9 $((2 << 20)) >"$STATE/mnt/written"
+expect "a pin of a written file" goosefs fs pin /written
+expect "the file at its origin" timeout 60 goosefs fs persist /written
+before=$(began)
+wait_for 60 "the next run" has_run_after "$before"
+flood
+expect "the written file in the caches" cached_is /written $((2 << 20))
+rm "$STATE/mnt/written"
+
 mv "$STATE/mnt/model" "$STATE/mnt/renamed"
 expect "a pin that follows" test "$(goosefs fs pin --list)" = " 2 copies /renamed"
 expect "no pin" goosefs fs unpin /renamed
@@ -68,6 +78,7 @@ wait_for 60 "what is not pinned to be evicted" is_evicted
 
 refuse goosefs fs setTtl /scratch 1s
 expect_text "$STATE/output" "--action"
+refuse goosefs fs setTtl --action delete /scratch 3600
 refuse goosefs fs setTtl --action delete / 1s
 expect "a time to live" goosefs fs setTtl --action delete /renamed 1h
 refuse goosefs fs unsetTtl /renamed/part-1

@@ -84,7 +84,7 @@ TEST_F(Pins, copies_follow_the_workers_that_there_are)
     EXPECT_TRUE(Eventually([&] { return ComesTo(41); })) << Spared();
 }
 
-TEST_F(Pins, a_new_file_is_found_within_ten_minutes)
+TEST_F(Pins, a_new_file_is_found_by_the_next_run)
 {
     ASSERT_EQ(Pin("/m/d").code, 0);
     Finish("pinned");
@@ -105,6 +105,26 @@ TEST_F(Pins, one_that_does_not_fit_takes_no_marks_from_the_others)
     ASSERT_EQ(Pin("/m/f").code, 0); // so the leader has told what follows from the failure
     BeatAll();
     EXPECT_EQ(Spared(), 20u);
+}
+
+TEST_F(Pins, a_directory_that_outgrows_the_caches_costs_the_others_nothing)
+{
+    workers[1].capacity = 30000;
+    BeatAll();
+    for (const char *path : {"/m/d", "/m/d/7", "/m/f"}) {
+        ASSERT_EQ(Pin(path).code, 0);
+    }
+    Finish("pinned");
+    origin.Write("d/large", std::string(50000, 'z'));
+    ASSERT_EQ(OnLeader([&](Caller &c) { return c.Stat("/m/d/large", 0); }).code, 0);
+    workers[1].marks.clear();
+    workers[1].started_ms++;
+    EXPECT_TRUE(ComesTo(2));
+
+    const Reply reply = Finish("pinned");
+    EXPECT_EQ(Load(reply)->state, GOOSEFS__V1__LOAD_STATE__LOAD_FAILED);
+    EXPECT_EQ(std::string(Load(reply)->error).rfind("/m/d is left out", 0), 0u)
+        << Load(reply)->error;
 }
 
 TEST_F(Pins, one_ends_with_its_file)

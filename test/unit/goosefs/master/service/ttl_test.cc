@@ -86,6 +86,16 @@ TEST_F(Ttl, one_that_was_taken_back_removes_nothing)
     EXPECT_EQ(Stat("/m/d/g").code, 0);
 }
 
+TEST_F(Ttl, no_other_name_of_a_file_is_removed)
+{
+    ASSERT_EQ(edit.HardLink(Node("/m/other"), Node("/m/d"), "link").code, 0);
+    EXPECT_EQ(Delete("/m/d/link", 0), GFS_EINVAL);
+    EXPECT_EQ(Delete("/m/other", 0), GFS_EINVAL);
+    ASSERT_EQ(Delete("/m/d", 0), 0);
+    EXPECT_TRUE(Goes("/m/d"));
+    EXPECT_EQ(Stat("/m/other").code, 0);
+}
+
 TEST_F(Ttl, no_mount_is_deleted_and_nothing_in_one_that_is_only_read)
 {
     Mount("/r", true);
