@@ -138,6 +138,22 @@ struct gfs_session_dir_nodes {
     } known[GFS_SESSION_KNOWN_MAX];
 };
 
+/* Whether the kernel sends OPEN (goosefs/fuse/skip_open.c). */
+enum gfs_session_skip_state {
+    GFS_SESSION_OPEN_SENT = 0,    /* as long as the mount is there */
+    GFS_SESSION_OPEN_WATCHED = 1, /* so far */
+    GFS_SESSION_OPEN_SKIPPED_AUTO = 2,
+    GFS_SESSION_OPEN_SKIPPED_ALWAYS = 3,
+};
+
+struct gfs_session_skip {
+    uint64_t state;   /* enum gfs_session_skip_state */
+    int64_t since_ms; /* when it became one of the last two: wall clock */
+};
+
+/* Set in `flags`: the mount has the options ro and default_permissions. Older keepers never say so. */
+#define GFS_SESSION_CHECKED_READ_ONLY UINT32_C(1)
+
 /* Set in `proof`: the first client knew nothing of it, so operations go on to be known by `client`. */
 #define GFS_SESSION_PROOF_LATE (UINT64_C(1) << 63)
 
@@ -150,8 +166,8 @@ struct gfs_session {
     uint32_t generation; /* 1 for the first client, one more for each successor; by the keeper */
     uint32_t max_read;   /* of the mount, bytes, 0: the kernel's default */
     uint32_t init_len;   /* bytes of init_request; by the keeper before the first client starts */
-    uint32_t reserved0;
-    uint64_t cookie; /* random: a keeper recognises its own session by it */
+    uint32_t flags;      /* GFS_SESSION_CHECKED_READ_ONLY or 0; by the keeper, also before that */
+    uint64_t cookie;     /* random: a keeper recognises its own session by it */
     unsigned char init_request[GFS_SESSION_INIT_MAX];
 
     uint32_t init_state;     /* enum gfs_session_init_state; by the client from here on */
@@ -163,7 +179,7 @@ struct gfs_session {
     uint64_t client; /* random, by the first client: its successors are known by it, too; 0: none */
     uint64_t
         lease; /* the number of its session with the masters, which its successors go on with; 0: none */
-    uint64_t reserved1[2];
+    struct gfs_session_skip skip;
     uint64_t
         proof; /* random, as `client`, but a secret between the mount's clients and the masters; 0: none */
 
