@@ -7,6 +7,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
@@ -59,6 +60,19 @@ static void print_op(FILE *out, const char *text, const char *op, uint64_t count
     fputc('\n', out);
 }
 
+/* Nothing, as long as the kernel sends OPEN. */
+static void print_skipped(FILE *out, const char *text, const char *labels, const char *why)
+{
+    const time_t since =
+        (time_t)strtoll(sample(text, "goosefs_fuse_open_skipped_since_seconds", labels), NULL, 10);
+    char date[32];
+    struct tm tm;
+    if (since != 0 && gmtime_r(&since, &tm) != NULL &&
+        strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%SZ", &tm) > 0) {
+        fprintf(out, "Opens skipped      since %s (%s)\n", date, why);
+    }
+}
+
 static void print(FILE *out, const char *text)
 {
     static const char counts[] = "\n" OP "seconds_count{op=\"";
@@ -69,6 +83,8 @@ static void print(FILE *out, const char *text)
     fprintf(out, "Passthrough opens  %" PRIu64 " (files of %s in all)\n",
             number(text, "goosefs_fuse_passthrough_opens_total"),
             gfs_format_size(number(text, "goosefs_fuse_passthrough_bytes_total"), a, sizeof(a)));
+    print_skipped(out, text, "{reason=\"small_files\"}", "all files were small");
+    print_skipped(out, text, "{reason=\"always\"}", "goosefs.fuse.open.skip=always");
     fprintf(out, "Read through it    %s (%s of it spliced)\nInterrupted        %" PRIu64 "\n",
             gfs_format_size(number(text, "goosefs_fuse_read_bytes_total"), a, sizeof(a)),
             gfs_format_size(number(text, "goosefs_fuse_spliced_bytes_total"), b, sizeof(b)),

@@ -54,6 +54,17 @@ static struct gfsi_fuse_file *find(struct gfsi_fuse_file_table *t, uint64_t node
     return f;
 }
 
+/* For a read without a handle. A file that was being written when it was opened may be longer by now. */
+static struct gfsi_fuse_file *find_complete(struct gfsi_fuse_file_table *t, uint64_t node)
+{
+    struct gfsi_fuse_file *f = *bucket_of(t, node);
+
+    while (f != NULL && (f->attr.node != node || f->attr.open)) {
+        f = f->next;
+    }
+    return f;
+}
+
 /* The file that serves a read: that of the handle's version, or with by_node the latest one. */
 static struct gfsi_fuse_file *find_to_read(struct gfsi_fuse_file_table *t, uint64_t node,
                                            uint64_t version)
@@ -61,7 +72,7 @@ static struct gfsi_fuse_file *find_to_read(struct gfsi_fuse_file_table *t, uint6
     struct gfsi_fuse_file *latest = NULL;
 
     if (!t->by_node) {
-        return find(t, node, version);
+        return version != 0 ? find(t, node, version) : find_complete(t, node);
     }
     for (struct gfsi_fuse_file *f = *bucket_of(t, node); f != NULL; f = f->next) {
         if (f->attr.node == node && !f->old &&
@@ -72,11 +83,11 @@ static struct gfsi_fuse_file *find_to_read(struct gfsi_fuse_file_table *t, uint6
     return latest;
 }
 
-/* By node, `version` is the latest that will do; 0: any. */
+/* By node, `version` is the latest that will do. 0: any. */
 static bool will_do(const struct gfsi_fuse_file_table *t, const struct gfsi_fuse_file *f,
                     uint64_t version)
 {
-    return t->by_node ? version == 0 || f->attr.version <= version : f->attr.version == version;
+    return version == 0 || (t->by_node ? f->attr.version <= version : f->attr.version == version);
 }
 
 static uint32_t *changes_of(struct gfsi_fuse_file_table *t, uint64_t node)

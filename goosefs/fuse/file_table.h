@@ -62,7 +62,7 @@ void gfsi_fuse_file_seen(struct gfsi_fuse_file_table *t, uint64_t node, uint64_t
 bool gfsi_fuse_file_attr(struct gfsi_fuse_file_table *t, uint64_t node, struct gfs_fuse_attr *out);
 
 /* Reads from the pair. When it is not open here it is opened; GFS_ECHANGED when the node is of
- * another version. By node, `version` is the latest one that may answer, 0: any. */
+ * another version. By node, `version` is the latest one that may answer. 0: any, also for a read without a handle. */
 ssize_t gfsi_fuse_file_read(struct gfsi_fuse_file_table *t, uint64_t node, uint64_t version,
                             void *buf, size_t size, uint64_t offset);
 

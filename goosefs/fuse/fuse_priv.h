@@ -34,6 +34,14 @@ struct gfsi_fuse_op_metrics {
     struct gfs_metric *errors;
 };
 
+/* skip_open.c */
+struct gfsi_fuse_skip {
+    struct gfs_session_skip *kept; /* in the session, or: */
+    struct gfs_session_skip own;
+    atomic_ullong opens; /* that this process has watched */
+    atomic_llong due;    /* when OPEN gets ENOSYS, monotonic ns; 0: there were too few */
+};
+
 struct gfsi_fuse_worker;
 
 struct gfs_fuse {
@@ -58,6 +66,7 @@ struct gfs_fuse {
     struct gfsi_fuse_page_table pages; /* only of backends that can write */
     struct gfsi_fuse_judged judged;    /* ... */
     struct gfsi_fuse_sent_back sent_back;
+    struct gfsi_fuse_skip skip;
     bool passthrough;              /* negotiated */
     bool shared_nodes;             /* an older client began the mount: see gfsi_fuse_op_init */
     struct gfsi_fuse_locks *locks; /* NULL: the kernel keeps them */
@@ -135,10 +144,23 @@ int gfsi_fuse_interrupt_look(struct gfs_fuse *fuse);
 #define GFSI_STAT_INO  (UINT64_MAX - 1) /* no inode has it: they are counted from 1 */
 bool gfsi_fuse_stat_lookup(fuse_req_t req, fuse_ino_t parent, const char *name);
 bool gfsi_fuse_stat_getattr(fuse_req_t req, fuse_ino_t node);
+bool gfsi_fuse_stat_is(const struct gfs_fuse *fuse, fuse_ino_t node); /* only tells */
 bool gfsi_fuse_stat_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
 bool gfsi_fuse_stat_read(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node, size_t size,
                          off_t off);
 bool gfsi_fuse_stat_release(fuse_req_t req, fuse_ino_t node);
+
+/* skip_open.c: whether the kernel opens files without a request. Any thread. */
+void gfsi_fuse_skip_start(struct gfs_fuse *fuse, const struct fuse_conn_info *conn); /* at INIT */
+bool gfsi_fuse_skips_open(const struct gfs_fuse *fuse);
+/* Counts an OPEN. True: its answer is ENOSYS. */
+bool gfsi_fuse_skip_this_open(struct gfs_fuse *fuse);
+/* The mount keeps OPEN for ever. False: it is too late for that. */
+bool gfsi_fuse_skip_forgo(struct gfs_fuse *fuse, const char *reason);
+/* The same, if this is a file that needs OPEN. */
+void gfsi_fuse_skip_saw(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr);
+/* True: attributes of files must run out, after *inout_attr_ns, which may have become a little longer. */
+bool gfsi_fuse_skip_limits(const struct gfs_fuse *fuse, int64_t *inout_attr_ns);
 
 /* channel.c: the inherited device. */
 int gfsi_fuse_channel_open(struct gfs_fuse *fuse, struct gfs_err *err);
@@ -272,6 +294,8 @@ void gfsi_fuse_clear_rights(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fu
 void gfsi_fuse_clear_with(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse_change *change);
 
 /* tell.c: answers that the kernel may believe for a while. */
+/* For how long the kernel believes the name of a file. */
+int64_t gfsi_fuse_file_name_ns(const struct gfs_fuse *fuse);
 /* `moves`: gfsi_fuse_dir_nodes_moves() before the name was looked up. */
 void gfsi_fuse_reply_entry(fuse_req_t req, fuse_ino_t parent, const char *name,
                            const struct gfs_fuse_attr *attr, uint64_t moves);

@@ -395,7 +395,8 @@ static void backend_tell(void *ctx, const struct gfs_fuse_attr *attr, int64_t *a
     struct gfs_lease_told told = {.attr_ns = INT64_MAX};
 
     if (!gfs_client_tell(b->client, attr->node, attr->index, &told)) {
-        told.attr_ns = b->number != 0 ? ALONE_NS : INT64_MAX;
+        /* For files of a mount that is only read, this counts only where the kernel skips OPEN. */
+        told.attr_ns = b->number != 0 ? ALONE_NS : S_ISREG(attr->mode) ? 0 : INT64_MAX;
     }
     *attr_ns = told.attr_ns < *attr_ns ? told.attr_ns : *attr_ns;
 }

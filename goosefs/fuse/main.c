@@ -170,6 +170,15 @@ static void begin_leases(void *arg)
     }
 }
 
+static enum gfs_fuse_skip_open skip_open(const struct app *app)
+{
+    const char *wish = gfs_cfg_str(app->cfg, "goosefs.fuse.open.skip");
+
+    return strcmp(wish, "auto") == 0     ? GFS_FUSE_SKIP_AUTO
+           : strcmp(wish, "always") == 0 ? GFS_FUSE_SKIP_ALWAYS
+                                         : GFS_FUSE_SKIP_NEVER;
+}
+
 static int set_up(struct app *app, const char *path, struct gfs_err *err)
 {
     bool writable = gfs_cfg_bool(app->cfg, "goosefs.fuse.writable");
@@ -187,6 +196,7 @@ static int set_up(struct app *app, const char *path, struct gfs_err *err)
         .cluster_locks = strcmp(gfs_cfg_str(app->cfg, "goosefs.fuse.locks"), "cluster") == 0,
         .removed_timeout_ns = gfs_cfg_duration(app->cfg, "goosefs.user.file.removed.timeout"),
         .splice = gfs_cfg_bool(app->cfg, "goosefs.fuse.splice.enabled"),
+        .skip_open = skip_open(app),
         .begins = gfs_cfg_bool(app->cfg, "goosefs.fuse.leases.enabled") ? begin_leases : NULL,
         .arg = app,
         .subtype = "goosefs-fuse",

@@ -1,6 +1,6 @@
 /* Files. On mounts that are only read a node is one version of a file. A handle names the version, too, for mounts
  * that a client began which had one node for all versions, and in its two lowest bits the I/O mode. On mounts that
- * can be written a node is a file, and a handle a number of its own. */
+ * can be written a node is a file, and a handle a number of its own. Where the kernel skips OPEN, the handle is 0. */
 #include "fuse_priv.h"
 
 #include <errno.h>
@@ -37,7 +37,8 @@ static uint32_t find_local(struct gfs_fuse *fuse, uint64_t node, uint64_t versio
         gfsi_fuse_file_backing(&fuse->files, node, version, &fd) != 0) {
         return 0;
     }
-    if (may_back) {
+    /* An open that the kernel skips may fail while another one of its node is in passthrough mode. */
+    if (may_back && gfsi_fuse_skip_forgo(fuse, "a file has a backing file")) {
         id = gfsi_fuse_backing_open(fuse, node, fd);
     }
     if (id <= 0 && fuse->splice) {
@@ -227,6 +228,10 @@ void gfsi_fuse_op_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct gfs_fuse_attr attr;
 
+    if (gfsi_fuse_skip_this_open(fuse)) {
+        gfsi_fuse_reply_errno(req, ENOSYS);
+        return;
+    }
     if (gfsi_fuse_stat_open(req, node, fi)) {
         return;
     }
@@ -247,6 +252,7 @@ void gfsi_fuse_op_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
     if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
     } else {
+        gfsi_fuse_skip_saw(fuse, &attr);
         finish_open(fuse, req, node, &attr, fi);
     }
 }
@@ -310,6 +316,9 @@ static bool read_copied(struct gfs_fuse *fuse, fuse_req_t req, uint64_t node, ui
     if (again) {
         gfsi_fuse_reply_bufs_give(&fuse->reply_bufs, buf);
         return false;
+    }
+    if ((n == GFS_ESTALE || n == GFS_ECHANGED) && gfsi_fuse_skips_open(fuse)) {
+        drop_attributes(fuse, node); /* the next open(2) asks, and finds the new version */
     }
     if (n < 0) {
         gfsi_fuse_reply_error(req, (int)n);

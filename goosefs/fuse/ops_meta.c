@@ -90,6 +90,7 @@ void gfsi_fuse_op_init(void *userdata, struct fuse_conn_info *conn)
         fuse_set_feature_flag(conn, FUSE_CAP_HANDLE_KILLPRIV_V2);
     }
     choose_locks(fuse, conn);
+    gfsi_fuse_skip_start(fuse, conn);
     if (gfsi_fuse_channel_negotiated(fuse, FUSE_PASSTHROUGH, wanted) &&
         fuse_set_feature_flag(conn, FUSE_CAP_PASSTHROUGH)) {
         conn->max_backing_stack_depth = 1;
@@ -148,6 +149,27 @@ void gfsi_fuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
     }
 }
 
+/* Where the kernel skips OPEN, this answer decides whether open(2) gets the node: a former version is refused. Only
+ * read(2) asks with a handle. If its file is open here it needs no masters, and its answer serves nobody else. */
+static void getattr_for_open(struct gfs_fuse *fuse, fuse_req_t req, uint64_t id, bool reads)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+    struct stat st;
+
+    if (reads && gfsi_fuse_file_attr(&fuse->files, id, &attr) && !attr.open) {
+        gfsi_fuse_stat_from_attr(fuse, &attr, &st);
+        fuse_reply_attr(req, &st, 0);
+        return;
+    }
+    int rc = b->ops->getattr(b->ctx, id, &attr);
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+    } else {
+        gfsi_fuse_reply_attr(req, &attr, false);
+    }
+}
+
 void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
@@ -158,6 +180,10 @@ void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info
     int rc = 0;
 
     if (gfsi_fuse_stat_getattr(req, node)) {
+        return;
+    }
+    if (gfsi_fuse_skips_open(fuse)) {
+        getattr_for_open(fuse, req, id, fi != NULL);
         return;
     }
     /* A former version is known only here, as long as somebody has it open; and so is the size of a file that

@@ -180,7 +180,7 @@ uint64_t gfs_fuse_judged_by(uint64_t node)
 }
 
 /* The kernel asks for attributes between the look-up and the open, if it may not believe them. */
-enum { LOOKUP = 1, GETATTR = 3, OPEN = 14, CREATE = 35 };
+enum { LOOKUP = 1, GETATTR = 3, OPEN = 14, READ = 15, CREATE = 35 };
 
 /* Whether the open(2) that this request belongs to was sent back before. */
 static bool comes_back(struct gfs_fuse *fuse, const struct gfsi_fuse_worker *w, int64_t now)
@@ -190,6 +190,9 @@ static bool comes_back(struct gfs_fuse *fuse, const struct gfsi_fuse_worker *w, 
     case GETATTR: return gfsi_fuse_sent_back_is(&fuse->sent_back, w->caller, now);
     case OPEN:
     case CREATE: return gfsi_fuse_sent_back_take(&fuse->sent_back, w->caller, now);
+    case READ: /* the first one opens the file */
+        return gfsi_fuse_skips_open(fuse) &&
+               gfsi_fuse_sent_back_take(&fuse->sent_back, w->caller, now);
     default: return false;
     }
 }
@@ -244,6 +247,9 @@ void gfsi_fuse_reply_error(fuse_req_t req, int code)
         gfsi_fuse_renew(fuse, w->node);
     }
 
+    if (gfs_err_to_errno(code) == ESTALE) {
+        gfsi_fuse_skip_forgo(fuse, "a file has changed");
+    }
     if (gfs_err_to_errno(code) == ESTALE && !w->back &&
         (w->op == LOOKUP || w->op == GETATTR || w->op == OPEN || w->op == CREATE)) {
         gfsi_fuse_sent_back_note(&fuse->sent_back, w->caller, gfs_clock_mono());
@@ -327,7 +333,7 @@ void gfsi_fuse_serve_request(struct gfsi_fuse_worker *w, const struct fuse_buf *
     atomic_store(&w->unique, 0);
     atomic_store(&w->since, 0);
     int64_t ns = gfs_clock_mono() - started;
-    if (header.nodeid != GFSI_STAT_INO) {
+    if (!gfsi_fuse_stat_is(fuse, header.nodeid)) {
         gfs_metric_observe(fuse->op_metrics[w->op].seconds, ns);
     }
     if (gfs_log_enabled(GFS_LOG_DEBUG, "fuse") && buf->size >= sizeof(header)) {

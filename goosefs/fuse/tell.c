@@ -8,13 +8,13 @@
 #include <gfs/base/clock.h>
 
 /* On a mount that is only read the attributes of a file's node never change: the kernel may believe them as
- * long as it has the node. */
+ * long as it has the node. That needs OPEN, which refuses former versions (skip_open.c). */
 #define FOR_EVER_S 1e9
 
 /* The kernel can't be told to forget a name: that takes the directory's lock, which a create on this machine may hold while
  * it waits for another machine, and that one for this. To forget all names at once (FUSE_NOTIFY_INC_EPOCH) takes none, but
  * unmounts whatever is mounted on directories here, in pods too. So names are forgotten by time alone. */
-#define NAMES_S 10.0
+#define NAMES_NS (10 * GFS_NS_PER_S)
 
 static double attr_seconds(const struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr,
                            int64_t attr_ns)
@@ -22,22 +22,29 @@ static double attr_seconds(const struct gfs_fuse *fuse, const struct gfs_fuse_at
     if (attr->open) {
         return 0; /* its writer goes on */
     }
-    return S_ISREG(attr->mode) && fuse->config.backend.ops->writing == NULL
-               ? FOR_EVER_S
-               : gfsi_fuse_seconds(attr_ns);
+    if (S_ISREG(attr->mode) && fuse->config.backend.ops->writing == NULL &&
+        !gfsi_fuse_skip_limits(fuse, &attr_ns)) {
+        return FOR_EVER_S;
+    }
+    return gfsi_fuse_seconds(attr_ns);
 }
 
 /* A name leads to the version that the file had when it was looked up, and so to its attributes. */
-static double name_seconds(const struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr)
+static int64_t name_ns(const struct gfs_fuse *fuse, bool of_file)
 {
     const int64_t names = fuse->config.entry_timeout_ns;
     const int64_t attrs = fuse->config.attr_timeout_ns;
-    const double s = gfsi_fuse_seconds(S_ISREG(attr->mode) && attrs < names ? attrs : names);
+    const int64_t ns = of_file && attrs < names ? attrs : names;
 
     if (fuse->config.backend.ops->tell == NULL) {
-        return s;
+        return ns;
     }
-    return fuse->config.backend.ops->writing != NULL ? 0 : s < NAMES_S ? s : NAMES_S;
+    return fuse->config.backend.ops->writing != NULL ? 0 : ns < NAMES_NS ? ns : NAMES_NS;
+}
+
+int64_t gfsi_fuse_file_name_ns(const struct gfs_fuse *fuse)
+{
+    return name_ns(fuse, true);
 }
 
 void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr,
@@ -46,6 +53,7 @@ void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr
     const struct gfs_fuse_backend *b = &fuse->config.backend;
     int64_t attr_ns = fuse->config.attr_timeout_ns;
 
+    gfsi_fuse_skip_saw(fuse, attr);
     if (b->ops->tell != NULL) {
         b->ops->tell(b->ctx, attr, &attr_ns);
     }
@@ -53,7 +61,7 @@ void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr
         .ino = gfsi_fuse_kernel_node(fuse, attr->node),
         .generation = 1, /* nodes are never used again */
         .attr_timeout = attr_seconds(fuse, attr, attr_ns),
-        .entry_timeout = name_seconds(fuse, attr),
+        .entry_timeout = gfsi_fuse_seconds(name_ns(fuse, S_ISREG(attr->mode))),
     };
     gfsi_fuse_stat_from_attr(fuse, attr, &out->attr);
     gfsi_fuse_judged_told(&fuse->judged, attr);

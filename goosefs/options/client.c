@@ -59,6 +59,12 @@ static const struct gfs_cfg_option OPTIONS[] = {
      .type = GFS_CFG_BOOL,
      .default_value = "true",
      .help = "let the kernel read files that a worker on this machine has whole by itself"},
+    {.property = "goosefs.fuse.open.skip",
+     .type = GFS_CFG_CHOICE,
+     .default_value = "auto",
+     .metavar = "auto|always|never",
+     .help =
+         "read-only mounts: let the kernel open files by itself; auto: if all of them are small"},
     {.property = "goosefs.fuse.ahead.enabled",
      .type = GFS_CFG_BOOL,
      .default_value = "true",

@@ -50,6 +50,8 @@ static const struct option long_options[] = {
     {"interrupt-ms", required_argument, NULL, 'i'},
     {"versions", required_argument, NULL, 'V'},
     {"writable", required_argument, NULL, 'w'},
+    {"skip-open", required_argument, NULL, 'o'},
+    {"no-lease", no_argument, NULL, 'N'},
     {"die-at-append", required_argument, NULL, 'a'},
     {NULL, 0, NULL, 0},
 };
@@ -62,6 +64,8 @@ struct options {
     bool uncached;
     bool passthrough;
     bool splice;
+    bool no_lease; /* the kernel may believe names for long, and no attributes */
+    enum gfs_fuse_skip_open skip_open;
     uint64_t interrupt_ms; /* 0: as usual */
     const char *writable;  /* serve a tree that can be written, which is in this directory */
     const char *fail;      /* refuse to start with these words */
@@ -118,6 +122,10 @@ static bool parse(int argc, char **argv, struct options *o)
         case 'k': o->tree.stuck = optarg; break;
         case '1': o->first_only = true; break;
         case 'g': rc = gfs_parse_u64(optarg, 100, &o->grab); break;
+        case 'o':
+            o->skip_open = strcmp(optarg, "auto") == 0 ? GFS_FUSE_SKIP_AUTO : GFS_FUSE_SKIP_ALWAYS;
+            break;
+        case 'N': o->no_lease = true; break;
         case 'D': o->denied = true; break;
         case 'a': rc = gfs_parse_u64(optarg, 100, &die_at_append); break;
         default: return false;
@@ -127,15 +135,23 @@ static bool parse(int argc, char **argv, struct options *o)
     return rc == 0;
 }
 
+static void tell_nothing(void *ctx, const struct gfs_fuse_attr *attr, int64_t *attr_ns)
+{
+    (void)ctx;
+    (void)attr;
+    *attr_ns = 0;
+}
+
 static int serve(struct options *o, struct gfs_err *err)
 {
-    int64_t timeout = o->uncached ? 0 : GFS_NS_PER_S;
+    int64_t timeout = o->uncached ? 0 : (o->no_lease ? 60 : 1) * GFS_NS_PER_S;
     bool backing = o->passthrough || o->splice;
     struct gfs_fuse_config config = {
         .backend = {.ops = backing ? &survival_backing_ops : &survival_backend_ops,
                     .ctx = &o->tree},
         .passthrough = o->passthrough,
         .splice = o->splice,
+        .skip_open = o->skip_open,
         .interrupt_grace_ns = (int64_t)o->interrupt_ms * GFS_NS_PER_MS,
         .root_ino = 1,
         .threads = (uint32_t)o->threads,
@@ -146,8 +162,13 @@ static int serve(struct options *o, struct gfs_err *err)
         .source = "memory",
         .no_resend = o->no_resend,
     };
+    struct gfs_fuse_backend_ops ops = *config.backend.ops;
     struct gfs_fuse *fuse = NULL;
 
+    if (o->no_lease) {
+        ops.tell = tell_nothing;
+        config.backend.ops = &ops;
+    }
     if (o->writable != NULL) {
         config.client = gfs_fuse_client_number();
         config.backend = (struct gfs_fuse_backend){

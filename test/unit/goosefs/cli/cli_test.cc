@@ -254,12 +254,14 @@ TEST(Cli, FuseStatReadsTheFileOfTheMount)
            "goosefs_fuse_op_seconds_count{op=\"OPEN\"} 0\n"
            "goosefs_fuse_op_errors_total{op=\"READ\"} 3\n"
            "goosefs_fuse_mount_restarts_total 2\n"
+           "goosefs_fuse_open_skipped_since_seconds{reason=\"small_files\"} 1700000000\n"
            "goosefs_fuse_read_bytes_total 10240\n";
     const Result r = Goosefs({"fuse", "stat", dir / ""});
     EXPECT_EQ(r.code, 0) << r.err;
     EXPECT_EQ(r.out, "Client restarts    2\n"
                      "Requests resent    0\n"
                      "Passthrough opens  0 (files of 0B in all)\n"
+                     "Opens skipped      since 2023-11-14T22:13:20Z (all files were small)\n"
                      "Read through it    10.00KB (0B of it spliced)\n"
                      "Interrupted        0\n\n"
                      "Operation           Count    Errors      Mean       p50       p99  "

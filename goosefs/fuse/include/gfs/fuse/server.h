@@ -30,6 +30,13 @@ extern "C" {
 
 struct gfs_fuse;
 
+/* Whether the kernel is told to open files without a request. Only on mounts that are read-only. */
+enum gfs_fuse_skip_open {
+    GFS_FUSE_SKIP_NEVER,
+    GFS_FUSE_SKIP_AUTO,   /* after many opens, if all files are small and none has changed */
+    GFS_FUSE_SKIP_ALWAYS, /* from the first open on */
+};
+
 struct gfs_fuse_config {
     struct gfs_fuse_backend backend;
     struct gfs_metrics *metrics; /* may be NULL */
@@ -43,8 +50,9 @@ struct gfs_fuse_config {
     bool allow_other;            /* ... */
     bool passthrough;            /* use the backend's backing files (kernel >= 6.9) */
     bool splice;                 /* ... and where that cannot be, splice replies from them */
-    int64_t interrupt_grace_ns;  /* a reader that got a signal waits so long; 0: 1 s */
-    uint32_t client;             /* gfs_fuse_client_number(), if the backend writes */
+    enum gfs_fuse_skip_open skip_open;
+    int64_t interrupt_grace_ns; /* a reader that got a signal waits so long; 0: 1 s */
+    uint32_t client;            /* gfs_fuse_client_number(), if the backend writes */
     uint64_t proof;     /* gfs_fuse_client_proof(), the same; 0: others may guess its operations */
     bool cluster_locks; /* the backend keeps locks, else the kernel does */
     /* The backend keeps a removed file that nobody has changed for so long; < 0: for ever. So those that are open here are
