@@ -423,6 +423,15 @@ bool gfs_client_tell(struct gfs_client *client, uint64_t node, uint64_t index,
     return lease->works;
 }
 
+int64_t gfs_client_watch(struct gfs_client *client, uint64_t node, uint64_t index, int64_t ns)
+{
+    if (client->lease == NULL) {
+        return 0;
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->lease->mutex);
+    return gfsi_names_watch(client->lease->names, gfs_clock_mono(), node, index, ns);
+}
+
 void gfs_client_forget(struct gfs_client *client, uint64_t node)
 {
     if (client->lease != NULL) {

@@ -131,7 +131,7 @@ static void tell_attr(struct gfsi_name *name, uint64_t index, int64_t now, int64
 {
     /* Else the answer may be of before a change. */
     if (name->index <= index) {
-        name->told_until = until;
+        name->told_until = until > name->told_until ? until : name->told_until;
         *out_ns = until - now;
     }
 }
@@ -161,4 +161,19 @@ void gfsi_names_tell(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t 
     if (name->kind == GFSI_NAME_KNOWN) {
         tell_attr(name, index, now, until, out_attr_ns);
     }
+}
+
+int64_t gfsi_names_watch(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t index,
+                         int64_t ns)
+{
+    struct gfsi_name *name = gfsi_names_node_find(t, node);
+    int64_t name_ns, attr_ns;
+
+    gfsi_names_tell(t, now, node, index, &name_ns, &attr_ns);
+    if (name != NULL && attr_ns > 0) {
+        const int64_t fresh_ns = name->dir->fresh_until - now;
+
+        tell_attr(name, index, now, now + (ns < fresh_ns ? ns : fresh_ns), &attr_ns);
+    }
+    return attr_ns;
 }

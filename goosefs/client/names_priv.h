@@ -71,6 +71,10 @@ int gfsi_names_list(struct gfsi_names *t, int64_t now, uint64_t id, const char *
 void gfsi_names_tell(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t index,
                      int64_t *out_name_ns, int64_t *out_attr_ns);
 
+/* See gfs_client_watch. */
+int64_t gfsi_names_watch(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t index,
+                         int64_t ns);
+
 /* ---- answers of the masters ---- */
 
 /* `info` NULL: there is no such name. */

@@ -298,6 +298,9 @@ class World
         int64_t name_ns, attr_ns;
         gfsi_names_tell(names_, now_, file.id, index, &name_ns, &attr_ns);
         if (attr_ns > 0 && Any(4) == 0) {
+            if (file.id % 2 == 0) { // beyond the lease
+                attr_ns = gfsi_names_watch(names_, now_, file.id, index, 5 * attr_ns);
+            }
             tells++;
             kernel_[file.id] = {file, now_ + attr_ns};
         }

@@ -57,6 +57,10 @@ struct gfs_lease_told {
 bool gfs_client_tell(struct gfs_client *client, uint64_t node, uint64_t index,
                      struct gfs_lease_told *out);
 
+/* As gfs_client_tell, for a kernel that is to believe a file's attributes beyond the lease: `forget` is called for
+ * up to `ns` from now, by this process only. Returns for how long; 0: not at all. */
+int64_t gfs_client_watch(struct gfs_client *client, uint64_t node, uint64_t index, int64_t ns);
+
 /* What is known of a node is of no use: the next question goes to the masters. */
 void gfs_client_forget(struct gfs_client *client, uint64_t node);
 
