@@ -393,8 +393,11 @@ static void backend_tell(void *ctx, const struct gfs_fuse_attr *attr, int64_t *a
 {
     const struct gfsi_fuse_goosefs_backend *b = ctx;
     struct gfs_lease_told told = {.attr_ns = INT64_MAX};
+    const int64_t watch_ns = S_ISREG(attr->mode) ? gfs_fuse_watch_ns() : 0;
 
-    if (!gfs_client_tell(b->client, attr->node, attr->index, &told)) {
+    if (watch_ns != 0) {
+        told.attr_ns = gfs_client_watch(b->client, attr->node, attr->index, watch_ns);
+    } else if (!gfs_client_tell(b->client, attr->node, attr->index, &told)) {
         /* For files of a mount that is only read, this counts only where the kernel skips OPEN. */
         told.attr_ns = b->number != 0 ? ALONE_NS : S_ISREG(attr->mode) ? 0 : INT64_MAX;
     }

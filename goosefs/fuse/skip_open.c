@@ -154,14 +154,25 @@ bool gfsi_fuse_skip_this_open(struct gfs_fuse *fuse)
     return gfsi_fuse_skips_open(fuse);
 }
 
+static bool skips_soon(const struct gfs_fuse *fuse)
+{
+    return (state_of(fuse) == GFS_SESSION_OPEN_WATCHED && atomic_load(&fuse->skip.due) != 0) ||
+           gfsi_fuse_skips_open(fuse);
+}
+
+int64_t gfs_fuse_watch_ns(void)
+{
+    const struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
+
+    return w != NULL && skips_soon(w->fuse) ? gfsi_fuse_file_name_ns(w->fuse) : 0;
+}
+
 bool gfsi_fuse_skip_limits(const struct gfs_fuse *fuse, int64_t *inout_attr_ns)
 {
     const int64_t most = fuse->config.attr_timeout_ns;
     const int64_t least = most < BRIEF_NS ? most : BRIEF_NS;
-    const bool soon =
-        state_of(fuse) == GFS_SESSION_OPEN_WATCHED && atomic_load(&fuse->skip.due) != 0;
 
-    if (!soon && !gfsi_fuse_skips_open(fuse)) {
+    if (!skips_soon(fuse)) {
         return false;
     }
     *inout_attr_ns = *inout_attr_ns > least ? *inout_attr_ns : least;

@@ -51,9 +51,10 @@ import os, sys, time
 writer, reader = sys.argv[1:]
 for i in range(6):
     name, new = "/small/%d" % (110 + i), b"%d" % i * (1000, 30000, 90000)[i % 3]
-    for _ in range(15):  # until the directory is leased again; the kernel has name, attributes and pages then
+    for _ in range(20):  # until the directory is leased again; the kernel has name, attributes and pages then
         open(reader + name, "rb").read()
         time.sleep(0.1)
+    time.sleep(2.5 if i < 2 else 0)  # the kernel believes them beyond the lease that they were told in
     with open(writer + name + (".new" if i % 2 else ""), "wb") as file:
         file.write(new)
     if i % 2:

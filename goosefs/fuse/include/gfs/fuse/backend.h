@@ -162,7 +162,7 @@ struct gfs_fuse_backend_ops {
     int (*statfs)(void *ctx, struct gfs_fuse_statfs *out);
 
     /* NULL, or: lowers for how long the kernel may believe attributes that it is about to get. Afterwards the backend has to call
-     * gfs_fuse_forget (server.h) before it allows a change. Must not wait. */
+     * gfs_fuse_forget (server.h) before it allows a change. Must not wait. See gfs_fuse_watch_ns. */
     void (*tell)(void *ctx, const struct gfs_fuse_attr *attr, int64_t *attr_ns);
 
     /* NULL, or: where a symbolic link leads, with a NUL. */

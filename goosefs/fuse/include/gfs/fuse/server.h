@@ -102,6 +102,10 @@ uint64_t gfs_fuse_judged_by(uint64_t node);
  * is for the caller. */
 uint64_t gfs_fuse_opens_again(void);
 
+/* Within `tell`: not 0 where the kernel skips OPEN, or soon will. It may then believe a file's attributes for so long, if the
+ * backend calls gfs_fuse_forget before a change. No successor has to do that: the file's name does not hold for longer. */
+int64_t gfs_fuse_watch_ns(void);
+
 /* The kernel no longer believes the attributes of these nodes of the backend as soon as this returns. Any thread, but not
  * within an operation of the backend that holds a lock which `tell` takes. */
 void gfs_fuse_forget(struct gfs_fuse *fuse, const uint64_t *nodes, size_t n);
