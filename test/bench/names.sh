@@ -10,6 +10,8 @@ set -euo pipefail
 FILES=${NAMES_BENCH_FILES:-10000000}
 EACH=100000
 ROUNDS=${NAMES_BENCH_ROUNDS:-5}
+# `goosefs up` doubles its pause before each start of a process that has not run for long (STABLE_NS in goosefs/up/child.c).
+STABLE_S=61
 BIN=build/release
 KEYS_PID=
 
@@ -82,8 +84,8 @@ main() {
 
     for round in $(seq "$ROUNDS"); do
         say "killing all masters, round $round of $ROUNDS"
+        sleep "$STABLE_S"
         restart >>"$STATE/restarts"
-        sleep 5
     done
     figure names restart_10m_s "$(median <"$STATE/restarts")" s
 }
