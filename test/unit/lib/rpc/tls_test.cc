@@ -188,15 +188,16 @@ TEST_F(Tls, AGuestThatFloodsTheServerIsSentAway)
     const auto flood = [&] {
         Http2 guest(server.target(), "127.0.0.77");
         int n = 0;
-        while (n < 10000 && guest.BeginAndReset("/goosefs.test.Echo/Say", 100)) {
+        // With fewer at a time the server may keep up, and then it is no flood.
+        while (n < 100 && guest.BeginAndReset("/goosefs.test.Echo/Say", 10000)) {
             n++;
         }
         return n;
     };
-    EXPECT_LT(flood(), 10000) << "a million calls";
+    EXPECT_LT(flood(), 100) << "a million calls";
     // So is the next one of its host for a while, and nobody else.
     EXPECT_TRUE(Eventually(
-        [&] { return Http2(server.target(), "127.0.0.77").IsClosed() || flood() == 10000; }));
+        [&] { return Http2(server.target(), "127.0.0.77").IsClosed() || flood() == 100; }));
     Channel guest(server.target());
     EXPECT_EQ(guest.Say("x"), 0) << guest.err.text;
     Channel friendly(server.target(), ChannelOpts(&client));
