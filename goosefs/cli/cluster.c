@@ -109,6 +109,18 @@ static void look_at_origins(struct gfsi_cli_cluster *c)
     }
 }
 
+static void look_at_page(struct gfsi_cli_cluster *c)
+{
+    Goosefs__V1__GetPageRequest request = GOOSEFS__V1__GET_PAGE_REQUEST__INIT;
+    Goosefs__V1__GetPageResponse *page gfsi_auto_answer = NULL;
+
+    request.path = (char *)(uintptr_t) "/api/v1/overview";
+    if (gfs_client_get_page(gfsi_cli_client(c->cmd), &request, &page, gfs_clock_mono() + LEADER_NS,
+                            NULL) == 0) {
+        c->overview = json_loadb((const char *)page->body.data, page->body.len, 0, NULL);
+    }
+}
+
 void gfsi_cli_cluster_look(struct gfs_command *cmd, struct gfsi_cli_cluster *out)
 {
     const Goosefs__V1__GetQuorumInfoRequest quorum = GOOSEFS__V1__GET_QUORUM_INFO_REQUEST__INIT;
@@ -128,6 +140,7 @@ void gfsi_cli_cluster_look(struct gfs_command *cmd, struct gfsi_cli_cluster *out
     gfs_client_get_loads(client, &pinned, &out->pinned, gfs_clock_mono() + LEADER_NS, NULL);
     gfs_client_list_workers(client, &workers, &out->workers, gfs_clock_mono() + LEADER_NS, NULL);
     out->workers_ms = gfs_clock_wall_ms();
+    look_at_page(out);
     look_at_origins(out);
 }
 
@@ -139,5 +152,6 @@ void gfsi_cli_cluster_fini(struct gfsi_cli_cluster *c)
     protobuf_c_message_free_unpacked((ProtobufCMessage *)c->pinned, NULL);
     protobuf_c_message_free_unpacked((ProtobufCMessage *)c->workers, NULL);
     protobuf_c_message_free_unpacked((ProtobufCMessage *)c->mounts, NULL);
+    json_decref(c->overview);
     free(c->origins);
 }

@@ -20,6 +20,7 @@ struct gfsi_cli_cluster {
     Goosefs__V1__GetQuorumInfoResponse *quorum;
     Goosefs__V1__GetUnsavedResponse *unsaved;
     Goosefs__V1__GetLoadsResponse *pinned; /* has that one load */
+    json_t *overview;                      /* of the masters' page: docs/reference/web-api.md */
     Goosefs__V1__ListWorkersResponse *workers;
     int64_t workers_ms; /* when they were listed, by this machine's clock */
     Goosefs__V1__ListMountsResponse *mounts;

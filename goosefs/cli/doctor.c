@@ -15,12 +15,13 @@
 #include <gfs/pki/pki.h>
 #include <gfs/rpc/identity.h>
 
-#define BEHIND_MAX 10000        /* changes that a master may lack */
-#define CLOCK_MS   5000         /* clocks may differ by so much */
-#define CERT_MS    (7 * DAY_MS) /* they are renewed two weeks before their end */
-#define DAY_MS     (24 * INT64_C(3600000))
-#define SHOWN_MAX  20 /* of one kind; the others are counted */
-#define CERT_BYTES 65536
+#define BEHIND_MAX  10000        /* changes that a master may lack */
+#define CLOCK_MS    5000         /* clocks may differ by so much */
+#define CERT_MS     (7 * DAY_MS) /* they are renewed two weeks before their end */
+#define DAY_MS      (24 * INT64_C(3600000))
+#define SHOWN_MAX   20 /* of one kind; the others are counted */
+#define REFUSED_MIN 5  /* requests in a minute, and a tenth of all */
+#define CERT_BYTES  65536
 
 enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
 
@@ -40,6 +41,8 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
       "Mount an origin, or look why that fails.")                                                  \
     X(ORIGIN, STORAGE, "origin-away", "An origin does not answer",                                 \
       "Look at the origin and at the way to it.")                                                  \
+    X(THROTTLED, STORAGE, "origin-throttles", "An origin is slow",                                 \
+      "Ask for a higher limit there, or load what is needed beforehand, with --rate.")             \
     X(CREDENTIALS, BOTH, "credentials-refused", "An origin refuses the credentials",               \
       "Correct them in the Secret, or give others to the mount.")                                  \
     X(CACHE, STORAGE, "cache-too-small", "The cache is too small",                                 \
@@ -332,6 +335,27 @@ static void check_origins(struct doctor *d, const struct gfsi_cli_cluster *c)
     }
 }
 
+static void check_throttling(struct doctor *d, const struct gfsi_cli_cluster *c)
+{
+    const json_t *mount;
+    size_t i;
+
+    json_array_foreach(json_object_get(c->overview, "mounts"), i, mount)
+    {
+        const json_t *origin = json_object_get(mount, "origin");
+        const char *path = json_string_value(json_object_get(mount, "path"));
+        const double refused = 60 * json_number_value(json_object_get(origin, "refused"));
+        const double reads = 60 * json_number_value(json_object_get(origin, "reads"));
+
+        if (path != NULL && refused >= REFUSED_MIN && refused * 10 >= reads) {
+            found(
+                d, THROTTLED, 0,
+                "%s is slow: its origin has refused %.0f requests in the last minute (429 or 503)",
+                path, refused);
+        }
+    }
+}
+
 static void check_unsaved(struct doctor *d, const struct gfsi_cli_cluster *c)
 {
     if (c->unsaved != NULL && c->unsaved->error[0] != '\0') {
@@ -398,6 +422,17 @@ static void check_certificates(struct doctor *d)
 
 /* ---- all of it ------------------------------------------------------------------------------ */
 
+/* That is no problem, but it is easily forgotten. */
+static void name_decommissioned(FILE *out, const Goosefs__V1__ListWorkersResponse *list)
+{
+    for (size_t i = 0; list != NULL && i < list->n_workers; i++) {
+        if (list->workers[i]->live && list->workers[i]->decommissioned) {
+            fprintf(out, "Worker %s is decommissioned, and still runs: its cache is not used.\n",
+                    list->workers[i]->host);
+        }
+    }
+}
+
 static size_t sum_up(const struct doctor *d, const struct gfsi_cli_cluster *c)
 {
     size_t all = 0;
@@ -415,6 +450,7 @@ static size_t sum_up(const struct doctor *d, const struct gfsi_cli_cluster *c)
         fprintf(d->cmd->out, "No problem was found. Masters: %zu. Workers: %zu. Mounts: %zu.\n",
                 count_answers(c), c->workers != NULL ? c->workers->n_workers : 0,
                 c->mounts != NULL ? c->mounts->n_mounts : 0);
+        name_decommissioned(d->cmd->out, c->workers);
     }
     return all;
 }
@@ -444,6 +480,7 @@ int gfsi_cli_run_doctor(struct gfs_command *cmd)
     }
     check_agreement(&d, &cluster);
     check_origins(&d, &cluster);
+    check_throttling(&d, &cluster);
     check_unsaved(&d, &cluster);
     check_pins(&d, &cluster);
     check_quota(&d, &cluster);

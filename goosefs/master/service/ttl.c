@@ -11,7 +11,6 @@
 
 #include "follow/follow_priv.h"
 #include "quorum/quorum_priv.h"
-#include "service/change_priv.h"
 
 #define LOOK_NS   GFS_NS_PER_S
 #define FAILED_MS (INT64_C(60) * 1000)
@@ -184,6 +183,8 @@ void gfsi_master_ttls_free(struct gfsi_master_ttls *ttls)
 static int check_removable(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                            const char *path, struct gfs_err *err)
 {
+    struct gfsi_master_mount mount;
+
     if (inode->id == GFSI_ROOT_ID || (inode->flags & GFSI_MOUNT_POINT) != 0) {
         return gfs_err_set(err, GFS_EINVAL, "%s is a mount, which can't be deleted", path);
     }
@@ -195,7 +196,9 @@ static int check_removable(struct gfsi_master_request *r, const struct gfsi_mast
                            "%s has several names: give the time to live to its directory", path);
     }
 
-    return gfsi_master_edit_check(r, inode, err);
+    return gfsi_master_view_mount(r->view, inode->mount_id, &mount) == 0 && mount.writable
+               ? 0
+               : gfs_err_set(err, GFS_EROFS, "%s can't be deleted: its mount is only read", path);
 }
 
 static int check_room(struct gfs_master *m, uint64_t inode_id, struct gfs_err *err)

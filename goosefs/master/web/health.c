@@ -213,7 +213,7 @@ static void jobs(struct health *h)
         } else if (num(h->all, "timeMs") - num(load, "endedMs") < LOADS_MS) {
             find(h, WARNING,
                  "Start it again when the reason is gone. goosefs fs load --progress names what it "
-                 "lacks.",
+                 "lacks. This notice ends after an hour.",
                  "The load of %s has failed: %s", path != NULL ? path : str(load, "id"),
                  str(load, "error"));
         }

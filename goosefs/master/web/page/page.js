@@ -220,8 +220,8 @@ function left(load) {
 function loadsPart() {
   const kinds = { RUNNING: ["ok", "runs"], COMPLETE: ["off", "complete"], FAILED: ["error", "failed"], STOPPED: ["off", "stopped"] };
   const loads = overview.loads.slice().sort((a, b) => b.startedMs - a.startedMs);
-  return [card(el("h2", {}, "Loads"), table(["Paths", "State", "Progress", "#Files", "#Time left", "Begun"], loads.map(load => el("tr", {},
-    el("td", { class: "wide" }, load.paths.join(" "), load.error && el("div", { class: "quiet" }, load.error)),
+  return [card(el("h2", {}, "Loads"), table(["Load", "Paths", "State", "Progress", "#Files", "#Time left", "Begun"], loads.map(load => el("tr", {},
+    el("td", {}, load.id), el("td", { class: "wide" }, load.paths.join(" "), load.error && el("div", { class: "quiet" }, load.error)),
     el("td", {}, state(...kinds[load.state]), load.filesMissing > 0 && el("div", {}, load.filesMissing + " files are missing")),
     el("td", {}, load.listing ? "names are being read" : [bar(load.bytesDone, load.bytes), " of " + size(load.bytes)]),
     number(load.filesDone + " of " + load.files), number(left(load)), el("td", {}, new Date(load.startedMs).toLocaleString()))),

@@ -116,6 +116,9 @@ TEST_F(Kubectl, StatusTopAndLogsNameTheirPodsByLabels)
     EXPECT_NE(Read("calls").find("goosefs fsadmin report\n"), std::string::npos);
     EXPECT_EQ(Run("top hbase"), 0) << Read("err");
     EXPECT_NE(Read("calls").find("goosefs fsadmin report capacity\n"), std::string::npos);
+    EXPECT_EQ(Run("status hbase --format json"), 2);
+    EXPECT_EQ(Run("logs worker --tail=1"), 0) << Read("err");
+    EXPECT_NE(Read("calls").find("release=hbase,role=goosefs-worker "), std::string::npos);
     EXPECT_EQ(Run("logs hbase worker -f"), 0) << Read("err");
     EXPECT_NE(Read("calls").find("logs -l app=goosefs,release=hbase,role=goosefs-worker "),
               std::string::npos);

@@ -128,6 +128,7 @@ const char *gfs_client_master(const struct gfs_client *client, size_t i);
     X(found_quorum, meta_master, FoundQuorum, ANY)                                                 \
     X(checkpoint, meta_master, Checkpoint, LEADER_SLOW)                                            \
     X(backup, meta_master, Backup, ANY)                                                            \
+    X(get_page, meta_master, GetPage, LEADER)                                                      \
     X(list_workers, worker_master, ListWorkers, ANY)                                               \
     X(free_data, worker_master, Free, LEADER)                                                      \
     X(decommission, worker_master, Decommission, LEADER)                                           \

@@ -102,6 +102,11 @@ TEST_F(Ttl, no_mount_is_deleted_and_nothing_in_one_that_is_only_read)
     EXPECT_EQ(Delete("/", 0), GFS_EINVAL);
     EXPECT_EQ(Delete("/m", 0), GFS_EINVAL);
     EXPECT_EQ(Delete("/r/d", 0), GFS_EROFS);
+    ASSERT_EQ(
+        cluster.OnLeader([&](Caller &c) { return c.Mount("/plain", "file://" + origin.path); })
+            .code,
+        0);
+    EXPECT_EQ(Delete("/plain/d", 0), GFS_EROFS) << "nobody has called it writable";
 
     Mount("/m/d/inner");
     ASSERT_EQ(Delete("/m/d", 0), 0);
