@@ -142,7 +142,8 @@ static void look_at_mount(struct health *h, const json_t *mount)
     bool throttled = refused >= REFUSED && refused * 10 >= num(origin, "reads") * 60;
     size_t failing = count_failing(json_object_get(h->all, "workers"), path, &why);
 
-    if (is(origin, "silent")) {
+    /* An origin that throttles may refuse the masters, too. It is not silent while workers get answers. */
+    if (is(origin, "silent") && !(throttled && num(origin, "reads") > 0)) {
         find(h, ERROR,
              "What is known and cached is served, and may be out of date. Look at the origin and "
              "the way to it.",

@@ -11,7 +11,7 @@ mount_point=$(goosefs fs mount | awk '{ print $3 }')
 expect "one copy of each file" goosefs fs updateMount --option goosefs.user.file.replication.durable=1 "$mount_point"
 
 copies() { find "$GOOSEFS_STATE_DIR" -path '*/written/??/*' -size +8000k; }
-has_stopped() { goosefs fsadmin report capacity | grep -q ': stopped$'; }
+is_replaced() { goosefs fsadmin report capacity >"$STATE/report" && ! grep -qi decommissioned "$STATE/report"; }
 
 expect "a written file" cp "$STATE/kept" "$STATE/mnt/kept"
 expect "one worker with it" [ "$(copies | wc -l)" = 1 ]
@@ -30,6 +30,9 @@ expect_text "$STATE/output" "no usable worker would be left"
 exec {reader}<"$STATE/mnt/kept"
 expect "a worker that can be stopped" goosefs fsadmin decommissionWorker --addresses "$leaves" --wait 60s
 
+goosefs fsadmin doctor >"$STATE/output" 2>&1 || true
+expect_text "$STATE/output" "is decommissioned, and still runs"
+
 files=$(find "$disk" -type f | wc -l)
 expect "a file of the origin" cmp "$ORIGIN/old" "$STATE/mnt/old"
 expect "a new file" cp "$ORIGIN/old" "$STATE/mnt/new"
@@ -46,7 +49,7 @@ expect "every byte for the reader" cmp "$STATE/kept" "$STATE/read"
 expect "every byte for a new client" cmp "$STATE/kept" <(goosefs fs cat "${mount_point%/}/kept")
 expect "a file that the origin still lacks" [ ! -e "$ORIGIN/kept" ]
 
-wait_for 60 "the masters to notice the end of the worker" has_stopped
+wait_for 60 "a new worker in its place" is_replaced
 goosefs fsadmin doctor >"$STATE/output" 2>&1 || true
 expect_text "$STATE/output" "Workers: "
 expect "no worker that is missed" [ "$(grep -c 'is silent' "$STATE/output")" = 0 ]

@@ -196,8 +196,9 @@ function clientsPart() {
 }
 
 function originState(origin) {
-  if (origin.silent) return state("error", "does not answer");
-  if (origin.refused > 0 && origin.refused * 10 >= origin.reads) return state("warning", "refuses requests");
+  const throttled = origin.refused > 0 && origin.refused * 10 >= origin.reads;
+  if (origin.silent && !(throttled && origin.reads > 0)) return state("error", "does not answer");
+  if (throttled) return state("warning", "refuses requests");
   if (origin.readMs >= 1000) return state("warning", "slow");
   return origin.reads > 0 ? state("ok", "answers") : state("off", "not needed now");
 }
