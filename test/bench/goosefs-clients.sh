@@ -37,7 +37,7 @@ main() {
     mkdir -p "$STATE/origin" "$STATE/ours"
     noise 1 $((MB << 20)) >"$STATE/origin/file"
     goosefs up --detach --property goosefs.sdk.enabled=true "file://$STATE/origin" "$STATE/ours" >&2
-    GOOSEFS_MASTER_ADDR=$(goosefs ps | sed -n 's|^ *goosefs://\([^/]*\)/ .*|\1|p')
+    GOOSEFS_MASTER_ADDR=$(goosefs ps | sed -n 's/^ *export GOOSEFS_MASTER_ADDR=//p')
     export GOOSEFS_MASTER_ADDR
     cat "$STATE/ours/file" >/dev/null
 
