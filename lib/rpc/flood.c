@@ -85,4 +85,6 @@ bool gfsi_rpc_flood_read(struct gfsi_rpc_flood *flood, const uint8_t *bytes, siz
 void gfsi_rpc_flood_got_call(struct gfsi_rpc_flood *flood)
 {
     flood->calls = less(flood->calls, 1);
+    /* A client may end its request with a DATA frame that is empty: tonic does. */
+    flood->work = less(flood->work, WORK_NOTHING);
 }

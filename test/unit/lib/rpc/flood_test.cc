@@ -63,6 +63,14 @@ TEST_F(Flood, NotCallsThatTheServerGot)
     }
 }
 
+TEST_F(Flood, NotCallsThatEndWithAnEmptyFrame)
+{
+    for (int i = 0; i < 100000; i++) {
+        ASSERT_TRUE(Read(Frame(kHeaders, 50) + Frame(kData, 20) + Frame(kData, 0)));
+        gfsi_rpc_flood_got_call(&flood_);
+    }
+}
+
 TEST_F(Flood, NotAClientThatTakesSomeCallsBackNowAndThen)
 {
     const std::string call = Frame(kHeaders, 50) + Frame(kReset, 4);
