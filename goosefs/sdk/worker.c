@@ -133,7 +133,7 @@ int gfs_sdk_worker_start(const struct gfs_sdk_worker_opts *opts, struct gfs_sdk_
             gfs_metrics_get(opts->metrics, GFS_METRIC_COUNTER, "goosefs_sdk_written_bytes_total",
                             "", "Bytes that GooseFS's own clients have written");
         w->pool = gfsi_sdk_pool_new();
-        w->files = gfsi_sdk_files_new(w->client);
+        w->files = gfsi_sdk_files_new(w->client, w->pool);
         w->buffers = gfsi_sdk_buffers_new();
         rc = w->pool == NULL || w->files == NULL || w->buffers == NULL
                  ? gfs_err_set(err, GFS_ENOMEM, "out of memory")

@@ -2,11 +2,14 @@
  * counts for some seconds, because a file is read in many calls. */
 #include "worker_priv.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/client/data_proto.h>
 #include <gfs/sdk/model.h>
 
 #define FILES_MAX 4096
@@ -15,18 +18,20 @@
 
 struct gfsi_sdk_files {
     struct gfs_client *client;
+    struct gfsi_sdk_pool *pool;
     pthread_mutex_t mutex; /* all below */
     size_t n;
     TAILQ_HEAD(, gfsi_sdk_file) in_use; /* the last used one is the last */
     LIST_HEAD(, gfsi_sdk_file) buckets[BUCKETS];
 };
 
-struct gfsi_sdk_files *gfsi_sdk_files_new(struct gfs_client *client)
+struct gfsi_sdk_files *gfsi_sdk_files_new(struct gfs_client *client, struct gfsi_sdk_pool *pool)
 {
     struct gfsi_sdk_files *files = calloc(1, sizeof(*files));
 
     if (files != NULL) {
         files->client = client;
+        files->pool = pool;
         pthread_mutex_init(&files->mutex, NULL);
         TAILQ_INIT(&files->in_use);
     }
@@ -173,7 +178,7 @@ int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t s
     if (file == NULL) {
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
-    *file = (struct gfsi_sdk_file){.number = number, .found = now, .refs = 1};
+    *file = (struct gfsi_sdk_file){.number = number, .found = now, .refs = 1, .extent.fd = -1};
 
     const int rc = ask(files, block_id, file, err);
 
@@ -184,4 +189,51 @@ int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t s
     enter(files, file);
     *out = file;
     return 0;
+}
+
+/* ---- reading without a question to the worker's loop ---- */
+
+/* A descriptor is kept only for a moment: it would hold the space of an extent that is evicted. */
+static void end_extent(struct gfsi_sdk_job *job)
+{
+    struct gfsi_sdk_file *file = (struct gfsi_sdk_file *)job;
+    int fd gfs_auto_fd = -1;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->extent.files->mutex);
+
+    fd = GFS_TAKE_FD(file->extent.fd);
+    file->extent.asked = false;
+    drop_reference(file);
+}
+
+/* A descriptor of an extent for the caller, or -1. */
+static int dup_extent(struct gfsi_sdk_files *files, struct gfsi_sdk_file *file, uint64_t number)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&files->mutex);
+
+    if (!file->extent.asked) {
+        uint64_t length;
+        int fd = -1;
+
+        file->extent.asked = true;
+        pthread_mutex_unlock(&files->mutex);
+        gfs_client_file_open_extent(file->file, number, 0, &fd, &length, NULL);
+        pthread_mutex_lock(&files->mutex);
+        file->extent.fd = fd;
+        file->extent.number = number;
+        file->extent.files = files;
+        file->job.run = end_extent;
+        file->refs++;
+        gfsi_sdk_pool_add_later(files->pool, &file->job);
+    }
+    return file->extent.fd >= 0 && file->extent.number == number
+               ? fcntl(file->extent.fd, F_DUPFD_CLOEXEC, 0)
+               : -1;
+}
+
+bool gfsi_sdk_files_read_here(struct gfsi_sdk_files *files, struct gfsi_sdk_file *file, void *buf,
+                              size_t len, uint64_t at)
+{
+    int fd gfs_auto_fd = dup_extent(files, file, at / GFS_EXTENT_SIZE);
+
+    return fd >= 0 && pread(fd, buf, len, (off_t)(at % GFS_EXTENT_SIZE)) == (ssize_t)len;
 }

@@ -21,7 +21,7 @@
 
 /* ---- worker_buffers.c ---- */
 
-#define GFSI_SDK_READ ((size_t)4 << 20) /* bytes that are read at a time, at most */
+#define GFSI_SDK_READ ((size_t)1 << 20) /* bytes that are read at a time, at most */
 
 /* All that is read for clients and not taken by them. */
 #define GFSI_SDK_BUFFERS ((size_t)128 << 20)
@@ -42,12 +42,13 @@ int gfsi_sdk_buffer_get(struct gfsi_sdk_buffers *buffers, uint64_t host, size_t 
                         struct gfsi_sdk_buffer **out);
 /* `arg`: a buffer, of which a reference is dropped; NULL is fine. */
 void gfsi_sdk_buffer_put(void *arg);
-/* Whether much is in use: then no more is read than goes out next, and who has to wait gives his back. */
+/* Whether much is in use: then a stream that has to wait gives its buffer back. */
 bool gfsi_sdk_buffers_are_short(struct gfsi_sdk_buffers *buffers);
 
 /* ---- worker_files.c: which file a block is of, for some seconds ---- */
 
 struct gfsi_sdk_file {
+    struct gfsi_sdk_job job; /* ends `extent`, and has a reference until then */
     TAILQ_ENTRY(gfsi_sdk_file) in_use;
     LIST_ENTRY(gfsi_sdk_file) in_bucket;
     int64_t number; /* of their file */
@@ -59,11 +60,19 @@ struct gfsi_sdk_file {
     uint64_t block_size;
     bool for_all; /* everybody may read it */
     bool open;    /* somebody writes it */
+
+    /* The extent that was asked for a moment ago. */
+    struct {
+        struct gfsi_sdk_files *files;
+        bool asked;
+        uint64_t number;
+        int fd; /* -1: no worker of this machine has all of it */
+    } extent;
 };
 
 struct gfsi_sdk_files;
 
-struct gfsi_sdk_files *gfsi_sdk_files_new(struct gfs_client *client);
+struct gfsi_sdk_files *gfsi_sdk_files_new(struct gfs_client *client, struct gfsi_sdk_pool *pool);
 void gfsi_sdk_files_free(struct gfsi_sdk_files *files);
 /* Asks the masters if nothing is known since `since`. GFS_EPRECONDITION: there is no such file. Blocks. */
 int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t since,
@@ -72,6 +81,10 @@ int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t s
 uint64_t gfsi_sdk_block_bytes(const struct gfsi_sdk_file *file, int64_t block_id);
 /* The file is not what was known of it: the next one who wants it asks the masters. */
 void gfsi_sdk_files_expire(struct gfsi_sdk_files *files, struct gfsi_sdk_file *file);
+/* Reads from the file of a worker on this machine, if that has the whole extent. False: the bytes must be asked for. Thread:
+ * the pool's. */
+bool gfsi_sdk_files_read_here(struct gfsi_sdk_files *files, struct gfsi_sdk_file *file, void *buf,
+                              size_t len, uint64_t at);
 void gfsi_sdk_files_put(struct gfsi_sdk_files *files, struct gfsi_sdk_file *file);
 
 /* ---- worker.c ---- */

@@ -11,11 +11,12 @@
 
 #include "sdk_block.pb-c.h"
 
-/* A fifth of what is read at a time. GooseFS's clients give a stream 2 MiB of HTTP/2's window, and say what the application
- * has read. So two pieces are on their way at most: a client whose application stops reading has them, and nothing waits
- * here. */
-#define PIECE_MAX   (820u << 10)
-#define AHEAD       2
+/* GooseFS's clients say what the application has read, and take up to 16 pieces off the connection while it reads nothing. So
+ * many may be on their way: two at first, because many files are only looked into, and more with each that is read. */
+#define AHEAD_FIRST 2
+#define AHEAD_MAX   9
+#define BULK        (4u << 20) /* a request for so much is worth a descriptor */
+#define PIECE_MIN   4096       /* each message that waits takes memory beside its bytes */
 #define QUEUE_BYTES (4u << 20)
 #define HEAD_MAX    16                   /* of a message, before the bytes */
 #define LOOK_NS     (20 * GFS_NS_PER_MS) /* between two looks for such a client */
@@ -151,13 +152,11 @@ static void make_room(struct reading *r, bool of_host)
     }
 }
 
-/* The next bytes, which become several messages. LATER: there is no memory for them now. */
+/* The next bytes, which become one message or several. LATER: there is no memory for them now. */
 static int fill(struct reading *r, struct gfs_err *err)
 {
     const uint64_t left = r->end - r->at;
-    const size_t most = gfsi_sdk_buffers_are_short(r->worker->buffers)
-                            ? PIECE_MAX / r->piece * r->piece
-                            : GFSI_SDK_READ;
+    const size_t most = GFSI_SDK_READ / r->piece * r->piece;
     const size_t len = left < most ? (size_t)left : most;
     int rc = check_trust(r, r->file, err);
 
@@ -174,7 +173,11 @@ static int fill(struct reading *r, struct gfs_err *err)
         return LATER;
     }
 
-    const ssize_t n = gfs_client_file_pread(r->file->file, r->buffer->bytes, len, r->at, 0, err);
+    const bool here = r->length >= BULK && gfsi_sdk_files_read_here(r->worker->files, r->file,
+                                                                    r->buffer->bytes, len, r->at);
+    const ssize_t n =
+        here ? (ssize_t)len
+             : gfs_client_file_pread(r->file->file, r->buffer->bytes, len, r->at, 0, err);
 
     if (n < 0 || (size_t)n < len) {
         gfsi_sdk_files_expire(r->worker->files, r->file);
@@ -193,7 +196,14 @@ static bool is_ahead(const struct reading *r)
     const uint64_t sent = r->at - r->start - (r->filled - r->sent);
     const uint64_t received = atomic_load(&r->received);
 
-    return r->window != 0 && received < sent && sent - received >= r->window;
+    if (r->window == 0 || received >= sent) {
+        return false;
+    }
+
+    const uint64_t earned =
+        AHEAD_FIRST * r->piece + (received > r->offset ? received - r->offset : 0);
+
+    return sent - received >= (earned < r->window ? earned : r->window);
 }
 
 /* The client has read something, or there is room for it. */
@@ -339,11 +349,14 @@ static void on_message(struct gfs_rpc_exchange *exchange, void *user,
     r->offset = (uint64_t)q->offset;
     r->length = (uint64_t)q->length;
     r->version = q->ufs != NULL ? q->ufs->mount_id : 0;
-    r->piece = q->chunk_size > 0 && q->chunk_size < PIECE_MAX ? (size_t)q->chunk_size : PIECE_MAX;
-    r->window =
-        q->prefetch_window > 0
-            ? (q->prefetch_window < AHEAD ? 1 + (uint64_t)q->prefetch_window : AHEAD) * r->piece
-            : 0;
+    r->piece = q->chunk_size > 0 && (uint64_t)q->chunk_size < GFSI_SDK_READ ? (size_t)q->chunk_size
+                                                                            : GFSI_SDK_READ;
+    r->piece = r->piece > PIECE_MIN ? r->piece : PIECE_MIN;
+    if (q->prefetch_window > 0) {
+        r->window =
+            (q->prefetch_window < AHEAD_MAX ? 1 + (uint64_t)q->prefetch_window : AHEAD_MAX) *
+            r->piece;
+    }
     atomic_init(&r->received, r->offset);
     schedule(r);
 }

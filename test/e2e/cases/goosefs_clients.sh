@@ -76,6 +76,7 @@ files_of_both() {
     cp "$STATE/data" "$MNT/by-mount/file"
     python_client files read /by-mount/file | expect "a mount's file at the client" cmp - "$STATE/data"
     python_client files read /at-origin | expect "the origin's file at the client" cmp - "$ORIGIN/at-origin"
+    python_client files read /at-origin | expect "the same from the worker's file" cmp - "$ORIGIN/at-origin"
     expect "the client's file at the origin" timeout 120 goosefs fs persist /
     expect "the same bytes there" cmp "$STATE/data" "$ORIGIN/by-client/file"
 

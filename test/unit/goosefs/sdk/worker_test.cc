@@ -373,12 +373,28 @@ TEST_F(SdkWorker, NoMoreIsSentThanTheClientHasRoomFor)
     ASSERT_TRUE(stream->ReadBytes());
     // The third piece comes when the application has read something.
     EXPECT_EQ(Bytes(Read(Block(0), 0, 5).get()), Expected(0, 5));
-    EXPECT_EQ(Sent(), 2 * (820 << 10) + 5);
+    EXPECT_EQ(Sent(), 2 * kMiB + 5);
     Acknowledge(stream.get(), 1);
     EXPECT_TRUE(stream->ReadBytes());
     Acknowledge(stream.get(), 2 * kMiB);
     EXPECT_TRUE(stream->ReadBytes());
     EXPECT_EQ(stream->Status(), GRPC_STATUS_OK);
+}
+
+TEST_F(SdkWorker, MoreIsSentAheadWithEachPieceThatIsReadUpToNine)
+{
+    constexpr int64_t kPiece = 64 << 10;
+    const auto stream = Read(Block(0), 0, 4 * kMiB, 0, 100, kPiece);
+    int64_t pieces = 0, besides = 0;
+    for (const auto &[read, sent] : {std::pair{0, 2}, {1, 4}, {4, 10}, {10, 19}}) {
+        Acknowledge(stream.get(), read * kPiece);
+        for (; pieces < sent; pieces++) {
+            ASSERT_TRUE(stream->ReadBytes());
+        }
+        EXPECT_EQ(Bytes(Read(Block(0), 0, 5).get()), Expected(0, 5));
+        besides += 5;
+        EXPECT_TRUE(Eventually([&] { return Sent() == pieces * kPiece + besides; }, 10)) << Sent();
+    }
 }
 
 TEST_F(SdkWorker, ManyFilesThatAreHalfReadGoOnWhereTheyWere)
@@ -408,14 +424,14 @@ TEST(SdkBuffers, AHostHasNoMoreMemoryThanIsLeftForOthers)
     for (uint64_t host = 1; host <= 4; host++) {
         gfsi_sdk_buffer *buffer = nullptr;
         int rc;
-        while ((rc = gfsi_sdk_buffer_get(buffers, host, 4 * kMiB, &buffer)) == 0) {
+        while ((rc = gfsi_sdk_buffer_get(buffers, host, kMiB, &buffer)) == 0) {
             used.push_back(buffer);
             n_of[host]++;
-            ASSERT_LE(used.size(), 32u) << "128 MiB";
+            ASSERT_LE(used.size(), 128u) << "128 MiB";
         }
         EXPECT_EQ(rc, GFS_EABORTED);
     }
-    EXPECT_LE(n_of[1], 16u);
+    EXPECT_LE(n_of[1], 64u);
     EXPECT_GE(n_of[4], 1u);
     for (gfsi_sdk_buffer *buffer : used) {
         gfsi_sdk_buffer_put(buffer);
@@ -436,9 +452,17 @@ TEST_F(SdkWorker, NothingIsReadThatAClientHasNoRoomFor)
     sdk__read_request__pack(&request, reinterpret_cast<uint8_t *>(&message[5]));
     Http2 idle(target_, "127.0.0.9");
     ASSERT_TRUE(idle.Begin(std::string(kService) + "ReadBlock", message));
-    ASSERT_TRUE(Eventually([&] { return Sent() >= 4 * static_cast<int64_t>(kMiB); }));
+    ASSERT_TRUE(Eventually([&] { return Sent() >= 2 * static_cast<int64_t>(kMiB); }));
     EXPECT_TRUE(Bytes(Read(Block(0), 0, kLength).get()) == Expected(0, kLength));
-    EXPECT_EQ(Sent(), kLength + 4 * static_cast<int64_t>(kMiB));
+    EXPECT_LE(Sent(), kLength + 3 * static_cast<int64_t>(kMiB));
+}
+
+TEST_F(SdkWorker, PiecesOfOneByteAreNotToBeHad)
+{
+    const auto stream = Read(Block(0), 0, 4000, 0, 0, 1);
+    const auto first = stream->ReadBytes();
+    ASSERT_TRUE(first);
+    EXPECT_GT(first->size(), 4000u);
 }
 
 TEST_F(SdkWorker, BlocksAreWrittenToTheirPlaceInTheFileWhichStaysOpen)
