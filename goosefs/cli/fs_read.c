@@ -1,6 +1,8 @@
 /* cat, head, tail, checksum. */
 #include "cli_priv.h"
 
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include <openssl/evp.h>
@@ -9,32 +11,72 @@
 #include <gfs/base/str.h>
 #include <gfs/client/file.h>
 
-#define CHUNK (16u << 20) /* a whole pipeline of the data protocol */
+/* Some pieces are on their way while one is printed. All of them fit into the processor's cache. */
+#define PIECE   ((uint64_t)1 << 20)
+#define READERS 4
+
+struct printing {
+    struct gfs_command *cmd;
+    struct gfs_client_file *file;
+    uint64_t from, to;
+    char *buffers; /* piece i has number i % READERS */
+
+    pthread_mutex_t mutex; /* all below */
+    pthread_cond_t changed;
+    size_t turn;
+    uint64_t printed;
+    int rc;
+    atomic_bool ended; /* by an error, or by a writer who has made the file shorter */
+};
+
+static void print_piece(void *arg, size_t i)
+{
+    struct printing *p = arg;
+    const uint64_t at = p->from + i * PIECE, want = p->to - at < PIECE ? p->to - at : PIECE;
+    char *buf = p->buffers + i % READERS * PIECE;
+    struct gfs_err err = GFS_ERR_INIT;
+    const ssize_t n =
+        atomic_load(&p->ended) ? 0 : gfs_client_file_pread(p->file, buf, want, at, 0, &err);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+
+    while (p->turn != i && !atomic_load(&p->ended)) {
+        pthread_cond_wait(&p->changed, &p->mutex);
+    }
+    if (atomic_load(&p->ended)) {
+        return;
+    }
+    if (n < 0) {
+        p->rc = (int)n;
+        p->cmd->error = err;
+    } else if (fwrite(buf, 1, (size_t)n, p->cmd->out) != (size_t)n) {
+        p->rc = gfs_err_set(&p->cmd->error, GFS_EIO, "cannot write the output");
+    } else {
+        p->printed += (uint64_t)n;
+    }
+    atomic_store(&p->ended, p->rc < 0 || (uint64_t)n < want);
+    p->turn++;
+    pthread_cond_broadcast(&p->changed);
+}
 
 /* Prints [from, to) of a file. */
 static int print_range(struct gfs_command *cmd, struct gfs_client_file *file, uint64_t from,
                        uint64_t to, uint64_t *printed)
 {
-    char *buf gfs_auto_free = malloc(CHUNK);
-    if (buf == NULL) {
+    char *buffers gfs_auto_free = malloc(READERS * PIECE);
+    struct printing p = {.cmd = cmd,
+                         .file = file,
+                         .from = from,
+                         .to = to,
+                         .buffers = buffers,
+                         .mutex = PTHREAD_MUTEX_INITIALIZER,
+                         .changed = PTHREAD_COND_INITIALIZER};
+
+    if (buffers == NULL) {
         return gfs_err_set(&cmd->error, GFS_ENOMEM, "out of memory");
     }
-    while (from < to) {
-        const uint64_t want = to - from < CHUNK ? to - from : CHUNK;
-        const ssize_t n = gfs_client_file_pread(file, buf, want, from, 0, &cmd->error);
-        if (n < 0) {
-            return (int)n;
-        }
-        if (n == 0) {
-            break; /* its writer has made it shorter meanwhile */
-        }
-        if (fwrite(buf, 1, (size_t)n, cmd->out) != (size_t)n) {
-            return gfs_err_set(&cmd->error, GFS_EIO, "cannot write the output");
-        }
-        from += (uint64_t)n;
-        *printed += (uint64_t)n;
-    }
-    return 0;
+    gfsi_cli_parallel(READERS, (to - from + PIECE - 1) / PIECE, print_piece, &p);
+    *printed += p.printed;
+    return p.rc;
 }
 
 static int print_version(struct gfs_command *cmd, const char *path,

@@ -418,6 +418,18 @@ TEST_F(CliTest, CatHeadAndTailPrintTheBytes)
     EXPECT_EQ(Run({"fs", "cat", "/hbase"}).code, 1);
 }
 
+TEST_F(CliTest, PiecesThatAreReadTogetherArePrintedInOrder)
+{
+    std::string whole;
+    for (uint64_t i = 0; i < 20000000; i++) {
+        whole.push_back(ByteAt(i));
+    }
+    EXPECT_TRUE(Run({"fs", "cat", "/hbase/z"}).out == whole);
+    EXPECT_TRUE(Run({"fs", "head", "-c", "5MB", "/hbase/z"}).out == whole.substr(0, 5 << 20));
+    EXPECT_TRUE(Run({"fs", "tail", "-c", "7000001", "/hbase/z"}).out == whole.substr(12999999));
+    EXPECT_EQ(Run({"fs", "head", "-c", "0", "/hbase/z"}).out, "");
+}
+
 TEST_F(CliTest, OutputThatCannotBeWrittenIsAFailure)
 {
     FILE *full = fopen("/dev/full", "we");
