@@ -22,6 +22,9 @@ static const char *sample(const char *text, const char *name, const char *labels
 {
     char line[160];
     snprintf(line, sizeof(line), "\n%s%s ", name, labels);
+    if (strncmp(text, line + 1, strlen(line + 1)) == 0) { /* the first line */
+        return text + strlen(line + 1);
+    }
     const char *at = strstr(text, line);
     return at != NULL ? at + strlen(line) : "0";
 }
