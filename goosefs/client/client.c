@@ -172,6 +172,11 @@ struct gfs_client *gfs_client_free(struct gfs_client *client)
     return NULL;
 }
 
+void gfs_client_set_busy_poll(struct gfs_client *client, int64_t ns)
+{
+    client->spin.ns = ns;
+}
+
 void gfs_client_want_certificates(struct gfs_client *client)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);

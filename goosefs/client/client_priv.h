@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <sys/queue.h>
 
+#include <gfs/base/spin.h>
 #include <gfs/client/client.h>
 #include <gfs/client/data_proto.h>
 #include <gfs/rpc/client.h>
@@ -71,6 +72,7 @@ struct gfs_client {
     struct gfs_rpc_identity *identity; /* a reference, or NULL */
     int64_t retry_ns;
     int64_t try_ns;
+    struct gfs_spin spin; /* for answers of workers */
     uint32_t copies;
     uint64_t number; /* among all clients, by the name of the host */
     uint64_t proof;  /* that this is the client which began to write or to lock; secret */

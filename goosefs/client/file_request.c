@@ -92,6 +92,7 @@ static int wait_header(struct gfs_client *client, struct gfsi_client_worker *wor
                        int64_t deadline, struct gfs_err *err)
 {
     const int64_t silence = earlier(SILENCE_NS, client->try_ns);
+    gfs_spin_for_input(&client->spin, conn->fd);
     for (;;) {
         int rc = gfsi_client_conn_readable(client, conn,
                                            earlier(deadline, gfs_clock_mono() + silence), err);

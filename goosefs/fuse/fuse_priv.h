@@ -12,6 +12,7 @@
 
 #include <gfs/base/err.h>
 #include <gfs/base/metrics.h>
+#include <gfs/base/spin.h>
 #include <gfs/fuse/server.h>
 #include <gfs/mounter/session.h>
 
@@ -78,6 +79,7 @@ struct gfs_fuse {
     pthread_mutex_t pool_mutex;    /* of starting one more */
     atomic_uint pool_started;
     atomic_uint recovering;        /* threads that have not served a predecessor's requests yet */
+    struct gfs_spin spin;          /* for the next request */
     atomic_uint waiting;           /* threads that wait for a request */
     int interrupt_fd;              /* eventfd: a reader was interrupted */
     pthread_mutex_t backing_mutex; /* of the workers' backing_ fields */

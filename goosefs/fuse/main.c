@@ -189,6 +189,7 @@ static int set_up(struct app *app, const char *path, struct gfs_err *err)
         .client = writable ? gfs_fuse_client_number() : 0,
         .proof = writable ? gfs_fuse_client_proof() : 0,
         .threads = (uint32_t)gfs_cfg_int(app->cfg, "goosefs.fuse.threads"),
+        .busy_poll_ns = gfs_cfg_duration(app->cfg, "goosefs.fuse.busy.poll"),
         .attr_timeout_ns = gfs_cfg_duration(app->cfg, "goosefs.fuse.attr.timeout"),
         .entry_timeout_ns = gfs_cfg_duration(app->cfg, "goosefs.fuse.entry.timeout"),
         .negative_timeout_ns = gfs_cfg_duration(app->cfg, "goosefs.fuse.negative.timeout"),
@@ -215,6 +216,7 @@ static int set_up(struct app *app, const char *path, struct gfs_err *err)
         return rc;
     }
     gfs_client_set_proof(app->client, config.proof);
+    gfs_client_set_busy_poll(app->client, config.busy_poll_ns);
     if (gfs_cfg_bool(app->cfg, "goosefs.fuse.ahead.enabled")) {
         app->ahead = gfs_ahead_new(app->client, app->metrics); /* works without, too */
     }

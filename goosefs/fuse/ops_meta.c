@@ -149,8 +149,9 @@ void gfsi_fuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
     }
 }
 
-/* Where the kernel skips OPEN, this answer decides whether open(2) gets the node: a former version is refused. Only
- * read(2) asks with a handle. If its file is open here it needs no masters, and its answer serves nobody else. */
+/* Where the kernel skips OPEN, this answer decides whether open(2) gets the node: a former version is refused. A
+ * request of read(2) has a handle. It is answered without the masters if the file is open here. The kernel must not keep that
+ * answer, or the next open(2) would believe it. */
 static void getattr_for_open(struct gfs_fuse *fuse, fuse_req_t req, uint64_t id, bool reads)
 {
     const struct gfs_fuse_backend *b = &fuse->config.backend;

@@ -207,6 +207,7 @@ int gfs_fuse_new(const struct gfs_fuse_config *config, struct gfs_fuse **out, st
         return gfs_err_set(err, GFS_ENOMEM, "FUSE server");
     }
     fuse->config = *config;
+    fuse->spin.ns = config->busy_poll_ns;
     fuse->skip.kept = &fuse->skip.own;
     if (fuse->config.interrupt_grace_ns == 0) {
         fuse->config.interrupt_grace_ns = INTERRUPT_GRACE_NS;

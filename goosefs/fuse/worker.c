@@ -32,6 +32,7 @@ static void serve(struct gfsi_fuse_worker *w)
         int n;
 
         atomic_fetch_add(&fuse->waiting, 1);
+        gfs_spin_for_input(&fuse->spin, fuse_session_fd(fuse->session));
         n = fuse_session_receive_buf(fuse->session, &buf);
         if (atomic_fetch_sub(&fuse->waiting, 1) == 1 && n > 0) {
             start_one(fuse);

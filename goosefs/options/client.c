@@ -22,6 +22,11 @@ static const struct gfs_cfg_option OPTIONS[] = {
      .max = 128,
      .metavar = "N",
      .help = "threads that serve requests, to begin with"},
+    {.property = "goosefs.fuse.busy.poll",
+     .type = GFS_CFG_DURATION,
+     .default_value = "200us",
+     .help = "how long a thread polls for the next request, or a worker's answer, before it sleeps "
+             "(0 to 1ms)"},
     {.property = "goosefs.fuse.attr.timeout",
      .type = GFS_CFG_DURATION,
      .default_value = "60s",

@@ -65,6 +65,9 @@ int gfs_client_new_from_props(const char *(*get)(void *arg, const char *key), vo
 #define GFS_CLIENT_PROOF_MAX ((UINT64_C(1) << 62) - 1)
 void gfs_client_set_proof(struct gfs_client *client, uint64_t proof);
 
+/* Reads poll for a worker's answer for so long before they sleep (<gfs/base/spin.h>). Before the first read. */
+void gfs_client_set_busy_poll(struct gfs_client *client, int64_t ns);
+
 /* For commands, and where nobody waits yet: until a master has answered, a call fails with GFS_EUNAUTH
  * as soon as all masters refuse this process's certificate, or its lack of one. Else calls go on
  * until their deadline, because certificates may be on their way. */

@@ -42,6 +42,7 @@ struct gfs_fuse_config {
     struct gfs_metrics *metrics; /* may be NULL */
     uint64_t root_ino;           /* the inode shown as the root of the mount */
     uint32_t threads;            /* to begin with, 1..GFS_FUSE_THREADS_MAX; grows to that */
+    int64_t busy_poll_ns;        /* for the next request, after an answer; 0: not at all */
     int64_t attr_timeout_ns;     /* how long the kernel may believe attributes */
     int64_t entry_timeout_ns;    /* ... and names */
     int64_t negative_timeout_ns; /* ... and the absence of names */
