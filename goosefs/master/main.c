@@ -141,7 +141,7 @@ static int run(const struct gfs_cfg *cfg, const sigset_t *signals)
     gfs_master_expect_clients(opts.journal_dir);
     gfs_rpc_init();
     rc = serve(cfg, &opts, signals);
-    gfs_rpc_shutdown();
+    gfs_rpc_shutdown_before_exit();
     gfs_hosts_free(hosts);
     return rc;
 }

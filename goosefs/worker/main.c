@@ -81,7 +81,7 @@ int main(int argc, char **argv)
     mallopt(M_ARENA_MAX, 4);
     gfs_rpc_init();
     rc = serve(&config, hosts, &signals);
-    gfs_rpc_shutdown();
+    gfs_rpc_shutdown_before_exit();
     gfs_hosts_free(hosts);
     return rc;
 }

@@ -1,6 +1,7 @@
 #include <gfs/rpc/rpc.h>
 
 #include <dlfcn.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -9,11 +10,14 @@
 #include <grpc/grpc.h>
 #include <grpc/support/log.h>
 
+#include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
 #include "identity_priv.h"
 #include "rpc_priv.h"
+
+#define SHUTDOWN_NS (5 * GFS_NS_PER_S)
 
 static atomic_uint tls_servers;
 
@@ -95,6 +99,26 @@ void gfs_rpc_init(void)
 void gfs_rpc_shutdown(void)
 {
     grpc_shutdown();
+}
+
+static void *shut_down(void *arg)
+{
+    gfs_rpc_shutdown();
+    return arg;
+}
+
+/* After an overload, grpc_shutdown() of gRPC 1.51 was seen to wait for ever for a thread of its own. */
+void gfs_rpc_shutdown_before_exit(void)
+{
+    const int64_t until = gfs_clock_mono() + SHUTDOWN_NS;
+    const struct timespec deadline = {until / GFS_NS_PER_S, until % GFS_NS_PER_S};
+    pthread_t thread;
+
+    if (pthread_create(&thread, NULL, shut_down, NULL) == 0 &&
+        pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &deadline) != 0) {
+        gfs_warn("rpc", "gRPC does not stop: the process ends without it", "waited_s=%d",
+                 (int)(SHUTDOWN_NS / GFS_NS_PER_S));
+    }
 }
 
 const char *gfs_rpc_status_name(int grpc_status)

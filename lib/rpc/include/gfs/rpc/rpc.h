@@ -20,6 +20,8 @@ extern "C" {
  * any. */
 void gfs_rpc_init(void);
 void gfs_rpc_shutdown(void);
+/* The last one of a daemon. It waits for 5 s at most, and nothing of gRPC may be used afterwards. */
+void gfs_rpc_shutdown_before_exit(void);
 
 /* This process will have more than some hundred connections. Before the first gfs_rpc_init, and before there are
  * threads. */
