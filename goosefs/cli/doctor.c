@@ -15,13 +15,12 @@
 #include <gfs/pki/pki.h>
 #include <gfs/rpc/identity.h>
 
-#define BEHIND_MAX  10000        /* changes that a master may lack */
-#define CLOCK_MS    5000         /* clocks may differ by so much */
-#define CERT_MS     (7 * DAY_MS) /* they are renewed two weeks before their end */
-#define DAY_MS      (24 * INT64_C(3600000))
-#define SHOWN_MAX   20 /* of one kind; the others are counted */
-#define REFUSED_MIN 5  /* requests in a minute, and a tenth of all */
-#define CERT_BYTES  65536
+#define BEHIND_MAX 10000        /* changes that a master may lack */
+#define CLOCK_MS   5000         /* clocks may differ by so much */
+#define CERT_MS    (7 * DAY_MS) /* they are renewed two weeks before their end */
+#define DAY_MS     (24 * INT64_C(3600000))
+#define SHOWN_MAX  20 /* of one kind; the others are counted */
+#define CERT_BYTES 65536
 
 enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
 
@@ -345,9 +344,8 @@ static void check_throttling(struct doctor *d, const struct gfsi_cli_cluster *c)
         const json_t *origin = json_object_get(mount, "origin");
         const char *path = json_string_value(json_object_get(mount, "path"));
         const double refused = 60 * json_number_value(json_object_get(origin, "refused"));
-        const double reads = 60 * json_number_value(json_object_get(origin, "reads"));
 
-        if (path != NULL && refused >= REFUSED_MIN && refused * 10 >= reads) {
+        if (path != NULL && json_is_true(json_object_get(origin, "throttles"))) {
             found(
                 d, THROTTLED, 0,
                 "%s is slow: its origin has refused %.0f requests in the last minute (429 or 503)",

@@ -13,7 +13,6 @@
 #define SLOW_MS     1000                   /* a block from an origin, on average; 100 are usual */
 #define LOADS_MS    (INT64_C(3600) * 1000) /* a load that failed longer ago is no news */
 #define EVICTS_MUCH (1 << 20)              /* bytes a second */
-#define REFUSED     5 /* requests in a minute, and one for ten reads. Fewer slow nobody down */
 
 enum level { OK, WARNING, ERROR };
 static const char *const levels[] = {"ok", "warning", "error"};
@@ -139,16 +138,14 @@ static void look_at_mount(struct health *h, const json_t *mount)
     const json_t *origin = json_object_get(mount, "origin");
     const char *path = str(mount, "path"), *uri = str(mount, "ufs"), *why = "";
     double refused = num(origin, "refused") * 60, ms = num(origin, "readMs");
-    bool throttled = refused >= REFUSED && refused * 10 >= num(origin, "reads") * 60;
     size_t failing = count_failing(json_object_get(h->all, "workers"), path, &why);
 
-    /* An origin that throttles may refuse the masters, too. It is not silent while workers get answers. */
-    if (is(origin, "silent") && !(throttled && num(origin, "reads") > 0)) {
+    if (is(origin, "silent")) {
         find(h, ERROR,
              "What is known and cached is served, and may be out of date. Look at the origin and "
              "the way to it.",
              "The origin of %s does not answer (%s): %s", path, uri, str(origin, "error"));
-    } else if (throttled) {
+    } else if (is(origin, "throttles")) {
         find(h, failing > 0 ? ERROR : WARNING,
              "Reads of files that are not cached wait for it, and fail in the end. Ask for a "
              "higher limit there, "

@@ -296,6 +296,14 @@ void gfsi_history_origin_rates(struct gfsi_history *h, int64_t now_ms, uint32_t 
     }
 }
 
+/* Five requests in a minute, and one for ten reads. */
+bool gfsi_history_origin_throttles(const struct gfsi_origin_rates *r)
+{
+    const double refused = r->of[GFSI_FIGURE_REFUSED];
+
+    return refused * 60 >= 5 && refused * 10 >= r->of[GFSI_FIGURE_FETCHES];
+}
+
 static double business(const struct gfsi_rates *r)
 {
     return r->of[GFSI_FIGURE_READ] + r->of[GFSI_FIGURE_WRITTEN] + r->of[GFSI_FIGURE_READS];

@@ -65,6 +65,8 @@ struct gfsi_origin_rates {
 };
 void gfsi_history_origin_rates(struct gfsi_history *h, int64_t now_ms, uint32_t mount_id,
                                struct gfsi_origin_rates *out);
+/* Whether the origin refuses so many requests that readers notice. */
+bool gfsi_history_origin_throttles(const struct gfsi_origin_rates *r);
 
 #define GFSI_CLIENT_TEXT 256
 struct gfsi_busy_client {

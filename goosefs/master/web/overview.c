@@ -172,10 +172,13 @@ static json_t *origin(struct gfsi_master_web *web, uint32_t mount_id)
     gfsi_history_origin_rates(web->history, now_ms, mount_id, &r);
 
     double reads = r.of[GFSI_FIGURE_FETCHES];
+    bool throttles = gfsi_history_origin_throttles(&r);
 
-    return json_pack("{s:b,s:I,s:o,s:f,s:f,s:f,s:f,s:f}", "silent", silent ? 1 : 0, "silentMs",
-                     (json_int_t)(now_ms - since_ms), "error", text(why), "bytes",
-                     r.of[GFSI_FIGURE_BYTES], "reads", reads, "failures",
+    /* An origin that throttles may refuse the masters, too. It is not silent while workers get answers. */
+    silent = silent && !(throttles && reads > 0);
+    return json_pack("{s:b,s:b,s:I,s:o,s:f,s:f,s:f,s:f,s:f}", "throttles", throttles ? 1 : 0,
+                     "silent", silent ? 1 : 0, "silentMs", (json_int_t)(now_ms - since_ms), "error",
+                     text(why), "bytes", r.of[GFSI_FIGURE_BYTES], "reads", reads, "failures",
                      r.of[GFSI_FIGURE_FAILURES], "refused", r.of[GFSI_FIGURE_REFUSED], "readMs",
                      reads > 0 ? r.of[GFSI_FIGURE_FETCH_NS] / reads / 1e6 : 0.0);
 }

@@ -196,9 +196,8 @@ function clientsPart() {
 }
 
 function originState(origin) {
-  const throttled = origin.refused > 0 && origin.refused * 10 >= origin.reads;
-  if (origin.silent && !(throttled && origin.reads > 0)) return state("error", "does not answer");
-  if (throttled) return state("warning", "refuses requests");
+  if (origin.silent) return state("error", "does not answer");
+  if (origin.throttles) return state("warning", "refuses requests");
   if (origin.readMs >= 1000) return state("warning", "slow");
   return origin.reads > 0 ? state("ok", "answers") : state("off", "not needed now");
 }

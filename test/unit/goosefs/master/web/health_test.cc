@@ -82,17 +82,10 @@ TEST_F(HealthTest, WithoutALeaderNothingElseOfTheMastersIsSaid)
 TEST_F(HealthTest, AThrottledOriginIsTheReasonWhyAMountIsSlow)
 {
     Change(R"({"mounts": [{"path": "/data", "ufs": "s3://bucket/", "origin":
-        {"silent": false, "error": "", "refused": 0.5, "readMs": 2300}}]})");
+        {"silent": false, "error": "", "throttles": true, "refused": 0.5, "readMs": 2300}}]})");
     EXPECT_TRUE(Has(Health(), "warning: /data is slow: its origin s3://bucket/ gets more requests "
                               "than it takes, and has refused 30 in the last minute"))
         << Health();
-}
-
-TEST_F(HealthTest, AFewRefusedRequestsAmongManyAreNoNews)
-{
-    Change(R"({"mounts": [{"path": "/data", "ufs": "s3://bucket/", "origin":
-        {"silent": false, "error": "", "refused": 0.5, "reads": 100, "readMs": 80}}]})");
-    EXPECT_EQ(Health(), "ok: All is well.");
 }
 
 TEST_F(HealthTest, SoIsOneThatAnswersLate)

@@ -186,3 +186,17 @@ TEST_F(HistoryTest, ThePageHasEachStepSinceTheBegin)
         std::string::npos)
         << text;
 }
+
+TEST(History, AFewRefusedRequestsAreNoThrottling)
+{
+    const auto throttles = [](double refused_a_minute, double reads_a_minute) {
+        gfsi_origin_rates r = {};
+        r.of[GFSI_FIGURE_REFUSED] = refused_a_minute / 60;
+        r.of[GFSI_FIGURE_FETCHES] = reads_a_minute / 60;
+        return gfsi_history_origin_throttles(&r);
+    };
+    EXPECT_TRUE(throttles(6, 0));
+    EXPECT_TRUE(throttles(30, 290));
+    EXPECT_FALSE(throttles(4, 0));
+    EXPECT_FALSE(throttles(30, 310));
+}
