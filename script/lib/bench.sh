@@ -80,9 +80,12 @@ speed() {
     awk -v mb="$1" -v ms=$(($(now_ms) - start)) 'BEGIN { print mb * 1000 / ms }'
 }
 
+# find_socket: the directory of the worker's unix socket, for remote_cat. It is not part of what is timed.
+find_socket() {
+    SOCKET_DIR=$(dirname "$(find "$GOOSEFS_STATE_DIR" /dev/shm -name data.sock 2>/dev/null | head -1)")
+}
+
 # remote_cat PATH: `goosefs fs cat` where the worker's unix socket can't be seen, as on another machine.
 remote_cat() {
-    local tier
-    tier=$(dirname "$(find "$GOOSEFS_STATE_DIR" /dev/shm -name data.sock 2>/dev/null | head -1)")
-    unshare -m sh -c 'mount -t tmpfs none "$1" && exec goosefs fs cat "$2"' sh "$tier" "$1"
+    unshare -m sh -c 'mount -t tmpfs none "$1" && exec goosefs fs cat "$2"' sh "$SOCKET_DIR" "$1"
 }

@@ -227,6 +227,7 @@ bench_remote() {
     make_models
     mount_ours "http://127.0.0.1:$WEB_PORT/"
     "$LOAD" read "$STATE/ours/b1.bin" >/dev/null
+    find_socket
     for i in $(seq "$ROUNDS"); do
         speed "$MB" remote_cat /b1.bin >>"$STATE/mine"
         speed "$MB" curl -fsS "http://127.0.0.1:$WEB_PORT/b1.bin" >>"$STATE/peers"

@@ -40,6 +40,7 @@ main() {
     GOOSEFS_MASTER_ADDR=$(goosefs ps | sed -n 's/^ *export GOOSEFS_MASTER_ADDR=//p')
     export GOOSEFS_MASTER_ADDR
     cat "$STATE/ours/file" >/dev/null
+    find_socket
 
     for round in $(seq "$ROUNDS"); do
         say "round $round of $ROUNDS"

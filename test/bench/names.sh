@@ -69,6 +69,7 @@ main() {
     figure names list_10m_s "$((($(now_ms) - before) / 1000))" s
     bytes=$(($(du -sk "$STATE/node/mount/pods/default/mount-master-0" | cut -f 1) * 1024))
     figure names inode_bytes "$((bytes / FILES))" bytes
+    find "$STATE/node/mount/pods/default/mount-master-0" -maxdepth 2 -type d -exec du -sm {} \; >&2
 
     for round in $(seq "$ROUNDS"); do
         say "killing the leader, round $round of $ROUNDS"

@@ -7,8 +7,10 @@ set -euo pipefail
 # SCALE_BENCH_CLIENTS, SCALE_BENCH_WORKERS: another number of them. SCALE_BENCH_PLAIN=1: without certificates.
 # SCALE_BENCH_IN_TURN=1: they don't come at once. SCALE_BENCH_REST=1: they only rest, and no change is measured.
 # SCALE_BENCH_NEW=1: masters that never had so many clients, and so wait for them in the way that suits few.
+# SCALE_BENCH_ELECTION=2s: another election timeout.
 CLIENTS=${SCALE_BENCH_CLIENTS:-10000}
-WORKERS=${SCALE_BENCH_WORKERS:-100}
+WORKERS=${SCALE_BENCH_WORKERS:-1000}
+ELECTION=${SCALE_BENCH_ELECTION:-150ms}
 BIN=$PWD/build/release
 PORT=9200
 MASTERS=localhost:$PORT,localhost:$((PORT + 1)),localhost:$((PORT + 2))
@@ -31,6 +33,7 @@ masters() {
         [ -n "${SCALE_BENCH_NEW:-}" ] || touch "$STATE/master$i/CROWD"
         nice -n -10 "$BIN/bin/goosefs-master" --hostname=localhost --rpc-port=$((PORT + i)) --web-port=$((PORT + 10 + i)) \
             --journal-port=$((PORT + 20 + i)) --journal-addresses="$addresses" --rpc-addresses="$MASTERS" \
+            --election-timeout="$ELECTION" \
             --journal-folder="$STATE/master$i" --local-roots="$STATE" --tls-dir="$TLS" 2>"$STATE/master$i.log" &
         PIDS+=($!)
     done

@@ -88,6 +88,15 @@ static void move(struct client *c, const struct gfs_rpc_result *result)
     pthread_cond_signal(&c->process->failed);
 }
 
+/* Only a client without the lease asks for it, once in a round. */
+static bool wants(const struct client *c)
+{
+    const struct fleet *fleet = c->process->fleet;
+
+    return __atomic_load_n(&fleet->directory, __ATOMIC_ACQUIRE) != 0 && c->at != NOWHERE &&
+           !c->has_lease && c->round != fleet_read(&fleet->round);
+}
+
 static void ask(struct client *c);
 
 static void answered(void *arg, const struct gfs_rpc_result *result, ProtobufCMessage *response)
@@ -120,7 +129,7 @@ static void ask(struct client *c)
     request.session = c->session;
     request.done = c->done;
     request.directories = &directory;
-    request.n_directories = directory != 0 && c->at != NOWHERE && c->round != round ? 1 : 0;
+    request.n_directories = directory != 0 && wants(c) ? 1 : 0;
     request.wait_ms = c->at == NOWHERE ? 0 : directory != 0 ? WAIT_MS : REST_MS;
     c->round = request.n_directories > 0 ? round : c->round;
     if (gfs_rpc_call_async(c->channels[c->master], &goosefs__v1__file_system_master__descriptor,
@@ -135,13 +144,11 @@ static void ask(struct client *c)
 static void look(struct client *c)
 {
     const struct fleet *fleet = c->process->fleet;
-    const bool wants = __atomic_load_n(&fleet->directory, __ATOMIC_ACQUIRE) != 0 &&
-                       c->round != fleet_read(&fleet->round) && c->at != NOWHERE;
 
     if (c->channels[c->master] == NULL) {
         c->channels[c->master] = fleet_channel(fleet, c->process->address, c->master);
     }
-    if (c->calls == 0 || (c->calls == 1 && wants)) {
+    if (c->calls == 0 || (c->calls == 1 && wants(c))) {
         ask(c);
     }
 }

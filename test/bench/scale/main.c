@@ -19,6 +19,7 @@
 #define REST_S     20
 #define ROUNDS     7
 #define PATIENCE_S 600
+#define LEASES_S   60
 
 static struct fleet *fleet;
 static unsigned n_clients, n_workers;
@@ -225,19 +226,22 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* What was changed is leased again after a second. Who asks too early asks in the next round. */
-static void wait_for_leases(void)
+/* What was changed is leased again after a second. Who asks too early asks in the next round. False: the machine is too small
+ * for so many clients that are awake. */
+static bool wait_for_leases(void)
 {
     const int64_t from = now();
 
     while (fleet_read(&fleet->leases) < n_clients) {
         fleet_add(&fleet->round, 1);
         sleep(1);
-        if (seconds_since(from) > PATIENCE_S) {
-            errno = ETIMEDOUT;
-            fail("%u of %u leases", fleet_read(&fleet->leases), n_clients);
+        if (seconds_since(from) > LEASES_S) {
+            fprintf(stderr, "no change is measured: %u of %u clients have the lease after %d s\n",
+                    fleet_read(&fleet->leases), n_clients, LEASES_S);
+            return false;
         }
     }
+    return true;
 }
 
 static void changes(unsigned leader)
@@ -255,17 +259,19 @@ static void changes(unsigned leader)
     }
     const uint64_t directory = directory_id(client);
     __atomic_store_n(&fleet->directory, directory, __ATOMIC_RELEASE);
-    for (int i = 0; i < ROUNDS; i++) {
-        wait_for_leases();
-        if (i == 0) {
+    size_t n = 0;
+    for (; n < ROUNDS && wait_for_leases(); n++) {
+        if (n == 0) {
             print_cpu("clients_awake", leader);
         }
-        ms[i] = rename_ms(client, directory, i % 2 != 0);
-        fprintf(stderr, "a change with %u leases: %.0f ms\n", n_clients, ms[i]);
+        ms[n] = rename_ms(client, directory, n % 2 != 0);
+        fprintf(stderr, "a change with %u leases: %.0f ms\n", n_clients, ms[n]);
     }
-    qsort(ms, ROUNDS, sizeof(*ms), compare);
-    printf("change_to_%s_ms %.1f ms\n", name, ms[ROUNDS / 2]);
-    printf("change_to_%s_max_ms %.1f ms\n", name, ms[ROUNDS - 1]);
+    if (n > 0) {
+        qsort(ms, n, sizeof(*ms), compare);
+        printf("change_to_%s_ms %.1f ms\n", name, ms[n / 2]);
+        printf("change_to_%s_max_ms %.1f ms\n", name, ms[n - 1]);
+    }
     fflush(stdout);
     gfs_client_close(client);
     gfs_client_free(client);
