@@ -88,6 +88,13 @@ TEST_F(HealthTest, AThrottledOriginIsTheReasonWhyAMountIsSlow)
         << Health();
 }
 
+TEST_F(HealthTest, AFewRefusedRequestsAmongManyAreNoNews)
+{
+    Change(R"({"mounts": [{"path": "/data", "ufs": "s3://bucket/", "origin":
+        {"silent": false, "error": "", "refused": 0.5, "reads": 100, "readMs": 80}}]})");
+    EXPECT_EQ(Health(), "ok: All is well.");
+}
+
 TEST_F(HealthTest, SoIsOneThatAnswersLate)
 {
     Change(R"({"mounts": [{"path": "/data", "ufs": "s3://bucket/", "origin":
