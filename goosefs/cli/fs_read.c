@@ -26,7 +26,7 @@ struct printing {
     size_t turn;
     uint64_t printed;
     int rc;
-    atomic_bool ended; /* by an error, or by a writer who has made the file shorter */
+    atomic_bool ended; /* a piece has failed, or the file has become shorter */
 };
 
 static void print_piece(void *arg, size_t i)

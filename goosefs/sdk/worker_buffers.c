@@ -8,7 +8,7 @@
 
 #include <gfs/base/auto.h>
 
-#define KEEP  16  /* buffers that nobody uses */
+#define KEEP  16  /* idle buffers */
 #define HOSTS 256 /* some may share one */
 #define LARGE (sizeof(struct gfsi_sdk_buffer) + GFSI_SDK_READ)
 #define SMALL ((size_t)128 << 10)

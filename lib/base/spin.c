@@ -19,7 +19,7 @@ static bool poll_until(int fd, int64_t until)
     struct pollfd input = {.fd = fd, .events = POLLIN};
 
     while (poll(&input, 1, 0) <= 0) {
-        sched_yield(); /* whoever else wants this processor gets it */
+        sched_yield(); /* other threads of this processor run first */
         if (gfs_clock_mono() >= until) {
             return false;
         }

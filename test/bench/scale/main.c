@@ -226,8 +226,8 @@ static int compare(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* What was changed is leased again after a second. Who asks too early asks in the next round. False: the machine is too small
- * for so many clients that are awake. */
+/* What was changed is leased again after a second. A client that asks too early asks again in the next round. False: some
+ * clients still lack the lease after LEASES_S. */
 static bool wait_for_leases(void)
 {
     const int64_t from = now();
