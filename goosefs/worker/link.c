@@ -20,9 +20,10 @@
 #define RETRY_MIN    (50 * GFS_NS_PER_MS)
 #define PIN_TRY      (300 * GFS_NS_PER_MS) /* as long as an election takes */
 #define PIN_PAUSE    (200 * GFS_NS_PER_MS)
-#define BUSY_NS      (50 * GFS_NS_PER_MS) /* to the next heartbeat, while there are files to upload */
-#define BATCH        10000                /* files of one heartbeat, by the .proto */
-#define FIGURES_NS   (60 * GFS_NS_PER_S) /* what is older is no figure of now */
+#define BUSY_NS                                                                                    \
+    (50 * GFS_NS_PER_MS) /* to the next heartbeat, while there are files to upload or free */
+#define BATCH      10000 /* files of one heartbeat, by the .proto */
+#define FIGURES_NS (60 * GFS_NS_PER_S) /* what is older is no figure of now */
 
 struct master {
     struct gfsi_worker_link *link;
@@ -32,7 +33,7 @@ struct master {
     bool started;
     bool up;
     bool beat_now;
-    bool busy;       /* it had files to upload: there may be more */
+    bool busy;       /* it had files to upload or to free: there may be more */
     bool tried;      /* its first beat has ended */
     unsigned failed; /* beats since the last answer */
     bool leaving;    /* the next heartbeat says that this worker leaves; the thread's own */
@@ -66,6 +67,7 @@ static void take_response(struct master *m, int64_t asked_ns,
 {
     struct gfsi_worker_link *link = m->link;
 
+    m->busy = response->n_uploads + response->n_copies + response->n_free > 0;
     gfsi_worker_tickets_take(link->worker->tickets, response);
     gfsi_worker_mounts_take(link->worker->mounts, response);
     gfsi_worker_uploads_take(link->worker->uploads, asked_ns, response);
@@ -224,8 +226,6 @@ static int beat(struct master *m, struct gfs_err *err)
     m->since = next;
     m->told = r.now;
     m->told_ns = asked_ns;
-    m->busy = ((const Goosefs__V1__WorkerHeartbeatResponse *)response)->n_uploads > 0 ||
-              ((const Goosefs__V1__WorkerHeartbeatResponse *)response)->n_copies > 0;
     take_response(m, asked_ns, (const Goosefs__V1__WorkerHeartbeatResponse *)response);
     protobuf_c_message_free_unpacked(response, NULL);
     return n;
@@ -316,13 +316,17 @@ static void beat_now(struct gfsi_worker_link *link)
     pthread_cond_broadcast(&link->changed);
 }
 
-/* A read needs a mount or the keys for tickets, which are not known here; the masters may know. */
-static void on_unknown(void *arg)
+void gfsi_worker_link_beat_now(struct gfsi_worker_link *link)
 {
-    struct gfsi_worker_link *link = arg;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&link->mutex);
 
     beat_now(link);
+}
+
+/* A read needs a mount or the keys for tickets, which are not known here; the masters may know. */
+static void on_unknown(void *arg)
+{
+    gfsi_worker_link_beat_now(arg);
 }
 
 /* Under the mutex. A master that did not answer its last heartbeat is not waited for. One that

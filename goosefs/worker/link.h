@@ -20,6 +20,9 @@ int gfsi_worker_link_start(const struct gfs_worker *worker, struct gfsi_worker_l
  * until `deadline` for those that answer. Before stop; heartbeats go on until then. */
 void gfsi_worker_link_leave(struct gfsi_worker_link *link, int64_t deadline);
 
+/* The next heartbeats go out at once. */
+void gfsi_worker_link_beat_now(struct gfsi_worker_link *link);
+
 /* How many masters answered their last heartbeat. */
 unsigned gfsi_worker_link_masters_up(struct gfsi_worker_link *link);
 

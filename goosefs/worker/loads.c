@@ -348,6 +348,9 @@ static void ask_leader(struct gfsi_worker_loads *loads)
     {
         parts[request.n_parts++] = part->id;
     }
+    if (request.n_ended > 0 && request.n_parts == 0) { /* a load that ends shows as cached */
+        gfsi_worker_link_beat_now(link);
+    }
     request.worker = loads->worker->id;
     request.ended = ended;
     request.parts = parts;

@@ -436,6 +436,14 @@ int gfsi_master_registry_free_files(struct gfsi_master_registry *r, uint64_t *in
     return rc;
 }
 
+bool gfsi_master_registry_is_freeing(struct gfsi_master_registry *r, uint64_t worker)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
+    const struct record *rec = find(r, worker);
+
+    return rec != NULL && rec->to_free.n > 0;
+}
+
 /* ---- looking -------------------------------------------------------------------------------- */
 
 static int by_host(const void *a, const void *b)

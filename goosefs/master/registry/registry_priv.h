@@ -59,6 +59,9 @@ int gfsi_master_registry_free_file(struct gfsi_master_registry *registry, uint64
 int gfsi_master_registry_free_files(struct gfsi_master_registry *registry, uint64_t *inodes,
                                     size_t n);
 
+/* Whether this worker has yet to confirm that it has freed something. */
+bool gfsi_master_registry_is_freeing(struct gfsi_master_registry *registry, uint64_t worker);
+
 /* All known workers by host name, as the response of ListWorkers, which is freed with
  * goosefs__v1__list_workers_response__free_unpacked. NULL when out of memory. */
 Goosefs__V1__ListWorkersResponse *gfsi_master_registry_list(struct gfsi_master_registry *registry,

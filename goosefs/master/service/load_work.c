@@ -133,11 +133,14 @@ static int run_load_work(struct gfsi_master_request *r, struct gfs_err *err)
         return gfs_err_set(err, GFS_EINVAL, "no worker, or too many parts");
     }
 
+    /* A worker would find a file cached, report it as loaded, and free it with its next heartbeat. */
+    const bool frees_first = gfsi_master_registry_is_freeing(r->m->registry, w.q->worker);
+
     pthread_mutex_lock(&loads->mutex);
     if (loads->parts != NULL) { /* else this leader does not know yet what the former one did */
         end_parts(&w);
         rc = find_dropped(&w);
-        rc = rc != 0 ? rc : give(&w);
+        rc = rc != 0 || frees_first ? rc : give(&w);
         rc = rc != 0 ? rc : tell_rates(&w);
         if (w.q->n_ended > 0) {
             gfsi_load_wake(loads, false);

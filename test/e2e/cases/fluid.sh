@@ -177,7 +177,7 @@ start_api_server
 in_pod master 0 goosefs fs free /data >/dev/null
 expect "a DataLoad" in_job warm /data >"$STATE/load"
 expect_text "$STATE/load" "(100.0%)"
-expect "all in the cache again" all_cached
+wait_for 20 "all in the cache again" all_cached
 refuse in_job other /none
 rm "$STATE/account/token"
 refuse in_job third /data

@@ -29,6 +29,8 @@ struct FakeWorker {
     int64_t started_ms = 1;
     std::map<std::string, uint64_t> marks; // of pinned files, by path
     uint64_t spared_from = 0;
+    uint64_t sequence = 0;                       // of the next heartbeats
+    Goosefs__V1__CachedFile *reported = nullptr; // in them
 };
 
 class LoadService : public testing::Test
@@ -87,6 +89,9 @@ class LoadService : public testing::Test
             info.start_time_ms = w.started_ms;
             info.leaving = !w.lives;
             q.worker = &info;
+            q.sequence = w.sequence;
+            q.cached = &w.reported;
+            q.n_cached = w.reported != nullptr ? 1 : 0;
             for (int i = 1; i <= kMasters; i++) {
                 if (cluster.Master(i) == nullptr) {
                     continue;

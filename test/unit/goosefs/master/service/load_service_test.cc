@@ -23,6 +23,33 @@ TEST_F(LoadService, complete_means_that_workers_have_every_byte)
     EXPECT_EQ(load->n_missing, 0u);
 }
 
+TEST_F(LoadService, a_worker_gets_no_part_before_it_has_freed_what_it_should)
+{
+    FakeWorker &w = workers[1];
+    const Reply status = OnLeader([](Caller &c) { return c.Stat("/m/f"); });
+    Goosefs__V1__CachedFile file = GOOSEFS__V1__CACHED_FILE__INIT;
+    Goosefs__V1__FreeRequest q = GOOSEFS__V1__FREE_REQUEST__INIT;
+
+    file.inode_id = status.As<Goosefs__V1__GetStatusResponse>()->info->id;
+    file.version_id = status.As<Goosefs__V1__GetStatusResponse>()->info->version_id;
+    file.bytes = 500;
+    w.reported = &file;
+    BeatAll();
+    q.path = const_cast<char *>("/m/f");
+    const Reply freed = OnLeader(
+        [&](Caller &c) { return c.Call(goosefs__v1__worker_master__descriptor, "Free", &q.base); });
+    ASSERT_EQ(freed.code, 0) << freed.text;
+    ASSERT_EQ(Start("a", {{"/m/f"}}).code, 0);
+    ASSERT_TRUE(Eventually([&] { return Load(Get("a"))->files == 1; }));
+    ASSERT_TRUE(Work(w));
+    EXPECT_EQ(w.fetched, 0u);
+
+    BeatAll();      // is told
+    w.sequence = 1; // confirms
+    EXPECT_EQ(Load(Finish("a"))->state, GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE);
+    EXPECT_EQ(w.fetched, 500u);
+}
+
 TEST_F(LoadService, copies_are_on_as_many_workers)
 {
     Add(2);
