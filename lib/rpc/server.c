@@ -148,7 +148,8 @@ int gfs_rpc_server_start(struct gfs_rpc_server *server, struct gfs_err *err)
 
     gfsi_rpc_methods_sort(server);
     server->state = GFSI_SERVER_RUNNING;
-    for (unsigned i = 0; i < server->n_sides; i++) {
+    /* The guests' side first: the other one listens, and hands connections over as soon as it serves. */
+    for (unsigned i = server->n_sides; i-- > 0;) {
         gfsi_rpc_side_serve(&server->sides[i]);
     }
     return gfsi_rpc_peers_start(server, err);

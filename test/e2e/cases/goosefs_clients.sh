@@ -95,6 +95,15 @@ killed_ones() {
     refuse goosefs fs stat /killed/half
 }
 
+starting_masters() {
+    local name address
+    say "calls to masters that are starting"
+    for name in hbase-master-{0,1,2}; do
+        address=$(cut -d, -f$((${name##*-} + 1)) <<<"$GOOSEFS_MASTER_ADDR")
+        expect "an end of each call to $name" python3 test/clients/starting.py "$(process_pid "$name")" "$address"
+    done
+}
+
 # while_leader_gets SIGNAL PROGRAM: after its first round, the leading master gets the signal.
 while_leader_gets() {
     local signal=$1 run leader
@@ -185,6 +194,7 @@ if ((FULL)); then
 fi
 start_data_set 3
 files_of_both
+starting_masters
 killed_ones
 if ! ((FULL)); then
     python_client calls /calls
