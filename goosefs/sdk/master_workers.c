@@ -10,11 +10,14 @@
 #define FRESH_NS      GFS_NS_PER_S
 #define VIRTUAL_NODES 200 /* clients build their ring anew with each change, and would take 5000 */
 #define ACTIVE        1
+#define YOUNG_NS      (10 * GFS_NS_PER_S) /* workers find a master that has started within this time */
+#define AGAIN_MS      50
 
 struct gfsi_sdk_workers {
     pthread_mutex_t mutex;
     struct gfsi_sdk_live *live; /* NULL until somebody has asked */
     int64_t asked_ns;
+    int64_t started_ns;
 };
 
 int gfsi_sdk_workers_new(struct gfsi_sdk_workers **out)
@@ -26,6 +29,7 @@ int gfsi_sdk_workers_new(struct gfsi_sdk_workers **out)
     }
 
     pthread_mutex_init(&w->mutex, NULL);
+    w->started_ns = gfs_clock_mono();
     *out = w;
     return 0;
 }
@@ -162,6 +166,10 @@ static int fill(struct gfsi_sdk_task *t, const Goosefs__V1__WorkerInfo *from, st
     return out->address.host != NULL ? 0 : GFS_ENOMEM;
 }
 
+static void ask_for_workers(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *answer);
+
+/* A client keeps a list for 30 s, and with an empty one it reads nothing. So a master that has just started waits
+ * for the first worker. When all workers are away, clients are told where they were: they may be back in a second. */
 static void on_workers(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *answer)
 {
     const Goosefs__V1__ListWorkersResponse *a = (const Goosefs__V1__ListWorkersResponse *)answer;
@@ -174,8 +182,19 @@ static void on_workers(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *
         rc = GFS_ENOMEM;
     }
 
+    if (rc == 0 && n == 0 && gfs_clock_mono() - t->m->workers->started_ns < YOUNG_NS) {
+        gfsi_sdk_wait(t, AGAIN_MS, ask_for_workers);
+        return;
+    }
+
+    bool all_away = true;
+
+    for (size_t i = 0; i < n; i++) {
+        all_away = all_away && !serves(a->workers[i]);
+    }
+
     for (size_t i = 0; rc == 0 && i < n; i++) {
-        if (serves(a->workers[i])) {
+        if (all_away ? a->workers[i]->sdk_port != 0 : serves(a->workers[i])) {
             rc = fill(t, a->workers[i], &rows[i]);
             response.workers[response.n_workers++] = &rows[i].info;
         }
@@ -191,13 +210,25 @@ static void on_workers(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *
     gfsi_sdk_reply(t, &response.base);
 }
 
+static void ask_for_workers(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *answer)
+{
+    Goosefs__V1__ListWorkersRequest q = GOOSEFS__V1__LIST_WORKERS_REQUEST__INIT;
+
+    (void)answer;
+    if (rc != 0) {
+        gfsi_sdk_fail(t, rc, NULL);
+        return;
+    }
+
+    gfsi_sdk_ask(t, GFSI_SDK_WORKERS, "ListWorkers", &q.base, on_workers);
+}
+
 /* Clients ask the same master for ever, also when another one leads. */
 void gfsi_sdk_on_get_workers(struct gfs_rpc_call *call, const ProtobufCMessage *message, void *user)
 {
-    Goosefs__V1__ListWorkersRequest q = GOOSEFS__V1__LIST_WORKERS_REQUEST__INIT;
     struct gfsi_sdk_task *t = gfsi_sdk_start(user, call, message, NULL, NULL, GFSI_SDK_ANY_MASTER);
 
     if (t != NULL) {
-        gfsi_sdk_ask(t, GFSI_SDK_WORKERS, "ListWorkers", &q.base, on_workers);
+        ask_for_workers(t, 0, NULL);
     }
 }

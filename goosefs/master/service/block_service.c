@@ -33,7 +33,8 @@ static int find_file(struct gfsi_master_request *r, struct gfsi_master_inode *ou
     id = gfs_sdk_inode_id(q->block_id, state.next_id);
     rc = id == 0 ? GFS_ENOENT : gfsi_master_view_inode(r->view, id, out);
     if (rc == GFS_ENOENT || (rc == 0 && (out->id != id || (out->flags & GFSI_DIRECTORY) != 0))) {
-        return gfs_err_set(err, GFS_EPRECONDITION, "no file has the block %" PRId64, q->block_id);
+        return gfs_err_set(err, GFS_EPRECONDITION,
+                           "the file of block %" PRId64 " is not there any more", q->block_id);
     }
 
     return rc != 0 ? rc : gfsi_master_need(r, out, 0);

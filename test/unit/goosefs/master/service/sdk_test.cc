@@ -78,7 +78,7 @@ class SdkMaster : public testing::Test
         const Reply reply = admin.Fs("Mount", &q.base);
         ASSERT_EQ(reply.code, 0) << reply.text;
     }
-    void Beat(uint64_t id)
+    void Beat(uint64_t id, bool leaving = false)
     {
         Goosefs__V1__WorkerHeartbeatRequest q = GOOSEFS__V1__WORKER_HEARTBEAT_REQUEST__INIT;
         Goosefs__V1__WorkerInfo w = GOOSEFS__V1__WORKER_INFO__INIT;
@@ -89,6 +89,7 @@ class SdkMaster : public testing::Test
         w.host = Text("worker");
         w.data_address = Text("127.0.0.9:9203");
         w.sdk_port = 9203;
+        w.leaving = leaving;
         w.tiers = tiers;
         w.n_tiers = 1;
         q.worker = &w;
@@ -266,6 +267,39 @@ TEST_F(SdkMaster, aLongListingHasEachNameOnceHoweverSlowlyItIsRead)
     }
     EXPECT_EQ(n, kNames);
     EXPECT_EQ(stream.Status(), GRPC_STATUS_OK);
+}
+
+std::vector<int64_t> WorkersFor(Caller &caller)
+{
+    Sdk__GetWorkerInfoListRequest q = SDK__GET_WORKER_INFO_LIST_REQUEST__INIT;
+    const Reply reply = caller.Call(kWorkers, "GetWorkerInfoList", &q.base);
+    std::vector<int64_t> ids;
+    EXPECT_EQ(reply.code, 0) << reply.text;
+    for (size_t i = 0; reply.code == 0 && i < reply.As<Sdk__GetWorkerInfoListResponse>()->n_workers;
+         i++) {
+        ids.push_back(reply.As<Sdk__GetWorkerInfoListResponse>()->workers[i]->id);
+    }
+    return ids;
+}
+
+TEST_F(SdkMaster, aMasterThatHasJustStartedWaitsForAWorkerBeforeItListsThem)
+{
+    cluster.Stop(1, 2000);
+    Start();
+    std::vector<int64_t> ids;
+    std::thread asks([&] { ids = WorkersFor(anybody); });
+    EXPECT_EQ(Status("/m/old").code, 0); // after an election: the question has come by now
+    Beat(8);
+    asks.join();
+    EXPECT_EQ(ids, std::vector<int64_t>{8});
+}
+
+TEST_F(SdkMaster, workersThatAreAwayAreListedOnlyIfAllAre)
+{
+    Beat(7, true);
+    EXPECT_EQ(WorkersFor(anybody), std::vector<int64_t>{7});
+    Beat(8);
+    EXPECT_EQ(WorkersFor(anybody), std::vector<int64_t>{8});
 }
 
 TEST_F(SdkMaster, aFileOfTheOriginHasItsBlocksAndWhoHasThem)
