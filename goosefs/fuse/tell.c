@@ -7,8 +7,8 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 
-/* On a mount that is only read the attributes of a file's node never change: the kernel may believe them as
- * long as it has the node. That needs OPEN, which refuses former versions (skip_open.c). */
+/* On a mount that is only read the attributes of a file's node never change, but for the mode, which comes with each look-up.
+ * So the kernel may believe them as long as it has the node. That needs OPEN, which refuses former versions (skip_open.c). */
 #define FOR_EVER_S 1e9
 
 /* The kernel can't be told to forget a name: that takes the directory's lock, which a create on this machine may hold while
@@ -54,6 +54,9 @@ void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr
     int64_t attr_ns = fuse->config.attr_timeout_ns;
 
     gfsi_fuse_skip_saw(fuse, attr);
+    if (S_ISREG(attr->mode) && b->ops->writing == NULL) { /* the origin may change its mode */
+        gfsi_fuse_file_changed(&fuse->files, attr->node, attr);
+    }
     if (b->ops->tell != NULL) {
         b->ops->tell(b->ctx, attr, &attr_ns);
     }

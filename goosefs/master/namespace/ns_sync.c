@@ -23,6 +23,7 @@ struct sync {
     int64_t directories; /* of them */
     int64_t removed;
     int64_t changed;
+    bool beyond; /* GFSI_SYNC_BEYOND */
 };
 
 static struct gfsi_master_str text(const char *s)
@@ -31,11 +32,16 @@ static struct gfsi_master_str text(const char *s)
 }
 
 /* What the UFS tells of a child besides its version, whether it is known already or not. */
-static void take(struct gfsi_master_inode *inode, const struct sync *s,
+static void take(struct gfsi_master_inode *inode, struct sync *s,
                  const Goosefs__V1__InodeEntry *child)
 {
     inode->seen_id = s->mark;
     if ((inode->flags & GFSI_OWN) == 0) {
+        if (inode->id != 0 && inode->mode != (child->mode & 07777)) {
+            s->changed++;
+            s->beyond = s->beyond || child->directory;
+        }
+
         inode->mode = child->mode & 07777;
         inode->owner = text(child->owner);
         inode->group = text(child->group);
@@ -225,6 +231,21 @@ static int is_kept(struct sync *s, const struct gfsi_master_inode *inode)
     return rc != 0 ? rc : is_ahead(s, inode);
 }
 
+static int remove_one(struct sync *s, uint64_t id)
+{
+    struct gfsi_master_inode inode;
+    int rc = gfsi_master_view_inode(s->tx, id, &inode);
+
+    s->removed++;
+    s->beyond = s->beyond || (rc == 0 && (inode.flags & GFSI_DIRECTORY) != 0);
+    return rc != 0 ? rc : gfsi_master_tx_remove_subtree(s->tx, id);
+}
+
+static int64_t result_of(const struct sync *s)
+{
+    return (s->added + s->removed + s->changed) | (s->beyond ? GFSI_SYNC_BEYOND : 0);
+}
+
 static int sync_one(struct sync *s, const Goosefs__V1__InodeEntry *child)
 {
     struct gfsi_master_inode inode;
@@ -264,8 +285,7 @@ static int sync_one(struct sync *s, const Goosefs__V1__InodeEntry *child)
         return rc < 0 ? rc : 0;
     }
 
-    rc = gfsi_master_tx_remove_subtree(s->tx, inode.id);
-    s->removed++;
+    rc = remove_one(s, inode.id);
     return rc != 0 ? rc : create(s, child);
 }
 
@@ -313,8 +333,7 @@ static int remove_unseen(struct sync *s)
     int rc = find_unseen(s, &ids, &n);
 
     for (size_t i = 0; i < n && rc == 0; i++) {
-        rc = gfsi_master_tx_remove_subtree(s->tx, ids[i]);
-        s->removed++;
+        rc = remove_one(s, ids[i]);
     }
 
     free(ids);
@@ -381,7 +400,7 @@ int64_t gfsi_master_apply_sync_directory(struct gfsi_master_view *tx,
     }
 
     rc = gfsi_master_tx_put_inode(tx, &s.dir);
-    return rc != 0 ? rc : s.added + s.removed + s.changed;
+    return rc != 0 ? rc : result_of(&s);
 }
 
 static int remove_child(struct sync *s, const ProtobufCBinaryData *name)
@@ -403,8 +422,7 @@ static int remove_child(struct sync *s, const ProtobufCBinaryData *name)
         return rc < 0 ? rc : 0;
     }
 
-    s->removed++;
-    return gfsi_master_tx_remove_subtree(s->tx, inode.id);
+    return remove_one(s, inode.id);
 }
 
 int64_t gfsi_master_apply_sync_child(struct gfsi_master_view *tx,
@@ -424,5 +442,5 @@ int64_t gfsi_master_apply_sync_child(struct gfsi_master_view *tx,
     }
     rc = rc != 0 ? rc : gfsi_master_tx_count_directories(tx, entry->directory_id, s.directories);
 
-    return rc != 0 ? rc : s.added + s.removed + s.changed;
+    return rc != 0 ? rc : result_of(&s);
 }

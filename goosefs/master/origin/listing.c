@@ -131,6 +131,7 @@ bool gfsi_master_child_compared(struct gfsi_master_view *view, uint64_t dir, con
     /* A row of an index tells less than the object's own answer, and that must not look like a new
      * version: what the namespace knows of a file stays when the listing shows no change. */
     if (same && (!now->version_exact || kept->version_exact)) {
+        kept->mode = now->mode; /* chmod(2) makes no new version */
         now = kept;
     }
 

@@ -114,8 +114,12 @@ void gfsi_master_leases_touched(struct gfs_master *m, struct gfsi_lease_change *
     }
 
     pthread_mutex_lock(&l->mutex);
-    for (size_t i = 0; result > 0 && i < dirs->n;
-         i++) { /* 0: a listing that has shown nothing new */
+    if (result > 0 && (result & GFSI_SYNC_BEYOND) != 0) {
+        gfsi_leases_recall(l->table, gfsi_master_now_ms(), 0);
+    }
+
+    /* 0: a listing that has shown nothing new. */
+    for (size_t i = 0; result > 0 && i < dirs->n; i++) {
         gfsi_leases_recall(l->table, gfsi_master_now_ms(), gfsi_lease_change_dirs(dirs)[i]);
     }
 
