@@ -22,9 +22,6 @@ static const char *sample(const char *text, const char *name, const char *labels
 {
     char line[160];
     snprintf(line, sizeof(line), "\n%s%s ", name, labels);
-    if (strncmp(text, line + 1, strlen(line + 1)) == 0) { /* the first line */
-        return text + strlen(line + 1);
-    }
     const char *at = strstr(text, line);
     return at != NULL ? at + strlen(line) : "0";
 }
@@ -116,11 +113,12 @@ static int read_text(struct gfs_command *cmd, const char *mountpoint, char *text
                                  "%s (is the root of a GooseFS mount there, of this version?)",
                                  path);
     }
-    const ssize_t n = pread(fd, text, TEXT_MAX - 1, 0);
+    const ssize_t n = pread(fd, text + 1, TEXT_MAX - 2, 0);
     if (n < 0) {
         return gfs_err_set_errno(&cmd->error, errno, "%s", path);
     }
-    text[n] = '\0';
+    text[0] = '\n'; /* lines are found by the newline before them */
+    text[1 + n] = '\0';
     return 0;
 }
 

@@ -4,10 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
 #include <gfs/base/str.h>
 
-#define BUCKETS 1024
+#define BUCKETS   1024
+#define NEAR      (8 * GFSI_DIR_PAGE) /* entries that anybody may skip at any time */
+#define NAMES_MAX ((size_t)GFSI_DIR_PAGE * (NAME_MAX + 1))
 
 struct slot {
     struct gfs_fuse_attr attr;
@@ -18,10 +21,13 @@ struct gfsi_fuse_dir {
     struct gfsi_fuse_dir *next;
     uint64_t id;
     uint64_t ino;
-    unsigned users; /* the table's one while the handle is open, and one per call in progress */
+    struct gfsi_fuse_dir_user *owner;
+    TAILQ_ENTRY(gfsi_fuse_dir) in_windows;
+    uint64_t read_to; /* the position that the kernel is likely to ask for next */
+    unsigned users;   /* the table's one while the handle is open, and one per call in progress */
     pthread_mutex_t mutex;
     /* The window: entries [base, base + count) in the backend's order. */
-    struct slot *slots; /* GFSI_DIR_PAGE, made with the first page */
+    struct slot *slots; /* GFSI_DIR_PAGE, or NULL; changes under both locks */
     uint64_t base;
     size_t count;
     bool end;    /* nothing comes after the window */
@@ -40,6 +46,7 @@ int gfsi_fuse_dir_table_init(struct gfsi_fuse_dir_table *t, const struct gfs_fus
         return GFS_ENOMEM;
     }
     pthread_mutex_init(&t->mutex, NULL);
+    TAILQ_INIT(&t->windows);
     return 0;
 }
 
@@ -81,7 +88,8 @@ static struct gfsi_fuse_dir *find(struct gfsi_fuse_dir_table *t, uint64_t id)
 }
 
 /* With the table's lock; the new handle has one user: the table. */
-static int add(struct gfsi_fuse_dir_table *t, uint64_t id, uint64_t ino, struct gfsi_fuse_dir **out)
+static int add(struct gfsi_fuse_dir_table *t, uint64_t id, uint64_t ino,
+               struct gfsi_fuse_dir_user *owner, struct gfsi_fuse_dir **out)
 {
     struct gfsi_fuse_dir *d;
 
@@ -94,13 +102,15 @@ static int add(struct gfsi_fuse_dir_table *t, uint64_t id, uint64_t ino, struct 
     }
     d->id = id;
     d->ino = ino;
+    d->owner = owner;
     d->users = 1;
     d->base = GFSI_DIR_FIRST;
-    gfs_buf_init(&d->names, (size_t)GFSI_DIR_PAGE * (NAME_MAX + 1));
+    gfs_buf_init(&d->names, NAMES_MAX);
     pthread_mutex_init(&d->mutex, NULL);
     d->next = t->buckets[id % BUCKETS];
     t->buckets[id % BUCKETS] = d;
     t->count++;
+    owner->handles++;
     *out = d;
     return 0;
 }
@@ -118,15 +128,22 @@ static void drop_user(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
     }
     *at = d->next;
     t->count--;
+    d->owner->handles--;
+    if (d->slots != NULL) {
+        TAILQ_REMOVE(&t->windows, d, in_windows);
+        t->n_windows--;
+    }
     dir_free(d);
 }
 
-int gfsi_fuse_dir_open(struct gfsi_fuse_dir_table *t, uint64_t ino, uint64_t *out_id)
+int gfsi_fuse_dir_open(struct gfsi_fuse_dir_table *t, uint64_t ino, uint32_t uid, uint64_t *out_id)
 {
+    struct gfsi_fuse_dir_user *owner = &t->users[uid % GFSI_DIR_USERS];
     struct gfsi_fuse_dir *d;
 
     pthread_mutex_lock(&t->mutex);
-    int rc = add(t, t->next_id, ino, &d);
+    int rc =
+        owner->handles < GFSI_DIRS_MAX - t->count ? add(t, t->next_id, ino, owner, &d) : GFS_EBUSY;
     if (rc == 0) {
         *out_id = t->next_id++;
     }
@@ -152,7 +169,7 @@ int gfsi_fuse_dir_begin(struct gfsi_fuse_dir_table *t, uint64_t id, uint64_t ino
     pthread_mutex_lock(&t->mutex);
     struct gfsi_fuse_dir *d = find(t, id);
     if (d == NULL) {
-        rc = add(t, id, ino, &d);
+        rc = add(t, id, ino, &t->users[0], &d);
     }
     if (rc == 0) {
         d->users++;
@@ -170,6 +187,10 @@ void gfsi_fuse_dir_done(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir
 {
     pthread_mutex_unlock(&dir->mutex);
     pthread_mutex_lock(&t->mutex);
+    if (dir->slots != NULL) {
+        TAILQ_REMOVE(&t->windows, dir, in_windows);
+        TAILQ_INSERT_TAIL(&t->windows, dir, in_windows);
+    }
     drop_user(t, dir);
     pthread_mutex_unlock(&t->mutex);
 }
@@ -208,16 +229,64 @@ void gfsi_fuse_dir_rewind(struct gfsi_fuse_dir *d)
     d->looked = false;
 }
 
+/* The entry before `position`; NULL: the window has moved on. */
+static const char *name_before(const struct gfsi_fuse_dir *d, uint64_t position)
+{
+    if (position == d->base) {
+        return d->after;
+    }
+    return position > d->base && position <= d->base + d->count
+               ? d->names.data + d->slots[position - d->base - 1].name
+               : NULL;
+}
+
+/* The handle goes on behind the entry that was read last. With the table's lock and its own. */
+static struct slot *give_up_window(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
+{
+    const char *name = name_before(d, d->read_to);
+
+    if (name != NULL && name != d->after && gfs_str_copy(d->after, sizeof(d->after), name) == 0) {
+        d->base = d->read_to;
+    }
+    d->count = 0;
+    d->end = d->looked = false;
+    gfs_buf_fini(&d->names);
+    gfs_buf_init(&d->names, NAMES_MAX);
+    TAILQ_REMOVE(&t->windows, d, in_windows);
+    t->n_windows--;
+    return GFS_TAKE_PTR(d->slots);
+}
+
+static int get_window(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_dir *oldest =
+        t->n_windows >= GFSI_DIR_WINDOWS ? TAILQ_FIRST(&t->windows) : NULL;
+
+    while (oldest != NULL && pthread_mutex_trylock(&oldest->mutex) != 0) {
+        oldest = TAILQ_NEXT(oldest, in_windows);
+    }
+    if (oldest != NULL) {
+        d->slots = give_up_window(t, oldest);
+        pthread_mutex_unlock(&oldest->mutex);
+    } else {
+        d->slots = calloc(GFSI_DIR_PAGE, sizeof(*d->slots));
+    }
+    if (d->slots == NULL) {
+        return GFS_ENOMEM;
+    }
+    TAILQ_INSERT_TAIL(&t->windows, d, in_windows);
+    t->n_windows++;
+    return 0;
+}
+
 /* Moves the window on by one page. */
 static int next_page(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
 {
-    int rc;
+    int rc = d->slots == NULL ? get_window(t, d) : 0;
 
-    if (d->slots == NULL) {
-        d->slots = calloc(GFSI_DIR_PAGE, sizeof(*d->slots));
-        if (d->slots == NULL) {
-            return GFS_ENOMEM;
-        }
+    if (rc != 0) {
+        return rc;
     }
     if (d->count > 0) {
         rc = gfs_str_copy(d->after, sizeof(d->after), d->names.data + d->slots[d->count - 1].name);
@@ -244,23 +313,13 @@ static int next_page(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
 
 /* ---- what a successor has to know ----------------------------------------------------------- */
 
-/* The entry before `position`; NULL: the window has moved on. */
-static const char *name_before(const struct gfsi_fuse_dir *d, uint64_t position)
-{
-    if (position == d->base) {
-        return d->after;
-    }
-    return position > d->base && position <= d->base + d->count
-               ? d->names.data + d->slots[position - d->base - 1].name
-               : NULL;
-}
-
 /* This process may be killed between any two lines: then the kernel asks from `from` again, and that is still noted. */
-void gfsi_fuse_dir_note(struct gfsi_fuse_dir_table *t, const struct gfsi_fuse_dir *d, uint64_t from,
+void gfsi_fuse_dir_note(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d, uint64_t from,
                         uint64_t next)
 {
     const char *name = next > GFSI_DIR_FIRST ? name_before(d, next) : NULL;
 
+    d->read_to = next;
     if (t->notes == NULL || name == NULL) {
         return;
     }
@@ -302,25 +361,46 @@ static void recall(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d, uint6
 
 /* ---- entries -------------------------------------------------------------------------------- */
 
+/* 1: the window has the position; 0: the directory ends before it. */
+static int read_up_to(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, uint64_t position)
+{
+    while (position >= dir->base + dir->count) {
+        if (dir->end) {
+            return 0;
+        }
+        const int rc = next_page(t, dir);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 1;
+}
+
+/* The same for a position that is many pages away. One request may cost a listing of the whole directory. */
+static int seek(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, uint64_t position)
+{
+    const unsigned seeks = __atomic_add_fetch(&dir->owner->seeks, 1, __ATOMIC_RELAXED);
+    const int rc = seeks <= GFSI_DIR_SEEKS ? read_up_to(t, dir, position) : GFS_EBUSY;
+
+    __atomic_sub_fetch(&dir->owner->seeks, 1, __ATOMIC_RELAXED);
+    return rc;
+}
+
 int gfsi_fuse_dir_at(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, uint64_t position,
                      struct gfsi_fuse_dir_entry *out)
 {
-    int rc;
-
     if (position < dir->base || position > dir->base + dir->count) {
         recall(t, dir, position);
     }
     if (position < dir->base) {
         rewind_window(dir);
     }
-    while (position >= dir->base + dir->count) {
-        if (dir->end) {
-            return 0;
-        }
-        rc = next_page(t, dir);
-        if (rc != 0) {
-            return rc;
-        }
+
+    const bool far = position - dir->base >= dir->count + NEAR && !dir->end;
+    const int rc = far ? seek(t, dir, position) : read_up_to(t, dir, position);
+
+    if (rc != 1) {
+        return rc;
     }
     *out = (struct gfsi_fuse_dir_entry){
         .name = dir->names.data + dir->slots[position - dir->base].name,

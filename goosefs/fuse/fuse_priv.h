@@ -36,11 +36,14 @@ struct gfsi_fuse_op_metrics {
 };
 
 /* skip_open.c */
+#define GFSI_SKIP_PLACES 1021
 struct gfsi_fuse_skip {
     struct gfs_session_skip *kept; /* in the session, or: */
     struct gfs_session_skip own;
-    atomic_ullong opens; /* that this process has watched */
-    atomic_llong due;    /* when OPEN gets ENOSYS, monotonic ns; 0: there were too few */
+    atomic_ullong opens;                  /* that this process has watched */
+    atomic_uint files;                    /* ... of so many files */
+    atomic_bool opened[GFSI_SKIP_PLACES]; /* by node */
+    atomic_llong due; /* when OPEN gets ENOSYS, monotonic ns; 0: there were too few */
 };
 
 struct gfsi_fuse_worker;
@@ -156,7 +159,7 @@ bool gfsi_fuse_stat_release(fuse_req_t req, fuse_ino_t node);
 void gfsi_fuse_skip_start(struct gfs_fuse *fuse, const struct fuse_conn_info *conn); /* at INIT */
 bool gfsi_fuse_skips_open(const struct gfs_fuse *fuse);
 /* Counts an OPEN. True: its answer is ENOSYS. */
-bool gfsi_fuse_skip_this_open(struct gfs_fuse *fuse);
+bool gfsi_fuse_skip_this_open(struct gfs_fuse *fuse, uint64_t node);
 /* The mount keeps OPEN for ever. False: it is too late for that. */
 bool gfsi_fuse_skip_forgo(struct gfs_fuse *fuse, const char *reason);
 /* The same, if this is a file that needs OPEN. */

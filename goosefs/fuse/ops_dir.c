@@ -13,7 +13,7 @@ void gfsi_fuse_op_opendir(fuse_req_t req, fuse_ino_t node, struct fuse_file_info
     uint64_t ino = gfsi_fuse_backend_node(fuse, node);
     struct gfs_fuse_attr gone;
     uint64_t id;
-    int rc = gfsi_fuse_dir_open(&fuse->dirs, ino, &id);
+    int rc = gfsi_fuse_dir_open(&fuse->dirs, ino, fuse_req_ctx(req)->uid, &id);
 
     /* Another directory may have the name by now. When it is opened, the kernel takes ESTALE for a reason to look
      * the name up again; when it is read, applications get the error. The root is always the same. */

@@ -228,7 +228,7 @@ void gfsi_fuse_op_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct gfs_fuse_attr attr;
 
-    if (gfsi_fuse_skip_this_open(fuse)) {
+    if (gfsi_fuse_skip_this_open(fuse, node)) {
         gfsi_fuse_reply_errno(req, ENOSYS);
         return;
     }

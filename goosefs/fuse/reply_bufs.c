@@ -1,8 +1,6 @@
 #include "reply_bufs.h"
 
-#include <stdlib.h>
-
-#include <gfs/base/assert.h>
+#include <sys/mman.h>
 
 void gfsi_fuse_reply_bufs_init(struct gfsi_fuse_reply_bufs *r, size_t size)
 {
@@ -13,7 +11,7 @@ void gfsi_fuse_reply_bufs_init(struct gfsi_fuse_reply_bufs *r, size_t size)
 void gfsi_fuse_reply_bufs_fini(struct gfsi_fuse_reply_bufs *r)
 {
     while (r->n_free > 0) {
-        free(r->free_bufs[--r->n_free]);
+        munmap(r->free_bufs[--r->n_free], r->size);
     }
     pthread_mutex_destroy(&r->mutex);
 }
@@ -27,7 +25,10 @@ char *gfsi_fuse_reply_bufs_take(struct gfsi_fuse_reply_bufs *r)
         buf = r->free_bufs[--r->n_free];
     }
     pthread_mutex_unlock(&r->mutex);
-    return buf != NULL ? buf : malloc(r->size);
+    if (buf == NULL) { /* not malloc(3), which would keep what is freed */
+        buf = mmap(NULL, r->size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    }
+    return buf != MAP_FAILED ? buf : NULL;
 }
 
 void gfsi_fuse_reply_bufs_give(struct gfsi_fuse_reply_bufs *r, char *buf)
@@ -36,7 +37,12 @@ void gfsi_fuse_reply_bufs_give(struct gfsi_fuse_reply_bufs *r, char *buf)
         return;
     }
     pthread_mutex_lock(&r->mutex);
-    GFS_ASSERT_LT(r->n_free, GFS_FUSE_THREADS_MAX);
-    r->free_bufs[r->n_free++] = buf;
+    if (r->n_free < GFSI_REPLY_BUFS_SPARE) {
+        r->free_bufs[r->n_free++] = buf;
+        buf = NULL;
+    }
     pthread_mutex_unlock(&r->mutex);
+    if (buf != NULL) {
+        munmap(buf, r->size);
+    }
 }

@@ -20,7 +20,9 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
-#define OPENS_MIN  10000
+#define OPENS_MIN 10000
+#define FILES_MIN                                                                                  \
+    256 /* that were opened: a probe that opens one file again and again says nothing of the others */
 #define SMALL_FILE (UINT64_C(1) << 20) /* larger ones gain more by passthrough mode */
 #define ON_WAY_NS  GFS_NS_PER_S        /* an answer has reached the kernel by then */
 /* Attributes hold so long without a lease: open(2), fstat(2) and read(2) of one file cost one question. */
@@ -108,6 +110,9 @@ void gfsi_fuse_skip_start(struct gfs_fuse *fuse, const struct fuse_conn_info *co
     if (first) {
         fuse->skip.kept->state = GFS_SESSION_OPEN_WATCHED;
     }
+    if (wish == GFS_FUSE_SKIP_AUTO && is_possible(fuse, conn) && !kernel_is_right()) {
+        gfsi_fuse_skip_forgo(fuse, "goosefs.fuse.open.skip=auto needs Linux 6.19");
+    }
     if (!wanted || !is_possible(fuse, conn)) {
         leave_watched(fuse, GFS_SESSION_OPEN_SENT);
     }
@@ -115,6 +120,10 @@ void gfsi_fuse_skip_start(struct gfs_fuse *fuse, const struct fuse_conn_info *co
         show(fuse);
     } else if (first && wish == GFS_FUSE_SKIP_ALWAYS) {
         begin(fuse, GFS_SESSION_OPEN_SKIPPED_ALWAYS);
+    }
+    if (wish == GFS_FUSE_SKIP_NEVER && gfsi_fuse_skips_open(fuse)) {
+        gfs_warn("fuse", "goosefs.fuse.open.skip=never has no effect", "reason=%s",
+                 "\"the kernel skips OPEN until the unmount\"");
     }
     if (wish == GFS_FUSE_SKIP_ALWAYS && !gfsi_fuse_skips_open(fuse)) {
         gfs_warn("fuse", "goosefs.fuse.open.skip=always has no effect", "reason=%s",
@@ -126,7 +135,7 @@ void gfsi_fuse_skip_start(struct gfs_fuse *fuse, const struct fuse_conn_info *co
 bool gfsi_fuse_skip_forgo(struct gfs_fuse *fuse, const char *reason)
 {
     if (leave_watched(fuse, GFS_SESSION_OPEN_SENT)) {
-        gfs_debug("fuse", "the kernel will always send OPEN", "reason=%s", GFS_Q(reason));
+        gfs_info("fuse", "the kernel will always send OPEN", "reason=%s", GFS_Q(reason));
     }
     return !gfsi_fuse_skips_open(fuse);
 }
@@ -138,14 +147,24 @@ void gfsi_fuse_skip_saw(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr)
     }
 }
 
-bool gfsi_fuse_skip_this_open(struct gfs_fuse *fuse)
+/* Two files may count as one. */
+static bool has_seen_enough(struct gfsi_fuse_skip *skip, uint64_t node)
+{
+    if (!atomic_exchange(&skip->opened[node % GFSI_SKIP_PLACES], true)) {
+        atomic_fetch_add(&skip->files, 1);
+    }
+    return atomic_fetch_add(&skip->opens, 1) + 1 >= OPENS_MIN &&
+           atomic_load(&skip->files) >= FILES_MIN;
+}
+
+bool gfsi_fuse_skip_this_open(struct gfs_fuse *fuse, uint64_t node)
 {
     if (state_of(fuse) == GFS_SESSION_OPEN_WATCHED) {
         const int64_t now = gfs_clock_mono();
         const int64_t due = atomic_load(&fuse->skip.due);
 
         /* The kernel believes the attributes that it has for ever. Each name has to be looked up once more. */
-        if (atomic_fetch_add(&fuse->skip.opens, 1) + 1 == OPENS_MIN) {
+        if (has_seen_enough(&fuse->skip, node) && due == 0) {
             atomic_store(&fuse->skip.due, now + gfsi_fuse_file_name_ns(fuse) + ON_WAY_NS);
         } else if (due != 0 && now >= due) {
             begin(fuse, GFS_SESSION_OPEN_SKIPPED_AUTO);

@@ -8,7 +8,8 @@ namespace
 {
 
 constexpr uint64_t kSize = 256 << 10;
-constexpr unsigned kEnough = 10000;       // opens
+constexpr unsigned kEnough = 10000; // opens
+constexpr unsigned kFiles = 300;
 constexpr int64_t kNameNs = GFS_NS_PER_S; // of survival_client, and of its attributes
 const char *const kSkipped = "goosefs_fuse_open_skipped_since_seconds";
 
@@ -91,8 +92,23 @@ class SkipOpen : public Survival
         return Figure("goosefs_fuse_mount_requests_total") - before < 200;
     }
 
+    void OpenManyFiles()
+    {
+        for (unsigned i = 0; i < kFiles; i++) {
+            char name[32];
+            snprintf(name, sizeof(name), "/many/e%07u", i);
+            Open(1, mountpoint_ + name);
+        }
+    }
+
     // More opens, and for a longer time, than a mount needs to decide.
     void OpenEnough()
+    {
+        OpenManyFiles();
+        OpenOneFileOften();
+    }
+
+    void OpenOneFileOften()
     {
         Open(kEnough, mountpoint_ + "/empty");
         for (const int64_t end = gfs_clock_mono() + 3 * kNameNs; gfs_clock_mono() < end;) {
@@ -141,6 +157,13 @@ TEST_F(SkipOpenAuto, ManyOpensOfSmallFilesEndOpenAndFilesThatAreOpenGoOn)
     EXPECT_TRUE(Read(File(1)) == Want(survival_node_of(1, 0), kSize));
 }
 
+TEST_F(SkipOpenAuto, OneFileThatIsOpenedOftenDecidesNothing)
+{
+    MountWith("auto");
+    OpenOneFileOften();
+    EXPECT_FALSE(KernelSkips());
+}
+
 TEST_F(SkipOpenAuto, ALargeFileInAListingKeepsOpenForSuccessorsToo)
 {
     MountWith("auto");
@@ -178,7 +201,8 @@ TEST_F(SkipOpenAuto, AFileInPassthroughModeKeepsOpen)
 TEST_F(SkipOpenAuto, OpenEndsOnlyWhenTheNamesOfBeforeHaveRunOut)
 {
     MountWith("auto");
-    Open(kEnough - 1, mountpoint_ + "/empty");
+    OpenManyFiles();
+    Open(kEnough - kFiles - 1, mountpoint_ + "/empty");
     const int64_t start = gfs_clock_mono();
     ASSERT_TRUE(eventually([&] { return KernelSkips(); }));
     EXPECT_GE(gfs_clock_mono() - start, kNameNs);

@@ -72,4 +72,6 @@ kill -KILL "$(pgrep -f "^([^ ]*/)?goosefs-fuse --properties $STATE/reader.proper
 expect "a file that was opened before the client was killed" cmp - "$ORIGIN/m.gguf" <&7
 exec 7<&-
 expect "a successor" test "$(figure goosefs_fuse_mount_restarts_total)" = 1
+goosefs fuse stat "$STATE/reader" >"$STATE/stat.txt"
+expect_text "$STATE/stat.txt" "Client restarts    1"
 expect "an end" goosefs down --volumes

@@ -291,7 +291,7 @@ TEST_F(Tables, ALargeDirectoryIsReadInPages)
 {
     tree_.entries = 5 * GFSI_DIR_PAGE + 3;
     uint64_t id;
-    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, &id), 0);
+    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &id), 0);
     std::vector<std::string> names = List(id, GFSI_DIR_FIRST);
     ASSERT_EQ(names.size(), tree_.entries);
     EXPECT_EQ(names.front(), Name(0));
@@ -304,7 +304,7 @@ TEST_F(Tables, AnyPositionIsFoundAgainAlsoThroughAnUnknownHandle)
 {
     tree_.entries = 3 * GFSI_DIR_PAGE;
     uint64_t id;
-    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, &id), 0);
+    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &id), 0);
     for (uint64_t position : {(uint64_t)GFSI_DIR_PAGE + 50, (uint64_t)10, (uint64_t)GFSI_DIR_FIRST,
                               (uint64_t)2 * GFSI_DIR_PAGE + 1}) {
         for (uint64_t handle : {id, (uint64_t)77}) {
@@ -322,11 +322,11 @@ TEST_F(Tables, AnyPositionIsFoundAgainAlsoThroughAnUnknownHandle)
 TEST_F(Tables, AnEmptyDirectoryEndsAtOnceAndAFailedPageIsTriedAgain)
 {
     uint64_t id;
-    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, &id), 0);
+    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &id), 0);
     EXPECT_TRUE(List(id, GFSI_DIR_FIRST).empty());
 
     tree_.entries = GFSI_DIR_PAGE + 1;
-    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, &id), 0);
+    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &id), 0);
     gfsi_fuse_dir *d = nullptr;
     gfsi_fuse_dir_entry e;
     ASSERT_EQ(gfsi_fuse_dir_begin(&dirs_, id, 1, &d), 0);
@@ -345,7 +345,7 @@ TEST_F(Tables, ALookAtADirectoryIsItsFirstPage)
     gfsi_fuse_dir_entry e;
 
     tree_.entries = 3;
-    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, &id), 0);
+    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &id), 0);
     tree_.fail = GFS_ESTALE;
     EXPECT_EQ(gfsi_fuse_dir_look(&dirs_, id, 1), GFS_ESTALE);
     tree_.fail = 0;
@@ -363,14 +363,41 @@ TEST_F(Tables, OpenDirectoriesAreBounded)
 {
     uint64_t id;
     std::vector<uint64_t> ids;
-    while (gfsi_fuse_dir_open(&dirs_, 1, &id) == 0) {
+    while (gfsi_fuse_dir_open(&dirs_, 1, 0, &id) == 0) {
         ids.push_back(id);
     }
-    EXPECT_EQ(ids.size(), (size_t)GFSI_DIRS_MAX);
+    EXPECT_EQ(ids.size(), (size_t)GFSI_DIRS_MAX / 2);
     EXPECT_EQ(std::set<uint64_t>(ids.begin(), ids.end()).size(), ids.size());
-    EXPECT_EQ(gfsi_fuse_dir_open(&dirs_, 1, &id), GFS_EBUSY);
+    EXPECT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &id), GFS_EBUSY);
     gfsi_fuse_dir_release(&dirs_, ids[0]);
-    EXPECT_EQ(gfsi_fuse_dir_open(&dirs_, 1, &id), 0);
+    EXPECT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &id), 0);
+    EXPECT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 1234, &id), 0) << "another user";
+}
+
+TEST_F(Tables, AHandleThatHasLostItsWindowGoesOnWhereItWas)
+{
+    constexpr uint64_t kRead = GFSI_DIR_PAGE + 10;
+    uint64_t first, id;
+    gfsi_fuse_dir *d = nullptr;
+    gfsi_fuse_dir_entry e;
+
+    tree_.entries = GFSI_DIR_PAGE + 100;
+    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &first), 0);
+    ASSERT_EQ(gfsi_fuse_dir_begin(&dirs_, first, 1, &d), 0);
+    EXPECT_EQ(gfsi_fuse_dir_at(&dirs_, d, kRead - 1, &e), 1);
+    gfsi_fuse_dir_note(&dirs_, d, 0, kRead);
+    gfsi_fuse_dir_done(&dirs_, d);
+    for (int i = 0; i < GFSI_DIR_WINDOWS; i++) {
+        ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 1234, &id), 0);
+        ASSERT_EQ(gfsi_fuse_dir_look(&dirs_, id, 1), 0);
+    }
+    EXPECT_EQ(dirs_.n_windows, (unsigned)GFSI_DIR_WINDOWS);
+
+    tree_.lists = 0;
+    const std::vector<std::string> names = List(first, kRead);
+    ASSERT_EQ(names.size(), tree_.entries + GFSI_DIR_FIRST - kRead);
+    EXPECT_EQ(names.front(), Name(kRead - GFSI_DIR_FIRST));
+    EXPECT_EQ(tree_.lists, 1);
 }
 
 class Modes : public ::testing::Test
