@@ -24,6 +24,7 @@
 #define AHEAD_BYTES (UINT64_C(256) << 20) /* fetched and not opened yet */
 #define PAGE        256                   /* entries of a listing, at most */
 #define PAGE_MIN    16
+#define RECENT      4093                /* files that do not count when they are opened again */
 #define REST_NS     (1 * GFS_NS_PER_S)  /* after a failure */
 #define LIMIT_NS    (10 * GFS_NS_PER_S) /* of one call */
 
@@ -51,6 +52,7 @@ struct gfs_ahead {
     pthread_cond_t changed;
     bool closed;
     uint64_t stamp;
+    uint64_t recent[RECENT]; /* by their ids */
     struct directory directories[DIRECTORIES];
 };
 
@@ -64,10 +66,17 @@ static bool has_page(const struct directory *d)
     return may > d->seen && (may - d->seen >= PAGE || may - d->seen >= may / 2);
 }
 
+/* How many more files may be fetched if all are as large as small files get. */
+static uint64_t room_for(const struct directory *d)
+{
+    const uint64_t may = d->opened_bytes + AHEAD_BYTES;
+    return may > d->asked_bytes ? (may - d->asked_bytes) / GFS_DATA_SMALL_FILE : 0;
+}
+
 static bool is_due(const struct directory *d, int64_t now)
 {
     return d->id != 0 && d->missed >= BEGIN && !d->ended && d->rest_until <= now && has_page(d) &&
-           d->asked_bytes < d->opened_bytes + AHEAD_BYTES;
+           room_for(d) >= PAGE / 4;
 }
 
 static struct directory *find_due(struct gfs_ahead *ahead)
@@ -172,7 +181,8 @@ static int load(struct gfs_ahead *ahead, const Goosefs__V1__ListStatusResponse *
 
 static uint32_t page_size(const struct directory *d)
 {
-    const uint64_t left = d->opened * TIMES - d->seen;
+    const uint64_t earned = d->opened * TIMES - d->seen;
+    const uint64_t left = earned < room_for(d) ? earned : room_for(d);
     return left > PAGE ? PAGE : left < PAGE_MIN ? PAGE_MIN : (uint32_t)left;
 }
 
@@ -294,6 +304,14 @@ static void note_order(struct directory *d, const char *name)
     }
 }
 
+static void count(struct directory *d, const Goosefs__V1__FileInfo *info, bool missed)
+{
+    d->missed += missed ? 1 : 0;
+    d->opened++;
+    d->opened_bytes += info->length;
+    note_order(d, info->name);
+}
+
 void gfs_ahead_opened(struct gfs_ahead *ahead, const Goosefs__V1__FileInfo *info)
 {
     if (info->directory || info->length == 0 || info->length > GFS_DATA_SMALL_FILE) {
@@ -306,10 +324,10 @@ void gfs_ahead_opened(struct gfs_ahead *ahead, const Goosefs__V1__FileInfo *info
         return;
     }
     d->stamp = ++ahead->stamp;
-    d->missed += missed ? 1 : 0;
-    d->opened++;
-    d->opened_bytes += info->length;
-    note_order(d, info->name);
+    if (ahead->recent[info->id % RECENT] != info->id) {
+        count(d, info, missed);
+    }
+    ahead->recent[info->id % RECENT] = info->id;
     if (is_due(d, gfs_clock_mono())) {
         pthread_cond_signal(&ahead->changed);
     }

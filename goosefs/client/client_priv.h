@@ -64,6 +64,14 @@ struct gfsi_client_workers {
     uint64_t client;   /* this one's number, for gfs_placement_spread */
 };
 
+/* A model that the workers were asked for lately (model.c). */
+#define GFSI_MODELS_MAX 256
+struct gfsi_client_model_asked {
+    uint64_t inode_id;
+    uint64_t length;
+    int64_t until;
+};
+
 struct gfs_client {
     struct gfsi_client_master masters[GFS_CLIENT_MASTERS_MAX];
     unsigned n_masters;
@@ -81,6 +89,7 @@ struct gfs_client {
 
     pthread_mutex_t mutex;  /* all below */
     pthread_cond_t changed; /* closed, discovery or worker list */
+    struct gfsi_client_model_asked models[GFSI_MODELS_MAX];
     bool closed;
     bool hasty;           /* no master has answered yet, and certificates are not waited for */
     unsigned leader;      /* asked first; may be out of date */

@@ -7,10 +7,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
 #define ASK_NS      (1 * GFS_NS_PER_S) /* the reader waits for it */
+#define TOGETHER_NS (60 * GFS_NS_PER_S)
 #define HEADER_MAX  (UINT64_C(100) << 20)
 #define SHARE       2 /* of the caches, a model gets at most one of so many parts: others are in use */
 #define MODEL_MIN   (UINT64_C(8) << 20) /* what is smaller is read ahead soon enough */
@@ -49,15 +51,42 @@ bool gfsi_client_model_begins(enum gfsi_client_model model, const void *data, si
            ((const char *)data)[sizeof(header)] == '{';
 }
 
-/* Whether the caches are large enough for it and much else. */
-static bool has_room(struct gfs_client *client, uint64_t length, int64_t deadline)
+/* Models that are asked for within a short time must fit together. Else the later ones would push the first ones out before
+ * these are read: a loader looks at the headers of all shards first. */
+static bool take_place(struct gfs_client *client, const struct gfs_client_file *file,
+                       uint64_t capacity)
 {
-    struct gfsi_client_workers *workers = gfsi_client_workers_get(client, deadline, NULL);
-    const bool room = workers != NULL && length <= workers->capacity / SHARE;
-    if (workers != NULL) {
-        gfsi_client_workers_release(client, workers);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
+    const int64_t now = gfs_clock_mono();
+    struct gfsi_client_model_asked *place = NULL;
+    uint64_t bytes = file->length;
+    for (size_t i = 0; i < GFSI_MODELS_MAX; i++) {
+        struct gfsi_client_model_asked *asked = &client->models[i];
+        if (asked->until <= now) {
+            place = asked;
+        } else if (asked->inode_id == file->inode_id) {
+            return true;
+        } else {
+            bytes += asked->length;
+        }
     }
-    return room;
+    if (place == NULL || bytes > capacity) {
+        return false;
+    }
+    *place = (struct gfsi_client_model_asked){file->inode_id, file->length, now + TOGETHER_NS};
+    return true;
+}
+
+/* Whether the caches are large enough for it and much else. */
+static bool has_room(const struct gfs_client_file *file, int64_t deadline)
+{
+    struct gfsi_client_workers *workers = gfsi_client_workers_get(file->client, deadline, NULL);
+    if (workers == NULL) {
+        return false;
+    }
+    const uint64_t capacity = workers->capacity;
+    gfsi_client_workers_release(file->client, workers);
+    return file->length <= capacity / SHARE && take_place(file->client, file, capacity);
 }
 
 void gfsi_client_model_read(struct gfs_client_file *file, const void *data, size_t len)
@@ -75,7 +104,7 @@ void gfsi_client_model_read(struct gfs_client_file *file, const void *data, size
     const int64_t deadline = gfs_clock_mono() + ASK_NS;
     struct gfs_err err = GFS_ERR_INIT;
     int rc = GFS_ENOSPC;
-    if (has_room(file->client, file->length, deadline)) {
+    if (has_room(file, deadline)) {
         rc = gfs_client_file_load(file, 0, 0, deadline, &err);
     }
     gfs_metric_add(file->client->model_bytes, rc == 0 ? (int64_t)file->length : 0);

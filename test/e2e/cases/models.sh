@@ -40,3 +40,20 @@ for file in fake.safetensors m.safetensors m.gguf; do
     expect "all of $file" cmp "$STATE/mnt/$file" "$ORIGIN/$file"
 done
 expect "down" goosefs down --volumes
+
+# A look at the headers of more shards than the cache holds: the first ones stay.
+mkdir "$ORIGIN/shards"
+for i in {1..8}; do
+    printf GGUF >"$ORIGIN/shards/$i.gguf"
+    truncate -s 20M "$ORIGIN/shards/$i.gguf"
+done
+dataset "http://127.0.0.1:$WEB_PORT/shards/"
+runtime hbase 1 1
+sed -i 's/quota: .*/quota: 70M/' "$STATE/runtime.yaml"
+unset GOOSEFS_CONF_DIR
+expect "a data set with a small cache" up_data_set --mount "$STATE/mnt"
+for i in {1..8}; do
+    expect "the header of shard $i" cmp -n 4 "$STATE/mnt/hbase/$i.gguf" "$ORIGIN/shards/$i.gguf"
+done
+expect_text "$STATE/mnt/.goosefs.stat" "goosefs_client_model_bytes_total $((60 << 20))"
+expect "down" goosefs down --volumes

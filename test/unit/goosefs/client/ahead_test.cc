@@ -122,6 +122,17 @@ TEST_F(AheadTest, FilesThatAreCachedOrLargeBeginNothing)
     EXPECT_TRUE(WasLoaded(303)) << "the first file that counts is the 300th";
 }
 
+TEST_F(AheadTest, AFileThatIsOpenedAgainCountsOnce)
+{
+    for (int i = 0; i < 100; i++) {
+        Open(i % 2);
+    }
+    Open(2);
+    ASSERT_TRUE(Eventually([&] { return Loaded() >= 24; })) << Loaded();
+    EXPECT_EQ(Calls(), 1);
+    EXPECT_EQ(Loaded(), 24u);
+}
+
 TEST_F(AheadTest, WhenWorkersFailItRestsAndGoesOn)
 {
     for (auto &worker : workers_) {
@@ -134,8 +145,9 @@ TEST_F(AheadTest, WhenWorkersFailItRestsAndGoesOn)
     for (auto &worker : workers_) {
         worker->status = 0;
     }
+    int next = 3;
     ASSERT_TRUE(Eventually([&] {
-        Open(3);
+        Open(next++ % 1000);
         return WasLoaded(60);
     }));
 }
