@@ -160,23 +160,45 @@ static const char *result(int rc)
     return rc < 0 ? gfs_err_name(rc) : "ok";
 }
 
-int gfsi_ufs_believe(struct gfs_ufs *ufs, int rc, struct gfs_err *err)
+/* What a GFS_ENOENT below the mount's directory is worth. GFS_ETIMEOUT: that directory took too long. */
+static int look_at_root(struct gfs_ufs *ufs, struct gfs_err *err)
 {
     struct gfs_ufs_stat root;
+    struct gfs_err why = GFS_ERR_INIT;
+    const int rc = ufs->driver->has_root ? ufs->driver->stat(ufs->mount, "", &root, &why) : 0;
 
-    if (rc != GFS_ENOENT || !ufs->driver->has_root) {
-        return rc;
-    }
-    switch (ufs->driver->stat(ufs->mount, "", &root, NULL)) {
+    switch (rc) {
     case GFS_ENOENT:
     case GFS_ENOTDIR:
-    case GFS_EUNAVAIL:
-    case GFS_ETIMEOUT:
         return gfs_err_set(err, GFS_EUNAVAIL, "%s: the directory of the mount is missing there",
                            ufs->display);
+    case GFS_EUNAVAIL:
+    case GFS_ETIMEOUT: gfs_err_set(err, GFS_EUNAVAIL, "%s", gfs_err_text(&why, rc)); return rc;
     case GFS_ECANCELLED: return GFS_ECANCELLED;
-    default: return rc; /* some servers show files and no directories */
+    default: return GFS_ENOENT; /* some servers show files and no directories */
     }
+}
+
+int gfsi_ufs_believe(struct gfs_ufs *ufs, int rc, struct gfs_err *err)
+{
+    if (rc != GFS_ENOENT) {
+        return rc;
+    }
+    rc = look_at_root(ufs, err);
+    return rc == GFS_ETIMEOUT ? GFS_EUNAVAIL : rc;
+}
+
+int gfs_ufs_probe(struct gfs_ufs *ufs, struct gfs_err *err)
+{
+    struct gfs_ufs_stat ignored;
+    /* Each origin has a path like this, or says that it has none. A HEAD for it costs less than an index page. */
+    int rc = ufs->driver->stat(ufs->mount, "goosefs-is-this-there", &ignored, err);
+
+    if (rc != GFS_ENOENT) {
+        return rc;
+    }
+    rc = look_at_root(ufs, err);
+    return rc == GFS_ENOENT || rc == GFS_ETIMEOUT ? 0 : rc;
 }
 
 /* Looks again when the root is there: it may have come back since the first look. */

@@ -35,9 +35,6 @@
 #define TOLD_MS     600000 /* between two lines about single names of a mount */
 #define THREADS     4
 
-/* Each origin has a path like this, or says that it has none. A HEAD for it costs less than an index page. */
-#define QUESTION "goosefs-is-this-there"
-
 struct suspect {
     struct gfsi_master_away *away;
     uint32_t mount_id; /* 0: free */
@@ -183,7 +180,6 @@ static void ask(struct gfsi_master_away *away, uint32_t mount_id, struct answer 
     struct gfsi_master_view *view = NULL;
     struct gfsi_master_origin *origin = NULL;
     struct gfsi_master_mount mount;
-    struct gfs_ufs_stat ignored;
 
     out->rc = gfsi_master_view_open(away->m->ns, &view, &out->err);
     if (out->rc != 0) {
@@ -199,7 +195,7 @@ static void ask(struct gfsi_master_away *away, uint32_t mount_id, struct answer 
 
     gfsi_master_view_close(view);
     if (out->rc == 0) {
-        out->rc = gfs_ufs_stat_path(gfsi_master_origin_ufs(origin), QUESTION, &ignored, &out->err);
+        out->rc = gfs_ufs_probe(gfsi_master_origin_ufs(origin), &out->err);
         gfsi_master_origin_put(away->origins, origin);
         gfsi_master_origins_drop(away->origins,
                                  mount_id); /* the next question takes a new connection */
@@ -259,12 +255,15 @@ static void tell_name(const char *path, const struct suspect *s)
 /* What has changed, for the log. */
 enum news { NONE, LOST, BACK, NAME };
 
-static enum news take_answer(struct suspect *s, const struct answer *answer)
+/* *out_before: the suspect as the answer finds it. */
+static enum news take_answer(struct suspect *s, const struct answer *answer,
+                             struct suspect *out_before)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s->away->mutex);
     const int64_t now = gfsi_master_now_ms();
     enum news news = NONE;
 
+    *out_before = *s;
     s->asked = false;
     if (answer->rc == GFS_ECANCELLED) {
         return NONE;
@@ -307,7 +306,7 @@ static void ask_task(void *arg)
     }
 
     ask(away, before.mount_id, answer);
-    switch (take_answer(s, answer)) {
+    switch (take_answer(s, answer, &before)) {
     case LOST: tell_lost(answer->path, gfs_err_text(&answer->err, answer->rc)); break;
     case BACK:
         gfsi_master_origins_renew(away->m->origins, before.mount_id);

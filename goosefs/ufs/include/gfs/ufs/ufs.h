@@ -122,6 +122,9 @@ uint32_t gfs_ufs_parallel(const struct gfs_ufs *ufs);
 /* The mount's URI without user and password: for logs and messages. Borrowed. */
 const char *gfs_ufs_display(const struct gfs_ufs *ufs);
 
+/* Whether the origin answers, and has the mount's directory. One that only takes long to list that does. Errors as below. */
+int gfs_ufs_probe(struct gfs_ufs *ufs, struct gfs_err *err);
+
 /* One object. "" is checked to be a directory that can be listed. GFS_ENOENT, GFS_EPERM,
  * GFS_ENOTDIR (the mount point is not an index), GFS_ETIMEOUT, GFS_EUNAVAIL (refused, unreachable,
  * name not found, 5xx), GFS_EUNAUTH (401, TLS certificate), GFS_EPROTO. */
