@@ -102,7 +102,11 @@ static int serve(const struct gfs_cfg *cfg, const struct gfs_master_opts *opts,
     struct gfs_master *m = NULL;
     int64_t timeout = ms(cfg, "goosefs.master.shutdown.timeout");
     int signal_number = 0;
-    int rc = gfs_master_new(opts, &m, &err);
+    int rc = opts->election_ms > opts->heartbeat_ms
+                 ? gfs_master_new(opts, &m, &err)
+                 : gfs_err_set(&err, GFS_EINVAL,
+                               "goosefs.master.embedded.journal.election.timeout.min must be "
+                               "longer than goosefs.master.embedded.journal.heartbeat.interval");
 
     if (rc != 0) {
         gfs_error(LOG, "bad configuration", "why=%s", GFS_Q(err.text));

@@ -1,6 +1,8 @@
 /* Options of goosefs-fuse. */
 #include <gfs/options/options.h>
 
+#include <gfs/base/clock.h>
+
 static const struct gfs_cfg_option OPTIONS[] = {
     {.property = "goosefs.master.rpc.addresses",
      .type = GFS_CFG_STR,
@@ -25,6 +27,7 @@ static const struct gfs_cfg_option OPTIONS[] = {
     {.property = "goosefs.fuse.busy.poll",
      .type = GFS_CFG_DURATION,
      .default_value = "200us",
+     .max = GFS_NS_PER_MS,
      .help = "how long a thread polls for the next request, or a worker's answer, before it sleeps "
              "(0 to 1ms)"},
     {.property = "goosefs.fuse.attr.timeout",

@@ -1,6 +1,8 @@
 /* Options of goosefs-master. */
 #include <gfs/options/options.h>
 
+#include <gfs/base/clock.h>
+
 static const struct gfs_cfg_option OPTIONS[] = {
     {"hostname", "goosefs.master.hostname", GFS_CFG_STR, NULL, 0, 0, "NAME",
      "name of this master as the others and clients know it; default: the machine's"},
@@ -62,10 +64,11 @@ static const struct gfs_cfg_option OPTIONS[] = {
      "ASYNC_THROUGH|CACHE_THROUGH|THROUGH|MUST_CACHE", "when origins get written files"},
     {"namespace-quota", "goosefs.master.namespace.quota", GFS_CFG_SIZE, "0", 0, 0, "SIZE",
      "bytes that may be below writable mounts; 0: any number"},
-    {"heartbeat", "goosefs.master.embedded.journal.heartbeat.interval", GFS_CFG_DURATION, "30ms", 0,
-     0, "TIME", "between the leader and its followers"},
+    {"heartbeat", "goosefs.master.embedded.journal.heartbeat.interval", GFS_CFG_DURATION, "30ms",
+     GFS_NS_PER_MS, 60 * GFS_NS_PER_S, "TIME", "between the leader and its followers"},
     {"election-timeout", "goosefs.master.embedded.journal.election.timeout.min", GFS_CFG_DURATION,
-     "150ms", 0, 0, "TIME", "silence of the leader before an election; each waits up to twice it"},
+     "150ms", 50 * GFS_NS_PER_MS, 600 * GFS_NS_PER_S, "TIME",
+     "silence of the leader before an election; each waits up to twice it"},
     {"checkpoint-entries", "goosefs.master.journal.checkpoint.period.entries", GFS_CFG_INT,
      "100000", 1, INT64_MAX, "N", "journal entries between two snapshots"},
     {"shutdown-timeout", "goosefs.master.shutdown.timeout", GFS_CFG_DURATION, "5s", 0, 0, "TIME",

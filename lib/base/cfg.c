@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/clock.h>
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/log.h>
@@ -95,7 +96,10 @@ static int parse_value(const struct gfs_cfg_option *o, const char *text, union v
                              &out->i);
     }
     case GFS_CFG_SIZE: return gfs_parse_size(text, &out->u);
-    case GFS_CFG_DURATION: return gfs_parse_duration(text, &out->i);
+    case GFS_CFG_DURATION: {
+        int rc = gfs_parse_duration(text, &out->i);
+        return rc == 0 && o->max > o->min && (out->i < o->min || out->i > o->max) ? GFS_ERANGE : rc;
+    }
     case GFS_CFG_BOOL: return gfs_parse_bool(text, &out->b);
     case GFS_CFG_CHOICE: return is_word_of(o->metavar, text) ? GFS_OK : GFS_EINVAL;
     }
@@ -120,9 +124,11 @@ int gfs_cfg_check(const struct gfs_cfg_option *o, const char *name, const char *
     if (o->type == GFS_CFG_CHOICE) {
         return gfs_err_set(err, rc, "%s: '%.100s' is not one of %s", name, text, o->metavar);
     }
-    if (rc == GFS_ERANGE && o->type == GFS_CFG_INT && o->max > o->min) {
-        return gfs_err_set(err, rc, "%s: '%.100s' is not between %" PRId64 " and %" PRId64, name,
-                           text, o->min, o->max);
+    if (rc == GFS_ERANGE && o->max > o->min) {
+        const char *unit = o->type == GFS_CFG_DURATION ? "ms" : "";
+        const int64_t per = o->type == GFS_CFG_DURATION ? GFS_NS_PER_MS : 1;
+        return gfs_err_set(err, rc, "%s: '%.100s' is not between %" PRId64 "%s and %" PRId64 "%s",
+                           name, text, o->min / per, unit, o->max / per, unit);
     }
     return gfs_err_set(err, rc, "%s: '%.100s' is not %s", name, text, expected[o->type]);
 }

@@ -33,6 +33,9 @@ TEST(Options, AValueThatTheProgramWouldRefuseIsRefused)
     EXPECT_EQ(refusal("goosefs.fuse.threads", "1000"),
               "goosefs.fuse.threads: '1000' is not between 1 and 128");
     EXPECT_NE(refusal("goosefs.fuse.attr.timeout", "soon"), "");
+    EXPECT_EQ(refusal("goosefs.fuse.busy.poll", "200"),
+              "goosefs.fuse.busy.poll: '200' is not between 0ms and 1ms");
+    EXPECT_NE(refusal("goosefs.master.embedded.journal.election.timeout.min", "10ms"), "");
     EXPECT_NE(refusal("goosefs.log.level", "loud"), "");
     EXPECT_EQ(refusal("goosefs.log.level", "info,fuse=debug"), "");
     EXPECT_NE(refusal("goosefs.user.file.writetype.default", "LATER"), "");

@@ -46,7 +46,7 @@ struct gfs_cfg_option {
     const char *property;
     enum gfs_cfg_type type;
     const char *default_value; /* text, parsed like any other; NULL: none */
-    int64_t min, max;          /* for GFS_CFG_INT, when max > min */
+    int64_t min, max;          /* of a number, or a duration in ns; when max > min */
     const char *metavar;       /* "PORT" */
     const char *help;          /* one line, starts lower case, no final stop */
 };
