@@ -115,8 +115,10 @@ topology:
             terminationMessagePolicy: FallbackToLogsOnError
             volumeMounts:
               - {name: tls, mountPath: /etc/goosefs-tls, readOnly: true}
+              - {name: bdi, mountPath: /sys/devices/virtual/bdi} # read_ahead_kb: a pod's /sys may be read-only
               - *socket
         volumes:
+          - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
           - {name: tls, secret: {secretName: goosefs-fluid-client, defaultMode: 288, optional: true}}
           - *sockets
 dataOperationSpecs:

@@ -51,6 +51,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/fluid}
             - {name: mount-root, mountPath: "/runtime-mnt", mountPropagation: Bidirectional}
+            - {name: bdi, mountPath: /sys/devices/virtual/bdi} # read_ahead_kb: a pod's /sys may be read-only
         - name: plugins
           image: goosefs.local/goosefs:latest
           imagePullPolicy: IfNotPresent
@@ -93,4 +94,5 @@ spec:
         - {name: state, hostPath: {path: /var/lib/fluid/csi, type: DirectoryOrCreate}}
         - {name: kubelet, hostPath: {path: "/var/lib/kubelet", type: Directory}}
         - {name: kubelet-conf, hostPath: {path: "/etc/kubernetes/kubelet.conf", type: File}}
+        - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
         - {name: mount-root, hostPath: {path: "/runtime-mnt", type: DirectoryOrCreate}}

@@ -256,8 +256,9 @@ static void raise_read_ahead(const struct gfsi_keeper_mount *m)
     struct gfs_err err = GFS_ERR_INIT;
 
     if (gfsi_keeper_fusedev_read_ahead(m->dev.minor, READ_AHEAD_KB, &err) != 0) {
-        gfs_info("keeper", "the kernel reads little ahead", "id=%s error=%s", m->spec->id,
-                 GFS_Q(err.text));
+        gfs_info("keeper",
+                 "the kernel reads little ahead: /sys/devices/virtual/bdi must be writable",
+                 "id=%s error=%s", m->spec->id, GFS_Q(err.text));
     }
 }
 

@@ -59,8 +59,14 @@ restart_controller() {
     k rollout status -n fluid-system deployment/goosefsruntime-controller --timeout=60s
 }
 
+reads_far_ahead() {
+    # shellcheck disable=SC2016  # for the pod's shell
+    [ "$(in_pod reader-1 'cat "/sys/class/bdi/0:$(stat -c %Ld /data)/read_ahead_kb"')" -gt 128 ]
+}
+
 case_faults() {
     need_readers
+    check "the keeper has raised the kernel's read-ahead" reads_far_ahead
     check "the leader's pod is deleted: no read error" under_fault delete_leader
     check "each worker pod is deleted: no read error" under_fault delete_each worker
     check "each fuse pod is deleted: no read error" under_fault delete_each fuse

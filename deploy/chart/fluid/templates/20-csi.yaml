@@ -50,6 +50,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/fluid}
             - {name: mount-root, mountPath: "{{ .Values.runtime.mountRoot }}", mountPropagation: Bidirectional}
+            - {name: bdi, mountPath: /sys/devices/virtual/bdi} # read_ahead_kb: a pod's /sys may be read-only
         - name: plugins
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
@@ -92,4 +93,5 @@ spec:
         - {name: state, hostPath: {path: /var/lib/fluid/csi, type: DirectoryOrCreate}}
         - {name: kubelet, hostPath: {path: "{{ .Values.csi.kubelet.rootDir }}", type: Directory}}
         - {name: kubelet-conf, hostPath: {path: "{{ .Values.csi.kubelet.kubeConfigFile }}", type: File}}
+        - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
         - {name: mount-root, hostPath: {path: "{{ .Values.runtime.mountRoot }}", type: DirectoryOrCreate}}
