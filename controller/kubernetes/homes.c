@@ -3,13 +3,19 @@
  * A ReplicaSet makes the next pod while the last one is still leaving its node, so that pod goes elsewhere. The
  * label GFSI_KUBE_WRITTEN of a node has the id that the worker there keeps with its files. While the masters say
  * that a worker without a pod has files alone, the next pod has to go to its node (gfs_plan.home), and the set gets
- * one pod more than there are elsewhere: those may have files alone by now, too. */
+ * one pod more than there are elsewhere: those may have files alone by now, too.
+ *
+ * In the same way, the successor of a worker that an update replaces comes to the cache which that one leaves. */
 #include <stdio.h>
 #include <string.h>
 
+#include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
 #include "kubernetes/kube_priv.h"
+
+/* For a successor to get its node. A worker has 30 s to end, and the new template may not fit there. */
+#define RETURN_NS (60 * GFS_NS_PER_S)
 
 struct homes {
     char label[GFS_LABEL_KEY_MAX];
@@ -140,4 +146,72 @@ int gfsi_kube_find_homes(struct gfsi_kube_round *r, struct gfs_observation *seen
     gfs_kube_informer_each(r->k->informers[GFSI_KUBE_NODES], look, &h);
     decide(r, &h, seen);
     return mark(r, &h);
+}
+
+/* ---- updates ---- */
+
+static bool set_sends_to(struct gfsi_kube_round *r, const char *hostname)
+{
+    json_auto_t *set = gfsi_kube_own_set(r, GFS_ROLE_WORKER);
+    const json_t *pods = gfs_kube_at(set, "spec", "template", NULL);
+
+    return strcmp(gfsi_kube_annotation(pods, GFSI_KUBE_HOME), hostname) == 0;
+}
+
+bool gfsi_kube_prepare_return(struct gfsi_kube_round *r, const char *name)
+{
+    struct gfsi_kube_return *back = &r->kept->back;
+    json_auto_t *pod = gfsi_kube_get(r->k, GFSI_KUBE_PODS, r->ns, name);
+
+    if (pod == NULL || gfsi_kube_role(pod) != GFS_ROLE_WORKER || r->kept->home[0] != '\0') {
+        return true;
+    }
+    if (back->hostname[0] != '\0') {
+        return strcmp(back->pod, name) == 0 && set_sends_to(r, back->hostname);
+    }
+
+    json_auto_t *node =
+        gfsi_kube_get(r->k, GFSI_KUBE_NODES, "", gfs_kube_text(pod, "spec", "nodeName", NULL));
+    const char *hostname = node != NULL ? gfsi_kube_label(node, GFSI_KUBE_HOSTNAME) : "";
+
+    /* A pod that does not run may fail because of its node. */
+    if (hostname[0] == '\0' || !takes_pods(node) || !gfsi_kube_is_ready(pod)) {
+        return true;
+    }
+
+    snprintf(back->pod, sizeof(back->pod), "%s", name);
+    snprintf(back->hostname, sizeof(back->hostname), "%s", hostname);
+    back->until = gfs_clock_mono() + RETURN_NS;
+    r->unsettled = true;
+    return false;
+}
+
+static bool look_for_successor(void *arg, json_t *pod)
+{
+    struct gfsi_kube_return *back = arg;
+
+    if (gfsi_kube_role(pod) == GFS_ROLE_WORKER && strcmp(gfs_kube_name(pod), back->pod) != 0 &&
+        !gfsi_kube_deleting(pod) && gfs_kube_at(pod, "spec", "nodeName", NULL) != NULL &&
+        strcmp(gfsi_kube_annotation(pod, GFSI_KUBE_HOME), back->hostname) == 0) {
+        back->hostname[0] = '\0';
+    }
+
+    return back->hostname[0] != '\0';
+}
+
+void gfsi_kube_end_return(struct gfsi_kube_round *r)
+{
+    struct gfsi_kube_return *back = &r->kept->back;
+
+    if (back->hostname[0] == '\0') {
+        return;
+    }
+
+    r->unsettled = true;
+    gfsi_kube_each_own(r, GFSI_KUBE_PODS, look_for_successor, back);
+    if (back->hostname[0] != '\0' && gfs_clock_mono() > back->until) {
+        gfs_info("kubernetes", "a worker has not come back to its cache: any node will do",
+                 "runtime=%s node=%s", r->key, back->hostname);
+        back->hostname[0] = '\0';
+    }
 }

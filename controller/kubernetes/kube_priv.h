@@ -65,6 +65,13 @@ struct gfsi_kube_asked {
     struct gfs_comparison result; /* the request in it is known from the start */
 };
 
+/* A worker's pod that an update replaces, and the node to which its successor has to go (homes.c). */
+struct gfsi_kube_return {
+    char pod[GFS_KUBE_NAME_MAX + 1];
+    char hostname[GFSI_KUBE_LABEL_MAX + 1]; /* "": there is no such pod */
+    int64_t until;                          /* monotonic ns; then any node will do */
+};
+
 /* What is kept of a runtime and its data set between rounds, as long as the runtime exists. Small:
  * there may be hundreds. During a round it belongs to the thread that has the key. */
 struct gfsi_kube_kept {
@@ -89,10 +96,11 @@ struct gfsi_kube_kept {
     bool saved;                    /* in the last round no worker had written files alone */
     bool writes;                   /* ... pods could write, and what they wrote was wanted */
     uint64_t alone;                /* ... so many files were with one worker alone */
-    size_t surplus;     /* workers that the log says are next, while there are too many; or 0 */
-    bool stay_told;     /* an event says that they stay */
-    char home[17];      /* gfs_plan.home of the next round */
-    size_t elsewhere;   /* ... and how many nodes but that one have a worker */
+    size_t surplus;   /* workers that the log says are next, while there are too many; or 0 */
+    bool stay_told;   /* an event says that they stay */
+    char home[17];    /* gfs_plan.home of the next round */
+    size_t elsewhere; /* ... and how many nodes but that one have a worker */
+    struct gfsi_kube_return back;
     bool volume_chosen; /* gfsi_kube_choose_volume; mutex */
     bool volume_taken;  /* see gfs_volume_name; mutex */
 
@@ -374,6 +382,10 @@ void gfsi_kube_last_word(struct gfsi_kube_round *r, struct gfs_unsaved *out);
 /* Labels the nodes of workers. Finds one that has files which nobody else has, and no worker: the next round has one
  * start there. */
 int gfsi_kube_find_homes(struct gfsi_kube_round *r, struct gfs_observation *seen);
+/* Before `pod` is replaced. True: it may be deleted now. The successor of a worker goes to its node, if that is possible. */
+bool gfsi_kube_prepare_return(struct gfsi_kube_round *r, const char *pod);
+/* Notices that the successor has got a node, or has waited for too long. */
+void gfsi_kube_end_return(struct gfsi_kube_round *r);
 
 /* ---- tls.c ---- */
 /* Where the runtime's processes find their certificates, unless the user says otherwise. "": it was

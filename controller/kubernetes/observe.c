@@ -198,7 +198,10 @@ static int roll(struct gfsi_kube_round *r, struct group *g, size_t wanted, bool 
 
     switch (gfsi_kube_rollout_next(g->pods, g->n, wanted, &i)) {
     case GFSI_ROLLOUT_REPLACE:
-        return holds && g->pods[i].ready && !g->pods[i].apart ? 0 : replace(r, g->pods[i].name);
+        if (holds && g->pods[i].ready && !g->pods[i].apart) {
+            return 0;
+        }
+        return gfsi_kube_prepare_return(r, g->pods[i].name) ? replace(r, g->pods[i].name) : 0;
     case GFSI_ROLLOUT_HAND_OVER: return gfsi_kube_masters_hand_over(r);
     default: return 0;
     }
@@ -208,6 +211,7 @@ static int roll_all(struct gfsi_kube_round *r, struct count *c)
 {
     struct group *masters = &c->group[GFS_ROLE_MASTER];
 
+    gfsi_kube_end_return(r);
     if (c->idle[0] != '\0') {
         return replace(r, c->idle);
     }

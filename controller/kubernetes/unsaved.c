@@ -178,6 +178,9 @@ void gfsi_kube_keep_workers(struct gfsi_kube_round *r)
     if (r->plan->writable && r->kept->home[0] != '\0') {
         r->plan->home = r->kept->home;
         *wanted = *wanted > r->kept->elsewhere ? *wanted : r->kept->elsewhere + 1;
+    } else if (r->kept->back.hostname[0] != '\0') {
+        r->plan->home = r->kept->back.hostname;
+        r->plan->home_is_hostname = true;
     }
     if (r->plan->writable && there > 0 && (size_t)there > *wanted) {
         size_t next = gfsi_kube_next_workers(*wanted, (size_t)asked, (size_t)there, r->kept->saved);

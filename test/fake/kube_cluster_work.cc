@@ -198,14 +198,15 @@ void KubeCluster::Lose(const std::string &path, const Json &pod)
                   owner.text("name"));
 }
 
-/* That of the number, unless the pod asks for one whose workers have written files; "": there is none. */
+/* That of the number, unless the pod asks for one by name, or for one whose workers have written files; "": there is none. */
 std::string KubeCluster::NodeFor(const Json &pod, int number)
 {
     const char *key = nullptr;
     json_t *value = nullptr;
     json_object_foreach(pod.at("spec", "nodeSelector"), key, value)
     {
-        if (std::string(key).find("fluid.io/w-") != 0) {
+        if (std::string(key).find("fluid.io/w-") != 0 &&
+            std::string(key) != "kubernetes.io/hostname") {
             continue;
         }
         for (int n = 1; n <= NODES; n++) {

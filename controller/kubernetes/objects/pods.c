@@ -409,10 +409,11 @@ static void add_home(const struct gfsi_kube_build *b, const json_t *pods)
 {
     json_t *spec = json_object_get(pods, "spec");
     json_t *selector = json_object();
+    const char *label = b->plan->home_is_hostname ? GFSI_KUBE_HOSTNAME
+                                                  : gfs_kube_text(b->values, "written_label", NULL);
 
-    json_object_update(selector, json_object_get(spec, "nodeSelector"));
-    json_object_set_new(selector, gfs_kube_text(b->values, "written_label", NULL),
-                        json_string(b->plan->home));
+    json_object_set_new(selector, label, json_string(b->plan->home));
+    json_object_update(selector, json_object_get(spec, "nodeSelector")); /* the user's counts */
     json_object_set_new(spec, "nodeSelector", selector);
     json_object_set_new(gfs_kube_at(pods, "metadata", "annotations", NULL), GFSI_KUBE_HOME,
                         json_string(b->plan->home));

@@ -115,6 +115,7 @@ struct gfs_plan {
     bool sdk;           /* GooseFS's own clients are answered: pods of the namespace */
     bool keeps_workers; /* one of them has files that are nowhere else: none may be evicted */
     const char *home; /* id of a worker whose node the next ones have to go to; NULL: to any node */
+    bool home_is_hostname; /* ... or that node's label kubernetes.io/hostname */
     const char *fuse_path; /* {mount_root}/goosefs/{ns}/{name}/goosefs-fuse */
     const char *conf_path; /* {mount_root}/goosefs/{ns}/{name}/conf/goosefs-site.properties */
     struct gfs_kvs conf;   /* its content: what every client of this runtime reads */

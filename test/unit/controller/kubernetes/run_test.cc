@@ -262,6 +262,32 @@ TEST_F(KubernetesRun, AWorkerComesBackToTheNodeThatHasFilesAlone)
     EXPECT_TRUE(cluster_->WaitFor([&] { return workers().size() == 1; }));
 }
 
+// The fake gives a pod that asks for no node that of the number of its fellows: here node2.
+TEST_F(KubernetesRun, AnUpdateBringsEachWorkerBackToItsCache)
+{
+    const std::string set = path(std::string(APPS) + "/replicasets", "hbase-worker");
+
+    start();
+    create("hbase", 2);
+    ASSERT_TRUE(wait_ready("hbase"));
+    const auto before = cluster_->Paths("/pods/hbase-worker-");
+    cluster_->Edit(path(RUNTIMES, "hbase"),
+                   R"({"spec":{"properties":{"goosefs.log.level":"debug"}}})");
+    ASSERT_TRUE(cluster_->WaitFor([&] {
+        const auto now = cluster_->Paths("/pods/hbase-worker-");
+        return now.size() == 2 &&
+               std::find_first_of(now.begin(), now.end(), before.begin(), before.end()) ==
+                   now.end() &&
+               cluster_->Get(set).at("spec", "template", "spec", "nodeSelector") == nullptr;
+    }));
+
+    std::set<std::string> nodes;
+    for (const auto &pod : cluster_->Paths("/pods/hbase-worker-")) {
+        nodes.insert(cluster_->Get(pod).text("spec", "nodeName"));
+    }
+    EXPECT_EQ(nodes, (std::set<std::string>{"node1", "node2"}));
+}
+
 TEST_F(KubernetesRun, OfTwoReplicasOneWorksAndTheOtherTakesOver)
 {
     start("first");
