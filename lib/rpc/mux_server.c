@@ -12,7 +12,8 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 
-#define STREAMS_MAX 4096
+#define STREAMS_MAX 16384 /* one for each connection (accept.c) */
+#define OF_HOST_MAX 2048
 #define TEXT_MAX    1024u /* bytes of an error's text */
 
 /* Replies a client may leave unread before it is not listened to any more. */
@@ -337,7 +338,7 @@ int gfsi_rpc_mux_serve(struct gfs_rpc_server *server, struct gfs_err *err)
                         .max_message = GFSI_MUX_MESSAGE_MAX,
                         .hold_bytes = HOLD_BYTES},
         .max_streams = STREAMS_MAX,
-        .shared_out = true,
+        .max_of_host = OF_HOST_MAX,
         .drain = on_drain,
     };
     /* Frames must fit; without this method clients make unary calls. */

@@ -28,8 +28,9 @@ struct gfsi_rpc_method {
     struct gfs_rpc_stream_server stream;
     struct gfs_rpc_stream_opts stream_opts;
     unsigned max_streams;
-    unsigned n_streams;                                   /* under server->mutex */
-    bool shared_out;                                      /* no host gets all of them */
+    unsigned n_streams;   /* under server->mutex */
+    bool shared_out;      /* no host gets all of them */
+    unsigned max_of_host; /* instead of that, where there are too many to look through; or 0 */
     struct gfs_rpc_exchange_method exchange;              /* its callbacks, exchange.c */
     void (*on_half_close)(struct gfs_rpc_stream *stream); /* see struct gfs_rpc_stream */
     void (*on_room)(struct gfs_rpc_stream *stream);
@@ -91,6 +92,8 @@ struct gfs_rpc_server {
     atomic_uint refs;                              /* the owner, each call object */
     atomic_uint n_running;                         /* calls not yet freed: bounded by max_calls */
     atomic_uint n_of_host[GFSI_SERVER_HOST_SLOTS]; /* the same by host; some may share one */
+    unsigned
+        streams_of_host[GFSI_SERVER_HOST_SLOTS]; /* of methods with max_of_host; under the mutex */
 };
 
 /* What arrived, handed from accept to the call or stream that takes it over. */

@@ -15,11 +15,17 @@
 #define SILENT_NS                                                                                  \
     (5 * GFS_NS_PER_S) /* a client that opens an exchange has its first message at hand */
 
+static unsigned *streams_of(struct gfs_rpc_server *server, uint64_t host)
+{
+    return &server->streams_of_host[host % GFSI_SERVER_HOST_SLOTS];
+}
+
 static void unlink_stream(struct gfs_rpc_stream *stream)
 {
     struct gfs_rpc_server *server = stream->server;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&server->mutex);
     stream->method->n_streams--;
+    *streams_of(server, stream->caller.host) -= stream->method->max_of_host != 0 ? 1 : 0;
     LIST_REMOVE(stream, link);
 }
 
@@ -136,6 +142,9 @@ bool gfs_rpc_exchange_end_unread(struct gfs_rpc_exchange *like, bool of_host, in
 static bool has_place(struct gfs_rpc_server *server, const struct gfsi_rpc_method *method,
                       uint64_t host)
 {
+    if (method->max_of_host != 0 && *streams_of(server, host) >= method->max_of_host) {
+        return false;
+    }
     if (!method->shared_out || method->max_streams < FEW_STREAMS ||
         method->n_streams < method->max_streams / 2) {
         return method->n_streams < method->max_streams;
@@ -161,6 +170,7 @@ static bool link_stream(struct gfs_rpc_server *server, struct gfsi_rpc_method *m
         return false;
     }
     method->n_streams++;
+    *streams_of(server, stream->caller.host) += method->max_of_host != 0 ? 1 : 0;
     LIST_INSERT_HEAD(&server->streams, stream, link);
     if (stream->plain && stream->opened + SILENT_NS < atomic_load(&server->look_at)) {
         atomic_store(&server->look_at, stream->opened + SILENT_NS);

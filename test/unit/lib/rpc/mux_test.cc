@@ -490,7 +490,7 @@ TEST(Multiplexed, WhatIsNoFrameEndsTheStreamAndNothingElse)
 
 TEST(Multiplexed, OneHostDoesNotGetAllStreams)
 {
-    constexpr int kStreams = 2100; /* of 4096 places */
+    constexpr int kStreams = 2100; /* a host gets 2048 */
     EchoServer server(ServerOpts());
     Channel channels[] = {Channel(server.target()), Channel(server.target()),
                           Channel(server.target())};
