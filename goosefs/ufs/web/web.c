@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/log.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
 
@@ -157,6 +158,12 @@ static int check_answer(void *arg, const struct gfsi_http_answer *answer, struct
 
     if (answer->status != 206) {
         r->skip = range->offset;
+        if (r->skip > 0 && !__atomic_exchange_n(&r->web->ignores_ranges, true, __ATOMIC_RELAXED)) {
+            gfs_warn("ufs",
+                     "the origin ignores ranges: each block of a large file is fetched with all "
+                     "before it",
+                     "url=%s", GFS_Q(r->url));
+        }
     } else if (answer->range_first != range->offset) {
         return gfs_err_set(err, GFS_EPROTO, "%s: the answer is not the range asked for", r->url);
     }
