@@ -1,14 +1,15 @@
 #include "worker_priv.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
 #include "sdk_block.pb-c.h"
 
-#define THREADS  4
-#define RETRY_NS (60 * GFS_NS_PER_S) /* clients wait for five minutes */
+#define THREADS_MAX 4
+#define RETRY_NS    (60 * GFS_NS_PER_S) /* clients wait for five minutes */
 /* The masters have heard that the worker leaves, but name it to these clients for another second. A client does not look
  * for another worker when its connection has ended: the application gets the error. */
 #define LINGER_NS  (1500 * GFS_NS_PER_MS)
@@ -95,12 +96,20 @@ static int make_client(struct gfs_sdk_worker *w, const struct gfs_sdk_worker_opt
     return gfs_client_new(&client, &w->client, err);
 }
 
+/* Threads of one queue take turns at its sockets. On two cores, four of them made a read a tenth slower than one. */
+static unsigned count_threads(void)
+{
+    const long n = sysconf(_SC_NPROCESSORS_ONLN) / 2;
+
+    return n < 1 ? 1 : n > THREADS_MAX ? THREADS_MAX : (unsigned)n;
+}
+
 static int make_server(struct gfs_sdk_worker *w, const struct gfs_sdk_worker_opts *opts,
                        struct gfs_err *err)
 {
     static const struct gfs_rpc_method methods[] = {{"CheckBlocks", on_check_blocks}, {NULL, NULL}};
     const struct gfs_rpc_server_opts server = {.name = "sdk",
-                                               .n_threads = THREADS,
+                                               .n_threads = count_threads(),
                                                .max_calls = CHECKS_MAX,
                                                .session_key = GFS_SDK_SESSION_KEY,
                                                .metrics = opts->metrics};
