@@ -207,9 +207,8 @@ struct gfsi_master_ns_entry {
     size_t len;
 };
 
-/* The result of a listing is how many children it has changed. With this bit a directory is among those that were removed
- * or got another mode: so it concerns more than the directory that was listed. */
-#define GFSI_SYNC_BEYOND (INT64_C(1) << 62)
+/* The result of a listing is how many children it has changed. With this bit it has removed a directory. */
+#define GFSI_SYNC_PRUNED (INT64_C(1) << 62)
 
 /* Applies a batch in one transaction. results[i]: >= 0, or the negative gfs error the operation
  * ended with (it changed nothing then). An entry with bad content has PROTO or INVAL as its

@@ -23,7 +23,7 @@ struct sync {
     int64_t directories; /* of them */
     int64_t removed;
     int64_t changed;
-    bool beyond; /* GFSI_SYNC_BEYOND */
+    bool pruned; /* GFSI_SYNC_PRUNED */
 };
 
 static struct gfsi_master_str text(const char *s)
@@ -37,11 +37,7 @@ static void take(struct gfsi_master_inode *inode, struct sync *s,
 {
     inode->seen_id = s->mark;
     if ((inode->flags & GFSI_OWN) == 0) {
-        if (inode->id != 0 && inode->mode != (child->mode & 07777)) {
-            s->changed++;
-            s->beyond = s->beyond || child->directory;
-        }
-
+        s->changed += inode->id != 0 && inode->mode != (child->mode & 07777) ? 1 : 0;
         inode->mode = child->mode & 07777;
         inode->owner = text(child->owner);
         inode->group = text(child->group);
@@ -237,13 +233,13 @@ static int remove_one(struct sync *s, uint64_t id)
     int rc = gfsi_master_view_inode(s->tx, id, &inode);
 
     s->removed++;
-    s->beyond = s->beyond || (rc == 0 && (inode.flags & GFSI_DIRECTORY) != 0);
+    s->pruned = s->pruned || (rc == 0 && (inode.flags & GFSI_DIRECTORY) != 0);
     return rc != 0 ? rc : gfsi_master_tx_remove_subtree(s->tx, id);
 }
 
 static int64_t result_of(const struct sync *s)
 {
-    return (s->added + s->removed + s->changed) | (s->beyond ? GFSI_SYNC_BEYOND : 0);
+    return (s->added + s->removed + s->changed) | (s->pruned ? GFSI_SYNC_PRUNED : 0);
 }
 
 static int sync_one(struct sync *s, const Goosefs__V1__InodeEntry *child)

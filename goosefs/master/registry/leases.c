@@ -126,6 +126,21 @@ void gfsi_lease_recall_session(struct gfsi_leases *l, struct gfsi_lease_session 
     }
 }
 
+/* Half of `out` is kept for the last bucket, which has 16 directories on average when the table is full. */
+size_t gfsi_leases_next_dirs(const struct gfsi_leases *l, size_t *at, uint64_t out[GFSI_LEASE_LOOK])
+{
+    size_t n = 0;
+
+    for (; *at < GFSI_LEASE_BUCKETS && n < GFSI_LEASE_LOOK / 2; ++*at) {
+        for (const struct gfsi_lease_dir *dir = LIST_FIRST(&l->dirs[*at]);
+             dir != NULL && n < GFSI_LEASE_LOOK; dir = LIST_NEXT(dir, in_bucket)) {
+            out[n++] = dir->id;
+        }
+    }
+
+    return n;
+}
+
 void gfsi_leases_recall(struct gfsi_leases *l, int64_t now_ms, uint64_t id)
 {
     struct gfsi_lease_dir *dir = id != 0 ? gfsi_lease_dir_find(l, id) : NULL;

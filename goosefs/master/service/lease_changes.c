@@ -114,10 +114,6 @@ void gfsi_master_leases_touched(struct gfs_master *m, struct gfsi_lease_change *
     }
 
     pthread_mutex_lock(&l->mutex);
-    if (result > 0 && (result & GFSI_SYNC_BEYOND) != 0) {
-        gfsi_leases_recall(l->table, gfsi_master_now_ms(), 0);
-    }
-
     /* 0: a listing that has shown nothing new. */
     for (size_t i = 0; result > 0 && i < dirs->n; i++) {
         gfsi_leases_recall(l->table, gfsi_master_now_ms(), gfsi_lease_change_dirs(dirs)[i]);
@@ -125,6 +121,11 @@ void gfsi_master_leases_touched(struct gfs_master *m, struct gfsi_lease_change *
 
     news = gfsi_leases_has_news(l->table);
     pthread_mutex_unlock(&l->mutex);
+    if (result > 0 && (result & GFSI_SYNC_PRUNED) != 0) {
+        atomic_store(&l->pruned, true);
+        news = true;
+    }
+
     if (news) {
         gfsi_master_leases_wake(l);
     }

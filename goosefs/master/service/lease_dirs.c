@@ -69,6 +69,27 @@ static int dirs_of_steps(struct gfsi_master_view *view, const Goosefs__V1__Origi
     return rc;
 }
 
+/* A directory that was listed, and those in it that get another mode. */
+static int dirs_of_listing(struct gfsi_master_view *view, uint64_t dir,
+                           Goosefs__V1__InodeEntry *const *children, size_t n,
+                           struct gfsi_lease_change *out)
+{
+    int rc = add(out, dir);
+
+    for (size_t i = 0; i < n && rc == 0; i++) {
+        const ProtobufCBinaryData *name = &children[i]->name;
+        struct gfsi_master_inode inode;
+
+        if (children[i]->directory &&
+            gfsi_master_view_child(view, dir, (const char *)name->data, name->len, &inode) == 0 &&
+            (inode.flags & GFSI_OWN) == 0 && inode.mode != (children[i]->mode & 07777)) {
+            rc = add(out, inode.id);
+        }
+    }
+
+    return rc;
+}
+
 int gfsi_master_lease_dirs(struct gfsi_master_view *view, const Goosefs__V1__JournalEntry *entry,
                            struct gfsi_lease_change *out)
 {
@@ -76,9 +97,12 @@ int gfsi_master_lease_dirs(struct gfsi_master_view *view, const Goosefs__V1__Jou
 
     switch (entry->body_case) {
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY:
-        return add(out, entry->sync_directory->directory_id);
+        return dirs_of_listing(view, entry->sync_directory->directory_id,
+                               entry->sync_directory->children, entry->sync_directory->n_children,
+                               out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_CHILD:
-        return add(out, entry->sync_child->directory_id);
+        return dirs_of_listing(view, entry->sync_child->directory_id, &entry->sync_child->child, 1,
+                               out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_CREATE: return add(out, entry->create->parent_id);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOVE:
         return dirs_of_name(view, entry->remove->parent_id, &entry->remove->name, out);

@@ -12,6 +12,8 @@ struct gfsi_master_leases {
     struct gfs_master *m;
     atomic_ullong leading; /* the term in which this master leads, or 0 */
     atomic_llong elected_ms;
+    atomic_bool
+        pruned; /* a listing has removed a directory, and nobody has looked for its leases */
 
     pthread_mutex_t mutex; /* guards the table; nobody waits while holding it */
     struct gfsi_leases *table;
@@ -27,6 +29,7 @@ struct gfsi_master_leases {
     /* The thread's own. */
     uint64_t read_term;
     int64_t read_ms; /* when the last barrier began */
+    size_t look_at;  /* of the search for directories that are gone; 0: there is none */
 };
 
 /* Whether this master leads, and knows the sessions. Under the mutex. */

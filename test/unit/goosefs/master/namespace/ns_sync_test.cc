@@ -75,7 +75,7 @@ TEST_F(Sync, what_is_gone_is_removed_with_all_below)
     ns.Apply(SyncEntry(a, {Dir("b"), File("f", 1, "v")}));
     uint64_t b = ns.Id("/m/a/b");
     ns.Apply(SyncEntry(b, {File("g", 1, "v")}));
-    EXPECT_EQ(ns.Apply(SyncEntry(m, {File("z", 1, "v")}, true, true, 8)), 1 | GFSI_SYNC_BEYOND);
+    EXPECT_EQ(ns.Apply(SyncEntry(m, {File("z", 1, "v")}, true, true, 8)), 1 | GFSI_SYNC_PRUNED);
     EXPECT_EQ(ns.List("/m"), Names{"z"});
     gfsi_master_view *view = nullptr;
     gfsi_master_inode inode{};
@@ -203,7 +203,7 @@ TEST_F(Sync, without_memory_nothing_is_applied)
     }
     callocs_left = -1;
     EXPECT_GT(failures, 3);
-    EXPECT_EQ(result, 4 | GFSI_SYNC_BEYOND);
+    EXPECT_EQ(result, 4 | GFSI_SYNC_PRUNED);
     EXPECT_EQ(ns.List("/m"), Names{"e"});
 }
 
