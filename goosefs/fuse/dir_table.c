@@ -6,11 +6,13 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/str.h>
 
-#define BUCKETS   1024
-#define NEAR      (8 * GFSI_DIR_PAGE) /* entries that anybody may skip at any time */
-#define NAMES_MAX ((size_t)GFSI_DIR_PAGE * (NAME_MAX + 1))
+#define FEW_WINDOWS 32 /* of one user */
+#define BUCKETS     1024
+#define NEAR        (8 * GFSI_DIR_PAGE) /* entries that anybody may skip at any time */
+#define NAMES_MAX   ((size_t)GFSI_DIR_PAGE * (NAME_MAX + 1))
 
 struct slot {
     struct gfs_fuse_attr attr;
@@ -23,6 +25,8 @@ struct gfsi_fuse_dir {
     uint64_t ino;
     struct gfsi_fuse_dir_user *owner;
     TAILQ_ENTRY(gfsi_fuse_dir) in_windows;
+    bool inherited; /* a predecessor has opened it: finding its position is never refused */
+    int64_t listed_ns;
     uint64_t read_to; /* the position that the kernel is likely to ask for next */
     unsigned users;   /* the table's one while the handle is open, and one per call in progress */
     pthread_mutex_t mutex;
@@ -132,6 +136,7 @@ static void drop_user(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
     if (d->slots != NULL) {
         TAILQ_REMOVE(&t->windows, d, in_windows);
         t->n_windows--;
+        d->owner->windows--;
     }
     dir_free(d);
 }
@@ -170,6 +175,9 @@ int gfsi_fuse_dir_begin(struct gfsi_fuse_dir_table *t, uint64_t id, uint64_t ino
     struct gfsi_fuse_dir *d = find(t, id);
     if (d == NULL) {
         rc = add(t, id, ino, &t->users[0], &d);
+        if (rc == 0) {
+            d->inherited = true;
+        }
     }
     if (rc == 0) {
         d->users++;
@@ -254,17 +262,29 @@ static struct slot *give_up_window(struct gfsi_fuse_dir_table *t, struct gfsi_fu
     gfs_buf_init(&d->names, NAMES_MAX);
     TAILQ_REMOVE(&t->windows, d, in_windows);
     t->n_windows--;
+    d->owner->windows--;
     return GFS_TAKE_PTR(d->slots);
+}
+
+/* The oldest handle that is not in use, of a user with more than `n` windows; it is locked. With the table's lock. */
+static struct gfsi_fuse_dir *lock_oldest(struct gfsi_fuse_dir_table *t, unsigned n)
+{
+    struct gfsi_fuse_dir *d = TAILQ_FIRST(&t->windows);
+
+    while (d != NULL && (d->owner->windows <= n || pthread_mutex_trylock(&d->mutex) != 0)) {
+        d = TAILQ_NEXT(d, in_windows);
+    }
+    return d;
 }
 
 static int get_window(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-    struct gfsi_fuse_dir *oldest =
-        t->n_windows >= GFSI_DIR_WINDOWS ? TAILQ_FIRST(&t->windows) : NULL;
+    struct gfsi_fuse_dir *oldest = NULL;
 
-    while (oldest != NULL && pthread_mutex_trylock(&oldest->mutex) != 0) {
-        oldest = TAILQ_NEXT(oldest, in_windows);
+    if (t->n_windows >= GFSI_DIR_WINDOWS) {
+        oldest = lock_oldest(t, FEW_WINDOWS);
+        oldest = oldest != NULL ? oldest : lock_oldest(t, 0);
     }
     if (oldest != NULL) {
         d->slots = give_up_window(t, oldest);
@@ -277,6 +297,7 @@ static int get_window(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
     }
     TAILQ_INSERT_TAIL(&t->windows, d, in_windows);
     t->n_windows++;
+    d->owner->windows++;
     return 0;
 }
 
@@ -305,6 +326,7 @@ static int next_page(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
         rewind_window(d);
         return rc;
     }
+    d->listed_ns = gfs_clock_mono();
     if (d->count == 0) {
         d->end = true;
     }
@@ -396,7 +418,7 @@ int gfsi_fuse_dir_at(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, u
         rewind_window(dir);
     }
 
-    const bool far = position - dir->base >= dir->count + NEAR && !dir->end;
+    const bool far = position - dir->base >= dir->count + NEAR && !dir->end && !dir->inherited;
     const int rc = far ? seek(t, dir, position) : read_up_to(t, dir, position);
 
     if (rc != 1) {
@@ -405,6 +427,7 @@ int gfsi_fuse_dir_at(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, u
     *out = (struct gfsi_fuse_dir_entry){
         .name = dir->names.data + dir->slots[position - dir->base].name,
         .attr = dir->slots[position - dir->base].attr,
+        .listed_ns = dir->listed_ns,
     };
     return 1;
 }

@@ -7,7 +7,7 @@
  * (seekdir) is found again by reading from the start. Handles are numbers the kernel gives back.
  *
  * Users of a mount share all of it. A user gets as many handles as are free, and GFSI_DIR_SEEKS threads that read from
- * the start; beyond that: BUSY. Only the handles that were used last have a window.
+ * the start; beyond that: BUSY. Only the handles that were used last have a window, and users with many lose theirs first.
  *
  * Thread: any; one handle is used by one thread at a time (its lock). */
 #ifndef GFSI_DIR_TABLE_H
@@ -32,6 +32,7 @@ struct gfsi_fuse_dir;
 
 struct gfsi_fuse_dir_user {
     unsigned handles;
+    unsigned windows;
     unsigned seeks;
 };
 
@@ -50,6 +51,7 @@ struct gfsi_fuse_dir_table {
 struct gfsi_fuse_dir_entry {
     const char *name; /* valid until the handle is used again */
     struct gfs_fuse_attr attr;
+    int64_t listed_ns; /* when the backend said so, monotonic */
 };
 
 /* `first_id`: handles of different generations of a mount must not be the same numbers. */

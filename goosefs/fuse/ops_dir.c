@@ -5,7 +5,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include <gfs/base/clock.h>
 #include <gfs/base/name.h>
+
+/* The kernel gets no attributes from a window that is older: it would believe them anew, also a mode that has changed. */
+#define FRESH_NS GFS_NS_PER_S
 
 void gfsi_fuse_op_opendir(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
 {
@@ -47,6 +51,7 @@ struct filler {
     fuse_ino_t node;
     fuse_ino_t ino; /* as others see it */
     bool plus;
+    int64_t now;
     char *buf;
     size_t size;
     size_t used;
@@ -54,18 +59,18 @@ struct filler {
 };
 
 /* False when it does not fit any more. `next` is the position behind the entry. */
-static bool add_entry(struct filler *f, const char *name, const struct gfs_fuse_attr *attr,
+static bool add_entry(struct filler *f, const char *name, const struct gfsi_fuse_dir_entry *listed,
                       uint64_t next)
 {
     char *at = f->buf + f->used;
     size_t left = f->size - f->used;
-    struct fuse_entry_param entry;
+    struct fuse_entry_param entry = {.ino = 0};
 
-    if (attr != NULL) {
-        struct gfs_fuse_attr now = *attr;
+    if (listed != NULL) {
+        struct gfs_fuse_attr now = listed->attr;
 
         gfsi_fuse_writer_overlay(&f->fuse->writers, &now);
-        if (f->plus) {
+        if (f->plus && f->now - listed->listed_ns < FRESH_NS) {
             gfsi_fuse_entry_from_attr(f->fuse, &now, &entry);
             if (S_ISDIR(now.mode) && now.node != 0) {
                 entry.ino =
@@ -105,8 +110,7 @@ static int fill(struct filler *f, struct gfsi_fuse_dir *dir, uint64_t position)
             /* Entries read before the error are returned; the next call returns the error. */
             return f->used > 0 ? 0 : rc;
         }
-        if (!gfs_name_is_hidden(entry.name) &&
-            !add_entry(f, entry.name, &entry.attr, position + 1)) {
+        if (!gfs_name_is_hidden(entry.name) && !add_entry(f, entry.name, &entry, position + 1)) {
             return 0;
         }
     }
@@ -120,6 +124,7 @@ static void read_directory(struct filler *f, uint64_t position, uint64_t id)
     struct gfsi_fuse_dir *dir;
     int rc = GFS_ENOMEM;
 
+    f->now = gfs_clock_mono();
     f->ino = gfsi_fuse_kernel_node(f->fuse, ino);
     f->buf = f->size <= GFS_FUSE_MAX_READ ? malloc(f->size) : NULL;
     if (f->buf != NULL) {

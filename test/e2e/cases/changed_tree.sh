@@ -29,7 +29,20 @@ after() {
 
 swap() { rm -r "$ORIGIN/swapped" && echo new >"$ORIGIN/swapped"; }
 
+# Somebody has the directory open from before, and reads its entries again and again.
+python3 - "$MNT/file" <<'PY' &
+import ctypes, os, sys, time
+
+fd = os.open(sys.argv[1], os.O_DIRECTORY)
+while True:
+    os.lseek(fd, 2, os.SEEK_SET)
+    ctypes.CDLL(None).getdents64(fd, ctypes.create_string_buffer(4096), 4096)
+    time.sleep(0.005)
+PY
+LISTER=$!
+stop_more() { kill "$LISTER" 2>/dev/null || true; }
 after 20 file/f chmod 600 "$ORIGIN/file/f" # the kernel has the mode of a file for as long as its name
+stop_more
 after 5 closed/f chmod 700 "$ORIGIN/closed"
 after 5 gone/below/f rm -r "$ORIGIN/gone"
 after 5 swapped/f swap

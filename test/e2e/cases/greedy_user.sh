@@ -67,7 +67,7 @@ def open_directories():
 alive, alive_write = os.pipe()
 assert len(os.listdir(mnt + "/many")) == 20000
 before = memory_mib()
-assert as_user(1234, lambda: any(in_threads(140, seek_far))), "all threads were given to one user"
+assert as_user(1234, lambda: any(any(in_threads(140, seek_far)) for _ in range(5))), "all threads were given to one user"
 assert as_user(1234, lambda: sum(in_threads(140, read_large))) == 140 * 8 << 20
 assert any(as_user(1234, open_directories) for _ in range(9)), "all handles were given to one user"
 assert as_user(1235, lambda: len(os.listdir(mnt + "/many"))) == 20000

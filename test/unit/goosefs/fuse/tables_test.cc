@@ -387,9 +387,12 @@ TEST_F(Tables, AHandleThatHasLostItsWindowGoesOnWhereItWas)
     EXPECT_EQ(gfsi_fuse_dir_at(&dirs_, d, kRead - 1, &e), 1);
     gfsi_fuse_dir_note(&dirs_, d, 0, kRead);
     gfsi_fuse_dir_done(&dirs_, d);
-    for (int i = 0; i < GFSI_DIR_WINDOWS; i++) {
-        ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 1234, &id), 0);
-        ASSERT_EQ(gfsi_fuse_dir_look(&dirs_, id, 1), 0);
+    for (uint32_t uid : {1234u, 0u}) {
+        for (int i = 0; i < GFSI_DIR_WINDOWS; i++) {
+            ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, uid, &id), 0);
+            ASSERT_EQ(gfsi_fuse_dir_look(&dirs_, id, 1), 0);
+        }
+        EXPECT_GT(dirs_.users[0].windows, 0u) << "another user takes none of a few";
     }
     EXPECT_EQ(dirs_.n_windows, (unsigned)GFSI_DIR_WINDOWS);
 
