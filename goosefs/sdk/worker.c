@@ -162,24 +162,14 @@ int gfs_sdk_worker_adopt(struct gfs_sdk_worker *w, int fd)
     return gfs_rpc_server_adopt(w->server, fd);
 }
 
-/* A client that has opened a file goes on asking the workers that it was told of then. */
-static void linger(struct gfs_sdk_worker *w, int64_t deadline)
-{
-    for (;;) {
-        const int64_t used = atomic_load(&w->used);
-        const int64_t until = used + LINGER_NS < deadline ? used + LINGER_NS : deadline;
-
-        if (used == 0 || gfs_clock_mono() >= until) {
-            return;
-        }
-        gfs_clock_sleep_until(until);
-    }
-}
-
 void gfs_sdk_worker_stop(struct gfs_sdk_worker *w, int64_t deadline)
 {
     if (w != NULL && w->server != NULL) {
-        linger(w, deadline);
+        const int64_t now = gfs_clock_mono(), used = atomic_load(&w->used);
+
+        if (used != 0 && now - used < LINGER_NS && now < deadline) {
+            gfs_clock_sleep_until(now + LINGER_NS < deadline ? now + LINGER_NS : deadline);
+        }
         gfs_rpc_server_stop(w->server, deadline);
         gfs_client_close(w->client); /* what the pool still waits for ends */
     }
