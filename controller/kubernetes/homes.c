@@ -170,6 +170,13 @@ bool gfsi_kube_prepare_return(struct gfsi_kube_round *r, const char *name)
         return strcmp(back->pod, name) == 0 && set_sends_to(r, back->hostname);
     }
 
+    if (r->plan->home_is_hostname) {
+        return false; /* the set still sends pods to the node of the last one */
+    }
+    if (strcmp(back->unfit, r->workers) == 0) {
+        return true;
+    }
+
     json_auto_t *node =
         gfsi_kube_get(r->k, GFSI_KUBE_NODES, "", gfs_kube_text(pod, "spec", "nodeName", NULL));
     const char *hostname = node != NULL ? gfsi_kube_label(node, GFSI_KUBE_HOSTNAME) : "";
@@ -212,6 +219,7 @@ void gfsi_kube_end_return(struct gfsi_kube_round *r)
     if (back->hostname[0] != '\0' && gfs_clock_mono() > back->until) {
         gfs_info("kubernetes", "a worker has not come back to its cache: any node will do",
                  "runtime=%s node=%s", r->key, back->hostname);
+        snprintf(back->unfit, sizeof(back->unfit), "%s", r->workers);
         back->hostname[0] = '\0';
     }
 }

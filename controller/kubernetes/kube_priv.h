@@ -70,6 +70,8 @@ struct gfsi_kube_return {
     char pod[GFS_KUBE_NAME_MAX + 1];
     char hostname[GFSI_KUBE_LABEL_MAX + 1]; /* "": there is no such pod */
     int64_t until;                          /* monotonic ns; then any node will do */
+    char unfit
+        [17]; /* a revision of which a successor did not get its node: none is sent there any more */
 };
 
 /* What is kept of a runtime and its data set between rounds, as long as the runtime exists. Small:
