@@ -96,6 +96,22 @@ scale_to() {
     eventually 120 wide hbase "1 1 Ready $1 $1 Ready 0 0 Ready"
 }
 
+workers_by() {
+    k get pods -l role=goosefs-worker -o "jsonpath={range .items[*]}{$1}{'\n'}{end}" | sort
+}
+
+none_of_these_workers() {
+    ! workers_by .metadata.name | grep -xF "$1" && wide hbase "1 1 Ready 2 2 Ready 0 0 Ready"
+}
+
+# The third node is free, and a ReplicaSet alone would take it.
+update_keeps_nodes() {
+    local names nodes
+    names=$(workers_by .metadata.name) nodes=$(workers_by .spec.nodeName)
+    k patch goosefsruntime hbase --type merge -p '{"spec":{"properties":{"goosefs.worker.block.heartbeat.interval":"900ms"}}}'
+    eventually 180 none_of_these_workers "$names" && same "$nodes" "$(workers_by .spec.nodeName)"
+}
+
 case_scaling() {
     local total
     total=$(total_of hbase)
@@ -109,6 +125,7 @@ case_scaling() {
     check "scaling: condition WorkersScaledOut" condition goosefsruntime hbase WorkersScaledOut
     check "scaling: event Succeed" eventually 30 happened Succeed hbase \
         "Normal GooseFSRuntime Runtime scaled out. current replicas: 1, desired replicas: 2."
+    check "scaling: an update leaves the workers on their nodes" update_keeps_nodes
     check "scaling: kubectl scale back to 1 worker" scale_to 1
     check "scaling: 2.00GiB" eventually 120 dataset_row hbase "$total 0.00B 2.00GiB 0.0% Bound"
     check "scaling: condition WorkersScaledIn" condition goosefsruntime hbase WorkersScaledIn
