@@ -12,8 +12,7 @@ struct gfsi_master_leases {
     struct gfs_master *m;
     atomic_ullong leading; /* the term in which this master leads, or 0 */
     atomic_llong elected_ms;
-    atomic_bool
-        pruned; /* a listing has removed a directory, and nobody has looked for its leases */
+    atomic_bool pruned; /* a listing has removed a directory: its leases are to be found */
 
     pthread_mutex_t mutex; /* guards the table; nobody waits while holding it */
     struct gfsi_leases *table;

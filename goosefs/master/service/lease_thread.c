@@ -171,30 +171,49 @@ static void forget(struct gfsi_master_leases *l, uint64_t session)
     }
 }
 
+/* Leaves those of the `n` directories that the namespace does not have. Returns how many. */
+static size_t keep_removed(struct gfsi_master_leases *l, uint64_t *dirs, size_t n)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_inode inode;
+    size_t kept = 0;
+
+    if (gfsi_master_view_open(l->m->ns, &view, NULL) != 0) {
+        return n;
+    }
+
+    for (size_t i = 0; i < n; i++) {
+        if (dirs[i] != 0 && gfsi_master_view_inode(view, dirs[i], &inode) == GFS_ENOENT) {
+            dirs[kept++] = dirs[i];
+        }
+    }
+
+    return kept;
+}
+
 /* A listing removes a directory with all below it, and does not tell which these were. So the leased ones are looked at: a
  * part in each turn, because the table may be large. */
 static void recall_removed(struct gfsi_master_leases *l, int64_t now_ms)
 {
-    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
-    struct gfsi_master_inode inode;
     uint64_t dirs[GFSI_LEASE_LOOK];
+    size_t n;
 
-    if ((l->look_at == 0 && !atomic_exchange(&l->pruned, false)) ||
-        gfsi_master_view_open(l->m->ns, &view, NULL) != 0) {
+    if (l->look_at == 0 && !atomic_exchange(&l->pruned, false)) {
         return;
     }
 
     pthread_mutex_lock(&l->mutex);
-    const size_t n = gfsi_leases_next_dirs(l->table, &l->look_at, dirs);
+    n = gfsi_leases_next_dirs(l->table, &l->look_at, dirs);
+    pthread_mutex_unlock(&l->mutex);
+    l->look_at = n > 0 ? l->look_at : 0;
+    n = keep_removed(l, dirs, n);
 
+    pthread_mutex_lock(&l->mutex);
     for (size_t i = 0; i < n; i++) {
-        if (dirs[i] != 0 && gfsi_master_view_inode(view, dirs[i], &inode) == GFS_ENOENT) {
-            gfsi_leases_recall(l->table, now_ms, dirs[i]);
-        }
+        gfsi_leases_recall(l->table, now_ms, dirs[i]);
     }
 
     pthread_mutex_unlock(&l->mutex);
-    l->look_at = n > 0 ? l->look_at : 0;
     gfsi_master_leases_wake(l); /* for the next part, or the next search */
 }
 
