@@ -28,8 +28,12 @@ def copy(source, to, heard=None):
     try:
         while data := source.recv(65536):
             if heard is not None:
-                heard[:] = [data[:12].decode()]
-            to.sendall(data)
+                heard[:] = [data[max(data.rfind(b"HTTP/1.1 "), 0):][:12].decode(errors="replace")]
+            try:
+                to.sendall(data)
+            except OSError:
+                if heard != ["HTTP/1.1 100"]:  # the answer that counts comes after that one
+                    raise
     except OSError:
         pass
     for end in (source, to):

@@ -255,11 +255,11 @@ TEST_F(Change, a_file_that_goes_and_comes_back_during_a_listing_stays)
 TEST_F(Change, a_directory_that_is_gone_stays_as_long_as_something_in_it_has_a_mark)
 {
     ns.Apply(Create(d, "new"));
-    EXPECT_EQ(ns.Apply(SyncEntry(m, {}, true, true, 8)), 2);
+    EXPECT_EQ(ns.Apply(SyncEntry(m, {}, true, true, 8)), 2 | GFSI_SYNC_PRUNED);
     EXPECT_EQ(ns.List("/m"), Names{"d"});
     EXPECT_EQ(ns.Apply(ChildEntry(m, Dir("d"), true)), 0);
     ns.Apply(Remove(d, "new"));
-    EXPECT_EQ(ns.Apply(SyncEntry(m, {}, true, true, 9)), 1);
+    EXPECT_EQ(ns.Apply(SyncEntry(m, {}, true, true, 9)), 1 | GFSI_SYNC_PRUNED);
 }
 
 TEST_F(Change, a_file_that_never_reached_the_origin_leaves_nothing_there)
