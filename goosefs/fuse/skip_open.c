@@ -20,9 +20,8 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
-#define OPENS_MIN 10000
-#define FILES_MIN                                                                                  \
-    256 /* that were opened: a probe that opens one file again and again says nothing of the others */
+#define OPENS_MIN  10000
+#define FILES_MIN  256                 /* of those opens: one file says nothing of the others */
 #define SMALL_FILE (UINT64_C(1) << 20) /* larger ones gain more by passthrough mode */
 #define ON_WAY_NS  GFS_NS_PER_S        /* an answer has reached the kernel by then */
 /* Attributes hold so long without a lease: open(2), fstat(2) and read(2) of one file cost one question. */

@@ -20,10 +20,9 @@
 #define RETRY_MIN    (50 * GFS_NS_PER_MS)
 #define PIN_TRY      (300 * GFS_NS_PER_MS) /* as long as an election takes */
 #define PIN_PAUSE    (200 * GFS_NS_PER_MS)
-#define BUSY_NS                                                                                    \
-    (50 * GFS_NS_PER_MS) /* to the next heartbeat, while there are files to upload or free */
-#define BATCH      10000 /* files of one heartbeat, by the .proto */
-#define FIGURES_NS (60 * GFS_NS_PER_S) /* what is older is no figure of now */
+#define BUSY_NS      (50 * GFS_NS_PER_MS) /* to the next heartbeat, while `busy` is set */
+#define BATCH        10000                /* files of one heartbeat, by the .proto */
+#define FIGURES_NS   (60 * GFS_NS_PER_S)  /* what is older is no figure of now */
 
 struct master {
     struct gfsi_worker_link *link;

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <gfs/base/clock.h>
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 

@@ -413,7 +413,7 @@ static void add_home(const struct gfsi_kube_build *b, const json_t *pods)
                                                   : gfs_kube_text(b->values, "written_label", NULL);
 
     json_object_set_new(selector, label, json_string(b->plan->home));
-    json_object_update(selector, json_object_get(spec, "nodeSelector")); /* the user's counts */
+    json_object_update(selector, json_object_get(spec, "nodeSelector")); /* the user's labels win */
     json_object_set_new(spec, "nodeSelector", selector);
     json_object_set_new(gfs_kube_at(pods, "metadata", "annotations", NULL), GFSI_KUBE_HOME,
                         json_string(b->plan->home));

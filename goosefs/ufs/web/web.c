@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <gfs/base/log.h>
 #include <gfs/base/auto.h>
+#include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
 #include "props.h"

@@ -29,7 +29,7 @@ after() {
 
 swap() { rm -r "$ORIGIN/swapped" && echo new >"$ORIGIN/swapped"; }
 
-# Somebody has the directory open from before, and reads its entries again and again.
+# This process opens the directory before the change, and reads its entries again and again.
 python3 - "$MNT/file" <<'PY' &
 import ctypes, os, sys, time
 

@@ -122,7 +122,7 @@ uint32_t gfs_ufs_parallel(const struct gfs_ufs *ufs);
 /* The mount's URI without user and password: for logs and messages. Borrowed. */
 const char *gfs_ufs_display(const struct gfs_ufs *ufs);
 
-/* Whether the origin answers, and has the mount's directory. One that only takes long to list that does. Errors as below. */
+/* Whether the origin answers, and has the mount's directory. A slow listing of that directory is no error. Errors as below. */
 int gfs_ufs_probe(struct gfs_ufs *ufs, struct gfs_err *err);
 
 /* One object. "" is checked to be a directory that can be listed. GFS_ENOENT, GFS_EPERM,
