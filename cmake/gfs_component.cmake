@@ -57,6 +57,30 @@ function(gfs_program name)
     set_property(GLOBAL APPEND PROPERTY GFS_PROGRAMS ${name})
 endfunction()
 
+# gfs_precompile(TARGET): googletest and the standard headers that most tests use are parsed once for
+# all suites. Only with gcc: clang refuses a header that was compiled with other include directories.
+function(gfs_precompile target)
+    if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+        return()
+    endif()
+    if(NOT TARGET gfs_test_pch)
+        file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/pch.cc CONTENT "")
+        add_executable(gfs_test_pch ${CMAKE_BINARY_DIR}/pch.cc)
+        target_link_libraries(gfs_test_pch PRIVATE gfs_flags GTest::gtest GTest::gtest_main)
+        target_compile_options(gfs_test_pch PRIVATE -pthread -fpch-preprocess)
+        target_precompile_headers(gfs_test_pch PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<gtest/gtest.h$<ANGLE-R>>")
+        foreach(header algorithm atomic chrono condition_variable filesystem fstream functional map
+                       mutex optional random set sstream string thread vector)
+            target_precompile_headers(gfs_test_pch PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
+        endforeach()
+    endif()
+    get_target_property(c_sources ${target} SOURCES)
+    list(FILTER c_sources INCLUDE REGEX "\\.c$")
+    set_source_files_properties(${c_sources} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+    target_compile_options(${target} PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:-pthread;-fpch-preprocess>")
+    target_precompile_headers(${target} REUSE_FROM gfs_test_pch)
+endfunction()
+
 # gfs_test(NAME SOURCES ... DEPS ... [LABELS unit|sim|integration|...] [TIMEOUT seconds])
 # One label only: gtest_discover_tests breaks a list up, and the timeout with it.
 # A googletest binary; each of its cases becomes one ctest case. Sources are looked up under
@@ -87,6 +111,7 @@ function(gfs_test name)
     target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/test)
     target_link_libraries(${name} PRIVATE gfs_flags ${ARG_DEPS} GTest::gtest GTest::gtest_main)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
+    gfs_precompile(${name})
     gfs_suite(${name} ${ARG_LABELS} ${sources})
     if(ARG_WHOLE)
         # One ctest case for the whole binary: for suites with an expensive fixture.

@@ -42,6 +42,17 @@ endif()
 if(GFS_SANITIZE)
     target_compile_options(gfs_flags INTERFACE ${_san})
     target_link_options(gfs_flags INTERFACE ${_san})
+    # Only tests are C++. Line tables are enough for a sanitizer's report; with the precompiled header
+    # of gfs_test() these flags cut the time to compile a test file to a third.
+    target_compile_options(gfs_flags INTERFACE
+        "$<$<COMPILE_LANGUAGE:CXX>:-g1;-fno-sanitize=undefined>"
+        $<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=asan-instrumentation-with-call-threshold=0>)
+endif()
+
+# What is shipped is linked by the distribution's linker.
+find_program(GFS_MOLD mold)
+if(GFS_MOLD AND CMAKE_BUILD_TYPE STREQUAL "Debug")
+    target_link_options(gfs_flags INTERFACE -fuse-ld=mold)
 endif()
 
 # Without it libFuzzer sees the branches of the target's own file only, not of what it calls.
@@ -58,7 +69,9 @@ endif()
 # has compiled; a debugger started in the source directory finds the sources.
 find_program(GFS_CCACHE ccache)
 if(GFS_CCACHE)
-    set(_ccache env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=true ${GFS_CCACHE})
+    # The sloppiness is what ccache's manual asks for with precompiled headers.
+    set(_ccache env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=true
+        CCACHE_SLOPPINESS=pch_defines,time_macros ${GFS_CCACHE})
     set(CMAKE_C_COMPILER_LAUNCHER ${_ccache})
     set(CMAKE_CXX_COMPILER_LAUNCHER ${_ccache})
     add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)

@@ -8,7 +8,7 @@ gfs_component(rpc
             mux_client.c mux_server.c mux_wire.c peers.c retry.c rights.c rpc.c self_call.c server.c
             server_methods.c side.c sleep.c stream.c stream_client.c stream_server.c text.c unary_call.c waits.c
     DEPS gfs_base gfs_dep_protobuf_c)
-target_include_directories(gfs_rpc SYSTEM PRIVATE ${DEP_grpc_INCLUDE_DIRS})
+target_compile_options(gfs_rpc PRIVATE $<TARGET_PROPERTY:gfs_dep_grpc,INTERFACE_COMPILE_OPTIONS>)
 target_link_options(gfs_rpc INTERFACE LINKER:--export-dynamic-symbol=syscall) # sleep.c says why
 
 add_library(gfs_rpc_plain INTERFACE)
