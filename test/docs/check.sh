@@ -6,7 +6,7 @@
 #   `gfs_...`, `gfsi_...`, `raft_...` a name of ours, which some source has
 #   `name` (`file.c`), | `file.c` | `name` |    a function that this file has
 #
-# And whether the table of components in docs/architecture.md has the arrows of the CMake files.
+# And whether the table of components in docs/internals/architecture.md has the arrows of the CMake files.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -78,14 +78,14 @@ arrows() {
 }
 
 drawn() {
-    sed -n '/^## Components/,/^## How/p' docs/architecture.md | tr -d '`' |
+    sed -n '/^## Components/,/^## How/p' docs/internals/architecture.md | tr -d '`' |
         awk -F' *[|] *' 'NF == 5 { n = split($4, used, " "); for (i = 1; i <= n; i++) print $2, used[i] }' |
         grep -vE '^(component|-+) ' | sort
 }
 
-diff <(drawn) <(arrows) >&2 || bad docs/architecture.md "other arrows (<) than the CMake files (>)"
+diff <(drawn) <(arrows) >&2 || bad docs/internals/architecture.md "other arrows (<) than the CMake files (>)"
 if [ $# = 0 ]; then
-    mapfile -t documents < <(grep -E '^([A-Z]+\.md|docs/[^/]+\.md|.*/README\.md)$' <<<"$FILES")
+    mapfile -t documents < <(grep -E '^([A-Z]+\.md|docs/(internals/)?[^/]+\.md|.*/README\.md)$' <<<"$FILES")
     set -- "${documents[@]}"
 fi
 for document in "$@"; do
