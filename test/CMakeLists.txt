@@ -74,6 +74,11 @@ endif()
 add_subdirectory(bench/raft)
 add_subdirectory(kubernetes)
 add_subdirectory(linear)
+foreach(suite docs stores surface upgrade)
+    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${suite}/CMakeLists.txt)
+        add_subdirectory(${suite})
+    endif()
+endforeach()
 
 # Writers that verify what they wrote, while all is killed: e2e/cases/faults.sh.
 add_executable(writers writers/main.cc writers/name.cc writers/operate.cc writers/records.cc)
