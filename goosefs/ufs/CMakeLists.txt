@@ -39,3 +39,7 @@ gfs_fuzzer(s3_page_fuzz DEPS gfs_ufs)
 gfs_fuzzer(s3_parts_fuzz DEPS gfs_ufs)
 gfs_fuzzer(web_index_fuzz DEPS gfs_ufs)
 gfs_fuzzer(web_json_fuzz DEPS gfs_ufs)
+
+if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/aws/CMakeLists.txt)
+    add_subdirectory(aws)
+endif()
