@@ -23,6 +23,7 @@ static const struct range v4_ranges[] = {
 };
 
 static const struct range v6_ranges[] = {
+    {"fd00:ec2::23", 128, GFSI_ADDRESS_NEVER},  /* the agent of EKS Pod Identity */
     {"fd00:ec2::254", 128, GFSI_ADDRESS_NEVER}, /* metadata: AWS, */
     {"fd20:ce::254", 128, GFSI_ADDRESS_NEVER},  /* Google Cloud */
     {"::", 128, GFSI_ADDRESS_NEVER},

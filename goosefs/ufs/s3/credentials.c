@@ -34,3 +34,16 @@ int gfsi_s3_keys_read(const struct gfsi_s3 *s3, struct gfsi_s3_keys *out, struct
     }
     return 0;
 }
+
+int gfsi_s3_credentials_init(struct gfsi_s3 *s3, struct gfs_err *err)
+{
+    const char *provider = gfsi_ufs_prop_text(s3->props, "goosefs.underfs.s3.credentials.provider");
+    struct gfsi_s3_keys keys = {.id = ""};
+    int rc = gfsi_s3_keys_read(s3, &keys, err);
+
+    if (rc == 0 && keys.id[0] == '\0') {
+        rc = gfsi_s3_identity_new(provider, &s3->place, &s3->limits, &s3->identity, err);
+    }
+    explicit_bzero(&keys, sizeof(keys));
+    return rc;
+}

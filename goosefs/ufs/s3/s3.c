@@ -219,28 +219,14 @@ static void take_limits(struct gfsi_s3 *s3, const struct gfs_ufs_limits *limits)
                                                       limits->connections);
 }
 
-/* Tells now what is wrong with the keys. A mount that has none may ask for those of its pod or machine. */
-static int take_keys(struct gfsi_s3 *s3, struct gfs_err *err)
-{
-    const char *provider = gfsi_ufs_prop_text(s3->props, "goosefs.underfs.s3.credentials.provider");
-    struct gfsi_s3_keys keys = {.id = ""};
-    int rc = gfsi_s3_keys_read(s3, &keys, err);
-
-    if (rc == 0 && keys.id[0] == '\0') {
-        rc = gfsi_s3_identity_new(provider, &s3->place, &s3->limits, &s3->identity, err);
-    }
-    explicit_bzero(&keys, sizeof(keys));
-    return rc;
-}
-
 static int setup(struct gfsi_s3 *s3, const char *uri, struct gfs_err *err)
 {
     char url[GFS_UFS_URI_MAX];
     int rc = gfsi_s3_place_init(uri, s3->props, &s3->place, err);
 
-    rc = rc < 0 ? rc : take_keys(s3, err);
     rc = rc < 0 ? rc : gfsi_s3_take_headers(s3, err);
     rc = rc < 0 ? rc : take_proxy(s3, err);
+    rc = rc < 0 ? rc : gfsi_s3_credentials_init(s3, err);
     if (rc < 0) {
         return rc;
     }

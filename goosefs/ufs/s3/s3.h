@@ -46,6 +46,9 @@ struct gfsi_s3 {
 
 /* ---- credentials.c ---- */
 
+/* Chooses the source of the mount's keys, and reports bad settings. Needs place, limits and proxy. */
+int gfsi_s3_credentials_init(struct gfsi_s3 *s3, struct gfs_err *err);
+
 /* As they are now: a Secret may change at any time. */
 int gfsi_s3_keys_read(const struct gfsi_s3 *s3, struct gfsi_s3_keys *out, struct gfs_err *err);
 

@@ -88,6 +88,11 @@ static void derive(uint8_t key[SHA256_DIGEST_LENGTH], const char *text, size_t l
     memcpy(key, next, sizeof(next));
 }
 
+static const char *service_of(const struct gfsi_s3_signing *s)
+{
+    return s->service != NULL ? s->service : "s3";
+}
+
 static int signing_key(const struct gfsi_s3_signing *s, uint8_t key[SHA256_DIGEST_LENGTH])
 {
     struct gfs_buf secret gfs_auto_buf;
@@ -100,7 +105,7 @@ static int signing_key(const struct gfsi_s3_signing *s, uint8_t key[SHA256_DIGES
     HMAC(EVP_sha256(), secret.data, (int)secret.len, (const uint8_t *)s->time, DATE_LEN, key, NULL);
     explicit_bzero(secret.data, secret.len);
     derive(key, s->region, strlen(s->region));
-    derive(key, "s3", 2);
+    derive(key, service_of(s), strlen(service_of(s)));
     derive(key, "aws4_request", 12);
     return 0;
 }
@@ -120,14 +125,14 @@ int gfsi_s3_sign(struct gfsi_s3_signing *s, struct gfs_buf *out)
     if (rc < 0) {
         return rc;
     }
-    gfs_buf_printf(&text, "AWS4-HMAC-SHA256\n%s\n%.*s/%s/s3/aws4_request\n%s", s->time, DATE_LEN,
-                   s->time, s->region, hash);
+    gfs_buf_printf(&text, "AWS4-HMAC-SHA256\n%s\n%.*s/%s/%s/aws4_request\n%s", s->time, DATE_LEN,
+                   s->time, s->region, service_of(s), hash);
     derive(key, gfs_buf_str(&text), text.len);
     to_hex(key, hash);
     explicit_bzero(key, sizeof(key));
 
-    gfs_buf_printf(out, "AWS4-HMAC-SHA256 Credential=%s/%.*s/%s/s3/aws4_request,SignedHeaders=",
-                   s->key_id, DATE_LEN, s->time, s->region);
+    gfs_buf_printf(out, "AWS4-HMAC-SHA256 Credential=%s/%.*s/%s/%s/aws4_request,SignedHeaders=",
+                   s->key_id, DATE_LEN, s->time, s->region, service_of(s));
     append_names(s, out);
     gfs_buf_printf(out, ",Signature=%s", hash);
     return text.error < 0 ? text.error : out->error;

@@ -22,7 +22,8 @@ struct gfsi_s3_signing {
     const char *key_id;
     const char *secret;
     const char *region;
-    const char *time; /* as gfsi_s3_time writes it */
+    const char *service; /* NULL: "s3" */
+    const char *time;    /* as gfsi_s3_time writes it */
     const char *method;
     const char *path;  /* encoded once, as it is sent */
     const char *query; /* encoded, "name=value" with names in order; "": none */
