@@ -525,6 +525,7 @@ Goosefs__V1__ListWorkersResponse *gfsi_master_registry_list(struct gfsi_master_r
         struct record *rec = r->v[i];
 
         rec->worker->heartbeat_age_ms = now_ms - rec->beat_ms;
+        rec->worker->last_heartbeat_ms = rec->worker->heartbeat_age_ms;
         rec->worker->live = is_live(r, rec, now_ms);
         rec->worker->cached_files = rec->cached.live;
         workers[i] = rec->worker;
