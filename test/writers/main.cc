@@ -3,6 +3,7 @@
 #include <getopt.h>
 #include <sys/stat.h>
 
+#include <csignal>
 #include <cstdlib>
 #include <memory>
 #include <random>
@@ -62,6 +63,13 @@ int main(int argc, char **argv)
         std::cerr << "usage: writers [--seconds N] [--seed N] MOUNT OTHER_MOUNT NATIVE_DIR\n";
         return 2;
     }
+    // SIGTERM ends the run early, with the same verdict. No other thread is interrupted by it.
+    const timespec second = {1, 0};
+    sigset_t term;
+
+    sigemptyset(&term);
+    sigaddset(&term, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &term, nullptr);
     std::cout << "seed=" << o.seed << " seconds=" << o.seconds << std::endl;
     for (unsigned i = 0; i < 2; i++) {
         files.push_back(
@@ -74,8 +82,7 @@ int main(int argc, char **argv)
         threads.emplace_back(&writers::Records::Verify, file, o.seed + i, 1);
     }
     threads.emplace_back(writers::Name, &shared, o.seed);
-    for (unsigned s = 1; s <= o.seconds; s++) {
-        std::this_thread::sleep_for(std::chrono::seconds(1));
+    for (unsigned s = 1; s <= o.seconds && sigtimedwait(&term, nullptr, &second) != SIGTERM; s++) {
         if (s % 10 == 0) {
             Report(shared);
         }
