@@ -136,6 +136,12 @@ struct gfsi_client_workers *gfsi_client_workers_get(struct gfs_client *client, i
                                                     struct gfs_err *err);
 void gfsi_client_workers_release(struct gfs_client *client, struct gfsi_client_workers *workers);
 void gfsi_client_workers_want_refresh(struct gfs_client *client);
+/* The worker with this id, or NULL. It lives as long as the list. */
+struct gfsi_client_worker *gfsi_client_workers_find(const struct gfsi_client_workers *workers,
+                                                    uint64_t id);
+/* For a worker that the masters have just named: the list may be older than the worker. Refreshes the
+ * list and waits until it has the worker, or until the deadline. */
+void gfsi_client_workers_await(struct gfs_client *client, uint64_t id, int64_t deadline);
 void gfsi_client_workers_stop(struct gfs_client *client); /* at free */
 
 /* proof.c */

@@ -195,6 +195,30 @@ void gfsi_client_workers_want_refresh(struct gfs_client *client)
     pthread_cond_broadcast(&client->changed);
 }
 
+struct gfsi_client_worker *gfsi_client_workers_find(const struct gfsi_client_workers *workers,
+                                                    uint64_t id)
+{
+    for (size_t i = 0; i < workers->n; i++) {
+        if (workers->ids[i] == id) {
+            return workers->list[i];
+        }
+    }
+    return NULL;
+}
+
+void gfsi_client_workers_await(struct gfs_client *client, uint64_t id, int64_t deadline)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
+    while (client->workers != NULL && gfsi_client_workers_find(client->workers, id) == NULL &&
+           !client->closed && gfs_clock_mono() < deadline) {
+        if (!client->refresh_wanted) {
+            client->refresh_wanted = true;
+            pthread_cond_broadcast(&client->changed);
+        }
+        gfs_cond_wait(&client->changed, &client->mutex, deadline);
+    }
+}
+
 struct gfsi_client_workers *gfsi_client_workers_get(struct gfs_client *client, int64_t deadline,
                                                     struct gfs_err *err)
 {

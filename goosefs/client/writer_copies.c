@@ -111,24 +111,13 @@ void gfsi_writer_forget_copies(struct gfs_writer *w)
 
 /* ---- one request to all --------------------------------------------------------------------- */
 
-static struct gfsi_client_worker *find_worker(const struct gfsi_client_workers *workers,
-                                              uint64_t id)
-{
-    for (size_t i = 0; i < workers->n; i++) {
-        if (workers->ids[i] == id) {
-            return workers->list[i];
-        }
-    }
-    return NULL;
-}
-
 size_t gfsi_writer_sources(struct gfs_writer *w, const struct gfsi_client_workers *workers,
                            struct gfsi_client_worker **out)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     size_t n = 0;
     for (size_t i = 0; i < w->n_copies; i++) {
-        struct gfsi_client_worker *worker = find_worker(workers, w->copies[i].worker);
+        struct gfsi_client_worker *worker = gfsi_client_workers_find(workers, w->copies[i].worker);
         if (worker != NULL && w->copies[i].made && w->copies[i].complete) {
             out[n++] = worker;
         }
@@ -147,7 +136,7 @@ static size_t make_lanes(struct gfs_writer *w, const struct gfsi_client_workers 
     for (size_t i = 0; i < w->n_copies; i++) {
         const struct gfsi_write_copy *copy = &w->copies[i];
         lanes[i] = (struct gfsi_write_lane){
-            .worker = find_worker(workers, copy->worker),
+            .worker = gfsi_client_workers_find(workers, copy->worker),
             .ticket = ref(copy->ticket),
             .skip = fills && copy->complete,
             .create = !copy->made,

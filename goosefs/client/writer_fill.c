@@ -13,6 +13,7 @@
 #define STEP_NS       (5 * GFS_NS_PER_S) /* one writer does not keep the others waiting for longer */
 #define CALLERS_TRIES 100                /* half a millisecond each */
 #define PING_NS       (200 * GFS_NS_PER_MS) /* until a worker that was away answers */
+#define LISTED_NS     (1 * GFS_NS_PER_S)    /* until the list has a worker that was named */
 #define SILENT_NS     (1 * GFS_NS_PER_S)    /* after that it is not asked */
 
 /* ---- candidates ----------------------------------------------------------------------------- */
@@ -105,12 +106,11 @@ static bool admit_one(struct gfs_writer *w)
     if (!take_named(w, &c)) {
         return false;
     }
+    gfsi_client_workers_await(w->client, c.worker, gfs_clock_mono() + LISTED_NS);
     struct gfsi_client_workers *workers =
         gfsi_client_workers_get(w->client, gfs_clock_mono() + STEP_NS, &err);
-    struct gfsi_client_worker *worker = NULL;
-    for (size_t i = 0; workers != NULL && i < workers->n; i++) {
-        worker = workers->ids[i] == c.worker ? workers->list[i] : worker;
-    }
+    struct gfsi_client_worker *worker =
+        workers != NULL ? gfsi_client_workers_find(workers, c.worker) : NULL;
     const int rc = worker != NULL ? greet(w, &c, worker) : GFS_EUNAVAIL;
     gfs_debug("client", "a worker is to have a file",
               "inode=%" PRIu64 " worker=%016" PRIx64 " from=%" PRIu64 " result=%s", w->inode_id,
@@ -134,13 +134,16 @@ static bool answers(struct gfs_client *client, struct gfsi_client_worker *worker
     if (silent) {
         return false;
     }
-    const int rc = gfsi_client_worker_ping(client, worker, gfs_clock_mono() + PING_NS);
+    const int64_t deadline = gfs_clock_mono() + PING_NS;
+    const int rc = gfsi_client_worker_ping(client, worker, deadline);
     if (rc == 0) {
         gfsi_client_worker_note(worker, 0);
         return true;
     }
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&worker->mutex);
-    worker->silent_until = gfs_clock_mono() + SILENT_NS;
+    if (gfs_clock_mono() >= deadline) { /* a refusal is quick, and may be over with the next ping */
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&worker->mutex);
+        worker->silent_until = gfs_clock_mono() + SILENT_NS;
+    }
     return false;
 }
 
@@ -167,6 +170,13 @@ void gfsi_writer_look_for_former(struct gfs_writer *w)
         }
     }
     if (workers != NULL) {
+        /* A worker that the list lacks is either lost or newer than the list. The masters know which. */
+        pthread_mutex_lock(&w->mutex);
+        for (size_t k = 0; k < w->n_candidates; k++) {
+            struct gfsi_write_candidate *c = &w->candidates[k];
+            c->answers |= gfsi_client_workers_find(workers, c->worker) == NULL;
+        }
+        pthread_mutex_unlock(&w->mutex);
         gfsi_client_workers_release(w->client, workers);
     }
 }
@@ -261,6 +271,7 @@ static bool copy_step(struct gfs_writer *w, char *buf)
         copy->copied = offset + n;
         copy->complete = n < GFSI_COPY_STEP;
         w->completed |= copy->complete;
+        w->completions += copy->complete ? 1 : 0;
         w->changes += copy->complete ? 1 : 0; /* the next report is no repeat */
         w->vital = copy->complete ? w->changes : w->vital;
     }
@@ -274,10 +285,10 @@ bool gfsi_writer_fill(struct gfs_writer *w, char *buf)
     return copy_step(w, buf) || admit_one(w) || find_more(w);
 }
 
-bool gfsi_writer_lacks(struct gfs_writer *w)
+bool gfsi_writer_lacks(struct gfs_writer *w, uint64_t completions)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    return find_incomplete(w) != NULL || find_named(w) != NULL;
+    return find_incomplete(w) != NULL || find_named(w) != NULL || w->completions != completions;
 }
 
 /* One warning for all files: one for each of them would fill the log. */

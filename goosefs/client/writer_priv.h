@@ -100,11 +100,13 @@ struct gfs_writer {
     size_t n_copies;
     struct gfsi_write_candidate candidates[GFSI_COPIES_MAX];
     size_t n_candidates;
-    size_t wanted;  /* copies */
-    bool completed; /* one more has all bytes: the masters are to know it soon */
+    size_t wanted;        /* copies */
+    bool completed;       /* one more has all bytes: the masters are to know it soon */
+    uint64_t completions; /* counts the copies that were filled */
     struct gfs_writer_state state;
     uint64_t changes;  /* counts them ... */
     uint64_t reported; /* ... and up to which one the masters know */
+    uint64_t synced;   /* ... the last before a sync */
     uint64_t vital;    /* ... the last of length or workers: they know it when a sync returns */
     bool late;         /* a sync has left it to the keeper to tell them the date */
     int64_t told;      /* when they heard of it last, monotonic ns */
@@ -160,8 +162,9 @@ void gfsi_writer_look_for_former(struct gfs_writer *w);
 bool gfsi_writer_fill(struct gfs_writer *w, char *buf);
 /* All steps. Says so in the log when there are fewer workers than are wanted, and when there are enough again. */
 void gfsi_writer_fill_all(struct gfs_writer *w);
-/* Whether it has more to do: a worker lacks something, or another one was named. */
-bool gfsi_writer_lacks(struct gfs_writer *w);
+/* Whether a sync has more to do: a worker lacks bytes, another one was named, or a copy has been completed
+ * since w->completions had this value. */
+bool gfsi_writer_lacks(struct gfs_writer *w, uint64_t completions);
 
 /* writer_report.c. `replace`: the answer may name other workers. */
 enum gfsi_report {

@@ -161,15 +161,49 @@ static bool may_tell_later(struct gfs_writer *w)
     return w->late;
 }
 
+/* Whether a sync asks the masters for another worker: the file has changed, a copy is missing, and either a
+ * report is due anyway or a live worker has no copy. A cluster with fewer workers than copies thus pays no
+ * extra call. */
+static bool wants_another_worker(struct gfs_writer *w, bool reports)
+{
+    pthread_mutex_lock(&w->mutex);
+    const size_t copies = w->n_copies;
+    const bool wants = copies < w->wanted && w->synced != w->changes;
+    const bool due = reports && w->reported != w->changes;
+    w->synced = w->changes;
+    pthread_mutex_unlock(&w->mutex);
+    if (!wants || due) {
+        return wants;
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->client->mutex);
+    return w->client->workers != NULL && w->client->workers->n_placed > copies;
+}
+
+/* The end of a sync: 1 if the date is reported later. */
+static int report_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    const bool later = may_tell_later(w);
+    if (wants_another_worker(w, !later)) {
+        gfsi_writer_look_for_former(w);
+        return gfsi_writer_report(w, GFSI_REPORT_REPLACE, deadline, err);
+    }
+    return later ? 1 : gfs_writer_report(w, deadline, err);
+}
+
 int gfs_writer_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
-    int rc = 0;
     /* A worker that fails in the end is replaced, too. Each one can do so once. */
-    for (int i = 0; i < GFSI_COPIES_MAX && rc == 0 && (i == 0 || gfsi_writer_lacks(w)); i++) {
+    for (int round = 1;; round++) {
         gfsi_writer_fill_all(w);
-        rc = finish(w, GFS_DATA_SYNC, gfsi_client_deadline(w->client, deadline), err);
+        pthread_mutex_lock(&w->mutex);
+        const uint64_t completions = w->completions;
+        pthread_mutex_unlock(&w->mutex);
+        int rc = finish(w, GFS_DATA_SYNC, gfsi_client_deadline(w->client, deadline), err);
+        rc = rc < 0 ? rc : report_sync(w, gfsi_client_deadline(w->client, deadline), err);
+        if (rc < 0 || round == GFSI_COPIES_MAX || !gfsi_writer_lacks(w, completions)) {
+            return rc;
+        }
     }
-    return rc < 0 ? rc : may_tell_later(w) ? 1 : gfs_writer_report(w, deadline, err);
 }
 
 bool gfs_writer_is_through(struct gfs_writer *w)

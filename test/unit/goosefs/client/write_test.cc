@@ -241,6 +241,43 @@ TEST_F(WriteTest, WhenSyncReturnsAnotherWorkerHasTheFile)
     EXPECT_EQ(Progress().back().workers, (std::vector<uint64_t>{11, 33}));
 }
 
+TEST_F(WriteTest, SyncUsesAWorkerThatIsNewerThanTheClientsList)
+{
+    workers_[1]->live = workers_[2]->live = false;
+    {
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.replacements = {};
+    }
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("first ", 0), 0) << err_.text;
+    Sync();
+    ASSERT_EQ(workers_[1]->Written(), std::nullopt);
+
+    workers_[1]->live = true;
+    {
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.replacements = {22};
+    }
+    ASSERT_EQ(Write("second", 6), 0) << err_.text;
+    Sync();
+    EXPECT_EQ(workers_[1]->Written(), "first second");
+    EXPECT_GE(workers_[1]->syncs, 1);
+}
+
+TEST_F(WriteTest, SyncUsesAWorkerThatFailedAMomentAgo)
+{
+    workers_[1]->Stop();
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("first", 0), 0) << err_.text;
+    Sync();
+
+    workers_[1]->Start();
+    ASSERT_EQ(Write("F", 0), 0) << err_.text; // the same length: no report is due
+    Sync();
+    EXPECT_EQ(workers_[1]->Written(), "First");
+    EXPECT_GE(workers_[1]->syncs, 1);
+}
+
 TEST_F(WriteTest, AWorkerThatComesBackGetsOnlyWhatItLacks)
 {
     {
