@@ -82,12 +82,12 @@ function(gfs_precompile target)
 endfunction()
 
 # gfs_test(NAME SOURCES ... DEPS ... [LABELS unit|sim|integration|...] [TIMEOUT seconds])
-# One label only: gtest_discover_tests breaks a list up, and the timeout with it.
+# One label only: gtest_discover_tests breaks a list up, and the timeout with it. ctest sees LABEL/NAME.
 # A googletest binary; each of its cases becomes one ctest case. Sources are looked up under
 # test/unit/<component directory>, so that a test's path mirrors its source's. Under a sanitizer
 # preset the same binary runs sanitized.
 function(gfs_test name)
-    cmake_parse_arguments(ARG "WHOLE" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
+    cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;DEPS;LABELS" ${ARGN})
     list(LENGTH ARG_LABELS n_labels)
     if(n_labels GREATER 1)
         message(FATAL_ERROR "gfs_test(${name}): one label")
@@ -113,14 +113,8 @@ function(gfs_test name)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
     gfs_precompile(${name})
     gfs_suite(${name} ${ARG_LABELS} ${sources})
-    if(ARG_WHOLE)
-        # One ctest case for the whole binary: for suites with an expensive fixture.
-        add_test(NAME ${name} COMMAND ${name})
-        set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT})
-    else()
-        gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60
-            PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT})
-    endif()
+    gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60
+        PROPERTIES LABELS "${ARG_LABELS}/${name}" TIMEOUT ${ARG_TIMEOUT})
 endfunction()
 
 # Notes what `script/test NAME` has to build: BUILD/suites has a line "target label source..." each.
@@ -149,7 +143,7 @@ function(gfs_fuzzer name)
     set_target_properties(${name}_replay PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
     gfs_suite(${name}_replay fuzz)
     add_test(NAME fuzz.${name} COMMAND ${name}_replay ${CMAKE_SOURCE_DIR}/test/fuzz/corpus/${name})
-    set_tests_properties(fuzz.${name} PROPERTIES LABELS "unit;fuzz" TIMEOUT 120)
+    set_tests_properties(fuzz.${name} PROPERTIES LABELS "unit;fuzz/${name}_replay" TIMEOUT 120)
     if(GFS_FUZZ)
         add_executable(${name} ${source})
         target_link_libraries(${name} PRIVATE gfs_flags ${ARG_DEPS} -fsanitize=fuzzer)

@@ -7,20 +7,10 @@ STORE_KEY=goosefs-test-key
 STORE_SECRET=goosefs-test-secret
 STORE_PID=
 
-# store_program: its path; 1 when it can't be built here.
+# store_program: its path.
 store_program() {
-    local dir=${XDG_CACHE_HOME:-$HOME/.cache}/goosefs/versitygw-$STORE_VERSION
-    if [ ! -x "$dir/versitygw" ]; then
-        command -v go >/dev/null || return 1
-        say "building versitygw $STORE_VERSION (once, to $dir)"
-        GOBIN=$dir.new GOTOOLCHAIN=auto CGO_ENABLED=0 \
-            timeout "${GFS_STORE_BUILD_SECONDS:-400}" go install -trimpath \
-            "github.com/versity/versitygw/cmd/versitygw@$STORE_VERSION" >&2 || return 1
-        mkdir -p "$dir"
-        mv "$dir.new/versitygw" "$dir/versitygw"
-        rmdir "$dir.new"
-    fi
-    echo "$dir/versitygw"
+    local dir
+    dir=$(installed "versitygw-$STORE_VERSION" default) && echo "$dir/versitygw"
 }
 
 # start_store PROGRAM ROOT [PORT]: every directory below ROOT is a bucket; sets STORE_URL and STORE_PID. Requests are

@@ -4,6 +4,8 @@
 JOBS=$(nproc)
 export JOBS
 
+. "${BASH_SOURCE[0]%/*}/tools.sh"
+
 say() {
     printf '==> %s\n' "$*" >&2
 }

@@ -5,21 +5,18 @@
 SDK_VERSION=0.2.2
 LANCE_VERSION=15.0.0
 OPENDAL_VERSION=0.59.5
-CLIENTS_DIR=${XDG_CACHE_HOME:-$HOME/.cache}/goosefs/clients-$SDK_VERSION-$LANCE_VERSION-$OPENDAL_VERSION
+SDK_PYTHON=sdk-$SDK_VERSION
+LANCE_PYTHON=sdk-$SDK_VERSION-lance-$LANCE_VERSION
+CLIENTS_DIR=$TOOLS/clients-$SDK_VERSION-$OPENDAL_VERSION
 
-# clients_python [PACKAGE]: a Python that has the package `goosefs`, and PACKAGE, too; 1 when they can't be had.
+# clients_python [lance]: a Python that has the package `goosefs`, and Lance if asked.
 clients_python() {
-    local dir=$CLIENTS_DIR/python package
-    command -v python3 >/dev/null || return 1
-    for package in "goosefs==$SDK_VERSION" "$@"; do
-        if [ ! -e "$dir/$package" ]; then
-            say "fetching $package (once, to $dir)"
-            mkdir -p "$CLIENTS_DIR"
-            { python3 -m venv "$dir" && timeout "${GFS_CLIENTS_FETCH_SECONDS:-300}" "$dir/bin/pip" install --quiet \
-                --disable-pip-version-check "$package" && touch "$dir/$package"; } >&2 || return 1
-        fi
-    done
-    echo "$dir/bin/python"
+    local dir
+    if [ "${1:-}" = lance ]; then
+        dir=$(installed "$LANCE_PYTHON" goosefs-clients) && echo "$dir/bin/python"
+    else
+        dir=$(installed "$SDK_PYTHON" sdk) && echo "$dir/bin/python"
+    fi
 }
 
 # crate_cargo DIR COMMAND...: both projects share what is built for them.
@@ -54,21 +51,10 @@ print(next(p["manifest_path"] for p in json.load(sys.stdin)["packages"] if p["na
     (cd "$new/sdk" && cargo fetch --quiet) && mv "$new" "$CLIENTS_DIR/crates"
 }
 
-# clients_crates: a directory with the crate's own project, `sdk`, whose tests and examples are built, and `docs`; 1 when
-# they can't be had. The first time takes some minutes.
-clients_crates() {
-    local dir=$CLIENTS_DIR/crates
-    if [ ! -e "$dir/complete" ]; then
-        command -v cargo >/dev/null && command -v python3 >/dev/null || return 1
-        say "building the tests of goosefs-sdk $SDK_VERSION (once, in $CLIENTS_DIR)"
-        mkdir -p "$CLIENTS_DIR"
-        {
-            { [ -d "$dir" ] || fetch_crates; } && sdk_cargo test --no-run --quiet --test '*' &&
-                sdk_cargo build --quiet --examples && crate_cargo "$dir/docs" build --offline --quiet &&
-                touch "$dir/complete"
-        } >&2 || return 1
-    fi
-    echo "$dir"
+# build_crates: in $CLIENTS_DIR/crates, the crate's own project, `sdk`, with tests and examples, and `docs`.
+build_crates() {
+    fetch_crates && sdk_cargo test --no-run --quiet --test '*' && sdk_cargo build --quiet --examples &&
+        crate_cargo "$CLIENTS_DIR/crates/docs" build --offline --quiet
 }
 
 # sdk_cargo COMMAND [ARGUMENT...]: in the crate's own project.

@@ -1,5 +1,5 @@
 # Programs that tests need and Debian does not have, installed once below ~/.cache/goosefs.
-# Sourced after common.sh, not run. script/setup calls the install_* functions; tests only use the paths.
+# Sourced by common.sh, not run. script/setup calls the install_* functions; tests only use the paths.
 # shellcheck shell=bash
 
 TOOLS=${XDG_CACHE_HOME:-$HOME/.cache}/goosefs
@@ -40,4 +40,15 @@ install_pip() {
 installed() {
     [ -e "$TOOLS/$1/.complete" ] || fail "$1 is not installed: run script/setup --for $2"
     echo "$TOOLS/$1"
+}
+
+# Versions of the tools that have no file of their own in this directory.
+# shellcheck disable=SC2034
+{
+    CSI_SANITY_VERSION=v5.5.0
+    HELM_VERSION=3.19
+    HELM_TOOL=helm-$HELM_VERSION
+    HUB_VERSION=0.36.0
+    HUB_PYTHON=huggingface-hub-$HUB_VERSION
+    SPDX_TOOLS=0.8.5
 }

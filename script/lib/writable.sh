@@ -48,13 +48,8 @@ kill_some() {
     done
 }
 
-# fsx_program: its path; 1 when it can't be built here.
+# fsx_program: its path.
 fsx_program() {
-    local dir=${XDG_CACHE_HOME:-$HOME/.cache}/goosefs/fsx-$FSX_VERSION
-    if [ ! -x "$dir/bin/fsx" ]; then
-        command -v cargo >/dev/null || return 1
-        say "building fsx $FSX_VERSION (once, to $dir)"
-        timeout 400 cargo install --quiet --locked --root "$dir" --version "$FSX_VERSION" fsx >&2 || return 1
-    fi
-    echo "$dir/bin/fsx"
+    local dir
+    dir=$(installed "fsx-$FSX_VERSION" fsx) && echo "$dir/bin/fsx"
 }

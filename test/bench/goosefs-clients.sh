@@ -27,7 +27,8 @@ client() {
 
 main() {
     local round
-    PYTHON=$(clients_python) || fail "the Python package goosefs can't be had"
+    script/setup --for sdk
+    PYTHON=$(clients_python)
     build release programs
     STATE=$(mktemp -d "/dev/shm/goosefs-clients-XXXXXX")
     chmod 711 "$STATE"

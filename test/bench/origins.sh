@@ -207,7 +207,8 @@ bench_million() {
 main() {
     local program
     build release programs far keys
-    program=$(store_program) || fail "the S3 server versitygw can't be built here: it needs Go and its modules"
+    script/setup --for store
+    program=$(store_program)
     command -v rclone >/dev/null || quietly apt-get install -y --no-install-recommends rclone
     state_dir origins-bench
     STATE=$PWD/$STATE

@@ -173,7 +173,8 @@ bench_visible() {
 main() {
     local program part
     build release programs writes_load
-    program=$(store_program) || fail "the S3 server versitygw can't be built here: it needs Go and its modules"
+    script/setup --for store
+    program=$(store_program)
     state_dir writes-bench
     STATE=$PWD/$STATE
     chmod 711 "$STATE"

@@ -1,44 +1,22 @@
 #!/usr/bin/env bash
 # csi-sanity, Identity and Node services, against the plugin, with a stub controller for the cases that
-# want volumes created. Exit status 77 (skipped) where there is neither csi-sanity nor Go.
+# want volumes created. CSI_SANITY names another build of the program.
 #   usage: csi_sanity.sh BIN_DIR TEST_DIR
 set -euo pipefail
 
-VERSION=v5.5.0
+. "$(dirname "$0")/../../script/lib/common.sh"
+
 BIN=$(cd "$1" && pwd)
 TEST=$(cd "$2" && pwd)
 
-skip() {
-    echo "skipped: $*"
-    exit 77
-}
-
-# $CSI_SANITY, one in the PATH, or built from its module into a directory that stays for the next run.
-find_sanity() {
-    local cache=${XDG_CACHE_HOME:-$HOME/.cache}/goosefs-csi-sanity-$VERSION
-    if [ -n "${CSI_SANITY:-}" ]; then
-        echo "$CSI_SANITY"
-    elif command -v csi-sanity >/dev/null; then
-        command -v csi-sanity
-    elif [ -x "$cache/csi-sanity" ]; then
-        echo "$cache/csi-sanity"
-    elif command -v go >/dev/null; then
-        mkdir -p "$cache"
-        GOBIN=$cache timeout 900 go install "github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@$VERSION" >&2 || return 1
-        echo "$cache/csi-sanity"
-    else
-        return 1
-    fi
-}
-
 if [ "$(id -u)" != 0 ]; then
-    skip "mounting needs root"
+    echo "skipped: mounting needs root"
+    exit 77
 fi
 if [ -z "${IN_NAMESPACE:-}" ]; then
-    SANITY=$(find_sanity) || skip "csi-sanity is not here and cannot be built"
-    export SANITY
     IN_NAMESPACE=1 exec unshare --mount --propagation private "$0" "$BIN" "$TEST"
 fi
+SANITY=${CSI_SANITY:-$(installed "csi-sanity-$CSI_SANITY_VERSION" integration)/csi-sanity}
 
 DIR=$(mktemp -d /tmp/gfs-csi-sanity-XXXXXX)
 PIDS=()

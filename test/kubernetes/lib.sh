@@ -94,7 +94,6 @@ import_image() {
     quietly "$LAB" image "$WORK/image.tar"
 }
 
-# The lab itself failing says nothing about us: the caller says skipped.
 bring_up() {
     local n
     if "$LAB" status >/dev/null 2>&1 && [ -e "$WORK/up" ]; then

@@ -3,6 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . script/lib/common.sh
+. script/lib/results.sh
 . script/lib/mirror.sh
 . script/lib/bucket.sh
 . script/lib/goosefs_clients.sh
@@ -18,27 +19,34 @@ twice=$(sed -nE 's/^([a-z0-9_]+)\(\).*/\1/p' test/kubernetes/*.sh test/kubernete
     script/lib/mirror.sh script/lib/bucket.sh script/lib/goosefs_clients.sh | sort | uniq -d)
 [ -z "$twice" ] || { echo "run.sh: defined more than once:" $twice >&2; exit 2; }
 
-# In this order: readers of the first go on through the next ones, the walk-throughs begin empty.
-CASES=(document certificates policies faults reboot upgrade apiserver node lost objects scaling affinity toleration sharing root clients demand
-    tenants bucket claims writes sdk loads samples references webhook backup migrate)
+# A group runs on a cluster of its own, in this order: the readers of one case go on through the next ones.
+declare -A CASE_GROUPS=(
+    [first]="document certificates writes"
+    [faults]="policies faults reboot upgrade apiserver node lost objects"
+    [features]="scaling affinity toleration sharing root clients demand tenants bucket claims sdk loads samples references webhook backup"
+    [migrate]="migrate"
+)
+read -ra CASES <<<"${CASE_GROUPS[first]} ${CASE_GROUPS[faults]} ${CASE_GROUPS[features]} ${CASE_GROUPS[migrate]}"
 
-LIMIT=$((${GFS_KUBERNETES_MINUTES:-1440} * 60))
+# A case that is in no group would never run.
+forgotten=$(declare -F | sed -n 's/^declare -f case_//p' | grep -vxFf <(printf '%s\n' "${CASES[@]}") || true)
+[ -z "$forgotten" ] || fail "cases that are in no group: $forgotten"
 
 usage() {
     cat <<TEXT
-Usage: test/kubernetes/run.sh [--keep] [CASE...] | --down
+Usage: test/kubernetes/run.sh [--keep] [--group GROUP | CASE...] | --down
 Start a Kubernetes of three nodes, run the cases (default: all), print "N passed, N failed".
 
   --keep    leave the cluster and what runs in it for the next run.sh --keep
   --down    end a cluster that was kept
+Groups: ${!CASE_GROUPS[*]}
 Cases: ${CASES[*]}
-Environment: GFS_BIN                 directory of the programs to put into the image [build/release/bin, built]
-             GFS_KUBERNETES_MINUTES  no case begins later; what is left out is said [all the time]
+Environment: GFS_BIN  directory of the programs to put into the image [build/release/bin, built]
 TEXT
 }
 
 prepare() {
-    kubernetes_binaries || exit 0
+    kubernetes_binaries
     if [ -z "${GFS_BIN:-}" ]; then
         build release programs
         GFS_BIN=build/release/bin
@@ -46,24 +54,23 @@ prepare() {
 }
 
 run_case() {
+    local failed=$FAILED began=$SECONDS
     say "case $1"
     "case_$1" || { FAILED=$((FAILED + 1)); echo "FAILED  case $1 ended early"; }
-}
-
-# One that fails is run once more from nothing, and counts then: the processors are shared with others.
-run_or_repeat() {
-    local passed=$PASSED failed=$FAILED
-    run_case "$1"
-    [ $FAILED != $failed ] || return 0
-    PASSED=$passed FAILED=$failed
-    say "once more"
-    clean_slate || echo "something of the first time is left"
-    run_case "$1"
+    if [ $FAILED = "$failed" ]; then
+        record passed "kubernetes.$1" "$((SECONDS - began)) s"
+    else
+        record failed "kubernetes.$1" "$((FAILED - failed)) checks"
+    fi
 }
 
 main() {
     local name cases=() down=false
     KEEP=false
+    if [ "${1:-}" = --group ]; then
+        read -ra cases <<<"${CASE_GROUPS[${2:-none}]:?no such group}"
+        shift 2
+    fi
     for name in "$@"; do
         case $name in
         --keep) KEEP=true ;;
@@ -75,8 +82,8 @@ main() {
             ;;
         esac
     done
-    [ "$(id -u)" = 0 ] || { echo "skipped: a cluster on this machine needs root"; exit 0; }
-    unshare --mount --net --pid --fork true 2>/dev/null || { echo "skipped: no namespaces on this machine"; exit 0; }
+    [ "$(id -u)" = 0 ] || fail "a cluster on this machine needs root"
+    unshare --mount --net --pid --fork true || fail "a cluster on this machine needs namespaces"
 
     if $KEEP; then
         WORK=${TMPDIR:-/tmp}/goosefs-kubernetes
@@ -93,13 +100,9 @@ main() {
     prepare
     trap finish EXIT
     trap 'exit 130' INT TERM
-    bring_up || { echo "skipped: the cluster does not start on this machine"; exit 0; }
+    bring_up || fail "the cluster does not start"
     for name in "${cases[@]:-${CASES[@]}}"; do
-        if [ $SECONDS -gt $LIMIT ]; then
-            echo "skipped: case $name, $((LIMIT / 60)) minutes are over"
-            continue
-        fi
-        run_or_repeat "$name"
+        run_case "$name"
     done
     echo "$PASSED passed, $FAILED failed"
     [ $FAILED = 0 ]

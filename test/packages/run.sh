@@ -7,7 +7,6 @@ cd "$(dirname "$0")/../.."
 . script/lib/common.sh
 . script/lib/debian.sh
 
-SPDX_TOOLS=0.8.5
 
 finish() {
     local status=$?
@@ -26,13 +25,10 @@ installed() {
     say "installing $(basename "$package") on Debian $1"
     quietly in_debian "$root" apt-get update
     quietly in_debian "$root" apt-get install -y --no-install-recommends /root/goosefs.deb
-    if command -v systemd-analyze >/dev/null; then
-        # The bare system has none of systemd's own units.
-        ! systemd-analyze --root="$root" verify goosefs@hbase.service 2>&1 | grep -v 'sysinit.target not found' >&2 ||
-            fail "systemd does not like the unit"
-    else
-        say "skipped: the unit, since there is no systemd-analyze here"
-    fi
+    # The bare system has none of systemd's own units.
+    command -v systemd-analyze >/dev/null || fail "systemd-analyze is not installed: run script/setup --for packages"
+    ! systemd-analyze --root="$root" verify goosefs@hbase.service 2>&1 | grep -v 'sysinit.target not found' >&2 ||
+        fail "systemd does not like the unit"
     say "using it on Debian $1"
     quietly in_debian --offline "$root" /root/installed.sh "$RELEASE" /root/goosefs.deb
 }
@@ -96,11 +92,8 @@ for name in os.listdir(sys.argv[2]):
 for package in "glibc", "fuse3":
     assert ("goosefs", "STATIC_LINK", package) in links, package + " is linked statically"
 PYTHON
-    if python3 -m venv "$WORK/venv" && "$WORK/venv/bin/pip" install --quiet "spdx-tools==$SPDX_TOOLS"; then
-        "$WORK/venv/bin/pyspdxtools" --infile "$file"
-    else
-        say "skipped: the form of the bill, since spdx-tools can't be had"
-    fi >&2
+    tools=$(installed "spdx-tools-$SPDX_TOOLS" packages)
+    "$tools/bin/pyspdxtools" --infile "$file" >&2
 }
 
 expect() {
@@ -111,15 +104,9 @@ expect() {
 
 main() {
     local version
-    if [ "$(id -u)" != 0 ] || [ ! -c /dev/fuse ]; then
-        say "skipped: packages need root and /dev/fuse"
-        exit 77
-    fi
-    if [ -z "$(debian_archive)" ]; then
-        say "skipped: the apt sources have no archive of Debian"
-        exit 77
-    fi
-    script/setup mmdebstrap buildah
+    [ "$(id -u)" = 0 ] && [ -c /dev/fuse ] || fail "packages need root and /dev/fuse"
+    [ -n "$(debian_archive)" ] || fail "the apt sources have no archive of Debian"
+    script/setup --for packages
     WORK=$(mktemp -d /tmp/packages-XXXXXX)
     export TMPDIR=$WORK
     trap finish EXIT

@@ -1,10 +1,7 @@
 # A bucket of an S3 server: every byte compared, and an access key that is replaced under the data set.
 # shellcheck shell=bash
 
-if ! program=$(store_program); then
-    echo "skipped: the S3 server versitygw can't be built here: it needs Go and its modules"
-    exit 77
-fi
+program=$(store_program)
 
 # Where Secrets are, and what each holds.
 export GOOSEFS_SECRETS_DIR="$STATE/secrets"

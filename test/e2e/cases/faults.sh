@@ -6,11 +6,6 @@
 
 . script/lib/writable.sh
 
-if [ -z "${GFS_WRITES_SECONDS:-}" ]; then
-    echo "skipped: only script/test writes runs it, as long as it still finds something"
-    exit 77
-fi
-
 workers=(--workers "${GFS_WRITES_WORKERS:-1}")
 seed=${GFS_WRITES_SEED:-$RANDOM$RANDOM}
 read -ra kinds <<<"${GFS_WRITES_KILL:-fuse fuse keeper master worker masters origin}"
@@ -18,14 +13,10 @@ RANDOM=$seed
 BUCKET="$ORIGIN/bucket"
 mkdir -p "$STATE/native" "$BUCKET"
 
-if program=$(store_program); then
-    start_store "$program" "$ORIGIN"
-    start_writable "${workers[@]}" --option "fs.s3a.endpoint=$STORE_URL" --option "fs.s3a.access.key=$STORE_KEY" \
-        --option "fs.s3a.secret.key=$STORE_SECRET" s3://bucket
-else
-    echo "without a bucket: versitygw can't be built here"
-    start_writable "${workers[@]}" "file://$BUCKET"
-fi
+program=$(store_program)
+start_store "$program" "$ORIGIN"
+start_writable "${workers[@]}" --option "fs.s3a.endpoint=$STORE_URL" --option "fs.s3a.access.key=$STORE_KEY" \
+    --option "fs.s3a.secret.key=$STORE_SECRET" s3://bucket
 
 "$BIN/../test/writers" --seconds "${GFS_WRITES_SECONDS:-60}" --seed "$seed" "$STATE/first" "$STATE/second" \
     "$STATE/native" >"$STATE/writers.txt" 2>&1 &
@@ -36,7 +27,7 @@ while kill -0 "$writers" 2>/dev/null; do
     kind=${kinds[RANDOM % ${#kinds[@]}]}
     if [ "$kind" != origin ]; then
         kill_some "$kind"
-    elif [ -n "$STORE_PID" ]; then
+    else
         stop_store
         sleep "$((RANDOM % 4))"
         start_store "$program" "$ORIGIN" "${STORE_URL##*:}"

@@ -5,15 +5,7 @@
 
 . script/lib/writable.sh
 
-if [ -z "${GFS_FSX_SECONDS:-}" ]; then
-    echo "skipped: only script/test writes runs it, as long as it still finds something"
-    exit 77
-fi
-
-if ! program=$(fsx_program); then
-    echo "skipped: fsx can't be built here: it needs cargo and its crates"
-    exit 77
-fi
+program=$(fsx_program)
 seed=${GFS_FSX_SEED:-$RANDOM}
 seconds=${GFS_FSX_SECONDS:-20}
 mkdir -p "$ORIGIN"

@@ -5,16 +5,7 @@
 . script/lib/goosefs_clients.sh
 FULL=${GFS_CLIENTS_FULL:-0}
 
-# Some tests of the crate know one address, 127.0.0.1:9200: so this case has a network of its own, where nobody else has it.
-if [ -z "${GFS_CLIENTS_PYTHON:-}" ]; then
-    GFS_CLIENTS_PYTHON=$(clients_python $( ((FULL)) && echo "pylance==$LANCE_VERSION")) || {
-        echo "skipped: the Python package goosefs can't be had here"
-        exit 77
-    }
-    export GFS_CLIENTS_PYTHON
-    unshare --net bash -c 'ip link set lo up && exec "$@"' - test/e2e/run "$BIN" "$CASE"
-    exit
-fi
+GFS_CLIENTS_PYTHON=$(clients_python "$( ((FULL)) && echo lance)")
 
 MNT=$STATE/mnt
 TOKEN=$(head -c 16 /dev/urandom | od -An -tx1 | tr -d ' \n')

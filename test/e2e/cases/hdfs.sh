@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 . test/hdfs/hdfs.sh
-hdfs_programs || exit 77
+hdfs_programs
 stop_more() { stop_hdfs; }
 start_hdfs "$STATE/hdfs"
 

@@ -1,10 +1,7 @@
 # An upload reaches the bucket while its directory is being removed, after its worker has died: the directory goes all the same.
 # shellcheck shell=bash
 
-if ! program=$(store_program); then
-    echo "skipped: the S3 server versitygw can't be built here: it needs Go and its modules"
-    exit 77
-fi
+program=$(store_program)
 
 MNT="$STATE/mnt/hbase"
 BUCKET="$ORIGIN/data"

@@ -1,10 +1,7 @@
 # An upload reaches the bucket when its worker is dead and its file has got another name: nothing stays under the old one.
 # shellcheck shell=bash
 
-if ! program=$(store_program); then
-    echo "skipped: the S3 server versitygw can't be built here: it needs Go and its modules"
-    exit 77
-fi
+program=$(store_program)
 
 MNT="$STATE/mnt/hbase"
 BUCKET="$ORIGIN/data/hbase"

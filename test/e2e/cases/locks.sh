@@ -84,22 +84,18 @@ expect "a lock that is free at last" is_free first
 query() {
     sqlite3 -cmd '.timeout 60000' "$STATE/$1/counts.db" "$2"
 }
-if command -v sqlite3 >/dev/null; then
-    query first "create table t (n)"
-    writers=()
-    for name in first second; do
-        for _ in 1 2 3 4 5; do
-            query $name "begin immediate; insert into t select count(*) from t; commit" || exit 1
-        done &
-        writers+=($!)
-    done
-    for pid in "${writers[@]}"; do
-        expect "transactions of both mounts" wait "$pid"
-    done
-    for name in first second; do
-        expect "each of them once, in order ($name)" \
-            test "$(query $name "select count(*), max(n) from t; pragma integrity_check")" = $'10|9\nok'
-    done
-else
-    echo "without SQLite: it is not installed"
-fi
+query first "create table t (n)"
+writers=()
+for name in first second; do
+    for _ in 1 2 3 4 5; do
+        query $name "begin immediate; insert into t select count(*) from t; commit" || exit 1
+    done &
+    writers+=($!)
+done
+for pid in "${writers[@]}"; do
+    expect "transactions of both mounts" wait "$pid"
+done
+for name in first second; do
+    expect "each of them once, in order ($name)" \
+        test "$(query $name "select count(*), max(n) from t; pragma integrity_check")" = $'10|9\nok'
+done

@@ -1,7 +1,7 @@
 # A real Prometheus reads a data set: every name and label that alerts and dashboard ask for is there, nothing alarms, and a
 # master that hangs does.
 # shellcheck shell=bash
-command -v prometheus promtool >/dev/null || { echo "skipped: no prometheus; script/test metrics installs it"; exit 77; }
+command -v prometheus >/dev/null || fail "Prometheus is not installed: run script/setup --for metrics"
 
 MONITORING=$PWD/deploy/chart/fluid/monitoring
 FUSE_PORT=$(free_port)

@@ -1,12 +1,8 @@
-# What POSIX says of names, types, permissions and dates, by the crate pjdfstest as a whole. `script/test pjdfstest`
-# builds it; without it the case is skipped.
+# What POSIX says of names, types, permissions and dates, by the crate pjdfstest as a whole.
 # shellcheck shell=bash
 
 . script/lib/pjdfstest.sh
-program=$(pjdfstest_program) || {
-    echo "skipped: pjdfstest is not there, \`script/test pjdfstest\` builds it"
-    exit 77
-}
+program=$(pjdfstest_program)
 
 mkdir -p "$ORIGIN" "$STATE/mnt"
 chmod 755 "$ORIGIN" "$STATE/mnt"

@@ -52,33 +52,26 @@ expect "nothing to commit" test ! -s "$STATE/git.txt"
 query() {
     sqlite3 -cmd '.timeout 60000' "$MNT/$1.db" "$2"
 }
-if command -v sqlite3 >/dev/null; then
-    for journal in delete wal; do
-        query $journal "pragma journal_mode = $journal; create table t (n)" >/dev/null
-        writers=()
-        for _ in 1 2; do
-            for _ in 1 2 3 4 5; do
-                query $journal "begin immediate; insert into t select count(*) from t; commit" || exit 1
-            done &
-            writers+=($!)
-        done
-        for pid in "${writers[@]}"; do
-            expect "transactions of both writers ($journal)" wait "$pid"
-        done
-        expect "each of them once, in order ($journal)" \
-            test "$(query $journal "select count(*), max(n) from t; pragma integrity_check")" = $'10|9\nok'
+for journal in delete wal; do
+    query $journal "pragma journal_mode = $journal; create table t (n)" >/dev/null
+    writers=()
+    for _ in 1 2; do
+        for _ in 1 2 3 4 5; do
+            query $journal "begin immediate; insert into t select count(*) from t; commit" || exit 1
+        done &
+        writers+=($!)
     done
-else
-    echo "without SQLite: it is not installed"
-fi
+    for pid in "${writers[@]}"; do
+        expect "transactions of both writers ($journal)" wait "$pid"
+    done
+    expect "each of them once, in order ($journal)" \
+        test "$(query $journal "select count(*), max(n) from t; pragma integrity_check")" = $'10|9\nok'
+done
 
 # ---- Hugging Face: links, locks that are asked for again and again, files that get their name last --------
 
-if python3 -c 'import huggingface_hub' 2>/dev/null; then
-    expect "a model from a hub through its cache" \
-        env HF_HOME="$MNT/hf" HF_HUB_DISABLE_XET=1 HF_HUB_DISABLE_PROGRESS_BARS=1 python3 test/e2e/hub.py
-else
-    echo "without a hub cache: huggingface_hub is not installed"
-fi
+hub=$(installed "$HUB_PYTHON" e2e-more)
+expect "a model from a hub through its cache" \
+    env HF_HOME="$MNT/hf" HF_HUB_DISABLE_XET=1 HF_HUB_DISABLE_PROGRESS_BARS=1 "$hub/bin/python" test/e2e/hub.py
 
 goosefs down --volumes >/dev/null

@@ -2,7 +2,6 @@
 # origin is throttled.
 # shellcheck shell=bash
 . script/lib/browser.sh
-have_browser || { echo "skipped: no Chromium or playwright-core; script/test web installs them"; exit 77; }
 
 NAME='<img src=x onerror=alert(1)>'
 mkdir -p "$ORIGIN/data/$NAME" "$STATE/pictures"

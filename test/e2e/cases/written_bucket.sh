@@ -1,10 +1,7 @@
 # What is written through a mount reaches a bucket of an S3 server, byte for byte, and nobody else's changes get lost.
 # shellcheck shell=bash
 
-if ! program=$(store_program); then
-    echo "skipped: the S3 server versitygw can't be built here: it needs Go and its modules"
-    exit 77
-fi
+program=$(store_program)
 
 MNT="$STATE/mnt/hbase"
 BUCKET="$ORIGIN/data/hbase"

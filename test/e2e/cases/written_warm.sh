@@ -2,10 +2,7 @@
 # of which readers ask others than writers.
 # shellcheck shell=bash
 
-if ! program=$(store_program); then
-    echo "skipped: the S3 server versitygw can't be built here: it needs Go and its modules"
-    exit 77
-fi
+program=$(store_program)
 . script/lib/writable.sh
 
 MIB=${GFS_WARM_MIB:-48} # 1024, and GFS_WARM_SECONDS=130, measure what a job pays that resumes from a checkpoint

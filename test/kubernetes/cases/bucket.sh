@@ -76,7 +76,7 @@ worker_says() {
 case_bucket() {
     local url=s3://apache/hbase/stable/ pods
     clean_slate
-    start_buckets || { echo "skipped: the S3 server versitygw can't be built here"; return 0; }
+    start_buckets || return 1
     k delete secret bucket --ignore-not-found >/dev/null
     bucket_dataset "$url" fs.s3a.acces.key >/dev/null
     runtime hbase 1 SSD /mnt/disk1 16Mi >/dev/null # less than there is: reading again asks the bucket again

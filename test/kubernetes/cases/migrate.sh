@@ -2,12 +2,7 @@
 # shellcheck shell=bash
 
 fluid_programs() {
-    local left=$((LIMIT - SECONDS > 1 ? LIMIT - SECONDS : 1))
-    FLUID_DIR=${XDG_CACHE_HOME:-$HOME/.cache}/goosefs/fluid-v1.0.8
-    if ! { install_go && timeout $((left < BUILD_SECONDS ? left : BUILD_SECONDS)) test/kubernetes/fluid/image --programs "$FLUID_DIR"; }; then
-        echo "skipped: Fluid 1.0.8 can't be built from its Go module in the time that is left, or Helm is not there"
-        return 1
-    fi
+    FLUID_DIR=$(installed "$FLUID_TOOL" kubernetes-migrate)
 }
 
 helm() {
@@ -104,7 +99,7 @@ restart_reader() {
 
 case_migrate() {
     local claim
-    fluid_programs || return 0
+    fluid_programs || return 1
     ! k get deployment -n fluid-system goosefsruntime-controller >/dev/null 2>&1 || clean_slate
     helm uninstall fluid --namespace default --ignore-not-found >"$WORK/clean.log" 2>&1 # a former try
     no_goosefs >>"$WORK/clean.log" 2>&1

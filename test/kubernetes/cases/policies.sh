@@ -70,7 +70,7 @@ create_all() {
 
 case_policies() {
     local n
-    policy_enforcer || return 0
+    policy_enforcer || return 1
     clean_slate
     start_enforcers
     check "a data set becomes ready" create_all

@@ -86,7 +86,7 @@ case_samples() {
     mkdir -p "$WORK/www/apache/spark/spark-3.0.1"
     noise 13 $((2 << 20)) >"$WORK/www/apache/spark/spark-3.0.1/pyspark-3.0.1.tar.gz"
     cp -al "$WORK/www/apache" "$WORK/www/apache-1250000000" 2>/dev/null || true # COS adds the account's id
-    start_buckets || { echo "skipped: the S3 server versitygw can't be built here"; return 0; }
+    start_buckets || return 1
     k create secret generic mysecret --from-literal="fs.cosn.userinfo.secretId=$STORE_KEY" \
         --from-literal="fs.cosn.userinfo.secretKey=$STORE_SECRET" >/dev/null 2>&1 || true
     for name in $(samples Dataset); do

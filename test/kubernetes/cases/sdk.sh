@@ -53,8 +53,8 @@ python_is_refused() {
 
 case_sdk() {
     clean_slate
-    start_buckets || { echo "skipped: the S3 server versitygw can't be built here"; return 0; }
-    PYTHON=$(clients_python) || { echo "skipped: the Python package goosefs can't be had"; return 0; }
+    start_buckets || return 1
+    PYTHON=$(clients_python) || return 1
     rm -rf "$WORK/www/${WRITES[0]}"
     mkdir -p "$WORK/www/${WRITES[0]}"
     new_key writer >/dev/null

@@ -206,7 +206,7 @@ said() {
 
 case_writes() {
     clean_slate
-    start_buckets || { echo "skipped: the S3 server versitygw can't be built here"; return 0; }
+    start_buckets || return 1
     rm -rf "$WORK/www/${WRITES[0]}"
     mkdir -p "$WORK/www/${WRITES[0]}/models"
     echo old >"$WORK/www/${WRITES[0]}/models/old"

@@ -1,0 +1,145 @@
+# What each suite of script/test needs beside the compiler and the libraries: `script/setup --for SUITE`
+# calls needs_SUITE. Tests fetch nothing themselves. Sourced by script/setup, not run.
+# shellcheck shell=bash
+
+. script/lib/browser.sh
+. script/lib/bucket.sh
+. script/lib/goosefs_clients.sh
+. script/lib/lint.sh
+. script/lib/pjdfstest.sh
+. script/lib/writable.sh
+. test/hdfs/hdfs.sh
+. test/kubernetes/binaries.sh
+
+# need_program PROGRAM PACKAGE...: a toolchain on PATH is used wherever it came from.
+need_program() {
+    command -v "$1" >/dev/null || install_packages "${@:2}"
+}
+
+# Debian 12's Go and Rust are too old for the tools; Go from 1.21 on fetches the toolchain that a module asks for.
+need_newer() {
+    command -v "$1" >/dev/null || install_newer "${@:2}"
+}
+
+# install_go_program NAME MODULE@VERSION: the program in $TOOLS/NAME.
+install_go_program() {
+    [ -e "$TOOLS/$1/.complete" ] || need_newer go golang-go
+    install_once "$1" env GOBIN="$TOOLS/$1" GOTOOLCHAIN=auto CGO_ENABLED=0 go install -trimpath "$2"
+}
+
+# install_crate CRATE VERSION: the program in $TOOLS/CRATE-VERSION/bin. Not optimised, which builds several
+# times faster; these tools spend their time in the kernel.
+install_crate() {
+    [ -e "$TOOLS/$1-$2/.complete" ] || need_newer cargo cargo
+    install_once "$1-$2" env CARGO_PROFILE_DEV_DEBUG=0 cargo install --quiet --locked --debug \
+        --root "$TOOLS/$1-$2" --version "$2" "$1"
+}
+
+# install_npm NAME PACKAGE@VERSION...: modules in $TOOLS/NAME/node_modules.
+install_npm() {
+    need_program npm nodejs npm
+    install_once "$1" npm install --silent --no-audit --no-fund --prefix "$TOOLS/$1" "${@:2}"
+}
+
+needs_store() {
+    install_go_program "versitygw-$STORE_VERSION" "github.com/versity/versitygw/cmd/versitygw@$STORE_VERSION"
+}
+
+need_hdfs() {
+    need_program java default-jre-headless
+    need_program mvn maven
+    STATE=$(mktemp -d) hdfs_programs
+}
+
+needs_sdk() {
+    install_pip "$SDK_PYTHON" "goosefs==$SDK_VERSION"
+}
+
+needs_default() {
+    install_packages apache2-bin sqlite3
+    needs_store
+}
+
+needs_lint() {
+    install_packages clang-format clang-tidy shellcheck
+    install_pip "$PYTHON_LINTERS" "ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION"
+    install_npm "eslint-$ESLINT_VERSION" "eslint@$ESLINT_VERSION" "@eslint/js@$ESLINT_VERSION" globals@16
+}
+
+needs_format() { install_packages clang-format; }
+needs_tidy() { install_packages clang-tidy; }
+needs_chart() { need_newer go golang-go; }
+needs_faults() { needs_store; }
+needs_fsx() { install_crate fsx "$FSX_VERSION"; }
+needs_writes() { needs_faults && needs_fsx; }
+needs_fuzz() { install_packages clang libclang-rt-dev; }
+needs_metrics() { install_packages prometheus; }
+
+needs_packages() {
+    install_packages mmdebstrap buildah systemd
+    install_pip "spdx-tools-$SPDX_TOOLS" "spdx-tools==$SPDX_TOOLS"
+}
+
+needs_integration() {
+    needs_default
+    install_go_program "csi-sanity-$CSI_SANITY_VERSION" \
+        "github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@$CSI_SANITY_VERSION"
+}
+
+needs_origins() {
+    needs_default
+    need_hdfs
+}
+
+needs_pjdfstest() {
+    install_packages libacl1-dev
+    install_crate pjdfstest "$PJDFSTEST_VERSION"
+}
+
+needs_web() {
+    install_packages chromium
+    install_npm "playwright-$PLAYWRIGHT_VERSION" "playwright-core@$PLAYWRIGHT_VERSION"
+}
+
+needs_e2e-more() {
+    needs_origins
+    needs_sdk
+    install_pip "$HUB_PYTHON" "huggingface_hub==$HUB_VERSION"
+}
+
+needs_goosefs-clients() {
+    install_pip "$LANCE_PYTHON" "goosefs==$SDK_VERSION" "pylance==$LANCE_VERSION"
+    need_newer cargo cargo
+    install_once "${CLIENTS_DIR##*/}" build_crates
+}
+
+# The cluster itself, and what the cases of every CI run need.
+needs_kubernetes-first() {
+    install_packages "${KUBE_PACKAGES[@]}"
+    if command -v micromamba >/dev/null; then
+        install_conda "kubernetes-v$KUBE_PACKAGED" "kubernetes-server=$KUBE_PACKAGED" "kubernetes-client=$KUBE_PACKAGED"
+    else
+        need_newer go golang-go
+        install_once "kubernetes-$(kube_version)" build_kubernetes
+    fi
+    install_conda "$HELM_TOOL" "kubernetes-helm=$HELM_VERSION"
+    needs_store
+}
+
+needs_kubernetes-faults() {
+    needs_kubernetes-first
+    install_packages ipset
+    install_go_program "kube-router-$KUBE_ROUTER" \
+        "github.com/cloudnativelabs/kube-router/v2/cmd/kube-router@$KUBE_ROUTER"
+}
+
+needs_kubernetes-features() {
+    needs_kubernetes-first
+    needs_sdk
+}
+
+needs_kubernetes-migrate() {
+    needs_kubernetes-first
+    need_newer go golang-go
+    install_once "$FLUID_TOOL" test/kubernetes/fluid/image --programs "$TOOLS/$FLUID_TOOL"
+}

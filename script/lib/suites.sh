@@ -1,0 +1,247 @@
+# The suites of script/test: suite_NAME runs one, and the comment above it is its line in --list.
+# Sourced, not run. Uses PRESET and GFS_RESULTS.
+# shellcheck shell=bash
+
+# The end-to-end cases of the default run: one for each main path through the product.
+DEFAULT_E2E=(up commands bucket written_bucket two_mounts kill_each killed_writer lost_worker restart unsaved)
+
+# End-to-end cases that are suites of their own, because they need a large tool or take minutes.
+SEPARATE_E2E=(faults fsx pjdfstest web_page metrics)
+
+# Test programs whose code runs on several threads.
+THREADED=(base_test rpc_test http_test kube_test raft_node_test ufs_test client_test worker_test master_test
+    master_lease_test master_lock_test fuse_test)
+
+# any_of WORD...: a regular expression that matches exactly these.
+any_of() {
+    local IFS='|'
+    echo "^($*)\$"
+}
+
+# labelled WORD...: the same for labels and test programs, which ctest knows as LABEL/PROGRAM.
+labelled() {
+    local IFS='|'
+    echo "(^|/)($*)(/|\$)"
+}
+
+long_cases() {
+    sed '/^#/d; /^$/d' test/long-cases.txt | paste -sd '|'
+}
+
+# run_ctest OPTION...: the chosen cases of $PRESET, each once. Most cases wait more than they compute.
+run_ctest() {
+    local junit=$PWD/build/$PRESET/junit.xml prefix='' status=0
+    [ "$PRESET" != tsan ] || prefix=tsan.
+    rm -f "$junit"
+    isolated ctest --test-dir "build/$PRESET" -j $((JOBS * 2)) --output-on-failure --no-tests=error \
+        --output-junit "$junit" --test-output-truncation head "$@" |
+        { grep --line-buffered -vE '^ +Start +[0-9]+: |Passed +[0-9]\.[0-9]+ sec$' || true; } || status=$?
+    python3 script/lib/report.py junit "$junit" "$prefix" >>"$GFS_RESULTS"
+    return $status
+}
+
+# run_e2e CASE [TARGET...]: one case, with its output; the targets are test programs that it needs.
+run_e2e() {
+    build "$PRESET" programs "${@:2}"
+    test/e2e/run "build/$PRESET/bin" "$1"
+}
+
+# clang-format
+suite_format() {
+    lint_format
+}
+
+# the sanitized programs and tests, and the release programs
+suite_build() {
+    build "$PRESET"
+    build release programs
+}
+
+# unit and simulator tests, and the corpora of the fuzzers
+suite_unit() {
+    build "$PRESET"
+    run_ctest -L "$(labelled unit sim)" -E "$(long_cases)"
+}
+
+# the end-to-end cases of the default run
+suite_smoke() {
+    build "$PRESET" programs
+    run_ctest -R "$(any_of "${DEFAULT_E2E[@]/#/e2e.}")"
+}
+
+# the README's main command
+suite_quickstart() {
+    build release programs
+    quietly isolated script/quickstart --check
+}
+
+# clang-tidy
+suite_tidy() {
+    build "$PRESET" gfs_generated
+    lint_tidy "build/$PRESET"
+}
+
+# clang-tidy, shellcheck, ruff, mypy and eslint
+suite_lint() {
+    local linter
+    record_command lint.tidy suite_tidy
+    for linter in shell ruff mypy eslint; do
+        record_command "lint.$linter" "lint_$linter"
+    done
+}
+
+# the cases of test/long-cases.txt
+suite_long() {
+    build "$PRESET"
+    run_ctest -R "$(long_cases)"
+}
+
+# tests that start real processes: Raft, the keeper, the node plugin, csi-sanity, web servers
+suite_integration() {
+    build "$PRESET"
+    # e2e.writes starts the servers of ufs_writes_test, and runs it.
+    run_ctest -LE "$(labelled unit sim e2e ufs_writes_test)" -E "$(long_cases)"
+}
+
+# the end-to-end cases that are not in the default run or in a suite of their own
+suite_e2e-more() {
+    build "$PRESET"
+    run_ctest -L '^e2e$' -E "$(any_of "${DEFAULT_E2E[@]/#/e2e.}" "${SEPARATE_E2E[@]/#/e2e.}")"
+}
+
+# the threaded unit suites under ThreadSanitizer
+suite_tsan() {
+    local PRESET=tsan
+    build tsan "${THREADED[@]}"
+    run_ctest -L "$(labelled "${THREADED[@]}")" -E "$(long_cases)"
+}
+
+# verifying writers on two mounts while everything is killed, for GFS_WRITES_SECONDS [90]
+suite_faults() {
+    GFS_WRITES_SECONDS=${GFS_WRITES_SECONDS:-90} run_e2e faults writers
+}
+
+# fsx on two mounts while their clients are killed, for GFS_FSX_SECONDS [45]
+suite_fsx() {
+    GFS_FSX_SECONDS=${GFS_FSX_SECONDS:-45} run_e2e fsx
+}
+
+# libFuzzer on each parser of outside bytes, for GFS_FUZZ_SECONDS [15] each
+suite_fuzz() {
+    local fuzzers name
+    configure fuzz
+    mapfile -t fuzzers < <(sed -n 's/_replay fuzz$//p' build/fuzz/suites)
+    build fuzz "${fuzzers[@]}"
+    for name in "${fuzzers[@]}"; do
+        mkdir -p "build/fuzz/found/$name"
+        record_command "libfuzzer.$name" isolated "build/fuzz/fuzz/$name" -max_total_time="${GFS_FUZZ_SECONDS:-15}" \
+            -timeout=20 -artifact_prefix="build/fuzz/found/$name-" -close_fd_mask=3 -verbosity=0 \
+            "build/fuzz/found/$name" "test/fuzz/corpus/$name"
+    done
+}
+
+# what a release is made of, from the programs of this machine
+suite_release() {
+    build release programs
+    quietly script/release --dry-run --bin build/release/bin --output build/dist 999.0.0
+}
+
+# the chart by Go's templates, which Helm uses, against deploy/manifests
+suite_chart() {
+    test/deploy/check.sh --render
+}
+
+# a release, installed and used in bare Debian 12 and 13, and the Dockerfile
+suite_packages() {
+    test/packages/run.sh
+}
+
+# as many kills as a mount has to survive, and a million entries
+suite_survival() {
+    build "$PRESET"
+    GFS_SURVIVAL_FULL=1 run_ctest -L "$(labelled survival)"
+    GFS_SURVIVAL_FULL=1 run_ctest -R '^e2e\.kill_each$'
+}
+
+# files that change under verifying readers, kills and a small cache, for GFS_SOAK_SECONDS [300]
+suite_soak() {
+    GFS_SOAK_SECONDS=${GFS_SOAK_SECONDS:-300} run_e2e soak soak
+}
+
+# bad input to everything that listens, for GFS_HOSTILE_SECONDS [60]
+suite_hostile() {
+    GFS_HOSTILE_SECONDS=${GFS_HOSTILE_SECONDS:-60} run_e2e hostile hostile
+}
+
+# the drivers against web servers, an S3 server and HDFS
+suite_origins() {
+    build "$PRESET" programs ufs_test ufs_servers_test
+    run_ctest -L "$(labelled ufs_test ufs_servers_test)"
+    run_ctest -R "$(any_of e2e.{bucket,hdfs,mounts,origin_trouble})"
+}
+
+# what POSIX says of names, by the crate pjdfstest
+suite_pjdfstest() {
+    run_e2e pjdfstest
+}
+
+# GooseFS's own clients: their tests, Lance, and the examples of the manual
+suite_goosefs-clients() {
+    GFS_CLIENTS_FULL=1 run_e2e goosefs_clients far
+}
+
+# the masters' page in Chromium
+suite_web() {
+    run_e2e web_page
+}
+
+# alerts and dashboard with a real Prometheus
+suite_metrics() {
+    quietly promtool check rules deploy/chart/fluid/monitoring/rules.yaml
+    quietly promtool test rules test/deploy/alerts.yaml
+    run_e2e metrics
+}
+
+# three real nodes: a data set from start to end, certificates, checkpoints under kills
+suite_kubernetes-first() {
+    test/kubernetes/run.sh --group first
+}
+
+# three real nodes: network policies, lost pods, nodes and API server
+suite_kubernetes-faults() {
+    test/kubernetes/run.sh --group faults
+}
+
+# three real nodes: scheduling, tenants, origins, loads, the webhook, backups
+suite_kubernetes-features() {
+    test/kubernetes/run.sh --group features
+}
+
+# three real nodes: taking over from Fluid 1.0.8
+suite_kubernetes-migrate() {
+    test/kubernetes/run.sh --group migrate
+}
+
+# run_directory NAME: a suite that is a directory of test/, with the release programs.
+run_directory() {
+    local helpers
+    configure release
+    mapfile -t helpers < <(awk -v name="$1" '$2 == name {print $1}' build/release/suites)
+    build release programs "${helpers[@]}"
+    "test/$1/run" build/release/bin
+}
+
+# old and new programs side by side under readers and writers
+suite_upgrade() {
+    run_directory upgrade
+}
+
+# the quickstart of release 119fcce4 with today's programs
+suite_surface() {
+    run_directory surface
+}
+
+# the same operations against each real store and each profile of the strict mock
+suite_stores() {
+    run_directory stores
+}
