@@ -113,9 +113,15 @@ needs_goosefs-clients() {
     install_once "${CLIENTS_DIR##*/}" build_crates
 }
 
+# Unpacked and not installed, because Debian's package starts a registry on the machine.
+unpack_registry() {
+    mkdir -p "$1" && (cd "$1" && apt-get download docker-registry && dpkg-deb --extract docker-registry_*.deb .)
+}
+
 # The cluster itself, and what the cases of every CI run need.
 needs_kubernetes-first() {
-    install_packages "${KUBE_PACKAGES[@]}"
+    install_packages "${KUBE_PACKAGES[@]}" skopeo
+    install_once docker-registry unpack_registry "$TOOLS/docker-registry"
     if command -v micromamba >/dev/null; then
         install_conda "kubernetes-v$KUBE_PACKAGED" "kubernetes-server=$KUBE_PACKAGED" "kubernetes-client=$KUBE_PACKAGED"
     else
