@@ -53,11 +53,12 @@ const struct gfsi_ufs_prop gfsi_ufs_props[] = {
     /* ---- object stores ---- */
     {"s3",
      "goosefs.underfs.s3.access.key aws.accessKeyId s3a.accessKeyId fs.s3a.access.key "
-     "fs.cos.access.key fs.cosn.userinfo.secretId fs.oss.accessKeyId",
-     GFSI_PROP_SECRET, .help = "id of the access key; without one, requests are not signed"},
+     "fs.cos.accessKeyId fs.cos.access.key fs.cosn.userinfo.secretId fs.oss.accessKeyId",
+     GFSI_PROP_SECRET,
+     .help = "id of the access key; without a key and a provider, requests are not signed"},
     {"s3",
      "goosefs.underfs.s3.secret.key aws.secretKey s3a.secretKey fs.s3a.secret.key "
-     "fs.cos.secret.key fs.cosn.userinfo.secretKey fs.oss.accessKeySecret",
+     "fs.cos.accessKeySecret fs.cos.secret.key fs.cosn.userinfo.secretKey fs.oss.accessKeySecret",
      GFSI_PROP_SECRET, .help = "secret of the access key"},
     {"s3",
      "goosefs.underfs.s3.session.token aws.sessionToken s3a.sessionToken fs.s3a.session.token "
@@ -65,14 +66,30 @@ const struct gfsi_ufs_prop gfsi_ufs_props[] = {
      GFSI_PROP_SECRET, .help = "token that belongs to a temporary access key"},
     {"s3",
      "goosefs.underfs.s3.credentials.provider fs.s3a.aws.credentials.provider "
-     "fs.cosn.credentials.provider",
+     "fs.cosn.credentials.provider fs.oss.credentials.provider",
      GFSI_PROP_TEXT,
-     .help = "where keys come from without an access key; a name with WebIdentity in it: the pod's "
-             "service account at AWS; with Instance: the role of the machine at AWS or Tencent "
-             "Cloud; others have no effect"},
+     .help = "where keys come from without an access key, comma-separated: Default, Environment, "
+             "WebIdentity, Profile, Container, InstanceProfile, CVMInstance, AssumedRole, "
+             "Anonymous, or Hadoop's class names for these"},
+    {"s3", "fs.s3a.assumed.role.arn", GFSI_PROP_TEXT,
+     .help = "the role that the provider AssumedRole assumes"},
+    {"s3", "fs.s3a.assumed.role.credentials.provider", GFSI_PROP_TEXT, "Simple,Environment",
+     .help = "providers of the keys that assume the role, if the mount has no access key"},
+    {"s3", "fs.s3a.assumed.role.session.name", GFSI_PROP_TEXT, "goosefs",
+     .help = "name of the role's session"},
+    {"s3", "fs.s3a.assumed.role.session.duration", GFSI_PROP_TEXT,
+     .help = "lifetime of the role's keys, from 15m to 12h; default: as STS has it"},
+    {"s3", "fs.s3a.assumed.role.external.id", GFSI_PROP_SECRET,
+     .help = "external id that the role's trust policy requires"},
+    {"s3", "fs.s3a.assumed.role.policy", GFSI_PROP_TEXT,
+     .help = "policy in JSON that narrows the session's permissions"},
+    {"s3", "fs.s3a.assumed.role.sts.endpoint", GFSI_PROP_TEXT,
+     .help = "host of STS, with port and scheme if needed; default: that of AWS, by region"},
+    {"s3", "fs.s3a.assumed.role.sts.endpoint.region", GFSI_PROP_TEXT,
+     .help = "region of STS; default: the endpoint's, AWS_REGION, or the bucket's"},
     {"s3",
-     "goosefs.underfs.s3.endpoint fs.s3a.endpoint fs.cosn.userinfo.endpoint_suffix "
-     "fs.cosn.bucket.endpoint_suffix fs.oss.endpoint",
+     "goosefs.underfs.s3.endpoint fs.s3a.endpoint fs.cos.endpoint "
+     "fs.cosn.userinfo.endpoint_suffix fs.cosn.bucket.endpoint_suffix fs.oss.endpoint",
      GFSI_PROP_TEXT,
      .help = "host, with port and scheme if needed; default: that of the cloud, by region"},
     {"s3",
@@ -148,7 +165,7 @@ const struct gfsi_ufs_prop gfsi_ufs_props[] = {
      .kind = GFSI_PROP_UNUSED},
     {"s3",
      "fs.oss.impl fs.oss.acl.* fs.oss.assumed.* fs.oss.attempts.* fs.oss.block.* fs.oss.buffer.* "
-     "fs.oss.connection.* fs.oss.credentials.provider fs.oss.fast.* fs.oss.max.* "
+     "fs.oss.connection.* fs.oss.fast.* fs.oss.max.* "
      "fs.oss.multipart.* fs.oss.paging.* fs.oss.server-side-* fs.oss.upload.* fs.oss.user.*",
      .kind = GFSI_PROP_UNUSED},
     {"s3",

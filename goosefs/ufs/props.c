@@ -103,8 +103,20 @@ static size_t place_of(const struct gfsi_ufs_prop *row, const char *key)
 
 /* ---- names that no row has ------------------------------------------------------------------ */
 
+/* Whether a name of the table has an effect on mounts of one of the blank-separated `schemes`. */
+static bool counts_for(const char *name, const char *schemes)
+{
+    const char *own = family_of(name);
+    char first[16];
+
+    snprintf(first, sizeof(first), "%.*s", (int)strcspn(schemes, " "), schemes);
+    return schemes[0] == '\0' || own == NULL || own[0] == '\0' || has_word(own, first);
+}
+
+/* Suggests a name that counts for the same mounts as `key` would, never one of another cloud. */
 static int unknown(const char *key, struct gfs_err *err)
 {
+    const char *schemes = family_of(key);
     size_t best = SIZE_MAX;
     const char *nearest = "";
     size_t nearest_len = 0;
@@ -114,7 +126,8 @@ static int unknown(const char *key, struct gfs_err *err)
         size_t len = 0;
 
         for (const char *n = next_word(&names, &len); n != NULL; n = next_word(&names, &len)) {
-            size_t d = n[len - 1] == '*' ? SIZE_MAX : gfs_str_distance(key, n, len);
+            bool usable = n[len - 1] != '*' && counts_for(n, schemes);
+            size_t d = usable ? gfs_str_distance(key, n, len) : SIZE_MAX;
 
             if (d < best) {
                 best = d;

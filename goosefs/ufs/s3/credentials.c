@@ -1,9 +1,10 @@
 #include <string.h>
 
 #include "props.h"
-#include "s3/s3.h"
+#include "s3/identity_priv.h"
 
-int gfsi_s3_keys_read(const struct gfsi_s3 *s3, struct gfsi_s3_keys *out, struct gfs_err *err)
+int gfsi_s3_keys_of_props(const struct gfs_props *props, struct gfsi_s3_keys *out,
+                          struct gfs_err *err)
 {
     const struct {
         const char *name;
@@ -14,12 +15,8 @@ int gfsi_s3_keys_read(const struct gfsi_s3 *s3, struct gfsi_s3_keys *out, struct
         {"goosefs.underfs.s3.session.token", out->token},
     };
 
-    if (s3->identity != NULL) {
-        return gfsi_s3_identity_keys(s3->identity, out, err);
-    }
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-        int rc =
-            gfsi_ufs_secret_text(gfsi_ufs_prop_text(s3->props, parts[i].name), parts[i].text, err);
+        int rc = gfsi_ufs_secret_text(gfsi_ufs_prop_text(props, parts[i].name), parts[i].text, err);
 
         if (rc < 0) {
             return gfs_err_wrap(err, rc, "%s", parts[i].name);
@@ -35,15 +32,32 @@ int gfsi_s3_keys_read(const struct gfsi_s3 *s3, struct gfsi_s3_keys *out, struct
     return 0;
 }
 
+/* Without a time of expiry nothing is cached: a Secret may change at any time. */
+static int fetch_mount_keys(struct gfsi_s3_identity *identity, struct gfsi_s3_grant *out,
+                            struct gfs_err *err)
+{
+    return gfsi_s3_keys_of_props(identity->mount.props, &out->keys, err);
+}
+
+void gfsi_s3_mount_keys_init(struct gfsi_s3_identity *identity)
+{
+    identity->fetch = fetch_mount_keys;
+}
+
+int gfsi_s3_keys_read(const struct gfsi_s3 *s3, struct gfsi_s3_keys *out, struct gfs_err *err)
+{
+    return s3->identity != NULL ? gfsi_s3_identity_keys(s3->identity, out, err)
+                                : gfsi_s3_keys_of_props(s3->props, out, err);
+}
+
 int gfsi_s3_credentials_init(struct gfsi_s3 *s3, struct gfs_err *err)
 {
-    const char *provider = gfsi_ufs_prop_text(s3->props, "goosefs.underfs.s3.credentials.provider");
-    struct gfsi_s3_keys keys = {.id = ""};
-    int rc = gfsi_s3_keys_read(s3, &keys, err);
+    const struct gfsi_s3_identity_options options = {
+        .props = s3->props,
+        .place = &s3->place,
+        .limits = &s3->limits,
+        .proxy = s3->proxy[0] != '\0' ? s3->proxy : NULL,
+    };
 
-    if (rc == 0 && keys.id[0] == '\0') {
-        rc = gfsi_s3_identity_new(provider, &s3->place, &s3->limits, &s3->identity, err);
-    }
-    explicit_bzero(&keys, sizeof(keys));
-    return rc;
+    return gfsi_s3_identity_new(&options, &s3->identity, err);
 }

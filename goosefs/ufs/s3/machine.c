@@ -4,17 +4,12 @@
 #include <jansson.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/clock.h>
 #include <gfs/base/str.h>
 
 #include "s3/identity_priv.h"
-#include "s3/page.h"
 
-#define CONNECT_NS (2 * GFS_NS_PER_S) /* it is on the same machine, or drops what comes from pods */
-#define ANSWER_NS  (5 * GFS_NS_PER_S)
-#define TRIES      3
-#define TOKEN_MAX  1024
-#define ROLE_MAX   256
+#define TOKEN_MAX 1024
+#define ROLE_MAX  256
 
 /* A metadata service: first the name of the machine's role, then an object with its key. */
 struct gfsi_s3_machine {
@@ -115,27 +110,37 @@ static bool take(const json_t *answer, const char *name, char out[GFSI_SECRET_MA
     return text != NULL && text[0] != '\0' && gfs_str_copy(out, GFSI_SECRET_MAX + 1, text) == 0;
 }
 
-static int read_grant(const struct gfsi_s3_machine *cloud, const struct gfs_buf *text,
-                      struct gfsi_s3_grant *out, struct gfs_err *err)
+bool gfsi_s3_grant_of_json(const struct gfs_buf *text, const char *id, const char *secret,
+                           struct gfsi_s3_grant *out)
 {
-    json_t *answer = json_loadb(text->data, text->len, 0, NULL);
-    const char *expires = json_string_value(json_object_get(answer, "Expiration"));
-    struct gfsi_s3_grant grant = {
-        .expires_ms = expires != NULL ? gfsi_s3_time_ms(expires) : 0,
-    };
-    bool whole = take(answer, cloud->id, grant.keys.id) &&
-                 take(answer, cloud->secret, grant.keys.secret) &&
-                 take(answer, "Token", grant.keys.token) && grant.expires_ms != 0;
+    json_t *answer = json_loadb(gfs_buf_str(text), text->len, 0, NULL);
+    const json_t *expires = json_object_get(answer, "Expiration");
+    struct gfsi_s3_grant grant = {.expires_ms = GFSI_S3_NEVER_EXPIRES};
+
+    if (expires != NULL && !json_is_null(expires)) {
+        grant.expires_ms =
+            json_is_string(expires) ? gfsi_s3_identity_time_ms(json_string_value(expires)) : 0;
+    }
+
+    bool has_token = json_string_length(json_object_get(answer, "Token")) > 0;
+    bool whole = take(answer, id, grant.keys.id) && take(answer, secret, grant.keys.secret) &&
+                 (!has_token || take(answer, "Token", grant.keys.token)) && grant.expires_ms != 0;
 
     json_decref(answer);
     if (whole) {
         *out = grant;
     }
     explicit_bzero(&grant, sizeof(grant));
-    return whole ? 0
-                 : gfs_err_set(err, GFS_EPROTO,
-                               "the metadata service answers no access key for "
-                               "this machine's role");
+    return whole;
+}
+
+static int read_grant(const struct gfsi_s3_machine *cloud, const struct gfs_buf *text,
+                      struct gfsi_s3_grant *out, struct gfs_err *err)
+{
+    return gfsi_s3_grant_of_json(text, cloud->id, cloud->secret, out)
+               ? 0
+               : gfs_err_set(err, GFS_EPROTO,
+                             "the metadata service answers no access key for this machine's role");
 }
 
 static int fetch(struct gfsi_s3_identity *identity, struct gfsi_s3_grant *out, struct gfs_err *err)
@@ -158,8 +163,9 @@ static int fetch(struct gfsi_s3_identity *identity, struct gfsi_s3_grant *out, s
                             : rc;
 }
 
-int gfsi_s3_machine_init(struct gfsi_s3_identity *identity, const char *domain, struct gfs_err *err)
+int gfsi_s3_machine_init(struct gfsi_s3_identity *identity, struct gfs_err *err)
 {
+    const char *domain = gfsi_s3_place_domain(identity->mount.place);
     const struct gfsi_s3_machine *cloud = NULL;
 
     for (size_t i = 0; i < sizeof(machines) / sizeof(machines[0]); i++) {
@@ -172,13 +178,15 @@ int gfsi_s3_machine_init(struct gfsi_s3_identity *identity, const char *domain, 
                            domain);
     }
 
-    const char *endpoint = gfsi_s3_setting(cloud->endpoint);
+    if (cloud == &machines[0] && gfsi_aws_flag("AWS_EC2_METADATA_DISABLED")) {
+        return gfs_err_set(err, GFS_EINVAL,
+                           "the machine's role can't be used: AWS_EC2_METADATA_DISABLED is true");
+    }
+
+    const char *endpoint = gfsi_aws_variable(cloud->endpoint);
 
     identity->fetch = fetch;
     identity->cloud = cloud;
-    identity->machine = true;
-    identity->limits.connect_timeout_ns = CONNECT_NS;
-    identity->limits.metadata_timeout_ns = ANSWER_NS;
-    identity->limits.tries = TRIES;
-    return gfsi_http_base_parse(endpoint[0] != '\0' ? endpoint : cloud->url, &identity->base, err);
+    return gfsi_s3_identity_connect_local(identity, endpoint[0] != '\0' ? endpoint : cloud->url,
+                                          err);
 }

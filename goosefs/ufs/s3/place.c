@@ -10,6 +10,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
 
+#include "aws/endpoint.h"
 #include "http/url.h"
 #include "props.h"
 
@@ -70,8 +71,12 @@ static const struct gfsi_s3_cloud *cloud_of_host(const char *host)
  * guess costs one request: the store answers with the right one. */
 static void region_of_host(const char *host, char out[GFSI_S3_REGION_MAX])
 {
-    const char *marks[] = {"oss-", "cos.", "s3."};
+    const char *marks[] = {"oss-", "cos."};
 
+    if (cloud_of_host(host) == &clouds[0]) {
+        gfsi_aws_region_of_host(host, out, GFSI_S3_REGION_MAX);
+        return;
+    }
     for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
         const char *at = strstr(host, marks[i]);
         size_t len = at != NULL ? strcspn(at + strlen(marks[i]), ".") : 0;
@@ -256,4 +261,21 @@ const char *gfsi_s3_place_domain(const struct gfsi_s3_place *place)
     const struct gfsi_s3_cloud *cloud = cloud_of_host(place->host);
 
     return cloud != NULL ? cloud->domain : place->cloud->domain;
+}
+
+bool gfsi_s3_is_aws_uri(const char *uri)
+{
+    const char *sep = strstr(uri, "://");
+
+    return sep != NULL && cloud_of(uri, (size_t)(sep - uri)) == &clouds[0];
+}
+
+bool gfsi_s3_place_names_region(const struct gfsi_s3_place *place)
+{
+    char region[GFSI_S3_REGION_MAX] = "";
+
+    if (cloud_of_host(place->host) != NULL) {
+        region_of_host(place->host, region);
+    }
+    return region[0] != '\0';
 }

@@ -32,4 +32,10 @@ int gfsi_s3_place_url(const struct gfsi_s3_place *place, const char *region, cha
 /* The domain of the cloud whose keys the bucket takes: "amazonaws.com". */
 const char *gfsi_s3_place_domain(const struct gfsi_s3_place *place);
 
+/* Whether the scheme is s3, s3a or s3n. Only such mounts get what is configured for AWS's tools. */
+bool gfsi_s3_is_aws_uri(const char *uri);
+
+/* Whether the endpoint is a cloud's host with the region in its name. */
+bool gfsi_s3_place_names_region(const struct gfsi_s3_place *place);
+
 #endif

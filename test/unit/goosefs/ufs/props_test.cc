@@ -89,6 +89,34 @@ TEST(UfsProps, ATypingErrorIsNamedWithWhatWasMeant)
               Check("web", "http", {{"goosefs.underfs.web.password2", "a"}}, ""));
 }
 
+TEST(UfsProps, TheNamesOfTencentsSamplesCountForCos)
+{
+    const Props given = {{"fs.cos.accessKeyId", "i"},
+                         {"fs.cos.accessKeySecret", "s"},
+                         {"fs.cos.endpoint", "cos.ap-beijing.myqcloud.com"}};
+
+    EXPECT_EQ("i", Check("s3", "cos", given, "goosefs.underfs.s3.access.key"));
+    EXPECT_EQ("s", Check("s3", "cosn", given, "goosefs.underfs.s3.secret.key"));
+    EXPECT_EQ("cos.ap-beijing.myqcloud.com",
+              Check("s3", "cos", given, "goosefs.underfs.s3.endpoint"));
+    EXPECT_EQ("", Check("s3", "oss", given, "goosefs.underfs.s3.access.key"));
+}
+
+TEST(UfsProps, AHintNeverNamesAPropertyOfAnotherCloud)
+{
+    // Each is nearest to a name of another cloud.
+    const std::pair<std::string, std::string> typos[] = {{"fs.cos.securityToken", "fs.cos"},
+                                                         {"fs.cos.proxy.host", "fs.cos"},
+                                                         {"fs.oss.secret.key", "fs.oss."},
+                                                         {"fs.s3a.accessKeySecret", "fs.s3a."}};
+
+    for (const auto &[typo, family] : typos) {
+        std::string text = Check("s3", "cos", {{typo, "a"}}, "");
+
+        EXPECT_NE(std::string::npos, text.find("did you mean " + family)) << text;
+    }
+}
+
 TEST(UfsProps, WhatDataSetsOfHadoopCarryAlongIsAccepted)
 {
     EXPECT_EQ("ap-x", Check("s3", "cosn",

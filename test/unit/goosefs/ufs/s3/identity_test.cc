@@ -47,6 +47,7 @@ class MachineIdentity : public testing::Test
     void TearDown() override
     {
         gfsi_s3_identity_free(identity_);
+        gfs_props_free(props_);
         for (const char *name : {"AWS_EC2_METADATA_SERVICE_ENDPOINT",
                                  "TENCENTCLOUD_METADATA_SERVICE_ENDPOINT", "http_proxy"}) {
             unsetenv(name);
@@ -62,19 +63,16 @@ class MachineIdentity : public testing::Test
 
     int Open(const char *uri, const char *provider = INSTANCE)
     {
-        gfs_props *props = gfs_props_new();
-        gfs_ufs_limits limits;
-        gfsi_s3_place place = {};
+        const gfsi_s3_identity_options options = {props_, &place_, &limits_, nullptr};
 
-        gfs_ufs_limits_init(&limits);
-        gfs_props_set(props, "goosefs.underfs.s3.region", "eu-west-1");
         identity_ = gfsi_s3_identity_free(identity_);
+        gfs_ufs_limits_init(&limits_);
+        gfs_props_set(props_, "goosefs.underfs.s3.region", "eu-west-1");
+        gfs_props_set(props_, "goosefs.underfs.s3.credentials.provider", provider);
 
-        int rc = gfsi_s3_place_init(uri, props, &place, &err_);
+        int rc = gfsi_s3_place_init(uri, props_, &place_, &err_);
 
-        rc = rc < 0 ? rc : gfsi_s3_identity_new(provider, &place, &limits, &identity_, &err_);
-        gfs_props_free(props);
-        return rc;
+        return rc < 0 ? rc : gfsi_s3_identity_new(&options, &identity_, &err_);
     }
 
     // The id of the key, or the error.
@@ -101,6 +99,9 @@ class MachineIdentity : public testing::Test
     std::map<std::string, std::string> pages_;
     std::vector<FakeRequest> seen_;
     FakeServer server_{[this](const FakeRequest &request) { return Answer(request); }};
+    gfs_props *props_ = gfs_props_new();
+    gfs_ufs_limits limits_ = {};
+    gfsi_s3_place place_ = {};
     gfsi_s3_identity *identity_ = nullptr;
     gfs_err err_ = GFS_ERR_INIT;
     int rc_ = 0;

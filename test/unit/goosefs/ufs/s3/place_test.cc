@@ -88,6 +88,18 @@ TEST(S3Place, EndpointsMayBeHostsOrUrls)
     }
 }
 
+TEST(S3Place, EveryKindOfAwsEndpointTellsItsRegion)
+{
+    for (std::string host : {"s3.dualstack.eu-west-1", "s3-fips.dualstack.eu-west-1",
+                             "s3-eu-west-1", "bucket.vpce-1a-2b.s3.eu-west-1.vpce"}) {
+        host += ".amazonaws.com";
+        EXPECT_EQ("https://b." + host + "/ eu-west-1",
+                  Place("s3://b", {{"fs.s3a.endpoint", host}}));
+    }
+    EXPECT_EQ("https://b.s3-accelerate.dualstack.amazonaws.com/ us-east-1",
+              Place("s3://b", {{"fs.s3a.endpoint", "s3-accelerate.dualstack.amazonaws.com"}}));
+}
+
 TEST(S3Place, ABucketWithADotIsInThePath)
 {
     EXPECT_EQ("https://s3.us-east-1.amazonaws.com/a.b/ us-east-1", Place("s3://a.b", {}));
