@@ -83,6 +83,21 @@ static bool is_plain(const char *text)
     return true;
 }
 
+/* Appends `len` bytes as a quoted scalar of YAML. False when they have a control character. */
+static bool add_quoted(struct gfs_buf *text, const char *value, size_t len)
+{
+    gfs_buf_puts(text, "\"");
+    for (size_t i = 0; i < len; i++) {
+        if (iscntrl((unsigned char)value[i])) {
+            return false;
+        }
+        gfs_buf_printf(text, "%s%c", value[i] == '"' || value[i] == '\\' ? "\\" : "", value[i]);
+    }
+
+    gfs_buf_puts(text, "\"");
+    return true;
+}
+
 /* NAME=VALUE pairs as members of an object in YAML. `whose` says for errors what they belong to. */
 static int add_pairs(const char *const *pairs, size_t n, const char *whose, struct gfs_buf *text,
                      struct gfs_err *err)
@@ -91,12 +106,15 @@ static int add_pairs(const char *const *pairs, size_t n, const char *whose, stru
         const char *option = pairs[i];
         size_t len = strcspn(option, "=");
 
-        if (len == 0 || option[len] == '\0' || !is_plain(option)) {
+        gfs_buf_puts(text, i > 0 ? ", " : "");
+
+        bool valid = len > 0 && option[len] == '=' && add_quoted(text, option, len);
+
+        gfs_buf_puts(text, ": ");
+        if (!valid || !add_quoted(text, option + len + 1, strlen(option + len + 1))) {
             /* Not repeated: it may have a secret. */
             return gfs_err_set(err, GFS_EINVAL, "%s is not NAME=VALUE", whose);
         }
-        gfs_buf_printf(text, "%s\"%.*s\": \"%s\"", i > 0 ? ", " : "", (int)len, option,
-                       option + len + 1);
     }
 
     return 0;

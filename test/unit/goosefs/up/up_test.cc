@@ -293,7 +293,11 @@ TEST_F(Up, PropertiesOfTheOriginGoWithIt)
     EXPECT_EQ(made->n, 2u);
     EXPECT_STREQ(gfs_kvs_get(made, "fs.s3a.endpoint"), "http://h:1/");
     EXPECT_STREQ(gfs_kvs_get(made, "a"), "b=c, d: {e}");
-    for (const char *bad : {"hunter2", "=hunter2", "a=hunter2\"", "a=hunter2\n"}) {
+    ASSERT_EQ(make("s3://b/", "/mnt/b", {R"(policy={"a": "\n"}", b: "c)"}), 0) << err.text;
+    made = &objects.dataset->dataset->mounts[0].options;
+    EXPECT_EQ(made->n, 1u);
+    EXPECT_STREQ(gfs_kvs_get(made, "policy"), R"({"a": "\n"}", b: "c)");
+    for (const char *bad : {"hunter2", "=hunter2", "a=hunter2\n"}) {
         EXPECT_EQ(make("s3://b/", "/mnt/b", {bad}), GFS_EINVAL);
         EXPECT_EQ(strstr(err.text, "hunter2"), nullptr) << err.text;
     }
