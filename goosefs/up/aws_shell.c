@@ -1,0 +1,141 @@
+/* Masters and workers inherit the environment and read the keys themselves. So no secret of the shell
+ * reaches a configuration file or the journal, and keys that change in ~/.aws are picked up. */
+#include "aws_shell.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/ufs/aws.h>
+
+/* What selects an identity, without the secrets themselves. */
+static const struct {
+    const char *name;
+    bool is_path;
+} variables[] = {
+    {"AWS_ACCESS_KEY_ID", false},
+    {"AWS_PROFILE", false},
+    {"AWS_DEFAULT_PROFILE", false},
+    {"AWS_ROLE_ARN", false},
+    {"AWS_ENDPOINT_URL", false},
+    {"AWS_ENDPOINT_URL_STS", false},
+    {"AWS_CONTAINER_CREDENTIALS_FULL_URI", false},
+    {"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", false},
+    {"AWS_CONFIG_FILE", true},
+    {"AWS_SHARED_CREDENTIALS_FILE", true},
+    {"AWS_WEB_IDENTITY_TOKEN_FILE", true},
+    {"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", true},
+    {"HOME", true},
+};
+
+#define N_VARIABLES (sizeof(variables) / sizeof(variables[0]))
+
+/* Masters and workers run in "/". Only root mounts here, and the credentials are root's. */
+static int prepare_environment(struct gfs_err *err)
+{
+    for (size_t i = 0; i < N_VARIABLES; i++) {
+        const char *value = getenv(variables[i].name);
+        char path[GFSI_UP_PATH_MAX];
+
+        if (!variables[i].is_path || value == NULL || strchr("/~", value[0]) != NULL) {
+            continue;
+        }
+
+        int rc = gfsi_up_absolute(value, path, err);
+
+        if (rc < 0) {
+            return gfs_err_wrap(err, rc, "%s", variables[i].name);
+        }
+        if (setenv(variables[i].name, path, 1) < 0) {
+            return gfs_err_set_errno(err, errno, "cannot set %s", variables[i].name);
+        }
+    }
+    return setenv(GFS_UFS_TRUST_ENDPOINTS, "true", 0) < 0
+               ? gfs_err_set_errno(err, errno, "cannot set " GFS_UFS_TRUST_ENDPOINTS)
+               : 0;
+}
+
+static int set_copy(struct gfs_kvs *kvs, struct gfs_arena *arena, const char *key,
+                    const char *value)
+{
+    key = gfs_arena_strdup(arena, key);
+    value = gfs_arena_strdup(arena, value);
+    return key != NULL && value != NULL && gfs_kvs_set(kvs, arena, key, value) != NULL ? 0
+                                                                                       : GFS_ENOMEM;
+}
+
+/* The runtime's variables are part of a process's hash. So processes that a killed supervisor left are
+ * replaced, not adopted, when the shell selects another identity. */
+static int pin_identity(struct gfs_object *runtime)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < N_VARIABLES; i++) {
+        const char *name = variables[i].name;
+        const char *value = getenv(name);
+
+        if (value != NULL) {
+            rc = set_copy(&runtime->runtime->master.env, runtime->arena, name, value);
+            rc = rc < 0 ? rc : set_copy(&runtime->runtime->worker.env, runtime->arena, name, value);
+        }
+    }
+    return rc;
+}
+
+/* The properties as masters will get them. */
+static int properties_of(const struct gfs_dataset_mount *mount, struct gfs_props *out)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < mount->options.n; i++) {
+        rc = gfs_props_set(out, mount->options.items[i].key, mount->options.items[i].value);
+    }
+    for (size_t i = 0; rc == 0 && i < mount->secrets.n; i++) {
+        char reference[GFSI_UP_PATH_MAX];
+
+        gfsi_up_path(reference, "${file:" GFS_SECRETS_DIR "/%s}", mount->secrets.items[i].value);
+        rc = gfs_props_set(out, mount->secrets.items[i].key, reference);
+    }
+    return rc;
+}
+
+static int complete_mount(struct gfsi_up_objects *objects, struct gfs_dataset_mount *mount,
+                          FILE *out, struct gfs_err *err)
+{
+    struct gfs_props *given = gfs_props_new();
+    struct gfs_props *added = gfs_props_new();
+    int rc = given != NULL && added != NULL ? properties_of(mount, given) : GFS_ENOMEM;
+
+    rc = rc < 0 ? rc : gfs_ufs_aws_complete(mount->origin, given, added, err);
+    for (size_t i = 0; rc == 0 && i < gfs_props_count(added); i++) {
+        const char *name = NULL;
+        const char *value = NULL;
+
+        gfs_props_at(added, i, &name, &value);
+        rc = set_copy(&mount->options, objects->dataset->arena, name, value);
+        if (rc == 0 && strstr(name, "credentials.provider") != NULL) {
+            rc = pin_identity(objects->runtime);
+        }
+        if (out != NULL) {
+            fprintf(out, "%s: from the AWS configuration: %s=%s\n", mount->origin, name, value);
+        }
+    }
+    gfs_props_free(given);
+    gfs_props_free(added);
+    return rc;
+}
+
+int gfsi_up_take_aws_shell(struct gfsi_up_objects *objects, FILE *out, struct gfs_err *err)
+{
+    struct gfs_dataset *dataset = objects->dataset->dataset;
+    int rc = prepare_environment(err);
+
+    for (size_t i = 0; rc == 0 && i < dataset->n_mounts; i++) {
+        if (dataset->mounts[i].origin != NULL) {
+            rc = complete_mount(objects, &dataset->mounts[i], out, err);
+        }
+    }
+    return rc;
+}
