@@ -5,8 +5,11 @@
 #define GFSI_UFS_DRIVER_H
 
 #include <gfs/base/arena.h>
+#include <gfs/base/buf.h>
 #include <gfs/ufs/ufs.h>
 #include <gfs/ufs/write.h>
+
+#include "abilities.h"
 
 /* What writes to an origin, as gfs/ufs/write.h says it. Any may be NULL: the origin can't do that. write.c has
  * checked the arguments. Targets have an id, outputs are never NULL. */
@@ -23,6 +26,9 @@ struct gfsi_ufs_writes {
     /* `id` is "" before; it stays so when nobody knows which write has made the object. */
     int (*maker)(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
                  char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+    /* NULL: ids are not bound to paths. */
+    int (*proven_maker)(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
+                        char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 
     int (*set_access)(void *mount, const char *path, const struct gfs_ufs_access *access,
                       struct gfs_err *err);
@@ -39,15 +45,21 @@ struct gfsi_ufs_writes {
                            char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
     int (*upload_abort)(void *mount, const char *path, const char *upload, struct gfs_err *err);
 
-    /* NULL: write.c reads the object and puts it. */
-    int (*copy)(void *mount, const char *from, const char *version, const char *to,
+    /* NULL: copy.c reads the object and puts it. The id of `to` may be NULL. */
+    int (*copy)(void *mount, const char *from, const char *version, const struct gfs_ufs_target *to,
                 char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
     int (*rename)(void *mount, const char *from, const char *version, const char *to,
                   struct gfs_err *err);
+    /* This and remove_directory may answer GFS_ENOENT, which is a success if the mount's root is there. */
     int (*remove)(void *mount, const char *path, const char *version, struct gfs_err *err);
     int (*make_directory)(void *mount, const char *path, struct gfs_err *err);
     int (*remove_directory)(void *mount, const char *path, struct gfs_err *err);
     int (*clean)(void *mount, const char *path, struct gfs_err *err);
+
+    /* For trial.c: settles an ability that ordinary writes leave open. `from` and `to` are small scratch
+     * files, and `to` may be replaced or deleted. Fails only if the origin gives no verdict. */
+    int (*try_ability)(void *mount, enum gfsi_ufs_ability ability, const char *from, const char *to,
+                       struct gfs_err *err);
 };
 
 /* Operations get valid arguments only: ufs.c has checked path and range. All may block, and run on
@@ -67,6 +79,7 @@ struct gfsi_ufs_driver {
                 char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
     /* How many reads are worth running at the same time. NULL: any number. */
     uint32_t (*parallel)(const void *mount);
+    struct gfsi_ufs_abilities *(*abilities)(void *mount);
     void (*cancel)(void *mount); /* operations in progress and later ones: GFS_ECANCELLED, soon */
     void (*close)(void *mount);
 };
@@ -149,6 +162,9 @@ void gfsi_ufs_xml_init(void);
 #define GFSI_UFS_TEMP_MAX    (sizeof(GFSI_UFS_TEMP_PREFIX) + 32) /* with NUL */
 
 bool gfsi_ufs_is_temp(const char *name);
+/* Whether gfsi_ufs_temp_name could have made the name: a user's file may only begin like one. */
+bool gfsi_ufs_is_own_temp(const char *name);
+void gfsi_ufs_random_hex(char out[33]);
 void gfsi_ufs_temp_name(char out[GFSI_UFS_TEMP_MAX]);
 
 /* Files have an attribute that tells which write made them, and the version that it made: others may have changed
@@ -167,9 +183,27 @@ void gfsi_ufs_maker_of(const char *made_by, const char *version, char id[GFS_UFS
 int gfsi_ufs_check_replaces(const char *shown, const char *replaces, const char *version,
                             struct gfs_err *err);
 
-/* For gfs_ufs_copy. */
+/* ---- copy.c ---- */
+
+/* A range of one version of an object, as the source of a write. */
+struct gfsi_ufs_reader {
+    const struct gfsi_ufs_driver *driver;
+    void *mount;
+    const char *path;
+    const char *version;
+    uint64_t size;  /* of the object */
+    uint64_t first; /* where the source begins in the object */
+
+    struct gfs_buf chunk; /* read ahead; the caller ends it with gfs_buf_fini */
+    uint64_t chunk_at;
+};
+
+/* `reader` has its first group of fields set, and outlives the source. */
+struct gfs_ufs_source gfsi_ufs_reader_source(struct gfsi_ufs_reader *reader, uint64_t length);
+
+/* For gfs_ufs_copy_to. */
 int gfsi_ufs_copy_through(struct gfs_ufs *ufs, const char *from, const char *version,
-                          const char *to, char *version_out, struct gfs_err *err);
+                          const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err);
 
 /* ---- files and secrets of this machine ---- */
 

@@ -14,7 +14,7 @@
 #include "driver.h"
 #include "http/url.h"
 
-static void random_hex(char out[33])
+void gfsi_ufs_random_hex(char out[33])
 {
     uint64_t random[2];
 
@@ -30,11 +30,19 @@ bool gfsi_ufs_is_temp(const char *name)
     return gfs_str_has_prefix(name, GFSI_UFS_TEMP_PREFIX);
 }
 
+bool gfsi_ufs_is_own_temp(const char *name)
+{
+    size_t len = strlen(GFSI_UFS_TEMP_PREFIX);
+
+    return gfsi_ufs_is_temp(name) && strspn(name + len, "0123456789abcdef") == 32 &&
+           name[len + 32] == '\0';
+}
+
 void gfsi_ufs_temp_name(char out[GFSI_UFS_TEMP_MAX])
 {
     char random[33];
 
-    random_hex(random);
+    gfsi_ufs_random_hex(random);
     snprintf(out, GFSI_UFS_TEMP_MAX, "%s%s", GFSI_UFS_TEMP_PREFIX, random);
 }
 
@@ -125,7 +133,7 @@ static int check_target(const struct gfs_ufs_target *target, char id[33],
     }
     *out = *target;
     if (target->id == NULL) {
-        random_hex(id);
+        gfsi_ufs_random_hex(id);
         out->id = id;
     }
 
@@ -227,16 +235,18 @@ int gfs_ufs_put_link(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, c
                                   : done(ufs, "link", target->path, version_out, rc, err);
 }
 
-int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
-                  struct gfs_err *err)
+static int find_maker(struct gfs_ufs *ufs, bool proven, const char *path, char *id_out,
+                      char *version_out, struct gfs_err *err)
 {
     const struct gfsi_ufs_writes *writes = writes_of(ufs);
     char version[GFS_UFS_VERSION_MAX + 1] = "";
     char id[GFS_UFS_WRITE_ID_MAX + 1] = "";
     int rc = writes->maker == NULL ? unsupported(ufs, "be written to", err) : check_name(path, err);
 
-    rc =
-        rc < 0 ? rc : gfsi_ufs_believe(ufs, writes->maker(ufs->mount, path, id, version, err), err);
+    if (rc == 0 && (!proven || writes->proven_maker != NULL)) {
+        rc = (proven ? writes->proven_maker : writes->maker)(ufs->mount, path, id, version, err);
+        rc = gfsi_ufs_believe(ufs, rc, err);
+    }
     if (rc == 0 && id[0] == '\0') {
         return gfs_err_set(err, GFS_ENOENT, "%s: nobody knows which write has made it", path);
     }
@@ -247,6 +257,18 @@ int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *ver
         memcpy(version_out, version, sizeof(version));
     }
     return rc;
+}
+
+int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
+                  struct gfs_err *err)
+{
+    return find_maker(ufs, false, path, id_out, version_out, err);
+}
+
+int gfs_ufs_proven_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
+                         struct gfs_err *err)
+{
+    return find_maker(ufs, true, path, id_out, version_out, err);
 }
 
 int gfs_ufs_set_access(struct gfs_ufs *ufs, const char *path, const struct gfs_ufs_access *access,
@@ -390,22 +412,25 @@ static int check_two(const char *from, const char *version, const char *to, stru
     return rc < 0 ? rc : check_name(to, err);
 }
 
-int gfs_ufs_copy(struct gfs_ufs *ufs, const char *from, const char *version, const char *to,
-                 char *version_out, struct gfs_err *err)
+int gfs_ufs_copy_to(struct gfs_ufs *ufs, const char *from, const char *version,
+                    const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
 {
     const struct gfsi_ufs_writes *writes = writes_of(ufs);
     char copied[GFS_UFS_VERSION_MAX + 1] = "";
+    struct gfs_ufs_target checked;
+    char id[33];
 
     if (writes->put == NULL) {
         return unsupported(ufs, "be written to", err);
     }
 
-    int rc = check_two(from, version, to, err);
+    int rc = check_two(from, version, to->path, err);
 
+    rc = rc < 0 ? rc : check_target(to, id, &checked, err);
     if (rc < 0) {
         return rc;
     }
-    if (strcmp(from, to) == 0) {
+    if (strcmp(from, to->path) == 0) {
         return gfs_err_set(err, GFS_EINVAL, "'%.256s' can't be copied onto itself", from);
     }
     rc = writes->copy != NULL ? writes->copy(ufs->mount, from, version, to, copied, err)
@@ -413,7 +438,15 @@ int gfs_ufs_copy(struct gfs_ufs *ufs, const char *from, const char *version, con
     if (rc == 0 && version_out != NULL) {
         memcpy(version_out, copied, sizeof(copied));
     }
-    return done(ufs, "copy", to, copied, rc, err);
+    return done(ufs, "copy", to->path, copied, rc, err);
+}
+
+int gfs_ufs_copy(struct gfs_ufs *ufs, const char *from, const char *version, const char *to,
+                 char *version_out, struct gfs_err *err)
+{
+    const struct gfs_ufs_target target = {.path = to};
+
+    return gfs_ufs_copy_to(ufs, from, version, &target, version_out, err);
 }
 
 int gfs_ufs_rename(struct gfs_ufs *ufs, const char *from, const char *version, const char *to,
@@ -448,9 +481,11 @@ int gfs_ufs_delete(struct gfs_ufs *ufs, const char *path, const char *version, s
     int rc = check_name(path, err);
 
     rc = rc < 0 ? rc : check_version(version, err);
-    return rc < 0
-               ? rc
-               : done(ufs, "delete", path, "", writes->remove(ufs->mount, path, version, err), err);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = done(ufs, "delete", path, "", writes->remove(ufs->mount, path, version, err), err);
+    return rc == GFS_ENOENT ? 0 : rc;
 }
 
 int gfs_ufs_make_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err *err)
@@ -478,9 +513,12 @@ int gfs_ufs_remove_directory(struct gfs_ufs *ufs, const char *path, struct gfs_e
 
     int rc = check_name(path, err);
 
-    return rc < 0 ? rc
-                  : done(ufs, "remove_directory", path, "",
-                         writes->remove_directory(ufs->mount, path, err), err);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = writes->remove_directory(ufs->mount, path, err);
+    rc = done(ufs, "remove_directory", path, "", rc, err);
+    return rc == GFS_ENOENT ? 0 : rc;
 }
 
 int gfs_ufs_clean(struct gfs_ufs *ufs, const char *path, struct gfs_err *err)

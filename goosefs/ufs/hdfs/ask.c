@@ -141,7 +141,16 @@ static int on_failure(void *arg, const struct gfsi_http_answer *answer, const ch
         a->question->of_site = ip != NULL && gfsi_hdfs_is_of_site(ip);
         return a->question->location != NULL ? GFS_ENOENT : GFS_ENOMEM;
     }
-    return gfsi_hdfs_exception(a->url, body, &a->not_active, err);
+
+    int rc = gfsi_hdfs_exception(a->url, body, &a->not_active, err);
+
+    /* Only an exception says that a file is missing or has changed: a status alone may be a proxy's. */
+    if (rc == 0 && (gfsi_http_status_error(answer->status) == GFS_ENOENT ||
+                    gfsi_http_status_error(answer->status) == GFS_ECHANGED)) {
+        return gfs_err_set(err, GFS_EPROTO, "%s: the answer %d is not WebHDFS's", a->url,
+                           answer->status);
+    }
+    return rc;
 }
 
 static int on_headers(void *arg, const struct gfsi_http_answer *answer, struct gfs_err *err)

@@ -16,6 +16,13 @@ static uint32_t hdfs_parallel(const void *mount)
     return hdfs->limits.connections;
 }
 
+static struct gfsi_ufs_abilities *hdfs_abilities(void *mount)
+{
+    struct gfsi_hdfs *hdfs = mount;
+
+    return &hdfs->abilities;
+}
+
 static void hdfs_cancel(void *mount)
 {
     struct gfsi_hdfs *hdfs = mount;
@@ -102,6 +109,8 @@ static int hdfs_open(const char *uri, const struct gfs_props *props,
         hdfs_close(hdfs);
         return rc;
     }
+    hdfs->abilities.kind = GFSI_UFS_HDFS;
+    hdfs->abilities.origin = hdfs->nodes.at[0].url;
     *mount = hdfs;
     *display = hdfs->nodes.at[0].url;
     return 0;
@@ -115,6 +124,7 @@ const struct gfsi_ufs_driver gfsi_ufs_hdfs = {
     .list = gfsi_hdfs_list,
     .read = gfsi_hdfs_read,
     .parallel = hdfs_parallel,
+    .abilities = hdfs_abilities,
     .cancel = hdfs_cancel,
     .close = hdfs_close,
 };

@@ -19,8 +19,8 @@ struct gfsi_hdfs {
     const struct gfs_props *props;
     struct gfsi_hdfs_nodes nodes;
     struct gfsi_http_client *clients[GFSI_HDFS_NODES_MAX];
-    atomic_size_t active;       /* the name node that answered last */
-    atomic_bool whole_listings; /* the server has no LISTSTATUS_BATCH */
+    atomic_size_t active; /* the name node that answered last */
+    struct gfsi_ufs_abilities abilities;
 
     pthread_mutex_t mutex;
     char *who; /* "&user.name=...": the end of every query. Secret when it has a token */
@@ -68,6 +68,16 @@ int gfsi_hdfs_exception(const char *url, const char *body, bool *not_active, str
 /* One "FileStatus". GFS_EPROTO when it is none, GFS_EUNSUPPORTED for a symbolic link. */
 int gfsi_hdfs_status_read(const json_t *status, struct gfs_ufs_stat *out);
 
+/* What a new file takes over from the one that it replaces. "" and 0: not told. */
+struct gfsi_hdfs_settings {
+    char permission[5]; /* octal */
+    int replication;
+};
+
+/* `settings` may be NULL. */
+int gfsi_hdfs_look(struct gfsi_hdfs *hdfs, const char *path, struct gfs_ufs_stat *out,
+                   struct gfsi_hdfs_settings *settings, struct gfs_err *err);
+
 int gfsi_hdfs_stat(void *mount, const char *path, struct gfs_ufs_stat *out, struct gfs_err *err);
 int gfsi_hdfs_list(void *mount, const char *path, struct gfs_ufs_listing *out, struct gfs_err *err);
 
@@ -78,6 +88,40 @@ int gfsi_hdfs_list(void *mount, const char *path, struct gfs_ufs_listing *out, s
 /* Sends `what` to the data node that the name node's answer leads to; `host` gets its name. */
 int gfsi_hdfs_exchange(struct gfsi_hdfs *hdfs, const struct gfsi_hdfs_question *question,
                        const struct gfsi_http_request *what, char host[256], struct gfs_err *err);
+
+/* ---- names.c ---- */
+
+/* Asks a question with a short answer. *out (may be NULL) gets the answer, or NULL if that is no JSON;
+ * free it with json_decref. */
+int gfsi_hdfs_tell(struct gfsi_hdfs *hdfs, struct gfsi_hdfs_question *question, json_t **out,
+                   struct gfs_err *err);
+
+/* Deletes a file or an empty directory. 0 only if the path is known to be gone. */
+int gfsi_hdfs_delete(struct gfsi_hdfs *hdfs, const char *path, bool idempotent,
+                     struct gfs_err *err);
+
+/* Renames `from`, which is `was`. `replaced` is the file at `to`; NULL: there must be nothing, else
+ * GFS_EEXIST. 0 only if `to` was then seen to be `was`. */
+int gfsi_hdfs_move(struct gfsi_hdfs *hdfs, const char *from, const struct gfs_ufs_stat *was,
+                   const char *to, const struct gfs_ufs_stat *replaced, struct gfs_err *err);
+
+/* For a path that is missing: gives it back to the file of this version, if a move that was killed has
+ * left that file aside. GFS_ENOENT: there is none. */
+int gfsi_hdfs_restore(struct gfsi_hdfs *hdfs, const char *path, const char *version,
+                      struct gfs_err *err);
+
+/* For a path whose file has replaced this version: deletes what a move that was killed has left aside. */
+void gfsi_hdfs_drop_replaced(struct gfsi_hdfs *hdfs, const char *path, const char *version);
+
+/* `name` in the directory of `path`. */
+int gfsi_hdfs_beside(const char *path, const char *name, char out[GFS_UFS_PATH_MAX],
+                     struct gfs_err *err);
+
+int gfsi_hdfs_rename(void *mount, const char *from, const char *version, const char *to,
+                     struct gfs_err *err);
+int gfsi_hdfs_remove(void *mount, const char *path, const char *version, struct gfs_err *err);
+int gfsi_hdfs_make_directory(void *mount, const char *path, struct gfs_err *err);
+int gfsi_hdfs_remove_directory(void *mount, const char *path, struct gfs_err *err);
 
 /* ---- write.c ---- */
 

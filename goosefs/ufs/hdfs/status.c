@@ -44,9 +44,22 @@ int gfsi_hdfs_status_read(const json_t *status, struct gfs_ufs_stat *out)
     return 0;
 }
 
-int gfsi_hdfs_stat(void *mount, const char *path, struct gfs_ufs_stat *out, struct gfs_err *err)
+static void read_settings(const json_t *status, struct gfsi_hdfs_settings *out)
 {
-    struct gfsi_hdfs *hdfs = mount;
+    const char *permission = json_string_value(json_object_get(status, "permission"));
+    json_int_t replication = json_integer_value(json_object_get(status, "replication"));
+    size_t digits = permission != NULL ? strspn(permission, "01234567") : 0;
+
+    *out = (struct gfsi_hdfs_settings){
+        .replication = replication > 0 && replication <= INT16_MAX ? (int)replication : 0};
+    if (digits > 0 && digits < sizeof(out->permission) && permission[digits] == '\0') {
+        memcpy(out->permission, permission, digits);
+    }
+}
+
+int gfsi_hdfs_look(struct gfsi_hdfs *hdfs, const char *path, struct gfs_ufs_stat *out,
+                   struct gfsi_hdfs_settings *settings, struct gfs_err *err)
+{
     const char *url = hdfs->nodes.at[0].url;
     json_t *answer = NULL;
     int rc = gfsi_hdfs_ask_json(hdfs, path, "op=GETFILESTATUS", &answer, err);
@@ -58,6 +71,9 @@ int gfsi_hdfs_stat(void *mount, const char *path, struct gfs_ufs_stat *out, stru
     struct gfs_ufs_stat stat;
 
     rc = gfsi_hdfs_status_read(json_object_get(answer, "FileStatus"), &stat);
+    if (rc == 0 && settings != NULL) {
+        read_settings(json_object_get(answer, "FileStatus"), settings);
+    }
     json_decref(answer);
     if (rc == GFS_EUNSUPPORTED) {
         return gfs_err_set(err, rc, "%s%s is neither file nor directory", url, path);
@@ -70,6 +86,11 @@ int gfsi_hdfs_stat(void *mount, const char *path, struct gfs_ufs_stat *out, stru
     }
     *out = stat;
     return 0;
+}
+
+int gfsi_hdfs_stat(void *mount, const char *path, struct gfs_ufs_stat *out, struct gfs_err *err)
+{
+    return gfsi_hdfs_look(mount, path, out, NULL, err);
 }
 
 /* ---- directories ---------------------------------------------------------------------------- */
@@ -179,7 +200,7 @@ static int give_batch(struct batches *b, struct gfs_err *err)
 int gfsi_hdfs_list(void *mount, const char *path, struct gfs_ufs_listing *out, struct gfs_err *err)
 {
     struct batches b = {.hdfs = mount, .path = path, .out = out};
-    bool whole = atomic_load(&b.hdfs->whole_listings);
+    bool whole = gfsi_ufs_lacks(&b.hdfs->abilities, GFSI_CAN_LIST_IN_BATCHES);
 
     gfs_buf_init(&b.query, GFSI_URL_MAX);
     gfs_buf_puts(&b.query, whole ? "op=LISTSTATUS" : "op=LISTSTATUS_BATCH");
@@ -190,7 +211,11 @@ int gfsi_hdfs_list(void *mount, const char *path, struct gfs_ufs_listing *out, s
         gfs_buf_clear(&b.query);
         gfs_buf_puts(&b.query, "op=LISTSTATUS");
         rc = list_batch(&b, err);
-        atomic_store(&b.hdfs->whole_listings, rc == 0);
+        whole = true;
+    }
+    if (rc >= 0) {
+        gfsi_ufs_learn(&b.hdfs->abilities, GFSI_CAN_LIST_IN_BATCHES,
+                       whole ? GFS_UFS_ABILITY_NO : GFS_UFS_ABILITY_YES);
     }
     while (rc > 0) {
         rc = give_batch(&b, err);

@@ -34,6 +34,45 @@ static void parse_content_range(struct gfsi_http_answer *answer, const char *val
     }
 }
 
+bool gfsi_http_answer_find_range(struct gfsi_http_answer *answer)
+{
+    const char *range = gfsi_http_answer_header(answer, "Content-Range");
+    uint64_t length = GFS_UFS_SIZE_ANY;
+    uint64_t first = 0;
+    uint64_t last = 0;
+
+    if (strncasecmp(range, "bytes ", 6) != 0 ||
+        sscanf(range + 6, "%" SCNu64 "-%" SCNu64, &first, &last) != 2) {
+        return true;
+    }
+    gfs_parse_u64(gfsi_http_answer_header(answer, "Content-Length"), INT64_MAX, &length);
+    if (length == GFS_UFS_SIZE_ANY) {
+        return first == 0;
+    }
+    if (last >= first && length == last - first + 1) {
+        answer->status = 206;
+    }
+    return true;
+}
+
+void gfsi_http_answer_headers(const struct gfsi_http_answer *answer,
+                              void (*each)(void *arg, const char *name, const char *value),
+                              void *arg)
+{
+    struct curl_header *h = NULL;
+
+    while ((h = curl_easy_nextheader(answer->handle, CURLH_HEADER, -1, h)) != NULL) {
+        each(arg, h->name, h->value);
+    }
+}
+
+bool gfsi_http_answer_is_encoded(const struct gfsi_http_answer *answer)
+{
+    const char *coding = gfsi_http_answer_header(answer, "Content-Encoding");
+
+    return coding[0] != '\0' && strcasecmp(coding, "identity") != 0;
+}
+
 /* An ETag goes into versions, logs and messages: one that is not printable or too long is
  * ignored. */
 static void parse_etag(struct gfsi_http_answer *answer, const char *value)

@@ -14,14 +14,14 @@
 
 #include "http/url.h"
 
-#define GFSI_HTTP_HEADERS_MAX 32   /* of one request, that a driver adds */
+#define GFSI_HTTP_HEADERS_MAX 288  /* of one request, that a driver adds */
 #define GFSI_HTTP_ERROR_MAX   4096 /* bytes of an error's body that a driver sees */
 
 struct gfsi_http_client;
 
 /* The headers of the last answer of a redirect chain. */
 struct gfsi_http_answer {
-    int status;
+    int status; /* 206 also for a range that came with 200 */
     char content_type[96];
     char etag[GFS_UFS_VERSION_MAX + 1]; /* "" when there is none, or one we cannot carry */
     int64_t last_modified_ms;           /* 0: none */
@@ -51,6 +51,8 @@ struct gfsi_http_request {
     uint64_t range_first;
     uint64_t range_last; /* inclusive */
     int64_t timeout_ns;  /* of the whole; 0: only connect and stall timeouts */
+    int64_t work_ns;     /* the server may be silent for this much longer than the stall timeout */
+    bool accepts_gzip;   /* else identity is asked for; no answer is ever decoded */
 
     /* A request that failed for a reason that may pass is sent again, when the client's options allow
      * more than one try. GET and HEAD always may be; others when this is set: the server may have carried
@@ -127,6 +129,18 @@ int gfsi_http_perform(struct gfsi_http_client *client, const struct gfsi_http_re
 
 /* The value of a header, "" when there is none. Valid during callbacks. */
 const char *gfsi_http_answer_header(const struct gfsi_http_answer *answer, const char *name);
+
+/* Calls `each` for every header of the answer, in order. Valid during callbacks. */
+void gfsi_http_answer_headers(const struct gfsi_http_answer *answer,
+                              void (*each)(void *arg, const char *name, const char *value),
+                              void *arg);
+
+/* Whether the body has a Content-Encoding other than identity. Valid during callbacks. */
+bool gfsi_http_answer_is_encoded(const struct gfsi_http_answer *answer);
+
+/* For an answer with status 200 to a range request: sets the status to 206 if Content-Range and
+ * Content-Length show that the body is only a range. False: the body may be a range or the whole. */
+bool gfsi_http_answer_find_range(struct gfsi_http_answer *answer);
 
 /* Fills everything but status and URL from the headers of the last answer on the handle. What does
  * not parse is as if it were not there. */

@@ -36,6 +36,9 @@ struct transfer {
     bool headers_seen;
     bool enough;
     bool refused; /* an address that this mount may not reach */
+    bool stalled;
+    curl_off_t moved; /* bytes of both bodies so far */
+    int64_t moved_at; /* 0: there is no connection yet */
     int error;
     struct gfsi_http_sending sending;
     struct gfs_buf failure; /* the start of the body of an answer that is no success */
@@ -113,8 +116,15 @@ static int headers_complete(struct transfer *t)
     curl_easy_getinfo(t->handle, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_getinfo(t->handle, CURLINFO_EFFECTIVE_URL, &url);
     t->answer.status = (int)status;
+
+    bool asked_range = t->request->ranged || (t->course->told && t->course->next > 0);
+    bool clear = status != 200 || !asked_range || gfsi_http_answer_find_range(&t->answer);
+
     gfsi_http_answer_read(&t->answer);
-    if (url == NULL || gfs_str_copy(t->answer.url, sizeof(t->answer.url), url) < 0) {
+    if (!clear) {
+        t->error = gfs_err_set(t->err, GFS_EPROTO,
+                               "%s: the answer has status 200, a range and no length", t->url);
+    } else if (url == NULL || gfs_str_copy(t->answer.url, sizeof(t->answer.url), url) < 0) {
         t->error =
             gfs_err_set(t->err, GFS_EPROTO, "%s: redirects to a URL that is too long", t->url);
     } else if (gfsi_http_status_error((int)status) == 0) {
@@ -170,16 +180,27 @@ static size_t on_body_bytes(char *data, size_t size, size_t count, void *arg)
     return len;
 }
 
+/* Any byte ends a stall. libcurl's own limit is a rate, which the blanks that a store sends during a
+ * long copy don't reach. */
 static int on_progress(void *arg, curl_off_t dltotal, curl_off_t dlnow, curl_off_t ultotal,
                        curl_off_t ulnow)
 {
-    const struct transfer *t = arg;
+    struct transfer *t = arg;
+    int64_t allowed = t->client->options.limits->stall_timeout_ns + t->request->work_ns;
+    int64_t now = gfs_clock_mono();
+    curl_off_t connected_us = 0;
 
     (void)dltotal;
-    (void)dlnow;
     (void)ultotal;
-    (void)ulnow;
-    return gfsi_http_gate_cancelled(&t->client->gate) ? 1 : 0;
+    if (t->moved_at == 0) {
+        curl_easy_getinfo(t->handle, CURLINFO_PRETRANSFER_TIME_T, &connected_us);
+    }
+    if (connected_us > 0 || dlnow + ulnow != t->moved) {
+        t->moved = dlnow + ulnow;
+        t->moved_at = now;
+    }
+    t->stalled = t->moved_at != 0 && now - t->moved_at >= allowed;
+    return t->stalled || gfsi_http_gate_cancelled(&t->client->gate) ? 1 : 0;
 }
 
 static long to_ms(int64_t ns)
@@ -225,6 +246,16 @@ int gfsi_http_header_add(struct gfsi_http_headers *headers, const char *name, co
     return rc < 0 ? rc : add_line(headers, gfs_buf_str(&line));
 }
 
+static bool has_type(const struct gfsi_http_request *request)
+{
+    for (const char *const *line = request->headers; line != NULL && *line != NULL; line++) {
+        if (strncasecmp(*line, "Content-Type:", strlen("Content-Type:")) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static int setup_headers(struct transfer *t)
 {
     const struct gfsi_http_options *options = &t->client->options;
@@ -240,6 +271,13 @@ static int setup_headers(struct transfer *t)
     if (t->request->body_len > 0) {
         rc = rc < 0 ? rc : add_line(&t->headers, "Expect:"); /* a round trip for nothing */
     }
+    if (rc == 0 && t->request->body_len == 0 && !has_type(t->request)) {
+        rc = add_line(&t->headers, "Content-Type:"); /* libcurl would call it a web form */
+    }
+    /* Without this header a server may use any coding (RFC 9110 12.5.3). */
+    rc = rc < 0 ? rc
+                : add_line(&t->headers, t->request->accepts_gzip ? "Accept-Encoding: gzip"
+                                                                 : "Accept-Encoding: identity");
     while (rc == 0 && line != NULL && *line != NULL) {
         rc = add_line(&t->headers, *line++);
     }
@@ -300,11 +338,8 @@ static void setup_range(const struct transfer *t)
 static void setup_times(const struct transfer *t)
 {
     const struct gfs_ufs_limits *limits = t->client->options.limits;
-    int64_t stall_s = limits->stall_timeout_ns / GFS_NS_PER_S;
 
     curl_easy_setopt(t->handle, CURLOPT_CONNECTTIMEOUT_MS, to_ms(limits->connect_timeout_ns));
-    curl_easy_setopt(t->handle, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    curl_easy_setopt(t->handle, CURLOPT_LOW_SPEED_TIME, stall_s > 0 ? (long)stall_s : 1L);
     if (t->course->deadline != INT64_MAX) {
         curl_easy_setopt(t->handle, CURLOPT_TIMEOUT_MS,
                          to_ms(t->course->deadline - gfs_clock_mono()));
@@ -394,7 +429,7 @@ static void run(struct transfer *t)
     if (t->error < 0 || t->enough) {
         return; /* the caller has said how it ends */
     }
-    t->error = outcome_of(t, code);
+    t->error = outcome_of(t, t->stalled ? CURLE_OPERATION_TIMEDOUT : code);
     course->passing = t->error == GFS_EUNAVAIL || t->error == GFS_ETIMEOUT ||
                       t->error == GFS_EBUSY || code == CURLE_SSL_CONNECT_ERROR;
     if (course->passing && t->headers_seen) {

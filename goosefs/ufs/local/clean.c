@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -20,15 +19,6 @@
 void gfsi_local_hold(int fd)
 {
     (void)flock(fd, LOCK_EX | LOCK_NB); /* where there are no locks, the age has to do */
-}
-
-/* The name is as gfsi_ufs_temp_name makes it: others may have chosen one that only begins like that. */
-static bool is_ours(const char *name)
-{
-    size_t len = strlen(GFSI_UFS_TEMP_PREFIX);
-
-    return gfsi_ufs_is_temp(name) && strspn(name + len, "0123456789abcdef") == 32 &&
-           name[len + 32] == '\0';
 }
 
 static bool is_given_up(int dir, const char *name)
@@ -58,7 +48,7 @@ int gfsi_local_clean(void *mount, const char *path, struct gfs_err *err)
     }
     GFS_TAKE_FD(fd); /* owned by dir */
     while (!atomic_load(&local->cancelled) && (entry = readdir(dir)) != NULL) {
-        if (is_ours(entry->d_name) && is_given_up(dirfd(dir), entry->d_name) &&
+        if (gfsi_ufs_is_own_temp(entry->d_name) && is_given_up(dirfd(dir), entry->d_name) &&
             unlinkat(dirfd(dir), entry->d_name, 0) == 0) {
             gfs_info("ufs", "removed what a killed writer had left", "path=%s name=%s", GFS_Q(path),
                      GFS_Q(entry->d_name));

@@ -107,13 +107,13 @@ static int remove_left_over(const struct gfsi_local *local, const char *path, st
     GFS_TAKE_FD(fd); /* owned by dir */
     while ((entry = readdir(dir)) != NULL) {
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-            !gfsi_ufs_is_temp(entry->d_name)) {
+            !gfsi_ufs_is_own_temp(entry->d_name)) {
             return 0;
         }
     }
     rewinddir(dir);
     while ((entry = readdir(dir)) != NULL) {
-        if (gfsi_ufs_is_temp(entry->d_name)) {
+        if (gfsi_ufs_is_own_temp(entry->d_name)) {
             unlinkat(dirfd(dir), entry->d_name, 0);
         }
     }
@@ -127,7 +127,7 @@ int gfsi_local_remove_directory(void *mount, const char *path, struct gfs_err *e
     int dir gfs_auto_fd = gfsi_local_parent(local, path, false, &name, err);
 
     if (dir < 0) {
-        return dir == GFS_ENOENT ? 0 : dir;
+        return dir;
     }
 
     int rc = unlinkat(dir, name, AT_REMOVEDIR);

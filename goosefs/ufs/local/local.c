@@ -283,6 +283,13 @@ static int local_read(void *mount, const struct gfs_ufs_range *range, char *buff
     return rc;
 }
 
+static struct gfsi_ufs_abilities *local_abilities(void *mount)
+{
+    struct gfsi_local *local = mount;
+
+    return &local->abilities;
+}
+
 static void local_cancel(void *mount)
 {
     struct gfsi_local *local = mount;
@@ -353,6 +360,8 @@ static int local_open(const char *uri, const struct gfs_props *props,
                            "%s does not lie below a directory of " GFS_UFS_LOCAL_ROOTS, uri);
     }
     local->max_entries = limits->entries;
+    local->abilities.kind = GFSI_UFS_LOCAL;
+    local->abilities.origin = local->uri;
     *mount = local;
     *display = local->uri;
     return 0;
@@ -366,6 +375,7 @@ const struct gfsi_ufs_driver gfsi_ufs_local = {
     .list = local_list,
     .link = gfsi_local_link,
     .read = local_read,
+    .abilities = local_abilities,
     .cancel = local_cancel,
     .close = local_close,
 };

@@ -12,6 +12,7 @@ struct gfsi_local {
     char *allowed; /* the directory below which it may lie; the operator's */
     uint32_t max_entries;
     atomic_bool cancelled;
+    struct gfsi_ufs_abilities abilities;
 };
 
 /* A descriptor of the object. Links are links, never what they lead to: their owner may turn them after the masters have

@@ -3,6 +3,7 @@
  * slash: so nothing is written outside. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/str.h>
 
 #include "local/local.h"
 
@@ -112,7 +114,7 @@ static int write_source(const struct gfsi_local *local, const char *path, int fd
 
 /* The kernel's own time of a change is that of its last tick. Two files of one size that are written within it
  * would have one version. */
-static int finish(const struct gfsi_local *local, const struct gfs_ufs_target *target, int fd,
+static int finish(struct gfsi_local *local, const struct gfs_ufs_target *target, int fd,
                   char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
     struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}};
@@ -129,7 +131,10 @@ static int finish(const struct gfsi_local *local, const struct gfs_ufs_target *t
     if (rc == 0) {
         /* Not every file system has attributes: there, a repeat is not recognised. */
         gfsi_ufs_made_by(target, stat.version, own);
-        fsetxattr(fd, GFSI_UFS_MADE_BY, own, strlen(own), 0);
+        gfsi_ufs_learn(&local->abilities, GFSI_CAN_KEEP_WRITE_IDS,
+                       fsetxattr(fd, GFSI_UFS_MADE_BY, own, strlen(own), 0) == 0
+                           ? GFS_UFS_ABILITY_YES
+                           : GFS_UFS_ABILITY_NO);
         memcpy(version, stat.version, sizeof(stat.version));
     }
     return rc;
@@ -182,9 +187,34 @@ static int keep_access(int dir, const char *name, int fd, const struct gfs_ufs_a
     return fchmod(fd, st.st_mode & 07777);
 }
 
+/* Copies the attributes "user.*" of the file that is replaced, as far as this process may read them. */
+static int keep_attributes(int dir, const char *name, int fd)
+{
+    int old gfs_auto_fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    char *names gfs_auto_free = old >= 0 ? malloc(XATTR_LIST_MAX + XATTR_SIZE_MAX) : NULL;
+
+    if (names == NULL) {
+        return old >= 0 ? -1 : 0;
+    }
+
+    char *value = names + XATTR_LIST_MAX;
+    ssize_t len = flistxattr(old, names, XATTR_LIST_MAX);
+
+    for (ssize_t at = 0; at < len; at += (ssize_t)strlen(names + at) + 1) {
+        bool kept =
+            gfs_str_has_prefix(names + at, "user.") && strcmp(names + at, GFSI_UFS_MADE_BY) != 0;
+        ssize_t size = kept ? fgetxattr(old, names + at, value, XATTR_SIZE_MAX) : -1;
+
+        if (size >= 0 && fsetxattr(fd, names + at, value, (size_t)size, 0) < 0) {
+            return -1;
+        }
+    }
+    return 0;
+}
+
 /* Only "there must be none" can be asked for in the same step. Where a version is expected, or the file system
  * lacks that (NFS), a writer that comes between check() and this is overwritten. Returns what check() does. */
-static int publish(const struct gfsi_local *local, const struct gfs_ufs_target *target, int dir,
+static int publish(struct gfsi_local *local, const struct gfs_ufs_target *target, int dir,
                    const char *temp, const char *name, char version[GFS_UFS_VERSION_MAX + 1],
                    struct gfs_err *err)
 {
@@ -194,7 +224,10 @@ static int publish(const struct gfsi_local *local, const struct gfs_ufs_target *
     int rc = now == 0 ? renameat2(dir, temp, dir, name, none ? RENAME_NOREPLACE : 0) : 0;
 
     if (rc < 0 && none && errno == EINVAL) {
+        gfsi_ufs_learn(&local->abilities, GFSI_CAN_RENAME_IF_ABSENT, GFS_UFS_ABILITY_NO);
         rc = renameat(dir, temp, dir, name);
+    } else if (rc == 0 && now == 0 && none) {
+        gfsi_ufs_learn(&local->abilities, GFSI_CAN_RENAME_IF_ABSENT, GFS_UFS_ABILITY_YES);
     }
     if (rc < 0 && errno == EEXIST) {
         now = check(local, target, there, err);
@@ -212,7 +245,7 @@ static int publish(const struct gfsi_local *local, const struct gfs_ufs_target *
 static int local_put_link(void *mount, const struct gfs_ufs_target *target, const char *text,
                           char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
-    const struct gfsi_local *local = mount;
+    struct gfsi_local *local = mount;
     char temp[GFSI_UFS_TEMP_MAX];
     const char *name = NULL;
 
@@ -248,7 +281,7 @@ static int local_put(void *mount, const struct gfs_ufs_target *target,
                      const struct gfs_ufs_source *source, char version[GFS_UFS_VERSION_MAX + 1],
                      struct gfs_err *err)
 {
-    const struct gfsi_local *local = mount;
+    struct gfsi_local *local = mount;
     char temp[GFSI_UFS_TEMP_MAX];
     const char *name = NULL;
     int rc = check(local, target, version, err);
@@ -271,8 +304,9 @@ static int local_put(void *mount, const struct gfs_ufs_target *target,
         return fail(local, target->path, errno, err);
     }
     gfsi_local_hold(fd);
-    rc =
-        keep_access(dir, name, fd, target->access) != 0 ? fail(local, target->path, errno, err) : 0;
+    rc = keep_attributes(dir, name, fd) != 0 || keep_access(dir, name, fd, target->access) != 0
+             ? fail(local, target->path, errno, err)
+             : 0;
     rc = rc < 0 ? rc : write_source(local, target->path, fd, source, err);
     rc = rc < 0 ? rc : finish(local, target, fd, version, err);
     rc = rc < 0 ? rc : publish(local, target, dir, temp, name, version, err);
@@ -327,7 +361,7 @@ static int local_remove(void *mount, const char *path, const char *version, stru
     int rc = check_version(mount, path, version, &stat, err);
 
     if (rc < 0) {
-        return rc == GFS_ENOENT ? 0 : rc;
+        return rc;
     }
     if (stat.type == GFS_UFS_DIRECTORY) {
         return fail(local, path, EISDIR, err);
@@ -336,7 +370,7 @@ static int local_remove(void *mount, const char *path, const char *version, stru
     int dir gfs_auto_fd = gfsi_local_parent(local, path, false, &name, err);
 
     if (dir < 0) {
-        return dir == GFS_ENOENT ? 0 : dir;
+        return dir;
     }
     if (unlinkat(dir, name, 0) < 0) {
         return errno == ENOENT ? 0 : fail(local, path, errno, err);

@@ -105,9 +105,7 @@ int gfsi_s3_take_headers(struct gfsi_s3 *s3, struct gfs_err *err)
     return algorithm[0] != '\0' ? take_create_headers(s3, algorithm, err) : 0;
 }
 
-int gfsi_s3_add_create_headers(const struct gfsi_s3 *s3,
-                               const char *lines[GFSI_S3_REQUEST_HEADERS_MAX + 1],
-                               struct gfs_err *err)
+int gfsi_s3_check_encryption(const struct gfsi_s3 *s3, struct gfs_err *err)
 {
     if (s3->unknown_encryption != NULL) {
         return gfs_err_set(
@@ -115,9 +113,6 @@ int gfsi_s3_add_create_headers(const struct gfsi_s3 *s3,
             "%s: nothing is written, because there is no encryption '%.64s': AES256, "
             "SSE-KMS, DSSE-KMS and SSE-C are",
             s3->place.display, s3->unknown_encryption);
-    }
-    for (const char *const *line = s3->create_headers; *line != NULL; line++) {
-        gfsi_s3_add_header(lines, *line);
     }
     return 0;
 }

@@ -22,6 +22,7 @@ static const struct {
     {"AllAccessDisabled", GFS_EPERM, "the store has closed this bucket"},
     {"AccountProblem", GFS_EPERM, "the store has closed the account of this access key"},
     {"InvalidObjectState", GFS_EPERM, "the object is archived: restore it first"},
+    {"ObjectNotInActiveTierError", GFS_EPERM, "the object is archived: restore it first"},
     {"InvalidAccessKeyId", GFS_EUNAUTH, "the store does not know the access key: check its id"},
     {"SignatureDoesNotMatch", GFS_EUNAUTH,
      "the secret does not belong to the access key: check it"},
@@ -34,6 +35,8 @@ static const struct {
     {"PreconditionFailed", GFS_ECHANGED, "changed: it has another version now"},
     {"InvalidRange", GFS_ECHANGED, "changed: it is shorter now"},
     {"ConditionalRequestConflict", GFS_EUNAVAIL, "it is being written by others"},
+    {"OperationAborted", GFS_EUNAVAIL, "it is being written by others"},
+    {"FileAlreadyExists", GFS_EEXIST, "there is an object of this name"},
     {"BadDigest", GFS_EUNAVAIL, "the bytes that arrived are not those that were sent"},
     {"XAmzContentSHA256Mismatch", GFS_EUNAVAIL,
      "the bytes that arrived are not those that were sent"},
@@ -69,7 +72,7 @@ int gfsi_s3_error(int status, const char *body, const char *subject, bool is_sig
                   struct gfs_err *err)
 {
     char code[64];
-    char message[200];
+    char message[320];
     char region[64];
 
     gfsi_s3_element(body, "Code", code, sizeof(code));
@@ -83,9 +86,13 @@ int gfsi_s3_error(int status, const char *body, const char *subject, bool is_sig
                            subject);
     }
     for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
-        if (strcmp(refusals[i].code, code) == 0) {
-            return gfs_err_set(err, refusals[i].rc, "%s: %s", subject, refusals[i].text);
+        if (strcmp(refusals[i].code, code) != 0) {
+            continue;
         }
+        return message[0] == '\0'
+                   ? gfs_err_set(err, refusals[i].rc, "%s: %s", subject, refusals[i].text)
+                   : gfs_err_set(err, refusals[i].rc, "%s: %s (the store answers %s: %s)", subject,
+                                 refusals[i].text, code, message);
     }
     if (region[0] != '\0') {
         return gfs_err_set(err, GFS_EINVAL,
@@ -94,8 +101,11 @@ int gfsi_s3_error(int status, const char *body, const char *subject, bool is_sig
                            subject, region);
     }
     if (code[0] != '\0') {
-        return gfs_err_set(err, gfsi_http_status_error(status), "%s: the store answers %d %s: %s",
-                           subject, status, code, message);
+        int rc =
+            strcmp(code, "NotImplemented") == 0 ? GFS_EUNSUPPORTED : gfsi_http_status_error(status);
+
+        return gfs_err_set(err, rc, "%s: the store answers %d %s: %s", subject, status, code,
+                           message);
     }
     return 0; /* no body, or not S3's: the status alone tells */
 }

@@ -25,7 +25,8 @@ int gfsi_s3_key(const struct gfsi_s3 *s3, const char *path, const char *end, str
 
 struct fetch {
     struct gfsi_s3 *s3;
-    const char *prefix;
+    const char *prefix; /* of the directory */
+    const char *start;  /* of the keys that are asked for; NULL: `prefix` */
     struct gfs_ufs_listing *out;
     struct gfsi_s3_page *page;
     uint64_t bytes; /* of the page */
@@ -105,7 +106,7 @@ static int make_query(const struct fetch *f, const struct gfsi_s3_next *from, si
     if (enough != ALL_KEYS) {
         gfs_buf_printf(query, "&max-keys=%zu", enough);
     }
-    add_param(query, "prefix", f->prefix);
+    add_param(query, "prefix", f->start != NULL ? f->start : f->prefix);
     return query->error < 0 ? page_error(f, GFS_ENAMETOOLONG, err) : 0;
 }
 
@@ -113,6 +114,7 @@ static int make_query(const struct fetch *f, const struct gfsi_s3_next *from, si
 static int fetch_page(struct fetch *f, size_t enough, struct gfsi_s3_next *next, size_t *keys,
                       struct gfs_err *err)
 {
+    struct gfsi_s3_refusal refusal = {.status = 0};
     struct gfs_buf query gfs_auto_buf;
 
     gfs_buf_init(&query, GFSI_URL_MAX);
@@ -127,6 +129,7 @@ static int fetch_page(struct fetch *f, size_t enough, struct gfsi_s3_next *next,
         .key = "",
         .query = gfs_buf_str(&query),
         .timeout_ns = f->s3->limits.metadata_timeout_ns,
+        .refusal = &refusal,
         .on_restart = on_restart,
         .on_headers = on_headers,
         .on_body = on_body,
@@ -137,6 +140,8 @@ static int fetch_page(struct fetch *f, size_t enough, struct gfsi_s3_next *next,
     if (rc == 0) {
         rc = gfsi_s3_page_finish(f->page, next, keys);
         rc = rc < 0 ? page_error(f, rc, err) : 0;
+    } else if (rc == GFS_ENOENT && refusal.code[0] == '\0') {
+        rc = page_error(f, GFS_EPROTO, err); /* a proxy's 404 does not say that nothing is there */
     }
     on_restart(f);
     return rc;
@@ -169,37 +174,45 @@ static int give_page(struct gfsi_s3 *s3, const char *path, struct gfsi_s3_order 
     return rc < 0 ? rc : gfsi_ufs_listing_give(out, below, err);
 }
 
-/* Ends when there are `enough` keys. */
-static int walk(struct gfsi_s3 *s3, const char *path, size_t enough, struct gfs_ufs_listing *out,
-                struct gfs_err *err)
+/* Ends when there are `enough` keys; *total counts them. */
+static int fetch_pages(struct fetch *f, const char *path, size_t enough, size_t *total,
+                       struct gfs_err *err)
 {
-    struct gfs_buf prefix gfs_auto_buf;
     struct gfsi_s3_next *next gfs_auto_free = calloc(1, sizeof(*next));
-    size_t total = 0;
-    size_t empty = 0;
-
-    gfs_buf_init(&prefix, GFSI_URL_MAX);
-
-    int rc = next == NULL ? gfs_err_set(err, GFS_ENOMEM, "out of memory")
-                          : gfsi_s3_key(s3, path, "/", &prefix, err);
-    struct fetch f = {.s3 = s3, .prefix = gfs_buf_str(&prefix), .out = out};
     struct gfsi_s3_order order = {.none = false};
+    size_t empty = 0;
+    int rc = next == NULL ? gfs_err_set(err, GFS_ENOMEM, "out of memory") : 0;
 
     while (rc == 0) {
         size_t keys = 0;
 
-        rc = fetch_page(&f, enough, next, &keys, err);
-        total += keys;
+        rc = fetch_page(f, enough, next, &keys, err);
+        *total += keys;
         empty = keys > 0 ? 0 : empty + 1;
-        if (rc < 0 || !next->more || total >= enough) {
+        if (rc < 0 || !next->more || *total >= enough) {
             break;
         }
         if (empty > EMPTY_PAGES_MAX || (next->token[0] == '\0' && next->marker[0] == '\0')) {
-            rc = page_error(&f, GFS_EPROTO, err);
+            rc = page_error(f, GFS_EPROTO, err);
         }
-        rc = rc < 0 ? rc : give_page(s3, path, &order, out, err);
+        rc = rc < 0 ? rc : give_page(f->s3, path, &order, f->out, err);
     }
-    if (rc == 0 && total == 0 && prefix.len > 0) {
+    return rc;
+}
+
+static int walk(struct gfsi_s3 *s3, const char *path, size_t enough, struct gfs_ufs_listing *out,
+                size_t *total, struct gfs_err *err)
+{
+    struct gfs_buf prefix gfs_auto_buf;
+
+    gfs_buf_init(&prefix, GFSI_URL_MAX);
+
+    int rc = gfsi_s3_key(s3, path, "/", &prefix, err);
+    struct fetch f = {.s3 = s3, .prefix = gfs_buf_str(&prefix), .out = out};
+
+    *total = 0;
+    rc = rc < 0 ? rc : fetch_pages(&f, path, enough, total, err);
+    if (rc == 0 && *total == 0 && prefix.len > 0) {
         rc = gfs_err_set(err, GFS_ENOENT, "bucket %s: no object lies below '%.300s'",
                          s3->place.bucket, gfs_buf_str(&prefix));
     }
@@ -208,29 +221,63 @@ static int walk(struct gfsi_s3 *s3, const char *path, size_t enough, struct gfs_
 
 int gfsi_s3_list(void *mount, const char *path, struct gfs_ufs_listing *out, struct gfs_err *err)
 {
-    return walk(mount, path, ALL_KEYS, out, err);
+    size_t total = 0;
+
+    return walk(mount, path, ALL_KEYS, out, &total, err);
 }
 
 int gfsi_s3_look_below(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
 {
     struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
-    int rc = listing != NULL ? walk(s3, path, 1, listing, err)
+    size_t total = 0;
+    int rc = listing != NULL ? walk(s3, path, 1, listing, &total, err)
                              : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 
     gfs_ufs_listing_free(listing);
     return rc;
 }
 
-int gfsi_s3_has_entries(struct gfsi_s3 *s3, const char *path, bool *has, struct gfs_err *err)
+int gfsi_s3_peek(struct gfsi_s3 *s3, const char *path, size_t keys, struct gfs_ufs_listing *out,
+                 bool *marked, struct gfs_err *err)
 {
-    struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
+    size_t total = 0;
 
-    /* Two, because one may be the marker. */
-    int rc = listing != NULL ? walk(s3, path, 2, listing, err)
-                             : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    out->with_temps = true;
 
-    if (rc == 0) {
-        *has = listing->count > 0 || listing->skipped > 0;
+    int rc = walk(s3, path, keys, out, &total, err);
+
+    *marked = total > out->count + out->skipped;
+    return rc;
+}
+
+int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, size_t keys, struct gfsi_s3_listed *out,
+                 struct gfs_err *err)
+{
+    const char *slash = strrchr(key, '/');
+    const char *name = slash != NULL ? slash + 1 : key;
+    char *parent gfs_auto_free = strndup(key, (size_t)(name - key));
+    struct gfs_ufs_listing *listing = parent != NULL ? gfsi_ufs_listing_new() : NULL;
+    struct fetch f = {.s3 = s3, .prefix = parent, .start = key, .out = listing};
+    size_t total = 0;
+
+    if (listing == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    listing->with_temps = true;
+
+    int rc = fetch_pages(&f, "", keys, &total, err);
+
+    rc = rc == GFS_ENOENT ? 0 : rc; /* NoSuchKey, from stores that are file systems */
+    *out = (struct gfsi_s3_listed){.object = false};
+    for (size_t i = 0; rc == 0 && i < listing->count; i++) {
+        const struct gfs_ufs_entry *entry = &listing->entries[i];
+
+        if (strcmp(entry->name, name) == 0 && entry->stat.type == GFS_UFS_FILE) {
+            out->object = true;
+            out->stat = entry->stat;
+        } else if (strcmp(entry->name, name) == 0) {
+            out->directory = true;
+        }
     }
     gfs_ufs_listing_free(listing);
     return rc;

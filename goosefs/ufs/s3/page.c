@@ -99,6 +99,11 @@ void gfsi_s3_version(const char *etag, int64_t mtime_ms, uint64_t size,
     }
 }
 
+bool gfsi_s3_is_archive_class(const char *name)
+{
+    return strcasecmp(name, "GLACIER") == 0 || strcasestr(name, "ARCHIVE") != NULL;
+}
+
 /* ---- entries -------------------------------------------------------------------------------- */
 
 static int keep_entry(struct gfsi_s3_page *page)
@@ -168,6 +173,8 @@ static void take_object_part(struct gfsi_s3_page *page, const char *name, const 
         stat->mtime_granularity_ms = stat->mtime_ms != 0 ? 1000 : 0;
     } else if (strcmp(name, "ETag") == 0) {
         gfs_str_copy(page->etag, sizeof(page->etag), text);
+    } else if (strcmp(name, "StorageClass") == 0) {
+        stat->archived = gfsi_s3_is_archive_class(text);
     }
 }
 

@@ -35,6 +35,9 @@ int gfsi_s3_page_finish(struct gfsi_s3_page *page, struct gfsi_s3_next *next, si
 void gfsi_s3_version(const char *etag, int64_t mtime_ms, uint64_t size,
                      char out[GFS_UFS_VERSION_MAX + 1]);
 
+/* Whether objects of this storage class may need a restore: GLACIER, DEEP_ARCHIVE, ColdArchive, ... */
+bool gfsi_s3_is_archive_class(const char *name);
+
 /* "2009-10-12T17:50:30.000Z" in ms since the epoch, to the second as headers have it; 0: it is no
  * such time. */
 int64_t gfsi_s3_time_ms(const char *text);

@@ -35,14 +35,16 @@ static void add(struct gfsi_s3_signing *s, const char *name, size_t name_len, co
     }
 }
 
-/* Those of the request that S3 wants signed; the driver writes them as "x-amz-name: value". */
-static void add_amz_headers(struct gfsi_s3_signing *s, const char *const *lines)
+/* Those of the request that S3 wants signed. The driver writes them in lower case, as "name: value",
+ * or as "name;" for libcurl to send an empty value. */
+static void add_signed_headers(struct gfsi_s3_signing *s, const char *const *lines)
 {
     for (; lines != NULL && *lines != NULL; lines++) {
-        size_t len = strcspn(*lines, ":");
+        const char *end = *lines + strcspn(*lines, ":;");
 
-        if (gfs_str_has_prefix(*lines, "x-amz-")) {
-            add(s, *lines, len, *lines + len + 2);
+        if (gfs_str_has_prefix(*lines, "x-") || gfs_str_has_prefix(*lines, "content-type:") ||
+            gfs_str_has_prefix(*lines, "content-md5:")) {
+            add(s, *lines, (size_t)(end - *lines), *end == ':' ? end + 2 : "");
         }
     }
 }
@@ -70,7 +72,7 @@ static int sign(const struct call *call, const struct gfsi_http_request *request
         .payload_hash = hash,
     };
 
-    gfs_buf_init(&authorization, (size_t)2 * GFSI_SECRET_MAX);
+    gfs_buf_init(&authorization, (size_t)4 * GFSI_SECRET_MAX);
     snprintf(host, sizeof(host), "%.*s", (int)(path - call->host), call->host);
     gfsi_s3_time(time(NULL), now);
     if (call->request->payload_hash != NULL) {
@@ -79,7 +81,7 @@ static int sign(const struct call *call, const struct gfsi_http_request *request
         gfsi_s3_hash(request->body, request->body_len, hash);
     }
     add(&s, "host", 4, host);
-    add_amz_headers(&s, request->headers);
+    add_signed_headers(&s, request->headers);
 
     size_t first = s.n_headers; /* what libcurl does not have yet */
 
@@ -203,7 +205,11 @@ static void note_region(struct call *call, const struct gfsi_http_answer *answer
 /* A store may repeat the session token in its message. Errors go to logs and to the masters' page. */
 static void cut_at_token(const char *token, struct gfs_err *err)
 {
-    char *at = err != NULL && token[0] != '\0' ? strstr(err->text, token) : NULL;
+    char start[17]; /* the text may end within the token */
+
+    snprintf(start, sizeof(start), "%.16s", token);
+
+    char *at = err != NULL && token[0] != '\0' ? strstr(err->text, start) : NULL;
 
     if (at != NULL) {
         snprintf(at, sizeof(err->text) - (size_t)(at - err->text), "***");
@@ -214,13 +220,19 @@ static int on_failure(void *arg, const struct gfsi_http_answer *answer, const ch
                       struct gfs_err *err)
 {
     struct call *call = arg;
+    struct gfsi_s3_refusal *refusal = call->request->refusal;
 
     note_region(call, answer, body);
+    if (refusal != NULL) {
+        refusal->status = answer->status;
+        gfsi_s3_element(body, "Code", refusal->code, sizeof(refusal->code));
+    }
 
     int rc = gfsi_s3_error(answer->status, body, call->url, call->keys.id[0] != '\0', err);
 
-    if (rc != 0) {
-        cut_at_token(call->keys.token, err);
+    if (answer->status == 409 && call->request->ends_on_conflict && rc != GFS_EEXIST) {
+        return rc != 0 ? gfs_err_wrap(err, GFS_EABORTED, "the upload has to begin anew")
+                       : gfs_err_set(err, GFS_EABORTED, "%s: the server answers 409", call->url);
     }
     return rc;
 }
@@ -290,7 +302,8 @@ static int send_once(struct call *call, struct gfsi_http_answer *answer, struct 
     const char *const *line = request->key[0] != '\0' && request->method != GFSI_HTTP_DELETE
                                   ? call->s3->object_headers
                                   : call->s3->bucket_headers;
-    const char *headers[GFSI_S3_HEADERS_MAX + GFSI_S3_REQUEST_HEADERS_MAX + 2];
+    const char
+        *headers[GFSI_S3_HEADERS_MAX + GFSI_S3_REQUEST_HEADERS_MAX + GFSI_S3_CONDITIONS_MAX + 2];
     char condition[GFS_UFS_VERSION_MAX + 16];
     struct gfs_buf shown gfs_auto_buf;
     struct gfs_buf url gfs_auto_buf;
@@ -304,6 +317,9 @@ static int send_once(struct call *call, struct gfsi_http_answer *answer, struct 
         headers[n++] = *line++;
     }
     for (line = request->headers; line != NULL && *line != NULL;) {
+        headers[n++] = *line++;
+    }
+    for (line = request->conditions; line != NULL && *line != NULL;) {
         headers[n++] = *line++;
     }
     if (request->version != NULL && request->version[0] == '"') { /* a weak one never matches */
@@ -321,6 +337,8 @@ static int send_once(struct call *call, struct gfsi_http_answer *answer, struct 
         .range_first = request->range_first,
         .range_last = request->range_last,
         .timeout_ns = request->timeout_ns,
+        .work_ns = request->work_ns,
+        .accepts_gzip = request->accepts_gzip,
         .body = request->body,
         .body_len = request->body_len,
         .source = request->source,
@@ -334,7 +352,14 @@ static int send_once(struct call *call, struct gfsi_http_answer *answer, struct 
         .arg = call,
     };
 
-    return gfsi_http_perform(call->s3->client, &http, answer, err);
+    if (request->refusal != NULL) {
+        *request->refusal = (struct gfsi_s3_refusal){.status = 0};
+    }
+    rc = gfsi_http_perform(call->s3->client, &http, answer, err);
+    if (rc < 0) {
+        cut_at_token(call->keys.token, err);
+    }
+    return rc;
 }
 
 static int send_again(struct call *call, const struct gfsi_s3_request *request,

@@ -13,63 +13,42 @@
 
 /* ---- stat ----------------------------------------------------------------------------------- */
 
-static void version_of(const struct gfsi_http_answer *answer, char out[GFS_UFS_VERSION_MAX + 1])
-{
-    gfsi_s3_version(gfsi_http_answer_header(answer, "ETag"), answer->last_modified_ms, answer->size,
-                    out);
-}
-
-static int take_stat(void *arg, const struct gfsi_http_answer *answer, struct gfs_err *err)
-{
-    struct gfs_ufs_stat *stat = arg;
-
-    if (answer->size == GFS_UFS_SIZE_ANY) {
-        return gfs_err_set(err, GFS_EPROTO, "%s: the store does not tell the size", answer->url);
-    }
-    *stat = (struct gfs_ufs_stat){
-        .type = GFS_UFS_FILE,
-        .size_known = true,
-        .version_exact = true,
-        .mode = 0444,
-        .size = answer->size,
-        .mtime_ms = answer->last_modified_ms,
-        .mtime_granularity_ms = answer->last_modified_ms != 0 ? 1000 : 0,
-    };
-    version_of(answer, stat->version);
-    return 0;
-}
-
 /* Where a key is an object and also the directory of others, listings show the directory. Who asks
  * for the name has it from a listing, so the second request is saved. */
 static int s3_stat(void *mount, const char *path, struct gfs_ufs_stat *out, struct gfs_err *err)
 {
     struct gfsi_s3 *s3 = mount;
-    struct gfs_ufs_stat stat = {
-        .type = GFS_UFS_DIRECTORY, .size_known = true, .mode = 0555}; /* unless it is an object */
+    struct gfsi_s3_now now = {.exists = false};
     struct gfs_buf key gfs_auto_buf;
 
     gfs_buf_init(&key, GFSI_URL_MAX);
 
     int rc = gfsi_s3_key(s3, path, "", &key, err);
 
+    rc = rc < 0 || path[0] == '\0' ? rc : gfsi_s3_look(s3, gfs_buf_str(&key), &now, NULL, err);
+    rc = rc < 0 || now.exists ? rc : gfsi_s3_look_below(s3, path, err);
     if (rc < 0) {
         return rc;
     }
-
-    const struct gfsi_s3_request request = {
-        .method = GFSI_HTTP_HEAD,
-        .key = gfs_buf_str(&key),
-        .timeout_ns = s3->limits.metadata_timeout_ns,
-        .on_headers = take_stat,
-        .arg = &stat,
-    };
-
-    rc = path[0] == '\0' ? GFS_ENOENT : gfsi_s3_perform(s3, &request, NULL, err);
-    rc = rc == GFS_ENOENT ? gfsi_s3_look_below(s3, path, err) : rc;
-    if (rc == 0) {
-        *out = stat;
+    if (!now.exists) {
+        *out = (struct gfs_ufs_stat){.type = GFS_UFS_DIRECTORY, .size_known = true, .mode = 0555};
+        return 0;
     }
-    return rc;
+    if (now.size == GFS_UFS_SIZE_ANY) {
+        return gfs_err_set(err, GFS_EPROTO, "%s: the store does not tell the size", path);
+    }
+    *out = (struct gfs_ufs_stat){
+        .type = GFS_UFS_FILE,
+        .size_known = true,
+        .version_exact = true,
+        .mode = 0444,
+        .size = now.size,
+        .mtime_ms = now.mtime_ms,
+        .mtime_granularity_ms = now.mtime_ms != 0 ? 1000 : 0,
+        .archived = now.archived,
+    };
+    memcpy(out->version, now.version, sizeof(now.version));
+    return 0;
 }
 
 /* ---- read ----------------------------------------------------------------------------------- */
@@ -79,6 +58,8 @@ struct s3_read {
     char *buffer;
     char *next; /* in the buffer */
     uint64_t left;
+    bool gzip;    /* is accepted */
+    bool recoded; /* the answer may be the object in another coding */
     char version[GFS_UFS_VERSION_MAX + 1];
 };
 
@@ -88,11 +69,18 @@ static int check_answer(void *arg, const struct gfsi_http_answer *answer, struct
     struct s3_read *r = arg;
     const struct gfs_ufs_range *range = r->range;
 
+    gfsi_s3_version(gfsi_http_answer_header(answer, "ETag"), answer->last_modified_ms, answer->size,
+                    r->version);
+    /* Nothing marks an answer that was decompressed; it only fails the checks. */
+    r->recoded = !r->gzip || gfsi_http_answer_is_encoded(answer);
+    if (r->gzip && gfsi_s3_is_recoded(answer)) {
+        return gfs_err_set(err, GFS_EPROTO, "%s: the answer was compressed on the way",
+                           range->path);
+    }
     if ((answer->status == 206 ? answer->range_first : 0) != range->offset) {
         return gfs_err_set(err, GFS_EPROTO, "%s: the answer is not the range asked for",
                            range->path);
     }
-    version_of(answer, r->version);
     if (range->version != NULL && strcmp(range->version, r->version) != 0) {
         return gfs_err_set(err, GFS_ECHANGED, "%s: changed: version %s is not %s", range->path,
                            r->version, range->version);
@@ -131,24 +119,15 @@ static void read_again(void *arg)
     r->left = r->range->length;
 }
 
-static int s3_read(void *mount, const struct gfs_ufs_range *range, char *buffer, char *version_out,
-                   struct gfs_err *err)
+static int read_once(struct gfsi_s3 *s3, const char *key, struct s3_read *r, struct gfs_err *err)
 {
-    struct s3_read r = {.range = range, .buffer = buffer};
-    struct gfs_buf key gfs_auto_buf;
-
-    read_again(&r);
-    gfs_buf_init(&key, GFSI_URL_MAX);
-
-    int rc = gfsi_s3_key(mount, range->path, "", &key, err);
-
-    if (rc < 0) {
-        return rc;
-    }
-
+    const struct gfs_ufs_range *range = r->range;
+    struct gfsi_s3_refusal refusal = {.status = 0};
     const struct gfsi_s3_request request = {
-        .key = gfs_buf_str(&key),
+        .key = key,
         .version = range->version,
+        .accepts_gzip = r->gzip,
+        .refusal = &refusal,
         .ranged = true,
         .range_first = range->offset,
         .range_last = range->offset + range->length - 1,
@@ -156,10 +135,41 @@ static int s3_read(void *mount, const struct gfs_ufs_range *range, char *buffer,
         .on_restart = read_again,
         .on_headers = check_answer,
         .on_body = take_body,
-        .arg = &r,
+        .arg = r,
     };
 
-    rc = gfsi_s3_perform(mount, &request, NULL, err);
+    read_again(r);
+
+    int rc = gfsi_s3_perform(s3, &request, NULL, err);
+
+    return rc == GFS_EPERM && strcmp(refusal.code, "AccessDenied") == 0
+               ? gfsi_s3_missing_or_refused(s3, key, err)
+               : rc;
+}
+
+/* A file has the bytes that are stored. Some stores decompress an object with "Content-Encoding: gzip"
+ * unless the request accepts gzip; some proxies compress any object if it does. */
+static int s3_read(void *mount, const struct gfs_ufs_range *range, char *buffer, char *version_out,
+                   struct gfs_err *err)
+{
+    struct gfsi_s3 *s3 = mount;
+    struct s3_read r = {.range = range,
+                        .buffer = buffer,
+                        .gzip = !gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_ACCEPT_GZIP)};
+    struct gfs_buf key gfs_auto_buf;
+
+    gfs_buf_init(&key, GFSI_URL_MAX);
+
+    int rc = gfsi_s3_key(s3, range->path, "", &key, err);
+
+    rc = rc < 0 ? rc : read_once(s3, gfs_buf_str(&key), &r, err);
+    if (r.recoded && (rc == GFS_ECHANGED || rc == GFS_EPROTO)) {
+        r.gzip = !r.gzip;
+        rc = read_once(s3, gfs_buf_str(&key), &r, err);
+        if (rc == 0 && !r.gzip) {
+            gfsi_ufs_learn(&s3->abilities, GFSI_CAN_ACCEPT_GZIP, GFS_UFS_ABILITY_NO);
+        }
+    }
     if (rc < 0) {
         return rc;
     }
@@ -260,6 +270,13 @@ static uint32_t s3_parallel(const void *mount)
     return s3->limits.connections;
 }
 
+static struct gfsi_ufs_abilities *s3_abilities(void *mount)
+{
+    struct gfsi_s3 *s3 = mount;
+
+    return &s3->abilities;
+}
+
 static void s3_cancel(void *mount)
 {
     struct gfsi_s3 *s3 = mount;
@@ -300,6 +317,8 @@ static int s3_open(const char *uri, const struct gfs_props *props,
         s3_close(s3);
         return rc;
     }
+    s3->abilities.kind = GFSI_UFS_BUCKET;
+    s3->abilities.origin = s3->place.display;
     *mount = s3;
     *display = s3->place.display;
     return 0;
@@ -312,6 +331,7 @@ const struct gfsi_ufs_driver gfsi_ufs_s3 = {
     .list = gfsi_s3_list,
     .read = s3_read,
     .parallel = s3_parallel,
+    .abilities = s3_abilities,
     .cancel = s3_cancel,
     .close = s3_close,
 };

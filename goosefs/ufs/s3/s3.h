@@ -9,8 +9,9 @@
 #include "s3/identity.h"
 #include "s3/place.h"
 
-#define GFSI_S3_HEADERS_MAX         4  /* that the mount's requests have in common */
-#define GFSI_S3_REQUEST_HEADERS_MAX 12 /* of one request, beside these */
+#define GFSI_S3_HEADERS_MAX         4   /* that the mount's requests have in common */
+#define GFSI_S3_REQUEST_HEADERS_MAX 256 /* of one request, beside these */
+#define GFSI_S3_CONDITIONS_MAX      4   /* likewise */
 
 #define GFSI_S3_PAYLOAD_HASH_MAX 65 /* SHA-256 in hex, or UNSIGNED-PAYLOAD, with NUL */
 
@@ -37,6 +38,7 @@ struct gfsi_s3 {
     char sse_md5[128];
     char kms_key[GFSI_SECRET_MAX + 64];
     const char *unknown_encryption; /* that the mount wants; NULL: none */
+    struct gfsi_ufs_abilities abilities;
 
     pthread_mutex_t mutex;
     char region[GFSI_S3_REGION_MAX]; /* the store may name another one than was set */
@@ -57,23 +59,32 @@ int gfsi_s3_keys_read(const struct gfsi_s3 *s3, struct gfsi_s3_keys *out, struct
 /* Makes the headers that the mount's properties ask for. */
 int gfsi_s3_take_headers(struct gfsi_s3 *s3, struct gfs_err *err);
 
-/* Adds those of a request that creates an object. */
-int gfsi_s3_add_create_headers(const struct gfsi_s3 *s3,
-                               const char *lines[GFSI_S3_REQUEST_HEADERS_MAX + 1],
-                               struct gfs_err *err);
+/* GFS_EUNSUPPORTED if the mount asks for an encryption that is not known: nothing may be written. */
+int gfsi_s3_check_encryption(const struct gfsi_s3 *s3, struct gfs_err *err);
 
 /* ---- request.c ---- */
 
+/* The store's last refusal of a request. */
+struct gfsi_s3_refusal {
+    int status;    /* 0: none */
+    char code[64]; /* "": the answer had none */
+};
+
 struct gfsi_s3_request {
     enum gfsi_http_method method;
-    const char *key;            /* of an object, as it is; "": the bucket itself */
-    const char *query;          /* encoded, names in order; NULL: none */
-    const char *version;        /* an ETag that the object must have; NULL: any */
-    const char *const *headers; /* more of them, NULL at the end; may be NULL */
+    const char *key;               /* of an object, as it is; "": the bucket itself */
+    const char *query;             /* encoded, names in order; NULL: none */
+    const char *version;           /* an ETag that the object must have; NULL: any */
+    const char *const *headers;    /* more of them, NULL at the end; may be NULL */
+    const char *const *conditions; /* likewise */
+    bool accepts_gzip;
+    bool ends_on_conflict; /* status 409 is GFS_EABORTED, and the request is not sent again */
+    struct gfsi_s3_refusal *refusal; /* is filled in; may be NULL */
     bool ranged;
     uint64_t range_first;
     uint64_t range_last;
     int64_t timeout_ns;
+    int64_t work_ns;
     /* Of PUT and POST: bytes, or a source and its checksum. */
     const void *body;
     size_t body_len;
@@ -88,7 +99,7 @@ struct gfsi_s3_request {
     void *arg;
 };
 
-/* Signs and sends. Every request may be sent again: write.c says why none does harm. Once more, when the store names another region, or refuses a key that has been
+/* Signs and sends. Every request may be sent again: condition.c says why none does harm. Once more, when the store names another region, or refuses a key that has been
  * replaced meanwhile; and with the key before, when it refuses the new one: its id and secret may be
  * written one after the other, and stores take a while to know a new key. */
 int gfsi_s3_perform(struct gfsi_s3 *s3, const struct gfsi_s3_request *request,
@@ -109,71 +120,62 @@ int gfsi_s3_list(void *mount, const char *path, struct gfs_ufs_listing *out, str
 /* Whether anything lies below `path`: 0 or GFS_ENOENT. */
 int gfsi_s3_look_below(struct gfsi_s3 *s3, const char *path, struct gfs_err *err);
 
-/* Whether something other than its marker lies below the directory `path`; GFS_ENOENT: not even that. */
-int gfsi_s3_has_entries(struct gfsi_s3 *s3, const char *path, bool *has, struct gfs_err *err);
+/* The first `keys` keys below the directory `path`, those that listings hide included. *marked: the
+ * directory's marker is one of them. GFS_ENOENT: there are none. */
+int gfsi_s3_peek(struct gfsi_s3 *s3, const char *path, size_t keys, struct gfs_ufs_listing *out,
+                 bool *marked, struct gfs_err *err);
 
-/* ---- write.c ---- */
+/* What a listing shows of one key. */
+struct gfsi_s3_listed {
+    bool object;
+    bool directory;
+    struct gfs_ufs_stat stat; /* of the object */
+};
 
-extern const struct gfsi_ufs_writes gfsi_s3_writes;
+#define GFSI_S3_FIND_OBJECT    3 /* keys: an object comes first among those with its key as prefix */
+#define GFSI_S3_FIND_DIRECTORY 1000 /* "a/" comes after "a-1" and "a.2" */
 
-#define GFSI_S3_ID_HEADER                                                                          \
-    "x-amz-meta-goosefs-write" /* has the id of the write that made an object */
+/* Looks for `key` among the first `keys` that begin with it. */
+int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, size_t keys, struct gfsi_s3_listed *out,
+                 struct gfs_err *err);
+
+/* ---- object.c ---- */
 
 /* An object as it is now. */
 struct gfsi_s3_now {
     bool exists;
-    uint64_t size;
+    bool archived;
+    uint64_t size; /* GFS_UFS_SIZE_ANY: not told */
+    int64_t mtime_ms;
     char version[GFS_UFS_VERSION_MAX + 1];
-    char id[GFS_UFS_WRITE_ID_MAX + 1]; /* "": made by others */
+    char id[GFS_UFS_WRITE_ID_MAX + 1]; /* "": made or copied by others */
+    bool bound;                        /* the id was written for this key */
 };
 
-/* 0 also when there is none. */
-int gfsi_s3_look(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out, struct gfs_err *err);
+struct gfsi_s3_attributes;
 
-/* Sends a request that writes, and takes the answer's body (NULL: not needed) and the version that it has as
- * ETag, in the headers or the body ("": none). */
-int gfsi_s3_tell(struct gfsi_s3 *s3, const struct gfsi_s3_request *request, struct gfs_buf *body,
-                 char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+/* 0 also when there is none. `attributes` may be NULL. */
+int gfsi_s3_look(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out,
+                 struct gfsi_s3_attributes *attributes, struct gfs_err *err);
 
-/* The same for one that makes or deletes the object request->key, if `target` allows it. */
-int gfsi_s3_tell_if(struct gfsi_s3 *s3, const struct gfs_ufs_target *target,
-                    const struct gfsi_s3_request *request, char version[GFS_UFS_VERSION_MAX + 1],
-                    struct gfs_err *err);
+/* What a refusal of a request for `key` means: some stores answer 403 for a missing key if the right to
+ * list depends on the prefix. Returns GFS_ENOENT if a listing shows that, else an error. */
+int gfsi_s3_missing_or_refused(struct gfsi_s3 *s3, const char *key, struct gfs_err *err);
 
-/* Adds a line, which has to last as long as the request. */
-void gfsi_s3_add_header(const char *lines[GFSI_S3_REQUEST_HEADERS_MAX + 1], const char *line);
+/* Whether the answer to a request that accepts gzip was compressed on the way, so that neither its
+ * size nor its ETag are the object's. */
+bool gfsi_s3_is_recoded(const struct gfsi_http_answer *answer);
 
-/* What a store wants to know of a source before it gets the bytes. */
-struct gfsi_s3_checksum {
-    char md5_line[48]; /* a header */
-    char payload_hash[GFSI_S3_PAYLOAD_HASH_MAX];
-};
-int gfsi_s3_checksum_of(const struct gfsi_s3 *s3, const struct gfs_ufs_source *source,
-                        struct gfsi_s3_checksum *out, struct gfs_err *err);
+#define GFSI_S3_ID_HEADER      "x-amz-meta-goosefs-write" /* the write that made the object */
+#define GFSI_S3_BINDING_HEADER "x-amz-meta-goosefs-key"   /* the key and size that it wrote */
+#define GFSI_S3_BINDING_MAX    40
 
-/* ---- upload.c ---- */
+/* `size` may be GFS_UFS_SIZE_ANY. */
+void gfsi_s3_binding(const struct gfsi_s3 *s3, const char *key, uint64_t size,
+                     char out[GFSI_S3_BINDING_MAX]);
 
-void gfsi_s3_limits(const void *mount, struct gfs_ufs_write_limits *out);
-int gfsi_s3_upload_begin(void *mount, const struct gfs_ufs_target *target,
-                         char upload[GFS_UFS_UPLOAD_MAX + 1], struct gfs_err *err);
-int gfsi_s3_upload_part(void *mount, const char *path, const char *upload, uint32_t number,
-                        const struct gfs_ufs_source *source, struct gfs_ufs_part *out,
-                        struct gfs_err *err);
-int gfsi_s3_upload_parts(void *mount, const char *path, const char *upload,
-                         struct gfs_ufs_part **out, size_t *count, struct gfs_err *err);
-int gfsi_s3_upload_complete(void *mount, const struct gfs_ufs_target *target, const char *upload,
-                            const struct gfs_ufs_part *parts, size_t count,
-                            char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
-int gfsi_s3_upload_abort(void *mount, const char *path, const char *upload, struct gfs_err *err);
+/* ---- write.c ---- */
 
-/* ---- names.c ---- */
-
-int gfsi_s3_copy(void *mount, const char *from, const char *version, const char *to,
-                 char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
-int gfsi_s3_rename(void *mount, const char *from, const char *version, const char *to,
-                   struct gfs_err *err);
-int gfsi_s3_remove(void *mount, const char *path, const char *version, struct gfs_err *err);
-int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err);
-int gfsi_s3_remove_directory(void *mount, const char *path, struct gfs_err *err);
+extern const struct gfsi_ufs_writes gfsi_s3_writes;
 
 #endif

@@ -59,6 +59,17 @@ static void append_names(const struct gfsi_s3_signing *s, struct gfs_buf *out)
     }
 }
 
+static void append_value(const char *value, struct gfs_buf *out)
+{
+    while (*value != '\0') {
+        size_t word = strcspn(value, " \t");
+
+        gfs_buf_append(out, value, word);
+        value += word + strspn(value + word, " \t");
+        gfs_buf_puts(out, *value != '\0' ? " " : "");
+    }
+}
+
 static int hash_request(const struct gfsi_s3_signing *s, char out[GFSI_S3_HASH_MAX])
 {
     struct gfs_buf text gfs_auto_buf;
@@ -68,7 +79,9 @@ static int hash_request(const struct gfsi_s3_signing *s, char out[GFSI_S3_HASH_M
     for (size_t i = 0; i < s->n_headers; i++) {
         const struct gfsi_s3_header *h = &s->headers[i];
 
-        gfs_buf_printf(&text, "%.*s:%s\n", (int)h->name_len, h->name, h->value);
+        gfs_buf_printf(&text, "%.*s:", (int)h->name_len, h->name);
+        append_value(h->value, &text);
+        gfs_buf_puts(&text, "\n");
     }
     gfs_buf_puts(&text, "\n");
     append_names(s, &text);

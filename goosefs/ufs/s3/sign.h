@@ -8,14 +8,14 @@
 
 #include <gfs/base/buf.h>
 
-#define GFSI_S3_SIGNED_HEADERS_MAX 24
+#define GFSI_S3_SIGNED_HEADERS_MAX 288
 #define GFSI_S3_HASH_MAX           65 /* SHA-256 in hex, with NUL */
 #define GFSI_S3_TIME_MAX           17 /* "20130524T000000Z", with NUL */
 
 struct gfsi_s3_header {
     const char *name; /* in lower case */
     size_t name_len;
-    const char *value; /* without blanks around it */
+    const char *value; /* without blanks around it; those within count as one */
 };
 
 struct gfsi_s3_signing {

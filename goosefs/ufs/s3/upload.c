@@ -10,7 +10,7 @@
 
 #include "s3/error.h"
 #include "s3/parts.h"
-#include "s3/s3.h"
+#include "s3/write.h"
 
 #define KEY_MAX  1024
 #define PAGE_MAX ((size_t)2 << 20) /* 1000 parts of some hundred bytes */
@@ -67,42 +67,78 @@ static int upload_init(struct upload *u, struct gfsi_s3 *s3, const char *path, c
                               : gfsi_s3_key(s3, path, "", &u->key, err);
 }
 
+struct beginning {
+    const char *key;
+    struct gfs_buf answer;
+};
+
+static int send_begin(struct gfsi_s3 *s3, void *arg, struct gfsi_s3_headers *headers,
+                      struct gfsi_s3_reply *reply, struct gfs_err *err)
+{
+    struct beginning *b = arg;
+    const struct gfsi_s3_request request = {
+        .method = GFSI_HTTP_POST,
+        .key = b->key,
+        .query = "uploads=",
+        .headers = headers->lines,
+        .timeout_ns = s3->limits.metadata_timeout_ns,
+    };
+
+    return gfsi_s3_tell(s3, &request, GFSI_S3_PROOF_NONE, &b->answer, reply, err);
+}
+
 /* A repeat after a lost answer begins a second upload. It has no parts, so it costs nothing. */
+int gfsi_s3_upload_create(struct gfsi_s3 *s3, const struct gfsi_s3_creation *object,
+                          char upload[GFS_UFS_UPLOAD_MAX + 1], struct gfs_err *err)
+{
+    struct gfsi_s3_creation creation = *object;
+    struct beginning b = {.key = object->key};
+    struct gfsi_s3_reply reply;
+    char name[GFS_UFS_UPLOAD_MAX - GFS_UFS_WRITE_ID_MAX];
+
+    gfs_buf_init(&b.answer, PAGE_MAX);
+    creation.send = send_begin;
+    creation.arg = &b;
+
+    int rc = gfsi_s3_create(s3, &creation, &reply, err);
+
+    gfsi_s3_element(gfs_buf_str(&b.answer), "UploadId", name, sizeof(name));
+    gfs_buf_fini(&b.answer);
+    if (rc < 0) {
+        return rc;
+    }
+    if (name[0] == '\0') {
+        return gfs_err_set(err, GFS_EPROTO, "%s: the store does not name the upload", object->key);
+    }
+    snprintf(upload, GFS_UFS_UPLOAD_MAX + 1, "%s/%s", object->id != NULL ? object->id : "", name);
+    return 0;
+}
+
 int gfsi_s3_upload_begin(void *mount, const struct gfs_ufs_target *target,
                          char upload[GFS_UFS_UPLOAD_MAX + 1], struct gfs_err *err)
 {
     struct gfsi_s3 *s3 = mount;
-    char line[sizeof(GFSI_S3_ID_HEADER) + GFS_UFS_WRITE_ID_MAX + 2];
-    const char *lines[GFSI_S3_REQUEST_HEADERS_MAX + 1] = {line};
-    char version[GFS_UFS_VERSION_MAX + 1];
-    char name[GFS_UFS_UPLOAD_MAX - GFS_UFS_WRITE_ID_MAX];
+    struct gfsi_s3_attributes attributes gfsi_s3_auto_attributes = GFSI_S3_ATTRIBUTES_INIT;
+    struct gfsi_s3_now now = {.exists = false};
     struct gfs_buf key gfs_auto_buf;
-    struct gfs_buf body gfs_auto_buf;
 
     gfs_buf_init(&key, GFSI_URL_MAX);
-    gfs_buf_init(&body, PAGE_MAX);
-    snprintf(line, sizeof(line), "%s: %s", GFSI_S3_ID_HEADER, target->id);
 
     int rc = gfsi_s3_key(s3, target->path, "", &key, err);
-    const struct gfsi_s3_request request = {
-        .method = GFSI_HTTP_POST,
+    const struct gfsi_s3_creation creation = {
         .key = gfs_buf_str(&key),
-        .query = "uploads=",
-        .headers = lines,
-        .timeout_ns = s3->limits.metadata_timeout_ns,
+        .id = target->id,
+        .size = GFS_UFS_SIZE_ANY,
+        .attributes = &attributes,
     };
 
-    rc = rc < 0 ? rc : gfsi_s3_add_create_headers(s3, lines, err);
-    rc = rc < 0 ? rc : gfsi_s3_tell(s3, &request, &body, version, err);
-    if (rc < 0) {
-        return rc;
+    if (rc == 0 && (target->replaces == NULL || target->replaces[0] != '\0')) {
+        rc = gfsi_s3_look(s3, creation.key, &now, &attributes, err);
     }
-    gfsi_s3_element(gfs_buf_str(&body), "UploadId", name, sizeof(name));
-    if (name[0] == '\0') {
-        return gfs_err_set(err, GFS_EPROTO, "%s: the store does not name the upload", target->path);
+    if (rc == 0 && now.exists) {
+        rc = gfsi_s3_inherit(s3, creation.key, &attributes, err);
     }
-    snprintf(upload, GFS_UFS_UPLOAD_MAX + 1, "%s/%s", target->id, name);
-    return 0;
+    return rc < 0 ? rc : gfsi_s3_upload_create(s3, &creation, upload, err);
 }
 
 int gfsi_s3_upload_part(void *mount, const char *path, const char *upload, uint32_t number,
@@ -112,7 +148,7 @@ int gfsi_s3_upload_part(void *mount, const char *path, const char *upload, uint3
     struct gfsi_s3 *s3 = mount;
     struct gfsi_s3_checksum checksum;
     const char *const lines[] = {checksum.md5_line, NULL};
-    struct gfs_ufs_part part = {.number = number, .size = source->length};
+    struct gfsi_s3_reply reply;
     struct upload u auto_upload;
     char before[32];
 
@@ -134,13 +170,35 @@ int gfsi_s3_upload_part(void *mount, const char *path, const char *upload, uint3
         .payload_hash = checksum.payload_hash,
     };
 
-    rc = gfsi_s3_tell(s3, &request, NULL, part.tag, err);
-    if (rc == 0 && part.tag[0] == '\0') {
-        rc = gfs_err_set(err, GFS_EPROTO, "%s: the store has no ETag for part %" PRIu32, path,
-                         number);
-    }
+    rc = gfsi_s3_tell(s3, &request, GFSI_S3_PROOF_ETAG, NULL, &reply, err);
     if (rc == 0) {
-        *out = part;
+        *out = (struct gfs_ufs_part){.number = number, .size = source->length};
+        memcpy(out->tag, reply.version, sizeof(out->tag));
+    }
+    return rc;
+}
+
+int gfsi_s3_upload_copy_part(struct gfsi_s3 *s3, const char *path, const char *upload,
+                             const char *const *headers, struct gfs_ufs_part *part,
+                             struct gfsi_s3_reply *reply, struct gfs_err *err)
+{
+    struct upload u auto_upload;
+    char before[32];
+
+    snprintf(before, sizeof(before), "partNumber=%" PRIu32 "&", part->number);
+
+    int rc = upload_init(&u, s3, path, upload, before, err);
+    const struct gfsi_s3_request request = {
+        .method = GFSI_HTTP_PUT,
+        .key = gfs_buf_str(&u.key),
+        .query = gfs_buf_str(&u.query),
+        .headers = headers,
+        .work_ns = gfsi_s3_work_ns(part->size),
+    };
+
+    rc = rc < 0 ? rc : gfsi_s3_tell(s3, &request, GFSI_S3_PROOF_RESULT, NULL, reply, err);
+    if (rc == 0) {
+        memcpy(part->tag, reply->version, sizeof(part->tag));
     }
     return rc;
 }
@@ -150,7 +208,7 @@ static int list_page(struct gfsi_s3 *s3, const char *path, const char *upload, u
                      struct gfs_buf *page, struct gfs_err *err)
 {
     struct upload u auto_upload;
-    char version[GFS_UFS_VERSION_MAX + 1];
+    struct gfsi_s3_reply reply;
     char before[64];
 
     snprintf(before, sizeof(before), "max-parts=1000&part-number-marker=%" PRIu32 "&", after);
@@ -162,7 +220,7 @@ static int list_page(struct gfsi_s3 *s3, const char *path, const char *upload, u
         .timeout_ns = s3->limits.metadata_timeout_ns,
     };
 
-    return rc < 0 ? rc : gfsi_s3_tell(s3, &request, page, version, err);
+    return rc < 0 ? rc : gfsi_s3_tell(s3, &request, GFSI_S3_PROOF_NONE, page, &reply, err);
 }
 
 int gfsi_s3_upload_parts(void *mount, const char *path, const char *upload,
@@ -197,42 +255,68 @@ int gfsi_s3_upload_parts(void *mount, const char *path, const char *upload,
     return 0;
 }
 
-int gfsi_s3_upload_complete(void *mount, const struct gfs_ufs_target *target, const char *upload,
-                            const struct gfs_ufs_part *parts, size_t count,
-                            char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
+int gfsi_s3_upload_finish(struct gfsi_s3 *s3, const struct gfsi_s3_change *object,
+                          const char *upload, const struct gfs_ufs_part *parts, size_t count,
+                          struct gfsi_s3_reply *reply, struct gfs_err *err)
 {
-    struct gfs_ufs_target own = *target;
+    static const char *const headers[] = {"content-type: application/xml", NULL};
+    struct gfsi_s3_change change = *object;
     struct upload u auto_upload;
     struct gfs_buf body gfs_auto_buf;
+    uint64_t size = 0;
 
     gfs_buf_init(&body, LIST_MAX);
 
-    int rc = upload_init(&u, mount, target->path, upload, "", err);
+    int rc = upload_init(&u, s3, object->path, upload, "", err);
 
     if (rc < 0) {
         return rc;
     }
     if (gfsi_s3_parts_write(parts, count, &body) < 0) {
-        return gfs_err_set(err, GFS_ERANGE, "%s: an upload has at most %d parts", target->path,
+        return gfs_err_set(err, GFS_ERANGE, "%s: an upload has at most %d parts", object->path,
                            GFSI_S3_PARTS_MAX);
     }
-    own.id = u.id;
-
-    const struct gfsi_s3_request request = {
+    for (size_t i = 0; i < count; i++) {
+        size += parts[i].size;
+    }
+    change.action = GFSI_S3_COMPLETE;
+    change.id = u.id[0] != '\0' ? u.id : NULL;
+    change.request = (struct gfsi_s3_request){
         .method = GFSI_HTTP_POST,
         .key = gfs_buf_str(&u.key),
         .query = gfs_buf_str(&u.query),
+        .headers = headers,
+        .ends_on_conflict = true,
+        .work_ns = gfsi_s3_work_ns(size),
         .body = body.data,
         .body_len = body.len,
     };
+    return gfsi_s3_change(s3, &change, reply, err);
+}
 
-    return gfsi_s3_tell_if(mount, &own, &request, version, err);
+int gfsi_s3_upload_complete(void *mount, const struct gfs_ufs_target *target, const char *upload,
+                            const struct gfs_ufs_part *parts, size_t count,
+                            char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
+{
+    const struct gfsi_s3_change object = {
+        .path = target->path, .replaces = target->replaces, .size = GFS_UFS_SIZE_ANY};
+    struct gfsi_s3_reply reply;
+    int rc = gfsi_s3_upload_finish(mount, &object, upload, parts, count, &reply, err);
+
+    if (rc == 0) {
+        memcpy(version, reply.version, sizeof(reply.version));
+    }
+    return rc;
 }
 
 int gfsi_s3_upload_abort(void *mount, const char *path, const char *upload, struct gfs_err *err)
 {
-    char version[GFS_UFS_VERSION_MAX + 1];
+    struct gfsi_s3_reply reply = {.unproven = false};
     struct upload u auto_upload;
+    struct gfs_buf page gfs_auto_buf;
+
+    gfs_buf_init(&page, PAGE_MAX);
+
     int rc = upload_init(&u, mount, path, upload, "", err);
     const struct gfsi_s3_request request = {
         .method = GFSI_HTTP_DELETE,
@@ -240,6 +324,9 @@ int gfsi_s3_upload_abort(void *mount, const char *path, const char *upload, stru
         .query = gfs_buf_str(&u.query),
     };
 
-    rc = rc < 0 ? rc : gfsi_s3_tell(mount, &request, NULL, version, err);
+    rc = rc < 0 ? rc : gfsi_s3_tell(mount, &request, GFSI_S3_PROOF_DELETED, NULL, &reply, err);
+    if (reply.unproven && list_page(mount, path, upload, 0, &page, NULL) == GFS_ENOENT) {
+        return 0;
+    }
     return rc == GFS_ENOENT ? 0 : rc;
 }

@@ -53,16 +53,38 @@ static int is_directory(const char *path, const struct gfsi_http_answer *answer,
     return 0;
 }
 
+/* One byte is the whole answer, which keeps the connection. */
 static int stop_body(void *arg, const char *data, size_t len, struct gfs_err *err)
 {
-    (void)arg;
+    size_t *seen = arg;
+
     (void)data;
-    (void)len;
     (void)err;
-    return 1;
+    *seen += len;
+    return *seen > 1 ? 1 : 0;
 }
 
-/* HEAD; a GET of one byte where the server has no HEAD. */
+static int get_first_byte(struct gfsi_ufs_web *web, const char *url,
+                          struct gfsi_http_answer *answer, struct gfs_err *err)
+{
+    size_t seen = 0;
+    struct gfsi_http_request request = {
+        .url = url,
+        .ranged = true,
+        .timeout_ns = web->limits.metadata_timeout_ns,
+        .on_body = stop_body,
+        .arg = &seen,
+    };
+    int rc = gfsi_http_perform(web->client, &request, answer, err);
+
+    if (rc == GFS_ECHANGED) { /* an empty file has no first byte */
+        request.ranged = false;
+        rc = gfsi_http_perform(web->client, &request, answer, err);
+    }
+    return rc;
+}
+
+/* Servers without HEAD answer 405, 501 or 400. A URL that is signed for GET answers 403 or 401. */
 static int head(struct gfsi_ufs_web *web, const char *path, struct gfsi_http_answer *answer,
                 struct gfs_err *err)
 {
@@ -72,19 +94,25 @@ static int head(struct gfsi_ufs_web *web, const char *path, struct gfsi_http_ans
     if (rc < 0) {
         return rc;
     }
+    if (gfsi_ufs_lacks(&web->abilities, GFSI_CAN_HEAD)) {
+        return get_first_byte(web, url, answer, err);
+    }
 
-    struct gfsi_http_request request = {
+    const struct gfsi_http_request request = {
         .url = url,
         .method = GFSI_HTTP_HEAD,
         .timeout_ns = web->limits.metadata_timeout_ns,
     };
 
     rc = gfsi_http_perform(web->client, &request, answer, err);
-    if (rc == GFS_EUNSUPPORTED) {
-        request.method = GFSI_HTTP_GET;
-        request.ranged = true;
-        request.on_body = stop_body;
-        rc = gfsi_http_perform(web->client, &request, answer, err);
+
+    bool refused =
+        rc == GFS_EUNSUPPORTED || rc == GFS_EPERM || rc == GFS_EUNAUTH || rc == GFS_EPROTO;
+
+    rc = refused ? get_first_byte(web, url, answer, err) : rc;
+    if (rc == 0) {
+        gfsi_ufs_learn(&web->abilities, GFSI_CAN_HEAD,
+                       refused ? GFS_UFS_ABILITY_NO : GFS_UFS_ABILITY_YES);
     }
     return rc;
 }
@@ -149,6 +177,22 @@ struct web_read {
     char version[GFS_UFS_VERSION_MAX + 1];
 };
 
+/* Servers also label files that are stored compressed, whose bytes are then the right ones: those have
+ * a name that says so, or an answer that does not vary with the request. */
+static bool is_compressed_on_the_way(const char *path, const struct gfsi_http_answer *answer)
+{
+    static const char *const endings[] = {".gz", ".tgz", ".svgz", ".br", ".zst", ".z"};
+    const char *dot = strrchr(path, '.');
+
+    for (size_t i = 0; dot != NULL && i < sizeof(endings) / sizeof(endings[0]); i++) {
+        if (strcasecmp(dot, endings[i]) == 0) {
+            return false;
+        }
+    }
+    return gfsi_http_answer_is_encoded(answer) &&
+           strcasestr(gfsi_http_answer_header(answer, "Vary"), "Accept-Encoding") != NULL;
+}
+
 /* Compares version and size before any byte of the answer is taken, so that versions never mix. */
 static int check_answer(void *arg, const struct gfsi_http_answer *answer, struct gfs_err *err)
 {
@@ -156,9 +200,15 @@ static int check_answer(void *arg, const struct gfsi_http_answer *answer, struct
     const struct gfs_ufs_range *range = r->range;
     uint64_t size = answer->size;
 
+    if (is_compressed_on_the_way(range->path, answer)) {
+        return gfs_err_set(err, GFS_EPROTO,
+                           "%s: the server compresses the file, though identity was asked for",
+                           r->url);
+    }
     if (answer->status != 206) {
         r->skip = range->offset;
-        if (r->skip > 0 && !__atomic_exchange_n(&r->web->ignores_ranges, true, __ATOMIC_RELAXED)) {
+        if (r->skip > 0 &&
+            gfsi_ufs_learn(&r->web->abilities, GFSI_CAN_READ_RANGES, GFS_UFS_ABILITY_NO)) {
             gfs_warn("ufs",
                      "the origin ignores ranges: each block of a large file is fetched with all "
                      "before it",
@@ -166,6 +216,8 @@ static int check_answer(void *arg, const struct gfsi_http_answer *answer, struct
         }
     } else if (answer->range_first != range->offset) {
         return gfs_err_set(err, GFS_EPROTO, "%s: the answer is not the range asked for", r->url);
+    } else if (!gfsi_ufs_lacks(&r->web->abilities, GFSI_CAN_READ_RANGES)) {
+        gfsi_ufs_learn(&r->web->abilities, GFSI_CAN_READ_RANGES, GFS_UFS_ABILITY_YES);
     }
     if (size == GFS_UFS_SIZE_ANY) {
         size = range->object_size; /* not told: the version alone decides */
@@ -312,6 +364,13 @@ static uint32_t web_parallel(const void *mount)
     return web->limits.connections;
 }
 
+static struct gfsi_ufs_abilities *web_abilities(void *mount)
+{
+    struct gfsi_ufs_web *web = mount;
+
+    return &web->abilities;
+}
+
 static void web_cancel(void *mount)
 {
     struct gfsi_ufs_web *web = mount;
@@ -368,6 +427,8 @@ static int web_open(const char *uri, const struct gfs_props *props,
         web_close(web);
         return rc;
     }
+    web->abilities.kind = GFSI_UFS_WEB;
+    web->abilities.origin = web->base.url;
     *mount = web;
     *display = web->base.url;
     return 0;
@@ -380,6 +441,7 @@ const struct gfsi_ufs_driver gfsi_ufs_web = {
     .list = gfsi_ufs_web_list,
     .read = web_read,
     .parallel = web_parallel,
+    .abilities = web_abilities,
     .cancel = web_cancel,
     .close = web_close,
 };

@@ -11,7 +11,7 @@ struct gfsi_ufs_web {
     struct gfsi_http_base base;
     struct gfs_ufs_limits limits;
     bool etags;
-    bool ignores_ranges; /* the log says so; atomic */
+    struct gfsi_ufs_abilities abilities;
     const char *titles;
     const char *parent_names;
     struct gfsi_http_client *client;

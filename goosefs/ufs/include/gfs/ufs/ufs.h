@@ -51,6 +51,9 @@ struct gfs_ufs_stat {
     uint32_t mtime_ns;             /* behind mtime_ms, less than a million */
     uint32_t mtime_granularity_ms; /* 1, 1000 or 60000; 0 = mtime not known */
     char version[GFS_UFS_VERSION_MAX + 1]; /* "" for directories */
+    /* Its storage class is one that may need a restore before a read or a copy. A hint: the object
+     * may have been restored, and not every store names the class. */
+    bool archived;
 };
 
 struct gfs_ufs_entry {

@@ -5,6 +5,12 @@
  * scheme. Masters plan writes and workers carry them out, and both may die at any moment. So every
  * operation may be repeated, also by another process, and says what its repeat answers.
  *
+ * Success means that the origin has confirmed the change. An empty, malformed or unknown answer is
+ * GFS_EUNAVAIL or GFS_EPROTO, unless a second request shows that the change was made.
+ *
+ * In a bucket, an overwrite, a copy and a rename keep the object's content headers, metadata, tags,
+ * storage class and encryption key. A new object gets a Content-Type from its name.
+ *
  * Versions are those of gfs_ufs_stat_path. */
 #ifndef GFS_UFS_WRITE_H
 #define GFS_UFS_WRITE_H
@@ -73,9 +79,15 @@ int gfs_ufs_put_link(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, c
 
 /* Which write has made the object at `path`. `id_out` gets its id, GFS_UFS_WRITE_ID_MAX + 1 bytes, and `version_out`
  * (may be NULL) the object's version. GFS_ENOENT: there is none, or nobody knows: it was made without an id, has been
- * changed since, or the origin does not keep ids. */
+ * changed since, is another program's copy of an object with an id, or the origin does not keep ids. */
 int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
                   struct gfs_err *err);
+
+/* The same, but only for an id that was written for this very path; use it to justify a delete.
+ * GFS_ENOENT also for objects of releases before 0.3.0 and for all files of a file system, whose ids
+ * survive a move by another program. */
+int gfs_ufs_proven_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
+                         struct gfs_err *err);
 
 /* The same for a file or directory that is there. GFS_EUNSUPPORTED: the origin has no such thing. */
 int gfs_ufs_set_access(struct gfs_ufs *ufs, const char *path, const struct gfs_ufs_access *access,
@@ -105,7 +117,7 @@ struct gfs_ufs_part {
 
 /* Begins an upload to target->path. `upload` gets a text that names it, GFS_UFS_UPLOAD_MAX + 1 bytes: any
  * process with the same mount goes on with it. Parts take room at the origin until the upload is
- * completed or aborted. A repeat begins another one. target->replaces is not looked at yet. */
+ * completed or aborted. A repeat begins another one. The condition of target->replaces is not checked yet. */
 int gfs_ufs_upload_begin(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, char *upload,
                          struct gfs_err *err);
 
@@ -121,7 +133,8 @@ int gfs_ufs_upload_parts(struct gfs_ufs *ufs, const char *path, const char *uplo
 
 /* Makes the object of `parts`, which are in the order of their numbers. A repeat succeeds, unless another
  * write has replaced the object since: then it may be GFS_ENOENT, as for an upload that was aborted. The id
- * is that of gfs_ufs_upload_begin. A condition that fails leaves the upload as it is. */
+ * is that of gfs_ufs_upload_begin. A condition that fails leaves the upload as it is. GFS_EABORTED: the
+ * upload has collided with another write and can't be completed any more; abort it and begin anew. */
 int gfs_ufs_upload_complete(struct gfs_ufs *ufs, const struct gfs_ufs_target *target,
                             const char *upload, const struct gfs_ufs_part *parts, size_t count,
                             char *version_out, struct gfs_err *err);
@@ -134,9 +147,16 @@ int gfs_ufs_upload_abort(struct gfs_ufs *ufs, const char *path, const char *uplo
 /* ---- names ---------------------------------------------------------------------------------- */
 
 /* Copies one object over whatever `to` is. `version` is what `from` must have, or NULL. Bytes that the
- * origin can't copy itself pass through this process. */
+ * origin can't copy itself pass through this process. GFS_EPRECONDITION, here and from the next two
+ * functions: the source is archived, and has to be restored first. */
 int gfs_ufs_copy(struct gfs_ufs *ufs, const char *from, const char *version, const char *to,
                  char *version_out, struct gfs_err *err);
+
+/* The same with a condition on the target. Without to->id, the copy in a bucket has the id of its source,
+ * if that is proven. A target in a bucket with the ETag and size of the source is taken for an earlier
+ * copy, and is replaced whatever the condition. */
+int gfs_ufs_copy_to(struct gfs_ufs *ufs, const char *from, const char *version,
+                    const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err);
 
 /* Renames one object over whatever `to` is, which is another path. Buckets copy it, and have both for a
  * moment. A directory is renamed where that is one step, to a name that is free or an empty directory; else
@@ -150,7 +170,8 @@ int gfs_ufs_delete(struct gfs_ufs *ufs, const char *path, const char *version, s
 /* Makes a directory, and those above it. One that is there is a success; a file there is GFS_EEXIST. */
 int gfs_ufs_make_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err *err);
 
-/* Removes an empty directory, else GFS_ENOTEMPTY. One that is gone is a success. */
+/* Removes an empty directory, else GFS_ENOTEMPTY. One that is gone is a success. Call it also when
+ * gfs_ufs_stat_path finds nothing: some buckets go on listing a directory that has lost its last object. */
 int gfs_ufs_remove_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err *err);
 
 /* Removes what killed writers have left in a directory: files that gfs_ufs_put has made, that nobody holds open for it

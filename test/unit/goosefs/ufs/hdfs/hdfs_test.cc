@@ -206,8 +206,9 @@ TEST_F(HdfsUfs, LeadsToDataNodesOnly)
         EXPECT_EQ(GFS_EPROTO, Read(nullptr, GFS_UFS_SIZE_ANY, 0, 4)) << location;
     }
     EXPECT_EQ(0, cluster.data.Requests());
-    cluster.location = "http://169.254.169.254/webhdfs/v1/x?offset=0";
-    EXPECT_EQ(GFS_EPERM, Read(nullptr, GFS_UFS_SIZE_ANY, 0, 4)) << err_.text;
+    cluster.location = cluster.data.Url("/webhdfs/v1/data/f?offset=0&length=4");
+    EXPECT_EQ(0, Read(nullptr, GFS_UFS_SIZE_ANY, 0, 4)) << err_.text;
+    EXPECT_EQ(1, cluster.data.Requests());
 }
 
 TEST_F(HdfsUfs, AsksTheNameNodeThatIsActive)

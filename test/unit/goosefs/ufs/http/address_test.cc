@@ -76,6 +76,19 @@ TEST(WebAddress, ARedirectLeadsToPublicAddressesOnly)
     EXPECT_TRUE(gfsi_ufs_may_connect(GFSI_ADDRESS_NEVER, {false, true, true})) << "for keys";
 }
 
+// Neither as its own host nor through a redirect, of a web server or of a name node.
+TEST(WebAddress, NoMountReachesAMetadataService)
+{
+    for (const char *address : {"169.254.169.254", "169.254.170.2", "100.100.100.200",
+                                "168.63.129.16", "fd00:ec2::254", "fe80::1", "0.0.0.0"}) {
+        for (bool loopback : {false, true}) {
+            for (bool own : {false, true}) {
+                EXPECT_FALSE(gfsi_ufs_may_connect(Of(address), {loopback, own, false})) << address;
+            }
+        }
+    }
+}
+
 TEST(WebAddress, HostsAreComparedWhole)
 {
     EXPECT_TRUE(gfsi_ufs_host_is_loopback("LocalHost"));

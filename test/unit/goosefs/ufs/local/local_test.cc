@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <gtest/gtest.h>
@@ -420,12 +421,45 @@ TEST_F(LocalUfs, WhatAKilledWriterLeftIsNotSeen)
     gfs_ufs_listing *listing = nullptr;
 
     ASSERT_EQ(0, mkdir((root_ + "/d").c_str(), 0755));
-    Write("d/.goosefs-new-0123", "half");
+    Write("d/.goosefs-new-0123456789abcdef0123456789abcdef", "half");
     ASSERT_EQ(0, gfs_ufs_list(ufs_, "d", &listing, &err_));
     EXPECT_EQ(0u, gfs_ufs_listing_count(listing));
     gfs_ufs_listing_free(listing);
     EXPECT_EQ(GFS_EINVAL, gfs_ufs_delete(ufs_, "d/.goosefs-new-0123", nullptr, &err_));
     EXPECT_EQ(0, gfs_ufs_remove_directory(ufs_, "d", &err_)) << err_.text;
+}
+
+TEST_F(LocalUfs, AFileThatOnlyLooksLeftOverKeepsItsDirectory)
+{
+    ASSERT_EQ(0, mkdir((root_ + "/d").c_str(), 0755));
+    Write("d/.goosefs-new-notes", "a user's");
+    EXPECT_EQ(GFS_ENOTEMPTY, gfs_ufs_remove_directory(ufs_, "d", &err_));
+    EXPECT_TRUE(std::filesystem::exists(root_ + "/d/.goosefs-new-notes"));
+}
+
+TEST_F(LocalUfs, NothingCountsAsDeletedWhileTheRootIsMissing)
+{
+    Write("f", "bytes");
+    std::filesystem::rename(root_, root_ + "-away");
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_delete(ufs_, "f", nullptr, &err_));
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_remove_directory(ufs_, "d", &err_));
+    std::filesystem::rename(root_ + "-away", root_);
+}
+
+TEST_F(LocalUfs, AnOverwriteKeepsTheAttributesOfUsers)
+{
+    gfs_ufs_target target = {"f", nullptr, "write-1", nullptr};
+    gfs_ufs_source nothing = {};
+    char value[GFS_UFS_WRITE_ID_MAX + 1] = "";
+
+    Write("f", "old");
+    ASSERT_EQ(0, setxattr((root_ + "/f").c_str(), "user.origin", "camera", 6, 0));
+    ASSERT_EQ(0, gfs_ufs_put(ufs_, &target, &nothing, nullptr, &err_)) << err_.text;
+    EXPECT_EQ(6, getxattr((root_ + "/f").c_str(), "user.origin", value, sizeof(value)));
+    EXPECT_STREQ("camera", value);
+    EXPECT_EQ(0, gfs_ufs_maker(ufs_, "f", value, nullptr, &err_));
+    EXPECT_EQ(GFS_ENOENT, gfs_ufs_proven_maker(ufs_, "f", value, nullptr, &err_))
+        << "the id would survive a move by others";
 }
 
 TEST_F(LocalUfs, WhatAKilledWriterLeftIsRemovedWhenNobodyWritesItAnyMore)

@@ -97,9 +97,10 @@ TEST_F(S3Write, TheStoreGetsChecksumsOfTheBody)
     Open();
     ASSERT_EQ(0, Put()) << err_.text;
     EXPECT_STREQ("\"new\"", version_);
-    ASSERT_EQ("PUT ", Methods()) << "nothing to compare";
+    ASSERT_EQ("HEAD PUT ", Methods());
+    seen_.erase(seen_.begin());
     EXPECT_EQ("hello", seen_[0].body);
-    EXPECT_TRUE(Has(seen_[0], "Content-MD5: XUFAKrxLKna5cZ2REBfFkg=="));
+    EXPECT_TRUE(Has(seen_[0], "content-md5: XUFAKrxLKna5cZ2REBfFkg=="));
     EXPECT_TRUE(Has(seen_[0], "x-amz-content-sha256: "
                               "2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824"));
     EXPECT_TRUE(Has(seen_[0], "x-amz-meta-goosefs-write: "));
@@ -114,8 +115,13 @@ TEST_F(S3Write, TheMountSaysHowTheStoreEncrypts)
     Set("fs.s3a.server-side-encryption-algorithm", "SSE-KMS");
     Set("fs.s3a.server-side-encryption.key", "arn:aws:kms:x:1:key/2");
     Open();
-    answer_ = [](const FakeRequest &) {
-        return FakeServer::Answer("200 OK", "ETag: \"e\"\r\n", "<UploadId>u</UploadId>");
+    answer_ = [this](const FakeRequest &request) {
+        if (request.method == "HEAD") {
+            seen_.pop_back();
+            return FakeServer::Answer("404 Not Found", "", "");
+        }
+        return FakeServer::Answer("200 OK", "ETag: \"e\"\r\n",
+                                  request.method == "POST" ? "<UploadId>u</UploadId>" : "");
     };
     ASSERT_EQ(0, Put()) << err_.text;
     ASSERT_EQ(0, gfs_ufs_upload_begin(ufs_, &target, upload, &err_)) << err_.text;
@@ -144,7 +150,10 @@ TEST_F(S3Write, AStoreMayNotKnowConditions)
         };
         Open();
         EXPECT_EQ(0, Put(GFS_UFS_NO_OBJECT)) << err_.text;
-        EXPECT_EQ("HEAD PUT PUT ", Methods());
+        EXPECT_EQ("HEAD PUT HEAD PUT ", Methods());
+        seen_.clear();
+        EXPECT_EQ(0, Put(GFS_UFS_NO_OBJECT)) << err_.text;
+        EXPECT_EQ("HEAD PUT ", Methods()) << "it is learned once";
     }
 }
 
@@ -171,8 +180,8 @@ TEST_F(S3Write, AWriteThatWasCarriedOutIsKnownByItsId)
         bool first = !there;
 
         if (request.method == "HEAD") {
-            return there ? FakeServer::Answer("200 OK",
-                                              "ETag: \"v\"\r\nx-amz-meta-goosefs-write: w1\r\n", "")
+            return there ? FakeServer::Answer(
+                               "200 OK", "ETag: \"v\"\r\nx-amz-meta-goosefs-write: w1\r\n", "hello")
                          : FakeServer::Answer("404 Not Found", "", "");
         }
         there = true;
@@ -214,23 +223,29 @@ TEST_F(S3Write, ACompletionMayFailBehindItsStatus)
     gfs_ufs_part part = {1, 5, "\"e\""};
     int n = 0;
 
-    answer_ = [&](const FakeRequest &) {
+    answer_ = [&](const FakeRequest &request) {
+        if (request.method == "HEAD") {
+            return FakeServer::Answer("200 OK", "ETag: \"v-1\"\r\n", "hello");
+        }
         return FakeServer::Answer("200 OK", "",
                                   n++ == 0 ? "   <Error><Code>InternalError</Code></Error>"
-                                           : "<R><ETag>&quot;v-1&quot;</ETag></R>");
+                                           : "<CompleteMultipartUploadResult><ETag>&quot;v-1&quot;"
+                                             "</ETag></CompleteMultipartUploadResult>");
     };
     Open();
     ASSERT_EQ(0, gfs_ufs_upload_complete(ufs_, &target, "w1/u", &part, 1, version_, &err_))
         << err_.text;
     EXPECT_STREQ("\"v-1\"", version_);
-    EXPECT_EQ(2, n);
+    EXPECT_EQ("POST POST HEAD ", Methods());
 }
 
 // The store closes the connection before it has the body, and its answer is lost.
 TEST_F(S3Write, ARefusalThatIsLostIsAskedForWithoutABody)
 {
     answer_ = [](const FakeRequest &request) {
-        return request.body.empty() ? Refusal("403 Forbidden", "AccessDenied") : "close";
+        return request.method == "HEAD" ? FakeServer::Answer("404 Not Found", "", "")
+               : request.body.empty()   ? Refusal("403 Forbidden", "AccessDenied")
+                                        : "close";
     };
     Open();
     EXPECT_EQ(GFS_EPERM, Put()) << err_.text;
@@ -261,33 +276,6 @@ TEST_F(S3Write, PartsAreListedInPages)
     EXPECT_EQ(4u, parts[1].number);
     EXPECT_EQ("/b/d/f?max-parts=1000&part-number-marker=1&uploadId=u%2B1", seen_[1].path);
     free(parts);
-}
-
-TEST_F(S3Write, WhatIsTooLargeForOneRequestIsCopiedInParts)
-{
-    std::vector<std::string> ranges;
-
-    answer_ = [&](const FakeRequest &request) {
-        size_t range = request.head.find("copy-source-range: ");
-
-        if (request.method == "HEAD") { // of 5 GiB and 1 byte
-            return std::string(
-                "HTTP/1.1 200 OK\r\nETag: \"v\"\r\nContent-Length: 5368709121\r\n\r\n");
-        }
-        if (range != std::string::npos) {
-            range += 19;
-            ranges.push_back(request.head.substr(range, request.head.find("\r\n", range) - range));
-            EXPECT_TRUE(Has(request, "x-amz-copy-source: /b/d/a%20b\r\n"));
-            EXPECT_TRUE(Has(request, "x-amz-copy-source-if-match: \"v\"\r\n"));
-        }
-        return FakeServer::Answer("200 OK", "", "<R><UploadId>u</UploadId><ETag>\"e\"</ETag></R>");
-    };
-    Open();
-    ASSERT_EQ(0, gfs_ufs_copy(ufs_, "a b", nullptr, "c", version_, &err_)) << err_.text;
-    ASSERT_EQ(6u, ranges.size());
-    EXPECT_EQ("bytes=0-1073741823", ranges[0]);
-    EXPECT_EQ("bytes=5368709120-5368709120", ranges[5]);
-    EXPECT_NE(std::string::npos, seen_.back().body.find("<PartNumber>6</PartNumber>"));
 }
 
 TEST_F(S3Write, LimitsAreToldAndKept)

@@ -357,32 +357,80 @@ TEST_F(WebUfs, RedirectsEnd)
     EXPECT_EQ(GFS_EPROTO, Stat("file"));
 }
 
-// Only the address of this machine can be tried here: it stands for all that others can't reach.
-TEST_F(WebUfs, ARedirectToWhatOnlyWeCanReachIsNotFollowed)
+// The rule for each kind of address is in http/address_test.cc. Here a server on loopback stands for
+// all that a mount must not reach: libcurl resolves every name below "localhost" to it, without DNS.
+TEST_F(WebUfs, AnAddressThatTheMountMayNotReachGetsNoConnection)
 {
-    int asked = 0;
-    FakeServer secret([&](const FakeRequest &) {
-        asked++;
-        return FakeServer::Answer("200 OK", kLm, "x");
-    });
-    for (const char *target :
-         {"http://169.254.169.254/latest/", "http://[fe80::1]/", "http://0/"}) {
-        FakeServer server([&](const FakeRequest &) {
-            return FakeServer::Answer("302 Found", std::string("Location: ") + target + "x\r\n",
-                                      "");
-        });
-        Open(server.Url());
-        EXPECT_EQ(GFS_EPERM, Stat("x")) << target << ": " << err_.text;
-        gfs_ufs_close(ufs_);
-        ufs_ = nullptr;
-    }
+    FakeServer secret([&](const FakeRequest &) { return FakeServer::Answer("200 OK", kLm, "x"); });
+    std::string port = std::to_string(secret.port());
 
-    // The name is the mount's own, the address is not what it says.
-    gfs_props *props = gfs_props_new();
-    Open("http://169.254.169.254/", props);
-    gfs_props_free(props);
+    Open("http://files.localhost:" + port + "/");
     EXPECT_EQ(GFS_EPERM, Stat("x")) << err_.text;
-    EXPECT_EQ(0, asked);
+    EXPECT_EQ(0, secret.Connections());
+    ufs_ = gfs_ufs_close(ufs_);
+
+    Open("http://localhost:" + port + "/");
+    EXPECT_EQ(0, Stat("x")) << err_.text;
+    EXPECT_EQ(1, secret.Connections()) << "the same server is reached by a mount that names it";
+}
+
+TEST_F(WebUfs, AFileWhoseHeadIsRefusedIsAskedForOneByte)
+{
+    for (const char *status : {"403 Forbidden", "401 Unauthorized", "400 Bad Request"}) {
+        FakeObject file = {"0123456789", "ETag: \"v1\"\r\n"};
+        FakeObject empty = {"", "ETag: \"v2\"\r\n"};
+        std::atomic<int> heads{0};
+        FakeServer server([&](const FakeRequest &request) {
+            heads += request.method == "HEAD" ? 1 : 0;
+            return request.method == "HEAD" ? FakeServer::Answer(status, "", "")
+                                            : (request.path == "/f" ? file : empty).Answer(request);
+        });
+
+        Open(server.Url());
+        ASSERT_EQ(0, Stat("f")) << err_.text;
+        EXPECT_EQ(10u, stat_.size);
+        ASSERT_EQ(0, Stat("empty")) << err_.text;
+        EXPECT_TRUE(stat_.size_known && stat_.size == 0);
+        EXPECT_EQ(1, heads) << "it is learned once";
+        ufs_ = gfs_ufs_close(ufs_);
+    }
+}
+
+TEST_F(WebUfs, AFileIsNotReadInAnotherCoding)
+{
+    bool obeys = true;
+    FakeServer server([&](const FakeRequest &request) {
+        bool identity = request.head.find("\r\nAccept-Encoding: identity\r\n") != std::string::npos;
+
+        return identity && obeys
+                   ? FakeServer::Answer("200 OK", kLm, "plain")
+                   : FakeServer::Answer("200 OK",
+                                        "Content-Encoding: gzip\r\nVary: Accept-Encoding\r\n",
+                                        "\x1f\x8bzip");
+    });
+
+    Open(server.Url());
+    ASSERT_EQ(0, Read("f", nullptr, 5, 0, 5)) << err_.text;
+    EXPECT_EQ("plain", data_);
+    obeys = false;
+    EXPECT_EQ(GFS_EPROTO, Read("f", nullptr, 5, 0, 5));
+    EXPECT_EQ(0, Read("f.gz", nullptr, 5, 0, 5)) << "it is stored so";
+}
+
+TEST_F(WebUfs, AContentRangeWithStatus200IsBelievedIfTheLengthFits)
+{
+    const std::string range = "Content-Range: bytes 4-6/10\r\n";
+    std::string answer;
+    FakeServer server([&](const FakeRequest &) { return answer; });
+
+    Open(server.Url());
+    for (const char *body : {"456", "0123456789"}) {
+        answer = FakeServer::Answer("200 OK", range, body);
+        ASSERT_EQ(0, Read("f", nullptr, 10, 4, 3)) << err_.text;
+        EXPECT_EQ("456", data_);
+    }
+    answer = "HTTP/1.1 200 OK\r\nX-Cut: 1\r\n" + range + "\r\n0123456789";
+    EXPECT_EQ(GFS_EPROTO, Read("f", nullptr, 10, 4, 3)) << "it may be either";
 }
 
 TEST_F(WebUfs, CredentialsDoNotFollowARedirectToAnotherServer)
@@ -417,7 +465,7 @@ TEST_F(WebUfs, HeadsAreSentOnlyWhereTheRowDoesNotTell)
                 "<a href=\"rounded\">rounded</a> 19-May-2024 10:32 1.2K\n"
                 "<a href=\"gone\">gone</a>\n<a href=\"secret\">secret</a>\n</pre>");
         }
-        heads++;
+        heads += request.method == "HEAD" ? 1 : 0;
         if (request.path == "/gone") {
             return FakeServer::Answer("404 Not Found", "", "");
         }
@@ -461,7 +509,7 @@ TEST_F(WebUfs, FilesWhoseRowIsDoubtedAreAsked)
                                         "<a href=\"a\">a</a> 19-May-2024 10:32 10\n"
                                         "<a href=\"b\">b</a> 19-May-2024 10:32 10\n</pre>");
             }
-            heads++;
+            heads += request.method == "HEAD" ? 1 : 0;
             return refuses ? FakeServer::Answer("403 Forbidden", "", "") : object.Answer(request);
         });
         gfs_ufs_pages pages = {};

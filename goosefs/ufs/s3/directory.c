@@ -1,0 +1,218 @@
+/* Directories of a bucket. An empty one is kept by its marker, an empty object whose key ends in a
+ * slash. Stores that are file systems underneath differ: some make a file of a marker, and some go on
+ * listing a directory that has no objects. */
+#include <string.h>
+
+#include <gfs/base/auto.h>
+
+#include "s3/write.h"
+
+/* Keeps a directory where markers don't. Listings hide it, also those of earlier releases. */
+#define PLACEHOLDER GFSI_UFS_TEMP_PREFIX "directory"
+
+#define DEPTH_MAX 32   /* of directories without objects that are removed with their parent */
+#define PEEK_KEYS 1000 /* likewise, in one directory */
+
+/* Writes or deletes the empty object with the key of `path` and `end`. An answer without proof is
+ * checked with a HEAD. */
+static int tell_empty(struct gfsi_s3 *s3, enum gfsi_http_method method, const char *path,
+                      const char *end, struct gfsi_s3_reply *reply, struct gfs_err *err)
+{
+    bool puts = method == GFSI_HTTP_PUT;
+    /* A bucket with a default retention wants a checksum with every PUT. */
+    const char *lines[GFSI_S3_HEADERS_MAX + 2] = {GFSI_S3_EMPTY_MD5_LINE};
+    struct gfsi_s3_now now;
+    struct gfs_buf key gfs_auto_buf;
+
+    gfs_buf_init(&key, GFSI_URL_MAX);
+    memcpy(lines + 1, s3->create_headers, sizeof(s3->create_headers));
+    *reply = (struct gfsi_s3_reply){.unproven = false};
+
+    int rc = gfsi_s3_key(s3, path, end, &key, err);
+    const struct gfsi_s3_request request = {
+        .method = method,
+        .key = gfs_buf_str(&key),
+        .headers = puts ? lines : NULL,
+        .timeout_ns = s3->limits.metadata_timeout_ns,
+    };
+
+    rc = rc < 0 ? rc
+                : gfsi_s3_tell(s3, &request, puts ? GFSI_S3_PROOF_ETAG : GFSI_S3_PROOF_DELETED,
+                               NULL, reply, err);
+    if ((reply->unproven || rc == GFS_ENOENT) &&
+        gfsi_s3_look(s3, request.key, &now, NULL, NULL) == 0 && now.exists == puts) {
+        return 0;
+    }
+    return rc == GFS_ENOENT ? gfs_err_wrap(err, GFS_EUNAVAIL, "unexpected answer") : rc;
+}
+
+/* ---- making --------------------------------------------------------------------------------- */
+
+/* 1: the marker has made a directory. 0: it has not; the empty file that it made instead is deleted. */
+static int check_marker(struct gfsi_s3 *s3, const char *path, const char *key, struct gfs_err *err)
+{
+    struct gfsi_s3_listed listed;
+    int rc = gfsi_s3_look_below(s3, path, err);
+
+    if (rc != GFS_ENOENT) {
+        return rc < 0 ? rc : 1;
+    }
+    rc = gfsi_s3_find(s3, key, GFSI_S3_FIND_OBJECT, &listed, err);
+    if (rc < 0 || !listed.object) {
+        return rc;
+    }
+    return listed.stat.size_known && listed.stat.size == 0
+               ? gfsi_s3_remove(s3, path, listed.stat.version, err)
+               : gfs_err_set(err, GFS_EEXIST, "%s: there is an object of this name", path);
+}
+
+/* Returns what check_marker does. */
+static int put_marker(struct gfsi_s3 *s3, const char *path, const char *key, struct gfs_err *err)
+{
+    bool known = gfsi_ufs_ability(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES) == GFS_UFS_ABILITY_YES;
+    struct gfsi_s3_reply reply;
+    int rc = tell_empty(s3, GFSI_HTTP_PUT, path, "/", &reply, err);
+
+    if (known) {
+        return rc < 0 ? rc : 1;
+    }
+    if (rc < 0 && gfsi_s3_may_be_unknown(&reply.refusal)) {
+        rc = tell_empty(s3, GFSI_HTTP_PUT, path, "/", &reply, err);
+        if (rc < 0 && gfsi_s3_may_be_unknown(&reply.refusal)) {
+            return 0;
+        }
+    }
+    return rc < 0 && !reply.unproven ? rc : check_marker(s3, path, key, err);
+}
+
+int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err)
+{
+    struct gfsi_s3 *s3 = mount;
+    enum gfs_ufs_ability_state state = gfsi_ufs_ability(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES);
+    struct gfsi_s3_reply reply;
+    struct gfsi_s3_now now;
+    struct gfs_buf key gfs_auto_buf;
+
+    gfs_buf_init(&key, GFSI_URL_MAX);
+
+    int rc = gfsi_s3_key(s3, path, "", &key, err);
+
+    rc = rc < 0 ? rc : gfsi_s3_look(s3, gfs_buf_str(&key), &now, NULL, err);
+    if (rc < 0) {
+        return rc;
+    }
+    if (now.exists) {
+        return gfs_err_set(err, GFS_EEXIST, "%s: there is an object of this name", path);
+    }
+
+    /* A directory that has objects shows nothing about markers. */
+    int below = state == GFS_UFS_ABILITY_UNKNOWN ? gfsi_s3_look_below(s3, path, err) : GFS_ENOENT;
+
+    if (below == 0) {
+        rc = tell_empty(s3, GFSI_HTTP_PUT, path, "/", &reply, err);
+        return rc == GFS_EPERM || rc == GFS_EUNAUTH || rc == GFS_ECANCELLED ? rc : 0;
+    }
+    if (below != GFS_ENOENT) {
+        return below;
+    }
+
+    int marked = state == GFS_UFS_ABILITY_NO ? 0 : put_marker(s3, path, gfs_buf_str(&key), err);
+
+    rc = marked == 0 ? tell_empty(s3, GFSI_HTTP_PUT, path, "/" PLACEHOLDER, &reply, err) : marked;
+    if (rc >= 0) {
+        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES,
+                       marked > 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
+    }
+    return rc < 0 ? rc : 0;
+}
+
+/* ---- removing ------------------------------------------------------------------------------- */
+
+/* For a directory without any key: deletes it if its parent still lists it. */
+static int drop_if_listed(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
+{
+    struct gfsi_s3_listed listed;
+    struct gfsi_s3_reply reply;
+    struct gfs_buf key gfs_auto_buf;
+
+    gfs_buf_init(&key, GFSI_URL_MAX);
+
+    int rc = gfsi_s3_key(s3, path, "", &key, err);
+
+    rc = rc < 0 ? rc : gfsi_s3_find(s3, gfs_buf_str(&key), GFSI_S3_FIND_DIRECTORY, &listed, err);
+    if (rc < 0 || !listed.directory) {
+        return rc;
+    }
+    gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
+    return tell_empty(s3, GFSI_HTTP_DELETE, path, "/", &reply, err);
+}
+
+static int not_empty(const char *path, struct gfs_err *err)
+{
+    return gfs_err_set(err, GFS_ENOTEMPTY, "%s: the directory is not empty", path);
+}
+
+static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs_err *err);
+
+/* Removes the subdirectories that the store lists without any key below them. Every object but the
+ * placeholder of the topmost directory ends this with GFS_ENOTEMPTY. */
+static int remove_entries(struct gfsi_s3 *s3, const char *path,
+                          const struct gfs_ufs_listing *listing, int depth, struct gfs_err *err)
+{
+    char below[GFS_UFS_PATH_MAX];
+    struct gfsi_s3_reply reply;
+    bool placeholder = false;
+    int rc = 0;
+
+    for (size_t i = 0; i < listing->count; i++) {
+        const struct gfs_ufs_entry *entry = &listing->entries[i];
+
+        if (entry->stat.type == GFS_UFS_FILE) {
+            placeholder =
+                depth == 0 && strcmp(entry->name, PLACEHOLDER) == 0 && entry->stat.size == 0;
+            if (!placeholder) {
+                return not_empty(path, err);
+            }
+        }
+    }
+    for (size_t i = 0; rc == 0 && i < listing->count; i++) {
+        if (listing->entries[i].stat.type == GFS_UFS_DIRECTORY) {
+            rc = depth < DEPTH_MAX && gfsi_ufs_join(below, path, listing->entries[i].name)
+                     ? remove_at(s3, below, depth + 1, err)
+                     : not_empty(path, err);
+        }
+    }
+    return rc == 0 && placeholder
+               ? tell_empty(s3, GFSI_HTTP_DELETE, path, "/" PLACEHOLDER, &reply, err)
+               : rc;
+}
+
+static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs_err *err)
+{
+    struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
+    struct gfsi_s3_reply reply;
+    bool marked = false;
+    int rc = listing != NULL ? gfsi_s3_peek(s3, path, PEEK_KEYS, listing, &marked, err)
+                             : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+
+    if (rc == 0) {
+        rc = listing->skipped > 0 || (marked && depth > 0)
+                 ? not_empty(path, err)
+                 : remove_entries(s3, path, listing, depth, err);
+    }
+    if (rc == 0 && listing->count + 1 >= PEEK_KEYS) {
+        rc = gfs_err_set(err, GFS_EUNAVAIL, "%s: more empty directories are left", path);
+    }
+    gfs_ufs_listing_free(listing);
+    if (rc < 0 && rc != GFS_ENOENT) {
+        return rc;
+    }
+    return marked ? tell_empty(s3, GFSI_HTTP_DELETE, path, "/", &reply, err)
+                  : drop_if_listed(s3, path, err);
+}
+
+/* An object that others write between the requests stays, and the directory with it. */
+int gfsi_s3_remove_directory(void *mount, const char *path, struct gfs_err *err)
+{
+    return remove_at(mount, path, 0, err);
+}
