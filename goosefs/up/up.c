@@ -13,6 +13,7 @@
 #include <gfs/base/file.h>
 #include <gfs/base/str.h>
 
+#include "aws_shell.h"
 #include "up_priv.h"
 
 static int prepare(struct gfsi_up *up, struct gfs_err *err)
@@ -23,6 +24,7 @@ static int prepare(struct gfsi_up *up, struct gfs_err *err)
     rc = rc < 0 ? rc : gfsi_up_own_bin(up->bin, err);
     rc = rc < 0 ? rc : gfsi_up_check_machine(up->bin, err);
     rc = rc < 0 ? rc : gfsi_up_check_secrets(up->objects.dataset, err);
+    rc = rc < 0 ? rc : gfsi_up_take_aws_shell(&up->objects, up->opts->out, err);
     rc = rc < 0 ? rc : gfsi_up_absolute(up->opts->state_dir, root, err);
     if (rc < 0) {
         return rc;
