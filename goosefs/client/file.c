@@ -25,7 +25,9 @@ int gfs_client_file_open(struct gfs_client *client, const Goosefs__V1__FileInfo 
         return gfs_err_set(err, GFS_EISDIR, "%s is a directory", info->path);
     }
     if (info->ticket.len == 0 || info->ticket.len > GFS_DATA_TICKET_MAX) {
-        return gfs_err_set(err, GFS_EPROTO, "the masters gave no ticket for the file");
+        return gfs_err_set(err, GFS_EPROTO, "the masters gave no ticket for the file%s",
+                           info->ticket.len == 0 ? ": if they are too old for tickets, upgrade them"
+                                                 : "");
     }
     struct gfs_client_file *file = calloc(1, sizeof(*file));
     struct gfsi_client_ticket *ticket = gfsi_client_ticket_of(info);
@@ -167,7 +169,11 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
                       order[i]->address, file->inode_id, chunks[0].offset);
             return 0;
         }
-        gfs_err_set(err, rc, "worker %s: %s", order[i]->address, gfs_err_text(&one, rc));
+        /* Of the releases only 119fcce4 gives no proof, and it hangs up on a request with a ticket. */
+        gfs_err_set(err, rc, "worker %s: %s%s", order[i]->address, gfs_err_text(&one, rc),
+                    rc == GFS_EUNAVAIL && !order[i]->proves
+                        ? " (it is too old for this client: upgrade it)"
+                        : "");
         /* A worker may lack the end of a written file, and the next one has it. */
         const bool final = is_final(rc) && (rc != GFS_ERANGE || ask->ticket->n_workers == 0);
         if (final || gfs_clock_mono() >= deadline) {

@@ -149,6 +149,7 @@ struct gfsi_worker_server {
     int unix_fd;
     int wake;
     uint16_t port;
+    _Atomic int64_t quiet_until; /* no warning about a client that is too old before then */
 
     pthread_mutex_t mutex;
     pthread_cond_t queue_filled;
