@@ -13,16 +13,22 @@ int gfsi_cli_find_leader(struct gfs_command *cmd, Goosefs__V1__GetMasterInfoResp
     const int64_t deadline = gfs_clock_mono() + gfsi_cli_patience_ns(cmd);
     const Goosefs__V1__GetMasterInfoRequest request = GOOSEFS__V1__GET_MASTER_INFO_REQUEST__INIT;
     for (;;) {
-        const int rc =
-            gfs_client_get_master_info(gfsi_cli_client(cmd), &request, out, deadline, &cmd->error);
-        if (rc < 0 || (*out)->leader_rpc_address[0] != '\0') {
-            return rc;
+        Goosefs__V1__GetMasterInfoResponse *answer = NULL;
+        const int rc = gfs_client_get_master_info(gfsi_cli_client(cmd), &request, &answer, deadline,
+                                                  &cmd->error);
+        if (rc < 0) {
+            return rc; /* an earlier answer still names the masters */
+        }
+        if (*out != NULL) {
+            goosefs__v1__get_master_info_response__free_unpacked(*out, NULL);
+        }
+        *out = answer;
+        if (answer->leader_rpc_address[0] != '\0') {
+            return 0;
         }
         if (gfs_clock_mono() + ASK_AGAIN_NS >= deadline) {
             return gfs_err_set(&cmd->error, GFS_EUNAVAIL, "the masters have no leader");
         }
-        goosefs__v1__get_master_info_response__free_unpacked(*out, NULL);
-        *out = NULL;
         gfs_clock_sleep_until(gfs_clock_mono() + ASK_AGAIN_NS);
     }
 }

@@ -285,7 +285,7 @@ TEST_F(CliTest, MasterInfoIsTheTwoLinesOfTheDocument)
 TEST_F(CliTest, MasterInfoWithoutALeaderStillListsTheMasters)
 {
     fs_.leader = std::string();
-    const Result r = Run({"-Dgoosefs.user.rpc.retry.max.duration=100ms", "fs", "masterInfo"});
+    const Result r = Run({"-Dgoosefs.user.rpc.retry.max.duration=2s", "fs", "masterInfo"});
     EXPECT_EQ(r.code, 1);
     EXPECT_EQ(Lines(r.out).at(0), "Failed to find leader master");
     EXPECT_EQ(Lines(r.out).at(1).rfind("All masters: [", 0), 0u);
