@@ -2,8 +2,8 @@
 // order, objects are deleted and edited by hand, the controller is killed. While it goes on being
 // like that, all ends as it does in peace, and what is deleted leaves nothing.
 //
-// GFS_FUZZ_SEEDS=N: N more seeds for each density, GFS_FUZZ_FIRST=S from S on. With it every second
-// request fails too: most of that is waiting for back-offs.
+// GFS_FUZZ_SEEDS=N: N more seeds for each density, GFS_FUZZ_FIRST=S from S on. Where every second
+// request fails, a case waits minutes for back-offs: test/long-cases.txt names those.
 #include "unit/controller/kubernetes/run.h"
 
 #include <random>
@@ -154,10 +154,6 @@ class KubernetesFuzz : public KubernetesRun, public testing::WithParamInterface<
 
 TEST_P(KubernetesFuzz, AllEndsAsItDoesInPeace)
 {
-    if (GetParam().n == 2 && getenv("GFS_FUZZ_SEEDS") == nullptr) {
-        GTEST_SKIP() << "for minutes: GFS_FUZZ_SEEDS";
-    }
-
     std::string wanted = peace();
     size_t first = number("GFS_FUZZ_FIRST", 1);
     size_t seeds = 1 + number("GFS_FUZZ_SEEDS", 0);
