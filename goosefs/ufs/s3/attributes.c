@@ -92,13 +92,8 @@ static void keep_line(struct gfsi_s3_headers *headers, const char *name, const c
 
 static void take_header(void *arg, const char *given, const char *value)
 {
-    static const char *const passed_on[] = {
-        "cache-control",
-        "content-disposition",
-        "content-language",
-        "expires",
-        "x-amz-website-redirect-location",
-    };
+    static const char *const passed_on[] = {"cache-control", "content-disposition",
+                                            "content-language", "expires"};
     struct gfsi_s3_attributes *a = arg;
     const struct {
         const char *name;
@@ -110,6 +105,7 @@ static void take_header(void *arg, const char *given, const char *value)
         {"x-amz-server-side-encryption", &a->encryption},
         {"x-amz-server-side-encryption-aws-kms-key-id", &a->kms_key},
         {"x-amz-server-side-encryption-bucket-key-enabled", &a->bucket_key},
+        {"x-amz-website-redirect-location", &a->redirect},
         {"x-amz-tagging-count", &a->tag_count},
         {"x-amz-missing-meta", &a->missing_metadata},
     };
@@ -157,7 +153,11 @@ static int fetch_tags(struct gfsi_s3 *s3, const char *key, struct gfs_buf *tags,
                       struct gfs_err *err)
 {
     const struct gfsi_s3_request request = {
-        .key = key, .query = "tagging=", .timeout_ns = s3->limits.metadata_timeout_ns};
+        .key = key,
+        .query = "tagging=",
+        .without_customer_key = true,
+        .timeout_ns = s3->limits.metadata_timeout_ns,
+    };
     struct gfsi_s3_reply reply;
     struct gfs_buf xml gfs_auto_buf;
 
@@ -196,27 +196,22 @@ int gfsi_s3_read_tags(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_attrib
 
     int rc = fetch_tags(s3, key, &tags, err);
 
-    rc = is_lasting(rc) ? fetch_tags(s3, key, &tags, err) : rc;
-    if (rc == 0 && count != NULL && tags.len == 0) {
-        return gfs_err_set(err, GFS_EUNAVAIL, "%s: its tags have changed meanwhile", key);
+    if (is_lasting(rc) || (rc == 0 && count != NULL && tags.len == 0)) {
+        rc = fetch_tags(s3, key, &tags, err);
     }
     if (rc == 0) {
         gfsi_ufs_learn(&s3->abilities, GFSI_CAN_TAG, GFS_UFS_ABILITY_ACCEPTED);
         attributes->tags = tags.len > 0 ? keep_text(attributes, gfs_buf_str(&tags)) : NULL;
         return 0;
     }
-
-    bool has_tags = count != NULL || state == GFS_UFS_ABILITY_ACCEPTED ||
-                    state == GFS_UFS_ABILITY_YES; /* the store, at least */
-
-    if (!is_lasting(rc) || (has_tags && rc == GFS_EPROTO)) {
+    if (!is_lasting(rc)) {
         return rc;
     }
-    if (count != NULL) {
+    if (count == NULL && state == GFS_UFS_ABILITY_UNKNOWN) {
+        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_TAG, GFS_UFS_ABILITY_NO);
+    } else {
         gfs_warn("ufs", "the object's tags can't be read and are not kept", "key=%s error=%s",
                  GFS_Q(key), GFS_Q(gfs_err_text(err, rc)));
-    } else if (!has_tags) {
-        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_TAG, GFS_UFS_ABILITY_NO);
     }
     return 0;
 }
@@ -276,6 +271,7 @@ static int add_attributes(const struct gfsi_s3 *s3, const struct gfsi_s3_creatio
             add_id(s3, c, headers);
         }
     }
+    add_if_set(headers, "x-amz-website-redirect-location", a->redirect);
     add_if_set(headers, "x-amz-tagging", (without & TAGS) == 0 ? a->tags : NULL);
     if ((without & STORAGE_CLASS) == 0) {
         add_if_set(headers, "x-amz-storage-class", a->storage_class);
@@ -306,8 +302,8 @@ static unsigned suspects(const struct gfsi_s3 *s3, const struct gfsi_s3_attribut
     if (a->tags != NULL && (denied || unknown || strcmp(refusal->code, "InvalidTag") == 0)) {
         all |= TAGS;
     }
-    if (a->storage_class != NULL &&
-        (unknown || strcmp(refusal->code, "InvalidStorageClass") == 0)) {
+    if (a->storage_class != NULL && (unknown || strcmp(refusal->code, "InvalidStorageClass") == 0 ||
+                                     strcmp(refusal->code, "InvalidArgument") == 0)) {
         all |= STORAGE_CLASS;
     }
     return all;

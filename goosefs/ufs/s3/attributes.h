@@ -31,6 +31,7 @@ struct gfsi_s3_attributes {
     const char *type;
     const char *encoding;
     const char *storage_class;
+    const char *redirect; /* of a bucket that is a web site */
     const char *encryption;
     const char *kms_key;
     const char *bucket_key;

@@ -66,23 +66,26 @@ static int check_marker(struct gfsi_s3 *s3, const char *path, const char *key, s
                : gfs_err_set(err, GFS_EEXIST, "%s: there is an object of this name", path);
 }
 
-/* Returns what check_marker does. */
+/* Returns what check_marker does. A store has to fail twice before it counts as one without markers. */
 static int put_marker(struct gfsi_s3 *s3, const char *path, const char *key, struct gfs_err *err)
 {
     bool known = gfsi_ufs_ability(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES) == GFS_UFS_ABILITY_YES;
-    struct gfsi_s3_reply reply;
-    int rc = tell_empty(s3, GFSI_HTTP_PUT, path, "/", &reply, err);
+    int marked = 0;
 
-    if (known) {
-        return rc < 0 ? rc : 1;
-    }
-    if (rc < 0 && gfsi_s3_may_be_unknown(&reply.refusal)) {
-        rc = tell_empty(s3, GFSI_HTTP_PUT, path, "/", &reply, err);
-        if (rc < 0 && gfsi_s3_may_be_unknown(&reply.refusal)) {
-            return 0;
+    for (int i = 0; marked == 0 && i < 2; i++) {
+        struct gfsi_s3_reply reply;
+        int rc = tell_empty(s3, GFSI_HTTP_PUT, path, "/", &reply, err);
+
+        if (known) {
+            return rc < 0 ? rc : 1;
+        }
+        if (rc == 0 || reply.unproven) {
+            marked = check_marker(s3, path, key, err);
+        } else if (!gfsi_s3_may_be_unknown(&reply.refusal)) {
+            return rc;
         }
     }
-    return rc < 0 && !reply.unproven ? rc : check_marker(s3, path, key, err);
+    return marked;
 }
 
 int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err)

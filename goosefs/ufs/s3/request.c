@@ -299,9 +299,9 @@ static int send_once(struct call *call, struct gfsi_http_answer *answer, struct 
 {
     const struct gfsi_s3_request *request = call->request;
     /* Keys to decrypt are for requests that have to do with an object's bytes. */
-    const char *const *line = request->key[0] != '\0' && request->method != GFSI_HTTP_DELETE
-                                  ? call->s3->object_headers
-                                  : call->s3->bucket_headers;
+    bool has_bytes = request->key[0] != '\0' && request->method != GFSI_HTTP_DELETE &&
+                     !request->without_customer_key;
+    const char *const *line = has_bytes ? call->s3->object_headers : call->s3->bucket_headers;
     const char
         *headers[GFSI_S3_HEADERS_MAX + GFSI_S3_REQUEST_HEADERS_MAX + GFSI_S3_CONDITIONS_MAX + 2];
     char condition[GFS_UFS_VERSION_MAX + 16];

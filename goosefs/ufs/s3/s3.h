@@ -78,7 +78,8 @@ struct gfsi_s3_request {
     const char *const *headers;    /* more of them, NULL at the end; may be NULL */
     const char *const *conditions; /* likewise */
     bool accepts_gzip;
-    bool ends_on_conflict; /* status 409 is GFS_EABORTED, and the request is not sent again */
+    bool without_customer_key; /* it is about the object, but not about its bytes */
+    bool ends_on_conflict;     /* status 409 is GFS_EABORTED, and the request is not sent again */
     struct gfsi_s3_refusal *refusal; /* is filled in; may be NULL */
     bool ranged;
     uint64_t range_first;
