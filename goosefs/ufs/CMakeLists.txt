@@ -25,6 +25,13 @@ gfs_test(ufs_test
     DEPS gfs_ufs)
 target_compile_definitions(ufs_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
+# Against the strict S3 mock, test/stores/mock, and a model of WebHDFS: the quirks of stores, and every
+# bad answer to every request of a write.
+gfs_test(ufs_faults_test
+    SOURCES trial_test.cc hdfs/faults_test.cc s3/attributes_test.cc s3/faults_test.cc s3/quirks_test.cc
+    DEPS gfs_ufs gfs_dep_json)
+target_compile_definitions(ufs_faults_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+
 # Servers as they are installed, and behind a proxy that breaks their answers.
 gfs_test(ufs_servers_test
     SOURCES ${CMAKE_SOURCE_DIR}/test/integration/web_servers_test.cc

@@ -10,7 +10,15 @@ from email.utils import formatdate
 from urllib.parse import parse_qsl, quote, unquote
 from xml.etree import ElementTree
 
-from messages import Answer, Content, Refusal, element, fields, not_implemented, xml_answer
+from messages import (
+    Answer,
+    Content,
+    Refusal,
+    element,
+    fields,
+    not_implemented,
+    xml_answer,
+)
 from profiles import IGNORE, REFUSE
 
 METADATA = re.compile(
@@ -55,7 +63,9 @@ def selected(headers, pattern):
 
 
 def precondition_failed():
-    return Refusal(412, "PreconditionFailed", "A condition of the request does not hold.")
+    return Refusal(
+        412, "PreconditionFailed", "A condition of the request does not hold."
+    )
 
 
 class Bucket:
@@ -80,7 +90,10 @@ class Bucket:
     def new_object(self, content, headers, tags, etag=None):
         etag = etag or content.md5()
         return Object(
-            content, etag.upper() if self.switches.upper_case_etags else etag, headers, tags
+            content,
+            etag.upper() if self.switches.upper_case_etags else etag,
+            headers,
+            tags,
         )
 
     def store(self, key, new):
@@ -100,17 +113,24 @@ class Bucket:
     def readable(self, key):
         found = self.find(key)
         if found.storage_class in self.switches.archive_classes and not found.restored:
-            raise Refusal(403, "InvalidObjectState", "The object's storage class forbids this.")
+            raise Refusal(
+                403, "InvalidObjectState", "The object's storage class forbids this."
+            )
         return found
 
     def check_conditions(self, request, mode):
-        match, none = request.headers.get("if-match"), request.headers.get("if-none-match")
+        match, none = (
+            request.headers.get("if-match"),
+            request.headers.get("if-none-match"),
+        )
         there = self.objects.get(request.key)
         if mode == REFUSE and (match or none):
             raise not_implemented("A conditional header")
         forbids = request.headers.get(self.switches.forbid_header) == "true"
         if forbids and there and not self.switches.versioned:
-            raise Refusal(409, "FileAlreadyExists", "The object may not be overwritten.")
+            raise Refusal(
+                409, "FileAlreadyExists", "The object may not be overwritten."
+            )
         if mode == IGNORE:
             return
         if none not in (None, "*"):
@@ -119,12 +139,18 @@ class Bucket:
             raise precondition_failed()
         if match and not there:
             raise Refusal(404, "NoSuchKey", "The key does not exist.")
-        if match and (match if self.switches.unquoted_if_match else match.strip('"')) != there.etag:
+        if (
+            match
+            and (match if self.switches.unquoted_if_match else match.strip('"'))
+            != there.etag
+        ):
             raise precondition_failed()
 
     def check_checksum(self, request):
         if self.switches.object_lock and "content-md5" not in request.headers:
-            raise Refusal(400, "InvalidRequest", "Object Lock requires the header Content-MD5.")
+            raise Refusal(
+                400, "InvalidRequest", "Object Lock requires the header Content-MD5."
+            )
 
     def headers_of(self, request, metadata=None):
         headers = selected(request.headers, METADATA) if metadata is None else metadata
@@ -155,7 +181,10 @@ class Bucket:
         if bucket != self.name or not key.startswith(self.switches.prefix):
             raise Refusal(403, "AccessDenied", "The key may not read the source.")
         found = self.readable(key)
-        if request.headers.get("x-amz-copy-source-if-match", found.etag).strip('"') != found.etag:
+        if (
+            request.headers.get("x-amz-copy-source-if-match", found.etag).strip('"')
+            != found.etag
+        ):
             raise precondition_failed()
         return found
 
@@ -176,7 +205,11 @@ class Bucket:
     def list_objects(self, request):
         query = request.query
         prefix, delimiter = query.get("prefix", ""), query.get("delimiter", "")
-        encode = (lambda key: quote(key, errors="surrogateescape")) if "encoding-type" in query else str
+        encode = (
+            (lambda key: quote(key, errors="surrogateescape"))
+            if "encoding-type" in query
+            else str
+        )
         names = {}
         for key in [*self.objects, *(self.directories - {prefix} if delimiter else [])]:
             if key.startswith(prefix):
@@ -189,7 +222,9 @@ class Bucket:
         page = left[: min(int(query.get("max-keys", 1000)), self.switches.page_keys)]
         more = 0 < len(page) < len(left)
 
-        result = fields(Name=self.name, Prefix=encode(prefix), IsTruncated=str(more).lower())
+        result = fields(
+            Name=self.name, Prefix=encode(prefix), IsTruncated=str(more).lower()
+        )
         if "encoding-type" in query:
             result += fields(EncodingType="url")
         if more and "list-type" in query:
@@ -199,7 +234,9 @@ class Bucket:
         for _, name in page:
             if found := names[name]:
                 row = fields(
-                    Key=encode(name), Size=found.content.size, StorageClass=found.storage_class
+                    Key=encode(name),
+                    Size=found.content.size,
+                    StorageClass=found.storage_class,
                 )
                 result.append(element("Contents", row + found.described()))
         result += [
@@ -220,7 +257,10 @@ class Bucket:
         return xml_answer("ListVersionsResult", rows)
 
     def list_multipart_uploads(self, _request):
-        rows = [element("Upload", fields(Key=u.key, UploadId=n)) for n, u in self.uploads.items()]
+        rows = [
+            element("Upload", fields(Key=u.key, UploadId=n))
+            for n, u in self.uploads.items()
+        ]
         return xml_answer("ListMultipartUploadsResult", rows)
 
     # ---- objects ----
@@ -228,11 +268,17 @@ class Bucket:
     def represent(self, request, found):
         """The headers of an answer, and a body if that is not the stored bytes."""
         headers = {
-            **{n: v for n, v in found.headers.items() if v != "STANDARD" or "meta" in n},
+            **{
+                n: v for n, v in found.headers.items() if v != "STANDARD" or "meta" in n
+            },
             "ETag": f'"{found.etag}"',
             "Last-Modified": formatdate(found.modified, usegmt=True),
         }
-        if found.tags and self.switches.tag_count and "Tagging" not in self.switches.deny:
+        if (
+            found.tags
+            and self.switches.tag_count
+            and "Tagging" not in self.switches.deny
+        ):
             headers["x-amz-tagging-count"] = len(found.tags)
         if self.switches.versioned:
             headers["x-amz-version-id"] = found.version
@@ -272,7 +318,9 @@ class Bucket:
 
     def get_object_tagging(self, request):
         if self.switches.tags == "ignore":
-            return self.get_object(request)
+            return Answer(
+                200, {}, self.find(request.key).content.cut(0, 1 << 20).read()
+            )
         self.check_tagging()
         tags = self.find(request.key).tags.items()
         rows = [element("Tag", fields(Key=key, Value=value)) for key, value in tags]
@@ -301,10 +349,14 @@ class Bucket:
             raise not_implemented("CopyObject")
         source = self.source_of(request)
         if 0 < self.switches.copy_max < source.content.size:
-            raise Refusal(400, "InvalidRequest", "The source is too large for one copy.")
+            raise Refusal(
+                400, "InvalidRequest", "The source is too large for one copy."
+            )
         self.check_conditions(request, self.switches.copy_conditions)
         replaces = request.headers.get("x-amz-metadata-directive") == "REPLACE"
-        headers = self.headers_of(request, None if replaces else selected(source.headers, METADATA))
+        headers = self.headers_of(
+            request, None if replaces else selected(source.headers, METADATA)
+        )
         retags = request.headers.get("x-amz-tagging-directive") == "REPLACE"
         new = self.new_object(
             source.content, headers, self.tags_of(request) if retags else source.tags
@@ -318,7 +370,9 @@ class Bucket:
         self.objects.pop(key, None)
         if self.switches.versioned:
             self.history.append((key, None))
-        if not any(n != key and n.startswith(key) for n in [*self.objects, *self.directories]):
+        if not any(
+            n != key and n.startswith(key) for n in [*self.objects, *self.directories]
+        ):
             self.directories.discard(key)
         return Answer(204)
 
@@ -326,23 +380,31 @@ class Bucket:
 
     def create_multipart_upload(self, request):
         name = f"{uuid.uuid4().hex}+/="  # it has to be encoded
-        self.uploads[name] = Upload(request.key, self.headers_of(request), self.tags_of(request))
+        self.uploads[name] = Upload(
+            request.key, self.headers_of(request), self.tags_of(request)
+        )
         result = fields(Bucket=self.name, Key=request.key, UploadId=name)
         return xml_answer("InitiateMultipartUploadResult", result)
 
     def store_part(self, request, content):
         upload, number = self.upload_of(request), int(request.query["partNumber"])
         if not 1 <= number <= 10000:
-            raise Refusal(400, "InvalidArgument", "A part has a number from 1 to 10000.")
+            raise Refusal(
+                400, "InvalidArgument", "A part has a number from 1 to 10000."
+            )
         if selected(request.headers, PLACEMENT):
-            raise Refusal(400, "InvalidArgument", "A part takes its attributes from the upload.")
+            raise Refusal(
+                400, "InvalidArgument", "A part takes its attributes from the upload."
+            )
         upload.parts[number] = self.new_object(content, {}, {})
         return upload.parts[number]
 
     def upload_part(self, request):
         self.upload_of(request)
         self.check_checksum(request)
-        return Answer(200, {"ETag": f'"{self.store_part(request, Content([request.body])).etag}"'})
+        return Answer(
+            200, {"ETag": f'"{self.store_part(request, Content([request.body])).etag}"'}
+        )
 
     def upload_part_copy(self, request):
         if self.switches.part_copy == "empty":
@@ -353,16 +415,27 @@ class Bucket:
         if wanted := request.headers.get("x-amz-copy-source-range"):
             first, last = map(int, wanted.removeprefix("bytes=").split("-"))
             if last >= content.size or content.size <= 5 << 20:
-                raise Refusal(400, "InvalidArgument", "The range does not suit the source.")
+                raise Refusal(
+                    400, "InvalidArgument", "The range does not suit the source."
+                )
             content = content.cut(first, last + 1)
-        return xml_answer("CopyPartResult", self.store_part(request, content).described())
+        return xml_answer(
+            "CopyPartResult", self.store_part(request, content).described()
+        )
 
     def list_parts(self, request):
         after = int(request.query.get("part-number-marker", 0))
-        left = sorted(item for item in self.upload_of(request).parts.items() if item[0] > after)
-        page = left[: min(int(request.query.get("max-parts", 1000)), self.switches.page_keys)]
+        left = sorted(
+            item for item in self.upload_of(request).parts.items() if item[0] > after
+        )
+        page = left[
+            : min(int(request.query.get("max-parts", 1000)), self.switches.page_keys)
+        ]
         rows = [
-            element("Part", fields(PartNumber=number, Size=part.content.size) + part.described())
+            element(
+                "Part",
+                fields(PartNumber=number, Size=part.content.size) + part.described(),
+            )
             for number, part in page
         ]
         more = str(len(page) < len(left)).lower()
@@ -371,32 +444,51 @@ class Bucket:
     def parts_named(self, request, upload):
         try:
             rows = ElementTree.fromstring(request.body).findall("{*}Part")
-            named = [(int(r.findtext("{*}PartNumber")), r.findtext("{*}ETag")) for r in rows]
+            named = [
+                (int(r.findtext("{*}PartNumber")), r.findtext("{*}ETag")) for r in rows
+            ]
         except (ElementTree.ParseError, TypeError, ValueError):
             named = []
         if not named:
             raise Refusal(400, "MalformedXML", "The body is not a list of parts.")
         if any(a[0] >= b[0] for a, b in zip(named, named[1:])):
-            raise Refusal(400, "InvalidPartOrder", "The parts are not in ascending order.")
-        if any(n not in upload.parts or upload.parts[n].etag != e.strip('"') for n, e in named):
-            raise Refusal(400, "InvalidPart", "A part was not uploaded, or has another ETag.")
+            raise Refusal(
+                400, "InvalidPartOrder", "The parts are not in ascending order."
+            )
+        if any(
+            n not in upload.parts or upload.parts[n].etag != e.strip('"')
+            for n, e in named
+        ):
+            raise Refusal(
+                400, "InvalidPart", "A part was not uploaded, or has another ETag."
+            )
         parts = [upload.parts[number] for number, _ in named]
         sizes = {part.content.size for part in parts[:-1]}
         if sizes and min(sizes) < self.switches.part_min:
-            raise Refusal(400, "EntityTooSmall", "A part other than the last is too small.")
+            raise Refusal(
+                400, "EntityTooSmall", "A part other than the last is too small."
+            )
         if self.switches.equal_parts and len(sizes) > 1:
-            raise Refusal(400, "InvalidPart", "All parts but the last need the same size.")
+            raise Refusal(
+                400, "InvalidPart", "All parts but the last need the same size."
+            )
         return parts
 
     def complete_multipart_upload(self, request):
         if "x-www-form-urlencoded" in request.headers.get("content-type", ""):
-            raise Refusal(403, "SignatureDoesNotMatch", "The body was taken for a web form.")
+            raise Refusal(
+                403, "SignatureDoesNotMatch", "The body was taken for a web form."
+            )
         upload = self.upload_of(request)
         parts = self.parts_named(request, upload)
         self.check_conditions(request, self.switches.complete_conditions)
-        digest = hashlib.md5(b"".join(bytes.fromhex(part.etag) for part in parts)).hexdigest()
+        digest = hashlib.md5(
+            b"".join(bytes.fromhex(part.etag) for part in parts)
+        ).hexdigest()
         content = Content([piece for part in parts for piece in part.content.pieces])
-        new = self.new_object(content, upload.headers, upload.tags, f"{digest}-{len(parts)}")
+        new = self.new_object(
+            content, upload.headers, upload.tags, f"{digest}-{len(parts)}"
+        )
         self.store(request.key, new)
         del self.uploads[request.query["uploadId"]]
         result = fields(Bucket=self.name, Key=request.key, ETag=f'"{new.etag}"')

@@ -65,7 +65,9 @@ class Answer:
 
 def element(name, *children):
     """Children are texts, which are escaped, or lists of elements."""
-    inner = "".join("".join(c) if isinstance(c, list) else escape(str(c)) for c in children)
+    inner = "".join(
+        "".join(c) if isinstance(c, list) else escape(str(c)) for c in children
+    )
     return f"<{name}>{inner}</{name}>"
 
 
@@ -75,7 +77,9 @@ def fields(**values):
 
 def xml_answer(root, children, status=200):
     body = XML_START + element(root, children)
-    return Answer(status, {"Content-Type": "application/xml"}, body.encode(errors="replace"))
+    return Answer(
+        status, {"Content-Type": "application/xml"}, body.encode(errors="replace")
+    )
 
 
 class Refusal(Exception):
@@ -104,13 +108,17 @@ class Content:
         for piece in self.pieces:
             start, stop = max(first - at, 0), min(end - at, self._length(piece))
             if start < stop:
-                pieces.append(stop - start if isinstance(piece, int) else piece[start:stop])
+                pieces.append(
+                    stop - start if isinstance(piece, int) else piece[start:stop]
+                )
             at += self._length(piece)
         return Content(pieces)
 
     def read(self):
         if any(isinstance(piece, int) and piece > 1 << 28 for piece in self.pieces):
-            raise Refusal(500, "InternalError", "The mock sends no more than 256 MiB of zeros.")
+            raise Refusal(
+                500, "InternalError", "The mock sends no more than 256 MiB of zeros."
+            )
         return b"".join(bytes(piece) for piece in self.pieces)
 
     def without_zeros(self):

@@ -36,12 +36,16 @@ class Switches:
             "DEEP_ARCHIVE",
         ]
     )
-    archive_classes: list[str] = field(default_factory=lambda: ["GLACIER", "DEEP_ARCHIVE"])
+    archive_classes: list[str] = field(
+        default_factory=lambda: ["GLACIER", "DEEP_ARCHIVE"]
+    )
     decompress: bool = False  # gzip objects, unless the request accepts gzip
     markers: str = "yes"  # "file": "a/" becomes the object "a"; "refuse"
     directories_stay: bool = False  # are listed without objects until "a/" is deleted
     range_status: int = 206
-    missing_is_403: bool = False  # with `prefix`: the right to list does not cover a HEAD
+    missing_is_403: bool = (
+        False  # with `prefix`: the right to list does not cover a HEAD
+    )
     page_keys: int = 1000
 
     # ---- the bucket, the access key and the way there ----
@@ -50,7 +54,9 @@ class Switches:
     public: bool = False  # requests without a signature may read
     prefix: str = ""  # the key's rights end there
     deny: list[str] = field(default_factory=list)  # operations, or "Tagging"
-    compress: bool = False  # a proxy compresses every object if the request accepts gzip
+    compress: bool = (
+        False  # a proxy compresses every object if the request accepts gzip
+    )
 
 
 PROFILES = {

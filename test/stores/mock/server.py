@@ -52,7 +52,9 @@ class Connection(socketserver.StreamRequestHandler):
         if target == "/_mock":
             answer, fault = Answer(*self.control(method, body)), None
         else:
-            answer, fault = self.server.store.answer(Request(method, target, headers, body))
+            answer, fault = self.server.store.answer(
+                Request(method, target, headers, body)
+            )
             if self.server.verbose:
                 print(method, target, answer.status, file=sys.stderr, flush=True)
         return self.send(method, answer, fault) and headers.get("connection") != "close"
@@ -70,10 +72,17 @@ class Connection(socketserver.StreamRequestHandler):
         """False: the connection ends."""
         if fault and fault.cut == "before":
             return False
-        body = answer.body[: len(answer.body) // 2] if fault and fault.truncate else answer.body
+        body = (
+            answer.body[: len(answer.body) // 2]
+            if fault and fault.truncate
+            else answer.body
+        )
         blanks = fault.blanks if fault else 0
         headers = {"Content-Length": blanks + len(body), **answer.headers}
-        lines = [f"HTTP/1.1 {answer.status} Mock", *(f"{n}: {v}" for n, v in headers.items())]
+        lines = [
+            f"HTTP/1.1 {answer.status} Mock",
+            *(f"{n}: {v}" for n, v in headers.items()),
+        ]
         head = "\r\n".join([*lines, "", ""]).encode("latin-1")
         if method == "HEAD" or answer.status in (204, 304):
             body = b""
@@ -96,7 +105,9 @@ def parse_switch(text):
     name, _, value = text.partition("=")
     default = asdict(Switches()).get(name)
     if default is None:
-        raise argparse.ArgumentTypeError(f"there is no switch '{name}': see profiles.py")
+        raise argparse.ArgumentTypeError(
+            f"there is no switch '{name}': see profiles.py"
+        )
     if isinstance(default, list):
         return name, value.split(",")
     return name, value if isinstance(default, str) else json.loads(value or "true")
@@ -110,7 +121,11 @@ def main():
     parser.add_argument("--access-key", default="testkey")
     parser.add_argument("--secret-key", default="testsecret")
     parser.add_argument(
-        "--set", type=parse_switch, action="append", default=[], metavar="SWITCH[=VALUE]"
+        "--set",
+        type=parse_switch,
+        action="append",
+        default=[],
+        metavar="SWITCH[=VALUE]",
     )
     parser.add_argument("--verbose", action="store_true", help="log each request")
     args = parser.parse_args()

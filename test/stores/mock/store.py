@@ -23,7 +23,9 @@ class Fault:
     times: int = 1  # -1: for ever
 
     # ---- what happens ----
-    objects: dict = field(default_factory=dict)  # another writer changes these just before
+    objects: dict = field(
+        default_factory=dict
+    )  # another writer changes these just before
     applied: bool = True  # the request has its effect
     status: int = 0  # of the answer that is sent instead; 0: the real answer
     headers: dict = field(default_factory=dict)
@@ -61,8 +63,12 @@ class Store:
         if request.bucket != self.bucket.name:
             raise Refusal(404, "NoSuchBucket", "The bucket does not exist.")
         subject = request.key or request.query.get("prefix", "")
-        if request.operation in switches.deny or not subject.startswith(switches.prefix):
-            raise Refusal(403, "AccessDenied", f"No policy allows {request.operation} here.")
+        if request.operation in switches.deny or not subject.startswith(
+            switches.prefix
+        ):
+            raise Refusal(
+                403, "AccessDenied", f"No policy allows {request.operation} here."
+            )
 
     def answer(self, request):
         """The answer, and the fault that spoils it on its way or None."""
@@ -99,15 +105,24 @@ class Store:
                 was = bucket.objects[given["copy_of"]]
                 bucket.store(key, bucket.new_object(was.content, was.headers, was.tags))
             else:
-                body = bytes.fromhex(given.get("hex", "")) or given.get("body", "").encode()
+                body = (
+                    bytes.fromhex(given.get("hex", ""))
+                    or given.get("body", "").encode()
+                )
                 pieces = [body, given.get("zeros", 0), given.get("tail", "").encode()]
                 tags = dict(parse_qsl(given.get("tags", ""), keep_blank_values=True))
-                bucket.store(key, bucket.new_object(Content(pieces), given.get("headers", {}), tags))
+                bucket.store(
+                    key,
+                    bucket.new_object(Content(pieces), given.get("headers", {}), tags),
+                )
 
     def configure(self, order):
         with self.lock:
             profile = order.get("profile", self.profile)
-            changes = {**({} if order.get("reset") else self.changes), **order.get("set", {})}
+            changes = {
+                **({} if order.get("reset") else self.changes),
+                **order.get("set", {}),
+            }
             self.bucket.switches = switches_of(profile, changes)
             self.profile, self.changes = profile, changes
             if order.get("reset"):
@@ -124,7 +139,9 @@ class Store:
                 "objects": {
                     key: {
                         "size": found.content.size,
-                        "body": found.content.without_zeros()[:BODY_SHOWN].decode("latin-1"),
+                        "body": found.content.without_zeros()[:BODY_SHOWN].decode(
+                            "latin-1"
+                        ),
                         "etag": f'"{found.etag}"',
                         "headers": found.headers,
                         "tags": found.tags,
