@@ -109,6 +109,14 @@ beside() {
     rm -r "$dir"
 }
 
+# The node plugin gets kubeConfigFile, or else kubelet.conf of confDir.
+kubelet_conf() {
+    deploy/generate --set csi.kubelet.confDir=/etc/k --output "$TMP"
+    grep -qF 'path: "/etc/k/kubelet.conf"' "$TMP/20-csi.yaml" || bad "the chart does not take csi.kubelet.confDir"
+    deploy/generate --set csi.kubelet.confDir=/etc/k --set csi.kubelet.kubeConfigFile=/etc/own --output "$TMP"
+    grep -qF 'path: "/etc/own"' "$TMP/20-csi.yaml" || bad "csi.kubelet.kubeConfigFile does not win over confDir"
+}
+
 # What the class for Fluid names is what the program has: commands, Secrets, and where they are mounted.
 engine() {
     local name
@@ -153,6 +161,7 @@ programs
 packages
 dockerfile
 beside
+kubelet_conf
 engine
 runbooks
 labels

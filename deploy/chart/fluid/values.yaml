@@ -27,7 +27,9 @@ csi:
     # Kubelet's own kubeconfig, with whose identity the plugin labels its node: one file that every node has.
     # Certificates that it names have to be below rootDir. If there is none, name any other file
     # (/etc/hostname): then runtimes get no clients, unless they have spec.fuse.global: true.
-    kubeConfigFile: /etc/kubernetes/kubelet.conf
+    # "": kubelet.conf in confDir.
+    kubeConfigFile: ""
+    confDir: /etc/kubernetes
   # true: /metrics has figures of each mount, and so tells every pod the names of all data sets of a node.
   metricsNames: false
   tolerations: [{"operator": "Exists"}]

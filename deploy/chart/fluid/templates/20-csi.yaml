@@ -92,6 +92,6 @@ spec:
         - {name: run, hostPath: {path: /run/fluid, type: DirectoryOrCreate}}
         - {name: state, hostPath: {path: /var/lib/fluid/csi, type: DirectoryOrCreate}}
         - {name: kubelet, hostPath: {path: "{{ .Values.csi.kubelet.rootDir }}", type: Directory}}
-        - {name: kubelet-conf, hostPath: {path: "{{ .Values.csi.kubelet.kubeConfigFile }}", type: File}}
+        - {name: kubelet-conf, hostPath: {path: "{{ or .Values.csi.kubelet.kubeConfigFile (print .Values.csi.kubelet.confDir `/kubelet.conf`) }}", type: File}}
         - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
         - {name: mount-root, hostPath: {path: "{{ .Values.runtime.mountRoot }}", type: DirectoryOrCreate}}
