@@ -109,6 +109,8 @@ spec:
                     ports:
                       {type: object, additionalProperties: {type: integer, format: int32}, description: "No effect: ports are properties, such as goosefs.worker.rpc.port."}
                     enabled: {type: boolean, description: "No effect: spec.replicas counts workers."}
+                    journal:
+                      {type: object, x-kubernetes-preserve-unknown-fields: true, description: "No effect: only masters have a journal."}
                 fuse:
                   type: object
                   description: Clients show the data as files on the nodes of pods that use it.
@@ -178,6 +180,7 @@ spec:
                     pin: {type: boolean, description: "No effect: `goosefs fs pin PATH` keeps files in the caches."}
                 runAs:
                   type: object
+                  x-kubernetes-preserve-unknown-fields: true
                   description: >-
                     Files are shown to belong to this user, unless the Dataset has an owner. Masters and workers read what its
                     group may read in a claim.
