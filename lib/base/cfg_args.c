@@ -154,7 +154,18 @@ static bool take_letters(struct gfs_cfg *cfg, const char *arg)
     return true;
 }
 
-/* --flag=value, --flag value, --bool, --no-bool, -flag value, -Rh. Returns the arguments used. */
+/* "-owide" is "-o wide", as getopt(3) takes it, for options that have both forms. */
+static bool take_attached(struct gfs_cfg *cfg, const char *arg)
+{
+    const struct gfs_cfg_option *o = gfsi_cfg_find_flag(cfg, arg, 2);
+    if (o == NULL || !has_short_form(o) || o->type == GFS_CFG_BOOL) {
+        return false;
+    }
+    give(cfg, o, arg + 2);
+    return true;
+}
+
+/* --flag=value, --flag value, --bool, --no-bool, -flag value, -Rh, -owide. Returns the arguments used. */
 static int take_flag(struct gfs_cfg *cfg, int argc, int i, struct gfs_err *err)
 {
     const char *arg = cfg->args[i];
@@ -169,7 +180,9 @@ static int take_flag(struct gfs_cfg *cfg, int argc, int i, struct gfs_err *err)
         value = "false";
     }
     if (o == NULL) {
-        return name == arg && take_letters(cfg, arg) ? 1 : unknown_option(cfg, arg, err);
+        return name == arg && (take_letters(cfg, arg) || take_attached(cfg, arg))
+                   ? 1
+                   : unknown_option(cfg, arg, err);
     }
     if (value == NULL && o->type == GFS_CFG_BOOL) {
         value = "true";

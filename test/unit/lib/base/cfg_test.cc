@@ -232,6 +232,14 @@ TEST_F(Verbs, ACommandHasItsOperandsAndOptionsAndThoseOfTheProgram)
     EXPECT_STREQ("two", gfs_cfg_str(cfg_, "filename"));
 }
 
+TEST_F(Verbs, AShortOptionWithALongFormTakesAnAttachedValue)
+{
+    ASSERT_EQ(GFS_OK, Run({"fs", "list", "/p", "-fa=b"})) << err_.text;
+    EXPECT_STREQ("a=b", gfs_cfg_str(cfg_, "filename"));
+    EXPECT_EQ(GFS_EINVAL, Run({"fs", "list", "/p", "-addressx"}));
+    EXPECT_EQ(GFS_EINVAL, Run({"fs", "list", "/p", "-Rx"}));
+}
+
 TEST_F(Verbs, AVariableOfTheEnvironmentStandsInForAFlag)
 {
     setenv("CFG_TEST_FILE", "variable", 1);
