@@ -55,7 +55,16 @@ gfs_component(controller_migrate
     SOURCES migrate/find.c migrate/keep.c migrate/kinds.c migrate/look.c migrate/plan.c migrate/run.c migrate/runtime.c
     DEPS gfs_controller gfs_controller_kubernetes gfs_kube gfs_dep_json)
 
-gfs_program(fluid-controller SOURCES cmd/main.c DEPS gfs_controller_kubernetes gfs_controller_migrate gfs_controller_webhook)
+gfs_component(controller_local
+    INCLUDE local/include
+    SOURCES local/children.c local/client.c local/migrate.c local/observe.c local/resources.c local/run.c local/service.c
+            local/state.c
+    DEPS gfs_base
+    PRIVATE_DEPS gfs_controller_kubernetes gfs_controller_masters gfs_mounttable gfs_proto_local gfs_rpc_tls)
+
+gfs_program(fluid-controller
+    SOURCES cmd/main.c
+    DEPS gfs_controller_kubernetes gfs_controller_local gfs_controller_migrate gfs_controller_webhook)
 
 gfs_test(controller_test
     SOURCES api/ignored_test.cc api/manifest_test.cc api/operation_test.cc api/schema_test.cc desired/desired_test.cc
