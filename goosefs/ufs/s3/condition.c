@@ -72,7 +72,7 @@ static bool equals_source(const struct gfsi_s3_change *change, const struct gfsi
 static int confirm_gone(const struct attempt *a, struct gfs_err *err)
 {
     struct gfsi_s3_listed listed;
-    int rc = gfsi_s3_find(a->s3, a->change->request.key, GFSI_S3_FIND_OBJECT, &listed, err);
+    int rc = gfsi_s3_find(a->s3, a->change->request.key, false, &listed, err);
 
     if (rc == 0 && listed.object) {
         return gfs_err_set(err, GFS_EUNAVAIL, "%s: the store still lists it", a->change->path);

@@ -57,7 +57,7 @@ static int check_marker(struct gfsi_s3 *s3, const char *path, const char *key, s
     if (rc != GFS_ENOENT) {
         return rc < 0 ? rc : 1;
     }
-    rc = gfsi_s3_find(s3, key, GFSI_S3_FIND_OBJECT, &listed, err);
+    rc = gfsi_s3_find(s3, key, false, &listed, err);
     if (rc < 0 || !listed.object) {
         return rc;
     }
@@ -131,23 +131,29 @@ int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err)
 
 /* ---- removing ------------------------------------------------------------------------------- */
 
-/* For a directory without any key: deletes it if its parent still lists it. */
+/* For a directory without any key, which its parent still lists. */
+static int drop_listed(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
+{
+    struct gfsi_s3_reply reply;
+
+    gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
+    return tell_empty(s3, GFSI_HTTP_DELETE, path, "/", &reply, err);
+}
+
 static int drop_if_listed(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
 {
     struct gfsi_s3_listed listed;
-    struct gfsi_s3_reply reply;
     struct gfs_buf key gfs_auto_buf;
 
     gfs_buf_init(&key, GFSI_URL_MAX);
 
     int rc = gfsi_s3_key(s3, path, "", &key, err);
 
-    rc = rc < 0 ? rc : gfsi_s3_find(s3, gfs_buf_str(&key), GFSI_S3_FIND_DIRECTORY, &listed, err);
+    rc = rc < 0 ? rc : gfsi_s3_find(s3, gfs_buf_str(&key), true, &listed, err);
     if (rc < 0 || !listed.directory) {
         return rc;
     }
-    gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
-    return tell_empty(s3, GFSI_HTTP_DELETE, path, "/", &reply, err);
+    return drop_listed(s3, path, err);
 }
 
 static int not_empty(const char *path, struct gfs_err *err)
@@ -210,8 +216,10 @@ static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs
     if (rc < 0 && rc != GFS_ENOENT) {
         return rc;
     }
-    return marked ? tell_empty(s3, GFSI_HTTP_DELETE, path, "/", &reply, err)
-                  : drop_if_listed(s3, path, err);
+    if (marked) {
+        return tell_empty(s3, GFSI_HTTP_DELETE, path, "/", &reply, err);
+    }
+    return depth > 0 ? drop_listed(s3, path, err) : drop_if_listed(s3, path, err);
 }
 
 /* An object that others write between the requests stays, and the directory with it. */

@@ -10,6 +10,8 @@
 #include "s3/s3.h"
 
 #define ALL_KEYS        SIZE_MAX
+#define OBJECT_KEYS     3    /* an object comes first among the keys that begin with its own */
+#define DIRECTORY_KEYS  1000 /* "a/" comes after "a-1" and "a.2" */
 #define EMPTY_PAGES_MAX 1000 /* in a row: a store may need some to pass many deleted keys */
 
 int gfsi_s3_key(const struct gfsi_s3 *s3, const char *path, const char *end, struct gfs_buf *out,
@@ -250,14 +252,27 @@ int gfsi_s3_peek(struct gfsi_s3 *s3, const char *path, size_t keys, struct gfs_u
     return rc;
 }
 
-int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, size_t keys, struct gfsi_s3_listed *out,
+/* SeaweedFS leaves out an empty directory if the prefix is its whole name. */
+static char *without_last_character(const char *key)
+{
+    size_t len = strlen(key) - 1;
+
+    while (len > 0 && ((unsigned char)key[len] & 0xc0) == 0x80) {
+        len--;
+    }
+    return strndup(key, len);
+}
+
+int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, bool as_directory, struct gfsi_s3_listed *out,
                  struct gfs_err *err)
 {
     const char *slash = strrchr(key, '/');
     const char *name = slash != NULL ? slash + 1 : key;
     char *parent gfs_auto_free = strndup(key, (size_t)(name - key));
-    struct gfs_ufs_listing *listing = parent != NULL ? gfsi_ufs_listing_new() : NULL;
-    struct fetch f = {.s3 = s3, .prefix = parent, .start = key, .out = listing};
+    char *start gfs_auto_free = as_directory ? without_last_character(key) : strdup(key);
+    struct gfs_ufs_listing *listing =
+        parent != NULL && start != NULL ? gfsi_ufs_listing_new() : NULL;
+    struct fetch f = {.s3 = s3, .prefix = parent, .start = start, .out = listing};
     size_t total = 0;
 
     if (listing == NULL) {
@@ -265,7 +280,7 @@ int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, size_t keys, struct gfsi_s
     }
     listing->with_temps = true;
 
-    int rc = fetch_pages(&f, "", keys, &total, err);
+    int rc = fetch_pages(&f, "", as_directory ? DIRECTORY_KEYS : OBJECT_KEYS, &total, err);
 
     rc = rc == GFS_ENOENT ? 0 : rc; /* NoSuchKey, from stores that are file systems */
     *out = (struct gfsi_s3_listed){.object = false};

@@ -82,7 +82,7 @@ int gfsi_s3_missing_or_refused(struct gfsi_s3 *s3, const char *key, struct gfs_e
 {
     struct gfsi_s3_listed listed;
     struct gfs_err why = GFS_ERR_INIT;
-    int rc = gfsi_s3_find(s3, key, GFSI_S3_FIND_OBJECT, &listed, &why);
+    int rc = gfsi_s3_find(s3, key, false, &listed, &why);
 
     if (rc < 0) { /* it has the store's words, which an answer to a HEAD lacks */
         return gfs_err_set(err, rc, "%s", gfs_err_text(&why, rc));

@@ -133,11 +133,9 @@ struct gfsi_s3_listed {
     struct gfs_ufs_stat stat; /* of the object */
 };
 
-#define GFSI_S3_FIND_OBJECT    3 /* keys: an object comes first among those with its key as prefix */
-#define GFSI_S3_FIND_DIRECTORY 1000 /* "a/" comes after "a-1" and "a.2" */
-
-/* Looks for `key` among the first `keys` that begin with it. */
-int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, size_t keys, struct gfsi_s3_listed *out,
+/* Looks for `key` in a listing of its parent. The answer about an object is exact. With `as_directory`,
+ * a directory is found, too, if it is among the first 1000 names that begin like it. */
+int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, bool as_directory, struct gfsi_s3_listed *out,
                  struct gfs_err *err);
 
 /* ---- object.c ---- */

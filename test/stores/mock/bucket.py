@@ -211,7 +211,8 @@ class Bucket:
             else str
         )
         names = {}
-        for key in [*self.objects, *(self.directories - {prefix} if delimiter else [])]:
+        directories = self.directories - {prefix, prefix + "/"} if delimiter else []
+        for key in [*self.objects, *(directories)]:
             if key.startswith(prefix):
                 head, found, _ = key[len(prefix) :].partition(delimiter or "\0")
                 names[prefix + head + found] = None if found else self.objects[key]

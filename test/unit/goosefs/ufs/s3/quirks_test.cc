@@ -263,6 +263,12 @@ TEST_F(S3Quirks, ADirectoryThatOutlivesItsObjectsIsRemoved)
     ASSERT_EQ("out/ out-1 ", List(""));
     EXPECT_EQ(0, gfs_ufs_remove_directory(ufs_, "out", &err_)) << err_.text;
     EXPECT_EQ("out-1 ", List(""));
+
+    Order("'objects': {'x/\\u00fc/f': {}}");
+    ASSERT_EQ(0, gfs_ufs_delete(ufs_, "x/\xc3\xbc/f", nullptr, &err_));
+    EXPECT_EQ(0, gfs_ufs_remove_directory(ufs_, "x/\xc3\xbc", &err_)) << err_.text;
+    EXPECT_EQ(0, gfs_ufs_remove_directory(ufs_, "x", &err_)) << err_.text;
+    EXPECT_EQ(0u, State().directories);
 }
 
 TEST_F(S3Quirks, ASubdirectoryWithAMarkerIsAnEntry)
