@@ -47,6 +47,11 @@ static struct gfs_session_open *find(const struct gfsi_fuse_mode_table *t, uint6
     return NULL;
 }
 
+static uint64_t hidden_of(const struct gfsi_fuse_mode_table *t, const struct gfs_session_open *e)
+{
+    return t->read_only ? 0 : e->hidden;
+}
+
 /* With the lock. False when the node has no mode yet: *out_free is the entry it may have. */
 static bool join(const struct gfsi_fuse_mode_table *t, uint64_t node,
                  enum gfsi_fuse_io_mode *out_mode, uint32_t *out_backing_id,
@@ -122,9 +127,20 @@ bool gfsi_fuse_mode_is_hidden(struct gfsi_fuse_mode_table *t, uint64_t node)
 
     pthread_mutex_lock(&t->mutex);
     const struct gfs_session_open *e = find(t, node, &room);
-    bool hidden = e != NULL && e->hidden != 0;
+    bool hidden = e != NULL && hidden_of(t, e) != 0;
     pthread_mutex_unlock(&t->mutex);
     return hidden;
+}
+
+bool gfsi_fuse_mode_backs_other(struct gfsi_fuse_mode_table *t, uint64_t node, uint64_t version)
+{
+    struct gfs_session_open *room;
+
+    pthread_mutex_lock(&t->mutex);
+    const struct gfs_session_open *e = find(t, node, &room);
+    bool other = t->read_only && e != NULL && e->hidden != 0 && e->hidden != version;
+    pthread_mutex_unlock(&t->mutex);
+    return other;
 }
 
 bool gfsi_fuse_mode_hide(struct gfsi_fuse_mode_table *t, uint64_t node, uint64_t dir)
@@ -148,7 +164,7 @@ uint64_t gfsi_fuse_mode_next_hidden(struct gfsi_fuse_mode_table *t, size_t *at)
     while (node == 0 && *at < GFS_SESSION_OPENS_MAX) {
         const struct gfs_session_open *e = &t->opens[(*at)++];
 
-        node = e->hidden != 0 ? e->ino : 0;
+        node = hidden_of(t, e) != 0 ? e->ino : 0;
     }
     pthread_mutex_unlock(&t->mutex);
     return node;
@@ -160,7 +176,7 @@ uint64_t gfsi_fuse_mode_last_hidden(struct gfsi_fuse_mode_table *t, uint64_t nod
 
     pthread_mutex_lock(&t->mutex);
     const struct gfs_session_open *e = find(t, node, &room);
-    uint64_t hidden = e != NULL && e->opens <= 1 ? e->hidden : 0;
+    uint64_t hidden = e != NULL && e->opens <= 1 ? hidden_of(t, e) : 0;
     pthread_mutex_unlock(&t->mutex);
     return hidden;
 }
@@ -178,7 +194,7 @@ void gfsi_fuse_mode_leave(struct gfsi_fuse_mode_table *t, uint64_t node, uint32_
         e->opens--;
     } else if (e != NULL) {
         *out_backing_id = e->backing_id;
-        *out_hidden = e->hidden;
+        *out_hidden = hidden_of(t, e);
         __atomic_store_n(&e->ino, (uint64_t)0, __ATOMIC_RELEASE);
         t->n -= t->n > 0 ? 1 : 0;
     }

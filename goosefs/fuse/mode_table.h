@@ -23,6 +23,9 @@ enum gfsi_fuse_io_mode {
     GFSI_IO_PASSTHROUGH = 1,
     GFSI_IO_DIRECT = 2,
     GFSI_IO_WRITTEN = 3, /* of handles that write: cached */
+    /* On a read-only mount: direct, while the node's backing file holds another version. The kernel
+     * demands that the open names that backing file all the same. Counted. */
+    GFSI_IO_DIRECT_HELD = 3,
 };
 
 struct gfsi_fuse_mode_table {
@@ -31,6 +34,7 @@ struct gfsi_fuse_mode_table {
     struct gfs_session_open *owned;
     size_t n;       /* entries that were made here, and: */
     bool inherited; /* there may be a predecessor's */
+    bool read_only; /* no file has a hidden name: see gfs_session_open.hidden */
 };
 
 /* `opens` NULL: a table of its own. */
@@ -62,6 +66,10 @@ uint64_t gfsi_fuse_mode_last_hidden(struct gfsi_fuse_mode_table *t, uint64_t nod
 bool gfsi_fuse_mode_is_used(struct gfsi_fuse_mode_table *t);
 bool gfsi_fuse_mode_is_open(struct gfsi_fuse_mode_table *t, uint64_t node);
 bool gfsi_fuse_mode_is_hidden(struct gfsi_fuse_mode_table *t, uint64_t node);
+
+/* Whether a client of release 119fcce4, which had one node for all versions of a file, gave the
+ * node a backing file of another version. */
+bool gfsi_fuse_mode_backs_other(struct gfsi_fuse_mode_table *t, uint64_t node, uint64_t version);
 
 /* The next node with a hidden name; begin with *at = 0. 0: there are no more. */
 uint64_t gfsi_fuse_mode_next_hidden(struct gfsi_fuse_mode_table *t, size_t *at);

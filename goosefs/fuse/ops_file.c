@@ -92,6 +92,10 @@ static enum gfsi_fuse_io_mode choose_mode(struct gfs_fuse *fuse, uint64_t node, 
         return GFSI_IO_CACHED; /* no file is open in passthrough mode: nothing to keep apart */
     }
     if (gfsi_fuse_mode_join(&fuse->modes, node, &mode, out_id)) {
+        if (mode == GFSI_IO_PASSTHROUGH && fuse->shared_nodes &&
+            gfsi_fuse_mode_backs_other(&fuse->modes, node, version)) {
+            mode = GFSI_IO_DIRECT_HELD;
+        }
         if (mode != GFSI_IO_PASSTHROUGH) {
             find_splice_source(fuse, node, version);
         }
@@ -163,7 +167,7 @@ static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
 
     fi->fh = version | (uint64_t)mode;
     fi->backing_id = (int32_t)id;
-    fi->direct_io = mode == GFSI_IO_DIRECT ? 1 : 0;
+    fi->direct_io = mode == GFSI_IO_DIRECT || mode == GFSI_IO_DIRECT_HELD ? 1 : 0;
     fi->keep_cache = mode == GFSI_IO_CACHED && !shared ? 1 : 0;
     gfsi_fuse_answer_is(0, version, mode == GFSI_IO_PASSTHROUGH ? "passthrough" : NULL);
     if (shared) {
@@ -392,7 +396,7 @@ void gfsi_fuse_op_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info
         return;
     }
     gfsi_fuse_unlock_released(fuse, node, fi);
-    if (gfsi_fuse_handle_writes(fi->fh)) {
+    if (fuse->config.backend.ops->writing != NULL && gfsi_fuse_handle_writes(fi->fh)) {
         gfsi_fuse_release_writer(fuse, node);
     } else {
         release(fuse, node, fi->fh);

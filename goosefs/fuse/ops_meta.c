@@ -65,8 +65,9 @@ void gfsi_fuse_op_init(void *userdata, struct fuse_conn_info *conn)
     fuse_set_feature_flag(conn, FUSE_CAP_PARALLEL_DIROPS);
     fuse_set_feature_flag(conn, FUSE_CAP_READDIRPLUS);
     /* `ls -l` reads a directory to its end before it asks for attributes, which the kernel can't foresee. Where clients
-     * write, it keeps no names, so they would be asked for again all the same. */
-    if (fuse->config.backend.ops->writing != NULL) {
+     * write, it keeps no names, so they would be asked for again all the same. Release 119fcce4 always asked for it. */
+    if (gfsi_fuse_channel_negotiated(fuse, FUSE_READDIRPLUS_AUTO,
+                                     fuse->config.backend.ops->writing != NULL)) {
         fuse_set_feature_flag(conn, FUSE_CAP_READDIRPLUS_AUTO);
     } else {
         fuse_unset_feature_flag(conn, FUSE_CAP_READDIRPLUS_AUTO);

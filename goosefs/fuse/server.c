@@ -423,6 +423,7 @@ static int start(struct gfs_fuse *fuse, struct gfs_err *err)
         rc = gfsi_fuse_mode_table_init(&fuse->modes,
                                        fuse->state != NULL ? fuse->state->opens : NULL);
         fuse->modes.inherited = gfs_fuse_generation() > 1;
+        fuse->modes.read_only = fuse->config.backend.ops->writing == NULL;
     }
     if (rc == 0) {
         const bool has = fuse->state != NULL && GFS_SESSION_HAS(fuse->state, owners);

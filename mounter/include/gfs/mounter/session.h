@@ -84,8 +84,9 @@ struct gfs_session_slot {
  * `ino` is written last and cleared first. */
 struct gfs_session_open {
     uint64_t ino; /* the node; 0: free */
-    uint64_t
-        hidden; /* it was removed: the directory that has it under a hidden name; 0: it was not */
+    /* Writable mounts: the directory that has the removed file under a hidden name, or 0.
+     * Read-only mounts: 0, or the open version if a client of release 119fcce4 made the entry. */
+    uint64_t hidden;
     uint32_t backing_id; /* 0: cached */
     uint32_t opens;
 };
