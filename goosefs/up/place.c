@@ -11,12 +11,14 @@
 
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
+#include <gfs/base/file.h>
 #include <gfs/base/str.h>
 
 #include "up_priv.h"
 
 #define FUSE_DEVICE makedev(10, 229) /* Documentation/admin-guide/devices.txt */
-#define CLIENT_USER "64532"          /* GFS_LAUNCH_ID; workers give their sockets to this group */
+#define FORMAT      "goosefs up state 1"
+#define CLIENT_USER "64532" /* GFS_LAUNCH_ID; workers give their sockets to this group */
 
 void gfsi_up_path(char out[GFSI_UP_PATH_MAX], const char *fmt, ...)
 {
@@ -169,6 +171,33 @@ pid_t gfsi_up_supervisor(const char *dir)
     return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK ? lock.l_pid : 0;
 }
 
+/* Only a program that knows the directory's format may change it. A directory without FORMAT is of
+ * version 1, so a full disk that keeps the file from being written does not stop `down`. */
+static int check_format(const char *dir, struct gfs_err *err)
+{
+    struct gfs_buf text gfs_auto_buf;
+    char path[GFSI_UP_PATH_MAX];
+
+    gfs_buf_init(&text, 256);
+    gfsi_up_path(path, "%s/FORMAT", dir);
+
+    int rc = gfs_file_read(path, &text, err);
+
+    if (rc == GFS_ENOENT) {
+        gfs_file_write_atomic(path, FORMAT "\n", strlen(FORMAT "\n"), 0644, NULL);
+        return 0;
+    }
+    if (rc == 0 && strcmp(gfs_buf_str(&text), FORMAT "\n") != 0) {
+        return gfs_err_set(
+            err, GFS_EPRECONDITION,
+            "%s was written by a newer version of goosefs (its FORMAT is not '" FORMAT
+            "'): use that version",
+            dir);
+    }
+
+    return rc;
+}
+
 int gfsi_up_lock(const char *dir, int *out_fd, struct gfs_err *err)
 {
     int fd gfs_auto_fd = open_lock(dir, O_RDWR | O_CREAT);
@@ -184,8 +213,12 @@ int gfsi_up_lock(const char *dir, int *out_fd, struct gfs_err *err)
                            dir, (int)gfsi_up_supervisor(dir), strrchr(dir, '/') + 1);
     }
 
-    *out_fd = GFS_TAKE_FD(fd);
-    return 0;
+    int rc = check_format(dir, err);
+
+    if (rc == 0) {
+        *out_fd = GFS_TAKE_FD(fd);
+    }
+    return rc;
 }
 
 /* ---- all data sets ---- */
