@@ -1,0 +1,166 @@
+// What workers store.
+#include <set>
+
+#include "unit/goosefs/worker/store_fixture.h"
+
+extern "C" {
+#include "tickets.h"
+#include "written.h"
+#include "written_record.h"
+}
+
+#include "known.h"
+
+namespace formats
+{
+namespace
+{
+
+// A directory with an extent, a pack and a written file.
+class WorkerFormats : public Store
+{
+  protected:
+    void SetUp() override
+    {
+        gfs_write_ticket ticket = {};
+        gfsi_worker_written_file *file = nullptr;
+
+        Store::SetUp();
+        config_.small_max = kBlock;
+        config_.pack_size = kExtent;
+        Open();
+        ASSERT_EQ(Read(0x11, kExtent, 0, 10), Expected(0, 10));
+        ASSERT_EQ(Read(0x12, 100, 0, 100), Expected(0, 100));
+
+        ticket.inode_id = 0x13;
+        ticket.file_id = 0x14;
+        ticket.session = 5;
+        ticket.length_max = 1000;
+        ticket.mount_id = 6;
+        ticket.path = "dir/new";
+        ASSERT_EQ(
+            gfsi_worker_written_get(gfsi_worker_store_written(store_), &ticket, true, &file, &err_),
+            0);
+        EXPECT_EQ(gfsi_worker_written_write(file, &ticket, 0, "bytes", 5, &err_), 0);
+        EXPECT_EQ(gfsi_worker_written_end(file, &ticket, &err_), 0);
+        gfsi_worker_written_unref(file);
+        Close();
+    }
+
+    // Of all files, relative to the worker's directory.
+    std::set<std::string> Names() const
+    {
+        std::set<std::string> names;
+
+        for (const auto &entry : std::filesystem::recursive_directory_iterator(folder_)) {
+            if (entry.is_regular_file()) {
+                names.insert(entry.path().string().substr(folder_.size()));
+            }
+        }
+        return names;
+    }
+
+    // The content of all files whose names begin with `prefix`.
+    std::string Contents(const std::string &prefix) const
+    {
+        std::string bytes;
+
+        for (const std::string &name : Names()) {
+            bytes += name.rfind(prefix, 0) == 0 ? ReadFile(folder_ + name) : "";
+        }
+        return bytes;
+    }
+
+    void WriteTicketKeys() const
+    {
+        uint8_t bytes[sizeof(gfs_ticket_key::key)] = {1, 2, 3};
+        Goosefs__V1__TicketKey key = GOOSEFS__V1__TICKET_KEY__INIT;
+        Goosefs__V1__TicketKey *keys[] = {&key};
+        Goosefs__V1__WorkerHeartbeatResponse response =
+            GOOSEFS__V1__WORKER_HEARTBEAT_RESPONSE__INIT;
+        gfsi_worker_tickets *tickets = gfsi_worker_tickets_new((folder_ + "ticket_keys").c_str());
+
+        key.number = 26;
+        key.key = {sizeof(bytes), bytes};
+        response.ticket_keys = keys;
+        response.n_ticket_keys = 1;
+        gfsi_worker_tickets_take(tickets, &response);
+        gfsi_worker_tickets_free(tickets);
+    }
+
+    const std::string folder_ = dir_ + "/hdd/goosefsworker/";
+};
+
+TEST_F(WorkerFormats, Directory)
+{
+    WriteTicketKeys();
+
+    const std::string format = ReadFile(folder_ + "FORMAT");
+    std::string sample = format + ReadFile(folder_ + "ticket_keys") + ReadFile(folder_ + "boot_id");
+
+    for (const std::string &name : Names()) {
+        sample += name + "\n";
+    }
+    ExpectKnown("worker-directory", NumberAfter(format, "data "), sample + Contents("extents/"));
+}
+
+TEST_F(WorkerFormats, IndexRecord)
+{
+    const uint8_t blocks[] = {GFSI_BLOCK_VALID, GFSI_BLOCK_EMPTY, GFSI_BLOCK_UNCHECKED};
+    const uint32_t crcs[] = {11, 12, 13};
+    const gfsi_worker_record record = {1, 2, 3, 4, 5, 6, 7, 8, true, 3, blocks, nullptr, "version"};
+    unsigned char key[GFSI_INDEX_KEY_LEN];
+    gfs_buf bytes;
+
+    gfs_buf_init(&bytes, 4096);
+    gfsi_worker_record_key(1, 2, 3, key);
+    EXPECT_EQ(gfsi_worker_record_encode(&bytes, &record, crcs), 0);
+    const std::string value(gfs_buf_str(&bytes), bytes.len);
+    gfs_buf_fini(&bytes);
+    ExpectKnown("cache-index", value.substr(0, 4), std::string(key, key + sizeof(key)) + value);
+}
+
+TEST_F(WorkerFormats, Pack)
+{
+    const std::string bytes = Contents("packs/");
+
+    ASSERT_GT(bytes.size(), 100U); // the file's bytes, then its record
+    ExpectKnown("pack", bytes.substr(100, 4), bytes);
+}
+
+TEST_F(WorkerFormats, WrittenFile)
+{
+    gfsi_worker_written_record record = {};
+    std::string records;
+
+    record.number = 1;
+    record.inode_id = 2;
+    record.file_id = 3;
+    record.session = 4;
+    record.boot = 5;
+    record.crc_length = 6;
+    record.upload_key = 7;
+    record.crc = 8;
+    record.mount_id = 9;
+    record.path = "path";
+    record.upload = "upload";
+
+    const auto encode = [&] {
+        uint8_t place[GFSI_WRITTEN_PLACE];
+
+        records.append(place, place + gfsi_worker_written_encode(&record, place));
+    };
+    for (bool *flag : {&record.ended, &record.sealed, &record.failed}) {
+        *flag = true;
+        encode();
+    }
+    record.version_id = 10;
+    encode();
+
+    // A record is of the version of its last magic number: later versions append to earlier ones.
+    ExpectKnown("written-file", records.substr(records.rfind("GWF"), 4),
+                records + Contents("written/"));
+}
+
+} // namespace
+} // namespace formats
