@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/file.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
@@ -20,6 +21,8 @@
 
 #define VERSION_1 "fluid-local 1\n"
 #define VERSION_2 "fluid-local 2\n"
+
+#define LOCK_WAIT_NS (2 * GFS_NS_PER_S)
 
 char *gfsi_local_format(char *out, const char *fmt, ...)
 {
@@ -267,6 +270,20 @@ static int check_version(const char *state, struct gfs_err *err)
     return rc < 0 ? rc : gfs_file_write_atomic(file, VERSION_2, strlen(VERSION_2), 0644, err);
 }
 
+/* A child that a killed predecessor had just forked shares the lock until it is scheduled. */
+static bool take_lock(int fd)
+{
+    int64_t deadline = gfs_clock_mono() + LOCK_WAIT_NS;
+
+    while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
+        if (gfs_clock_mono() > deadline) {
+            return false;
+        }
+        gfs_clock_sleep_until(gfs_clock_mono() + LOCK_WAIT_NS / 100);
+    }
+    return true;
+}
+
 int gfsi_local_open(struct gfsi_local *local, int *out_lock, struct gfs_err *err)
 {
     int lock gfs_auto_fd =
@@ -276,7 +293,7 @@ int gfsi_local_open(struct gfsi_local *local, int *out_lock, struct gfs_err *err
     if (lock < 0) {
         return gfs_err_set_errno(err, errno, "cannot open %s/lock", local->state);
     }
-    if (flock(lock, LOCK_EX | LOCK_NB) < 0) {
+    if (!take_lock(lock)) {
         return gfs_err_set(err, GFS_EBUSY,
                            "another fluid-controller uses %s: stop it, or give this one another "
                            "--state-dir",

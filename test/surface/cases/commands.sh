@@ -10,6 +10,11 @@ says() {
     prints "$@" || fail "fluid-controller ${*:2}: no '$1' in: $(cat "$STATE/output")"
 }
 
+# The same for a status, which lags on a busy machine.
+shows() {
+    (wait_for 60 "'$1'" prints "$@") || says "$@"
+}
+
 refuses() {
     refuse fluid-controller "${@:2}"
     expect_text "$STATE/output" "$1"
@@ -49,20 +54,20 @@ done
 says "condition met" wait '--for=jsonpath={.status.phase}=Bound' -n other dataset/hbase --timeout=90s
 
 say "get"
-wait_for 60 "the size" prints '^hbase +8.00KiB +0.00B +[0-9.]+GiB +0.0% +Bound +goosefs://\S+ +2 ' get ds -owide
-says '^NAME +UFS TOTAL SIZE +CACHED +CACHE CAPACITY +CACHED PERCENTAGE +PHASE +AGE$' get datasets.data.fluid.io
-says '^hbase +1 +1 +Ready +1 +1 +Ready +1 +1 +Ready +[0-9]' get goosefsruntime -o wide
-says '^hbase-master-0 +1/1 +Running +0 +\S+ +127\.\S+ +\S+ +[1-9][0-9]*$' get po -o wide
-says '^other +hbase-worker-\S{5} ' get pods -A
-says '^csi-nodeplugin-fluid-\S+ +./. +Running' get pods -n fluid-system
-says '^\S+ +Ready +<none>' get nodes
-says '^default-hbase +100Pi +ROX +Retain +Bound +default/hbase +fluid ' get pv
-says '^hbase +Bound +default-hbase +100Pi +ROX +fluid ' get pvc
-says 'Normal +Succeed +dataset/hbase +Bound to runtime default/hbase' get events
-has_json 'o["status"]["fileNum"] == "2" and o["spec"]["mounts"][0]["name"] == "hbase"' dataset/hbase
-has_json 'o["items"][0]["status"]["workerNumberReady"] == 1' goosefsruntimes
-has_json 'o["status"]["containerStatuses"][0]["name"] == "goosefs-master"' pod hbase-master-0
-has_json "o['spec']['csi']['volumeAttributes']['fluid_path'].startswith('$STATE/runtime-mnt/')" pv default-hbase
+shows '^hbase +8.00KiB +0.00B +[0-9.]+GiB +0.0% +Bound +goosefs://\S+ +2 ' get ds -owide
+shows '^NAME +UFS TOTAL SIZE +CACHED +CACHE CAPACITY +CACHED PERCENTAGE +PHASE +AGE$' get datasets.data.fluid.io
+shows '^hbase +1 +1 +Ready +1 +1 +Ready +1 +1 +Ready +[0-9]' get goosefsruntime -o wide
+shows '^hbase-master-0 +1/1 +Running +0 +\S+ +127\.\S+ +\S+ +[1-9][0-9]*$' get po -o wide
+shows '^other +hbase-worker-\S{5} ' get pods -A
+shows '^csi-nodeplugin-fluid-\S+ +./. +Running' get pods -n fluid-system
+shows '^\S+ +Ready +<none>' get nodes
+shows '^default-hbase +100Pi +ROX +Retain +Bound +default/hbase +fluid ' get pv
+shows '^hbase +Bound +default-hbase +100Pi +ROX +fluid ' get pvc
+shows 'Normal +Succeed +dataset/hbase +Bound to runtime default/hbase' get events
+wait_for 60 "the JSON" has_json 'o["status"]["fileNum"] == "2" and o["spec"]["mounts"][0]["name"] == "hbase"' dataset/hbase
+wait_for 60 "the JSON" has_json 'o["items"][0]["status"]["workerNumberReady"] == 1' goosefsruntimes
+wait_for 60 "the JSON" has_json 'o["status"]["containerStatuses"][0]["name"] == "goosefs-master"' pod hbase-master-0
+wait_for 60 "the JSON" has_json "o['spec']['csi']['volumeAttributes']['fluid_path'].startswith('$STATE/runtime-mnt/')" pv default-hbase
 refuses "there is no resource 'secrets'" get secrets
 
 say "exec and logs"
@@ -87,7 +92,7 @@ runtime hbase 3 1
 refuses "spec.master.replicas" apply -f "$STATE/runtime.yaml"
 runtime hbase 1 2
 says '^goosefsruntime.data.fluid.io/hbase configured$' apply -f "$STATE/runtime.yaml"
-wait_for 90 "two workers" prints '^hbase +1 +1 +Ready +2 +2 +Ready +1 +1 +Ready ' get goose -o wide
+shows '^hbase +1 +1 +Ready +2 +2 +Ready +1 +1 +Ready ' get goose -o wide
 kill -KILL "$CONTROLLER_PID"
 wait "$CONTROLLER_PID" || true
 start_platform 7<&-
@@ -104,7 +109,11 @@ says '^dataset.data.fluid.io "hbase" deleted$' delete -n other -f "$STATE/datase
 refuses 'datasets.data.fluid.io "hbase" not found' delete -n other dataset/hbase
 
 say "a deletion waits for the volume's last user"
-refuses "timed out" delete dataset/hbase --timeout=1s
+is_being_deleted() {
+    fluid-controller delete dataset/hbase --timeout=1s || true
+    ! fluid-controller apply -f "$STATE/dataset.yaml" 2>"$STATE/output" && grep -q "is being deleted" "$STATE/output"
+}
+wait_for 60 "the deletion to begin" is_being_deleted
 expect "a published volume stays" cmp "$TARGET/hbase/sub/b" "$ORIGIN/data/sub/b"
 unmount_volume
 says "condition met" wait --for=delete dataset/hbase --timeout=90s
