@@ -149,6 +149,19 @@ static void start_walk(struct gfsi_local *local, struct gfsi_local_pair *pair)
     start(&pair->walk, argv, null, STDERR_FILENO);
 }
 
+static bool is_step_of_start(const char *message)
+{
+    static const char *const steps[] = {"the client is starting", "no leader master", "mounting /",
+                                        "no worker is ready", "the volume is being"};
+
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        if (gfs_str_has_prefix(message, steps[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A line of `goosefs up` or `goosefs down` becomes an event, and may tell the data set's state. */
 static void hear(struct gfsi_local *local, struct gfsi_local_pair *pair, const char *line)
 {
@@ -163,8 +176,12 @@ static void hear(struct gfsi_local *local, struct gfsi_local_pair *pair, const c
     } else if (gfs_str_has_prefix(line, waiting) || gfs_str_has_prefix(line, "goosefs: ")) {
         pair->readable = pair->readable && pair->deleting != 0;
         snprintf(pair->message, sizeof(pair->message), "%s", strstr(line, ": ") + 2);
-        gfsi_local_event(local, pair->ns, "dataset", pair->name, true, "DatasetNotReady",
-                         pair->message);
+        if (!is_step_of_start(pair->message)) {
+            gfsi_local_event(local, pair->ns, "dataset", pair->name, true,
+                             gfs_str_has_prefix(line, waiting) ? "RuntimeMountUfsFailed"
+                                                               : "ErrorProcessRuntime",
+                             pair->message);
+        }
     } else if (strstr(line, " is started again") != NULL) {
         gfsi_local_event(local, pair->ns, "pod", GFSI_PATH("%.*s", (int)strcspn(line, " "), line),
                          true, "BackOff", line);

@@ -64,6 +64,9 @@ shows '^\S+ +Ready +<none>' get nodes
 shows '^default-hbase +100Pi +ROX +Retain +Bound +default/hbase +fluid ' get pv
 shows '^hbase +Bound +default-hbase +100Pi +ROX +fluid ' get pvc
 shows 'Normal +Succeed +dataset/hbase +Bound to runtime default/hbase' get events
+if grep RuntimeMountUfsFailed "$STATE/output"; then
+    fail "a start without trouble has a warning about the origin"
+fi
 wait_for 60 "the JSON" has_json 'o["status"]["fileNum"] == "2" and o["spec"]["mounts"][0]["name"] == "hbase"' dataset/hbase
 wait_for 60 "the JSON" has_json 'o["items"][0]["status"]["workerNumberReady"] == 1' goosefsruntimes
 wait_for 60 "the JSON" has_json 'o["status"]["containerStatuses"][0]["name"] == "goosefs-master"' pod hbase-master-0
@@ -107,6 +110,13 @@ says '^goosefsruntime.data.fluid.io "hbase" deleted$' delete -n other goosefsrun
 says ' NotBound ' get dataset -n other
 says '^dataset.data.fluid.io "hbase" deleted$' delete -n other -f "$STATE/dataset.yaml" --timeout=90s
 refuses 'datasets.data.fluid.io "hbase" not found' delete -n other dataset/hbase
+
+say "an origin that is missing"
+(dataset "http://127.0.0.1:$WEB_PORT/missing/" lost && runtime lost 1 1)
+says created apply -f "$STATE/dataset.yaml" -f "$STATE/runtime.yaml"
+shows 'Warning +RuntimeMountUfsFailed +dataset/lost .*404' get events lost
+says deleted delete dataset lost --timeout=90s
+dataset "http://127.0.0.1:$WEB_PORT/data/"
 
 say "a deletion waits for the volume's last user"
 is_being_deleted() {
