@@ -26,6 +26,12 @@ static const struct {
                                    "If-None-Match alone protects an existing object"},
     [GFSI_CAN_QUOTE_ETAGS] = {"quoted ETags in conditions", GFSI_UFS_BUCKET,
                               "writes send ETags without quotes"},
+    [GFSI_CAN_CREATE_OVER_DELETE_MARKERS] =
+        {"If-None-Match for a deleted key", GFSI_UFS_BUCKET,
+         "a write to a key that neither HEAD nor a listing shows is sent again without it"},
+    [GFSI_CAN_MATCH_MULTIPART_SOURCES] =
+        {"copy with a multipart source's ETag", GFSI_UFS_BUCKET,
+         "the source's version is compared before and after the copy"},
     [GFSI_CAN_COPY] = {"server-side copy", GFSI_UFS_BUCKET,
                        "the object is downloaded and uploaded again"},
     [GFSI_CAN_COPY_PARTS] = {"part copy", GFSI_UFS_BUCKET,

@@ -48,6 +48,7 @@ struct attempt {
     struct form form;
     bool requoted; /* the other quoting has been tried */
     bool doubted;  /* a vague refusal has been answered with the same form */
+    int phantoms;  /* how often the store has said "it exists" of an object that a HEAD misses */
 };
 
 /* ---- the object ----------------------------------------------------------------------------- */
@@ -189,7 +190,8 @@ static int send_form(struct attempt *a, struct gfs_err *err)
         lines[n++] = "x-cos-forbid-overwrite: true";
         lines[n++] = "x-oss-forbid-overwrite: true";
     }
-    if (change->action == GFSI_S3_COPY && is_strong(change->source_version)) {
+    if (change->action == GFSI_S3_COPY && is_strong(change->source_version) &&
+        !change->any_source) {
         lines[n++] = etag_line(source, sizeof(source), "x-amz-copy-source-if-match",
                                change->source_version, a->form.quoted);
     }
@@ -206,7 +208,7 @@ static bool may_drop_standard(const struct attempt *a)
 }
 
 /* The store says that the condition fails, and a HEAD says that it holds. Ceph compares the ETag with its
- * quotes; some stores apply a copy's condition to the source. A put that is told "it exists" stops. */
+ * quotes; some stores apply a copy's condition to the source. */
 static bool next_after_mismatch(struct attempt *a)
 {
     bool copies = a->change->action == GFSI_S3_COPY;
@@ -223,6 +225,27 @@ static bool next_after_mismatch(struct attempt *a)
         return true;
     }
     return false;
+}
+
+/* To versitygw an object exists while its latest version is a delete marker. The condition is left out
+ * of this one request, after a second refusal and only if a listing lacks the key too. */
+static bool next_after_phantom(struct attempt *a)
+{
+    struct gfsi_s3_listed listed;
+
+    if (!must_be_new(a) || !a->form.standard) {
+        return false;
+    }
+    a->form.quoted = a->first.quoted;
+    if (++a->phantoms == 1 &&
+        !gfsi_ufs_lacks(&a->s3->abilities, GFSI_CAN_CREATE_OVER_DELETE_MARKERS)) {
+        return true;
+    }
+    if (gfsi_s3_find(a->s3, a->change->request.key, false, &listed, NULL) < 0 || listed.object) {
+        return false;
+    }
+    a->form.standard = false;
+    return true;
 }
 
 /* Leaves out the standard header, then the others instead, then both. A refusal that does not say "not
@@ -247,7 +270,9 @@ static void learn_form(const struct attempt *a)
 {
     struct gfsi_ufs_abilities *abilities = &a->s3->abilities;
 
-    if (a->first.standard) {
+    if (a->phantoms > 0 && !a->form.standard) {
+        gfsi_ufs_learn(abilities, GFSI_CAN_CREATE_OVER_DELETE_MARKERS, GFS_UFS_ABILITY_NO);
+    } else if (a->first.standard) {
         gfsi_ufs_learn(abilities, a->ability,
                        a->form.standard ? GFS_UFS_ABILITY_ACCEPTED : GFS_UFS_ABILITY_NO);
     }
@@ -303,7 +328,8 @@ static int after_failure(struct attempt *a, int rc, struct gfs_err *err)
         choose_form(a);
         return 1;
     }
-    return (mismatch && next_after_mismatch(a)) || (unknown && next_after_refusal(a))
+    return (mismatch && (next_after_mismatch(a) || next_after_phantom(a))) ||
+                   (unknown && next_after_refusal(a))
                ? 1
                : unexplained(a, rc, err);
 }

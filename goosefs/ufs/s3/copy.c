@@ -176,7 +176,7 @@ static int copy_part(struct copy *c, const char *upload, uint64_t first, struct 
         gfsi_s3_headers_add(&headers, "x-amz-copy-source-range: bytes=%" PRIu64 "-%" PRIu64, first,
                             first + part->size - 1);
     }
-    if (c->source.version[0] == '"') {
+    if (c->source.version[0] == '"' && !c->change.any_source) {
         gfsi_s3_headers_add(&headers, "x-amz-copy-source-if-match: %s", c->source.version);
     }
 
@@ -323,11 +323,30 @@ static int explain(struct copy *c, int rc, struct gfs_err *err)
     return gfs_err_wrap(err, GFS_EUNAVAIL, "refused, though the source is as expected");
 }
 
+/* SeaweedFS compares the source of a copy with another ETag than the one that it shows for an object
+ * that was uploaded in large parts. */
 static int copy(struct copy *c, struct gfs_err *err)
 {
+    bool multipart = strchr(c->source.version, '-') != NULL;
+
+    c->change.any_source =
+        multipart && gfsi_ufs_lacks(&c->s3->abilities, GFSI_CAN_MATCH_MULTIPART_SOURCES);
+
     int rc = copy_any_way(c, err);
 
-    return rc < 0 ? explain(c, rc, err) : 0;
+    if (multipart && !c->change.any_source && rc == GFS_ECHANGED &&
+        c->reply.refusal.status == 412 && check_source(c, NULL) == 0) {
+        c->change.any_source = true;
+        rc = copy_any_way(c, err);
+    }
+    if (rc < 0 || !c->change.any_source) {
+        return rc < 0 ? explain(c, rc, err) : 0;
+    }
+    rc = check_source(c, err);
+    if (rc == 0) {
+        learn(c, GFSI_CAN_MATCH_MULTIPART_SOURCES, false);
+    }
+    return rc;
 }
 
 int gfsi_s3_copy(void *mount, const char *from, const char *version,

@@ -16,6 +16,7 @@ struct look {
     struct gfsi_s3_now now;
     struct gfsi_s3_attributes *attributes;
     bool recoded;
+    bool like_marker;
 };
 
 /* Metadata travel with every copy of an object, and survive an edit by most tools. The binding shows
@@ -71,6 +72,7 @@ static int take_now(void *arg, const struct gfsi_http_answer *answer, struct gfs
     gfsi_s3_version(gfsi_http_answer_header(answer, "ETag"), answer->last_modified_ms, answer->size,
                     now->version);
     take_id(look, answer);
+    look->like_marker = answer->size == 0 && strstr(answer->content_type, "-directory") != NULL;
     look->recoded = gfsi_s3_is_recoded(answer);
     if (look->attributes != NULL) {
         gfsi_s3_attributes_take(look->attributes, answer);
@@ -120,6 +122,14 @@ int gfsi_s3_look(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out,
         rc = gfsi_s3_missing_or_refused(s3, key, err);
     } else if (rc == GFS_ECHANGED) { /* no condition was sent */
         return gfs_err_wrap(err, GFS_EPROTO, "unexpected answer");
+    }
+    /* In a versioned bucket SeaweedFS answers a HEAD of "a" with the marker "a/". Markers have the
+     * type httpd/unix-directory or application/x-directory. */
+    if (rc == 0 && look.like_marker && !gfs_str_has_suffix(key, "/")) {
+        struct gfsi_s3_listed listed;
+
+        rc = gfsi_s3_find(s3, key, false, &listed, err);
+        rc = rc < 0 || listed.object ? rc : GFS_ENOENT;
     }
     if (rc == 0 || rc == GFS_ENOENT) {
         *out = rc == 0 ? look.now : (struct gfsi_s3_now){.exists = false};

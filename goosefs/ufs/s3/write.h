@@ -47,6 +47,7 @@ struct gfsi_s3_change {
     const char *id;                 /* that the object gets; NULL: none */
     uint64_t size;                  /* that the object gets; GFS_UFS_SIZE_ANY: not known */
     const char *source_version;     /* of the object that is copied; else NULL */
+    bool any_source;                /* the store is not asked to compare source_version */
     const struct gfsi_s3_now *seen; /* the object a moment ago; NULL: not looked at. Used once */
     /* For trials: sends only the header of this ability, without a look before or a fallback. */
     const enum gfsi_ufs_ability *only;

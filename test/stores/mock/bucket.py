@@ -135,7 +135,8 @@ class Bucket:
             return
         if none not in (None, "*"):
             raise not_implemented("If-None-Match with an ETag")
-        if none and there:
+        deleted = any(key == request.key for key, _ in self.history)
+        if none and (there or (deleted and self.switches.delete_marker_exists)):
             raise precondition_failed()
         if match and not there:
             raise Refusal(404, "NoSuchKey", "The key does not exist.")
@@ -181,6 +182,9 @@ class Bucket:
         if bucket != self.name or not key.startswith(self.switches.prefix):
             raise Refusal(403, "AccessDenied", "The key may not read the source.")
         found = self.readable(key)
+        mismatch = self.switches.multipart_source_mismatch and "-" in found.etag
+        if mismatch and "x-amz-copy-source-if-match" in request.headers:
+            raise precondition_failed()
         if (
             request.headers.get("x-amz-copy-source-if-match", found.etag).strip('"')
             != found.etag
@@ -298,6 +302,12 @@ class Bucket:
         return {**headers, "ETag": f'W/"{found.etag}"'}, body
 
     def head_object(self, request):
+        marker = self.objects.get(request.key + "/")
+        if marker and self.switches.head_finds_marker and self.switches.versioned:
+            return Answer(
+                200,
+                {"ETag": f'"{marker.etag}"', "Content-Type": "httpd/unix-directory"},
+            )
         found = self.find(request.key)
         headers, body = self.represent(request, found)
         size = found.content.size if body is None else len(body)

@@ -42,6 +42,9 @@ class Switches:
     decompress: bool = False  # gzip objects, unless the request accepts gzip
     markers: str = "yes"  # "file": "a/" becomes the object "a"; "refuse"
     directories_stay: bool = False  # are listed without objects until "a/" is deleted
+    head_finds_marker: bool = False  # of "a/" for "a", in a versioned bucket
+    delete_marker_exists: bool = False  # for If-None-Match
+    multipart_source_mismatch: bool = False  # 412 for the right ETag of a copy's source
     range_status: int = 206
     missing_is_403: bool = (
         False  # with `prefix`: the right to list does not cover a HEAD
@@ -112,7 +115,12 @@ PROFILES = {
         "delete_conditions": IGNORE,
         "missing_is_403": True,
     },
-    "seaweedfs": {"directories_stay": True},
+    "seaweedfs": {
+        "directories_stay": True,
+        "head_finds_marker": True,
+        "multipart_source_mismatch": True,
+    },
+    "versitygw": {"copy_conditions": IGNORE, "delete_marker_exists": True},
     "rclone": {
         "put_conditions": IGNORE,
         "complete_conditions": IGNORE,

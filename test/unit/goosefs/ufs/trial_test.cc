@@ -44,6 +44,7 @@ TEST_F(Trial, EachStoreIsWritableAndKeepsNothing)
         {"oss", "conditional put: unsupported; "},
         {"ceph", ""},
         {"seaweedfs", ""},
+        {"versitygw", ""},
         {"rclone", "conditional put: unsupported; part copy: unsupported; tags: unsupported; "
                    "directory: unsupported; "},
     };

@@ -271,6 +271,39 @@ TEST_F(S3Quirks, ADirectoryThatOutlivesItsObjectsIsRemoved)
     EXPECT_EQ(0u, State().directories);
 }
 
+TEST_F(S3Quirks, AMarkerIsNotTakenForAFile)
+{
+    Begin("seaweedfs", "'set': {'versioned': true}, 'objects': {'d/': {}, 'f': {'headers': "
+                       "{'content-type': 'application/x-directory'}}}");
+    ASSERT_EQ(0, Stat("d")) << err_.text;
+    EXPECT_EQ(GFS_UFS_DIRECTORY, stat_.type);
+    ASSERT_EQ(0, Stat("f")) << err_.text;
+    EXPECT_EQ(GFS_UFS_FILE, stat_.type);
+}
+
+TEST_F(S3Quirks, ADeletedNameIsWrittenAgainAndOtherNamesKeepTheirCondition)
+{
+    Begin("versitygw", "'set': {'versioned': true}, " + kOld);
+    ASSERT_EQ(0, gfs_ufs_delete(ufs_, "f", nullptr, &err_));
+    ASSERT_EQ(0, Put("f", "new", GFS_UFS_NO_OBJECT)) << err_.text;
+    EXPECT_EQ("no", Ability("If-None-Match for a deleted key"));
+    Order(Race("PutObject", "g"));
+    EXPECT_EQ(GFS_EEXIST, Put("g", "ours", GFS_UFS_NO_OBJECT));
+    EXPECT_EQ("f=new g=theirs ", State().Contents());
+}
+
+TEST_F(S3Quirks, ASourceThatTheStoreMisjudgesIsComparedByTheDriver)
+{
+    Begin("seaweedfs");
+    ASSERT_EQ(0, Upload("a", "parted", GFS_UFS_NO_OBJECT)) << err_.text;
+    ASSERT_EQ(0, Copy("a", "b", GFS_UFS_NO_OBJECT)) << err_.text;
+    EXPECT_EQ("no", Ability("copy with a multipart source's ETag"));
+    Order(Race("CopyObject", "a"));
+    EXPECT_EQ(GFS_ECHANGED, Rename("a", "c")) << err_.text;
+    EXPECT_EQ(1, State().Count("CopyObject"));
+    EXPECT_EQ("theirs", State().objects["a"].body);
+}
+
 TEST_F(S3Quirks, ASubdirectoryWithAMarkerIsAnEntry)
 {
     Begin("aws", "'objects': {'d/': {}, 'd/e/': {}}");
