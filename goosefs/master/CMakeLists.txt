@@ -30,6 +30,7 @@ gfs_component(master
             follow/late_dirs.c follow/lockers.c follow/quota.c follow/rest.c follow/silent.c follow/step_make.c follow/step_tree.c
             follow/steps.c follow/uploads.c follow/write_id.c follow/writers.c follow/look.c follow/pauses.c
             follow/copied.c follow/moved.c follow/waits.c follow/abandoned.c follow/decommission.c
+            follow/retention.c follow/step_copy.c follow/timeline.c follow/orphans.c service/orphans_service.c
             service/decommission_service.c service/mount_amend.c
             origin/ahead.c origin/away.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
             quorum/callbacks.c quorum/founding.c quorum/identity.c quorum/journal.c quorum/link.c
@@ -70,7 +71,7 @@ gfs_test(master_test
             follow/late_test.cc follow/moved_test.cc follow/long_paths_test.cc follow/persist_test.cc follow/worker_test.cc
             follow/writers_test.cc inside.c pool_test.cc origin/long_directory_test.cc follow/fair_test.cc
             follow/inside_follow.c
-            follow/abandoned_test.cc
+            follow/abandoned_test.cc follow/retention_test.cc
             origin/away_test.cc origin/web_origin_test.cc quorum/apply_test.cc
             quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
             registry/cachemap_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc

@@ -3,8 +3,12 @@
 
 #include <inttypes.h>
 
+#include <gfs/base/str.h>
+
 #include "follow/decommission_priv.h"
+#include "follow/follow_priv.h"
 #include "namespace/ns_priv.h"
+#include "follow/orphans_priv.h"
 #include "registry/registry_priv.h"
 #include "service/lease_priv.h"
 #include "web/health_priv.h"
@@ -44,6 +48,21 @@ static size_t count_lost(struct gfs_master *m)
     return n;
 }
 
+static void count_orphan(void *arg, const struct gfsi_master_orphan *orphan)
+{
+    *(int64_t *)arg += orphan->first;
+}
+
+static int64_t count_orphans(struct gfs_master *m, const struct raft_node_info *info)
+{
+    int64_t n = 0;
+
+    if (info->role == RAFT_NODE_LEADER) {
+        gfsi_master_orphans_each(m->orphans, info->term, count_orphan, &n);
+    }
+    return n;
+}
+
 void gfsi_master_counters_refresh(struct gfs_master *m)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
@@ -63,6 +82,7 @@ void gfsi_master_counters_refresh(struct gfs_master *m)
     gfs_metric_set(m->count.commit_index, (int64_t)info.commit_index);
     gfs_metric_set(m->count.applied_index, (int64_t)info.applied_index);
     gfs_metric_set(m->count.disk_full, atomic_load(&m->full) ? 1 : 0);
+    gfs_metric_set(m->count.orphans, count_orphans(m, &info));
     gfs_metric_set(m->count.silent, silent_masters(&info));
     gfs_metric_set(m->count.certificate_end, gfs_rpc_identity_end(m->identity));
     gfs_metric_set(m->count.workers_live, (int64_t)live);
@@ -71,6 +91,29 @@ void gfsi_master_counters_refresh(struct gfs_master *m)
         gfs_metric_set(m->count.inodes, (int64_t)gfsi_master_view_inodes(view));
         gfs_metric_set(m->count.mounts, (int64_t)gfsi_master_view_mounts(view));
     }
+}
+
+/* One series, whose label has the origin's error: an alert can quote it. */
+void gfsi_master_failing_print(struct gfs_master *m, struct gfs_buf *out)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    char why[GFS_ERR_TEXT_MAX] = "";
+    const int64_t ms = gfsi_master_view_open(m->ns, &view, NULL) == 0
+                           ? gfsi_master_follow_failing_ms(m->follow, view, why)
+                           : 0;
+    const bool utf8 = gfs_utf8_valid(why, strlen(why));
+
+    gfs_buf_puts(out, "# HELP goosefs_master_writeback_failing_seconds how long the oldest failing "
+                      "write-back has been failing\n"
+                      "# TYPE goosefs_master_writeback_failing_seconds gauge\n"
+                      "goosefs_master_writeback_failing_seconds{error=\"");
+    for (const char *p = why; *p != '\0'; p++) {
+        const unsigned char c = (unsigned char)*p;
+
+        gfs_buf_printf(out, "%s%c", c == '"' || c == '\\' ? "\\" : "",
+                       c < ' ' || (c > '~' && !utf8) ? ' ' : c);
+    }
+    gfs_buf_printf(out, "\"} %" PRId64 "\n", ms / 1000);
 }
 
 void gfsi_master_cluster_print(struct gfs_master *m, struct gfs_buf *out)

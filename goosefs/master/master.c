@@ -21,6 +21,7 @@
 #include "origin/origin_priv.h"
 #include "pool_priv.h"
 #include "quorum/quorum_priv.h"
+#include "follow/orphans_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 #include "rights.h"
@@ -226,6 +227,7 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_registry_new(m->opts.worker_timeout_ms, &m->registry);
     rc = rc != 0 ? rc : gfsi_master_placement_new(m->opts.worker_timeout_ms, &m->placement);
     rc = rc != 0 ? rc : gfsi_master_writers_new(GFSI_WRITERS_MAX, &m->writers);
+    rc = rc != 0 ? rc : gfsi_master_orphans_new(m->placement, &m->orphans);
     rc = rc != 0 ? rc : gfsi_master_lockers_new(GFSI_LOCKED_MAX, &m->lockers);
     rc = rc != 0 ? rc : gfsi_master_pins_new(m, &m->pins);
     rc = rc != 0 ? rc : gfsi_master_leases_new(m, &m->leases);
@@ -415,6 +417,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_registry_free(m->registry);
     gfsi_master_placement_free(m->placement);
     gfsi_master_writers_free(m->writers);
+    gfsi_master_orphans_free(m->orphans);
     gfsi_master_lockers_free(m->lockers);
     gfsi_master_leases_free(m->leases);
     gfsi_master_restore_free(m->restore);

@@ -48,6 +48,7 @@
     X(steps, COUNTER, "origin_steps_total", "changes that origins have followed")                  \
     X(step_failures, COUNTER, "origin_step_failures_total",                                        \
       "tries to let an origin follow that failed")                                                 \
+    X(orphans, GAUGE, "orphaned_files", "written files on workers that are not in the journal")    \
     X(conflicts, COUNTER, "origin_conflicts_total",                                                \
       "changes by others where an origin had to follow")                                           \
     X(lease_sessions, GAUGE, "lease_sessions", "clients that may answer for directories")          \
@@ -101,6 +102,7 @@ struct gfs_master {
     struct gfsi_master_registry *registry;
     struct gfsi_master_placement *placement;
     struct gfsi_master_writers *writers;
+    struct gfsi_master_orphans *orphans;
     struct gfsi_master_lockers *lockers;
     struct gfsi_master_follow *follow;
     struct gfsi_master_pins *pins;
@@ -125,6 +127,9 @@ struct gfs_master {
     atomic_bool member; /* in the configuration that is in force here */
     atomic_bool votes;  /* has been a voter since the start */
 
+    uint64_t applied_term; /* of the last entry that this process has applied; apply thread only */
+    _Atomic uint64_t
+        term_first_index; /* ... and the first index that it has applied of that term */
     bool stalled;         /* no room to apply an entry; apply thread only */
     atomic_bool full;     /* no room on the disk for what is to come: takes no changes */
     int64_t give_up_next; /* when a full leader looks for another one again; expirer only */
@@ -198,6 +203,8 @@ void gfsi_master_web_client(struct gfsi_master_web *web,
 void gfsi_master_counters_init(struct gfsi_master_counters *count, struct gfs_metrics *metrics);
 /* Brings the gauges up to date. */
 void gfsi_master_counters_refresh(struct gfs_master *m);
+/* The metric of write-backs that keep failing, with the origin's error as its label. */
+void gfsi_master_failing_print(struct gfs_master *m, struct gfs_buf *out);
 /* What GooseFS's leading master says of the whole cluster, by its names. Behind the former. */
 void gfsi_master_cluster_print(struct gfs_master *m, struct gfs_buf *out);
 

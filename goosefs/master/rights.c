@@ -59,6 +59,7 @@ const struct gfs_rpc_right gfsi_master_rights[] = {
     {WORKER "ListWorkers", CALLER | GFS_RPC_WORKER},
     {WORKER "Free", GFS_RPC_ADMIN},
     {WORKER "Decommission", GFS_RPC_ADMIN},
+    {WORKER "Orphans", GFS_RPC_ADMIN},
     {WORKER "PinVersion", GFS_RPC_WORKER},
     {WORKER "ReportUpload", GFS_RPC_WORKER},
     {WORKER "FindCached", GFS_RPC_WORKER},

@@ -1,6 +1,6 @@
 # Read tickets: signed by masters, checked by workers.
 gfs_component(ticket
-    SOURCES proof.c ticket.c
+    SOURCES label.c proof.c ticket.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_dep_crypto)
 

@@ -9,11 +9,13 @@
 #include <openssl/sha.h>
 
 #include <gfs/base/err.h>
+#include <gfs/ticket/label.h>
 
 #include "ticket_priv.h"
 
 #define MAGIC       UINT32_C(0x31544647) /* "GFT1" */
 #define MAGIC_WRITE UINT32_C(0x31574647) /* "GFW1" */
+#define MAGIC_LABEL UINT32_C(0x32574647) /* "GFW2": a write ticket with a label behind its path */
 #define MAC_SIZE    GFSI_MAC_SIZE
 #define EXACT       1u
 #define SETTLED     2u
@@ -44,6 +46,10 @@ struct write_fixed {
     uint64_t length_max;
     uint16_t path_size; /* with NUL */
 } __attribute__((packed));
+
+_Static_assert(sizeof(struct write_fixed) + GFS_TICKET_PATH_MAX + GFS_LABEL_SIZE + MAC_SIZE <=
+                   GFS_TICKET_MAX,
+               "older clients accept no longer ticket");
 
 /* SHA-256 of the padded key and the data. */
 static void hash(const uint8_t key[GFS_TICKET_KEY_SIZE], uint8_t pad, const uint8_t *data,
@@ -176,14 +182,15 @@ int gfs_write_ticket_sign(const struct gfs_ticket_key *key, const struct gfs_wri
                           uint8_t *out, size_t size)
 {
     size_t path_size = strlen(ticket->path) + 1;
-    size_t len = sizeof(struct write_fixed) + path_size;
+    size_t label_size = ticket->label != NULL ? GFS_LABEL_SIZE : 0;
+    size_t len = sizeof(struct write_fixed) + path_size + label_size;
 
     if (path_size > GFS_TICKET_PATH_MAX || len + MAC_SIZE > size) {
         return GFS_ERANGE;
     }
 
     const struct write_fixed fixed = {
-        .magic = htole32(MAGIC_WRITE),
+        .magic = htole32(label_size > 0 ? MAGIC_LABEL : MAGIC_WRITE),
         .mount_id = htole32(ticket->mount_id),
         .key = htole64(key->number),
         .inode_id = htole64(ticket->inode_id),
@@ -195,6 +202,9 @@ int gfs_write_ticket_sign(const struct gfs_ticket_key *key, const struct gfs_wri
 
     memcpy(out, &fixed, sizeof(fixed));
     memcpy(out + sizeof(fixed), ticket->path, path_size);
+    if (label_size > 0) {
+        memcpy(out + sizeof(fixed) + path_size, ticket->label, label_size);
+    }
     sign(key, out, len, out + len);
     return (int)(len + MAC_SIZE);
 }
@@ -211,9 +221,12 @@ static int parse_write(const uint8_t *data, size_t len, struct gfs_write_ticket 
     memcpy(&fixed, data, sizeof(fixed));
 
     size_t path_size = le16toh(fixed.path_size);
+    size_t label_size = le32toh(fixed.magic) == MAGIC_LABEL ? GFS_LABEL_SIZE : 0;
 
-    if (le32toh(fixed.magic) != MAGIC_WRITE || path_size == 0 ||
-        len != sizeof(fixed) + path_size + MAC_SIZE || strnlen(path, path_size) != path_size - 1) {
+    if ((le32toh(fixed.magic) != MAGIC_WRITE && label_size == 0) || path_size == 0 ||
+        path_size > GFS_TICKET_PATH_MAX ||
+        len != sizeof(fixed) + path_size + label_size + MAC_SIZE ||
+        strnlen(path, path_size) != path_size - 1) {
         return GFS_EPROTO;
     }
 
@@ -225,6 +238,7 @@ static int parse_write(const uint8_t *data, size_t len, struct gfs_write_ticket 
         .length_max = le64toh(fixed.length_max),
         .mount_id = le32toh(fixed.mount_id),
         .path = path,
+        .label = label_size > 0 ? (const uint8_t *)path + path_size : NULL,
     };
 
     return 0;

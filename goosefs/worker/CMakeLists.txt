@@ -5,12 +5,12 @@ add_library(gfs_data_proto INTERFACE)
 target_include_directories(gfs_data_proto INTERFACE ${CMAKE_SOURCE_DIR}/goosefs/client/include)
 
 gfs_component(worker
-    SOURCES config.c copies.c crc32c.c figures.c holder.c index.c link.c loads.c loads_rate.c mounts.c packs.c packs_disk.c peers.c pins.c record.c server.c server_conn.c
+    SOURCES config.c copies.c figures.c holder.c index.c labels.c link.c loads.c loads_rate.c mounts.c packs.c packs_disk.c peers.c pins.c record.c server.c server_conn.c
             server_listen.c server_places.c server_receive.c server_request.c server_send.c server_ticket.c space.c store.c
             kept.c store_boot.c store_cleanup.c
             store_disk.c store_extent.c store_fetch.c store_origin.c store_queue.c store_read.c store_spare.c store_tables.c
             tickets.c turns.c uploads.c uploads_report.c uploads_seal.c worker.c
-            written.c written_boot.c written_clean.c written_disk.c written_io.c written_peer.c written_push.c written_record.c
+            written.c written_boot.c written_clean.c written_disk.c written_io.c written_label.c written_peer.c written_push.c written_record.c
             written_space.c written_upload.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_data_proto gfs_http gfs_proto_goosefs gfs_rpc_tls gfs_sdk_worker gfs_ticket gfs_ufs gfs_dep_lmdb)

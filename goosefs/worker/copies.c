@@ -71,14 +71,19 @@ static int copy_bytes(struct gfsi_worker_copies *copies, struct gfsi_worker_writ
     return rc;
 }
 
-/* Whether a former copy was complete, and the leader has not heard of it. */
+/* Whether this worker has the whole file already: from a copy that the leader has not heard of, or from before it was
+ * taken for lost. */
 static bool is_there(struct gfsi_worker_written *written, const struct gfs_write_ticket *ticket)
 {
     struct gfsi_worker_written_state state = {.length = 0};
     struct gfsi_worker_written_file *file = NULL;
-    bool there = gfsi_worker_written_find(written, ticket, &file, NULL) == 0 &&
-                 gfsi_worker_written_stat(file, &state, NULL) == 0 && state.ended &&
-                 state.session == GFSI_WRITTEN_COPY && state.length == ticket->length_max;
+    struct gfsi_worker_written_entry entry;
+    bool there =
+        gfsi_worker_written_describe(written, ticket->file_id, &entry) == 0 &&
+        gfsi_worker_written_find(written, ticket, &file, NULL) == 0 &&
+        gfsi_worker_written_stat(file, &state, NULL) == 0 && state.ended &&
+        state.length == ticket->length_max &&
+        (state.session == GFSI_WRITTEN_COPY || (entry.label.flags & GFS_LABEL_CLOSED) != 0);
 
     gfsi_worker_written_unref(file);
     return there;
@@ -107,11 +112,20 @@ static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
     if (is_there(written, &ticket)) {
         return 0;
     }
-    gfsi_worker_written_drop(written, task->writer); /* of before this worker was lost itself */
 
+    char last = 0;
     int rc = gfsi_worker_peer_open(&peer, err);
 
-    rc = rc < 0 ? rc : gfsi_worker_written_get(written, &ticket, true, &file, err);
+    /* What is here from before goes only once the source has shown that it has the file to its end. */
+    rc = rc < 0 || task->length == 0
+             ? rc
+             : gfsi_worker_peer_read(&peer, task->length - 1, &last, 1, err);
+    if (rc < 0) {
+        gfsi_worker_peer_close(&peer);
+        return rc;
+    }
+    gfsi_worker_written_drop(written, task->writer);
+    rc = gfsi_worker_written_get(written, &ticket, true, &file, err);
     rc = rc < 0 ? rc : copy_bytes(copies, file, &ticket, &peer, err);
     rc = rc < 0 ? rc : gfsi_worker_written_truncate(file, &ticket, task->length, err);
     rc = rc < 0 ? rc : gfsi_worker_written_sync(file, &ticket, err);

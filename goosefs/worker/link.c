@@ -21,8 +21,11 @@
 #define PIN_TRY      (300 * GFS_NS_PER_MS) /* as long as an election takes */
 #define PIN_PAUSE    (200 * GFS_NS_PER_MS)
 #define BUSY_NS      (50 * GFS_NS_PER_MS) /* to the next heartbeat, while `busy` is set */
-#define BATCH        10000                /* files of one heartbeat, by the .proto */
-#define FIGURES_NS   (60 * GFS_NS_PER_S)  /* what is older is no figure of now */
+#define RENAME_NS    (20 * GFS_NS_PER_MS) /* to the next heartbeat after a sync or close ... */
+#define FILE_NS                                                                                    \
+    (GFS_NS_PER_MS / 10) /* ... and more for each written file that the leader has to look at */
+#define BATCH      10000 /* files of one heartbeat, by the .proto */
+#define FIGURES_NS (60 * GFS_NS_PER_S) /* what is older is no figure of now */
 
 struct master {
     struct gfsi_worker_link *link;
@@ -32,11 +35,14 @@ struct master {
     bool started;
     bool up;
     bool beat_now;
-    bool busy;       /* it had files to upload or to free: there may be more */
-    bool tried;      /* its first beat has ended */
-    unsigned failed; /* beats since the last answer */
-    bool leaving;    /* the next heartbeat says that this worker leaves; the thread's own */
-    bool left;       /* the master has been told so; under the mutex */
+    bool busy;        /* it had files to upload or to free: there may be more */
+    bool leads;       /* its last answer was that of a leader that labels files */
+    bool tried;       /* its first beat has ended */
+    unsigned failed;  /* beats since the last answer */
+    bool leaving;     /* the next heartbeat says that this worker leaves; the thread's own */
+    bool left;        /* the master has been told so; under the mutex */
+    unsigned passes;  /* ends of the list of written files since it leads; at most 2 */
+    size_t n_written; /* in the last heartbeat */
     uint64_t sequence;
     uint64_t since; /* the last change of the store that the master has */
     struct gfsi_worker_cached *cached;
@@ -67,6 +73,9 @@ static void take_response(struct master *m, int64_t asked_ns,
     struct gfsi_worker_link *link = m->link;
 
     m->busy = response->n_uploads + response->n_copies + response->n_free > 0;
+    m->passes = response->proves_drops ? m->passes : 0;
+    m->leads = response->proves_drops;
+    m->busy |= gfsi_worker_labels_take(link->worker->labels, response);
     gfsi_worker_tickets_take(link->worker->tickets, response);
     gfsi_worker_mounts_take(link->worker->mounts, response);
     gfsi_worker_uploads_take(link->worker->uploads, asked_ns, response);
@@ -227,6 +236,11 @@ static int beat(struct master *m, struct gfs_err *err)
     m->told_ns = asked_ns;
     take_response(m, asked_ns, (const Goosefs__V1__WorkerHeartbeatResponse *)response);
     protobuf_c_message_free_unpacked(response, NULL);
+
+    /* A new leader knows of orphans only when it has seen the whole list. */
+    m->n_written = r.message.n_written;
+    m->passes += m->leads && m->passes < 2 && r.message.written_ends ? 1 : 0;
+    m->busy |= m->leads && m->passes < 2 && m->n_written > 0;
     return n;
 }
 
@@ -257,6 +271,28 @@ static void note_result(struct master *m, int rc, const struct gfs_err *err)
         gfs_warn("worker", "master lost", "master=%s error=%s", GFS_Q(m->address),
                  GFS_Q(gfs_err_text(err, rc)));
     }
+}
+
+/* Under the mutex. Labels follow renames by heartbeats, and a checkpoint is renamed right after its sync: so the leader gets
+ * heartbeats at short and growing intervals after each write. */
+static int64_t next_beat(const struct master *m, int64_t last_ns)
+{
+    const struct gfs_worker *worker = m->link->worker;
+    int64_t active_ns = gfsi_worker_written_active_ns(gfsi_worker_store_written(worker->store));
+    int64_t pause =
+        m->busy && BUSY_NS < worker->config.heartbeat_ns ? BUSY_NS : worker->config.heartbeat_ns;
+    int64_t soon = RENAME_NS + (int64_t)m->n_written * FILE_NS +
+                   (last_ns > active_ns ? (last_ns - active_ns) / 4 : 0);
+
+    return last_ns + (m->leads && active_ns != 0 && soon < pause ? soon : pause);
+}
+
+static void on_active(void *arg)
+{
+    struct gfsi_worker_link *link = arg;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&link->mutex);
+
+    pthread_cond_broadcast(&link->changed);
 }
 
 static void *master_main(void *arg)
@@ -292,14 +328,11 @@ static void *master_main(void *arg)
             continue; /* there is more to tell */
         }
 
-        int64_t pause = m->busy && BUSY_NS < link->worker->config.heartbeat_ns
-                            ? BUSY_NS
-                            : link->worker->config.heartbeat_ns;
-        int64_t until = rc >= 0 ? start + pause : gfs_clock_mono() + gfs_backoff_next(&backoff);
+        int64_t retry = rc >= 0 ? 0 : gfs_clock_mono() + gfs_backoff_next(&backoff);
 
         /* A heartbeat that is asked for waits for the back-off: the masters may all be starting. */
         while (!link->stopping && !(m->beat_now && rc >= 0) &&
-               gfs_cond_wait(&link->changed, &link->mutex, until)) {
+               gfs_cond_wait(&link->changed, &link->mutex, rc >= 0 ? next_beat(m, start) : retry)) {
         }
     }
     pthread_mutex_unlock(&link->mutex);
@@ -483,6 +516,7 @@ int gfsi_worker_link_start(const struct gfs_worker *worker, struct gfsi_worker_l
         gfsi_worker_link_free(link);
         return rc;
     }
+    gfsi_worker_written_on_active(gfsi_worker_store_written(worker->store), on_active, link);
     *out = link;
     return 0;
 }

@@ -14,10 +14,9 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/file.h>
 #include <gfs/base/log.h>
-
-#include "crc32c.h"
 
 #define MAGIC UINT32_C(0x31505847) /* "GXP1" */
 
@@ -45,7 +44,7 @@ static void path_of(const struct gfsi_worker_store *store, uint32_t dir, uint64_
 
 static uint32_t record_crc(const struct record *r)
 {
-    return gfsi_worker_crc32c(0, (const char *)r + CRC_FROM, sizeof(*r) - CRC_FROM);
+    return gfs_crc32c(0, (const char *)r + CRC_FROM, sizeof(*r) - CRC_FROM);
 }
 
 /* ---- bytes ---------------------------------------------------------------------------------- */
@@ -110,7 +109,7 @@ bool gfsi_worker_packs_put(struct gfsi_worker_store *store, uint32_t dir, uint64
     if (!ok) {
         return false;
     }
-    room.crc = gfsi_worker_crc32c(0, data, length);
+    room.crc = gfs_crc32c(0, data, length);
     ok = gfsi_worker_room_write(store, &room, data, NULL);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
@@ -125,7 +124,7 @@ static bool matches(int fd, const struct gfsi_worker_packed *file)
     char *data gfs_auto_free = malloc(file->length);
     ssize_t n = data != NULL ? pread(fd, data, file->length, file->offset) : -1;
 
-    return n == file->length && gfsi_worker_crc32c(0, data, file->length) == file->crc;
+    return n == file->length && gfs_crc32c(0, data, file->length) == file->crc;
 }
 
 int gfsi_worker_place_piece(struct gfsi_worker_store *store, const struct gfsi_worker_place *place,

@@ -1,6 +1,7 @@
 #include "pins.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -18,6 +19,8 @@
 #define QUEUE_MAX    100000 /* beyond, the masters are asked instead */
 #define DISPUTED_MAX 64
 #define GATHER       (20 * GFS_NS_PER_MS)
+#define LOOKUP       (50 * GFS_NS_PER_MS) /* of tries at other masters */
+#define LOOKUP_REST  (2 * GFS_NS_PER_S)   /* after a lookup that no master answered */
 #define RETRY        (500 * GFS_NS_PER_MS)
 
 struct pin {
@@ -48,12 +51,13 @@ struct gfsi_worker_pins {
     size_t n;
     struct pin disputed[DISPUTED_MAX]; /* the last ones: for these the masters are asked */
     size_t n_disputed;
+    _Atomic int64_t lookups_from; /* monotonic */
     bool stopping;
     bool started;
     pthread_t thread;
 };
 
-static int call(const struct gfsi_worker_pins *pins, struct pin *const *list, size_t n,
+static int call(const struct gfsi_worker_pins *pins, struct pin *const *list, size_t n, bool lookup,
                 Goosefs__V1__PinVersionResponse **out, struct gfs_err *err)
 {
     Goosefs__V1__PinVersionRequest request = GOOSEFS__V1__PIN_VERSION_REQUEST__INIT;
@@ -77,10 +81,11 @@ static int call(const struct gfsi_worker_pins *pins, struct pin *const *list, si
     }
     request.n_pins = n;
     request.pins = pointers;
+    request.lookup = lookup;
 
     ProtobufCMessage *answer = NULL;
-    int rc =
-        gfsi_worker_link_ask(link, "PinVersion", &request.base, GFSI_LINK_PATIENCE, &answer, err);
+    int rc = gfsi_worker_link_ask(link, "PinVersion", &request.base,
+                                  lookup ? LOOKUP : GFSI_LINK_PATIENCE, &answer, err);
 
     if (rc < 0) {
         return rc;
@@ -125,7 +130,7 @@ static void ask_together(struct gfsi_worker_pins *pins)
     pins->asking = true;
     pthread_mutex_unlock(&pins->mutex);
 
-    int rc = call(pins, list, n, &response, &err);
+    int rc = call(pins, list, n, false, &response, &err);
 
     pthread_mutex_lock(&pins->mutex);
     pins->asking = false;
@@ -177,9 +182,38 @@ static bool is_disputed(const struct gfsi_worker_pins *pins, uint64_t inode_id, 
     return false;
 }
 
+/* Whether another worker has had another version recorded. That takes a round trip, but no journal entry. While no master
+ * answers, reads go on without it. */
+static bool has_other(struct gfsi_worker_pins *pins, uint64_t inode_id, uint64_t version_id,
+                      const char *exact)
+{
+    struct pin pin = {.inode_id = inode_id, .version_id = version_id};
+    struct pin *const list[] = {&pin};
+    Goosefs__V1__PinVersionResponse *response = NULL;
+
+    if (gfs_clock_mono() < atomic_load(&pins->lookups_from)) {
+        return false;
+    }
+    gfs_str_copy(pin.version, sizeof(pin.version), exact);
+    if (call(pins, list, 1, true, &response, NULL) < 0) {
+        atomic_store(&pins->lookups_from, gfs_clock_mono() + LOOKUP_REST);
+        return false;
+    }
+
+    bool other = strcmp(response->versions[0], exact) != 0;
+
+    goosefs__v1__pin_version_response__free_unpacked(response, NULL);
+    return other;
+}
+
 bool gfsi_worker_pins_tell(void *arg, uint64_t inode_id, uint64_t version_id, const char *exact)
 {
     struct gfsi_worker_pins *pins = arg;
+
+    if (has_other(pins, inode_id, version_id, exact)) {
+        return false;
+    }
+
     struct pin *pin = malloc(sizeof(*pin));
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&pins->mutex);
 
@@ -223,7 +257,7 @@ static bool send_batch(struct gfsi_worker_pins *pins, struct pin *const list[BAT
     Goosefs__V1__PinVersionResponse *response = NULL;
     struct gfs_err err = GFS_ERR_INIT;
 
-    if (call(pins, list, n, &response, &err) < 0) {
+    if (call(pins, list, n, false, &response, &err) < 0) {
         gfs_debug("worker", "versions not told to the masters", "files=%zu error=%s", n,
                   GFS_Q(err.text));
         return false;

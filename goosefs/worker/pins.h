@@ -1,8 +1,8 @@
 /* Which exact version of a file counts, when the masters know it by an index row only. The worker that
  * reads it first tells them.
  *
- * A row shows a minute. If that is days ago, another object can hardly pass for the same, and the
- * masters are told a moment later, many files at once. Else they are asked before anybody gets a
+ * A row shows a minute. If that is days ago, another object can hardly pass for the same: the worker only
+ * looks up whether a version is on record, and tells its own a moment later, many files at once. Else they are asked before anybody gets a
  * byte: one question at a time, with all files that wait for it. */
 #ifndef GFSI_WORKER_PINS_H
 #define GFSI_WORKER_PINS_H

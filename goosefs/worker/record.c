@@ -3,7 +3,7 @@
 #include <endian.h>
 #include <string.h>
 
-#include "crc32c.h"
+#include <gfs/base/crc32c.h>
 
 #define MAGIC UINT32_C(0x31585847) /* "GXX1" */
 
@@ -74,7 +74,7 @@ int gfsi_worker_record_encode(struct gfs_buf *out, const struct gfsi_worker_reco
     }
 
     uint32_t crc =
-        htole32(gfsi_worker_crc32c(0, out->data + start + CRC_FROM, out->len - start - CRC_FROM));
+        htole32(gfs_crc32c(0, out->data + start + CRC_FROM, out->len - start - CRC_FROM));
 
     memcpy(out->data + start + offsetof(struct fixed, crc), &crc, sizeof(crc));
     return 0;
@@ -93,7 +93,7 @@ int gfsi_worker_record_decode(const unsigned char *key, const void *value, size_
     }
     memcpy(&fixed, bytes, sizeof(fixed));
     if (le32toh(fixed.magic) != MAGIC ||
-        le32toh(fixed.crc) != gfsi_worker_crc32c(0, bytes + CRC_FROM, len - CRC_FROM)) {
+        le32toh(fixed.crc) != gfs_crc32c(0, bytes + CRC_FROM, len - CRC_FROM)) {
         return GFS_ECORRUPT;
     }
 

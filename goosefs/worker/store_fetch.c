@@ -19,9 +19,9 @@
 #include <unistd.h>
 
 #include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
-#include "crc32c.h"
 #include "store_fetch.h"
 #include "written_priv.h"
 
@@ -115,7 +115,7 @@ static void check(struct gfsi_worker_store *store, struct gfsi_worker_work *w)
     int fd = gfsi_worker_extent_open(store, extent, NULL);
     ssize_t n = fd < 0 ? -1 : pread(fd, w->data->data, (size_t)w->len, (off_t)w->at);
 
-    w->crc = n == (ssize_t)w->len ? gfsi_worker_crc32c(0, w->data->data, (size_t)w->len) : 0;
+    w->crc = n == (ssize_t)w->len ? gfs_crc32c(0, w->data->data, (size_t)w->len) : 0;
     w->stored = n == (ssize_t)w->len && w->crc == extent->crcs[w->fetch->block];
     if (w->stored) {
         return;

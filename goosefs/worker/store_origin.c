@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
-#include "crc32c.h"
 #include "store_fetch.h"
 #include "written_priv.h"
 
@@ -170,7 +170,7 @@ static void on_arrived(void *arg, const char *version, uint64_t length)
         return;
     }
     if (w->summed == w->here) {
-        w->crc = gfsi_worker_crc32c(w->crc, w->data->data + w->here, (size_t)(upto - w->here));
+        w->crc = gfs_crc32c(w->crc, w->data->data + w->here, (size_t)(upto - w->here));
         w->summed = upto;
     }
     w->written += upto - w->here;
@@ -332,8 +332,7 @@ int gfsi_worker_work_read(struct gfsi_worker_store *store, struct gfsi_worker_wo
         rc = read_part(store, w, 0, w->part);
     }
     if (rc == 0) {
-        w->crc =
-            gfsi_worker_crc32c(w->crc, w->data->data + w->summed, (size_t)(w->len - w->summed));
+        w->crc = gfs_crc32c(w->crc, w->data->data + w->summed, (size_t)(w->len - w->summed));
         rc = gfsi_worker_work_pin(store, w);
     }
     return rc;

@@ -372,13 +372,30 @@ static void take_cut(struct gfsi_worker_uploads *uploads, const Goosefs__V1__Wri
     }
 }
 
+/* Masters before 0.3.0 order the drop of every file that their journal does not know. They are believed only for inodes
+ * that their own group has numbered. */
+static bool is_proven(struct gfsi_worker_written *written,
+                      const Goosefs__V1__WorkerHeartbeatResponse *response, uint64_t file_id)
+{
+    struct gfsi_worker_written_entry entry;
+
+    if (response->proves_drops || gfsi_worker_written_describe(written, file_id, &entry) < 0) {
+        return true;
+    }
+    return (entry.label.flags & GFS_LABEL_RELEASED) != 0 ||
+           ((entry.label.flags & GFS_LABEL_ORPHAN) == 0 &&
+            entry.inode_id >= gfs_label_first_inode(response->mounts_epoch));
+}
+
 void gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
                               const Goosefs__V1__WorkerHeartbeatResponse *response)
 {
     struct gfsi_worker_written *written = gfsi_worker_store_written(uploads->worker->store);
 
     for (size_t i = 0; i < response->n_drop_written; i++) {
-        gfsi_worker_written_drop(written, response->drop_written[i]);
+        if (is_proven(written, response, response->drop_written[i])) {
+            gfsi_worker_written_drop(written, response->drop_written[i]);
+        }
     }
     for (size_t i = 0; i < response->n_keep_written; i++) {
         gfsi_worker_written_keep(written, response->keep_written[i]);

@@ -6,13 +6,16 @@
 #include "worker_priv.h"
 #include "written.h"
 
-#define REPORT_MAX 1000 /* files of one heartbeat, by the .proto */
+#define REPORT_MAX 1000         /* files of one heartbeat, by the .proto */
+#define PATHS_MAX  (256u << 10) /* bytes of the orphans' paths in one heartbeat */
 
 struct gfsi_worker_written_report {
     uint64_t at; /* the next one of the list */
     struct gfsi_worker_written_entry names[REPORT_MAX];
     Goosefs__V1__WrittenFile rows[REPORT_MAX];
     Goosefs__V1__WrittenFile *list[REPORT_MAX];
+    uint8_t labels[REPORT_MAX][GFS_LABEL_SIZE];
+    char paths[PATHS_MAX];
 };
 
 struct gfsi_worker_written_report *gfsi_worker_written_report_new(void)
@@ -25,20 +28,39 @@ void gfsi_worker_written_report_free(struct gfsi_worker_written_report *report)
     free(report);
 }
 
+static void fill_row(const struct gfsi_worker_written_entry *entry, uint8_t label[GFS_LABEL_SIZE],
+                     Goosefs__V1__WrittenFile *row)
+{
+    goosefs__v1__written_file__init(row);
+    row->inode_id = entry->inode_id;
+    row->writer = entry->file_id;
+    row->length = entry->length;
+    row->version_id = entry->version_id;
+    row->session = entry->session;
+    gfs_label_encode(&entry->label, label);
+    row->label = (ProtobufCBinaryData){GFS_LABEL_SIZE, label};
+    if ((entry->label.flags & GFS_LABEL_ORPHAN) != 0) {
+        row->path = (char *)(uintptr_t)entry->path;
+        row->ended = entry->ended;
+        row->failed = entry->failed;
+        row->crc_length = entry->crc_length;
+        row->crc = entry->crc;
+    }
+}
+
 void gfsi_worker_written_report_fill(struct gfsi_worker_written_report *report,
                                      const struct gfs_worker *worker,
                                      Goosefs__V1__WorkerHeartbeatRequest *out)
 {
     out->short_of_room = gfsi_worker_written_is_short(gfsi_worker_store_written(worker->store));
     out->written = report->list;
-    out->n_written = gfsi_worker_written_list(gfsi_worker_store_written(worker->store), &report->at,
-                                              report->names, REPORT_MAX);
+    out->n_written =
+        gfsi_worker_written_list_paths(gfsi_worker_store_written(worker->store), &report->at,
+                                       report->names, REPORT_MAX, report->paths, PATHS_MAX);
+    out->labels = true;
+    out->written_ends = report->at == 0;
     for (size_t i = 0; i < out->n_written; i++) {
-        goosefs__v1__written_file__init(&report->rows[i]);
-        report->rows[i].inode_id = report->names[i].inode_id;
-        report->rows[i].writer = report->names[i].file_id;
-        report->rows[i].length = report->names[i].length;
-        report->rows[i].version_id = report->names[i].version_id;
+        fill_row(&report->names[i], report->labels[i], &report->rows[i]);
         report->list[i] = &report->rows[i];
     }
 }

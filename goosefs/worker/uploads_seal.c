@@ -18,6 +18,15 @@ void gfsi_worker_uploads_seal(struct gfsi_worker_written *written,
     }
 }
 
+/* A journal that has lost entries may know less of the file than was acknowledged. */
+static bool is_orphan(struct gfsi_worker_written *written, uint64_t file_id)
+{
+    struct gfsi_worker_written_entry entry;
+
+    return gfsi_worker_written_describe(written, file_id, &entry) == 0 &&
+           (entry.label.flags & GFS_LABEL_ORPHAN) != 0;
+}
+
 int gfsi_worker_uploads_end_writer(struct gfsi_worker_written *written,
                                    const struct gfs_write_ticket *ticket, struct gfs_err *err)
 {
@@ -33,7 +42,12 @@ int gfsi_worker_uploads_end_writer(struct gfsi_worker_written *written,
                          state.length, length);
     }
     if (rc == 0 && state.length > length) {
-        rc = gfsi_worker_written_truncate(file, ticket, length, err);
+        rc = is_orphan(written, ticket->file_id)
+                 ? gfs_err_set(err, GFS_EPRECONDITION,
+                               "the journal knows only %" PRIu64 " of the file's %" PRIu64
+                               " bytes: run 'goosefs fsadmin orphans --restore'",
+                               length, state.length)
+                 : gfsi_worker_written_truncate(file, ticket, length, err);
     }
     rc = rc < 0 ? rc : gfsi_worker_written_end(file, ticket, err);
     gfsi_worker_written_unref(file);

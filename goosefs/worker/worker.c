@@ -293,6 +293,11 @@ static int start_copies(struct gfs_worker *w, struct gfs_err *err)
     return gfsi_worker_copies_start(w, &w->copies, err);
 }
 
+static int start_labels(struct gfs_worker *w, struct gfs_err *err)
+{
+    return gfsi_worker_labels_start(gfsi_worker_store_written(w->store), &w->labels, err);
+}
+
 static int start_loads(struct gfs_worker *w, struct gfs_err *err)
 {
     return gfsi_worker_loads_start(w, &w->loads, err);
@@ -314,8 +319,8 @@ int gfs_worker_start(const struct gfs_worker_config *config, const struct gfs_ho
 {
     /* The web port comes before the link: the masters are told its number. */
     static int (*const steps[])(struct gfs_worker *, struct gfs_err *) = {
-        start_pins,   make_peers, open_store,    load_id,      load_keys,   start_sdk,
-        start_server, start_web,  start_uploads, start_copies, start_loads, start_link};
+        start_pins, make_peers,    open_store,   load_id,      load_keys,   start_sdk, start_server,
+        start_web,  start_uploads, start_copies, start_labels, start_loads, start_link};
     struct gfs_worker *w = calloc(1, sizeof(*w));
     int rc = 0;
 
@@ -383,6 +388,7 @@ struct gfs_worker *gfs_worker_stop(struct gfs_worker *w)
     }
     gfsi_worker_uploads_stop(w->uploads);
     gfsi_worker_copies_stop(w->copies);
+    gfsi_worker_labels_stop(w->labels);
     gfsi_worker_loads_stop(w->loads);
     gfsi_worker_server_stop(w->server);
     gfs_sdk_worker_free(w->sdk);

@@ -7,6 +7,7 @@
 #include <gfs/worker/worker.h>
 
 #include "copies.h"
+#include "labels.h"
 #include "loads.h"
 #include "mounts.h"
 #include "peers.h"
@@ -30,6 +31,7 @@ struct gfs_worker {
     struct gfsi_worker_store *store;
     struct gfsi_worker_uploads *uploads;
     struct gfsi_worker_copies *copies;
+    struct gfsi_worker_labels *labels;
     struct gfsi_worker_loads *loads;
     struct gfsi_worker_server *server;
     struct gfs_sdk_worker *sdk;            /* NULL: GooseFS's own clients are not answered */

@@ -222,6 +222,7 @@ static int make(struct gfsi_worker_written *written, const struct gfs_write_tick
     file->record.session = ticket->session;
     file->record.boot = written->boot;
     file->dir = gfsi_worker_written_choose(written);
+    gfsi_worker_written_take_label(file, ticket);
 
     pthread_mutex_lock(&file->io); /* whoever finds it now waits until it is there */
 
@@ -258,12 +259,41 @@ int gfsi_worker_written_get(struct gfsi_worker_written *written,
     return rc == GFS_EEXIST ? gfsi_worker_written_find(written, ticket, out, err) : rc;
 }
 
-size_t gfsi_worker_written_list(struct gfsi_worker_written *written, uint64_t *at,
-                                struct gfsi_worker_written_entry *out, size_t max)
+/* Under the table's mutex. */
+static struct gfsi_worker_written_entry entry_of(const struct gfsi_worker_written_file *file)
+{
+    struct gfsi_worker_written_entry entry = file->shown;
+
+    entry.file_id = file->id;
+    entry.inode_id = file->inode_id;
+    entry.length = atomic_load(&file->length);
+    entry.version_id = atomic_load(&file->version_id);
+    entry.failed = atomic_load(&file->failed);
+    entry.path = "";
+    return entry;
+}
+
+int gfsi_worker_written_describe(struct gfsi_worker_written *written, uint64_t file_id,
+                                 struct gfsi_worker_written_entry *out)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->mutex);
+    const struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, file_id);
+
+    if (file == NULL) {
+        return GFS_ESTALE;
+    }
+    *out = entry_of(file);
+    return 0;
+}
+
+size_t gfsi_worker_written_list_paths(struct gfsi_worker_written *written, uint64_t *at,
+                                      struct gfsi_worker_written_entry *out, size_t max,
+                                      char *paths, size_t size)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->mutex);
     size_t bucket = (size_t)(*at >> 32);
     size_t skip = (size_t)(*at & UINT32_MAX);
+    size_t used = 0;
     size_t n = 0;
 
     for (; bucket < GFSI_WRITTEN_BUCKETS; bucket++, skip = 0) {
@@ -272,22 +302,31 @@ size_t gfsi_worker_written_list(struct gfsi_worker_written *written, uint64_t *a
 
         LIST_FOREACH(file, &written->buckets[bucket], in_bucket)
         {
-            if (n == max) {
+            if (n == max || (paths != NULL && size - used < GFS_TICKET_PATH_MAX)) {
                 *at = (uint64_t)bucket << 32 | i;
                 return n;
             }
-            if (i++ >= skip) {
-                out[n++] = (struct gfsi_worker_written_entry){
-                    .file_id = file->id,
-                    .inode_id = file->inode_id,
-                    .length = atomic_load(&file->length),
-                    .version_id = atomic_load(&file->version_id),
-                };
+            if (i++ < skip) {
+                continue;
             }
+            out[n] = entry_of(file);
+            if (paths != NULL && (out[n].label.flags & GFS_LABEL_ORPHAN) != 0) {
+                size_t len = strlen(file->path) + 1;
+
+                out[n].path = memcpy(paths + used, file->path, len);
+                used += len;
+            }
+            n++;
         }
     }
     *at = 0;
     return n;
+}
+
+size_t gfsi_worker_written_list(struct gfsi_worker_written *written, uint64_t *at,
+                                struct gfsi_worker_written_entry *out, size_t max)
+{
+    return gfsi_worker_written_list_paths(written, at, out, max, NULL, 0);
 }
 
 /* ---- the end of a file ---------------------------------------------------------------------- */

@@ -47,6 +47,7 @@
 #include <stdint.h>
 
 #include <gfs/base/err.h>
+#include <gfs/ticket/label.h>
 #include <gfs/ticket/ticket.h>
 #include <gfs/ufs/write.h>
 
@@ -129,13 +130,43 @@ struct gfsi_worker_written_entry {
     uint64_t inode_id;
     uint64_t length;
     uint64_t version_id; /* that it can serve; 0: none */
+    uint64_t session;
+    uint64_t crc_length;
+    uint32_t crc;
+    bool ended;
+    bool failed;
+    struct gfs_label label;
+    const char *path; /* of an orphan, in the buffer that the caller gave; else "" */
 };
 
-/* Files that are here, in no order: those that the masters don't know are to be dropped. Returns how many, at
+/* Files that are here, in no order. Returns how many, at
  * most `max`. *at: 0, then what the call before has left there; 0 again behind the last one. A file that comes
  * or goes between two calls may hide another one, until the next time. Does not touch a disk. */
 size_t gfsi_worker_written_list(struct gfsi_worker_written *written, uint64_t *at,
                                 struct gfsi_worker_written_entry *out, size_t max);
+
+/* The same with the paths of orphans. The page also ends when `paths` is full; `size` is at least GFS_TICKET_PATH_MAX. */
+size_t gfsi_worker_written_list_paths(struct gfsi_worker_written *written, uint64_t *at,
+                                      struct gfsi_worker_written_entry *out, size_t max,
+                                      char *paths, size_t size);
+
+/* Replaces label and path of a file, if it is here. Waits for a disk. */
+void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t file_id,
+                               const struct gfs_label *label, const char *path);
+
+/* Sets GFS_LABEL_RELEASED or GFS_LABEL_ORPHAN, and clears the other. Waits for a disk. */
+void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag);
+
+/* GFS_ESTALE: the file is not here. Does not touch a disk. */
+int gfsi_worker_written_describe(struct gfsi_worker_written *written, uint64_t file_id,
+                                 struct gfsi_worker_written_entry *out);
+
+/* When a file was last created, synced or closed, so that a rename may follow; monotonic ns, 0: never. Does not block. */
+int64_t gfsi_worker_written_active_ns(struct gfsi_worker_written *written);
+
+/* `wake` is called when that time advances after a pause. It must not block, and `arg` must outlive all writers. Set it once. */
+void gfsi_worker_written_on_active(struct gfsi_worker_written *written, void (*wake)(void *arg),
+                                   void *arg);
 
 struct gfsi_worker_upload {
     uint64_t file_id;

@@ -94,6 +94,7 @@ static int enter(struct gfsi_worker_written *written, uint32_t dir,
     file->crc_length =
         record->crc_length > 0 || file->length == 0 ? record->crc_length : UINT64_MAX;
     file->charged = charge(written, dir, st);
+    gfsi_worker_written_show(file);
     gfsi_worker_written_enter(written, file);
     if (record->ended && record->sealed && record->boot == written->boot) {
         gfsi_worker_written_serve(file, record->version_id); /* else the disk may have lost some */
@@ -145,6 +146,9 @@ static void set_aside(struct gfsi_worker_written *written, uint32_t dir, int at,
 
     if (!is_damaged(name)) {
         snprintf(aside, sizeof(aside), "%.200s" DAMAGED, name);
+        for (unsigned i = 2; faccessat(at, aside, F_OK, AT_SYMLINK_NOFOLLOW) == 0; i++) {
+            snprintf(aside, sizeof(aside), "%.200s.%u" DAMAGED, name, i); /* an earlier one stays */
+        }
         renameat(at, name, at, aside);
     } else {
         snprintf(aside, sizeof(aside), "%s", name);

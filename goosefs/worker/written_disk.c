@@ -139,6 +139,7 @@ int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable
     }
     file->record.number++;
     file->record.failed = atomic_load(&file->failed);
+    gfsi_worker_written_show(file);
 
     size_t len = gfsi_worker_written_encode(&file->record, place);
     off_t at = (off_t)(file->record.number % 2 * GFSI_WRITTEN_PLACE);

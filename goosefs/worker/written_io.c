@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
-#include "crc32c.h"
 #include "written_priv.h"
 
 #define LENGTH_MAX (UINT64_C(1) << 62) /* of any file: an off_t has room for the header, too */
@@ -153,7 +153,7 @@ static void changed(struct gfsi_worker_written_file *file, uint64_t offset, cons
         return;
     }
     if (offset == file->crc_length) {
-        file->crc = gfsi_worker_crc32c(file->crc, data, len);
+        file->crc = gfs_crc32c(file->crc, data, len);
         file->crc_length = end;
     } else {
         file->crc_length = UINT64_MAX;
@@ -223,6 +223,9 @@ int gfsi_worker_written_sync(struct gfsi_worker_written_file *file,
 
     int rc = check_writer(file, ticket, err);
 
+    if (rc == 0 && gfsi_worker_written_take_label(file, ticket)) {
+        rc = gfsi_worker_written_note(file, false, err);
+    }
     pthread_mutex_unlock(&file->io);
     return rc == 0 ? gfsi_worker_written_flush(file, err) : rc;
 }
@@ -245,6 +248,7 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
         return rc;
     }
     file->record.ended = true;
+    gfsi_worker_written_take_label(file, ticket);
     if (file->crc_length == atomic_load(&file->length)) {
         file->record.crc = file->crc;
         file->record.crc_length = file->crc_length;

@@ -31,6 +31,8 @@ struct gfsi_worker_written_file {
     int fd;
     bool idle;
     bool dropped;
+    struct gfsi_worker_written_entry
+        shown; /* the record, for readers that must not wait for `io` */
 
     /* Under the store's mutex: written_clean.c. */
     struct gfsi_worker_file *served;                 /* its version, if reads of that come here */
@@ -49,7 +51,7 @@ struct gfsi_worker_written_file {
 
     pthread_mutex_t io;
     struct gfsi_worker_written_record record;
-    char *path; /* these two are the record's texts */
+    char *path; /* these two are the record's texts; the path changes under both mutexes */
     char *upload;
     bool found;          /* by the start of this process: it has things to lose */
     bool named;          /* the directory has it on disk */
@@ -70,6 +72,9 @@ struct gfsi_worker_written_push {
 struct gfsi_worker_written {
     struct gfsi_worker_store *store;
     uint64_t boot;
+    _Atomic int64_t active_ns; /* when a file was last created, synced or closed; 0: never */
+    void (*_Atomic wake)(void *arg);
+    void *wake_arg;
     atomic_bool warned;                  /* that all directories are in memory */
     bool in_memory[GFS_WORKER_DIRS_MAX]; /* a boot empties the directory */
     uint64_t bytes[GFS_WORKER_DIRS_MAX]; /* charged; under the store's mutex */
@@ -138,6 +143,15 @@ void gfsi_worker_written_free(struct gfsi_worker_store *store, uint64_t inode_id
 /* Not locked. Makes room for `bytes` that are to be written, out of what nobody has read since it was written. */
 void gfsi_worker_written_evict_unread(struct gfsi_worker_written *written, uint32_t dir,
                                       uint64_t bytes);
+
+/* ---- written_label.c: under `io` ---- */
+
+/* Copies the record to `shown`. */
+void gfsi_worker_written_show(struct gfsi_worker_written_file *file);
+/* Takes the label of a writer's ticket if that is newer. True: it describes the file differently, so the record has to be
+ * written. */
+bool gfsi_worker_written_take_label(struct gfsi_worker_written_file *file,
+                                    const struct gfs_write_ticket *ticket);
 
 /* ---- written_io.c ---- */
 

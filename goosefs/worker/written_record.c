@@ -1,15 +1,20 @@
+/* Version 2 of the record is version 1 with the flag LABELLED, followed by a trailer that holds the label. A worker that
+ * knows only version 1 ignores both, and drops them when it rewrites the record. */
 #include "written_record.h"
 
 #include <endian.h>
 #include <string.h>
 
-#include "crc32c.h"
+#include <gfs/base/crc32c.h>
 
-#define MAGIC  UINT32_C(0x31465747) /* "GWF1" */
-#define ENDED  1u
-#define FAILED 2u
-#define SEALED 4u
-#define SERVED 8u /* `upload_key` is the version's id */
+#define MAGIC    UINT32_C(0x31465747) /* "GWF1" */
+#define ENDED    1u
+#define FAILED   2u
+#define SEALED   4u
+#define SERVED   8u /* `upload_key` is the version's id */
+#define LABELLED 16u
+
+#define TRAILER_MAGIC UINT32_C(0x32465747) /* "GWF2" */
 
 /* Little-endian. Behind it: path and upload, each with its NUL. */
 struct fixed {
@@ -29,11 +34,41 @@ struct fixed {
     uint16_t upload_size;
 } __attribute__((packed));
 
+struct trailer {
+    uint32_t magic;
+    uint8_t label[GFS_LABEL_SIZE];
+    uint32_t
+        check; /* fixed.check, continued over the two fields above: a stale trailer does not match */
+} __attribute__((packed));
+
 #define CHECK_FROM (offsetof(struct fixed, check) + sizeof(uint32_t))
 
-_Static_assert(sizeof(struct fixed) + GFS_TICKET_PATH_MAX + GFS_UFS_UPLOAD_MAX + 1 <=
+_Static_assert(sizeof(struct fixed) + GFS_TICKET_PATH_MAX + GFS_UFS_UPLOAD_MAX + 1 +
+                       sizeof(struct trailer) <=
                    GFSI_WRITTEN_PLACE,
                "a record has to fit");
+
+static uint32_t trailer_check(const struct fixed *fixed, const struct trailer *trailer)
+{
+    return gfs_crc32c(le32toh(fixed->check), trailer, offsetof(struct trailer, check));
+}
+
+static int decode_trailer(const struct fixed *fixed, const uint8_t *data, size_t len,
+                          struct gfs_label *out)
+{
+    struct trailer trailer;
+
+    if (len < sizeof(trailer)) {
+        return GFS_ECORRUPT;
+    }
+    memcpy(&trailer, data, sizeof(trailer));
+    if (le32toh(trailer.magic) != TRAILER_MAGIC ||
+        le32toh(trailer.check) != trailer_check(fixed, &trailer)) {
+        return GFS_ECORRUPT;
+    }
+    *out = gfs_label_decode(trailer.label, sizeof(trailer.label));
+    return 0;
+}
 
 size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
                                   uint8_t out[GFSI_WRITTEN_PLACE])
@@ -52,7 +87,7 @@ size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
         .upload_key = htole64(r->version_id != 0 ? r->version_id : r->upload_key),
         .crc = htole32(r->crc),
         .mount_id = htole32(r->mount_id),
-        .flags = htole32((r->ended ? ENDED : 0) | (r->failed ? FAILED : 0) |
+        .flags = htole32(LABELLED | (r->ended ? ENDED : 0) | (r->failed ? FAILED : 0) |
                          (r->sealed ? SEALED : 0) | (r->version_id != 0 ? SERVED : 0)),
         .path_size = htole16((uint16_t)path_size),
         .upload_size = htole16((uint16_t)upload_size),
@@ -61,9 +96,15 @@ size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
     memcpy(out, &fixed, sizeof(fixed));
     memcpy(out + sizeof(fixed), r->path, path_size);
     memcpy(out + sizeof(fixed) + path_size, r->upload, upload_size);
-    fixed.check = htole32(gfsi_worker_crc32c(0, out + CHECK_FROM, len - CHECK_FROM));
+    fixed.check = htole32(gfs_crc32c(0, out + CHECK_FROM, len - CHECK_FROM));
     memcpy(out, &fixed, sizeof(fixed));
-    return len;
+
+    struct trailer trailer = {.magic = htole32(TRAILER_MAGIC)};
+
+    gfs_label_encode(&r->label, trailer.label);
+    trailer.check = htole32(trailer_check(&fixed, &trailer));
+    memcpy(out + len, &trailer, sizeof(trailer));
+    return len + sizeof(trailer);
 }
 
 int gfsi_worker_written_decode(const uint8_t *data, size_t len,
@@ -83,13 +124,18 @@ int gfsi_worker_written_decode(const uint8_t *data, size_t len,
 
     if (le32toh(fixed.magic) != MAGIC || path_size == 0 || path_size > GFS_TICKET_PATH_MAX ||
         upload_size == 0 || upload_size > GFS_UFS_UPLOAD_MAX + 1 || whole > len ||
-        le32toh(fixed.check) != gfsi_worker_crc32c(0, data + CHECK_FROM, whole - CHECK_FROM) ||
+        le32toh(fixed.check) != gfs_crc32c(0, data + CHECK_FROM, whole - CHECK_FROM) ||
         strnlen(path, path_size) != path_size - 1 ||
         strnlen(path + path_size, upload_size) != upload_size - 1) {
         return GFS_ECORRUPT;
     }
 
     uint32_t flags = le32toh(fixed.flags);
+    struct gfs_label label = {.timeline = 0};
+
+    if ((flags & LABELLED) != 0 && decode_trailer(&fixed, data + whole, len - whole, &label) < 0) {
+        return GFS_ECORRUPT;
+    }
 
     *out = (struct gfsi_worker_written_record){
         .number = le64toh(fixed.number),
@@ -107,6 +153,7 @@ int gfsi_worker_written_decode(const uint8_t *data, size_t len,
         .failed = (flags & FAILED) != 0,
         .path = path,
         .upload = path + path_size,
+        .label = label,
     };
     return 0;
 }

@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <gfs/ticket/label.h>
 #include <gfs/ticket/ticket.h>
 #include <gfs/ufs/write.h>
 
@@ -27,8 +28,10 @@ struct gfsi_worker_written_record {
     bool ended;
     bool sealed;
     bool failed;
-    const char *path;   /* at the origin, when the file was made: for people */
-    const char *upload; /* in parts, that has begun; "": none */
+    /* Absolute: in the namespace, as of `label`. Relative: at the origin, when the file was created. */
+    const char *path;
+    const char *upload;     /* in parts, that has begun; "": none */
+    struct gfs_label label; /* all zero in a record of version 1 */
 };
 
 /* Both texts must be of the lengths that tickets and uploads have. Returns how many of the GFSI_WRITTEN_PLACE bytes are in use. */

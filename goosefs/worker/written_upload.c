@@ -15,10 +15,10 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/hash.h>
 #include <gfs/base/log.h>
 
-#include "crc32c.h"
 #include "written_priv.h"
 
 #define PART     (UINT64_C(64) << 20)
@@ -69,7 +69,7 @@ static int check(struct part *part, uint64_t at, const char *data, size_t len, s
     if (!job->has_crc || at > part->checked || end <= part->checked) {
         return 0;
     }
-    part->crc = gfsi_worker_crc32c(part->crc, data + (part->checked - at), end - part->checked);
+    part->crc = gfs_crc32c(part->crc, data + (part->checked - at), end - part->checked);
     part->checked = end;
     return end < job->what->length || part->crc == job->crc ? 0 : damaged(job, err);
 }
@@ -274,7 +274,7 @@ static bool is_whole(const struct sending *s)
     uint32_t crc = s->crcs[0];
 
     for (size_t i = 1; i < s->n; i++) {
-        crc = gfsi_worker_crc32c_join(crc, s->crcs[i], length_of(s, i));
+        crc = gfs_crc32c_join(crc, s->crcs[i], length_of(s, i));
     }
     return !s->job->has_crc || crc == s->job->crc;
 }
@@ -309,20 +309,36 @@ static int send_parts(struct job *job, uint64_t part_size, const struct gfs_ufs_
                    : rc;
 }
 
+/* The origin does not know the upload: it was completed, or aborted. Only an object with this write's id and length proves
+ * the former. GFS_ENOENT: there is none. */
+static int find_completed(const struct job *job, char *version, struct gfs_err *err)
+{
+    const struct gfs_ufs_target *target = &job->what->target;
+    char id[GFS_UFS_WRITE_ID_MAX + 1];
+    struct gfs_ufs_stat now;
+    int rc = gfs_ufs_maker(job->ufs, target->path, id, version, err);
+
+    rc = rc < 0 ? rc : gfs_ufs_stat_path(job->ufs, target->path, &now, err);
+    if (rc < 0) {
+        return rc;
+    }
+    return strcmp(id, target->id) == 0 && strcmp(version, now.version) == 0 &&
+                   now.size == job->what->length
+               ? 0
+               : GFS_ENOENT;
+}
+
 /* Goes on with the upload that the record names. GFS_ENOENT: the origin does not know it any more, and it made no
  * object. */
 static int resume(struct job *job, uint64_t part_size, char *version, struct gfs_err *err)
 {
     struct gfs_ufs_part *there gfs_auto_free = NULL;
-    struct gfs_ufs_part any = {.number = 1, .size = 1, .tag = "\"0\""};
     size_t n_there = 0;
     int rc =
         gfs_ufs_upload_parts(job->ufs, job->what->target.path, job->upload, &there, &n_there, err);
 
-    if (rc == GFS_ENOENT) { /* perhaps it is completed: then the object is found by its id */
-        rc = gfs_ufs_upload_complete(job->ufs, &job->what->target, job->upload, &any, 1, version,
-                                     err);
-        return rc == GFS_EINVAL ? GFS_ENOENT : rc; /* some stores look at the parts first */
+    if (rc == GFS_ENOENT) {
+        return find_completed(job, version, err);
     }
     return rc == 0 ? send_parts(job, part_size, there, n_there, version, err) : rc;
 }

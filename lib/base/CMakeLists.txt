@@ -1,6 +1,6 @@
 # What every process needs and what may live in the keeper: no threads of its own, no gRPC, no curl.
 gfs_component(base
-    SOURCES arena.c buf.c cfg.c cfg_args.c cfg_complete.c cfg_help.c cfg_man.c clock.c cond.c err.c fds.c file.c hash.c hosts.c log.c metrics.c name.c peer.c props.c spin.c str.c version.c
+    SOURCES arena.c buf.c cfg.c cfg_args.c cfg_complete.c cfg_help.c cfg_man.c clock.c cond.c crc32c.c err.c fds.c file.c hash.c hosts.c log.c metrics.c name.c peer.c props.c spin.c str.c version.c
     PRIVATE_DEPS m)
 set_source_files_properties(version.c PROPERTIES COMPILE_DEFINITIONS GFS_VERSION="${PROJECT_VERSION}")
 

@@ -99,6 +99,15 @@ static void show_other(struct gfsi_master_job *job, uint64_t dir, const char *na
     }
 }
 
+/* Whether the inode has a name that conflict_name has given it. */
+static bool has_conflict_name(const struct gfsi_master_inode *inode)
+{
+    char end[SUFFIX_MAX];
+    const size_t len = (size_t)snprintf(end, sizeof(end), "Z-%" PRIx64, inode->id);
+
+    return inode->name.len > len && memcmp(inode->name.s + inode->name.len - len, end, len) == 0;
+}
+
 /* Gives the inode another name, unless it has been changed since the step began. */
 static int step_aside(struct gfsi_master_job *job, char to[GFSI_NAME_MAX + 1])
 {
@@ -115,6 +124,14 @@ static int step_aside(struct gfsi_master_job *job, char to[GFSI_NAME_MAX + 1])
     rc = rc != 0 ? rc : gfsi_master_view_inode(view, step->work.inode_id, &inode);
     if (rc != 0) {
         return rc == GFS_ENOENT ? GFS_EABORTED : rc;
+    }
+
+    /* Nobody else knows that name: the origin has made a file of the directory's marker, and would do so again. */
+    if ((inode.flags & GFSI_DIRECTORY) != 0 && has_conflict_name(&inode)) {
+        return gfs_err_set(&step->err, GFS_EEXIST,
+                           "the origin has a file where the directory %.300s is to be: it may "
+                           "store directory markers as files",
+                           step->work.to);
     }
 
     conflict_name(inode.name, inode.id, to);
@@ -216,6 +233,22 @@ int gfsi_master_conflict_below(struct gfsi_master_job *job, char *path, size_t s
     return len + strlen(name) < size
                ? gfs_str_copy(path + len, size - len, name)
                : gfs_err_set(&step->err, GFS_ENAMETOOLONG, "%s has no other name", path);
+}
+
+void gfsi_master_conflict_uncopied(struct gfsi_master_job *job, const char *path, int rc)
+{
+    struct gfsi_master_step *step = job->step;
+
+    gfs_metric_add(job->m->count.conflicts, 1);
+    gfs_warn(GFSI_LOG, "an object can't be copied, and stays behind when its directory is renamed",
+             "path=%s to=%s error=%s", GFS_Q(path), GFS_Q(step->work.to),
+             GFS_Q(gfs_err_text(&step->err, rc)));
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&step->follow->mutex);
+
+    snprintf(step->follow->conflict, sizeof(step->follow->conflict),
+             "%.200s keeps its old path, because the origin can't copy it: %.240s", path,
+             gfs_err_text(&step->err, rc));
 }
 
 bool gfsi_master_conflict_keeps(struct gfsi_master_job *job, const char *found)

@@ -9,7 +9,7 @@
 
 #include "follow/copies_priv.h"
 #include "follow/late_priv.h"
-#include "follow/moved_priv.h"
+#include "follow/timeline_priv.h"
 #include "pool_priv.h"
 #include "quorum/quorum_priv.h"
 #include "registry/placement_priv.h"
@@ -86,6 +86,7 @@ static void end_steps(struct gfsi_master_follow *f)
     gfs_metric_add(f->m->count.steps, recorded ? (int64_t)n_done : 0);
     for (size_t i = 0; recorded && i < n_done; i++) {
         gfsi_master_copied_record(f->m, done[i]);
+        gfsi_master_directory_copied(f->m, done[i]);
         gfsi_master_conflict_end(f->m, done[i]);
     }
 
@@ -239,7 +240,6 @@ static void forget(struct gfsi_master_follow *f)
     }
 
     gfsi_master_pauses_forget(f);
-    gfsi_master_moved_forget(f);
 }
 
 static void set_term(struct gfsi_master_follow *f, uint64_t term)
@@ -288,6 +288,10 @@ static bool take_turn(struct gfsi_master_follow *f)
 
     if (f->term != 0) {
         gfsi_master_quota_record(f->m); /* origins have nothing to do with it */
+    }
+
+    if (f->sure_ms != 0) {
+        gfsi_master_timeline_begin(f->m, f->term);
     }
 
     if (!begins) {
@@ -344,7 +348,6 @@ int gfsi_master_follow_new(struct gfs_master *m, struct gfsi_master_follow **out
     TAILQ_INIT(&f->active);
     TAILQ_INIT(&f->paused);
     TAILQ_INIT(&f->late);
-    TAILQ_INIT(&f->moved);
     pthread_mutex_init(&f->mutex, NULL);
     gfs_cond_init(&f->changed);
     if (gfs_hash_secret_init(&f->secret) != 0 ||
@@ -384,7 +387,6 @@ void gfsi_master_follow_free(struct gfsi_master_follow *f)
 
     gfsi_master_pauses_forget(f);
     gfsi_master_late_free(f);
-    gfsi_master_moved_forget(f);
     pthread_cond_destroy(&f->changed);
     pthread_mutex_destroy(&f->mutex);
     free(f);

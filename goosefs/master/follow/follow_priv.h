@@ -58,12 +58,15 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
 void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                                const Goosefs__V1__ReportUploadRequest *q);
 
-/* Adds which of the written files that a worker has named may go: the journal has not needed them for a minute. */
+/* Adds what becomes of the written files that a worker has named: new labels, and which may go (retention.c). */
 int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                              const Goosefs__V1__WorkerHeartbeatRequest *beat,
                              struct gfs_arena *arena,
                              Goosefs__V1__WorkerHeartbeatResponse *response);
 
+/* For how long the change that has been failing longest does so, and its last error; 0: none fails. */
+int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                                      char why[GFS_ERR_TEXT_MAX]);
 /* Why the origin does not have an inode's change yet, if something failed; else "". */
 void gfsi_master_follow_trouble(struct gfsi_master_follow *f, uint64_t inode_id,
                                 char out[GFS_ERR_TEXT_MAX]);
@@ -147,6 +150,7 @@ struct gfsi_master_step {
     unsigned failures;
     bool told;                  /* of a failure, in the log */
     char why[GFS_ERR_TEXT_MAX]; /* the last one */
+    int64_t failing_ms;         /* when the first one was; monotonic */
     unsigned losses;            /* the last ones: workers that had the bytes, and have lost them */
     int64_t next_ms;
 
@@ -220,6 +224,8 @@ void gfsi_master_conflict_end(struct gfs_master *m, const struct gfsi_master_ste
 
 /* Records the versions of copies, after the end of their step. Blocks. */
 void gfsi_master_copied_record(struct gfs_master *m, const struct gfsi_master_step *step);
+/* After the end of a step was recorded: erases the log of a directory's copies. Blocks. */
+void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master_step *step);
 void gfsi_master_copied_forget(struct gfsi_master_step *step);
 
 /* Carries a step out, and fills its end. Of an upload by a worker only step->expected. Blocks. */

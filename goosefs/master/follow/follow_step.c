@@ -119,30 +119,30 @@ static int move_is_gone(struct gfsi_master_job *job, bool directory)
     return 0;
 }
 
-/* Whether a file may get its name at the origin. */
-static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *from)
+/* Whether a file may get its name at the origin. *to: what it replaces; its type is 0 if nothing is there. */
+static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *from,
+                       struct gfs_ufs_stat *to)
 {
     struct gfsi_master_step *step = job->step;
-    struct gfs_ufs_stat to;
-    int rc =
-        step->work.aside ? 0 : gfsi_master_step_look(job, &to); /* that name is nobody else's */
+    int rc = step->work.aside ? 0 : gfsi_master_step_look(job, to); /* that name is nobody else's */
+
+    if (rc == 1 && to->type == GFS_UFS_DIRECTORY) {
+        rc = gfsi_master_conflict_directory(job);
+    }
 
     if (rc <= 0) {
+        *to = (struct gfs_ufs_stat){.size = 0};
         return rc;
     }
 
+    rc = is_expected(job, step->work.to, to);
+
     /* In a bucket, it may be the copy of a master that died before it said so. */
-    if (step->again && !step->renames && !step->looks && to.type == GFS_UFS_FILE &&
-        to.size == from->size) {
-        return 0;
+    if (rc == 0 && step->again && !step->renames) {
+        rc = gfsi_master_same_bytes(job, from, to);
     }
 
-    if (to.type == GFS_UFS_DIRECTORY) {
-        return gfsi_master_conflict_directory(job);
-    }
-
-    rc = is_expected(job, step->work.to, &to);
-    return rc != 0 ? (rc < 0 ? rc : 0) : gfsi_master_conflict(job, to.version);
+    return rc != 0 ? (rc < 0 ? rc : 0) : gfsi_master_conflict(job, to->version);
 }
 
 static int move_file(struct gfsi_master_job *job)
@@ -158,7 +158,7 @@ static int move_file(struct gfsi_master_job *job)
         return rc == GFS_ENOENT ? move_is_gone(job, false) : rc;
     }
 
-    rc = check_place(job, &from);
+    rc = check_place(job, &from, &to);
     if (rc != 0 || step->looks) {
         return rc != 0 ? rc : GFS_EABORTED; /* nothing is in the way any more: again */
     }
@@ -168,8 +168,11 @@ static int move_file(struct gfsi_master_job *job)
     same = *job->known == '\0' || strcmp(job->known, from.version) == 0;
     gfsi_master_access_close(job);
     if (!step->renames) {
-        rc =
-            gfs_ufs_copy(job->ufs, step->work.from, version, step->work.to, to.version, &step->err);
+        const struct gfs_ufs_stat seen = to;
+        const struct gfs_ufs_target target = {.path = step->work.to,
+                                              .replaces = step->work.aside ? NULL : seen.version};
+
+        rc = gfsi_master_step_copy(job, step->work.from, &from, &target, to.version);
     } else {
         rc = gfs_ufs_rename(job->ufs, step->work.from, version, step->work.to, &step->err);
         rc = rc != 0 ? rc : gfsi_master_step_look(job, &to);
@@ -275,7 +278,10 @@ static int delete (struct gfsi_master_job *job)
     gfsi_master_step_abort_upload(job, work->from);
     rc = gfs_ufs_stat_path(job->ufs, work->from, &now, err);
 
-    if (rc != 0) {
+    /* Some stores go on listing a directory that has lost its last object, until it is deleted itself. */
+    if (rc == GFS_ENOENT && work->directory) {
+        now.type = GFS_UFS_DIRECTORY;
+    } else if (rc != 0) {
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
@@ -290,7 +296,7 @@ static int delete (struct gfsi_master_job *job)
     rc = work->tree ? gfsi_master_clear_directory(job)
                     : gfsi_master_remove_directory(job, work->from);
     job->step->stays |= rc == GFS_ENOTEMPTY; /* what others have put there */
-    return rc == GFS_ENOTEMPTY ? 0 : rc;
+    return rc == GFS_ENOTEMPTY || rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 0 : rc;
 }
 
 /* What an upload replaces. */

@@ -1,75 +1,48 @@
-/* What this leader has copied while directories moved: only that is deleted later. Meanwhile others may have written to
- * the old place, or to the new one. What they have put there has no copy, and stays.
- *
- * Another leader does not have these notes. The journal tells it when the copy began. It leaves what is newer than that,
- * unless a write of ours has made it. */
 #include "follow/moved_priv.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include <openssl/sha.h>
 
-#include "follow/steps_priv.h"
+#include <gfs/base/auto.h>
+#include <gfs/base/str.h>
+#include <gfs/ufs/ufs.h>
 
-#define TREES_MAX   64         /* the oldest is forgotten for a new one */
-#define OBJECTS_MAX (2u << 20) /* of all trees: 16 MiB */
-#define ROOM_MIN    256
+#include "namespace/ns_priv.h"
+#include "quorum/quorum_priv.h"
 
-struct gfsi_master_moved {
-    TAILQ_ENTRY(gfsi_master_moved) next;
-    uint32_t mount_id;
-    bool full; /* not all could be noted */
-    size_t n;
-    size_t n_sorted; /* of former attempts, or all: these are known */
-    size_t room;
-    uint64_t *objects; /* each stands for a path and its version */
-    const char *to;    /* behind `from` */
-    char from[];
-};
+#define PREFIX      "moved.%016" PRIx64 "." /* then the first hash of the page */
+#define KEY_MAX     48
+#define DIGITS      16
+#define PAGE_HASHES 2048
+#define PAGE_SIZE   (PAGE_HASHES * DIGITS + 1)
+#define LOG_MAX     ((size_t)1 << 30) /* bytes in memory: 134 million objects */
 
 /* Nobody can make another object that looks the same. */
-static uint64_t object_of(const char *path, const char *version)
+static uint64_t hash_of(const char *path, const char *detail)
 {
     unsigned char digest[SHA256_DIGEST_LENGTH];
     char text[GFSI_PATH_MAX + GFS_UFS_VERSION_MAX + 2];
-    int n = snprintf(text, sizeof(text), "%s%c%s", path, '\0', version);
-    uint64_t out;
+    int n = snprintf(text, sizeof(text), "%s%c%s", path, '\0', detail);
+    uint64_t out = 0;
 
     SHA256((const unsigned char *)text, (size_t)n, digest);
-    memcpy(&out, digest, sizeof(out));
+    for (size_t i = 0; i < sizeof(out); i++) {
+        out = out << 8 | digest[i];
+    }
+
     return out;
 }
 
-void gfsi_master_moved_free(struct gfsi_master_moved *moved)
+uint64_t gfsi_master_moved_targets(uint32_t mount_id, const char *path)
 {
-    if (moved != NULL) {
-        free(moved->objects);
-        free(moved);
-    }
-}
+    char mount[16];
 
-/* Under the mutex. */
-static void remove_from(struct gfsi_master_follow *f, struct gfsi_master_moved *moved)
-{
-    TAILQ_REMOVE(&f->moved, moved, next);
-    f->n_moved--;
-    f->n_moved_objects -= moved->n;
-}
-
-static struct gfsi_master_moved *new_moved(uint32_t mount_id, const char *from, const char *to)
-{
-    size_t len = strlen(from) + 1;
-    struct gfsi_master_moved *moved = calloc(1, sizeof(*moved) + len + strlen(to) + 1);
-
-    if (moved != NULL) {
-        moved->mount_id = mount_id;
-        moved->to = moved->from + len;
-        memcpy(moved->from, from, len);
-        memcpy(moved->from + len, to, strlen(to) + 1);
-    }
-
-    return moved;
+    snprintf(mount, sizeof(mount), "%" PRIu32, mount_id);
+    return hash_of(path, mount) | UINT64_C(1) << 63; /* no mark is that high */
 }
 
 static int compare(const void *a, const void *b)
@@ -80,115 +53,111 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void sort(struct gfsi_master_moved *moved)
+/* Replaces `key` by that of the log's next page; begin with "". 1, 0 at the end, or an error. `value` may be NULL. */
+static int next_page(struct gfs_master *m, uint64_t id, char key[KEY_MAX], char *value,
+                     struct gfs_err *err)
 {
-    if (moved != NULL && moved->n > 0) {
-        qsort(moved->objects, moved->n, sizeof(*moved->objects), compare);
-        moved->n_sorted = moved->n;
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    char prefix[KEY_MAX];
+    int rc = gfsi_master_view_open(m->ns, &view, err);
+
+    snprintf(prefix, sizeof(prefix), PREFIX, id);
+    if (*key == '\0') {
+        memcpy(key, prefix, sizeof(prefix));
     }
+
+    rc = rc != 0 ? rc : gfsi_master_view_next_setting(view, key, KEY_MAX);
+    if (rc != 1 || !gfs_str_has_prefix(key, prefix)) {
+        return rc < 0 ? rc : 0;
+    }
+
+    rc = value != NULL ? gfsi_master_view_setting(view, key, value, PAGE_SIZE) : 0;
+    return rc != 0 ? rc : 1;
 }
 
-struct gfsi_master_moved *gfsi_master_moved_begin(struct gfsi_master_follow *f, uint32_t mount_id,
-                                                  const char *from, const char *to)
+int gfsi_master_moved_load(struct gfs_master *m, uint64_t id, struct gfsi_master_moved *log,
+                           struct gfs_err *err)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    struct gfsi_master_moved *moved;
+    char *value gfs_auto_free = malloc(PAGE_SIZE);
+    char key[KEY_MAX] = "";
+    int rc = value != NULL ? 1 : GFS_ENOMEM;
 
-    TAILQ_FOREACH(moved, &f->moved, next)
-    {
-        if (moved->mount_id == mount_id && strcmp(moved->from, from) == 0 &&
-            strcmp(moved->to, to) == 0) {
-            remove_from(f, moved);
-            sort(moved);
-            return moved;
+    log->id = id;
+    gfs_buf_init(&log->loaded, LOG_MAX);
+    gfs_buf_init(&log->added, LOG_MAX);
+    while (rc == 1 && (rc = next_page(m, id, key, value, err)) == 1) {
+        const size_t n = strlen(value) / DIGITS;
+
+        for (size_t i = 0; i < n; i++) {
+            char digits[DIGITS + 1] = "";
+            const uint64_t hash = strtoull(memcpy(digits, value + i * DIGITS, DIGITS), NULL, 16);
+
+            gfs_buf_append(&log->loaded, &hash, sizeof(hash));
         }
     }
 
-    return new_moved(mount_id, from, to);
-}
-
-void gfsi_master_moved_note(struct gfsi_master_moved *moved, const char *path, const char *version)
-{
-    if (moved == NULL || moved->full) {
-        return;
+    if (log->loaded.len > 0) {
+        qsort(log->loaded.data, log->loaded.len / sizeof(uint64_t), sizeof(uint64_t), compare);
     }
 
-    if (moved->n == moved->room) {
-        size_t room = moved->room == 0 ? ROOM_MIN : 2 * moved->room;
-        void *objects =
-            room > OBJECTS_MAX ? NULL : realloc(moved->objects, room * sizeof(*moved->objects));
+    return rc != 0 ? rc : log->loaded.error;
+}
 
-        if (objects == NULL) {
-            moved->full = true;
-            return;
+void gfsi_master_moved_fini(struct gfsi_master_moved *log)
+{
+    gfs_buf_fini(&log->loaded);
+    gfs_buf_fini(&log->added);
+}
+
+bool gfsi_master_moved_has(const struct gfsi_master_moved *log, const char *path,
+                           const char *detail)
+{
+    const uint64_t hash = hash_of(path, detail);
+
+    return log->loaded.len > 0 && bsearch(&hash, log->loaded.data, log->loaded.len / sizeof(hash),
+                                          sizeof(hash), compare) != NULL;
+}
+
+void gfsi_master_moved_add(struct gfsi_master_moved *log, const char *path, const char *detail)
+{
+    const uint64_t hash = hash_of(path, detail);
+
+    if (!gfsi_master_moved_has(log, path, detail)) {
+        gfs_buf_append(&log->added, &hash, sizeof(hash));
+    }
+}
+
+int gfsi_master_moved_store(struct gfs_master *m, struct gfsi_master_moved *log,
+                            struct gfs_err *err)
+{
+    const uint64_t *hashes = (const uint64_t *)(const void *)log->added.data;
+    const size_t n = log->added.len / sizeof(uint64_t);
+    char *value gfs_auto_free = malloc(PAGE_SIZE);
+    int rc = value != NULL ? log->added.error : GFS_ENOMEM;
+
+    for (size_t first = 0; rc == 0 && first < n; first += PAGE_HASHES) {
+        char key[KEY_MAX];
+
+        for (size_t i = 0; i < PAGE_HASHES && first + i < n; i++) {
+            snprintf(value + i * DIGITS, DIGITS + 1, "%016" PRIx64, hashes[first + i]);
         }
 
-        moved->objects = objects;
-        moved->room = room;
+        snprintf(key, sizeof(key), PREFIX "%016" PRIx64, log->id, hashes[first]);
+        rc = gfsi_master_propose_setting(m, key, value, NULL, err);
     }
 
-    moved->objects[moved->n++] = object_of(path, version);
+    gfs_buf_clear(&log->added);
+    return rc;
 }
 
-void gfsi_master_moved_keep(struct gfsi_master_follow *f, struct gfsi_master_moved *moved)
+int gfsi_master_moved_erase(struct gfs_master *m, uint64_t id, struct gfs_err *err)
 {
-    if (moved == NULL || moved->full) {
-        gfsi_master_moved_free(moved);
-        return;
+    char key[KEY_MAX] = "";
+    int rc = 0;
+
+    while (rc == 0 && (rc = next_page(m, id, key, NULL, err)) == 1) {
+        rc = gfsi_master_propose_setting(m, key, "", NULL, err);
     }
 
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-
-    TAILQ_INSERT_TAIL(&f->moved, moved, next);
-    f->n_moved++;
-    f->n_moved_objects += moved->n;
-    while (f->n_moved > TREES_MAX || f->n_moved_objects > OBJECTS_MAX) {
-        struct gfsi_master_moved *oldest = TAILQ_FIRST(&f->moved);
-
-        remove_from(f, oldest);
-        gfsi_master_moved_free(oldest);
-    }
-}
-
-struct gfsi_master_moved *gfsi_master_moved_take(struct gfsi_master_follow *f, uint32_t mount_id,
-                                                 const char *path)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    struct gfsi_master_moved *moved;
-
-    TAILQ_FOREACH_REVERSE(moved, &f->moved, gfsi_master_moved_list, next)
-    {
-        if (moved->mount_id == mount_id &&
-            (strcmp(moved->from, path) == 0 || strcmp(moved->to, path) == 0)) {
-            remove_from(f, moved);
-            break;
-        }
-    }
-
-    sort(moved);
-    return moved;
-}
-
-bool gfsi_master_moved_has(const struct gfsi_master_moved *moved, const char *path,
-                           const char *version)
-{
-    uint64_t object = object_of(path, version);
-
-    return moved->n_sorted > 0 &&
-           bsearch(&object, moved->objects, moved->n_sorted, sizeof(object), compare) != NULL;
-}
-
-bool gfsi_master_moved_goes_on(const struct gfsi_master_moved *moved)
-{
-    return moved != NULL && moved->n_sorted > 0;
-}
-
-void gfsi_master_moved_forget(struct gfsi_master_follow *f)
-{
-    while (!TAILQ_EMPTY(&f->moved)) {
-        struct gfsi_master_moved *moved = TAILQ_FIRST(&f->moved);
-
-        remove_from(f, moved);
-        gfsi_master_moved_free(moved);
-    }
+    return rc;
 }

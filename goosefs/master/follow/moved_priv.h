@@ -1,34 +1,43 @@
-/* Directories that move by copies. */
+/* Copy logs: which objects the masters may delete after they have copied a directory object by object. Others may write to
+ * the old place and to the new one meanwhile, and nothing in an object tells whose it is.
+ *
+ *   sources   path and version of each object that has a confirmed copy; stored before the move is recorded as done
+ *   targets   path and size of each copy; stored before it is made, for the case that the move is given up
+ *
+ * A log is a set of hashes in the journal's settings, so every leader has it. Functions block, and need no view open. */
 #ifndef GFSI_MOVED_PRIV_H
 #define GFSI_MOVED_PRIV_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-struct gfsi_master_follow;
-struct gfsi_master_moved;
+#include <gfs/base/buf.h>
+#include <gfs/base/err.h>
 
-/* For the copy of a directory; goes on with what is known of a former attempt. NULL: memory is out, and nothing can be
- * noted. */
-struct gfsi_master_moved *gfsi_master_moved_begin(struct gfsi_master_follow *f, uint32_t mount_id,
-                                                  const char *from, const char *to);
-/* The object at `path` has a copy, or is one. NULL is fine. */
-void gfsi_master_moved_note(struct gfsi_master_moved *moved, const char *path, const char *version);
-/* Kept until the old place is cleaned up, or this master no longer leads. NULL is fine. */
-void gfsi_master_moved_keep(struct gfsi_master_follow *f, struct gfsi_master_moved *moved);
+struct gfs_master;
 
-/* The latest copy from or to a directory. Give it back with gfsi_master_moved_keep, or free it. NULL: nothing is
- * known. */
-struct gfsi_master_moved *gfsi_master_moved_take(struct gfsi_master_follow *f, uint32_t mount_id,
-                                                 const char *path);
-/* Not what was noted since one of these two. */
-bool gfsi_master_moved_has(const struct gfsi_master_moved *moved, const char *path,
-                           const char *version);
-/* Whether the copy goes on with one of which something is known. */
-bool gfsi_master_moved_goes_on(const struct gfsi_master_moved *moved);
-void gfsi_master_moved_free(struct gfsi_master_moved *moved); /* NULL is fine */
+struct gfsi_master_moved {
+    uint64_t id;
+    struct gfs_buf loaded; /* of uint64_t, sorted */
+    struct gfs_buf added;  /* ... not stored yet */
+};
 
-/* In a new term, or at the end. */
-void gfsi_master_moved_forget(struct gfsi_master_follow *f);
+/* The id of the log of targets below a directory. That of sources is the mark of the step. */
+uint64_t gfsi_master_moved_targets(uint32_t mount_id, const char *path);
+
+/* A log that the journal lacks is empty. Finish *log also after a failure. */
+int gfsi_master_moved_load(struct gfs_master *m, uint64_t id, struct gfsi_master_moved *log,
+                           struct gfs_err *err);
+void gfsi_master_moved_fini(struct gfsi_master_moved *log);
+
+/* `path` is relative to the directory. Looks only at what was loaded. */
+bool gfsi_master_moved_has(const struct gfsi_master_moved *log, const char *path,
+                           const char *detail);
+/* A lack of memory shows when the log is stored. */
+void gfsi_master_moved_add(struct gfsi_master_moved *log, const char *path, const char *detail);
+int gfsi_master_moved_store(struct gfs_master *m, struct gfsi_master_moved *log,
+                            struct gfs_err *err);
+
+int gfsi_master_moved_erase(struct gfs_master *m, uint64_t id, struct gfs_err *err);
 
 #endif

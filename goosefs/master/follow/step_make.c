@@ -42,6 +42,15 @@ int gfsi_master_step_put(struct gfsi_master_job *job)
                : gfs_ufs_put(job->ufs, &target, &nothing, step->version, &step->err);
 }
 
+int gfsi_master_step_probe(struct gfsi_master_job *job, const char *path)
+{
+    const struct gfs_ufs_source nothing = {.read = read_nothing};
+    const struct gfs_ufs_target target = {.path = path};
+    const int rc = gfs_ufs_put(job->ufs, &target, &nothing, NULL, NULL);
+
+    return rc != 0 ? rc : gfs_ufs_delete(job->ufs, path, NULL, NULL);
+}
+
 /* Somebody else has a file where a directory is to be made. 0: it is gone. */
 static int make_way(struct gfsi_master_job *job)
 {

@@ -11,6 +11,7 @@ struct gfsi_master_job {
     char known[GFSI_VERSION_MAX + 1]; /* version of the inode; "": not known exactly */
     char link[GFSI_PATH_MAX];         /* where a symbolic link leads */
     unsigned done;                    /* objects, since it was last asked who leads */
+    bool uncopied;                    /* an object of the directory stays behind */
 };
 
 /* ABORTED: this master may not go on with the step. */
@@ -36,6 +37,9 @@ bool gfsi_master_conflict_keeps(struct gfsi_master_job *job, const char *found);
  * another error: as above. */
 int gfsi_master_conflict_directory(struct gfsi_master_job *job);
 
+/* An object of a directory that moves can't be copied, for the error `rc`, and stays. Tells the operator. */
+void gfsi_master_conflict_uncopied(struct gfsi_master_job *job, const char *path, int rc);
+
 /* Whether something is at the path that the step leads to: 1 or 0. */
 int gfsi_master_step_look(struct gfsi_master_job *job, struct gfs_ufs_stat *out);
 /* Of bytes that are not wanted under this name any more. */
@@ -44,6 +48,21 @@ void gfsi_master_step_abort_upload(struct gfsi_master_job *job, const char *path
 /* step_make.c: a file without bytes, or a link; and a directory. */
 int gfsi_master_step_put(struct gfsi_master_job *job);
 int gfsi_master_step_mkdir(struct gfsi_master_job *job);
+/* Makes an empty object and deletes it again. */
+int gfsi_master_step_probe(struct gfsi_master_job *job, const char *path);
+
+/* ---- step_copy.c ------------------------------------------------------------------------------ */
+
+/* Copies the object that `stat` describes. `version`: that of the copy, GFS_UFS_VERSION_MAX + 1 bytes. */
+int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
+                          const struct gfs_ufs_stat *stat, const struct gfs_ufs_target *to,
+                          char *version);
+/* Whether two objects of a bucket have the same ETag, and so the same bytes. A file system's versions prove nothing. */
+bool gfsi_master_same_etag(struct gfsi_master_job *job, const struct gfs_ufs_stat *a,
+                           const struct gfs_ufs_stat *b);
+/* Whether the objects at the step's two paths have the same bytes: 1 or 0. Reads both if their ETags differ. */
+int gfsi_master_same_bytes(struct gfsi_master_job *job, const struct gfs_ufs_stat *from,
+                           const struct gfs_ufs_stat *to);
 
 /* ---- copied.c --------------------------------------------------------------------------------- */
 

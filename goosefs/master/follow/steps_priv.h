@@ -25,7 +25,6 @@ struct gfsi_master_unneeded {
 };
 
 TAILQ_HEAD(gfsi_master_step_list, gfsi_master_step);
-TAILQ_HEAD(gfsi_master_moved_list, gfsi_master_moved);
 struct gfsi_master_late; /* late.c */
 
 #define GFSI_COPIES_MAX  1024 /* that run or rest */
@@ -88,10 +87,7 @@ struct gfsi_master_follow {
     char too_long[GFS_ERR_TEXT_MAX];     /* changes that their origin can't take */
     TAILQ_HEAD(, gfsi_master_late) late; /* the one that was noted first in front */
     size_t n_late;
-    uint64_t noted;                      /* late uploads, ever */
-    struct gfsi_master_moved_list moved; /* moved.c; the latest at the end */
-    size_t n_moved;
-    size_t n_moved_objects;
+    uint64_t noted;                   /* late uploads, ever */
     uint64_t beside;                  /* steps that the journal knows nothing of, so far */
     uint64_t access[GFSI_ACCESS_MAX]; /* a ring: inodes whose mode or owner the origin has not */
     size_t access_at;

@@ -1,4 +1,4 @@
-/* What workers are told with their heartbeats: files to upload, and written files that nobody needs. */
+/* What workers are told with their heartbeats: files to upload. */
 #include "follow/steps_priv.h"
 
 #include <inttypes.h>
@@ -10,14 +10,11 @@
 
 #include "follow/copies_priv.h"
 #include "follow/late_priv.h"
-#include "follow/writers_priv.h"
 #include "registry/placement_priv.h"
 #include "quorum/quorum_priv.h"
 
-#define UPLOADS_MAX 256                  /* that one worker has at a time */
-#define LARGE_MAX   128                  /* ... of large files */
-#define KEPT_MS     (INT64_C(60) * 1000) /* readers who have just looked a file up go on */
-#define SURE_MS     (INT64_C(10) * 1000)
+#define UPLOADS_MAX 256  /* that one worker has at a time */
+#define LARGE_MAX   128  /* ... of large files */
 #define WANTED_MS   1000 /* before the next try, when somebody waits */
 
 static int fill_task(struct gfs_arena *arena, const struct gfsi_master_step *step,
@@ -230,6 +227,9 @@ void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_
         step->rc = GFS_EABORTED;
     } else if (step->rc == GFS_ESTALE || step->rc == GFS_ECORRUPT) {
         note_loss(f, step);
+    } else if (step->rc == GFS_EABORTED && !is_outdated(view, &state, step)) {
+        step->rc =
+            GFS_EUNAVAIL; /* by the origin: it counts as a failure, and is retried after a pause */
     }
 
     step->state = GFSI_STEP_ENDED;
@@ -289,6 +289,32 @@ void gfsi_master_uploads_record(struct gfsi_master_follow *f)
     }
 }
 
+int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                                      char why[GFS_ERR_TEXT_MAX])
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    const struct gfsi_master_step_list *const lists[] = {&f->paused, &f->active};
+    const int64_t now_ms = gfsi_master_now_ms();
+    const struct gfsi_master_step *step;
+    struct gfsi_master_holders at;
+    int64_t longest = 0;
+
+    *why = '\0';
+    for (size_t i = 0; i < 2; i++) {
+        TAILQ_FOREACH(step, lists[i], in_list)
+        {
+            /* A paused step outlives the file that was removed meanwhile. */
+            if (*step->why != '\0' && now_ms - step->failing_ms > longest &&
+                gfsi_master_view_holders(view, step->work.inode_id, &at) == 0) {
+                longest = now_ms - step->failing_ms;
+                gfs_str_copy(why, GFS_ERR_TEXT_MAX, step->why);
+            }
+        }
+    }
+
+    return longest;
+}
+
 void gfsi_master_follow_trouble(struct gfsi_master_follow *f, uint64_t inode_id,
                                 char out[GFS_ERR_TEXT_MAX])
 {
@@ -321,143 +347,4 @@ int gfsi_master_follow_wanted(struct gfsi_master_follow *f, uint64_t inode_id)
 
     step->next_ms = step->next_ms < soon_ms ? step->next_ms : soon_ms;
     return gfsi_master_step_looks_next(step) ? 0 : step->rc;
-}
-
-/* ---- written files that nobody needs --------------------------------------------------------- */
-
-/* Whether the journal still needs what a worker has, or a client that copies a file, or has one open that was
- * removed. */
-static bool is_needed(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t worker,
-                      const Goosefs__V1__WrittenFile *file, int64_t now_ms)
-{
-    struct gfsi_master_holders at;
-    struct gfsi_master_writer writer;
-    int rc = gfsi_master_view_holders(view, file->inode_id, &at);
-
-    return (rc != 0 && rc != GFS_ENOENT) ||
-           (rc == 0 && at.writer == file->writer &&
-            !gfsi_master_copies_has_too_many(f, view, worker, file, &at)) ||
-           (gfsi_master_writers_get(f->m->writers, f->term, file->inode_id, &writer) &&
-            writer.at.writer == file->writer && now_ms - writer.heard_ms <= GFSI_WRITER_SILENT);
-}
-
-/* Whether the origin has what a worker has of a file, and readers of the file want just that. */
-static bool is_cache(struct gfsi_master_view *view, const Goosefs__V1__WrittenFile *file)
-{
-    struct gfsi_master_inode inode;
-
-    return file->version_id != 0 && gfsi_master_view_inode(view, file->inode_id, &inode) == 0 &&
-           inode.version_id == file->version_id && (inode.flags & GFSI_WRITTEN) == 0;
-}
-
-/* Since when a file is not needed; 0: since now. */
-static int64_t unneeded_since(struct gfsi_master_follow *f, uint64_t writer, int64_t now_ms)
-{
-    struct gfsi_master_unneeded *row = &f->unneeded[writer % GFSI_UNNEEDED_MAX];
-
-    if (row->writer != writer) {
-        /* Two files in one place take turns: a file stays a little longer then. */
-        if (row->writer != 0 && now_ms - row->seen_ms < KEPT_MS) {
-            return 0;
-        }
-
-        *row = (struct gfsi_master_unneeded){writer, now_ms, now_ms};
-    }
-
-    row->seen_ms = now_ms;
-    return row->since_ms;
-}
-
-static bool is_unneeded_for(struct gfsi_master_follow *f, uint64_t writer, int64_t now_ms,
-                            int64_t ms)
-{
-    int64_t since = unneeded_since(f, writer, now_ms);
-
-    return since != 0 && now_ms - since >= ms;
-}
-
-/* What a writer has sent and never told of counts in no quota, and would stay with the worker as long as the file. A writer
- * that has closed its file can't open it again, so this stays true. 1: *out is to be cut; 0: it is not. */
-static int find_cut(struct gfsi_master_view *view, const Goosefs__V1__WrittenFile *file,
-                    struct gfs_arena *arena, Goosefs__V1__WrittenFile **out)
-{
-    struct gfsi_master_holders at;
-    struct gfsi_master_inode inode;
-
-    if (gfsi_master_view_holders(view, file->inode_id, &at) != 0 || at.writer != file->writer ||
-        gfsi_master_view_inode(view, file->inode_id, &inode) != 0 ||
-        (inode.flags & GFSI_OPEN) != 0 || file->length <= inode.length) {
-        return 0;
-    }
-
-    *out = gfs_arena_alloc(arena, sizeof(**out));
-    if (*out == NULL) {
-        return GFS_ENOMEM;
-    }
-
-    **out = *file;
-    (*out)->length = inode.length;
-    return 1;
-}
-
-static int fill_cuts(struct gfsi_master_view *view, const Goosefs__V1__WorkerHeartbeatRequest *beat,
-                     struct gfs_arena *arena, Goosefs__V1__WorkerHeartbeatResponse *response)
-{
-    response->cuts = gfs_arena_alloc(arena, beat->n_written * sizeof(response->cuts[0]));
-    if (response->cuts == NULL) {
-        return GFS_ENOMEM;
-    }
-
-    for (size_t i = 0; i < beat->n_written; i++) {
-        int rc = find_cut(view, beat->written[i], arena, &response->cuts[response->n_cuts]);
-
-        if (rc < 0) {
-            return rc;
-        }
-
-        response->n_cuts += rc == 1 ? 1 : 0;
-    }
-
-    return 0;
-}
-
-int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             const Goosefs__V1__WorkerHeartbeatRequest *beat,
-                             struct gfs_arena *arena,
-                             Goosefs__V1__WorkerHeartbeatResponse *response)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    int64_t now_ms = gfsi_master_now_ms();
-    int64_t kept_ms = beat->short_of_room ? 0 : KEPT_MS;
-
-    for (size_t i = 0; f->term != 0 && i < beat->n_written; i++) {
-        gfsi_master_writers_has(f->m->writers, f->term, beat->worker->id, beat->written[i]);
-    }
-
-    /* A master that was replaced, or lags behind, must not judge. */
-    if (beat->n_written == 0 || f->term == 0 || now_ms - f->sure_ms > SURE_MS) {
-        return 0;
-    }
-
-    response->drop_written = gfs_arena_alloc(arena, beat->n_written * sizeof(uint64_t));
-    response->keep_written = gfs_arena_alloc(arena, beat->n_written * sizeof(uint64_t));
-    if (response->drop_written == NULL || response->keep_written == NULL) {
-        return GFS_ENOMEM;
-    }
-
-    for (size_t i = 0; i < beat->n_written; i++) {
-        const Goosefs__V1__WrittenFile *file = beat->written[i];
-
-        if (is_needed(f, view, beat->worker->id, file, now_ms)) {
-            continue;
-        }
-
-        if (is_cache(view, file)) {
-            response->keep_written[response->n_keep_written++] = file->writer;
-        } else if (is_unneeded_for(f, file->writer, now_ms, kept_ms)) {
-            response->drop_written[response->n_drop_written++] = file->writer;
-        }
-    }
-
-    return fill_cuts(view, beat, arena, response);
 }

@@ -11,9 +11,11 @@
 #include "follow/decommission_priv.h"
 #include "follow/follow_priv.h"
 #include "follow/writers_priv.h"
+#include "follow/orphans_priv.h"
 #include "registry/placement_priv.h"
 
 #define SETTLE_MS 6000 /* clients ask for the list of workers each 5 s */
+#define CHECK_MS  1000
 #define FILES_MAX 100000
 
 typedef Goosefs__V1__DecommissionRequest request;
@@ -229,6 +231,19 @@ static int count_mark(struct count *c, uint64_t id)
     return 0;
 }
 
+static void count_orphan(void *arg, const struct gfsi_master_orphan *orphan)
+{
+    struct count *c = arg;
+
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->rows[i].state.id == orphan->worker) {
+            c->rows[i].state.orphans++;
+            c->rows[i].state.files++;
+            c->rows[i].state.bytes += orphan->file->length;
+        }
+    }
+}
+
 /* "" when there is none, or no memory. */
 static char *path_of(struct count *c, struct gfs_arena *arena, uint64_t id)
 {
@@ -283,7 +298,12 @@ static int answer(struct gfsi_master_request *r, const request *q, struct gfs_er
         return rc;
     }
 
+    /* A new leader has to see the workers' files before it knows of orphans. */
+    const bool unchecked =
+        gfsi_master_orphans_each(r->m->orphans, term, count_orphan, &c).unchecked_workers > 0;
+
     for (size_t i = 0; i < c.n; i++) {
+        rows[i].state.settles_ms += unchecked && rows[i].state.settles_ms == 0 ? CHECK_MS : 0;
         rows[i].state.path = path_of(&c, &r->arena, rows[i].file);
         rows[i].state.open_path = path_of(&c, &r->arena, rows[i].open_file);
         states[i] = &rows[i].state;

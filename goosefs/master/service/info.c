@@ -5,6 +5,7 @@
 
 #include <gfs/base/str.h>
 
+#include "follow/timeline_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 
@@ -201,7 +202,8 @@ static int sign_read(struct gfsi_master_request *r, const struct gfsi_master_ino
 
 int gfsi_master_info_sign_written(struct gfsi_master_request *r,
                                   const struct gfsi_master_inode *inode, uint64_t writer,
-                                  uint64_t session, ProtobufCBinaryData *out, struct gfs_err *err)
+                                  uint64_t session, bool labelled, ProtobufCBinaryData *out,
+                                  struct gfs_err *err)
 {
     struct gfs_write_ticket ticket = {
         .inode_id = inode->id,
@@ -212,9 +214,19 @@ int gfsi_master_info_sign_written(struct gfsi_master_request *r,
         .mount_id = inode->mount_id,
     };
     uint8_t bytes[GFS_TICKET_MAX];
+    uint8_t encoded[GFS_LABEL_SIZE];
+    struct gfs_label label;
+    char path[GFSI_PATH_MAX];
     int n = r->signing.number != 0 ? 0 : find_key(r, err);
 
-    n = n != 0 ? n : gfsi_master_info_ufs_path(r, inode, &ticket.path);
+    if (labelled && gfsi_master_label_make(r->m, r->view, inode, writer, 0, &label, path) == 0) {
+        gfs_label_encode(&label, encoded);
+        ticket.label = encoded;
+        ticket.path = path;
+    } else {
+        n = n != 0 ? n : gfsi_master_info_ufs_path(r, inode, &ticket.path);
+    }
+
     n = n != 0 ? n : gfs_write_ticket_sign(&r->signing, &ticket, bytes, sizeof(bytes));
     if (n < 0) {
         return n;
@@ -240,7 +252,8 @@ int gfsi_master_info_sign(struct gfsi_master_request *r, const struct gfsi_maste
     if ((inode->flags & GFSI_WRITTEN) != 0) {
         n = gfsi_master_view_holders(r->view, inode->id, &at);
         return n != 0 ? n
-                      : gfsi_master_info_sign_written(r, inode, at.writer, 0, &info->ticket, err);
+                      : gfsi_master_info_sign_written(r, inode, at.writer, 0, false, &info->ticket,
+                                                      err);
     }
 
     if (*info->ufs_path == '\0') {

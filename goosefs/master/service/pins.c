@@ -73,6 +73,9 @@ static int answer(struct gfs_master *m, const struct pin *pin, bool settled, str
         rc = find(view, pin->q->pins[i], &arena, &response.versions[i]);
         if (rc == 0 && *response.versions[i] == '\0' && !settled) {
             rc = GFS_ENOENT;
+        } else if (rc == GFS_ENOENT && pin->q->lookup && raft_node_is_leader(m->node)) {
+            response.versions[i] = pin->q->pins[i]->version;
+            rc = 0;
         }
     }
 

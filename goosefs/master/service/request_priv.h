@@ -190,10 +190,11 @@ uint64_t gfsi_master_rights_of(const struct gfsi_master_inode *inode);
 int gfsi_master_info_sign(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                           Goosefs__V1__FileInfo *info, struct gfs_err *err);
 
-/* A ticket for the file that workers keep for a writer; session 0: to read it. */
+/* A ticket for the file that workers keep for a writer; session 0: to read it. `labelled`: only newer workers get it. */
 int gfsi_master_info_sign_written(struct gfsi_master_request *r,
                                   const struct gfsi_master_inode *inode, uint64_t writer,
-                                  uint64_t session, ProtobufCBinaryData *out, struct gfs_err *err);
+                                  uint64_t session, bool labelled, ProtobufCBinaryData *out,
+                                  struct gfs_err *err);
 
 /* The key that signs. UNAVAIL: there is none yet. */
 int gfsi_master_info_signing_key(struct gfsi_master_view *view, struct gfs_ticket_key *out);
@@ -249,6 +250,7 @@ int gfsi_master_run_load_metadata(struct gfsi_master_request *r, struct gfs_err 
 int gfsi_master_run_mount(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *err);
+int gfsi_master_run_orphans(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_decommission(struct gfsi_master_request *r, struct gfs_err *err);
 
 /* mount_amend.c: a MountRequest with `amend`, for this normalised path. */

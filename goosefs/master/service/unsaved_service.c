@@ -1,8 +1,11 @@
 /* GetUnsaved: how far the origins are behind, and which workers have what they lack. */
-#include "service/request_priv.h"
+#include "service/change_priv.h"
+
+#include <gfs/base/str.h>
 
 #include "follow/follow_priv.h"
 #include "follow/writers_priv.h"
+#include "follow/orphans_priv.h"
 #include "registry/placement_priv.h"
 
 #define CHANGES_MAX 100000
@@ -15,6 +18,7 @@ struct count {
     char error[GFS_ERR_TEXT_MAX];
     char kept_path[GFSI_PATH_MAX];
     char open_path[GFSI_PATH_MAX];
+    char orphan_path[GFSI_PATH_MAX];
     char open_by[GFS_ERR_TEXT_MAX];
 };
 
@@ -110,6 +114,42 @@ static int count_one(struct count *c, uint64_t id)
     return 0;
 }
 
+/* Orphans count as changes, so that whatever waits for the origin waits for them, too. Nobody copies an orphan to another
+ * worker: each holder counts as the only one. */
+static void count_orphan(void *arg, const struct gfsi_master_orphan *orphan)
+{
+    struct count *c = arg;
+    Goosefs__V1__UnsavedWorker *worker = find_worker(c, orphan->worker);
+
+    if (worker != NULL) {
+        worker->files++;
+        worker->alone++;
+    }
+
+    if (orphan->first) {
+        c->response.orphans++;
+        c->response.orphan_bytes += orphan->file->length;
+    }
+
+    if (orphan->file->path[0] == '/' &&
+        (c->orphan_path[0] == '\0' || strcmp(orphan->file->path, c->orphan_path) < 0)) {
+        gfs_str_copy(c->orphan_path, sizeof(c->orphan_path), orphan->file->path);
+    }
+}
+
+static void count_orphans(struct count *c)
+{
+    const struct gfsi_master_orphans_state state =
+        gfsi_master_orphans_each(c->r->m->orphans, gfsi_master_write_term(c->r), count_orphan, c);
+
+    c->response.changes += c->response.orphans;
+    c->response.bytes += c->response.orphan_bytes;
+    c->response.orphan_path = c->orphan_path;
+    c->response.finds_orphans = true;
+    c->response.checked_workers = state.checked_workers;
+    c->response.unchecked_workers = state.unchecked_workers;
+}
+
 static void answer(struct count *c)
 {
     char conflict[GFS_ERR_TEXT_MAX];
@@ -145,6 +185,7 @@ int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *e
         rc = count_one(&c, at.inode_id);
     }
     if (rc == 0) {
+        count_orphans(&c);
         answer(&c);
     }
 

@@ -185,6 +185,7 @@ static int run_free(struct gfsi_master_request *r, struct gfs_err *err)
 }
 
 GFSI_METHOD(free, run_free, GFSI_CHANGE)
+GFSI_METHOD(orphans, gfsi_master_run_orphans, GFSI_CHANGE)
 GFSI_METHOD(decommission, gfsi_master_run_decommission, GFSI_CHANGE)
 
 static int run_report_upload(struct gfsi_master_request *r, struct gfs_err *err)
@@ -248,6 +249,7 @@ int gfsi_master_worker_service_add(struct gfs_master *m, struct gfs_err *err)
         {"ListWorkers", on_list_workers},
         {"Free", on_free},
         {"Decommission", on_decommission},
+        {"Orphans", on_orphans},
         {"PinVersion", gfsi_master_on_pin_version},
         {"ReportUpload", on_report_upload},
         {"FindCached", on_find_cached},

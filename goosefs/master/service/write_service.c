@@ -15,6 +15,7 @@
 
 #include <gfs/sdk/model.h>
 
+#include "follow/orphans_priv.h"
 #include "registry/placement_priv.h"
 #include "follow/writers_priv.h"
 #include "service/lease_priv.h"
@@ -187,8 +188,10 @@ int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_mast
     }
 
     memcpy(out->workers, writer->at.workers, size);
-    return gfsi_master_info_sign_written(r, inode, writer->at.writer, writer->session, &out->ticket,
-                                         err);
+    return gfsi_master_info_sign_written(
+        r, inode, writer->at.writer, writer->session,
+        gfsi_master_orphans_all_label(r->m->orphans, writer->at.workers, writer->at.n),
+        &out->ticket, err);
 }
 
 int gfsi_master_write_hear(struct gfsi_master_request *r, struct gfsi_master_writer *writer,

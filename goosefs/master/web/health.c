@@ -216,6 +216,14 @@ static void jobs(struct health *h)
                  str(load, "error"));
         }
     }
+    if (num(unsaved, "orphans") > 0) {
+        find(h, ERROR,
+             "goosefs fsadmin orphans lists them, and with --restore puts them back under their "
+             "paths.",
+             "%.0f orphaned file(s): workers hold written files that are not in the masters' "
+             "journal.",
+             num(unsaved, "orphans"));
+    }
     if (str(unsaved, "error")[0] != '\0') {
         find(h, ERROR, "The workers keep what was written. It is tried again and again.",
              "An origin does not take what was written: %s", str(unsaved, "error"));

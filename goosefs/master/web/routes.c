@@ -16,6 +16,7 @@ static void on_metrics(const struct gfs_http_request *request, struct gfs_http_r
     gfsi_master_counters_refresh(m);
     response->content_type = "text/plain; version=0.0.4; charset=utf-8";
     gfs_metrics_print(m->metrics, &response->body);
+    gfsi_master_failing_print(m, &response->body);
 }
 
 /* GooseFS's names, which Fluid's dashboard asks for. The leader's alone: it adds up what all masters say. */

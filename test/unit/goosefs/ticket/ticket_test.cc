@@ -1,3 +1,4 @@
+#include <gfs/ticket/label.h>
 #include <gfs/ticket/ticket.h>
 
 #include <cstring>
@@ -98,7 +99,7 @@ TEST(Ticket, has_room_for_the_longest_texts_and_no_more)
     EXPECT_EQ(gfs_ticket_sign(&NOW, &FILE_A, out, 90), GFS_ERANGE);
 }
 
-const gfs_write_ticket WRITTEN = {1001, 77, 3, 1 << 20, 5, "dir/new.bin"};
+const gfs_write_ticket WRITTEN = {1001, 77, 3, 1 << 20, 5, "dir/new.bin", nullptr};
 
 std::vector<uint8_t> SignWrite(const gfs_ticket_key &key, const gfs_write_ticket &ticket)
 {
@@ -113,6 +114,27 @@ int Verify(const std::vector<uint8_t> &blob)
 {
     const gfs_ticket_key keys[] = {NOW, OLD};
     return gfs_ticket_verify(blob.data(), blob.size(), keys, 2);
+}
+
+TEST(WriteTicket, carries_a_label_under_its_signature)
+{
+    const gfs_label label = {1, 2, 3, 4, 5, 6, 7, -8, 9, 10, 11, 12, 13};
+    uint8_t encoded[GFS_LABEL_SIZE], again[GFS_LABEL_SIZE];
+    gfs_write_ticket ticket = WRITTEN;
+
+    gfs_label_encode(&label, encoded);
+    EXPECT_EQ(encoded[8], 2) << "the layout is on workers' disks";
+    EXPECT_EQ(encoded[80], 13);
+    ticket.label = encoded;
+    std::vector<uint8_t> blob = SignWrite(NOW, ticket);
+    ASSERT_EQ(Verify(blob), 0);
+    ASSERT_EQ(gfs_write_ticket_read(blob.data(), blob.size(), &ticket), 0);
+    const gfs_label got = gfs_label_decode(ticket.label, GFS_LABEL_SIZE);
+    gfs_label_encode(&got, again);
+    EXPECT_EQ(std::vector<uint8_t>(again, again + GFS_LABEL_SIZE),
+              std::vector<uint8_t>(encoded, encoded + GFS_LABEL_SIZE));
+    blob[static_cast<size_t>(ticket.label - blob.data())] ^= 1;
+    EXPECT_EQ(Verify(blob), GFS_EUNAUTH);
 }
 
 TEST(WriteTicket, says_what_was_signed)

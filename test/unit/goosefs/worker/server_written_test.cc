@@ -17,8 +17,8 @@ class ServerWritten : public Server
   protected:
     static gfs_write_ticket Ticket(uint64_t file, uint64_t session = 1)
     {
-        return {file + 1000, file,     session, session == 0 ? uint64_t{INT64_MAX} : 1 << 30,
-                1,           "dir/new"};
+        return {file + 1000, file,      session, session == 0 ? uint64_t{INT64_MAX} : 1 << 30,
+                1,           "dir/new", nullptr};
     }
 
     static std::string Body(const gfs_write_ticket &ticket, uint64_t offset,

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 extern "C" {
-#include "crc32c.h"
+#include <gfs/base/crc32c.h>
 #include "space.h"
 }
 
@@ -226,14 +226,13 @@ TEST(Crc32c, MatchesTheVectorsOfRfc3720)
     unsigned char ones[32];
 
     memset(ones, 0xFF, sizeof(ones));
-    EXPECT_EQ(0x8A9136AAu, gfsi_worker_crc32c(0, zeros, sizeof(zeros)));
-    EXPECT_EQ(0x62A8AB43u, gfsi_worker_crc32c(0, ones, sizeof(ones)));
-    EXPECT_EQ(0xE3069283u, gfsi_worker_crc32c(0, "123456789", 9));
-    EXPECT_EQ(0xE3069283u, gfsi_worker_crc32c_portable(0, "123456789", 9));
-    EXPECT_EQ(0xE3069283u, gfsi_worker_crc32c_join(gfsi_worker_crc32c(0, "1234", 4),
-                                                   gfsi_worker_crc32c(0, "56789", 5), 5));
-    EXPECT_EQ(0xE3069283u, gfsi_worker_crc32c_join(0, 0xE3069283u, 9));
-    EXPECT_EQ(0xE3069283u, gfsi_worker_crc32c(gfsi_worker_crc32c(0, "1234", 4), "56789", 5));
+    EXPECT_EQ(0x8A9136AAu, gfs_crc32c(0, zeros, sizeof(zeros)));
+    EXPECT_EQ(0x62A8AB43u, gfs_crc32c(0, ones, sizeof(ones)));
+    EXPECT_EQ(0xE3069283u, gfs_crc32c(0, "123456789", 9));
+    EXPECT_EQ(0xE3069283u, gfs_crc32c_portable(0, "123456789", 9));
+    EXPECT_EQ(0xE3069283u, gfs_crc32c_join(gfs_crc32c(0, "1234", 4), gfs_crc32c(0, "56789", 5), 5));
+    EXPECT_EQ(0xE3069283u, gfs_crc32c_join(0, 0xE3069283u, 9));
+    EXPECT_EQ(0xE3069283u, gfs_crc32c(gfs_crc32c(0, "1234", 4), "56789", 5));
 }
 
 } // namespace

@@ -148,6 +148,22 @@ class Master
         std::lock_guard<std::mutex> guard(mutex_);
         return copied_;
     }
+    // From now on it is a master of an older release whose group began later than all inodes.
+    void BeginAnew()
+    {
+        std::lock_guard<std::mutex> guard(mutex_);
+        epoch_ = uint64_t{1} << 40;
+    }
+    void Orphan(uint64_t writer)
+    {
+        std::lock_guard<std::mutex> guard(mutex_);
+        orphan_ = writer;
+    }
+    bool IsOrphan(uint64_t writer)
+    {
+        std::lock_guard<std::mutex> guard(mutex_);
+        return orphan_heard_ == writer;
+    }
     uint16_t port = 0;
     std::string endpoint; // of a bucket
 
@@ -207,6 +223,8 @@ class Master
         m->written_.clear();
         for (size_t i = 0; i < q->n_written; i++) {
             m->written_[q->written[i]->writer] = q->written[i]->length;
+            m->orphan_heard_ =
+                *q->written[i]->path != '\0' ? q->written[i]->writer : m->orphan_heard_;
         }
         for (size_t i = 0; i < q->n_cached; i++) {
             m->cached_[q->cached[i]->inode_id] = q->cached[i]->bytes;
@@ -241,7 +259,9 @@ class Master
         mount.properties = properties;
         response.n_ticket_keys = 1;
         response.ticket_keys = keys;
-        response.mounts_epoch = 1;
+        response.mounts_epoch = m->epoch_;
+        response.n_orphan_written = m->orphan_ != 0 ? 1 : 0;
+        response.orphan_written = &m->orphan_;
         response.next_mount_id = kMount + 1;
         response.mounts_changed = q->mounts_epoch == 0;
         response.n_mounts = response.mounts_changed ? 1 : 0;
@@ -249,7 +269,8 @@ class Master
         response.n_uploads = std::string(q->worker->host) == "w" ? list.size() : 0;
         response.uploads = list.data();
         Goosefs__V1__CopyTask copy = GOOSEFS__V1__COPY_TASK__INIT, *copies[] = {&copy};
-        const gfs_write_ticket read = {m->copy_.writer + 1000, m->copy_.writer, 0, 0, kMount, "x"};
+        const gfs_write_ticket read = {
+            m->copy_.writer + 1000, m->copy_.writer, 0, 0, kMount, "x", nullptr};
         uint8_t ticket[GFS_TICKET_MAX];
         char path[] = "x";
         copy.ticket.len =
@@ -281,7 +302,7 @@ class Master
     std::map<uint64_t, End> ends_;
     std::map<uint64_t, uint64_t> written_; // length by writer
     Goosefs__V1__WrittenFile cut_ = GOOSEFS__V1__WRITTEN_FILE__INIT;
-    uint64_t drop_ = 0;
+    uint64_t drop_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0;
     std::vector<uint64_t> keep_;
     int beats_ = 0;
     std::map<uint64_t, uint64_t> cached_; // bytes by inode
@@ -353,7 +374,8 @@ class Uploads : public testing::Test
                                   const std::string &data, uint32_t length = 0, uint64_t offset = 0)
     {
         const uint64_t session = type == GFS_DATA_READ ? 0 : 2;
-        const gfs_write_ticket ticket = {writer + 1000, writer, session, 1 << 30, kMount, "x"};
+        const gfs_write_ticket ticket = {writer + 1000, writer, session, 1 << 30,
+                                         kMount,        "x",    nullptr};
         const gfs_ticket_key key = DataClient::Key();
         uint8_t blob[GFS_TICKET_MAX];
         const int n = gfs_write_ticket_sign(&key, &ticket, blob, sizeof(blob));

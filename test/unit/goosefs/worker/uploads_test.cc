@@ -56,6 +56,27 @@ TEST_F(Uploads, TheMastersHearOfWrittenFilesUntilTheySayThatOneMayGo)
     EXPECT_TRUE(master_.Has(8));
 }
 
+TEST_F(Uploads, AnOlderMasterCanNotDropAFileOfAnEarlierGroup)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    master_.BeginAnew();
+    master_.Drop(7);
+    master_.Keep(99); // returns after two heartbeats
+    EXPECT_TRUE(master_.Has(7));
+}
+
+TEST_F(Uploads, AnOrphanIsNotCutAndAnOlderMasterCanNotDropIt)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    master_.Orphan(7);
+    ASSERT_TRUE(Eventually([&] { return master_.IsOrphan(7); }));
+    master_.Drop(7);
+    master_.Ask({1007, 7, 100, 2, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_EPRECONDITION);
+    master_.Keep(99); // returns after two heartbeats
+    EXPECT_EQ(master_.Length(7), 5u);
+}
+
 TEST_F(Uploads, WhatAClosedFileHasBeyondItsLengthGoes)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
@@ -154,6 +175,14 @@ TEST_F(Copies, WhatIsThereFromBeforeIsReplaced)
     master_.Copy(7, 3, Address());
     ASSERT_EQ(master_.WaitForCopy(), 0);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 3).body, "new");
+}
+
+TEST_F(Copies, WhatIsThereFromBeforeStaysIfTheSourceLacksTheFile)
+{
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "old").header.status, 0);
+    master_.Copy(7, 3, Address());
+    ASSERT_EQ(master_.WaitForCopy(), GFS_ESTALE);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 3).body, "old");
 }
 
 TEST_F(Copies, TheMastersHearWhenOneFails)

@@ -306,6 +306,24 @@ TEST_F(Worker, AFileOfAnOldRowIsServedBeforeTheMastersAnswer)
     EXPECT_EQ(GFS_ECHANGED, c.Call(GFS_DATA_READ, 1, t).header.status);
 }
 
+TEST_F(Worker, AFileOfAnOldRowIsNotServedInAnotherVersionThanTheOneOnRecord)
+{
+    FakeServer origin([&](const FakeRequest &) {
+        return FakeServer::Answer("200 OK", "ETag: \"new\"\r\n", std::string(1000, 'a'));
+    });
+    FakeMaster m;
+    DataClient::Target t = Target(0, 1000);
+
+    m.Mount(5, origin.Url());
+    t.file_length = 1000;
+    t.settled = true;
+    m.pinned[t.version_id] = "\"read by another worker\"";
+
+    DataClient c(gfs_worker_data_port(Start("w1", {m.Address()})));
+
+    EXPECT_EQ(GFS_ECHANGED, c.Call(GFS_DATA_READ, 1, t).header.status);
+}
+
 TEST_F(Worker, OneIdLeadsFromTheRequestToTheOrigin)
 {
     std::string seen;

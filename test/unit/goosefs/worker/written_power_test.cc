@@ -98,7 +98,7 @@ class WrittenPower : public Store
     template <typename F> int With(uint64_t id, uint64_t session, F call)
     {
         gfsi_worker_written_file *file = nullptr;
-        gfs_write_ticket ticket = {id, id, session, 1 << 30, 1, "f"};
+        gfs_write_ticket ticket = {id, id, session, 1 << 30, 1, "f", nullptr};
         int rc =
             gfsi_worker_written_get(gfsi_worker_store_written(store_), &ticket, true, &file, &err_);
 

@@ -24,7 +24,7 @@ class Written : public Store
 
     static gfs_write_ticket Ticket(uint64_t file, uint64_t session = 1, uint64_t max = 1 << 30)
     {
-        return {file + 1000, file, session, max, 1, "dir/new"};
+        return {file + 1000, file, session, max, 1, "dir/new", nullptr};
     }
 
     gfsi_worker_written *All()
@@ -309,6 +309,68 @@ TEST_F(Written, a_damaged_record_costs_its_file_only)
     EXPECT_EQ(GFS_ESTALE, Sync(Ticket(2)));
     EXPECT_TRUE(std::filesystem::exists(PathOf(2) + ".damaged"));
     EXPECT_EQ(0, Write(Ticket(2), 0, "copied from elsewhere"));
+}
+
+TEST_F(Written, a_second_damaged_file_of_a_name_does_not_replace_the_first)
+{
+    for (const char *text : {"first", "second"}) {
+        Open();
+        ASSERT_EQ(0, Write(Ticket(2), 0, text));
+        Close();
+        std::fstream(PathOf(2), std::ios::in | std::ios::out).seekp(8192 + 20).put('!');
+        Open();
+        Close();
+    }
+    EXPECT_EQ(16384u + 5, std::filesystem::file_size(PathOf(2) + ".damaged"));
+    EXPECT_EQ(16384u + 6, std::filesystem::file_size(PathOf(2) + ".2.damaged"));
+}
+
+TEST_F(Written, the_newest_label_and_its_path_survive_a_restart)
+{
+    gfs_label label = {};
+    uint8_t encoded[GFS_LABEL_SIZE];
+    gfs_write_ticket ticket = Ticket(1);
+    label.timeline = 7;
+    label.index = 10;
+    label.time_ms = 1;
+    gfs_label_encode(&label, encoded);
+    ticket.label = encoded;
+    ticket.path = "/tmp";
+
+    Open();
+    ASSERT_EQ(0, Write(ticket, 0, "text"));
+    label.index = 11;
+    label.mode = 0640;
+    gfsi_worker_written_label(All(), 1, &label, "/final");
+    ASSERT_EQ(0, End(ticket)); // with the older label
+    gfsi_worker_written_flag(All(), 1, GFS_LABEL_ORPHAN);
+    Restart();
+
+    gfsi_worker_written_entry entry = {};
+    char paths[GFS_TICKET_PATH_MAX];
+    uint64_t at = 0;
+    ASSERT_EQ(1u, gfsi_worker_written_list_paths(All(), &at, &entry, 1, paths, sizeof(paths)));
+    EXPECT_STREQ("/final", entry.path);
+    EXPECT_EQ(11u, entry.label.index);
+    EXPECT_EQ(0640u, entry.label.mode);
+    EXPECT_EQ(GFS_LABEL_ORPHAN, entry.label.flags);
+    EXPECT_EQ(4u, entry.crc_length);
+}
+
+TEST_F(Written, a_record_whose_label_is_torn_gives_way_to_the_one_before)
+{
+    const gfs_label label = {};
+    gfsi_worker_written_entry entry = {};
+
+    Open();
+    ASSERT_EQ(0, Write(Ticket(1), 0, "text"));
+    gfsi_worker_written_flag(All(), 1, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_label(All(), 1, &label, "/x"); // the third record, in the second place
+    Close();
+    std::fstream(PathOf(1), std::ios::in | std::ios::out).seekp(8192 + 120).put('!');
+    Open();
+    ASSERT_EQ(0, gfsi_worker_written_describe(All(), 1, &entry));
+    EXPECT_EQ(GFS_LABEL_ORPHAN, entry.label.flags);
 }
 
 TEST_F(Written, files_are_spread_by_free_space)

@@ -130,7 +130,7 @@ class WrittenUpload : public Store
 
     static gfs_write_ticket Ticket(uint64_t session)
     {
-        return {1001, 1, session, 1 << 30, 1, "f"};
+        return {1001, 1, session, 1 << 30, 1, "f", nullptr};
     }
 
     void Write(const std::string &data, uint64_t session = 1, bool end = true)

@@ -135,7 +135,8 @@ const char *gfs_client_master(const struct gfs_client *client, size_t i);
     X(list_workers, worker_master, ListWorkers, ANY)                                               \
     X(free_data, worker_master, Free, LEADER)                                                      \
     X(decommission, worker_master, Decommission, LEADER)                                           \
-    X(find_block, worker_master, FindBlock, READ)
+    X(find_block, worker_master, FindBlock, READ)                                                  \
+    X(orphans, worker_master, Orphans, LEADER)
 
 enum gfs_client_method {
 #define GFS_CLIENT_ENUM(fn, service, method, route) GFS_CLIENT_METHOD_##fn,

@@ -68,7 +68,10 @@ struct gfs_write_ticket {
      * bytes, and nobody may write it any more. */
     uint64_t length_max;
     uint32_t mount_id;
-    const char *path; /* at the origin, when the ticket was signed */
+    const char
+        *path; /* when the ticket was signed: at the origin; with a label, in the namespace */
+    /* GFS_LABEL_SIZE bytes (gfs/ticket/label.h), or NULL. Workers before 0.3.0 refuse a ticket that has one. */
+    const uint8_t *label;
 };
 
 /* As gfs_ticket_sign. */

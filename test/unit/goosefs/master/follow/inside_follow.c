@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "follow/moved_priv.h"
 #include "follow/steps_priv.h"
 
 size_t gfs_test_pauses(size_t n)
@@ -35,11 +34,4 @@ size_t gfs_test_pauses(size_t n)
     gfsi_master_pauses_forget(f);
     free(f);
     return known;
-}
-
-void gfs_test_forget_copies(struct gfs_master *m)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&m->follow->mutex);
-
-    gfsi_master_moved_forget(m->follow);
 }

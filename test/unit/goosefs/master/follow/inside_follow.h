@@ -11,10 +11,6 @@ extern "C" {
 /* Has `n` steps fail, and says for how many of them it is known when they are tried again. */
 size_t gfs_test_pauses(size_t n);
 
-/* The leader knows no longer what it has copied, as after an election. */
-struct gfs_master;
-void gfs_test_forget_copies(struct gfs_master *m);
-
 #ifdef __cplusplus
 }
 #endif

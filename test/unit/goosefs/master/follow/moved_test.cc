@@ -1,10 +1,9 @@
 // Directories that move at the origin while somebody else writes to it.
-#include <atomic>
+#include <functional>
 #include <set>
 #include <thread>
 
 #include "unit/goosefs/master/follow/follow_fixture.h"
-#include "unit/goosefs/master/follow/inside_follow.h"
 
 using namespace gfs_test;
 using namespace std::chrono_literals;
@@ -17,13 +16,14 @@ namespace
 class Moving : public Follow
 {
   protected:
+    std::function<void()> arrive = [this] { origin.Write("full/late", "late"); };
     // Once `there` exists. Where the content is in the end.
     std::string WriteWhenMoved(const std::string &to, const std::string &there)
     {
         std::thread other([&] {
             while (!fs::exists(origin.Sub(there))) {
             }
-            origin.Write("full/late", "late");
+            arrive();
         });
         EXPECT_EQ(edit.Rename(dir, "full", dir, to).code, 0);
         other.join();
@@ -62,22 +62,23 @@ TEST_F(Moving, what_others_write_at_the_old_place_of_a_copied_directory_stays)
     EXPECT_NE(WriteWhenMoved("taken", "taken/file"), "lost");
 }
 
-TEST_F(Moving, a_leader_that_does_not_know_the_copies_leaves_what_is_new)
+// A write id survives a move by another program, and another data set gives ids, too.
+TEST_F(Moving, what_others_move_to_the_old_place_stays_whatever_its_write_id_and_date)
 {
-    for (const char *name : {"full/file", "full/deep/er"}) {
-        fs::last_write_time(origin.Sub(name), fs::file_time_type::clock::now() - 1h);
-    }
     origin.Write("taken/other", "z");
-
-    std::atomic<bool> ends{false};
-    std::thread election([&] {
-        while (!ends) {
-            gfs_test_forget_copies(cluster.Master(1));
+    origin.Write("report", "late");
+    fs::last_write_time(origin.Sub("report"), fs::file_time_type::clock::now() - 1h);
+    const std::string by = "00000000000000aa-00000000000000bb/" + Version("report");
+    ASSERT_EQ(setxattr(origin.Sub("report").c_str(), "user.goosefs.write", by.data(), by.size(), 0),
+              0);
+    arrive = [&] {
+        std::error_code gone; // the directory, if the masters were faster
+        fs::rename(origin.Sub("report"), origin.Sub("full/late"), gone);
+        if (gone) {
+            origin.Write("full/late", "late");
         }
-    });
+    };
     EXPECT_NE(WriteWhenMoved("taken", "taken/file"), "lost");
-    ends = true;
-    election.join();
 }
 
 TEST_F(Moving, a_directory_moves_without_what_has_moved_out_of_it)

@@ -195,6 +195,28 @@ TEST_F(Copies, a_file_that_stays_with_the_workers_is_copied_when_one_is_lost)
     }));
 }
 
+TEST_F(Copies, a_spare_copy_stays_while_no_other_one_can_be_reached)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    ReportCopy(0);
+    ASSERT_TRUE(Eventually([&] { return On("/m/x") == std::vector<uint64_t>{stays, third}; }));
+    Jump(31000); // only the lost one is heard from now on
+    short_of_room = true;
+    int decisions = 0;
+    EXPECT_TRUE(Eventually([&] {
+        Jump(1000);
+        const Reply beat = Beat(lost);
+        const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
+        EXPECT_EQ(answer->n_drop_written, 0u);
+        return (decisions += answer->proves_drops) == 30;
+    }));
+    EXPECT_TRUE(Eventually([&] {
+        Beat(stays);
+        return Dropped(lost) == std::vector<uint64_t>{writer};
+    }));
+}
+
 TEST_F(Copies, one_that_fails_is_tried_again)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker());

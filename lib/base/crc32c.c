@@ -1,4 +1,4 @@
-#include "crc32c.h"
+#include <gfs/base/crc32c.h>
 
 #include <string.h>
 
@@ -8,7 +8,7 @@
 
 #define POLYNOMIAL UINT32_C(0x82F63B78) /* reflected */
 
-uint32_t gfsi_worker_crc32c_portable(uint32_t crc, const void *data, size_t len)
+uint32_t gfs_crc32c_portable(uint32_t crc, const void *data, size_t len)
 {
     const unsigned char *p = data;
 
@@ -37,7 +37,7 @@ static uint32_t multiply(uint32_t a, uint32_t b)
 }
 
 /* Each bit behind `a` multiplies its register by x. */
-uint32_t gfsi_worker_crc32c_join(uint32_t a, uint32_t b, uint64_t b_len)
+uint32_t gfs_crc32c_join(uint32_t a, uint32_t b, uint64_t b_len)
 {
     uint32_t power = UINT32_C(1) << 23; /* x to the 8th: one byte */
     uint32_t shift = UINT32_C(1) << 31; /* 1 */
@@ -69,17 +69,17 @@ __attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, con
     return ~(uint32_t)state;
 }
 
-uint32_t gfsi_worker_crc32c(uint32_t crc, const void *data, size_t len)
+uint32_t gfs_crc32c(uint32_t crc, const void *data, size_t len)
 {
     return __builtin_cpu_supports("sse4.2") ? crc32c_sse42(crc, data, len)
-                                            : gfsi_worker_crc32c_portable(crc, data, len);
+                                            : gfs_crc32c_portable(crc, data, len);
 }
 
 #else
 
-uint32_t gfsi_worker_crc32c(uint32_t crc, const void *data, size_t len)
+uint32_t gfs_crc32c(uint32_t crc, const void *data, size_t len)
 {
-    return gfsi_worker_crc32c_portable(crc, data, len);
+    return gfs_crc32c_portable(crc, data, len);
 }
 
 #endif

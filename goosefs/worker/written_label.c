@@ -1,0 +1,128 @@
+/* The label in a written file's record (gfs/ticket/label.h). It is written without a sync: a power failure may leave the
+ * label before, and the leader then sends the new one again. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/log.h>
+
+#include "written_priv.h"
+
+#define PAUSE_NS (20 * GFS_NS_PER_MS)
+
+void gfsi_worker_written_show(struct gfsi_worker_written_file *file)
+{
+    const struct gfsi_worker_written_record *r = &file->record;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->all->mutex);
+
+    file->shown = (struct gfsi_worker_written_entry){.session = r->session,
+                                                     .crc_length = r->crc_length,
+                                                     .crc = r->crc,
+                                                     .ended = r->ended,
+                                                     .label = r->label};
+}
+
+/* Under `io`. False: out of memory, and nothing has changed. */
+static bool set_label(struct gfsi_worker_written_file *file, const struct gfs_label *label,
+                      const char *path)
+{
+    if (strcmp(path, file->path) != 0) {
+        char *copy = strdup(path);
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->all->mutex);
+
+        if (copy == NULL) {
+            return false;
+        }
+        free(file->path);
+        file->record.path = file->path = copy;
+    }
+    file->record.label = *label;
+    return true;
+}
+
+static bool is_newer(const struct gfs_label *label, const struct gfs_label *than)
+{
+    return label->timeline == than->timeline && than->time_ms != 0 ? label->index > than->index
+                                                                   : label->time_ms > than->time_ms;
+}
+
+static void note_activity(struct gfsi_worker_written *written)
+{
+    void (*wake)(void *arg) = atomic_load(&written->wake);
+    int64_t now = gfs_clock_mono();
+
+    if (now - atomic_exchange(&written->active_ns, now) > PAUSE_NS && wake != NULL) {
+        wake(written->wake_arg);
+    }
+}
+
+bool gfsi_worker_written_take_label(struct gfsi_worker_written_file *file,
+                                    const struct gfs_write_ticket *ticket)
+{
+    const struct gfs_label before = file->record.label;
+    const struct gfs_label label =
+        gfs_label_decode(ticket->label, ticket->label != NULL ? GFS_LABEL_SIZE : 0);
+
+    note_activity(file->all);
+    return ticket->label != NULL && (before.flags & GFS_LABEL_ORPHAN) == 0 &&
+           is_newer(&label, &before) && set_label(file, &label, ticket->path) &&
+           !gfs_label_same(&label, &before);
+}
+
+int64_t gfsi_worker_written_active_ns(struct gfsi_worker_written *written)
+{
+    return atomic_load(&written->active_ns);
+}
+
+void gfsi_worker_written_on_active(struct gfsi_worker_written *written, void (*wake)(void *arg),
+                                   void *arg)
+{
+    written->wake_arg = arg;
+    atomic_store(&written->wake, wake);
+}
+
+/* Under `io`. */
+static void write_record(struct gfsi_worker_written_file *file)
+{
+    struct gfs_err err = GFS_ERR_INIT;
+    int rc = gfsi_worker_written_note(file, false, &err);
+
+    if (rc < 0) {
+        gfsi_worker_written_show(file); /* else the leader would send it again and again */
+        gfs_warn("worker", "the label of a written file is not stored", "file=%" PRIx64 " error=%s",
+                 file->id, GFS_Q(gfs_err_text(&err, rc)));
+    }
+}
+
+void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t file_id,
+                               const struct gfs_label *label, const char *path)
+{
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+
+    if (file != NULL && strlen(path) < GFS_TICKET_PATH_MAX) {
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+        if (set_label(file, label, path)) {
+            write_record(file);
+        }
+    }
+    gfsi_worker_written_unref(file);
+}
+
+void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag)
+{
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+
+    if (file != NULL) {
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+        uint32_t *flags = &file->record.label.flags;
+
+        if ((*flags & flag) == 0) {
+            *flags = (*flags & ~(uint32_t)(GFS_LABEL_RELEASED | GFS_LABEL_ORPHAN)) | flag;
+            write_record(file);
+        }
+    }
+    gfsi_worker_written_unref(file);
+}
