@@ -273,7 +273,7 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
     /* Nothing is written before it is bound. While the masters count on a worker whose pod is leaving, its files seem
      * to have company. */
     r->kept->saved = !r->plan->writable || r->ds.phase != GFS_DATASET_BOUND ||
-                     (seen->unsaved.known && seen->unsaved.alone == 0 &&
+                     (seen->unsaved.known && !seen->unsaved.checking && seen->unsaved.alone == 0 &&
                       r->live_workers <= seen->ready[GFS_ROLE_WORKER]);
     if (find_waiting(r, seen, &role)) {
         gfsi_kube_explain_waits(r, role, seen);

@@ -73,7 +73,7 @@ static int64_t await_rest(struct gfsi_kube_round *r)
     if (r->kept->writes && r->masters != NULL) {
         gfs_masters_unsaved(r->masters, &unsaved);
     }
-    if (!unsaved.known || unsaved.changes == 0) {
+    if (!unsaved.checking && (!unsaved.known || unsaved.changes == 0)) {
         return 0;
     }
 

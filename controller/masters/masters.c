@@ -96,7 +96,13 @@ void gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out)
         return;
     }
 
-    out->known = true;
+    /* "Nothing is missing" is not known while workers may still report orphans. */
+    out->checking = answer->unchecked_workers > 0;
+    out->known = answer->changes > 0 || !out->checking;
+    out->orphans = answer->orphans;
+    out->finds_orphans = answer->finds_orphans;
+    out->checked_workers = answer->checked_workers;
+    gfs_str_copy(out->orphan_path, sizeof(out->orphan_path), answer->orphan_path);
     out->changes = answer->changes;
     out->bytes = answer->bytes;
     gfs_status_origins(answer->error, out->error, sizeof(out->error));

@@ -7,6 +7,7 @@
 #include "reconcile/reconcile_priv.h"
 
 #define NO_LEADER "no leader master says what is not at the origin yet"
+#define RESTORE   "'goosefs fsadmin orphans --restore'"
 #define BEHIND    "are not at the origin yet"
 
 static void add_kind(uint64_t n, const char *path, const char *one, const char *many,
@@ -25,6 +26,8 @@ void gfs_unsaved_add_waiting(const struct gfs_unsaved *unsaved, char text[GFS_ER
 {
     size_t used;
 
+    add_kind(unsaved->orphans, unsaved->orphan_path, "is orphaned (" RESTORE ")",
+             "are orphaned (" RESTORE ")", text);
     add_kind(unsaved->open, unsaved->open_path, "is being written", "are being written", text);
     used = strlen(text);
     if (unsaved->open > 0 && unsaved->open_by[0] != '\0') {
@@ -94,6 +97,34 @@ static void tell_conflict(struct gfsi_plan_round *r)
         conflict);
 }
 
+static void tell_orphans(struct gfsi_plan_round *r)
+{
+    const struct gfs_condition *before =
+        gfs_conditions_get(&r->ds->conditions, GFS_CONDITION_ORPHANS);
+    const struct gfs_unsaved *unsaved = &r->seen->unsaved;
+    const bool told = before != NULL && before->status;
+    char message[GFS_ERR_TEXT_MAX];
+
+    if (unsaved->orphans == 0) {
+        if (before != NULL && !unsaved->checking) {
+            gfsi_plan_condition_set(&r->ds->conditions, GFS_CONDITION_ORPHANS, false, "NoOrphans",
+                                    "", r->seen->now_ms);
+        }
+        return;
+    }
+
+    snprintf(message, sizeof(message),
+             "workers hold %" PRIu64
+             " orphaned file(s) that the masters' journal has lost%s%s: " RESTORE " puts them back",
+             unsaved->orphans, unsaved->orphan_path[0] != '\0' ? ", such as " : "",
+             unsaved->orphan_path);
+    gfsi_plan_condition_set(&r->ds->conditions, GFS_CONDITION_ORPHANS, true, "JournalLost", message,
+                            r->seen->now_ms);
+    if (!told) {
+        gfsi_plan_event(r, GFS_KIND_DATASET, true, "OrphanedFiles", "%s", message);
+    }
+}
+
 void gfsi_plan_watch_unsaved(struct gfsi_plan_round *r)
 {
     const struct gfs_condition *before =
@@ -104,6 +135,7 @@ void gfsi_plan_watch_unsaved(struct gfsi_plan_round *r)
 
     if (unsaved->known) {
         tell_conflict(r);
+        tell_orphans(r);
     }
     if (!unsaved->known || (unsaved->error[0] == '\0' && before == NULL)) {
         return;

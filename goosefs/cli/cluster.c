@@ -121,10 +121,27 @@ static void look_at_page(struct gfsi_cli_cluster *c)
     }
 }
 
+/* A new leader needs a moment to search the workers for orphans. NULL: no answer. */
+static Goosefs__V1__GetUnsavedResponse *ask_unsaved(struct gfs_client *client)
+{
+    const Goosefs__V1__GetUnsavedRequest request = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
+    const int64_t until = gfs_clock_mono() + ELECT_NS;
+
+    for (;;) {
+        Goosefs__V1__GetUnsavedResponse *answer = NULL;
+
+        gfs_client_get_unsaved(client, &request, &answer, gfs_clock_mono() + LEADER_NS, NULL);
+        if (answer == NULL || answer->unchecked_workers == 0 || gfs_clock_mono() > until) {
+            return answer;
+        }
+        goosefs__v1__get_unsaved_response__free_unpacked(answer, NULL);
+        gfs_clock_sleep_until(gfs_clock_mono() + PAUSE_NS);
+    }
+}
+
 void gfsi_cli_cluster_look(struct gfs_command *cmd, struct gfsi_cli_cluster *out)
 {
     const Goosefs__V1__GetQuorumInfoRequest quorum = GOOSEFS__V1__GET_QUORUM_INFO_REQUEST__INIT;
-    const Goosefs__V1__GetUnsavedRequest unsaved = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
     const Goosefs__V1__ListWorkersRequest workers = GOOSEFS__V1__LIST_WORKERS_REQUEST__INIT;
     Goosefs__V1__GetLoadsRequest pinned = GOOSEFS__V1__GET_LOADS_REQUEST__INIT;
     struct gfs_client *client = gfsi_cli_client(cmd);
@@ -135,7 +152,7 @@ void gfsi_cli_cluster_look(struct gfs_command *cmd, struct gfsi_cli_cluster *out
         return;
     }
     gfs_client_get_quorum_info(client, &quorum, &out->quorum, gfs_clock_mono() + LEADER_NS, NULL);
-    gfs_client_get_unsaved(client, &unsaved, &out->unsaved, gfs_clock_mono() + LEADER_NS, NULL);
+    out->unsaved = ask_unsaved(client);
     pinned.id = (char *)(uintptr_t)GFS_LOAD_PINNED;
     gfs_client_get_loads(client, &pinned, &out->pinned, gfs_clock_mono() + LEADER_NS, NULL);
     gfs_client_list_workers(client, &workers, &out->workers, gfs_clock_mono() + LEADER_NS, NULL);

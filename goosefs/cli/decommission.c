@@ -176,7 +176,13 @@ static void print_result(FILE *out, const worker_info *w, const worker_state *s)
                 "to close them.\n",
                 s->open, s->open_path);
     }
-    if (s->files > 0) {
+    if (s->orphans > 0) {
+        fprintf(out,
+                "    It holds %" PRIu64
+                " orphaned files: restore or discard them with 'fsadmin orphans'.\n",
+                s->orphans);
+    }
+    if (s->files > s->orphans) {
         print_files(out, s);
     }
     if (s->settles_ms > 0) {
@@ -197,7 +203,7 @@ static int look(struct gfs_command *cmd, struct chosen *c, bool first, bool last
     }
     for (size_t i = 0; i < c->n; i++) {
         done = done && can_stop(answer->workers[i]);
-        last = last || !answer->workers[i]->decommissioned;
+        last = last || !answer->workers[i]->decommissioned || answer->workers[i]->orphans > 0;
     }
     for (size_t i = 0; i < c->n; i++) {
         if (done || last) {

@@ -53,6 +53,8 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
       "Let all machines take the time from a server (NTP).")                                       \
     X(UNSAVED, STORAGE, "origin-behind", "An origin lacks files",                                  \
       "Correct what it says; the masters try again by themselves.")                                \
+    X(ORPHANS, STORAGE, "orphaned-files", "Workers hold orphaned files",                           \
+      "List them with 'goosefs fsadmin orphans', and add --restore to put them back.")             \
     X(CERTIFICATE, CONFIGURATION, "certificate-ends", "A certificate ends soon",                   \
       "Look why nobody renews it.")                                                                \
     X(QUOTA, STORAGE, "quota-used", "The quota is used up",                                        \
@@ -359,6 +361,14 @@ static void check_unsaved(struct doctor *d, const struct gfsi_cli_cluster *c)
     if (c->unsaved != NULL && c->unsaved->error[0] != '\0') {
         found(d, UNSAVED, 0, "%" PRIu64 " changes have not reached their origin: %s",
               c->unsaved->changes, c->unsaved->error);
+    }
+    if (c->unsaved != NULL && c->unsaved->orphans > 0) {
+        char size[32];
+
+        found(d, ORPHANS, 0,
+              "workers hold %" PRIu64 " orphaned file(s) (%s) that the journal has lost%s%s",
+              c->unsaved->orphans, gfs_format_size(c->unsaved->orphan_bytes, size, sizeof(size)),
+              c->unsaved->orphan_path[0] != '\0' ? ", such as " : "", c->unsaved->orphan_path);
     }
 }
 

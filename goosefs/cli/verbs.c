@@ -239,6 +239,13 @@ static const struct gfs_cfg_option up_options[] = {
     STATE_DIR,
     END,
 };
+static const struct gfs_cfg_option orphans_options[] = {
+    SWITCH("restore", "copy them back to their paths; never replaces a file"),
+    VALUE("to", "DIR", "with --restore: below this directory of the namespace"),
+    SWITCH("discard", "delete those with the given ids, or `all`, for good"),
+    FORMAT,
+    END,
+};
 static const struct gfs_cfg_option ps_options[] = {STATE_DIR, FORMAT, END};
 static const struct gfs_cfg_option collect_options[] = {STATE_DIR, END};
 static const struct gfs_cfg_option logs_options[] = {
@@ -358,6 +365,9 @@ const struct gfs_cfg_verb gfsi_cli_verbs[] = {
      "the masters' Raft group", quorum_options, gfsi_cli_run_master_journal},
     {"fsadmin", "metrics", "[clear]", "the same as `report metrics`; counters are never cleared",
      format_options, gfsi_cli_run_metrics},
+    {"fsadmin", "orphans", "[ID...]",
+     "list, restore or discard written files that workers hold and the journal has lost",
+     orphans_options, gfsi_cli_run_orphans},
     {"fsadmin", "report", "[summary|capacity|ufs|metrics]", "state of the cluster", format_options,
      gfsi_cli_run_report},
     {"fsadmin", "ufs", "ORIGIN", "make the mounts of an origin read-only, or writable again",

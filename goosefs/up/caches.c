@@ -1,5 +1,6 @@
 /* The directories in which workers keep what they have: by their configurations, also those of the last time. */
 #include <errno.h>
+#include <fts.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -78,6 +79,42 @@ int gfsi_up_remove_caches(const char *dir, const struct gfsi_up_process *worker,
     rc = rc < 0 ? rc : each_cache(props, remove_cache, NULL, err);
     gfs_props_free(props);
     return rc;
+}
+
+/* 1: a file is below FOLDER/written. */
+static int has_written(void *arg, const char *path, const char *folder, struct gfs_err *err)
+{
+    char dir[GFSI_UP_PATH_MAX];
+    char *const roots[] = {dir, NULL};
+    const FTSENT *entry = NULL;
+
+    (void)arg;
+    (void)err;
+    gfsi_up_path(dir, "%.*s/%.*s/written", GFSI_UP_PATH_MAX / 2, path, NAME_MAX, folder);
+
+    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+
+    if (tree == NULL) {
+        return 1; /* nobody knows */
+    }
+    while ((entry = fts_read(tree)) != NULL && entry->fts_info != FTS_F &&
+           entry->fts_info != FTS_DNR) {
+    }
+
+    const bool found = entry != NULL;
+
+    fts_close(tree);
+    return found;
+}
+
+bool gfsi_up_has_written(const char *dir, const struct gfsi_up_process *worker)
+{
+    struct gfs_props *props = gfs_props_new();
+    const bool found =
+        load(dir, worker, props, NULL) == 0 && each_cache(props, has_written, NULL, NULL) == 1;
+
+    gfs_props_free(props);
+    return found;
 }
 
 /* ---- other paths than the last time ---- */

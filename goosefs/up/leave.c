@@ -117,9 +117,10 @@ static enum verdict ask(struct gfs_client *masters, struct gfsi_up_leaver *leave
     }
 
     /* While the masters take a worker for live that is stopped, its files seem to be safe. */
-    const enum verdict verdict = unsaved->changes == 0     ? FREE
-                                 : live == leaver->stopped ? UNKNOWN
-                                                           : judge(unsaved, leaver->id);
+    const enum verdict verdict = unsaved->unchecked_workers > 0 ? UNKNOWN
+                                 : unsaved->changes == 0        ? FREE
+                                 : live == leaver->stopped      ? UNKNOWN
+                                                                : judge(unsaved, leaver->id);
 
     goosefs__v1__get_unsaved_response__free_unpacked(unsaved, NULL);
     return verdict;

@@ -16,6 +16,7 @@
 
 #define SETUP_NS  (10 * GFS_NS_PER_MS) /* between rounds until the data set can be read */
 #define REST_NS   (2 * GFS_NS_PER_S)
+#define CHECK_NS  (5 * GFS_NS_PER_S)
 #define MOUNT_NS  (60 * GFS_NS_PER_S)
 #define PAUSE_MAX (5 * GFS_NS_PER_S)
 
@@ -49,6 +50,8 @@ struct round {
     struct gfs_effects effects;
     struct gfs_observation seen;
     struct gfs_masters_view masters;
+    int64_t bound_ns; /* when the data set was first bound; 0: not yet */
+    bool checked;     /* the search for orphans is not waited for any more */
 };
 
 /* Has the other thread compare everything with the origin, unless it does already or has. */
@@ -92,8 +95,22 @@ static bool carry_out(struct gfsi_up_talk *talk, struct round *r)
     return more;
 }
 
+/* Orphans are to be in the first message that says "readable". A worker that does not start delays it by CHECK_NS. */
+static bool is_checking(const struct gfsi_up_talk *talk, const struct round *r)
+{
+    const struct gfs_unsaved *unsaved = &r->seen.unsaved;
+
+    return talk->up->plan->writable && r->ds.phase == GFS_DATASET_BOUND && !r->checked &&
+           gfs_clock_mono() - r->bound_ns < CHECK_NS &&
+           (!unsaved->known || unsaved->checking ||
+            (unsaved->finds_orphans &&
+             unsaved->checked_workers < talk->up->plan->desired[GFS_ROLE_WORKER]));
+}
+
 static void publish(struct gfsi_up_talk *talk, const struct round *r)
 {
+    const struct gfs_condition *orphans =
+        gfs_conditions_get(&r->ds.conditions, GFS_CONDITION_ORPHANS);
     const struct gfs_condition *ready = gfs_conditions_get(&r->ds.conditions, "Ready");
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&talk->mutex);
     struct gfsi_up_view *view = &talk->view;
@@ -104,7 +121,13 @@ static void publish(struct gfsi_up_talk *talk, const struct round *r)
     view->cached = r->ds.cached;
     snprintf(view->leader, sizeof(view->leader), "%.63s", r->masters.leader);
     snprintf(view->message, sizeof(view->message), "%s",
-             ready != NULL && !ready->status ? ready->message : "");
+             ready != NULL && !ready->status      ? ready->message
+             : orphans != NULL && orphans->status ? orphans->message
+                                                  : "");
+    if (is_checking(talk, r)) {
+        view->phase = GFS_DATASET_NOT_BOUND;
+        snprintf(view->message, sizeof(view->message), "the masters check the workers' files");
+    }
     changed(talk);
 }
 
@@ -142,8 +165,13 @@ static void *follow_masters(void *arg)
         if (!clean && r->seen.has_leader) {
             clean = gfsi_up_unmount_former(talk->up, talk->clients[0], NULL) == 0;
         }
+        if (r->ds.phase == GFS_DATASET_BOUND) {
+            r->bound_ns = r->bound_ns != 0 ? r->bound_ns : gfs_clock_mono();
+            r->checked = !is_checking(talk, r);
+        }
         publish(talk, r);
-        pause = r->ds.phase == GFS_DATASET_BOUND && r->seen.has_leader ? REST_NS : SETUP_NS;
+        pause = r->ds.phase == GFS_DATASET_BOUND && r->checked && r->seen.has_leader ? REST_NS
+                                                                                     : SETUP_NS;
         pause = carry_out(talk, r) ? 0 : pause;
     }
 

@@ -28,6 +28,7 @@
 #define UNMOUNT (20 * GFS_NS_PER_S)
 
 #define SETTLE_TRIES 3
+#define SETTLE_CHECK (5 * GFS_NS_PER_S) /* for a new leader to search the workers for orphans */
 
 /* A file that is there as long as the origin may lack something, also while the data set is stopped. */
 static void note_of(const char *dir, char out[GFSI_UP_PATH_MAX])
@@ -41,6 +42,25 @@ int gfsi_up_note_unsaved(const char *dir, struct gfs_err *err)
 
     note_of(dir, path);
     return gfs_file_write_atomic(path, "", 0, 0600, err);
+}
+
+/* The masters know nothing of the orphans on a worker that they have not heard from. */
+static bool may_have_orphans(const char *dir, const struct gfsi_up_processes *list,
+                             const struct gfs_unsaved *now)
+{
+    size_t workers = 0;
+    bool written = false;
+
+    for (size_t i = 0; i < list->n; i++) { /* one may have two configurations */
+        workers += list->items[i].role == GFSI_UP_WORKER &&
+                   (i == 0 || strcmp(list->items[i].name, list->items[i - 1].name) != 0);
+    }
+    for (size_t i = 0; now->finds_orphans && now->checked_workers < workers && i < list->n; i++) {
+        written = written || (list->items[i].role == GFSI_UP_WORKER &&
+                              gfsi_up_has_written(dir, &list->items[i]));
+    }
+
+    return written;
 }
 
 /* False: no master runs. Their addresses are in the configuration of the client, which need not run. */
@@ -66,6 +86,10 @@ static bool ask(const char *dir, struct gfs_unsaved *out)
     if (masters != NULL) {
         gfs_masters_unsaved(masters, out);
     }
+    if (out->known && out->changes == 0 && may_have_orphans(dir, &list, out)) {
+        out->known = false;
+        out->checking = true;
+    }
 
     gfs_client_free(masters);
     return runs;
@@ -73,13 +97,19 @@ static bool ask(const char *dir, struct gfs_unsaved *out)
 
 void gfsi_up_settle(const char *dir)
 {
+    const int64_t deadline = gfs_clock_mono() + SETTLE_CHECK;
     struct gfs_unsaved now = {0};
     char path[GFSI_UP_PATH_MAX];
 
     note_of(dir, path);
-    for (int i = 0; i < SETTLE_TRIES && !now.known && access(path, F_OK) == 0; i++) {
+    for (int tries = 0; tries < SETTLE_TRIES && !now.known && access(path, F_OK) == 0;) {
         if (!ask(dir, &now)) {
             return;
+        }
+        if (!now.known && now.checking && gfs_clock_mono() < deadline) {
+            poll(NULL, 0, LOOK_MS);
+        } else {
+            tries++;
         }
     }
     if (now.known && now.changes == 0) {
@@ -151,15 +181,19 @@ static int look(struct wait *w, struct gfs_err *err)
 
     note_progress(w, &now, time);
     describe(&now, text);
-    if (now.kept > 0 || time - w->moved > STUCK || time - w->opened > OPEN) {
-        return refuse(w, now.known ? text : "no master says whether the origin has all changes",
-                      err);
+    if (!now.known) {
+        snprintf(text, sizeof(text), "%s",
+                 now.checking ? "a worker has not reported its written files"
+                              : "no master says whether the origin has all changes");
+    }
+    if (now.kept > 0 || now.orphans > 0 || time - w->moved > STUCK || time - w->opened > OPEN) {
+        return refuse(w, text, err);
     }
     if (w->mounted && time - w->began > BUSY && time - w->opened < BUSY && time == w->moved) {
         return 1;
     }
     if (time - w->said > SAY_NS) {
-        fprintf(w->out, "%s: waiting\n", now.known ? text : "no master answers");
+        fprintf(w->out, "%s: waiting\n", now.known || now.checking ? text : "no master answers");
         fflush(w->out);
         w->said = time;
     }

@@ -102,6 +102,8 @@ int gfsi_up_remove_tree(const char *path, struct gfs_err *err);
 /* Removes the cache directories that the configuration of a worker names. */
 int gfsi_up_remove_caches(const char *dir, const struct gfsi_up_process *worker,
                           struct gfs_err *err);
+/* Whether a worker's caches hold any written file. */
+bool gfsi_up_has_written(const char *dir, const struct gfsi_up_process *worker);
 /* GFS_EPRECONDITION: a worker is to have another directory, and the former one may have what the origin lacks. */
 int gfsi_up_check_caches(const char *dir, const struct gfs_plan *plan, struct gfs_err *err);
 

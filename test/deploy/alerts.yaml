@@ -67,6 +67,20 @@ tests:
           - {labels: '{alertname="GooseFSOriginBehind",namespace="team",dataset="hbase"}', value: 1}
           - {labels: '{alertname="GooseFSCertificateEnds",namespace="team",dataset="hbase"}', value: 1}
 
+  - name: written files
+    interval: 30s
+    input_series:
+      # Fails from second 1 on. The other one has failed for a moment only.
+      - {series: 'goosefs_master_writeback_failing_seconds{namespace="team",dataset="hbase",pod="m",error="403 AccessDenied"}', values: "_ 29+30x10"}
+      - {series: 'goosefs_master_writeback_failing_seconds{namespace="team",dataset="once",pod="m",error="503 SlowDown"}', values: "_ 2 stale"}
+      - {series: 'goosefs_master_orphaned_files{namespace="team",dataset="hbase",pod="m"}', values: "3x10"}
+    promql_expr_test:
+      - expr: 'count by (alertname, dataset, error) (ALERTS{alertstate="firing"})'
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="GooseFSWriteBackFailing",dataset="hbase",error="403 AccessDenied"}', value: 1}
+          - {labels: '{alertname="GooseFSOrphanedFiles",dataset="hbase"}', value: 1}
+
   - name: workers and clients
     interval: 1m
     input_series:

@@ -112,7 +112,9 @@ struct gfs_runtime_status {
 #define GFS_REASON_ALL_SAVED "AllSaved"
 /* Condition that keeps the last conflict at an origin, so that each is told once. */
 #define GFS_CONDITION_CONFLICT "OriginConflict"
-#define GFS_ANNOTATION_FORGET  "goosefs.data.fluid.io/discard-unsaved"
+/* True while workers hold written files that the masters' journal has lost. */
+#define GFS_CONDITION_ORPHANS "OrphanedFiles"
+#define GFS_ANNOTATION_FORGET "goosefs.data.fluid.io/discard-unsaved"
 
 /* What origins do not have yet of what clients have changed. */
 #define GFS_UNSAVED_MAX 100000 /* changes that masters count */
@@ -129,6 +131,12 @@ struct gfs_unsaved {
     uint64_t kept, open;
     char kept_path[200], open_path[200];
     char open_by[200]; /* who writes the latter */
+    /* Of the changes: written files on workers that the masters' journal has lost. One path; "": none is known. */
+    uint64_t orphans;
+    char orphan_path[200];
+    bool finds_orphans;       /* older masters don't */
+    uint32_t checked_workers; /* that the leader has searched for orphans */
+    bool checking;            /* it has not finished with a live one */
 };
 
 /* Adds to a text which files wait for somebody, and for what: "; 2 files, such as /x, are to stay ...". */

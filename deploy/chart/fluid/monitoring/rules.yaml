@@ -105,6 +105,24 @@ groups:
           description: The workers keep it, and the masters try again. Nothing is lost, but the workers' disks fill.
           runbook_url: docs/operations.md#an-origin-does-not-take-what-was-written
 
+      # The leader measures the duration itself, so the alert needs no `for`.
+      - alert: GooseFSWriteBackFailing
+        expr: max by (namespace, dataset, error) (goosefs_master_writeback_failing_seconds) >= 15
+        labels: {severity: warning}
+        annotations:
+          summary: Write-back of {{ $labels.namespace }}/{{ $labels.dataset }} keeps failing.
+          description: "The workers keep the files, and the masters retry. Last error: {{ $labels.error }}"
+          runbook_url: docs/operations.md#an-origin-does-not-take-what-was-written
+
+      - alert: GooseFSOrphanedFiles
+        expr: max by (namespace, dataset) (goosefs_master_orphaned_files) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Workers of {{ $labels.namespace }}/{{ $labels.dataset }} hold written files that the masters' journal has lost.
+          description: The workers have the only copies. `goosefs fsadmin orphans --restore` puts them back.
+          runbook_url: docs/operations.md#workers-hold-orphaned-files
+
       # Names only with csi.metricsNames; else the node alone.
       - alert: GooseFSMountBroken
         expr: >-

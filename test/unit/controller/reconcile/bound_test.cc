@@ -140,6 +140,31 @@ TEST_F(Bound, EachConflictAtAnOriginIsSaidOnce)
     EXPECT_NE(find(GFS_EFFECT_EVENT, "OriginConflict"), nullptr);
 }
 
+TEST_F(Bound, OrphansAreAConditionAndOneEventAndKeepADeletionWaiting)
+{
+    bind();
+    seen.unsaved = lacks(2, 10);
+    seen.unsaved.orphans = 2;
+    snprintf(seen.unsaved.orphan_path, sizeof(seen.unsaved.orphan_path), "/model.pt");
+    round();
+    const gfs_condition *orphans = gfs_conditions_get(&ds.conditions, GFS_CONDITION_ORPHANS);
+    ASSERT_NE(orphans, nullptr);
+    EXPECT_TRUE(orphans->status);
+    EXPECT_NE(strstr(orphans->message, "such as /model.pt"), nullptr) << orphans->message;
+    EXPECT_NE(find(GFS_EFFECT_EVENT, "OrphanedFiles"), nullptr);
+    round();
+    EXPECT_EQ(find(GFS_EFFECT_EVENT, "OrphanedFiles"), nullptr);
+
+    EXPECT_TRUE(gfs_reconcile_leaving(&ds, &seen.unsaved, seen.now_ms));
+    EXPECT_NE(
+        strstr(gfs_conditions_get(&ds.conditions, GFS_CONDITION_SAVED)->message, "are orphaned"),
+        nullptr);
+
+    seen.unsaved = lacks(0, 0);
+    round();
+    EXPECT_FALSE(gfs_conditions_get(&ds.conditions, GFS_CONDITION_ORPHANS)->status);
+}
+
 TEST_F(Bound, ADeletionWaitsUntilTheMastersSayThatTheOriginHasAll)
 {
     gfs_unsaved unsaved = {};
