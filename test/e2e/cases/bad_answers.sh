@@ -1,0 +1,7 @@
+# No bad answer of a store makes a directory rename or a replace lose bytes.
+# shellcheck shell=bash
+# shellcheck source=test/e2e/mock_bucket.sh
+. test/e2e/mock_bucket.sh
+
+start_on_mock --property goosefs.user.file.persistence.initial.wait.time=0
+expect "every byte after every answer" python3 -B test/e2e/bad_answers.py "$MOCK" "$MNT"

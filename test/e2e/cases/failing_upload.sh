@@ -1,0 +1,28 @@
+# An upload that keeps failing shows within a minute in the health, the doctor and the alert's metric, in the store's words.
+# shellcheck shell=bash
+# shellcheck source=test/e2e/mock_bucket.sh
+. test/e2e/mock_bucket.sh
+
+WORDS="The quota of team seven is used up"
+start_on_mock
+mock '{"faults": [{"operation": "PutObject", "times": -1, "applied": false, "status": 403,
+                   "body": "<Error><Code>QuotaExceeded</Code><Message>'"$WORDS"'</Message></Error>"}]}'
+page=$(goosefs ps | grep -o 'http://[^ ]*')
+failing_for() { # failing_for TEST SECONDS
+    curl -fs "${page}metrics" | grep ^goosefs_master_writeback_failing_seconds >"$STATE/metric.txt"
+    test "$(awk '{ print $NF }' "$STATE/metric.txt")" "$@"
+}
+expect "no failure at first" failing_for -eq 0
+
+echo checkpoint >"$MNT/model.pt"
+wait_for 30 "the threshold of the alert" failing_for -ge 15
+expect_text "$STATE/metric.txt" "$WORDS"
+curl -fs "${page}api/v1/master/info" | python3 -c \
+    'import json, sys; h = json.load(sys.stdin)["health"]; print(h["state"], h["text"])' >"$STATE/health.txt"
+expect "an error in the health" grep -q "^error .*$WORDS" "$STATE/health.txt"
+refuse goosefs fsadmin doctor
+expect_text "$STATE/output" "$WORDS"
+
+mock '{"faults": []}'
+expect "the upload" goosefs fs persist /
+expect "no failure any more" failing_for -eq 0

@@ -1,0 +1,33 @@
+# A directory moves in a bucket object by object. Nothing without a copy is deleted, and no object holds up the others.
+# shellcheck shell=bash
+# shellcheck source=test/e2e/mock_bucket.sh
+. test/e2e/mock_bucket.sh
+
+mock '{"objects": {"logs/a": {"body": "a"}, "logs/cold": {"body": "c", "headers": {"x-amz-storage-class": "GLACIER"}},
+                   "logs/secret": {"body": "s"}, "in/a": {"body": "a"}, "run/a": {"body": "a"}, "run/z": {"body": "z"}}}'
+start_on_mock
+
+# One object is archived, and one is refused for good.
+mock '{"faults": [{"operation": "CopyObject", "key": "old/secret", "times": -1, "applied": false, "status": 403,
+                   "body": "<Error><Code>AccessDenied</Code><Message>no access to the KMS key</Message></Error>"}]}'
+mv "$MNT/logs" "$MNT/old"
+echo new >"$MNT/old/new"
+wait_for 40 "the rest of the directory" has_objects "in/a logs/cold logs/secret old/a old/new run/a run/z"
+wait_for 20 "what stayed, at its old path" test -f "$MNT/logs/cold"
+
+# Another program moves an object that this data set has written into a directory that is being copied.
+mock '{"faults": [{"operation": "CopyObject", "objects": {"in/late": {"copy_of": "old/new"}, "old/new": null}}]}'
+mv "$MNT/in" "$MNT/out"
+wait_for 20 "the other program's object" has_objects "in/late logs/cold logs/secret old/a out/a run/a run/z"
+
+# A copy is given up halfway, and another leader has to delete it, but not what others have put beside it.
+mock '{"faults": [{"operation": "CopyObject", "key": "first/z", "times": -1, "applied": false, "status": 400,
+                   "body": "<Error><Code>Nonsense</Code></Error>"},
+                  {"operation": "DeleteObject", "times": -1, "applied": false, "status": 403}]}'
+mv "$MNT/run" "$MNT/first"
+wait_for 20 "half a copy" has_objects "first/a in/late logs/cold logs/secret old/a out/a run/a run/z"
+mv "$MNT/first" "$MNT/second"
+mock '{"objects": {"first/other": {"body": "o"}}}'
+kill -KILL "$(process_pid "$(goosefs fs leader)")"
+mock '{"faults": []}'
+wait_for 40 "the end of both moves" has_objects "first/other in/late logs/cold logs/secret old/a out/a second/a second/z"

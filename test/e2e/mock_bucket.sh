@@ -1,0 +1,25 @@
+# A writable data set at $MNT on the S3 mock of test/stores/mock.
+# shellcheck shell=bash
+
+MNT=$STATE/mnt
+export GOOSEFS_CONF_DIR=$STATE/node/mnt/goosefs/default/mnt/conf
+MOCK=http://127.0.0.1:$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+python3 -B test/stores/mock/server.py --port "${MOCK##*:}" 2>"$STATE/mock.txt" &
+MOCK_PID=$!
+stop_more() { kill "$MOCK_PID"; }
+wait_for 20 "the mock" curl -fso /dev/null "$MOCK/_mock"
+
+mock() { # mock JSON
+    expect "the mock to take $1" curl -fso /dev/null --data-binary "$1" "$MOCK/_mock"
+}
+
+start_on_mock() { # start_on_mock [OPTION...]
+    mkdir "$MNT"
+    expect "a writable data set" goosefs up --detach --writable --option "fs.s3a.endpoint=$MOCK" \
+        --option fs.s3a.access.key=testkey --option fs.s3a.secret.key=testsecret "$@" s3://data/ "$MNT"
+}
+
+has_objects() { # has_objects "KEY...": the bucket has just these, and directory markers
+    [ "$(curl -fs "$MOCK/_mock" | python3 -c \
+        'import json, sys; print(*sorted(k for k in json.load(sys.stdin)["objects"] if k[-1] != "/"))')" = "$1" ]
+}
