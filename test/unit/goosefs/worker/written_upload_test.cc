@@ -23,9 +23,10 @@ struct Bucket {
     std::string object;
     std::string made_by;
     std::string write_id;
-    bool open = false;   // an upload
-    int fail_part = 0;   // its connection breaks
-    bool forget = false; // the answer to a completion is lost
+    bool open = false;        // an upload
+    int fail_part = 0;        // its connection breaks
+    bool forget = false;      // the answer to a completion is lost
+    bool hides_parts = false; // their listing says that there is no upload
     int parts_received = 0;
 
     std::string Answer(const FakeRequest &r)
@@ -34,11 +35,11 @@ struct Bucket {
         bool upload = r.path.find("uploadId=") != std::string::npos;
 
         if (r.method == "HEAD") {
-            return object.empty()
-                       ? FakeServer::Answer("404 Not Found", "", "")
-                       : FakeServer::Answer(
-                             "200 OK",
-                             "ETag: \"v-2\"\r\nx-amz-meta-goosefs-write: " + made_by + "\r\n", "");
+            const std::string found = FakeServer::Answer(
+                "200 OK", "ETag: \"v-2\"\r\nx-amz-meta-goosefs-write: " + made_by + "\r\n", object);
+
+            return object.empty() ? FakeServer::Answer("404 Not Found", "", "")
+                                  : found.substr(0, found.size() - object.size());
         }
         if (r.method == "POST" && !upload) {
             size_t id = r.head.find("x-amz-meta-goosefs-write: ") + 26;
@@ -48,7 +49,7 @@ struct Bucket {
             open = true;
             return FakeServer::Answer("200 OK", "", "<R><UploadId>u</UploadId></R>");
         }
-        if (!open) {
+        if (!open || (r.method == "GET" && hides_parts)) {
             return FakeServer::Answer("404 Not Found", "",
                                       "<Error><Code>NoSuchUpload</Code></Error>");
         }
@@ -358,6 +359,20 @@ TEST_F(WrittenUpload, an_upload_that_was_completed_before_a_restart_is_found)
     ASSERT_EQ(0, Upload()) << err_.text;
     EXPECT_STREQ("\"v-2\"", version_);
     EXPECT_EQ(2, bucket_.parts_received);
+}
+
+TEST_F(WrittenUpload, an_upload_whose_parts_are_not_listed_is_begun_anew_and_not_completed)
+{
+    const std::string data = Random(6 * kMiB);
+
+    OpenBucket();
+    Write(data);
+    bucket_.fail_part = 2;
+    EXPECT_NE(0, Upload());
+    bucket_.fail_part = 0;
+    bucket_.hides_parts = true;
+    ASSERT_EQ(0, Upload()) << err_.text;
+    EXPECT_TRUE(bucket_.object == data);
 }
 
 TEST_F(WrittenUpload, another_writer_begins_the_upload_anew)
