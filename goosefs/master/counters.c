@@ -3,8 +3,6 @@
 
 #include <inttypes.h>
 
-#include <gfs/base/str.h>
-
 #include "follow/decommission_priv.h"
 #include "follow/follow_priv.h"
 #include "namespace/ns_priv.h"
@@ -93,27 +91,21 @@ void gfsi_master_counters_refresh(struct gfs_master *m)
     }
 }
 
-/* One series, whose label has the origin's error: an alert can quote it. */
+/* One series. Its label is the origin's status and error code, for an alert to quote. */
 void gfsi_master_failing_print(struct gfs_master *m, struct gfs_buf *out)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
-    char why[GFS_ERR_TEXT_MAX] = "";
+    char cause[GFSI_CAUSE_MAX] = "";
     const int64_t ms = gfsi_master_view_open(m->ns, &view, NULL) == 0
-                           ? gfsi_master_follow_failing_ms(m->follow, view, why)
+                           ? gfsi_master_follow_failing_ms(m->follow, view, cause)
                            : 0;
-    const bool utf8 = gfs_utf8_valid(why, strlen(why));
 
-    gfs_buf_puts(out, "# HELP goosefs_master_writeback_failing_seconds how long the oldest failing "
-                      "write-back has been failing\n"
-                      "# TYPE goosefs_master_writeback_failing_seconds gauge\n"
-                      "goosefs_master_writeback_failing_seconds{error=\"");
-    for (const char *p = why; *p != '\0'; p++) {
-        const unsigned char c = (unsigned char)*p;
-
-        gfs_buf_printf(out, "%s%c", c == '"' || c == '\\' ? "\\" : "",
-                       c < ' ' || (c > '~' && !utf8) ? ' ' : c);
-    }
-    gfs_buf_printf(out, "\"} %" PRId64 "\n", ms / 1000);
+    gfs_buf_printf(out,
+                   "# HELP goosefs_master_writeback_failing_seconds how long the oldest failing "
+                   "write-back has been failing\n"
+                   "# TYPE goosefs_master_writeback_failing_seconds gauge\n"
+                   "goosefs_master_writeback_failing_seconds{error=\"%s\"} %" PRId64 "\n",
+                   cause, ms / 1000);
 }
 
 void gfsi_master_cluster_print(struct gfs_master *m, struct gfs_buf *out)

@@ -70,7 +70,9 @@ def sweep(root, objects):
         seen[operation, key] += 1
     rename_all(f"{root}-all", objects, cases)
 
-    listings = [(op, n) for (op, key), count in seen.items() if not key for n in range(count)]
+    listings = [
+        (op, n) for (op, key), count in seen.items() if not key for n in range(count)
+    ]
     for i, (operation, skip) in enumerate(listings):
         fault = {"operation": operation, "skip": skip} | LISTING
         rename_all(f"{root}-{i}", objects, {"listing": [fault]})

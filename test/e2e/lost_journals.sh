@@ -7,6 +7,7 @@ export GOOSEFS_CONF_DIR=$NODE/goosefs/default/mnt/conf
 mkdir -p "$ORIGIN" "$MNT" "$STATE/want"
 
 # start [OPTION...]; what `up` says is in $STATE/up.txt. Files stay on the workers until `fs persist`.
+# shellcheck disable=SC2120 # most cases need no option
 start() {
     expect "a writable data set" goosefs up --detach --writable --workers 2 \
         --option goosefs.user.file.writetype.default=MUST_CACHE "$@" "file://$ORIGIN" "$MNT" >"$STATE/up.txt"

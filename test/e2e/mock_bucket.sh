@@ -13,6 +13,7 @@ mock() { # mock JSON
     expect "the mock to take $1" curl -fso /dev/null --data-binary "$1" "$MOCK/_mock"
 }
 
+# shellcheck disable=SC2120 # most cases need no option
 start_on_mock() { # start_on_mock [OPTION...]
     mkdir "$MNT"
     expect "a writable data set" goosefs up --detach --writable --option "fs.s3a.endpoint=$MOCK" \

@@ -28,6 +28,7 @@
 
 #define GFSI_STEPS_ACTIVE_MAX 512   /* begun and not done yet */
 #define GFSI_COPIED_MAX       65536 /* files of one copy whose versions are recorded */
+#define GFSI_CAUSE_MAX        64
 #define GFSI_OTHER_DIRS_MAX   64
 #define GFSI_STEPS_PAUSED_MAX 10000 /* that failed, and tell why */
 
@@ -64,9 +65,9 @@ int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_vi
                              struct gfs_arena *arena,
                              Goosefs__V1__WorkerHeartbeatResponse *response);
 
-/* For how long the change that has been failing longest does so, and its last error; 0: none fails. */
+/* For how long the change that has been failing longest does so, and the cause of its last failure; 0: none fails. */
 int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                                      char why[GFS_ERR_TEXT_MAX]);
+                                      char cause[GFSI_CAUSE_MAX]);
 /* Why the origin does not have an inode's change yet, if something failed; else "". */
 void gfsi_master_follow_trouble(struct gfsi_master_follow *f, uint64_t inode_id,
                                 char out[GFS_ERR_TEXT_MAX]);
@@ -150,6 +151,7 @@ struct gfsi_master_step {
     unsigned failures;
     bool told;                  /* of a failure, in the log */
     char why[GFS_ERR_TEXT_MAX]; /* the last one */
+    char cause[GFSI_CAUSE_MAX]; /* ... without paths and addresses: metrics are public */
     int64_t failing_ms;         /* when the first one was; monotonic */
     unsigned losses;            /* the last ones: workers that had the bytes, and have lost them */
     int64_t next_ms;

@@ -106,6 +106,7 @@ static void choose(struct gfsi_master_follow *f, const struct gfsi_master_mount 
     known = gfsi_master_steps_find(f, work->inode_id);
     if (known != NULL) {
         memcpy(step->why, known->why, sizeof(step->why));
+        memcpy(step->cause, known->cause, sizeof(step->cause));
         step->failing_ms = known->failing_ms;
         step->losses = known->work.writer == work->writer ? known->losses : 0;
         step->told = known->told && before.failures > 0;

@@ -1,6 +1,7 @@
 #include "follow/steps_priv.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -62,6 +63,23 @@ void gfsi_master_steps_pause(struct gfsi_master_follow *f, struct gfsi_master_st
     }
 }
 
+/* The status and error code that a driver quotes in its text, such as "403 AccessDenied"; else the class of the error. */
+static void find_cause(struct gfsi_master_step *step)
+{
+    static const char *const quotes[] = {"the store answers ", "the server answers "};
+    static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789 .";
+
+    snprintf(step->cause, sizeof(step->cause), "%s", gfs_err_string(step->rc));
+    for (size_t i = 0; i < sizeof(quotes) / sizeof(quotes[0]); i++) {
+        const char *at = strstr(step->err.text, quotes[i]);
+
+        if (at != NULL) {
+            at += strlen(quotes[i]);
+            snprintf(step->cause, sizeof(step->cause), "%.*s", (int)strspn(at, plain), at);
+        }
+    }
+}
+
 void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_step *step)
 {
     int64_t pause = step->failures < 16 ? (int64_t)PAUSE_MIN << step->failures : PAUSE_MAX;
@@ -90,6 +108,7 @@ void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_ste
                  GFS_Q(gfs_err_text(&step->err, step->rc)));
     }
 
+    find_cause(step);
     step->failing_ms = *step->why != '\0' ? step->failing_ms : gfsi_master_now_ms();
     gfs_str_copy(step->why, sizeof(step->why), gfs_err_text(&step->err, step->rc));
     gfsi_master_steps_pause(f, step);

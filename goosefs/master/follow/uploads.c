@@ -290,7 +290,7 @@ void gfsi_master_uploads_record(struct gfsi_master_follow *f)
 }
 
 int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                                      char why[GFS_ERR_TEXT_MAX])
+                                      char cause[GFSI_CAUSE_MAX])
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     const struct gfsi_master_step_list *const lists[] = {&f->paused, &f->active};
@@ -299,7 +299,7 @@ int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_
     struct gfsi_master_holders at;
     int64_t longest = 0;
 
-    *why = '\0';
+    *cause = '\0';
     for (size_t i = 0; i < 2; i++) {
         TAILQ_FOREACH(step, lists[i], in_list)
         {
@@ -307,7 +307,7 @@ int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_
             if (*step->why != '\0' && now_ms - step->failing_ms > longest &&
                 gfsi_master_view_holders(view, step->work.inode_id, &at) == 0) {
                 longest = now_ms - step->failing_ms;
-                gfs_str_copy(why, GFS_ERR_TEXT_MAX, step->why);
+                memcpy(cause, step->cause, GFSI_CAUSE_MAX);
             }
         }
     }

@@ -1,5 +1,5 @@
 # An upload that keeps failing shows within a minute in the health, the doctor and the alert's metric, in the store's words.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2119
 # shellcheck source=test/e2e/mock_bucket.sh
 . test/e2e/mock_bucket.sh
 
@@ -16,7 +16,7 @@ expect "no failure at first" failing_for -eq 0
 
 echo checkpoint >"$MNT/model.pt"
 wait_for 30 "the threshold of the alert" failing_for -ge 15
-expect_text "$STATE/metric.txt" "$WORDS"
+expect "the store's code, and no path" grep -Eq '\{error="(403 )?QuotaExceeded"\}' "$STATE/metric.txt"
 curl -fs "${page}api/v1/master/info" | python3 -c \
     'import json, sys; h = json.load(sys.stdin)["health"]; print(h["state"], h["text"])' >"$STATE/health.txt"
 expect "an error in the health" grep -q "^error .*$WORDS" "$STATE/health.txt"

@@ -1,5 +1,5 @@
 # A directory moves in a bucket object by object. Nothing without a copy is deleted, and no object holds up the others.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2119
 # shellcheck source=test/e2e/mock_bucket.sh
 . test/e2e/mock_bucket.sh
 

@@ -1,6 +1,6 @@
 # All journals are lost while workers hold the only copies of synced files. Nothing is deleted, everything says so, and
 # one command restores the files.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2119
 # shellcheck source=test/e2e/lost_journals.sh
 . test/e2e/lost_journals.sh
 

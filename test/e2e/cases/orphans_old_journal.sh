@@ -1,6 +1,6 @@
 # The masters go on with a journal that is older than written files: after `quorum found`, and after all their disks were
 # rolled back, which keeps their group.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2119
 # shellcheck source=test/e2e/lost_journals.sh
 . test/e2e/lost_journals.sh
 
