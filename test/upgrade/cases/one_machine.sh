@@ -30,7 +30,7 @@ spec:
 YAML
 
 up() {
-    goosefs up --detach -f "$STATE/objects.yaml" --mount "$TARGET"
+    timeout 180 goosefs up --detach -f "$STATE/objects.yaml" --mount "$TARGET"
 }
 
 # runs_today NAME: that process of the data set is one of today's programs.

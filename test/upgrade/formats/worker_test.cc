@@ -88,20 +88,27 @@ class WorkerFormats : public Store
         gfsi_worker_tickets_free(tickets);
     }
 
+    void ExpectKnownDirectory(const std::string &version) const
+    {
+        WriteTicketKeys();
+
+        const std::string format = ReadFile(folder_ + "FORMAT");
+        std::string sample =
+            format + ReadFile(folder_ + "ticket_keys") + ReadFile(folder_ + "boot_id");
+
+        for (const std::string &name : Names()) {
+            sample += name + "\n";
+        }
+        EXPECT_EQ(NumberAfter(format, "data "), version);
+        ExpectKnown("worker-directory", version, sample + Contents("extents/"));
+    }
+
     const std::string folder_ = dir_ + "/hdd/goosefsworker/";
 };
 
 TEST_F(WorkerFormats, Directory)
 {
-    WriteTicketKeys();
-
-    const std::string format = ReadFile(folder_ + "FORMAT");
-    std::string sample = format + ReadFile(folder_ + "ticket_keys") + ReadFile(folder_ + "boot_id");
-
-    for (const std::string &name : Names()) {
-        sample += name + "\n";
-    }
-    ExpectKnown("worker-directory", NumberAfter(format, "data "), sample + Contents("extents/"));
+    ExpectKnownDirectory("1");
 }
 
 TEST_F(WorkerFormats, IndexRecord)
@@ -144,6 +151,7 @@ TEST_F(WorkerFormats, WrittenFile)
     record.mount_id = 9;
     record.path = "path";
     record.upload = "upload";
+    record.label = {11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 0};
 
     const auto encode = [&] {
         uint8_t place[GFSI_WRITTEN_PLACE];
@@ -152,6 +160,11 @@ TEST_F(WorkerFormats, WrittenFile)
     };
     for (bool *flag : {&record.ended, &record.sealed, &record.failed}) {
         *flag = true;
+        encode();
+    }
+    for (const uint32_t flag : {GFS_LABEL_CURRENT, GFS_LABEL_CLOSED, GFS_LABEL_OWNED,
+                                GFS_LABEL_RELEASED, GFS_LABEL_ORPHAN}) {
+        record.label.flags = flag;
         encode();
     }
     record.version_id = 10;
