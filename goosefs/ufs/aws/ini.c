@@ -117,6 +117,17 @@ static const char *parse_setting(struct parser *p, const char *parent, char *tex
     return add(p, parent, trim(text), clean_value(separator + 1));
 }
 
+/* Text that was pasted from a web page has no-break spaces around its words. */
+static void replace_no_break_spaces(char *line)
+{
+    for (char *at = line; (at = strstr(at, "\xc2\xa0")) != NULL; at += 2) {
+        if (at == line || strchr(BLANKS "=:", at[-1]) != NULL ||
+            strchr(BLANKS "=:\xc2", at[2]) != NULL) {
+            memset(at, ' ', 2);
+        }
+    }
+}
+
 static const char *parse_line(struct parser *p, char *line)
 {
     size_t indent = strspn(line, BLANKS);
@@ -164,6 +175,7 @@ int gfsi_aws_ini_parse(const char *data, size_t len, const char *name, struct gf
         next = end + (end[0] == '\r' && end[1] == '\n' ? 2 : end[0] != '\0');
         *end = '\0';
         p.line++;
+        replace_no_break_spaces(line);
         wrong = parse_line(&p, line);
     }
     if (wrong != NULL) {

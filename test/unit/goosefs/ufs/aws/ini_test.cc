@@ -41,6 +41,7 @@ TEST(AwsIni, EverySpellingOfASettingHasTheSameValue)
              "# note\n\n; note\n [ default ] # note\n\tKEY\t=\ta/b+c= \t\n",
              "[default]\nkey = a/b+c= # note\n",
              "[default]\nkey = a/b+c=\t; note\n  # note\n",
+             "[default]\nkey\u00a0=\u00a0a/b+c=\u00a0\n",
              "[default]\nkey: a/b+c=\n",
              "[default]\nkey = \"a/b+c=\" # note\n",
              "[default]\nkey = 'a/b+c='\n",
