@@ -6,24 +6,17 @@
 
 HDFS_PIDS=()
 
-# Says why not and returns 1 where it can't be had.
+HDFS_VERSION=$(sed -n 's/.*<hadoop.version>\(.*\)<.*/\1/p' test/hdfs/pom.xml)
+
+# For script/setup. Needs Java and Maven.
+install_hdfs() {
+    install_once "hdfs-$HDFS_VERSION" mvn -q -B -f test/hdfs/pom.xml dependency:copy-dependencies \
+        -DincludeScope=runtime "-DoutputDirectory=$TOOLS/hdfs-$HDFS_VERSION"
+}
+
+# Sets HDFS_JARS, or fails when they are not installed.
 hdfs_programs() {
-    local version
-    version=$(sed -n 's/.*<hadoop.version>\(.*\)<.*/\1/p' test/hdfs/pom.xml)
-    HDFS_JARS=${XDG_CACHE_HOME:-$HOME/.cache}/goosefs/hdfs-$version
-    [ ! -d "$HDFS_JARS" ] || return 0
-    if ! command -v java >/dev/null || ! command -v mvn >/dev/null; then
-        echo "skipped: HDFS needs Java and Maven"
-        return 1
-    fi
-    say "fetching HDFS $version (once, to $HDFS_JARS)"
-    rm -rf "$HDFS_JARS.new"
-    if ! timeout 450 mvn -q -B -f test/hdfs/pom.xml dependency:copy-dependencies -DincludeScope=runtime \
-        -DoutputDirectory="$HDFS_JARS.new" >"$STATE/maven.log" 2>&1; then
-        echo "skipped: Maven can't fetch HDFS $version: $(grep -m 1 ERROR "$STATE/maven.log")"
-        return 1
-    fi
-    mv -T "$HDFS_JARS.new" "$HDFS_JARS"
+    HDFS_JARS=$(installed "hdfs-$HDFS_VERSION" origins) || exit 1
 }
 
 hdfs_property() {
@@ -44,6 +37,8 @@ hdfs_configure() {
         hdfs_property dfs.permissions.superusergroup root
         hdfs_property dfs.ls.limit 3 # batches, as of long directories
         hdfs_property dfs.replication 1
+        hdfs_property hadoop.proxyuser.root.hosts 127.0.0.1 # HttpFS acts for its users
+        hdfs_property hadoop.proxyuser.root.groups '*'
         hdfs_property dfs.datanode.hostname 127.0.0.1
         for name in address ipc.address http.address; do
             hdfs_property "dfs.datanode.$name" 127.0.0.1:0
