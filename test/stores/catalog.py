@@ -1,0 +1,102 @@
+"""The stores of the suite, and what each of them cannot do by itself.
+
+This is the only place where a case is left out. The manual's table of stores is written from it:
+
+    catalog.py --names | --table | --check FILE
+"""
+
+import sys
+from dataclasses import dataclass, field
+from pathlib import Path
+
+# What a case may need of a store.
+FEATURES = {
+    "attributes": "type, metadata",
+    "tags": "tags",
+    "prefix": "key limited to a prefix",
+    "versions": "versioning",
+    "sts": "AssumeRole",
+}
+
+
+@dataclass(frozen=True)
+class Store:
+    title: str
+    tested: str
+    scheme: str = "s3"
+    lacks: dict[str, str] = field(default_factory=dict)  # feature: why
+    conditions: str = (
+        "all"  # the uploads that it can make conditional: all, new files, none
+    )
+    rewrites: str = ""  # characters that the store itself does not keep in names
+
+
+NOT_IN_HDFS = dict.fromkeys(["attributes", "tags", "versions", "sts"], "none")
+
+STORES = {
+    "minio": Store("MinIO", "real, 2025-01-20"),
+    "ceph": Store("Ceph RGW", "real, 16.2.15", lacks={"sts": "not set up"}),
+    "seaweedfs": Store(
+        "SeaweedFS", "real, 4.18", lacks={"sts": "not set up"}, rewrites="\\"
+    ),
+    "versitygw": Store("versitygw", "real, 1.8.0", lacks={"sts": "none"}),
+    "rclone": Store(
+        "`rclone serve s3`",
+        "real, 1.73.3",
+        lacks=dict.fromkeys(["tags", "prefix", "versions", "sts"], "none"),
+        conditions="none",
+        rewrites="\u0301",  # it normalizes Unicode
+    ),
+    "moto": Store("moto", "real, 5.2.7", lacks={"prefix": "checks no keys"}),
+    "hdfs": Store(
+        "HDFS", "real, 3.5.0", "webhdfs", NOT_IN_HDFS, "new files", rewrites=":"
+    ),
+    "httpfs": Store(
+        "HttpFS", "real, 3.4.1", "webhdfs", NOT_IN_HDFS, "new files", rewrites=":"
+    ),
+    "mock-aws": Store("Amazon S3", "mock", lacks={"sts": "not mocked"}),
+    "mock-gcs": Store(
+        "Google Cloud Storage",
+        "mock",
+        lacks={"tags": "none", "sts": "none"},
+        conditions="none",
+    ),
+    "mock-r2": Store(
+        "Cloudflare R2",
+        "mock",
+        lacks=dict.fromkeys(["tags", "versions", "sts"], "none"),
+    ),
+    "mock-cos": Store(
+        "Tencent COS", "mock", "cosn", {"sts": "not supported"}, "new files"
+    ),
+    "mock-oss": Store(
+        "Alibaba OSS", "mock", "oss", {"sts": "not supported"}, "new files"
+    ),
+}
+
+
+def table() -> str:
+    rows = [["store", "tested", "conditional writes", *FEATURES.values()]]
+    for store in STORES.values():
+        cells = [store.lacks.get(feature, "passes") for feature in FEATURES]
+        rows.append([store.title, store.tested, store.conditions, *cells])
+    lines = ["| " + " | ".join(row) + " |" for row in rows]
+    lines.insert(1, "|---" * len(rows[0]) + "|")
+    return "\n".join(lines) + "\n"
+
+
+def main(arguments: list[str]) -> None:
+    match arguments:
+        case ["--names"]:
+            print(*STORES)
+        case ["--table"]:
+            print(table(), end="")
+        case ["--check", manual]:
+            if f"\n\n{table()}\n" not in Path(manual).read_text():
+                sys.exit(f"{manual} should have this table of stores:\n\n{table()}")
+        case _:
+            sys.exit(__doc__)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
