@@ -280,7 +280,7 @@ int gfsi_cli_run_metrics(struct gfs_command *cmd);        /* report.c */
 int gfsi_cli_run_decommission(struct gfs_command *cmd);   /* decommission.c */
 int gfsi_cli_run_enable_worker(struct gfs_command *cmd);
 int gfsi_cli_run_orphans(struct gfs_command *cmd); /* orphans.c */
-/* Headings of docs/operations.md that it names; NULL behind the last. */
+/* Headings of docs/troubleshooting.md that it names; NULL behind the last. */
 const char *gfsi_cli_doctor_heading(size_t i);
 int gfsi_cli_run_fuse_stat(struct gfs_command *cmd); /* fuse_stat.c */
 int gfsi_cli_run_up(struct gfs_command *cmd);        /* up.c */

@@ -1,4 +1,4 @@
-/* fsadmin doctor: the frequent problems of docs/operations.md. cluster.c asks, this file judges. Each problem is one line: what, since
+/* fsadmin doctor: the frequent problems of docs/troubleshooting.md. cluster.c asks, this file judges. Each problem is one line: what, since
  * when, what to do, and the heading of that page which tells more. */
 #include "cluster_priv.h"
 
@@ -24,40 +24,38 @@
 
 enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
 
-/* X(kind, area, name for scripts, heading in docs/operations.md, what to do) */
+/* X(kind, area, name for scripts, heading in docs/troubleshooting.md, what to do) */
 #define KINDS(X)                                                                                   \
-    X(NO_MASTER, BOTH, "no-master", "No master answers",                                           \
-      "Look whether they run, and whether DNS or the hosts file has their names.")                 \
-    X(NO_LEADER, BOTH, "no-leader", "No master leads",                                             \
-      "Start those that are away: a majority "                                                     \
-      "elects a leader.")                                                                          \
-    X(MASTER, STORAGE, "master-away", "A master is away or behind",                                \
-      "Start it, or look into its log.")                                                           \
-    X(DISK, STORAGE, "journal-disk-full", "A journal's disk is full",                              \
+    X(NO_MASTER, BOTH, "no-master", "No master is reachable",                                      \
+      "Check that the masters run and that their names resolve.")                                  \
+    X(NO_LEADER, BOTH, "no-leader", "No leader",                                                   \
+      "Start the missing masters: an election needs a quorum.")                                    \
+    X(MASTER, STORAGE, "master-away", "A master is unreachable or lagging",                        \
+      "Start it, or check its log.")                                                               \
+    X(DISK, STORAGE, "journal-disk-full", "The journal disk is full",                              \
       "Free space there, or enlarge the volume.")                                                  \
-    X(WORKER, STORAGE, "worker-away", "Workers are missing", "Start it, or look into its log.")    \
+    X(WORKER, STORAGE, "worker-away", "A worker is lost", "Start it, or check its log.")           \
     X(MOUNTS, BOTH, "nothing-mounted", "Nothing is mounted",                                       \
-      "Mount an origin, or look why that fails.")                                                  \
-    X(ORIGIN, STORAGE, "origin-away", "An origin does not answer",                                 \
-      "Look at the origin and at the way to it.")                                                  \
-    X(THROTTLED, STORAGE, "origin-throttles", "An origin is slow",                                 \
-      "Ask for a higher limit there, or load what is needed beforehand, with --rate.")             \
-    X(CREDENTIALS, BOTH, "credentials-refused", "An origin refuses the credentials",               \
-      "Correct them in the Secret, or give others to the mount.")                                  \
+      "Mount an origin, or check why mounting fails.")                                             \
+    X(ORIGIN, STORAGE, "origin-away", "An origin is unreachable",                                  \
+      "Check the origin and the network.")                                                         \
+    X(THROTTLED, STORAGE, "origin-throttles", "An origin is slow or throttled",                    \
+      "Raise the origin's request limit, or prefetch with 'fs load --rate'.")                      \
+    X(CREDENTIALS, BOTH, "credentials-refused", "An origin rejects the credentials",               \
+      "Correct the Secret or the mount's options.")                                                \
     X(CACHE, STORAGE, "cache-too-small", "The cache is too small",                                 \
       "Enlarge the caches, or add workers.")                                                       \
     X(PINS, STORAGE, "pins-not-cached", "Pinned files are not cached",                             \
-      "Correct what it says, or unpin something.")                                                 \
-    X(VERSIONS, CONFIGURATION, "versions-differ", "Versions differ", "Update the older one.")      \
-    X(CLOCKS, CONFIGURATION, "clocks-differ", "Clocks differ",                                     \
-      "Let all machines take the time from a server (NTP).")                                       \
-    X(UNSAVED, STORAGE, "origin-behind", "An origin lacks files",                                  \
-      "Correct what it says; the masters try again by themselves.")                                \
+      "Fix that error, or unpin something.")                                                       \
+    X(VERSIONS, CONFIGURATION, "versions-differ", "Versions differ", "Upgrade the older process.") \
+    X(CLOCKS, CONFIGURATION, "clocks-differ", "Clocks differ", "Run NTP on all nodes.")            \
+    X(UNSAVED, STORAGE, "origin-behind", "Write-back is failing",                                  \
+      "Fix that error; the masters retry automatically.")                                          \
     X(ORPHANS, STORAGE, "orphaned-files", "Workers hold orphaned files",                           \
       "List them with 'goosefs fsadmin orphans', and add --restore to put them back.")             \
-    X(CERTIFICATE, CONFIGURATION, "certificate-ends", "A certificate ends soon",                   \
-      "Look why nobody renews it.")                                                                \
-    X(QUOTA, STORAGE, "quota-used", "The quota is used up",                                        \
+    X(CERTIFICATE, CONFIGURATION, "certificate-ends", "A certificate expires soon",                \
+      "Check that the controller or 'goosefs up' runs.")                                           \
+    X(QUOTA, STORAGE, "quota-used", "The quota is exhausted",                                      \
       "Remove files, or raise goosefs.master.namespace.quota.")
 
 enum kind {
@@ -90,7 +88,7 @@ struct doctor {
 
 /* ---- what was found ------------------------------------------------------------------------- */
 
-/* "docs/operations.md#no-master-leads", as web pages name a heading. */
+/* "docs/troubleshooting.md#no-leader", as web pages name a heading. */
 static json_t *link_to(const char *heading)
 {
     char anchor[64];
@@ -102,7 +100,7 @@ static json_t *link_to(const char *heading)
         }
     }
     anchor[n] = '\0';
-    return json_sprintf("docs/operations.md#%s", anchor);
+    return json_sprintf("docs/troubleshooting.md#%s", anchor);
 }
 
 /* `since_ms`: 0 when nobody knows. */
@@ -134,7 +132,7 @@ static void found(struct doctor *d, enum kind kind, int64_t since_ms, const char
     if (since_ms != 0) {
         gfs_clock_format_age((gfs_clock_wall_ms() - since_ms) / 1000, age, sizeof(age));
     }
-    fprintf(d->cmd->out, "%s%s%s. %s (docs/operations.md, \"%s\")\n", what,
+    fprintf(d->cmd->out, "%s%s%s. %s (docs/troubleshooting.md, \"%s\")\n", what,
             since_ms != 0 ? ", since " : "", since_ms != 0 ? age : "", kinds[kind].advice,
             kinds[kind].heading);
 }
@@ -156,10 +154,11 @@ static void check_leader(struct doctor *d, const struct gfsi_cli_cluster *c)
     const size_t answers = count_answers(c);
 
     if (answers == 0) {
-        found(d, NO_MASTER, 0, "none of %zu masters answers. %s says: %s", c->n_masters,
+        found(d, NO_MASTER, 0, "none of %zu masters is reachable. %s: %s", c->n_masters,
               c->masters[0].address, c->masters[0].err.text);
     } else if (!c->led) {
-        found(d, NO_LEADER, 0, "no master leads: %zu of %zu answer", answers, c->n_masters);
+        found(d, NO_LEADER, 0, "no leader: %zu of %zu masters are reachable", answers,
+              c->n_masters);
     }
 }
 
@@ -194,14 +193,14 @@ static void check_masters(struct doctor *d, const struct gfsi_cli_cluster *c)
         const uint64_t lead = c->leader != NULL ? c->leader->info->commit_index : 0;
 
         if (m->info == NULL) {
-            found(d, MASTER, heard_ms(c, m->address), "master %s does not answer (%s)", m->address,
+            found(d, MASTER, heard_ms(c, m->address), "master %s is unreachable (%s)", m->address,
                   m->err.text);
         } else if (m->info->applied_index + BEHIND_MAX < lead) {
-            found(d, MASTER, 0, "master %s is %" PRIu64 " changes behind", m->address,
+            found(d, MASTER, 0, "master %s is %" PRIu64 " journal entries behind", m->address,
                   lead - m->info->applied_index);
         }
         if (m->info != NULL && m->info->disk_full) {
-            found(d, DISK, 0, "the disk of master %s is full", m->address);
+            found(d, DISK, 0, "the journal disk of master %s is full", m->address);
         }
     }
     for (size_t i = 0; c->quorum != NULL && i < c->quorum->n_servers; i++) {
@@ -209,7 +208,7 @@ static void check_masters(struct doctor *d, const struct gfsi_cli_cluster *c)
 
         if (s->address != NULL && !s->available && !is_configured(c, s->address->rpc_address)) {
             found(d, MASTER, heard_ms(c, s->address->rpc_address),
-                  "master %s does not answer the leader", s->address->raft_address);
+                  "master %s is unreachable from the leader", s->address->raft_address);
         }
     }
 }
@@ -227,17 +226,17 @@ static void check_workers(struct doctor *d, const struct gfsi_cli_cluster *c)
         live += w->live;
         staying += w->live && !w->decommissioned;
         if (!w->live && !w->leaving && !w->decommissioned) {
-            found(d, WORKER, c->workers_ms - w->heartbeat_age_ms, "worker %s is silent", w->host);
+            found(d, WORKER, c->workers_ms - w->heartbeat_age_ms, "worker %s is lost", w->host);
         }
         if (w->live && w->kept_s != 0) {
-            found(d, CACHE, 0, "worker %s evicts what was read %u min ago", w->host,
+            found(d, CACHE, 0, "worker %s evicts data that was read %u min ago", w->host,
                   (w->kept_s + 59) / 60);
         }
     }
     if (live == 0) {
-        found(d, WORKER, 0, "no worker is there: nothing can be read");
+        found(d, WORKER, 0, "no worker is live: reads fail");
     } else if (staying == 0) {
-        found(d, WORKER, 0, "all live workers are decommissioned: nothing can be written");
+        found(d, WORKER, 0, "all live workers are decommissioned: writes fail");
     }
 }
 
@@ -247,7 +246,7 @@ static void check_version(struct doctor *d, const char *who, const char *host, c
                           const char *leading)
 {
     if (version[0] != '\0' && strcmp(version, leading) != 0) {
-        found(d, VERSIONS, 0, "%s %s has version %s, and the leading master %s", who, host, version,
+        found(d, VERSIONS, 0, "%s %s has version %s, and the leader %s", who, host, version,
               leading);
     }
 }
@@ -255,9 +254,8 @@ static void check_version(struct doctor *d, const char *who, const char *host, c
 static void check_clock(struct doctor *d, const char *who, const char *host, int64_t ahead_ms)
 {
     if (ahead_ms > CLOCK_MS || ahead_ms < -CLOCK_MS) {
-        found(d, CLOCKS, 0, "the clock of %s%s is %" PRId64 " s %s that of the leading master", who,
-              host, (ahead_ms > 0 ? ahead_ms : -ahead_ms) / 1000,
-              ahead_ms > 0 ? "ahead of" : "behind");
+        found(d, CLOCKS, 0, "the clock of %s%s is %" PRId64 " s %s the leader's", who, host,
+              (ahead_ms > 0 ? ahead_ms : -ahead_ms) / 1000, ahead_ms > 0 ? "ahead of" : "behind");
     }
 }
 
@@ -318,7 +316,7 @@ static const Goosefs__V1__FailingMount *find_failing(const struct gfsi_cli_clust
 static void check_origins(struct doctor *d, const struct gfsi_cli_cluster *c)
 {
     if (c->mounts != NULL && c->mounts->n_mounts == 0) {
-        found(d, MOUNTS, 0, "nothing is mounted: there is nothing to read");
+        found(d, MOUNTS, 0, "no origin is mounted");
     }
     for (size_t i = 0; c->origins != NULL && i < c->mounts->n_mounts; i++) {
         const struct gfsi_cli_origin *origin = &c->origins[i];
@@ -348,10 +346,10 @@ static void check_throttling(struct doctor *d, const struct gfsi_cli_cluster *c)
         const double refused = 60 * json_number_value(json_object_get(origin, "refused"));
 
         if (path != NULL && json_is_true(json_object_get(origin, "throttles"))) {
-            found(
-                d, THROTTLED, 0,
-                "%s is slow: its origin has refused %.0f requests in the last minute (429 or 503)",
-                path, refused);
+            found(d, THROTTLED, 0,
+                  "%s is throttled: its origin rejected %.0f requests in the last minute (429 or "
+                  "503)",
+                  path, refused);
         }
     }
 }
@@ -359,8 +357,8 @@ static void check_throttling(struct doctor *d, const struct gfsi_cli_cluster *c)
 static void check_unsaved(struct doctor *d, const struct gfsi_cli_cluster *c)
 {
     if (c->unsaved != NULL && c->unsaved->error[0] != '\0') {
-        found(d, UNSAVED, 0, "%" PRIu64 " changes have not reached their origin: %s",
-              c->unsaved->changes, c->unsaved->error);
+        found(d, UNSAVED, 0, "%" PRIu64 " changes await write-back: %s", c->unsaved->changes,
+              c->unsaved->error);
     }
     if (c->unsaved != NULL && c->unsaved->orphans > 0) {
         char size[32];
@@ -378,7 +376,7 @@ static void check_pins(struct doctor *d, const struct gfsi_cli_cluster *c)
         c->pinned != NULL && c->pinned->n_loads > 0 ? c->pinned->loads[0] : NULL;
 
     if (load != NULL && load->state == GOOSEFS__V1__LOAD_STATE__LOAD_FAILED) {
-        found(d, PINS, 0, "not all that is pinned is cached: %s", load->error);
+        found(d, PINS, 0, "some pinned files are not cached: %s", load->error);
     }
 }
 
@@ -388,7 +386,7 @@ static void check_quota(struct doctor *d, const struct gfsi_cli_cluster *c)
     char quota[32];
 
     if (info != NULL && info->quota != 0 && info->quota_used >= info->quota) {
-        found(d, QUOTA, 0, "the quota of %s is used up: nothing more can be written",
+        found(d, QUOTA, 0, "the quota of %s is exhausted: writes fail",
               gfs_format_size(info->quota, quota, sizeof(quota)));
     }
 }
@@ -409,9 +407,9 @@ static void check_certificate(struct doctor *d, const char *dir, const char *nam
     const int64_t left_ms = ends_ms - gfs_clock_wall_ms();
 
     if (ends_ms != 0 && left_ms < 0) {
-        found(d, CERTIFICATE, ends_ms, "the certificate %s has ended", path);
+        found(d, CERTIFICATE, ends_ms, "the certificate %s has expired", path);
     } else if (ends_ms != 0 && left_ms < CERT_MS) {
-        found(d, CERTIFICATE, 0, "the certificate %s ends in %" PRId64 " hours", path,
+        found(d, CERTIFICATE, 0, "the certificate %s expires in %" PRId64 " hours", path,
               left_ms / 3600000);
     }
 }

@@ -114,9 +114,9 @@ tests:
           - exp_labels: {severity: critical, namespace: team, dataset: hbase, node: n1}
             exp_annotations:
               summary: team/hbase is not served on n1.
-              description: &why Its mount is broken or waits for a client, or fuse-keeper does not answer. Applications there stand still.
-              runbook_url: &link docs/operations.md#a-mount-is-broken
+              description: &why The mount is broken or has no client, or fuse-keeper is unreachable. Applications on that node block or get errors.
+              runbook_url: &link docs/troubleshooting.md#a-mount-is-broken
           - exp_labels: {severity: critical, node: n2}
-            exp_annotations: {summary: Data sets are not served on n2., description: *why, runbook_url: *link}
+            exp_annotations: {summary: Datasets are not served on n2., description: *why, runbook_url: *link}
           - exp_labels: {severity: critical, node: n3}
-            exp_annotations: {summary: Data sets are not served on n3., description: *why, runbook_url: *link}
+            exp_annotations: {summary: Datasets are not served on n3., description: *why, runbook_url: *link}

@@ -127,15 +127,15 @@ engine() {
     done
 }
 
-# Alerts and dashboard link to headings of docs/operations.md, as web servers of repositories make links of them.
+# Alerts and dashboard link to headings of docs/troubleshooting.md, as web servers of repositories make links of them.
 runbooks() {
     local link headings dir=deploy/chart/fluid/monitoring
-    headings=$(sed -n 's/^##* //p' docs/operations.md | tr 'A-Z ' 'a-z-' | tr -cd 'a-z0-9\n-')
-    for link in $(grep -rhoP 'docs/operations.md#\K[^"]+' $dir | sort -u); do
+    headings=$(sed -n 's/^##* //p' docs/troubleshooting.md | tr 'A-Z ' 'a-z-' | tr -cd 'a-z0-9\n-')
+    for link in $(grep -rhoP 'docs/troubleshooting.md#\K[^"]+' $dir | sort -u); do
         grep -qx -- "$link" <<<"$headings" ||
-            bad "an alert or the dashboard links to docs/operations.md#$link, which is no heading"
+            bad "an alert or the dashboard links to docs/troubleshooting.md#$link, which is no heading"
     done
-    [ "$(grep -c 'alert:' $dir/rules.yaml)" = "$(grep -c 'runbook_url: docs/operations.md#' $dir/rules.yaml)" ] ||
+    [ "$(grep -c 'alert:' $dir/rules.yaml)" = "$(grep -c 'runbook_url: docs/troubleshooting.md#' $dir/rules.yaml)" ] ||
         bad "an alert has no runbook_url"
 }
 

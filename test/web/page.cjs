@@ -16,9 +16,9 @@ const steps = {
   // Everything is well, and each part can be opened.
   async healthy(page) {
     await shown(page, "#health", /Healthy/);
-    await shown(page, "main", /Found in the cache/);
+    await shown(page, "main", /Cache hit ratio/);
     await page.locator(".chart canvas").first().waitFor({ timeout: WAIT });
-    const parts = { Workers: /works/, Clients: /default\/hbase/, Mounts: /127\.0\.0\.1/, Loads: /complete/, Events: /started/ };
+    const parts = { Workers: /live/, Clients: /default\/hbase/, Mounts: /127\.0\.0\.1/, Loads: /complete/, Events: /started/ };
     for (const [name, pattern] of Object.entries(parts)) {
       await page.getByRole("link", { name, exact: true }).click();
       await shown(page, "main", pattern);
@@ -37,8 +37,8 @@ const steps = {
   },
 
   async slow(page) {
-    await shown(page, "#health", /is slow: its origin http.* has refused/);
-    await shown(page, "main", /refuses requests/);
+    await shown(page, "#health", /is throttled: its origin http.* rejected/);
+    await shown(page, "main", /throttled/);
   },
 
   async lost(page) {

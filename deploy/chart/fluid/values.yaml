@@ -59,13 +59,13 @@ goosefsruntime:
   resources: {"limits": {"memory": "200Mi"}, "requests": {"cpu": "20m", "memory": "40Mi"}}
 
 # Prometheus and Grafana: what is read, alerts and a dashboard. Needs the Prometheus operator; without it take the files of
-# monitoring/ (docs/operations.md, "Watch it").
+# monitoring/ (docs/monitoring.md).
 monitoring:
   enabled: false
   # By which Prometheus finds its PodMonitors and rules; often {"release": "NAME"}, by the name of its own chart's release.
   labels: {}
-  # Where your people find docs/operations.md: a URL that alerts and dashboard link to.
-  runbook: docs/operations.md
+  # Where your people find docs/troubleshooting.md: a URL that alerts and dashboard link to.
+  runbook: docs/troubleshooting.md
 
 # Pods with the label fuse.serverful.fluid.io/inject=true are put near their data. Those with
 # serverless.fluid.io/inject=true get a client of their own, in a privileged container, while a node has no node plugin

@@ -62,25 +62,24 @@ static void masters(struct health *h)
     size_t i;
 
     if (str(h->all, "leader")[0] == '\0') {
-        find(h, ERROR, "More than half of the masters have to run and reach each other.",
-             "The masters have no leader: files that are open can be read, names can't be looked "
-             "up.");
+        find(h, ERROR, "A quorum of masters must run and reach each other.",
+             "The masters have no leader: open files stay readable, but lookups and changes wait.");
         return;
     }
     if (is(h->all, "diskFull")) {
-        find(h, ERROR, "Make room on the disk of the masters' journals.",
-             "The journal's disk is full on %s: nothing can be changed.", str(h->all, "leader"));
+        find(h, ERROR, "Free space on the journal disk, or enlarge the volume.",
+             "The journal disk is full on %s: changes are refused.", str(h->all, "leader"));
     }
     json_array_foreach(json_object_get(h->all, "masters"), i, master)
     {
         double silent_ms = num(master, "lastContactMs");
 
         if (is(h->all, "isLeader") && (silent_ms < 0 || silent_ms > GFSI_MASTER_SILENT_MS)) {
-            find(h, WARNING, "Look at its pod or process, and at its log.",
-                 "Master %s does not answer. The others go on without it.",
+            find(h, WARNING, "Check its pod or process, and its log.",
+                 "Master %s is unreachable. The others continue without it.",
                  str(master, "rpcAddress"));
         } else if (num(master, "entriesBehind") > BEHIND) {
-            find(h, WARNING, "Its disk or its network is slow, or it has just begun.",
+            find(h, WARNING, "Its disk or network is slow, or it has just started.",
                  "Master %s is %.0f journal entries behind.", str(master, "rpcAddress"),
                  num(master, "entriesBehind"));
         }
@@ -99,13 +98,13 @@ static void workers(struct health *h)
         staying += is(worker, "live") && !is(worker, "decommissioned");
         if (!is(worker, "live") && !is(worker, "decommissioned")) {
             find(h, WARNING,
-                 "Look at its pod or process. What only it had cached is read from the origin "
-                 "again.",
+                 "Check its pod or process. Data that only this worker cached is fetched from the "
+                 "origin again.",
                  "Worker %s is lost.", str(worker, "host"));
         }
     }
     if (live == 0) {
-        find(h, ERROR, "Start one: without a worker no file can be read.", "No worker lives.");
+        find(h, ERROR, "Start one: without a worker no file can be read.", "No worker is live.");
     } else if (staying == 0) {
         find(h, ERROR,
              "Start another one, or use goosefs fsadmin enableWorker: no file can be written.",
@@ -142,25 +141,21 @@ static void look_at_mount(struct health *h, const json_t *mount)
 
     if (is(origin, "silent")) {
         find(h, ERROR,
-             "What is known and cached is served, and may be out of date. Look at the origin and "
-             "the way to it.",
-             "The origin of %s does not answer (%s): %s", path, uri, str(origin, "error"));
+             "Cached data is still served, and may be stale. Check the origin and the network.",
+             "The origin of %s is unreachable (%s): %s", path, uri, str(origin, "error"));
     } else if (is(origin, "throttles")) {
         find(h, failing > 0 ? ERROR : WARNING,
-             "Reads of files that are not cached wait for it, and fail in the end. Ask for a "
-             "higher limit there, "
-             "or load what is needed before it is needed, and slowly (goosefs fs load --rate).",
-             "%s is slow: its origin %s gets more requests than it takes, and has refused %.0f in "
-             "the last minute.",
-             path, uri, ceil(refused));
+             "Cache misses wait, and eventually fail. Raise the origin's request limit, or "
+             "prefetch with goosefs fs load --rate.",
+             "%s is throttled: its origin %s rejected %.0f requests in the last minute.", path, uri,
+             ceil(refused));
     } else if (failing > 0) {
         find(h, ERROR,
-             "What is cached can be read. Look at the origin, its keys and the way to it.",
+             "Cached data is still served. Check the origin, its credentials and the network.",
              "%zu of the workers can't read from the origin of %s: %s", failing, path, why);
     } else if (ms >= SLOW_MS) {
         find(h, WARNING,
-             "Reads of files that are not cached wait for it. Load what is needed before it is "
-             "needed (goosefs fs load).",
+             "Cache misses wait for the origin. Prefetch the data with goosefs fs load.",
              "%s is slow: its origin %s needs %.1f s for each read.", path, uri, ms / 1000);
     }
 }
@@ -182,9 +177,9 @@ static void cache(struct health *h)
     double ratio = num(now, "hitRatio");
 
     if (num(now, "evictedBytes") > EVICTS_MUCH && ratio >= 0 && ratio < 0.8) {
-        find(h, WARNING, "Give the workers more room, or read less at the same time.",
-             "The cache is too small for what is read: %.0f %% of it come from the origins, and "
-             "what was cached has to go.",
+        find(h, WARNING, "Enlarge the cache, add workers, or shrink the working set.",
+             "The cache is too small: %.0f %% of the bytes read are misses, and workers are "
+             "evicting.",
              100 - ratio * 100);
     }
 }
@@ -205,13 +200,13 @@ static void jobs(struct health *h)
         }
         if (strcmp(str(load, "id"), GFS_LOAD_PINNED) == 0) {
             find(h, WARNING,
-                 "The masters try again each minute. goosefs fs load --progress pinned names what "
-                 "is missing.",
-                 "Not all that is pinned is cached: %s", str(load, "error"));
+                 "The masters retry every minute. goosefs fs load --progress pinned lists the "
+                 "missing files.",
+                 "Some pinned files are not cached: %s", str(load, "error"));
         } else if (num(h->all, "timeMs") - num(load, "endedMs") < LOADS_MS) {
             find(h, WARNING,
-                 "Start it again when the reason is gone. goosefs fs load --progress names what it "
-                 "lacks. This notice ends after an hour.",
+                 "Fix the cause and start the load again. goosefs fs load --progress lists the "
+                 "missing files. This notice expires after an hour.",
                  "The load of %s has failed: %s", path != NULL ? path : str(load, "id"),
                  str(load, "error"));
         }
@@ -225,8 +220,8 @@ static void jobs(struct health *h)
              num(unsaved, "orphans"));
     }
     if (str(unsaved, "error")[0] != '\0') {
-        find(h, ERROR, "The workers keep what was written. It is tried again and again.",
-             "An origin does not take what was written: %s", str(unsaved, "error"));
+        find(h, ERROR, "Workers keep the dirty data, and the masters retry.",
+             "Write-back is failing: %s", str(unsaved, "error"));
     }
 }
 
@@ -244,5 +239,5 @@ json_t *gfsi_master_health(const json_t *overview)
     json_decref(h.warnings);
     text = json_string_value(json_object_get(json_array_get(h.errors, 0), "text"));
     return json_pack("{s:s,s:s,s:o}", "state", levels[h.worst], "text",
-                     text != NULL ? text : "All is well.", "findings", h.errors);
+                     text != NULL ? text : "No problems found.", "findings", h.errors);
 }

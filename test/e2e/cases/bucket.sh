@@ -31,12 +31,12 @@ expect "no secret in a command line" bash -c "! ps -eo args= | grep '[g]oosefs-t
 finds() { ! goosefs fsadmin doctor >"$STATE/output" 2>&1 && grep -qF -- "$1" "$STATE/output"; }
 
 stop_store
-wait_for 60 "the doctor to miss the server" finds "An origin does not answer"
+wait_for 60 "the doctor to miss the server" finds "An origin is unreachable"
 
 # The server takes another key from now on. What is not cached is read with it, without a restart.
 STORE_KEY=another-key STORE_SECRET=another-secret
 start_store "$program" "$ORIGIN" "${STORE_URL##*:}"
-wait_for 60 "the doctor to name the key" finds "An origin refuses the credentials"
+wait_for 60 "the doctor to name the key" finds "An origin rejects the credentials"
 write_key
 expect "a file that was not read before" cmp "$ORIGIN/mirror/hbase/late" "$STATE/mnt/hbase/late"
 expect_text "$STATE/store.log" /mirror/hbase/late

@@ -52,7 +52,7 @@ expect "a file that the origin still lacks" [ ! -e "$ORIGIN/kept" ]
 wait_for 60 "a new worker in its place" is_replaced
 goosefs fsadmin doctor >"$STATE/output" 2>&1 || true
 expect_text "$STATE/output" "Workers: "
-expect "no worker that is missed" [ "$(grep -c 'is silent' "$STATE/output")" = 0 ]
+expect "no worker that is missed" [ "$(grep -c 'is lost' "$STATE/output")" = 0 ]
 
 # With all at the origin, the mount can become read-only, and writable again.
 expect "all at the origin" goosefs fs persist "$mount_point"

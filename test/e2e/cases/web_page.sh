@@ -40,7 +40,7 @@ sed -i -e 's|^http {|&\n    limit_req_zone $server_addr zone=few:1m rate=1r/s;|'
 kill -HUP "$WEB_PID"
 (cat "$TARGET"/hbase/cold-* >/dev/null 2>&1 || true) &
 READER=$!
-doctor_knows() { { goosefs fsadmin doctor || true; } | grep -F "/hbase is slow"; }
+doctor_knows() { { goosefs fsadmin doctor || true; } | grep -F "/hbase is throttled"; }
 wait_for 60 "the doctor to find the reason" doctor_knows
 expect "the reason why the mount is slow" page slow
 kill "$READER" 2>/dev/null || true

@@ -133,7 +133,7 @@ master_on() {
     k get pods -l role=goosefs-master --field-selector "spec.nodeName=$1" -o 'jsonpath={.items[0].metadata.name}'
 }
 
-# docs/operations.md says so to who has to do it.
+# docs/administration.md says so to who has to do it.
 forget_node() {
     local master
     master=$(master_on node3)

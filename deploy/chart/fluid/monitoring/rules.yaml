@@ -11,28 +11,28 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The masters of {{ $labels.namespace }}/{{ $labels.dataset }} have no leader.
-          description: Files that are open can be read. Names can't be looked up, and nothing can be changed.
-          runbook_url: docs/operations.md#no-leader
+          description: Open files stay readable, but lookups and changes wait.
+          runbook_url: docs/troubleshooting.md#no-leader
 
       - alert: GooseFSMasterMissing
         expr: max by (namespace, dataset) (goosefs_master_masters_silent) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} of the masters of {{ $labels.namespace }}/{{ $labels.dataset }} do not answer."
-          description: The others go on without them. When more than half are missing, nobody can look names up.
-          runbook_url: docs/operations.md#a-master-is-missing
+          summary: "{{ $value }} of the masters of {{ $labels.namespace }}/{{ $labels.dataset }} are unreachable."
+          description: The others continue. Without a quorum, lookups and changes stop.
+          runbook_url: docs/troubleshooting.md#a-master-is-unreachable-or-lagging
 
       - alert: GooseFSJournalDiskFull
         expr: max by (namespace, dataset, pod) (goosefs_master_disk_full) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The disk of the journal is full on {{ $labels.pod }} ({{ $labels.namespace }}/{{ $labels.dataset }}).
-          description: When this is so on more than half of the masters, nothing can be changed.
-          runbook_url: docs/operations.md#a-journals-disk-is-full
+          summary: The journal disk is full on {{ $labels.pod }} ({{ $labels.namespace }}/{{ $labels.dataset }}).
+          description: If a quorum's disks are full, changes are refused.
+          runbook_url: docs/troubleshooting.md#the-journal-disk-is-full
 
-      # Masters forget a worker after a quarter of an hour; its pod may still be there.
+      # Masters forget a worker after about 17 minutes; its pod may still be there.
       - alert: GooseFSWorkerLost
         expr: >-
           max by (namespace, dataset) (goosefs_master_workers_lost * on (namespace, dataset, pod) goosefs_master_is_leader) > 0
@@ -41,8 +41,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} workers of {{ $labels.namespace }}/{{ $labels.dataset }} are lost."
-          description: What only they had cached is read from the origin again. Written files that only they have can't be read.
-          runbook_url: docs/operations.md#a-worker-is-lost
+          description: Their cached data is fetched from the origin again. Dirty files that only they hold are unreadable.
+          runbook_url: docs/troubleshooting.md#a-worker-is-lost
 
       - alert: GooseFSOriginSilent
         expr: >-
@@ -50,18 +50,18 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} origins of {{ $labels.namespace }}/{{ $labels.dataset }} do not answer."
-          description: What is known and cached is served, and may be out of date. Reads of all else fail.
-          runbook_url: docs/operations.md#an-origin-is-silent
+          summary: "{{ $value }} origins of {{ $labels.namespace }}/{{ $labels.dataset }} are unreachable."
+          description: Cached data is still served, and may be stale. Cache misses fail.
+          runbook_url: docs/troubleshooting.md#an-origin-is-unreachable
 
       - alert: GooseFSOriginRefuses
         expr: sum by (namespace, dataset, mount) (rate(goosefs_worker_origin_refusals_total[10m])) * 60 >= 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The origin of mount {{ $labels.mount }} of {{ $labels.namespace }}/{{ $labels.dataset }} has too many requests.
-          description: It refuses {{ $value | printf "%.0f" }} a minute (429 or 503). Reads of what is not cached wait for it.
-          runbook_url: docs/operations.md#an-origin-is-slow
+          summary: The origin of mount {{ $labels.mount }} of {{ $labels.namespace }}/{{ $labels.dataset }} is throttling requests.
+          description: It rejects {{ $value | printf "%.0f" }} requests a minute (429 or 503). Cache misses wait.
+          runbook_url: docs/troubleshooting.md#an-origin-is-slow-or-throttled
 
       - alert: GooseFSOriginSlow
         expr: >-
@@ -71,8 +71,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The origin of mount {{ $labels.mount }} of {{ $labels.namespace }}/{{ $labels.dataset }} is slow.
-          description: It needs {{ $value | printf "%.1f" }} s for each read. 0.1 s are usual.
-          runbook_url: docs/operations.md#an-origin-is-slow
+          description: Its mean read latency is {{ $value | printf "%.1f" }} s. Cache misses wait.
+          runbook_url: docs/troubleshooting.md#an-origin-is-slow-or-throttled
 
       - alert: GooseFSReadsFail
         expr: sum by (namespace, dataset, node) (rate(goosefs_fuse_op_errors_total{op="read"}[5m])) > 0
@@ -80,8 +80,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Reads of {{ $labels.namespace }}/{{ $labels.dataset }} fail on {{ $labels.node }}.
-          description: Applications there get errors, again and again.
-          runbook_url: docs/operations.md#reads-fail
+          description: Applications on that node keep getting read errors.
+          runbook_url: docs/troubleshooting.md#reads-fail
 
       - alert: GooseFSCacheTooSmall
         expr: >-
@@ -92,18 +92,18 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The cache of {{ $labels.namespace }}/{{ $labels.dataset }} is too small for what is read.
-          description: Only {{ $value | humanizePercentage }} come from the cache, and what was cached has to go.
-          runbook_url: docs/operations.md#the-cache-is-too-small
+          summary: The cache of {{ $labels.namespace }}/{{ $labels.dataset }} is too small for the working set.
+          description: The cache hit ratio is {{ $value | humanizePercentage }}, and workers are evicting.
+          runbook_url: docs/troubleshooting.md#the-cache-is-too-small
 
       - alert: GooseFSOriginBehind
         expr: sum by (namespace, dataset) (increase(goosefs_master_origin_step_failures_total[30m])) > 2
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: An origin of {{ $labels.namespace }}/{{ $labels.dataset }} does not take what was written.
-          description: The workers keep it, and the masters try again. Nothing is lost, but the workers' disks fill.
-          runbook_url: docs/operations.md#an-origin-does-not-take-what-was-written
+          summary: Write-back of {{ $labels.namespace }}/{{ $labels.dataset }} has been failing for half an hour.
+          description: Workers keep the dirty data, and the masters retry. Nothing is lost, but the workers' disks fill.
+          runbook_url: docs/troubleshooting.md#write-back-is-failing
 
       # The leader measures the duration itself, so the alert needs no `for`.
       - alert: GooseFSWriteBackFailing
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: Write-back of {{ $labels.namespace }}/{{ $labels.dataset }} keeps failing.
           description: "The workers keep the files, and the masters retry. Last error: {{ $labels.error }}"
-          runbook_url: docs/operations.md#an-origin-does-not-take-what-was-written
+          runbook_url: docs/troubleshooting.md#write-back-is-failing
 
       - alert: GooseFSOrphanedFiles
         expr: max by (namespace, dataset) (goosefs_master_orphaned_files) > 0
@@ -121,7 +121,7 @@ groups:
         annotations:
           summary: Workers of {{ $labels.namespace }}/{{ $labels.dataset }} hold written files that the masters' journal has lost.
           description: The workers have the only copies. `goosefs fsadmin orphans --restore` puts them back.
-          runbook_url: docs/operations.md#workers-hold-orphaned-files
+          runbook_url: docs/troubleshooting.md#workers-hold-orphaned-files
 
       # Names only with csi.metricsNames; else the node alone.
       - alert: GooseFSMountBroken
@@ -133,16 +133,16 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            {{ if $labels.dataset }}{{ $labels.namespace }}/{{ $labels.dataset }} is{{ else }}Data sets are{{ end }}
+            {{ if $labels.dataset }}{{ $labels.namespace }}/{{ $labels.dataset }} is{{ else }}Datasets are{{ end }}
             not served on {{ $labels.node }}.
-          description: Its mount is broken or waits for a client, or fuse-keeper does not answer. Applications there stand still.
-          runbook_url: docs/operations.md#a-mount-is-broken
+          description: The mount is broken or has no client, or fuse-keeper is unreachable. Applications on that node block or get errors.
+          runbook_url: docs/troubleshooting.md#a-mount-is-broken
 
       - alert: GooseFSCertificateEnds
         expr: min by (namespace, dataset) (goosefs_master_certificate_end_seconds > 0) - time() < 10 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The certificates of {{ $labels.namespace }}/{{ $labels.dataset }} end in {{ $value | humanizeDuration }}.
-          description: They are replaced 15 days before, so something keeps the controller from it. After their end nobody is answered.
-          runbook_url: docs/operations.md#certificates-end
+          summary: The certificates of {{ $labels.namespace }}/{{ $labels.dataset }} expire in {{ $value | humanizeDuration }}.
+          description: Renewal is overdue; check the controller. After expiry, new connections are refused.
+          runbook_url: docs/troubleshooting.md#a-certificate-expires-soon

@@ -41,7 +41,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{ toJson .Values.monitoring.labels }}
 spec:
-{{ .Files.Get "monitoring/rules.yaml" | replace "docs/operations.md" .Values.monitoring.runbook | trim | indent 2 }}
+{{ .Files.Get "monitoring/rules.yaml" | replace "docs/troubleshooting.md" .Values.monitoring.runbook | trim | indent 2 }}
 ---
 # Grafana's sidecar looks for the label.
 apiVersion: v1
@@ -52,5 +52,5 @@ metadata:
   labels: {grafana_dashboard: "1"}
 data:
   goosefs.json: |
-{{ .Files.Get "monitoring/dashboard.json" | replace "docs/operations.md" .Values.monitoring.runbook | trim | indent 4 }}
+{{ .Files.Get "monitoring/dashboard.json" | replace "docs/troubleshooting.md" .Values.monitoring.runbook | trim | indent 4 }}
 {{ end -}}

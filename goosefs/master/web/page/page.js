@@ -104,19 +104,19 @@ function historyCharts() {
   const perSecond = (...names) => i => names.reduce((sum, name) => sum + past[name][i], 0) / (past.stepMs / 1000);
   const mean = (ns, n) => n > 0 ? ns / n / 1e6 : null;
   const mounts = past ? past.mounts.slice(0, 4) : [];
-  const nameOf = id => (overview.mounts.find(mount => mount.id === id) || { path: "a former mount" }).path;
+  const nameOf = id => (overview.mounts.find(mount => mount.id === id) || { path: "removed mount" }).path;
   const ratio = i => {
     const cached = past.cachedBytes[i] + past.localBytes[i], all = cached + past.missedBytes[i];
     return all > 0 ? cached / all : null;
   };
   return el("div", { class: "charts" },
-    chart("Read and written", speed, [
-      { name: "from the cache", pick: perSecond("cachedBytes", "localBytes") },
-      { name: "from the origins", pick: i => past.mounts.reduce((sum, mount) => sum + mount.bytes[i], 0) / (past.stepMs / 1000) },
-      { name: "written", pick: perSecond("writtenBytes") }]),
-    chart("Found in the cache", percent, [{ name: "of what is read", pick: ratio }]),
-    chart("How long a read takes", ms, [{ name: "for applications", pick: i => mean(past.readNs[i], past.reads[i]) }]),
-    chart("How long the origins take", ms, mounts.length === 0 ? [] :
+    chart("Throughput", speed, [
+      { name: "cache hits", pick: perSecond("cachedBytes", "localBytes") },
+      { name: "origin reads", pick: i => past.mounts.reduce((sum, mount) => sum + mount.bytes[i], 0) / (past.stepMs / 1000) },
+      { name: "writes", pick: perSecond("writtenBytes") }]),
+    chart("Cache hit ratio", percent, [{ name: "of bytes read", pick: ratio }]),
+    chart("Read latency", ms, [{ name: "seen by applications", pick: i => mean(past.readNs[i], past.reads[i]) }]),
+    chart("Origin latency", ms, mounts.length === 0 ? [] :
       mounts.map(mount => ({ name: nameOf(mount.id), pick: i => mean(mount.ns[i], mount.reads[i]) }))));
 }
 
@@ -128,7 +128,7 @@ function ranges() {
 // ---- the parts of the page ----
 
 function health() {
-  const words = { ok: "Healthy", warning: "Works, but", error: "In trouble" };
+  const words = { ok: "Healthy", warning: "Degraded", error: "Unhealthy" };
   const all = overview.health;
   return el("section", { class: "card health " + all.state, id: "health" },
     el("h1", {}, el("span", {}, words[all.state])),
@@ -154,31 +154,31 @@ function overviewPart() {
   const lost = overview.workers.filter(worker => !worker.live && !worker.decommissioned).length;
   return [health(),
     el("div", { class: "tiles" },
-      tile("Read", speed(now.readBytes), speed(overview.mounts.reduce((sum, mount) => sum + mount.origin.bytes, 0)) + " from the origins"),
-      tile("Found in the cache", percent(now.hitRatio), "of the last minute"),
-      tile("A read takes", ms(now.readMs), now.errors > 0 ? now.errors.toFixed(1) + " errors/s" : "no errors"),
-      tile("Cache", percent(room.capacity > 0 ? room.used / room.capacity : -1), size(room.used) + " of " + size(room.capacity)),
-      tile("Workers", String(live), lost > 0 ? lost + " lost" : "all there"),
-      tile("Clients", String(overview.clients.all), "mounts")),
-    el("div", { class: "head" }, el("h2", {}, "The last hours"), ranges()), historyCharts(), mountsPart(), masters()];
+      tile("Read throughput", speed(now.readBytes), speed(overview.mounts.reduce((sum, mount) => sum + mount.origin.bytes, 0)) + " from origins"),
+      tile("Cache hit ratio", percent(now.hitRatio), "last minute"),
+      tile("Read latency", ms(now.readMs), now.errors > 0 ? now.errors.toFixed(1) + " errors/s" : "no errors"),
+      tile("Cache used", percent(room.capacity > 0 ? room.used / room.capacity : -1), size(room.used) + " of " + size(room.capacity)),
+      tile("Workers", String(live), lost > 0 ? lost + " lost" : "none lost"),
+      tile("Clients", String(overview.clients.all), "FUSE mounts")),
+    el("div", { class: "head" }, el("h2", {}, "History"), ranges()), historyCharts(), mountsPart(), masters()];
 }
 
 function masters() {
-  return card(el("h2", {}, "Masters"), table(["Address", "Role", "#Entries behind", "#Last heard of"], overview.masters.map(master =>
-    el("tr", {}, el("td", {}, master.rpcAddress), el("td", {}, master.role === "LEADER" ? state("ok", "leads") : "follows"),
+  return card(el("h2", {}, "Masters"), table(["Address", "Role", "#Lag (entries)", "#Last contact"], overview.masters.map(master =>
+    el("tr", {}, el("td", {}, master.rpcAddress), el("td", {}, master.role === "LEADER" ? state("ok", "leader") : "follower"),
       number(master.entriesBehind < 0 ? "–" : String(master.entriesBehind)),
-      number(master.lastContactMs < 0 ? "–" : time(master.lastContactMs / 1000) + " ago"))), "None is known."));
+      number(master.lastContactMs < 0 ? "–" : time(master.lastContactMs / 1000) + " ago"))), "No masters known."));
 }
 
 function workersPart() {
-  return [card(el("h2", {}, "Workers"), table(["Worker", "State", "Cache", "#Read", "#In the cache", "#Evicted", "#Files"],
+  return [card(el("h2", {}, "Workers"), table(["Worker", "State", "Cache", "#Read", "#Hit ratio", "#Evicted", "#Files"],
     overview.workers.map(worker => el("tr", {},
-      el("td", {}, worker.host), el("td", {}, worker.decommissioned ? worker.live ? "decommissioned, still runs" : "decommissioned, stopped"
-        : worker.live ? worker.failingMounts.length > 0 ? state("error", "can't read an origin")
-        : state("ok", "works") : state("error", "lost since " + time(worker.lastHeartbeatMs / 1000))),
+      el("td", {}, worker.host), el("td", {}, worker.decommissioned ? worker.live ? "decommissioned, running" : "decommissioned, stopped"
+        : worker.live ? worker.failingMounts.length > 0 ? state("error", "origin reads fail")
+        : state("ok", "live") : state("error", "lost for " + time(worker.lastHeartbeatMs / 1000))),
       el("td", {}, worker.tiers.map(tier => el("div", {}, tier.alias + " ", bar(tier.used, tier.capacity), " of " + size(tier.capacity)))),
       number(speed(worker.perSecond.cachedBytes + worker.perSecond.missedBytes)), number(percent(worker.perSecond.hitRatio)),
-      number(speed(worker.perSecond.evictedBytes)), number(String(worker.cachedFiles)))), "No worker has come yet."))];
+      number(speed(worker.perSecond.evictedBytes)), number(String(worker.cachedFiles)))), "No worker has registered yet."))];
 }
 
 function claim(mountpoint) {
@@ -189,25 +189,25 @@ function claim(mountpoint) {
 function clientsPart() {
   const { all, busiest } = overview.clients;
   return [card(el("h2", {}, "Clients"), all > busiest.length && el("p", { class: "quiet" }, "The busiest " + busiest.length + " of " + all + "."),
-    table(["Pod or machine", "Claim or mount", "#Read", "#Written", "#A read takes", "#Errors"], busiest.map(client => el("tr", {},
+    table(["Pod or host", "Claim or mount", "#Read", "#Written", "#Read latency", "#Errors"], busiest.map(client => el("tr", {},
       el("td", {}, client.host), el("td", { class: "wide" }, claim(client.mountpoint)), number(speed(client.perSecond.readBytes)),
       number(speed(client.perSecond.writtenBytes)), number(ms(client.perSecond.readMs)),
-      number(client.perSecond.errors > 0 ? client.perSecond.errors.toFixed(1) + "/s" : "0"))), "Nobody has mounted anything."))];
+      number(client.perSecond.errors > 0 ? client.perSecond.errors.toFixed(1) + "/s" : "0"))), "No clients."))];
 }
 
 function originState(origin) {
-  if (origin.silent) return state("error", "does not answer");
-  if (origin.throttles) return state("warning", "refuses requests");
+  if (origin.silent) return state("error", "unreachable");
+  if (origin.throttles) return state("warning", "throttled");
   if (origin.readMs >= 1000) return state("warning", "slow");
-  return origin.reads > 0 ? state("ok", "answers") : state("off", "not needed now");
+  return origin.reads > 0 ? state("ok", "reachable") : state("off", "idle");
 }
 
 function mountsPart() {
-  return card(el("h2", {}, "Mounts"), table(["Path", "Origin", "State", "#From there", "#A read there", "Cached"], overview.mounts.map(mount =>
+  return card(el("h2", {}, "Mounts"), table(["Path", "Origin", "State", "#Origin reads", "#Origin latency", "Cached"], overview.mounts.map(mount =>
     el("tr", {}, el("td", {}, el("a", { href: "#files" + encodeURI(mount.path) }, mount.path)),
-      el("td", { class: "wide" }, mount.ufs, mount.readOnly ? "" : " (can be written)"), el("td", {}, originState(mount.origin)),
+      el("td", { class: "wide" }, mount.ufs, mount.readOnly ? "" : " (writable)"), el("td", {}, originState(mount.origin)),
       number(speed(mount.origin.bytes)), number(ms(mount.origin.readMs)),
-      el("td", {}, mount.bytes === undefined ? "is being counted" : mount.bytes === 0 ? "–" : [bar(mount.cachedBytes, mount.bytes), " of " + size(mount.bytes)]))),
+      el("td", {}, mount.bytes === undefined ? "counting" : mount.bytes === 0 ? "–" : [bar(mount.cachedBytes, mount.bytes), " of " + size(mount.bytes)]))),
     "Nothing is mounted."));
 }
 
@@ -218,14 +218,14 @@ function left(load) {
 }
 
 function loadsPart() {
-  const kinds = { RUNNING: ["ok", "runs"], COMPLETE: ["off", "complete"], FAILED: ["error", "failed"], STOPPED: ["off", "stopped"] };
+  const kinds = { RUNNING: ["ok", "running"], COMPLETE: ["off", "complete"], FAILED: ["error", "failed"], STOPPED: ["off", "stopped"] };
   const loads = overview.loads.slice().sort((a, b) => b.startedMs - a.startedMs);
-  return [card(el("h2", {}, "Loads"), table(["Load", "Paths", "State", "Progress", "#Files", "#Time left", "Begun"], loads.map(load => el("tr", {},
+  return [card(el("h2", {}, "Loads"), table(["Load", "Paths", "State", "Progress", "#Files", "#Time left", "Started"], loads.map(load => el("tr", {},
     el("td", {}, load.id), el("td", { class: "wide" }, load.paths.join(" "), load.error && el("div", { class: "quiet" }, load.error)),
     el("td", {}, state(...kinds[load.state]), load.filesMissing > 0 && el("div", {}, load.filesMissing + " files are missing")),
-    el("td", {}, load.listing ? "names are being read" : [bar(load.bytesDone, load.bytes), " of " + size(load.bytes)]),
+    el("td", {}, load.listing ? "listing" : [bar(load.bytesDone, load.bytes), " of " + size(load.bytes)]),
     number(load.filesDone + " of " + load.files), number(left(load)), el("td", {}, new Date(load.startedMs).toLocaleString()))),
-  "None. goosefs fs load PATH, or a DataLoad, brings files into the cache before they are needed."))];
+  "No loads. Prefetch files with goosefs fs load PATH, or with a DataLoad."))];
 }
 
 function filesPart() {
@@ -235,19 +235,19 @@ function filesPart() {
   const rows = files.entries.map(entry => el("tr", {},
     el("td", { class: "wide" }, entry.directory ? el("a", { href: "#files" + path(entry.name).split("/").map(encodeURIComponent).join("/") }, entry.name + "/") : entry.name),
     number(entry.directory ? "" : size(entry.bytes)),
-    el("td", {}, entry.directory ? "" : entry.bytes === 0 ? "–" : bar(entry.cachedBytes, entry.bytes), entry.written && " not at the origin yet"),
+    el("td", {}, entry.directory ? "" : entry.bytes === 0 ? "–" : bar(entry.cachedBytes, entry.bytes), entry.written && " dirty"),
     el("td", {}, entry.modifiedMs > 0 ? new Date(entry.modifiedMs).toLocaleString() : "")));
   return [card(el("h2", {}, el("a", { href: "#files/" }, "all"), crumbs),
-    files.error ? el("p", {}, files.error) : table(["Name", "#Size", "Cached", "Changed"], rows,
-      files.listed ? "It is empty." : "Nobody has looked into this directory yet, so its origin was not asked."),
+    files.error ? el("p", {}, files.error) : table(["Name", "#Size", "Cached", "Modified"], rows,
+      files.listed ? "The directory is empty." : "This directory has not been listed at its origin yet."),
     files.more && el("button", { type: "button", click: () => loadFiles(true) }, "More"))];
 }
 
 function eventsPart() {
   const kinds = { info: "off", warning: "warning", error: "error" };
-  return [card(el("h2", {}, "What the leading master has logged"), table(["Time", "", "What"], overview.events.map(event => el("tr", {},
+  return [card(el("h2", {}, "Leader's log"), table(["Time", "Level", "Message"], overview.events.map(event => el("tr", {},
     el("td", {}, new Date(event.time).toLocaleTimeString()), el("td", {}, state(kinds[event.level] || "off", event.level)),
-    el("td", { class: "wide" }, event.text))), "Nothing yet."))];
+    el("td", { class: "wide" }, event.text))), "No events."))];
 }
 
 const parts = {

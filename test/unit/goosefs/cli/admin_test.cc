@@ -67,7 +67,7 @@ TEST_F(CliTest, NoWorkerIsChangedWhenAnAddressIsWrong)
 
 TEST_F(CliTest, ADecommissionedWorkerThatHasStoppedIsNotLost)
 {
-    EXPECT_TRUE(Has(Run({"fsadmin", "doctor"}).out, "hbase-worker-b is silent"));
+    EXPECT_TRUE(Has(Run({"fsadmin", "doctor"}).out, "hbase-worker-b is lost"));
     fs_.edit_workers = [](Goosefs__V1__ListWorkersResponse *list) {
         list->workers[1]->decommissioned = true;
     };

@@ -118,7 +118,7 @@ TEST(Collect, WorksMostOfAllWhenNoMasterAnswers)
                               {"GOOSEFS_USER_RPC_RETRY_MAX_DURATION", "100ms"}});
     ASSERT_EQ(r.code, 0) << r.err;
     const std::string name = r.out.substr(strlen("Wrote "), r.out.find(".tar.gz") + 1);
-    EXPECT_NE(Unpack(name).find("none of 1 masters answers"), std::string::npos) << name;
+    EXPECT_NE(Unpack(name).find("none of 1 masters is reachable"), std::string::npos) << name;
 }
 
 TEST(Collect, SaysThatThereIsNoSuchDirectory)

@@ -72,8 +72,8 @@ TEST_F(Doctor, SaysWhatSinceWhenAndWhatToDoInOneLine)
     };
     const Result r = Run({"fsadmin", "doctor"});
     EXPECT_EQ(r.code, 1);
-    EXPECT_EQ(r.out, "worker hbase-worker-b is silent, since 9h. Start it, or look into its log. "
-                     "(docs/operations.md, \"Workers are missing\")\n");
+    EXPECT_EQ(r.out, "worker hbase-worker-b is lost, since 9h. Start it, or check its log. "
+                     "(docs/troubleshooting.md, \"A worker is lost\")\n");
 }
 
 TEST_F(Doctor, FindsAMasterWithoutSpaceAndAnUsedUpQuota)
@@ -111,7 +111,7 @@ TEST_F(Doctor, FindsThatNobodyAnswers)
     const Result r =
         Goosefs({"fsadmin", "doctor"}, {{"GOOSEFS_MASTER_RPC_ADDRESSES", "127.0.0.1:1"}});
     EXPECT_EQ(r.code, 1);
-    EXPECT_NE(r.out.find("none of 1 masters answers. 127.0.0.1:1 says: "), std::string::npos)
+    EXPECT_NE(r.out.find("none of 1 masters is reachable. 127.0.0.1:1: "), std::string::npos)
         << r.out;
 }
 
@@ -149,7 +149,8 @@ TEST_F(Doctor, FindsWhatWorkersSay)
     EXPECT_NE(out.find("the origin of /hbase can't be read: connection refused, since 120m"),
               std::string::npos)
         << out;
-    EXPECT_NE(out.find("worker hbase-worker-a evicts what was read 12 min ago"), std::string::npos)
+    EXPECT_NE(out.find("worker hbase-worker-a evicts data that was read 12 min ago"),
+              std::string::npos)
         << out;
 }
 
@@ -191,14 +192,14 @@ TEST_F(Doctor, FindsCertificatesThatNobodyRenews)
     }
 
     const Result r = Run({"-Dgoosefs.security.tls.dir=" + dir.path(), "fsadmin", "doctor"});
-    EXPECT_NE(r.out.find("client.crt ends in 1"), std::string::npos) << r.out;
+    EXPECT_NE(r.out.find("client.crt expires in 1"), std::string::npos) << r.out;
     EXPECT_EQ(r.out.find("other.crt"), std::string::npos) << r.out;
     EXPECT_EQ(r.out.find("ca.crt"), std::string::npos) << r.out;
 }
 
 TEST_F(Doctor, NamesHeadingsThatThePageHas)
 {
-    std::ifstream page(GFS_SOURCE_DIR "/docs/operations.md");
+    std::ifstream page(GFS_SOURCE_DIR "/docs/troubleshooting.md");
     const std::string text{std::istreambuf_iterator<char>(page), {}};
     ASSERT_NE(text, "");
     for (size_t i = 0; gfsi_cli_doctor_heading(i) != nullptr; i++) {

@@ -70,7 +70,7 @@ bool Has(const std::string &text, const std::string &part)
 
 TEST_F(HealthTest, AClusterWithoutTroubleIsWell)
 {
-    EXPECT_EQ(Health(), "ok: All is well.");
+    EXPECT_EQ(Health(), "ok: No problems found.");
 }
 
 TEST_F(HealthTest, WithoutALeaderNothingElseOfTheMastersIsSaid)
@@ -83,8 +83,8 @@ TEST_F(HealthTest, AThrottledOriginIsTheReasonWhyAMountIsSlow)
 {
     Change(R"({"mounts": [{"path": "/data", "ufs": "s3://bucket/", "origin":
         {"silent": false, "error": "", "throttles": true, "refused": 0.5, "readMs": 2300}}]})");
-    EXPECT_TRUE(Has(Health(), "warning: /data is slow: its origin s3://bucket/ gets more requests "
-                              "than it takes, and has refused 30 in the last minute"))
+    EXPECT_TRUE(Has(Health(), "warning: /data is throttled: its origin s3://bucket/ rejected 30 "
+                              "requests in the last minute"))
         << Health();
 }
 
@@ -92,7 +92,7 @@ TEST_F(HealthTest, AFewRefusedRequestsAmongManyAreNoNews)
 {
     Change(R"({"mounts": [{"path": "/data", "ufs": "s3://bucket/", "origin":
         {"silent": false, "error": "", "refused": 0.5, "reads": 100, "readMs": 80}}]})");
-    EXPECT_EQ(Health(), "ok: All is well.");
+    EXPECT_EQ(Health(), "ok: No problems found.");
 }
 
 TEST_F(HealthTest, SoIsOneThatAnswersLate)
@@ -106,7 +106,7 @@ TEST_F(HealthTest, SoIsOneThatAnswersLate)
 TEST_F(HealthTest, ErrorsComeBeforeWarnings)
 {
     Change(R"({"workers": [{"host": "w1", "live": false, "failingMounts": []}]})");
-    EXPECT_EQ(Health(), "error: No worker lives.");
+    EXPECT_EQ(Health(), "error: No worker is live.");
     Change(R"({"workers": [{"host": "w1", "live": false, "failingMounts": []},
         {"host": "w2", "live": true, "failingMounts": []}]})");
     EXPECT_EQ(Health(), "warning: Worker w1 is lost.");
@@ -132,20 +132,20 @@ TEST_F(HealthTest, WhatWorkersAndOriginsSayIsPassedOn)
         "error: 1 of the workers can't read from the origin of /data: 403: the key is refused");
     Change(R"({"workers": [{"host": "w1", "live": true, "failingMounts": []}],
         "unsaved": {"error": "/data/x: 500"}})");
-    EXPECT_TRUE(Has(Health(), "error: An origin does not take what was written: /data/x: 500"));
+    EXPECT_TRUE(Has(Health(), "error: Write-back is failing: /data/x: 500"));
 }
 
 TEST_F(HealthTest, ACacheIsTooSmallIfItForgetsWhatIsRead)
 {
     Change(R"({"perSecond": {"hitRatio": 0.25, "evictedBytes": 50000000}})");
-    EXPECT_TRUE(Has(Health(), "The cache is too small for what is read: 75 %")) << Health();
+    EXPECT_TRUE(Has(Health(), "The cache is too small: 75 %")) << Health();
 }
 
 TEST_F(HealthTest, PinsThatAreNotCachedAreNoLoadOfAnybody)
 {
     Change(
         R"({"loads": [{"id": "pinned", "paths": ["/a", "/b"], "state": "FAILED", "error": "why"}]})");
-    EXPECT_EQ(Health(), "warning: Not all that is pinned is cached: why");
+    EXPECT_EQ(Health(), "warning: Some pinned files are not cached: why");
 }
 
 TEST_F(HealthTest, AFailedLoadIsNewsForAnHour)
@@ -154,5 +154,5 @@ TEST_F(HealthTest, AFailedLoadIsNewsForAnHour)
         R"({"loads": [{"id": "l", "paths": ["/data"], "state": "FAILED", "endedMs": 9000000, "error": "why"}]})");
     EXPECT_EQ(Health(), "warning: The load of /data has failed: why");
     Change(R"({"timeMs": 99000000})");
-    EXPECT_EQ(Health(), "ok: All is well.");
+    EXPECT_EQ(Health(), "ok: No problems found.");
 }
