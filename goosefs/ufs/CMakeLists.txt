@@ -1,7 +1,7 @@
 # Where the data comes from: web servers, buckets and local directories behind one interface.
 gfs_component(ufs
     SOURCES abilities.c copy.c listing.c prop_table.c props.c secret.c trial.c ufs.c write.c xml.c
-            hdfs/ask.c hdfs/data.c hdfs/hdfs.c hdfs/names.c hdfs/nodes.c hdfs/read.c hdfs/status.c hdfs/write.c
+            hdfs/ask.c hdfs/data.c hdfs/hdfs.c hdfs/names.c hdfs/nodes.c hdfs/read.c hdfs/redirect.c hdfs/status.c hdfs/write.c
             http/address.c http/answer.c http/body.c http/client.c http/error.c http/host.c http/pace.c
             http/repeat.c http/transfer.c http/url.c
             local/clean.c local/directory.c local/link.c local/local.c local/write.c
@@ -15,7 +15,7 @@ gfs_component(ufs
 
 gfs_test(ufs_test
     SOURCES props_test.cc secret_test.cc
-            hdfs/hdfs_test.cc hdfs/nodes_test.cc hdfs/write_test.cc
+            hdfs/hdfs_test.cc hdfs/nodes_test.cc hdfs/redirect_test.cc hdfs/write_test.cc
             http/address_test.cc http/client_test.cc http/host_test.cc http/pace_test.cc
             http/repeat_test.cc http/url_test.cc
             local/local_test.cc

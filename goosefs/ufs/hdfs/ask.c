@@ -219,7 +219,7 @@ static int ask_node(struct gfsi_hdfs *hdfs, size_t node, struct gfsi_hdfs_questi
     int rc = gfsi_http_perform(hdfs->clients[node], &request, NULL, err);
 
     if (question->location != NULL) {
-        return 0;
+        return gfsi_hdfs_restore_names(&question->location, gfs_buf_str(&url), err);
     }
     *elsewhere =
         attempt.not_active || (!attempt.answered && (rc == GFS_EUNAVAIL || rc == GFS_ETIMEOUT) &&

@@ -53,6 +53,9 @@ struct gfsi_hdfs_question {
  * a token may have been renewed. 1: it is another one now, 0: the same. */
 int gfsi_hdfs_identify(struct gfsi_hdfs *hdfs, struct gfs_err *err);
 
+/* Gives the redirect `*location`, which may be reallocated, the names of the URL that was `asked`. */
+int gfsi_hdfs_restore_names(char **location, const char *asked, struct gfs_err *err);
+
 int gfsi_hdfs_ask(struct gfsi_hdfs *hdfs, struct gfsi_hdfs_question *question, struct gfs_err *err);
 
 /* The same for an answer in JSON. Free *out with json_decref. */

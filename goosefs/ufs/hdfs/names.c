@@ -9,6 +9,7 @@
 #include <curl/curl.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/str.h>
 #include <gfs/base/hash.h>
 
 #include "hdfs/hdfs.h"
@@ -108,7 +109,9 @@ static int append_destination(const struct gfsi_hdfs *hdfs, const char *path, st
     }
     gfsi_url_encode_value(query, decoded);
     curl_free(decoded);
-    return gfsi_url_encode_value(query, path);
+    gfsi_url_encode_value(query, path);
+    /* HttpFS trims the value, and would rename to another name. HDFS drops a final slash. */
+    return gfs_buf_puts(query, gfs_str_has_suffix(path, " ") ? "%2F" : "");
 }
 
 static int send_rename(struct gfsi_hdfs *hdfs, const char *from, const char *to, bool replace,
