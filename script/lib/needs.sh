@@ -48,7 +48,7 @@ needs_store() {
 need_hdfs() {
     need_program java default-jre-headless
     need_program mvn maven
-    STATE=$(mktemp -d) hdfs_programs
+    install_hdfs
 }
 
 needs_sdk() {
