@@ -116,6 +116,11 @@ void gfsi_cli_rows_end(const struct gfsi_cli_rows *rows);
 /* What `ls` and `stat` tell of a file or a directory. In fs_list.c. */
 json_t *gfsi_cli_info_json(const Goosefs__V1__FileInfo *info, const char *path);
 
+/* ---- doctor_trial.c ---- */
+/* Prints the trial of a writable mount, as text or as a row. An error names the first operation that blocks writes. */
+int gfsi_cli_try_writes(struct gfsi_cli_rows *rows, const Goosefs__V1__MountInfo *mount,
+                        struct gfs_err *err);
+
 /* ---- parallel.c ---- */
 /* Calls `each` for 0 to n - 1, so many at a time, each once. Returns when all are done. */
 void gfsi_cli_parallel(size_t threads, size_t n, void (*each)(void *arg, size_t i), void *arg);

@@ -53,6 +53,8 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
       "Fix that error; the masters retry automatically.")                                          \
     X(ORPHANS, STORAGE, "orphaned-files", "Workers hold orphaned files",                           \
       "List them with 'goosefs fsadmin orphans', and add --restore to put them back.")             \
+    X(TRIAL, BOTH, "writes-refused", "An origin refuses writes",                                   \
+      "Grant the missing permission, or mount the origin read-only.")                              \
     X(CERTIFICATE, CONFIGURATION, "certificate-ends", "A certificate expires soon",                \
       "Check that the controller or 'goosefs up' runs.")                                           \
     X(QUOTA, STORAGE, "quota-used", "The quota is exhausted",                                      \
@@ -334,6 +336,26 @@ static void check_origins(struct doctor *d, const struct gfsi_cli_cluster *c)
     }
 }
 
+static void try_writes(struct doctor *d, const struct gfsi_cli_cluster *c)
+{
+    size_t tried = 0;
+
+    for (size_t i = 0; c->mounts != NULL && i < c->mounts->n_mounts; i++) {
+        const Goosefs__V1__MountInfo *mount = c->mounts->mounts[i];
+        struct gfs_err err = GFS_ERR_INIT;
+        const int rc = mount->writable ? gfsi_cli_try_writes(&d->rows, mount, &err) : 0;
+
+        tried += mount->writable ? 1 : 0;
+        if (rc < 0) {
+            found(d, TRIAL, 0, "the origin of %s fails the write trial: %s", mount->path,
+                  gfs_err_text(&err, rc));
+        }
+    }
+    if (tried == 0 && c->mounts != NULL && !gfsi_cli_json(d->cmd)) {
+        fprintf(d->cmd->out, "No write was tried: no mount is writable.\n");
+    }
+}
+
 static void check_throttling(struct doctor *d, const struct gfsi_cli_cluster *c)
 {
     const json_t *mount;
@@ -491,6 +513,9 @@ int gfsi_cli_run_doctor(struct gfs_command *cmd)
     check_pins(&d, &cluster);
     check_quota(&d, &cluster);
     check_certificates(&d);
+    if (gfs_cfg_bool(cmd->cfg, "try-writes")) {
+        try_writes(&d, &cluster);
+    }
 
     const size_t n = sum_up(&d, &cluster);
 

@@ -46,6 +46,12 @@ const struct gfs_cfg_option gfsi_cli_options[] = {
 const size_t gfsi_cli_n_options = sizeof gfsi_cli_options / sizeof gfsi_cli_options[0];
 
 static const struct gfs_cfg_option format_options[] = {FORMAT, END};
+static const struct gfs_cfg_option doctor_options[] = {
+    SWITCH("try-writes", "try each operation that writing needs, in a scratch directory of each "
+                         "writable mount, and print what its origin allows"),
+    FORMAT,
+    END,
+};
 static const struct gfs_cfg_option ls_options[] = {
     SWITCH("-d", "the directory itself, not what it holds"),
     SWITCH("-f", "look at the origin again first"),
@@ -353,7 +359,7 @@ const struct gfs_cfg_verb gfsi_cli_verbs[] = {
      "move written files off workers; exit 0 when these can be stopped", decommission_options,
      gfsi_cli_run_decommission},
     {"fsadmin", "doctor", "[configuration|storage]",
-     "find frequent problems; exit 0 if there is none, 1 if there is one", format_options,
+     "find frequent problems; exit 0 if there is none, 1 if there is one", doctor_options,
      gfsi_cli_run_doctor},
     {"fsadmin", "enableWorker", NULL, "let decommissioned workers take part again", enable_options,
      gfsi_cli_run_enable_worker},

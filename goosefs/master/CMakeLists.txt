@@ -45,7 +45,7 @@ gfs_component(master
             service/list_service.c service/lock_service.c service/meta_service.c service/mount_service.c
             service/permit.c service/persist_service.c service/pins.c service/progress_service.c
             service/quorum_service.c service/removed.c service/request.c service/worker_service.c
-            service/unsaved_service.c service/walks.c service/write_service.c service/xattr_service.c
+            service/trial_service.c service/unsaved_service.c service/walks.c service/write_service.c service/xattr_service.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_master_ns gfs_data_proto gfs_sdk_master gfs_sdk_model gfs_sdk_sessions gfs_ticket gfs_raft_node gfs_rpc_tls gfs_http gfs_ufs gfs_proto_goosefs
                  gfs_dep_json)

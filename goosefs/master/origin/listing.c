@@ -8,6 +8,8 @@
 
 #include <gfs/base/arena.h>
 #include <gfs/base/auto.h>
+#include <gfs/base/str.h>
+#include <gfs/ufs/trial.h>
 
 #include "namespace/journal_priv.h"
 #include "namespace/ns_priv.h"
@@ -144,13 +146,17 @@ bool gfsi_master_child_compared(struct gfsi_master_view *view, uint64_t dir, con
 }
 
 /* A link that leads out of the mount is shown only to those who know it: a client has made it, or moved it or a directory
- * above it. */
+ * above it. The scratch directory of a write trial is never shown. */
 static bool is_hidden(struct gfsi_master_view *view, uint64_t dir, const char *name,
                       const struct gfs_ufs_stat *stat, const char *link)
 {
     const struct gfsi_master_str none = {"", 0};
     struct gfsi_master_inode inode;
     struct gfsi_master_str known;
+
+    if (gfs_str_has_prefix(name, GFS_UFS_TRIAL_PREFIX)) {
+        return true;
+    }
 
     return stat->leads_out && (gfsi_master_view_child(view, dir, name, strlen(name), &inode) != 0 ||
                                (inode.flags & GFSI_SYMLINK) == 0 ||

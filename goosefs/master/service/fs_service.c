@@ -221,6 +221,7 @@ GFSI_METHOD(link, gfsi_master_run_link, GFSI_EDIT)
 GFSI_METHOD(set_attributes, gfsi_master_run_set_attributes, GFSI_EDIT)
 GFSI_METHOD(set_xattr, gfsi_master_run_set_xattr, GFSI_EDIT)
 GFSI_METHOD(get_xattr, gfsi_master_run_get_xattr, GFSI_READ)
+GFSI_METHOD(try_writes, gfsi_master_run_try_writes, GFSI_CHANGE)
 GFSI_METHOD(get_unsaved, gfsi_master_run_get_unsaved, GFSI_CHANGE)
 GFSI_METHOD(persist, gfsi_master_run_persist, GFSI_EDIT)
 GFSI_METHOD(lock, gfsi_master_run_lock, GFSI_EDIT)
@@ -255,6 +256,7 @@ int gfsi_master_fs_service_add(struct gfs_master *m, struct gfs_err *err)
         {"SetXattr", on_set_xattr},
         {"GetXattr", on_get_xattr},
         {"GetUnsaved", on_get_unsaved},
+        {"TryWrites", on_try_writes},
         {"Persist", on_persist},
         {"Lock", on_lock},
         {"KeepLocks", on_keep_locks},

@@ -251,6 +251,7 @@ int gfsi_master_run_mount(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_orphans(struct gfsi_master_request *r, struct gfs_err *err);
+int gfsi_master_run_try_writes(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_decommission(struct gfsi_master_request *r, struct gfs_err *err);
 
 /* mount_amend.c: a MountRequest with `amend`, for this normalised path. */

@@ -113,6 +113,7 @@ const char *gfs_client_master(const struct gfs_client *client, size_t i);
     X(set_xattr, file_system_master, SetXattr, LEADER)                                             \
     X(get_xattr, file_system_master, GetXattr, READ)                                               \
     X(get_unsaved, file_system_master, GetUnsaved, LEADER)                                         \
+    X(try_writes, file_system_master, TryWrites, LEADER_SLOW)                                      \
     X(persist, file_system_master, Persist, LEADER)                                                \
     X(lock, file_system_master, Lock, LEADER)                                                      \
     X(keep_locks, file_system_master, KeepLocks, LEADER)                                           \
