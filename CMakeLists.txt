@@ -8,7 +8,7 @@ include(gfs_dependencies)
 
 enable_testing()
 
-# One line per component, in the order of the arrows of docs/architecture.md: a component may only
+# One line per component, in the order of the arrows of docs/internals/architecture.md: a component may only
 # use those above it, and a wrong-way include does not compile, because the include directory of a
 # component reaches only the targets that name it in DEPS.
 set(GFS_COMPONENTS
