@@ -19,27 +19,40 @@ bad() {
     FAILED=1
 }
 
-# found DOCUMENT FILE: the paths that the document may mean, the nearest first.
+declare -A PATHS # by base name, one a line
+while read -r path; do
+    PATHS[${path##*/}]+=$path$'\n'
+done <<<"$FILES"
+
+# found DOCUMENT FILE: sets FOUND to the nearest paths that the document may mean; fails when there is none.
 found() {
-    local dir
-    dir=$(dirname "$1")
-    grep -xF -e "$2" -e "$dir/$2" <<<"$FILES" && return
-    grep -F "$dir/" <<<"$FILES" | grep -F "/$2" | grep -E "/${2//./\\.}\$" && return
-    grep -E "/${2//./\\.}\$" <<<"$FILES"
+    local dir=. path exact=() below=() elsewhere=()
+    [[ $1 != */* ]] || dir=${1%/*}
+    for path in ${PATHS[${2##*/}]:-}; do
+        case $path in
+        "$2" | "$dir/$2") exact+=("$path") ;;
+        *"$dir"/*/"$2") below+=("$path") ;;
+        */"$2") elsewhere+=("$path") ;;
+        esac
+    done
+    FOUND=("${exact[@]}")
+    [ ${#FOUND[@]} -gt 0 ] || FOUND=("${below[@]}")
+    [ ${#FOUND[@]} -gt 0 ] || FOUND=("${elsewhere[@]}")
+    [ ${#FOUND[@]} -gt 0 ]
 }
 
 check_files() {
     local file
     while read -r file; do
-        found "$1" "$file" >/dev/null || bad "$1" "the file $file, which is not there"
+        found "$1" "$file" || bad "$1" "the file $file, which is not there"
     done < <(grep -oP '`\K[A-Za-z0-9_./-]+\.(c|h|cc|cmake|md|proto|sh)(?=`)' "$1" | grep -v NAME | sort -u)
 }
 
 check_names() {
     local name
     while read -r name; do
-        grep -qxF "$name" <<<"$NAMES" || bad "$1" "$name, which no source has"
-    done < <(grep -oP '`\K(gfs|gfsi|raft)_[a-z0-9_]+(?=(\(.*?\))?`)' "$1" | grep -v '_$' | sort -u)
+        bad "$1" "$name, which no source has"
+    done < <(grep -oP '`\K(gfs|gfsi|raft)_[a-z0-9_]+(?=(\(.*?\))?`)' "$1" | grep -v '_$' | sort -u | comm -23 - <(echo "$NAMES"))
 }
 
 # "name file" lines of functions that the document places in a file.
@@ -49,10 +62,9 @@ placed() {
 }
 
 check_functions() {
-    local name file paths
+    local name file
     while read -r name file; do
-        mapfile -t paths < <(found "$1" "$file")
-        [ ${#paths[@]} -gt 0 ] && ! grep -qE "^[a-z].*$name\\(|, $name\\}" "${paths[@]}" &&
+        found "$1" "$file" && ! grep -qE "^[a-z].*$name\\(|, $name\\}" "${FOUND[@]}" &&
             bad "$1" "$name in $file, which has no such function"
     done < <(placed "$1")
     return 0
