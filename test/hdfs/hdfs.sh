@@ -80,7 +80,7 @@ start_hdfs() {
     HDFS_PIDS+=($!)
     "${java[@]}" $node.datanode.DataNode >"$dir/datanode.txt" 2>&1 &
     HDFS_PIDS+=($!)
-    wait_for 120 "HDFS (see $dir)" hdfs_writes
+    wait_for 360 "HDFS (see $dir)" hdfs_writes
 }
 
 stop_hdfs() {
