@@ -19,6 +19,12 @@
 #define SUBDIRS   256
 #define INDEX_MAX (UINT64_C(1) << 30) /* address space, not disk */
 
+#define FORMAT_CACHE   "goosefs worker data 1\n"
+#define FORMAT_ORPHANS "goosefs worker data 2\n"
+#define FORMAT_SIZE    (sizeof(FORMAT_CACHE) - 1)
+
+_Static_assert(sizeof(FORMAT_CACHE) == sizeof(FORMAT_ORPHANS), "one overwrites the other");
+
 void gfsi_worker_extent_path(const struct gfsi_worker_store *store,
                              const struct gfsi_worker_extent *extent, char out[GFSI_STORE_PATH])
 {
@@ -158,25 +164,52 @@ void gfsi_worker_held_check(struct gfsi_worker_store *store, bool all)
 
 /* ---- directories ---------------------------------------------------------------------------- */
 
-static int check_format(const struct gfsi_worker_dir *dir, struct gfs_err *err)
+/* A directory keeps version 1 until this worker first keeps an orphaned file there, which
+ * earlier releases would delete. Until then the worker can be downgraded. */
+static int check_format(struct gfsi_worker_dir *dir, struct gfs_err *err)
 {
     char path[GFSI_STORE_PATH];
+    char written[GFSI_STORE_PATH];
     struct gfs_buf text gfs_auto_buf;
 
     gfs_buf_init(&text, 256);
     snprintf(path, sizeof(path), "%s/FORMAT", dir->folder);
+    snprintf(written, sizeof(written), "%s/written", dir->folder);
 
     int rc = gfs_file_read(path, &text, NULL);
 
     if (rc == GFS_ENOENT) {
-        return gfs_file_write_atomic(path, GFSI_FORMAT, strlen(GFSI_FORMAT), 0644, err);
+        dir->admits_orphans = access(written, F_OK) == 0; /* all else may have been deleted */
+        return gfs_file_write_atomic(path, dir->admits_orphans ? FORMAT_ORPHANS : FORMAT_CACHE,
+                                     FORMAT_SIZE, 0644, err);
     }
-    if (rc < 0 || strcmp(gfs_buf_str(&text), GFSI_FORMAT) != 0) {
+    dir->admits_orphans = rc == 0 && strcmp(gfs_buf_str(&text), FORMAT_ORPHANS) == 0;
+    if (rc < 0 || (!dir->admits_orphans && strcmp(gfs_buf_str(&text), FORMAT_CACHE) != 0)) {
         return gfs_err_set(err, GFS_EPRECONDITION,
-                           "%s holds data of another version of goosefs-worker: remove the "
-                           "directory to go on (what is in its written/ may be nowhere else)",
+                           "%s holds data of another version of goosefs-worker: use that version. "
+                           "Files in its written/ may be nowhere else; once the origin has them, "
+                           "you may remove the directory instead",
                            dir->folder);
     }
+    return 0;
+}
+
+/* In place: one byte changes, which needs no free space and can't be torn. */
+int gfsi_worker_dir_admit_orphans(struct gfsi_worker_dir *dir, struct gfs_err *err)
+{
+    char path[GFSI_STORE_PATH];
+
+    if (__atomic_load_n(&dir->admits_orphans, __ATOMIC_ACQUIRE)) {
+        return 0;
+    }
+    snprintf(path, sizeof(path), "%s/FORMAT", dir->folder);
+
+    int fd gfs_auto_fd = open(path, O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC | O_NOFOLLOW, 0644);
+
+    if (fd < 0 || gfs_write_all(fd, FORMAT_ORPHANS, FORMAT_SIZE) < 0) {
+        return gfs_err_set_errno(err, errno, "%s", path);
+    }
+    __atomic_store_n(&dir->admits_orphans, true, __ATOMIC_RELEASE);
     return 0;
 }
 

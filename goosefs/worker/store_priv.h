@@ -35,7 +35,6 @@
 #define GFSI_CLIENT_SLOTS 64
 #define GFSI_LOAD_SLOT                                                                             \
     GFSI_CLIENT_SLOTS /* the queue of loads: its turn comes when nobody else has something */
-#define GFSI_FORMAT        "goosefs worker data 1\n"
 #define GFSI_READAHEAD_MAX 64
 #define GFSI_STORE_PATH    1536 /* bytes of the path of any file below a tier directory */
 
@@ -43,7 +42,8 @@
 struct gfsi_worker_dir {
     struct gfs_worker_tier tier;
     char folder[1280];
-    bool in_memory; /* reading there waits for no disk */
+    bool in_memory;      /* reading there waits for no disk */
+    bool admits_orphans; /* FORMAT says so; atomic */
     struct gfsi_worker_space space;
     struct gfsi_worker_index *index;
     struct gfsi_worker_pack *filling; /* small files go there; NULL: into a new one */
@@ -344,6 +344,8 @@ void gfsi_worker_held_check(struct gfsi_worker_store *store, bool all);
 /* All of it, or an errno. */
 int gfsi_worker_write_all(const struct gfsi_worker_store *store, int fd, const char *data,
                           size_t len, uint64_t offset);
+/* Before an orphan's record is written: makes FORMAT keep earlier releases out. Any thread. */
+int gfsi_worker_dir_admit_orphans(struct gfsi_worker_dir *dir, struct gfs_err *err);
 int gfsi_worker_dir_prepare(struct gfsi_worker_store *store, struct gfsi_worker_dir *dir,
                             struct gfs_err *err);
 

@@ -134,6 +134,9 @@ int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable
      * power failure may leave. A new file without a name on disk has nothing to lose. */
     int rc = (file->named || file->found) && !file->recorded ? sync_fd(file, fd, err) : 0;
 
+    if (rc == 0 && (file->record.label.flags & GFS_LABEL_ORPHAN) != 0) {
+        rc = gfsi_worker_dir_admit_orphans(&file->all->store->dirs[file->dir], err);
+    }
     if (rc < 0) {
         return rc;
     }

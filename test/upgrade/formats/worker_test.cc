@@ -111,6 +111,22 @@ TEST_F(WorkerFormats, Directory)
     ExpectKnownDirectory("1");
 }
 
+TEST_F(WorkerFormats, DirectoryWithAnOrphan)
+{
+    Open();
+    gfsi_worker_written_flag(gfsi_worker_store_written(store_), 0x14, GFS_LABEL_ORPHAN);
+    Close();
+    ExpectKnownDirectory("2");
+
+    // All but written/ may be deleted, which must not let an earlier release in.
+    Open();
+    Close();
+    std::filesystem::remove(folder_ + "FORMAT");
+    Open();
+    Close();
+    ExpectKnownDirectory("2");
+}
+
 TEST_F(WorkerFormats, IndexRecord)
 {
     const uint8_t blocks[] = {GFSI_BLOCK_VALID, GFSI_BLOCK_EMPTY, GFSI_BLOCK_UNCHECKED};
