@@ -8,9 +8,9 @@ include(gfs_dependencies)
 
 enable_testing()
 
-# One line per component, in the order of the arrows of docs/internals/architecture.md: a component may only
-# use those above it, and a wrong-way include does not compile, because the include directory of a
-# component reaches only the targets that name it in DEPS.
+# One line per component; docs/internals/architecture.md says which uses which. A wrong-way include
+# does not compile, because the include directory of a component reaches only the targets that name
+# it in DEPS.
 set(GFS_COMPONENTS
     proto
     lib/base

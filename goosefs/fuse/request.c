@@ -127,7 +127,7 @@ void gfsi_fuse_metrics_init(struct gfs_fuse *fuse)
                         "Files opened so that the kernel reads the worker's copy itself");
     fuse->passthrough_bytes =
         gfs_metrics_get(m, GFS_METRIC_COUNTER, "goosefs_fuse_passthrough_bytes_total", "",
-                        "Sizes of the files opened so: what is read of them only the kernel knows");
+                        "Total size of the files opened in passthrough mode");
     fuse->spliced_bytes =
         gfs_metrics_get(m, GFS_METRIC_COUNTER, "goosefs_fuse_spliced_bytes_total", "",
                         "Bytes given to readers straight from the worker's copy");

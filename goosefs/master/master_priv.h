@@ -31,36 +31,34 @@
     X(applied_index, GAUGE, "raft_applied_index", "last journal entry in the namespace")           \
     X(disk_full, GAUGE, "disk_full", "1 while changes are refused for lack of disk space")         \
     X(leader_changes, COUNTER, "became_leader_total", "times this master became leader")           \
-    X(silent, GAUGE, "masters_silent", "masters that the leader does not hear")                    \
+    X(silent, GAUGE, "masters_silent", "masters unreachable from the leader")                      \
     X(certificate_end, GAUGE, "certificate_end_seconds",                                           \
-      "Unix time when its certificate ends; 0: it has none")                                       \
+      "Unix time when the certificate expires; 0: no TLS")                                         \
     X(inodes, GAUGE, "inodes", "files and directories known")                                      \
-    X(mounts, GAUGE, "mounts", "mounts")                                                           \
+    X(mounts, GAUGE, "mounts", "origin mounts")                                                    \
     X(workers_live, GAUGE, "workers_live", "live workers")                                         \
     X(workers_lost, GAUGE, "workers_lost", "lost workers")                                         \
     X(proposals, COUNTER, "proposals_total", "operations proposed to the journal")                 \
     X(apply_ns, HISTOGRAM, "apply_seconds", "applying one batch of journal entries")               \
     X(loads, COUNTER, "ufs_loads_total", "directories listed and files looked up at their origin") \
-    X(load_failures, COUNTER, "ufs_load_failures_total", "of them failed")                         \
-    X(load_ns, HISTOGRAM, "ufs_load_seconds", "one of them, the journal included")                 \
-    X(away, GAUGE, "origins_away", "mounts whose origin does not answer the leader")               \
+    X(load_failures, COUNTER, "ufs_load_failures_total", "failed origin listings and lookups")     \
+    X(load_ns, HISTOGRAM, "ufs_load_seconds", "time of an origin listing or lookup")               \
+    X(away, GAUGE, "origins_away", "mounts whose origin is unreachable")                           \
     X(loaded_entries, COUNTER, "ufs_entries_total", "entries seen in listings")                    \
-    X(steps, COUNTER, "origin_steps_total", "changes that origins have followed")                  \
-    X(step_failures, COUNTER, "origin_step_failures_total",                                        \
-      "tries to let an origin follow that failed")                                                 \
+    X(steps, COUNTER, "origin_steps_total", "changes written back to origins")                     \
+    X(step_failures, COUNTER, "origin_step_failures_total", "failed write-back attempts")          \
     X(orphans, GAUGE, "orphaned_files", "written files on workers that are not in the journal")    \
-    X(conflicts, COUNTER, "origin_conflicts_total",                                                \
-      "changes by others where an origin had to follow")                                           \
-    X(lease_sessions, GAUGE, "lease_sessions", "clients that may answer for directories")          \
-    X(leases, GAUGE, "lease_directories", "directories that clients answer for, each client's")    \
-    X(lease_recalls, COUNTER, "lease_recalls_total", "of them taken back")                         \
+    X(conflicts, COUNTER, "origin_conflicts_total", "write-back conflicts")                        \
+    X(lease_sessions, GAUGE, "lease_sessions", "clients with a lease session")                     \
+    X(leases, GAUGE, "lease_directories", "directory leases held by clients")                      \
+    X(lease_recalls, COUNTER, "lease_recalls_total", "directory leases recalled")                  \
     X(lease_late, COUNTER, "lease_recalls_late_total",                                             \
       "clients that did not answer a recall, so that changes had to wait")                         \
-    X(jobs, GAUGE, "loads_running", "loads of data that run (`goosefs fs load`)")                  \
-    X(job_failures, COUNTER, "loads_failed_total", "of them failed")                               \
-    X(job_bytes, COUNTER, "loaded_bytes_total", "bytes that workers have cached for them")         \
-    X(walks, COUNTER, "walks_total", "subtrees that were counted")                                 \
-    X(walks_waiting, GAUGE, "walks_waiting", "requests that wait for such a count by another one") \
+    X(jobs, GAUGE, "loads_running", "running loads")                                               \
+    X(job_failures, COUNTER, "loads_failed_total", "failed loads")                                 \
+    X(job_bytes, COUNTER, "loaded_bytes_total", "bytes cached by loads")                           \
+    X(walks, COUNTER, "walks_total", "subtree walks")                                              \
+    X(walks_waiting, GAUGE, "walks_waiting", "requests waiting for a shared subtree walk")         \
     X(reads_waiting, GAUGE, "reads_waiting", "reads waiting for their barrier")
 
 struct gfsi_master_counters {

@@ -1,5 +1,5 @@
-/* Files that clients write. Workers keep them until their origin has them, so nothing here is a cache:
- * a file is never evicted, and goes only when the masters say so (gfsi_worker_written_drop).
+/* Files that clients write. A file is dirty until its origin has it: it is not evicted, and goes only when the masters
+ * say so (gfsi_worker_written_drop). After write-back it is cache and can be evicted (written_clean.c).
  *
  * They lie beside the extents, in the same directories and quotas. Extents make room for them.
  *
