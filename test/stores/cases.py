@@ -251,6 +251,15 @@ def delete(t):
     shutil.rmtree(t.dir / "out")
     expect(t, {"out2": b"o"})
     expect_no_directory(t.origin, "out")
+
+
+@case("reuse")
+def file_in_place_of_directory(t):
+    t.origin.put_all({"out/sub/a": b"a", "out2": b"o"})
+    yield
+    shutil.rmtree(t.dir / "out")
+    expect(t, {"out2": b"o"})
+    expect_no_directory(t.origin, "out")
     (t.dir / "out").write_bytes(b"now a file")
     expect(t, {"out": b"now a file", "out2": b"o"})
 

@@ -16,6 +16,7 @@ FEATURES = {
     "prefix": "key limited to a prefix",
     "versions": "versioning",
     "sts": "AssumeRole",
+    "reuse": "file replaces directory",
 }
 
 
@@ -37,7 +38,10 @@ STORES = {
     "minio": Store("MinIO", "real, 2025-01-20"),
     "ceph": Store("Ceph RGW", "real, 16.2.15", lacks={"sts": "not set up"}),
     "seaweedfs": Store(
-        "SeaweedFS", "real, 4.18", lacks={"sts": "not set up"}, rewrites="\\"
+        "SeaweedFS",
+        "real, 4.18",
+        lacks={"sts": "not set up", "reuse": "**loses it**"},
+        rewrites="\\",
     ),
     "versitygw": Store("versitygw", "real, 1.8.0", lacks={"sts": "none"}),
     "rclone": Store(
