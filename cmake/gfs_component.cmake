@@ -4,6 +4,9 @@ include(GoogleTest)
 
 set(GFS_BANNED_HEADER ${CMAKE_SOURCE_DIR}/cmake/banned.h)
 
+configure_file(${CMAKE_SOURCE_DIR}/test/support/paths.c.in test_paths.c @ONLY)
+add_library(gfs_test_paths STATIC EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/test_paths.c)
+
 # gfs_component(NAME SOURCES ... DEPS <components> PRIVATE_DEPS <components, gfs_dep_*>)
 # A static library gfs_NAME whose public headers live in ./include. Every public header is compiled
 # on its own as C and as C++17 (target gfs_NAME_headers, part of all).
@@ -109,7 +112,7 @@ function(gfs_test name)
     endforeach()
     add_executable(${name} ${sources})
     target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/test)
-    target_link_libraries(${name} PRIVATE gfs_flags ${ARG_DEPS} GTest::gtest GTest::gtest_main)
+    target_link_libraries(${name} PRIVATE gfs_flags gfs_test_paths ${ARG_DEPS} GTest::gtest GTest::gtest_main)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
     gfs_precompile(${name})
     gfs_suite(${name} ${ARG_LABELS} ${sources})

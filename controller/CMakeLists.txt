@@ -75,16 +75,13 @@ gfs_test(controller_test
             kubernetes/pods_test.cc kubernetes/process_test.cc kubernetes/rollout_test.cc kubernetes/unsaved_test.cc
             kubernetes/validate_test.cc migrate/plan_test.cc
     DEPS gfs_controller gfs_controller_kubernetes gfs_controller_migrate)
-target_compile_definitions(controller_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 gfs_test(controller_webhook_test
     SOURCES webhook/review_test.cc webhook/server_test.cc
     DEPS gfs_controller_webhook gfs_pki gfs_dep_curl gfs_dep_json)
-target_compile_definitions(controller_webhook_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 gfs_fuzzer(webhook_review_fuzz DEPS gfs_controller_webhook gfs_dep_json)
 gfs_test(controller_masters_test
     SOURCES masters/loads_test.cc
     DEPS gfs_controller_masters gfs_rpc_tls gfs_proto_goosefs)
-target_compile_definitions(controller_masters_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 gfs_fuzzer(manifest_fuzz DEPS gfs_controller)
 gfs_fuzzer(hadoop_fuzz DEPS gfs_controller)
 add_test(NAME deploy.check COMMAND ${CMAKE_SOURCE_DIR}/test/deploy/check.sh)

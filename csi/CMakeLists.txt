@@ -34,8 +34,6 @@ if(TARGET gfs_kube)
     gfs_test(csi_labeler_test
         SOURCES watch/labeler_test.cc ${CMAKE_SOURCE_DIR}/test/fake/kube_api.cc
         DEPS gfs_csi gfs_proto_csi)
-    target_compile_definitions(csi_labeler_test PRIVATE
-        CSI_LABELER_PATH="$<TARGET_FILE:csi-node-labeler>")
     add_dependencies(csi_labeler_test csi-node-labeler)
 endif()
 
@@ -59,11 +57,6 @@ gfs_test(csi_driver_test
     TIMEOUT 300)
 
 foreach(target csi_conformance_test csi_driver_test)
-    target_compile_definitions(${target} PRIVATE
-        CSI_PLUGIN_PATH="$<TARGET_FILE:csi-nodeplugin-fluid>"
-        CSICTL_PATH="$<TARGET_FILE:csictl>"
-        KEEPER_PATH="$<TARGET_FILE:fuse-keeper>"
-        SURVIVAL_CLIENT_PATH="$<TARGET_FILE_DIR:csi_test>/survival_client")
     add_dependencies(${target} csi-nodeplugin-fluid csictl fuse-keeper)
     if(TARGET survival_client)
         add_dependencies(${target} survival_client)
@@ -87,8 +80,7 @@ add_executable(csi_bench ${CMAKE_SOURCE_DIR}/test/bench/csi_bench.cc)
 target_include_directories(csi_bench PRIVATE ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(csi_bench PRIVATE gfs_flags gfs_rpc_plain gfs_proto_csi gfs_mounttable GTest::gtest
     GTest::gtest_main)
-target_compile_definitions(csi_bench PRIVATE
-    CSI_PLUGIN_PATH="$<TARGET_FILE:csi-nodeplugin-fluid>")
+target_link_libraries(csi_bench PRIVATE gfs_test_paths)
 set_target_properties(csi_bench PROPERTIES
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test EXCLUDE_FROM_ALL TRUE)
 add_dependencies(csi_bench csi-nodeplugin-fluid)
@@ -112,10 +104,7 @@ if(TARGET survival_client)
     set_target_properties(survival_csi_bench PROPERTIES
         RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
     foreach(target survival_csi_test survival_csi_bench)
-        target_compile_definitions(${target} PRIVATE
-            CSI_PLUGIN_PATH="$<TARGET_FILE:csi-nodeplugin-fluid>"
-            KEEPER_PATH="$<TARGET_FILE:fuse-keeper>"
-            SURVIVAL_CLIENT_PATH="$<TARGET_FILE:survival_client>")
+        target_link_libraries(${target} PRIVATE gfs_test_paths)
         add_dependencies(${target} csi-nodeplugin-fluid fuse-keeper survival_client)
     endforeach()
 endif()

@@ -107,8 +107,6 @@ if(TARGET goosefs-master AND TARGET gfs_client)
         DEPS gfs_client gfs_linear gfs_rpc_tls gfs_base
         LABELS integration
         TIMEOUT 600)
-    target_compile_definitions(raft_processes_test PRIVATE
-        GOOSEFS_MASTER="$<TARGET_FILE:goosefs-master>")
     add_dependencies(raft_processes_test goosefs-master)
 endif()
 

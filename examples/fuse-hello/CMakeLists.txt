@@ -7,7 +7,5 @@ gfs_test(fuse_hello_test
     SOURCES ${CMAKE_SOURCE_DIR}/test/integration/fuse_hello_test.cc
     DEPS gfs_fuse gfs_keeper_client gfs_mounttable
     LABELS survival)
-target_compile_definitions(fuse_hello_test PRIVATE
-    KEEPER_PATH="$<TARGET_FILE:fuse-keeper>"
-    SURVIVAL_CLIENT_PATH="$<TARGET_FILE:fuse-hello>")
+target_compile_definitions(fuse_hello_test PRIVATE SURVIVAL_CLIENT_PATH=FUSE_HELLO_PATH)
 add_dependencies(fuse_hello_test fuse-keeper fuse-hello)

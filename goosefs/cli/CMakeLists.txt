@@ -11,6 +11,5 @@ gfs_test(cli_test
     SOURCES admin_test.cc change_test.cc cli_test.cc collect_test.cc copy_test.cc doctor_test.cc format_test.cc kubectl_test.cc journal_test.cc fake_fs.cc ${CMAKE_SOURCE_DIR}/test/unit/goosefs/client/fake_cluster.cc ${CMAKE_SOURCE_DIR}/test/unit/goosefs/client/fake_leases.cc
             ${CMAKE_SOURCE_DIR}/test/unit/goosefs/client/fake_writing.cc
     DEPS gfs_cli gfs_client gfs_dep_json gfs_pki gfs_proto_goosefs gfs_raft_wal gfs_ticket)
-target_compile_definitions(cli_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 gfs_fuzzer(conceal_fuzz DEPS gfs_cli gfs_client gfs_dep_json gfs_dep_zlib gfs_proto_goosefs)

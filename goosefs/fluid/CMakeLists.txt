@@ -6,5 +6,4 @@ gfs_component(fluid
 gfs_test(fluid_test
     SOURCES fluid_test.cc
     DEPS gfs_fluid gfs_controller gfs_client gfs_pki)
-target_compile_definitions(fluid_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 gfs_fuzzer(fluid_config_fuzz DEPS gfs_fluid gfs_controller gfs_client)

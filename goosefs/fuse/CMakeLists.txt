@@ -47,14 +47,10 @@ set_target_properties(survival_bench PROPERTIES
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
 
 foreach(target survival_test survival_bench)
-    target_compile_definitions(${target} PRIVATE
-        KEEPER_PATH="$<TARGET_FILE:fuse-keeper>"
-        SURVIVAL_CLIENT_PATH="$<TARGET_FILE:survival_client>")
+    target_link_libraries(${target} PRIVATE gfs_test_paths)
     add_dependencies(${target} fuse-keeper survival_client)
 endforeach()
 if(TARGET gfs_client)
-    target_compile_definitions(survival_test PRIVATE
-        GOOSEFS_FUSE_PATH="$<TARGET_FILE:goosefs-fuse>")
     add_dependencies(survival_test goosefs-fuse)
 endif()
 

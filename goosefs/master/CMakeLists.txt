@@ -121,6 +121,4 @@ gfs_test(master_crash_test
     DEPS gfs_master gfs_rpc_tls gfs_http gfs_proto_goosefs
     LABELS integration
     TIMEOUT 600)
-target_compile_definitions(master_crash_test PRIVATE
-    GOOSEFS_MASTER="$<TARGET_FILE:goosefs-master>")
 add_dependencies(master_crash_test goosefs-master)

@@ -23,14 +23,12 @@ gfs_test(ufs_test
             s3/sign_test.cc s3/write_test.cc
             web/index_test.cc web/json_test.cc web/link_test.cc web/nginx_test.cc web/row_test.cc web/web_test.cc
     DEPS gfs_ufs)
-target_compile_definitions(ufs_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # Against the strict S3 mock, test/stores/mock, and a model of WebHDFS: the quirks of stores, and every
 # bad answer to every request of a write.
 gfs_test(ufs_faults_test
     SOURCES trial_test.cc hdfs/faults_test.cc s3/attributes_test.cc s3/faults_test.cc s3/quirks_test.cc
     DEPS gfs_ufs gfs_dep_json)
-target_compile_definitions(ufs_faults_test PRIVATE GFS_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # Servers as they are installed, and behind a proxy that breaks their answers.
 gfs_test(ufs_servers_test

@@ -22,7 +22,6 @@ gfs_test(rpc_test
             self_call_test.cc server_test.cc sleep_test.cc stream_test.cc text_test.cc tls_test.cc unary_call_test.cc
             waits_test.cc
     DEPS gfs_rpc_tls gfs_pki gfs_proto_test)
-target_compile_definitions(rpc_test PRIVATE GFS_CLOCK_LIBRARY="${CMAKE_BINARY_DIR}/test/libclock.so")
 
 gfs_fuzzer(rpc_flood_fuzz DEPS gfs_rpc_plain)
 gfs_fuzzer(rpc_frame_fuzz DEPS gfs_rpc_plain)

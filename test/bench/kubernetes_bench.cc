@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "fake/kube_cluster.h"
+#include "support/paths.h"
 
 namespace
 {

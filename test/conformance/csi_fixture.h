@@ -33,6 +33,8 @@
 #include <gfs/mounter/mounttable.h>
 #include <gfs/rpc/client.h>
 
+#include "support/paths.h"
+
 namespace csi
 {
 

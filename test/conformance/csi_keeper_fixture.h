@@ -3,6 +3,7 @@
 #define CSI_KEEPER_FIXTURE_H
 
 #include "csi_fixture.h"
+#include "support/paths.h"
 
 namespace csi
 {
@@ -27,7 +28,9 @@ class Keeper : public Fixture
         std::ofstream(program) << "#!/bin/sh\n"
                                   "test \"$1\" = --properties && test -r \"$2\" || exit 1\n"
                                   "export ASAN_OPTIONS=detect_leaks=0\n"
-                                  "exec " SURVIVAL_CLIENT_PATH " --size 1M --entries 10\n";
+                                  "exec " +
+                                      std::string(SURVIVAL_CLIENT_PATH) +
+                                      " --size 1M --entries 10\n";
         ASSERT_EQ(chmod(program.c_str(), 0755), 0);
         write_config("goosefs.master.rpc.addresses=m:26000\n");
         start_keeper();

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "csi_keeper_fixture.h"
+#include "support/paths.h"
 
 namespace csi
 {
@@ -67,8 +68,8 @@ TEST_F(Keeper, FuseChangedPolicyLooksAtTheConfiguration)
 
 TEST_F(Keeper, AClientThatCannotStartLeavesNothingAndSaysWhy)
 {
-    std::ofstream(program) << "#!/bin/sh\nexec " SURVIVAL_CLIENT_PATH
-                              " --fail 'no master answers'\n";
+    std::ofstream(program) << "#!/bin/sh\nexec " + std::string(SURVIVAL_CLIENT_PATH) +
+                                  " --fail 'no master answers'\n";
     Volume v = goosefs("pod-1");
     EXPECT_NE(client->stage(v), OK);
     EXPECT_NE(client->text.find("no master answers"), std::string::npos) << client->text;

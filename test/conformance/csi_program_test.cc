@@ -1,6 +1,7 @@
 // What people, scrapers and scripts get from the programs: csictl, /healthz, /metrics, the sockets.
 #include "csi_keeper_fixture.h"
 #include "support/net.h"
+#include "support/paths.h"
 
 namespace csi
 {

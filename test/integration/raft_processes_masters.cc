@@ -13,6 +13,8 @@
 
 #include <gfs/base/clock.h>
 
+#include "support/paths.h"
+
 namespace raft_processes
 {
 namespace

@@ -10,6 +10,7 @@
 #include "integration/survival_fixture.h"
 #include "support/children.h"
 #include "support/net.h"
+#include "support/paths.h"
 
 namespace csi
 {
@@ -60,8 +61,9 @@ class SurvivalNode : public Fixture
     void WriteClient(const std::string &options)
     {
         std::ofstream(program) << "#!/bin/sh\nexport ASAN_OPTIONS=detect_leaks=0\n"
-                               << "exec " SURVIVAL_CLIENT_PATH " --uncached --size " << kSize << " "
-                               << options << "\n";
+                               << "exec " + std::string(SURVIVAL_CLIENT_PATH) +
+                                      " --uncached --size "
+                               << kSize << " " << options << "\n";
         ASSERT_EQ(chmod(program.c_str(), 0755), 0);
     }
 

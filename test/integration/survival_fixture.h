@@ -37,6 +37,7 @@
 
 #include "support/eventually.h"
 #include "survival_backend.h"
+#include "support/paths.h"
 
 inline int64_t in_seconds(int seconds)
 {

@@ -1,5 +1,6 @@
 // What a client may not do, and what becomes of one that does nothing.
 #include "survival_fixture.h"
+#include "support/paths.h"
 
 namespace
 {

@@ -1,5 +1,6 @@
 // The keeper's promises to those who ask it: idempotent, clear errors, nothing left behind.
 #include "survival_fixture.h"
+#include "support/paths.h"
 
 namespace
 {
@@ -273,7 +274,6 @@ TEST_F(Survival, ASecondKeeperAtTheSameSocketIsRefused)
     EXPECT_EQ(Mount(Client()), 0) << "the first one still serves";
 }
 
-#ifdef GOOSEFS_FUSE_PATH
 TEST_F(Survival, GoosefsFuseWithoutAMasterSaysSoAndLeavesNothing)
 {
     Client c;
@@ -291,7 +291,6 @@ TEST_F(Survival, GoosefsFuseWithoutAMasterSaysSoAndLeavesNothing)
     EXPECT_EQ(Mount(c, nullptr, &err), GFS_ERANGE);
     EXPECT_NE(std::string(err.text).find("goosefs.fuse.threads"), std::string::npos) << err.text;
 }
-#endif
 
 TEST_F(Survival, AMountOfItsOwnEndsWithSigterm)
 {

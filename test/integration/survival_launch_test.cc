@@ -5,6 +5,8 @@
 
 #include <gfs/mounter/launch_proto.h>
 
+#include "support/paths.h"
+
 namespace
 {
 

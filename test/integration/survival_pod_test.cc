@@ -1,5 +1,6 @@
 // Launch mode "pod" of the plugin: the client of a volume runs where its launcher is.
 #include "survival_csi_fixture.h"
+#include "support/paths.h"
 
 namespace csi
 {

@@ -1,5 +1,6 @@
 // Whichever process dies, hangs or is replaced: applications see a pause, not an error.
 #include "survival_fixture.h"
+#include "support/paths.h"
 
 namespace
 {

@@ -1,5 +1,6 @@
 // A mount that can be written: what applications do with files, and clients that are killed meanwhile.
 #include "survival_write_fixture.h"
+#include "support/paths.h"
 
 TEST_F(Writing, AFileIsWrittenReadAndAppendedTo)
 {

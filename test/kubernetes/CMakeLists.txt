@@ -34,9 +34,6 @@ gfs_test(controller_kubernetes_test
     LABELS integration
     TIMEOUT 600)
 add_dependencies(controller_kubernetes_test kube_controller fluid-controller)
-target_compile_definitions(controller_kubernetes_test PRIVATE
-    GFS_FLUID_CONTROLLER="$<TARGET_FILE:fluid-controller>"
-    GFS_KUBE_CONTROLLER="$<TARGET_FILE:kube_controller>")
 
 # For script/bench kubernetes; no test.
 add_executable(kubernetes_bench EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/test/bench/kubernetes_bench.cc
@@ -45,7 +42,6 @@ add_executable(kubernetes_bench EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/test/bench/
     ${CMAKE_SOURCE_DIR}/test/fake/kube_cluster_work.cc)
 target_include_directories(kubernetes_bench PRIVATE ${CMAKE_SOURCE_DIR}/test)
 target_link_libraries(kubernetes_bench PRIVATE gfs_flags gfs_dep_json GTest::gtest GTest::gtest_main)
-target_compile_definitions(kubernetes_bench PRIVATE
-    GFS_KUBE_CONTROLLER="$<TARGET_FILE:kube_controller>")
+target_link_libraries(kubernetes_bench PRIVATE gfs_test_paths)
 set_target_properties(kubernetes_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
 add_dependencies(kubernetes_bench kube_controller)

@@ -23,8 +23,6 @@ gfs_test(raft_scenario_test
     SOURCES election_test.cc golden_test.cc group_test.cc membership_test.cc read_test.cc replication_test.cc
             snapshot_test.cc system_test.cc
     DEPS raft_sim LABELS sim TIMEOUT 300)
-target_compile_definitions(raft_scenario_test
-    PRIVATE SIM_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")
 
 # RAFT_SIM_SEEDS, RAFT_SIM_FIRST and RAFT_SIM_SEED change what it runs: swarm_test.cc.
 gfs_test(raft_swarm_test SOURCES swarm_test.cc DEPS raft_sim LABELS sim TIMEOUT 600)

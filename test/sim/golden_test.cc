@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "sim/scenario.h"
+#include "support/paths.h"
 
 using namespace sim;
 

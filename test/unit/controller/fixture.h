@@ -12,6 +12,8 @@
 #include <gfs/controller/desired.h>
 #include <gfs/controller/object.h>
 
+#include "support/paths.h"
+
 inline std::string slurp(const std::string &path)
 {
     std::ifstream in(path);
@@ -56,7 +58,7 @@ struct Object {
 
 inline std::string sample(const char *name)
 {
-    return slurp(std::string(GFS_SOURCE_DIR "/examples/objects/") + name);
+    return slurp((std::string(GFS_SOURCE_DIR) + "/examples/objects/") + name);
 }
 
 // Facts of one machine with a state directory.
@@ -140,7 +142,7 @@ struct Plan {
 // Compares with test/golden/controller/NAME; GFS_UPDATE_GOLDEN=1 writes the file instead.
 inline void expect_golden(const std::string &name, const std::string &text)
 {
-    std::string path = std::string(GFS_SOURCE_DIR "/test/golden/controller/") + name;
+    std::string path = (std::string(GFS_SOURCE_DIR) + "/test/golden/controller/") + name;
 
     if (getenv("GFS_UPDATE_GOLDEN") != nullptr) {
         std::ofstream(path) << text;

@@ -1,12 +1,13 @@
 // The samples, and every way to get them wrong: the message names file, line and column.
 #include "unit/controller/api/parsed.h"
+#include "support/paths.h"
 
 namespace
 {
 
 TEST(Manifest, TheDocumentsDatasetAsPrinted)
 {
-    Parsed p(slurp(GFS_SOURCE_DIR "/examples/objects/dataset.yaml"));
+    Parsed p(slurp(std::string(GFS_SOURCE_DIR) + "/examples/objects/dataset.yaml"));
 
     ASSERT_EQ(p.rc, 0) << p.messages;
     EXPECT_EQ(p.messages, "");
@@ -23,7 +24,7 @@ TEST(Manifest, TheDocumentsDatasetAsPrinted)
 
 TEST(Manifest, TheDocumentsRuntimeAsPrinted)
 {
-    Parsed p(slurp(GFS_SOURCE_DIR "/examples/objects/runtime.yaml"));
+    Parsed p(slurp(std::string(GFS_SOURCE_DIR) + "/examples/objects/runtime.yaml"));
 
     ASSERT_EQ(p.rc, 0) << p.messages;
     EXPECT_EQ(p.messages, "");
@@ -43,10 +44,11 @@ TEST(Manifest, TheDocumentsRuntimeAsPrinted)
 
 TEST(Manifest, TheDocumentIndentedAsInItsPageAndBothInOneFile)
 {
-    std::string both = slurp(GFS_SOURCE_DIR "/examples/objects/dataset.yaml") + "---\n" +
-                       slurp(GFS_SOURCE_DIR "/examples/objects/runtime.yaml");
+    std::string both = slurp(std::string(GFS_SOURCE_DIR) + "/examples/objects/dataset.yaml") +
+                       "---\n" +
+                       slurp(std::string(GFS_SOURCE_DIR) + "/examples/objects/runtime.yaml");
     std::string indented;
-    std::istringstream in(slurp(GFS_SOURCE_DIR "/examples/objects/runtime.yaml"));
+    std::istringstream in(slurp(std::string(GFS_SOURCE_DIR) + "/examples/objects/runtime.yaml"));
 
     for (std::string line; std::getline(in, line);) {
         indented += "    " + line + "\n";
@@ -63,7 +65,7 @@ TEST(Manifest, TheDocumentIndentedAsInItsPageAndBothInOneFile)
 
 TEST(Manifest, JsonIsYamlAndEqualObjectsHaveEqualText)
 {
-    Parsed a(slurp(GFS_SOURCE_DIR "/examples/objects/runtime.yaml"), "prod");
+    Parsed a(slurp(std::string(GFS_SOURCE_DIR) + "/examples/objects/runtime.yaml"), "prod");
     ASSERT_EQ(a.rc, 0);
 
     Parsed b(a[0].json);

@@ -7,6 +7,8 @@
 
 #include <gfs/yaml/yaml.h>
 
+#include "support/paths.h"
+
 namespace
 {
 
@@ -190,8 +192,8 @@ struct Schema : testing::TestWithParam<const char *> {
 
 TEST_P(Schema, EveryFieldIsDescribedAndHasAnEffectOrSaysThatItHasNone)
 {
-    Json crd(parse(
-        slurp(std::string(GFS_SOURCE_DIR "/deploy/crds/data.fluid.io_") + GetParam() + ".yaml")));
+    Json crd(parse(slurp((std::string(GFS_SOURCE_DIR) + "/deploy/crds/data.fluid.io_") +
+                         GetParam() + ".yaml")));
     const json_t *version =
         json_array_get(json_object_get(json_object_get(crd.ptr, "spec"), "versions"), 0);
     const json_t *schema = json_object_get(json_object_get(version, "schema"), "openAPIV3Schema");

@@ -9,6 +9,7 @@ extern "C" {
 #include "kubernetes/objects/cleanup.h"
 #include "kubernetes/objects/journal.h"
 #include "kubernetes/kube_priv.h"
+#include "support/paths.h"
 }
 
 namespace
@@ -161,7 +162,7 @@ class Pair
 
 std::string input(const char *name)
 {
-    return slurp(std::string(GFS_SOURCE_DIR "/test/golden/controller/") + name);
+    return slurp((std::string(GFS_SOURCE_DIR) + "/test/golden/controller/") + name);
 }
 
 TEST(KubernetesGolden, TheDocument)

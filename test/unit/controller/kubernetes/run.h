@@ -16,6 +16,7 @@
 
 #include "fake/kube_cluster.h"
 #include "support/temp_dir.h"
+#include "support/paths.h"
 
 namespace kube_run
 {

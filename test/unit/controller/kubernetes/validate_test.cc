@@ -5,6 +5,8 @@
 
 #include <gfs/controller/kubernetes.h>
 
+#include "support/paths.h"
+
 namespace
 {
 
@@ -173,7 +175,7 @@ TEST(Validate, EveryExampleIsAccepted)
     size_t n = 0;
 
     for (const auto &file :
-         std::filesystem::recursive_directory_iterator(GFS_SOURCE_DIR "/examples")) {
+         std::filesystem::recursive_directory_iterator(std::string(GFS_SOURCE_DIR) + "/examples")) {
         gfs_manifest *manifest = nullptr;
         gfs_err err = GFS_ERR_INIT;
 

@@ -6,6 +6,8 @@
 
 #include <gfs/kube/client.h>
 
+#include "support/paths.h"
+
 namespace kube_run
 {
 

@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "unit/controller/kubernetes/run.h"
+#include "support/paths.h"
 
 namespace kube_run
 {

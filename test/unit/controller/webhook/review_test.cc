@@ -13,6 +13,8 @@
 #include <sstream>
 #include <string>
 
+#include "support/paths.h"
+
 namespace
 {
 struct Unref {
@@ -27,7 +29,7 @@ const std::set<std::string> DATASETS = {
     "default/hbase", "default/spark", "default/new",
     "default/a-data-set-with-a-name-as-long-as-kubernetes-lets-it-be"};
 
-const std::string GOLDEN = GFS_SOURCE_DIR "/test/golden/controller/";
+const std::string GOLDEN = std::string(GFS_SOURCE_DIR) + "/test/golden/controller/";
 
 // The pods of clients as the controller writes them.
 json_t *Client()

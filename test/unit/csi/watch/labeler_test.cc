@@ -15,6 +15,7 @@
 
 #include "fake/kube_api.h"
 #include "unit/csi/fakes.h"
+#include "support/paths.h"
 
 namespace
 {

@@ -9,6 +9,7 @@
 
 extern "C" {
 #include "cli_priv.h"
+#include "support/paths.h"
 }
 
 namespace
@@ -199,7 +200,7 @@ TEST_F(Doctor, FindsCertificatesThatNobodyRenews)
 
 TEST_F(Doctor, NamesHeadingsThatThePageHas)
 {
-    std::ifstream page(GFS_SOURCE_DIR "/docs/troubleshooting.md");
+    std::ifstream page(std::string(GFS_SOURCE_DIR) + "/docs/troubleshooting.md");
     const std::string text{std::istreambuf_iterator<char>(page), {}};
     ASSERT_NE(text, "");
     for (size_t i = 0; gfsi_cli_doctor_heading(i) != nullptr; i++) {

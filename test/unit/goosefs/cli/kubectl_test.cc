@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "support/temp_dir.h"
+#include "support/paths.h"
 
 namespace
 {
@@ -54,10 +55,10 @@ class Kubectl : public testing::Test
     int Run(const std::string &args)
     {
         std::filesystem::remove(dir_ / "calls");
-        const std::string command = "FAKE=" + dir_.path() + " PATH=" + dir_.path() +
-                                    ":$PATH " GFS_SOURCE_DIR "/deploy/kubectl/kubectl-goosefs " +
-                                    args + " >" + (dir_ / "out") + " 2>" + (dir_ / "err") +
-                                    " </dev/null";
+        const std::string command = "FAKE=" + dir_.path() + " PATH=" + dir_.path() + ":$PATH " +
+                                    std::string(GFS_SOURCE_DIR) +
+                                    "/deploy/kubectl/kubectl-goosefs " + args + " >" +
+                                    (dir_ / "out") + " 2>" + (dir_ / "err") + " </dev/null";
         const int status = system(command.c_str());
         return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     }

@@ -21,12 +21,13 @@
 
 extern "C" {
 #include "fluid_priv.h"
+#include "support/paths.h"
 }
 
 namespace
 {
 
-const std::string kGolden = GFS_SOURCE_DIR "/test/golden/fluid/";
+const std::string kGolden = std::string(GFS_SOURCE_DIR) + "/test/golden/fluid/";
 
 std::string Slurp(const std::string &path)
 {

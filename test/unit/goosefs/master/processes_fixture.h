@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 
 #include "unit/goosefs/master/cluster_fixture.h"
+#include "support/paths.h"
 
 extern char **environ;
 

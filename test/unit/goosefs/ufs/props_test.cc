@@ -10,6 +10,7 @@
 extern "C" {
 #include "driver.h"
 #include "props.h"
+#include "support/paths.h"
 }
 
 namespace
@@ -133,7 +134,7 @@ TEST(UfsProps, WhatDataSetsOfHadoopCarryAlongIsAccepted)
 //     GFS_WRITE_DOCS=1 script/test UfsProps.TheReferenceShowsTheTable
 TEST(UfsProps, TheReferenceShowsTheTable)
 {
-    const std::string path = GFS_SOURCE_DIR "/docs/reference/mount-properties.md";
+    const std::string path = std::string(GFS_SOURCE_DIR) + "/docs/reference/mount-properties.md";
     const std::pair<const char *, const char *> drivers[] = {
         {"", "All mounts"},
         {"web", "Web servers: `http`, `https`"},

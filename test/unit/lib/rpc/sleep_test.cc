@@ -8,6 +8,7 @@
 #include <future>
 
 #include "unit/lib/rpc/echo.h"
+#include "support/paths.h"
 
 namespace
 {

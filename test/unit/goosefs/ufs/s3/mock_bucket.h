@@ -11,6 +11,7 @@
 
 #include "../mounted.h"
 #include "support/server_process.h"
+#include "support/paths.h"
 
 using Texts = std::map<std::string, std::string>;
 
@@ -56,8 +57,9 @@ class MockBucket : public Mounted
     void SetUp() override
     {
         ASSERT_TRUE(Server().port() != 0 || Server().Start([](uint16_t port) {
-            return std::vector<std::string>{GFS_SOURCE_DIR "/test/stores/mock/server.py", "--port",
-                                            std::to_string(port)};
+            return std::vector<std::string>{std::string(GFS_SOURCE_DIR) +
+                                                "/test/stores/mock/server.py",
+                                            "--port", std::to_string(port)};
         }));
     }
 
