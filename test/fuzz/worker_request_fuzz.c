@@ -68,9 +68,17 @@ static void check_written(const uint8_t *data, size_t size)
 {
     struct gfsi_worker_written_record record;
     uint8_t again[GFSI_WRITTEN_PLACE];
+    uint8_t third[GFSI_WRITTEN_PLACE];
 
-    if (gfsi_worker_written_decode(data, size, &record) == 0 &&
-        gfsi_worker_written_encode(&record, again) > size) {
+    if (gfsi_worker_written_decode(data, size, &record) != 0) {
+        return;
+    }
+
+    /* A record of version 1 grows by its trailer, once. */
+    const size_t len = gfsi_worker_written_encode(&record, again);
+
+    if (len > sizeof(again) || gfsi_worker_written_decode(again, len, &record) != 0 ||
+        gfsi_worker_written_encode(&record, third) != len || memcmp(again, third, len) != 0) {
         abort();
     }
 }

@@ -57,6 +57,12 @@ class Bucket
         const char *prefix = gfs_http_query(request, "prefix");
         const auto &keys = bucket->keys_;
 
+        if (const std::string key = request->path + strlen("/b/"); !key.empty()) { // its HEAD
+            response->status = std::count(keys.begin(), keys.end(), key) > 0 ? 200 : 404;
+            response->content_type = "text/plain\r\nETag: \"1\""; // lib/http sets no other header
+            gfs_buf_puts(&response->body, "bytes");
+            return;
+        }
         if (gfs_http_query(request, "max-keys") != nullptr) { // whether there is a directory
             at = keys.size();
         } else if (prefix != nullptr && *prefix != '\0') { // of a directory: it has its marker only
@@ -210,7 +216,8 @@ TEST_F(LongDirectory, LosesWhatNoPageShows)
     ASSERT_EQ(MountBucket().code, 0);
     ASSERT_EQ(Names().size(), 8u);
     bucket.Set({"b", "c", "d", "f", "g"});
-    EXPECT_EQ(Names(0), (List{"b", "c", "d", "f", "g"}));
+    // A refresh shares a listing that is still being recorded, and the first one may be.
+    EXPECT_TRUE(Eventually([&] { return Names(0) == List{"b", "c", "d", "f", "g"}; }));
 }
 
 } // namespace
