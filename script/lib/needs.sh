@@ -72,8 +72,13 @@ needs_chart() { need_newer go golang-go; }
 needs_faults() { needs_store; }
 needs_fsx() { install_crate fsx "$FSX_VERSION"; }
 needs_writes() { needs_faults && needs_fsx; }
-needs_fuzz() { install_packages clang libclang-rt-dev; }
 needs_metrics() { install_packages prometheus; }
+
+# On x86-64 clang's runtime depends on the 32-bit libc, which has to match the libc that came with libfuse.
+needs_fuzz() {
+    [ "$(uname -m)" != x86_64 ] || [ -z "$(missing libc6-i386)" ] || install_newer libc6-i386
+    install_packages clang libclang-rt-dev
+}
 
 needs_packages() {
     install_packages mmdebstrap buildah systemd

@@ -34,8 +34,8 @@ run_ctest() {
     [ "$PRESET" != tsan ] || prefix=tsan.
     rm -f "$junit"
     isolated ctest --test-dir "build/$PRESET" -j $((JOBS * 2)) --output-on-failure --no-tests=error \
-        --output-junit "$junit" --test-output-truncation head "$@" |
-        { grep --line-buffered -vE '^ +Start +[0-9]+: |Passed +[0-9]\.[0-9]+ sec$' || true; } || status=$?
+        --no-label-summary --output-junit "$junit" --test-output-truncation head "$@" |
+        sed -uE '/^ +Start +[0-9]+: |Passed +[0-9]\.[0-9]+ sec$/d; /^ *[0-9]+\/[0-9]+ Test/s/ \.{4,}/ ... /' || status=$?
     python3 script/lib/report.py junit "$junit" "$prefix" >>"$GFS_RESULTS"
     return $status
 }
@@ -60,7 +60,7 @@ suite_build() {
 # unit and simulator tests, and the corpora of the fuzzers
 suite_unit() {
     build "$PRESET"
-    run_ctest -L "$(labelled unit sim)" -E "$(long_cases)"
+    run_ctest -L "$(labelled unit sim)" -E "$(long_cases)" -j $((JOBS * 3))
 }
 
 # the end-to-end cases of the default run
