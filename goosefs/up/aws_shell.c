@@ -3,12 +3,15 @@
 #include "aws_shell.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/ufs/aws.h>
+
+#define KEYS_NOTE "%s/aws-environment"
 
 /* What selects an identity, without the secrets themselves. */
 static const struct {
@@ -116,6 +119,7 @@ static int complete_mount(struct gfsi_up_objects *objects, struct gfs_dataset_mo
         gfs_props_at(added, i, &name, &value);
         rc = set_copy(&mount->options, objects->dataset->arena, name, value);
         if (rc == 0 && strstr(name, "credentials.provider") != NULL) {
+            objects->environment_keys |= strcmp(value, "Environment") == 0;
             rc = pin_identity(objects->runtime);
         }
         if (out != NULL) {
@@ -138,4 +142,47 @@ int gfsi_up_take_aws_shell(struct gfsi_up_objects *objects, FILE *out, struct gf
         }
     }
     return rc;
+}
+
+int gfsi_up_check_aws_keys(const struct gfsi_up *up, struct gfs_err *err)
+{
+    struct gfsi_up_processes running gfsi_auto_up_processes = {0};
+    const char *id = getenv("AWS_ACCESS_KEY_ID");
+    char path[GFSI_UP_PATH_MAX];
+
+    gfsi_up_path(path, KEYS_NOTE, up->dir);
+    if ((id != NULL && id[0] != '\0') || access(path, F_OK) != 0) {
+        return 0;
+    }
+
+    const int rc = gfsi_up_find(up->dir, &running, err);
+
+    for (size_t i = 0; rc == 0 && i < running.n; i++) {
+        if (running.items[i].role == GFSI_UP_MASTER || running.items[i].role == GFSI_UP_WORKER) {
+            return gfs_err_set(err, GFS_EPRECONDITION,
+                               "%s is running with keys from AWS_ACCESS_KEY_ID and "
+                               "AWS_SECRET_ACCESS_KEY, and this shell has none. Nothing was "
+                               "restarted. Set them (plain sudo drops them), or run 'goosefs down "
+                               "%s' first to change to other credentials",
+                               up->objects.key, up->objects.key);
+        }
+    }
+    return rc;
+}
+
+/* Not synced: the note matters only while the processes run. */
+int gfsi_up_note_aws_keys(const struct gfsi_up *up, struct gfs_err *err)
+{
+    char path[GFSI_UP_PATH_MAX];
+
+    gfsi_up_path(path, KEYS_NOTE, up->dir);
+    if (!up->objects.environment_keys) {
+        return unlink(path) < 0 && errno != ENOENT
+                   ? gfs_err_set_errno(err, errno, "cannot remove %s", path)
+                   : 0;
+    }
+
+    int fd gfs_auto_fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    return fd < 0 ? gfs_err_set_errno(err, errno, "cannot write %s", path) : 0;
 }

@@ -10,4 +10,10 @@
  * this process's environment for masters and workers, so call it before any thread is started. */
 int gfsi_up_take_aws_shell(struct gfsi_up_objects *objects, FILE *out, struct gfs_err *err);
 
+/* Refuses to replace running masters and workers that have keys from the environment, if this process has none. */
+int gfsi_up_check_aws_keys(const struct gfsi_up *up, struct gfs_err *err);
+/* Records for that check where the keys come from. Call it after outdated processes are stopped and before new
+ * ones start. */
+int gfsi_up_note_aws_keys(const struct gfsi_up *up, struct gfs_err *err);
+
 #endif

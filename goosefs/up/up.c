@@ -51,6 +51,7 @@ static int prepare(struct gfsi_up *up, struct gfs_err *err)
                          up->objects.key, place, (int)other, up->objects.key);
     }
 
+    rc = rc < 0 ? rc : gfsi_up_check_aws_keys(up, err);
     return rc < 0 ? rc : gfsi_up_check_mountpoint(up, root, err);
 }
 
@@ -74,6 +75,7 @@ static int supervise(struct gfsi_up *up, struct gfs_err *err)
 
     rc = rc < 0 ? rc : link_mount(up, err);
     rc = rc < 0 ? rc : gfsi_up_configure(up, err);
+    rc = rc < 0 ? rc : gfsi_up_note_aws_keys(up, err);
     rc = rc < 0 || !up->plan->writable ? rc : gfsi_up_note_unsaved(up->dir, err);
     return rc < 0 ? rc : gfsi_up_supervise(up, err);
 }
