@@ -322,10 +322,12 @@ static int print(struct gfs_command *cmd, const struct gfsi_cli_orphan *files, s
 }
 
 /* `to` NULL: it is given up. */
-static int resolve(struct gfs_command *cmd, const struct gfsi_cli_orphan *o, const char *to)
+static int resolve(struct gfs_command *cmd, const struct gfsi_cli_orphan *o, const char *to,
+                   size_t *n_beside)
 {
+    bool beside = false;
     char path[GFSI_CLI_PATH_MAX];
-    const int found = to != NULL ? gfsi_cli_orphan_restore(cmd, o, to, path) : 0;
+    const int found = to != NULL ? gfsi_cli_orphan_restore(cmd, o, to, path, &beside) : 0;
     const int rc = found < 0 ? found : discard(cmd, o->id);
 
     if (rc < 0) {
@@ -337,6 +339,7 @@ static int resolve(struct gfs_command *cmd, const struct gfsi_cli_orphan *o, con
                          : "restored to",
             to == NULL ? o->path : path);
     fflush(cmd->out);
+    *n_beside += beside ? 1 : 0;
     return 0;
 }
 
@@ -344,11 +347,11 @@ static int resolve_all(struct gfs_command *cmd, const struct gfsi_cli_orphan *fi
                        const char *to)
 {
     uint64_t *done = calloc(n + 1, sizeof(*done));
-    size_t n_done = 0, failed = 0;
+    size_t n_done = 0, n_beside = 0, failed = 0;
     int rc = done != NULL ? 0 : gfs_err_set(&cmd->error, GFS_ENOMEM, "out of memory");
 
     for (size_t i = 0; rc == 0 && i < n; i++) {
-        const int one = is_chosen(cmd, files[i].id) ? resolve(cmd, &files[i], to) : 1;
+        const int one = is_chosen(cmd, files[i].id) ? resolve(cmd, &files[i], to, &n_beside) : 1;
 
         if (one == 0) {
             done[n_done++] = files[i].id;
@@ -359,6 +362,14 @@ static int resolve_all(struct gfs_command *cmd, const struct gfsi_cli_orphan *fi
             failed++;
         }
         cmd->error = rc == 0 ? (struct gfs_err)GFS_ERR_INIT : cmd->error;
+    }
+    if (n_beside > 0) {
+        fprintf(
+            cmd->out,
+            "%zu file(s) came back as PATH.orphan-ID, because PATH has other content, possibly an "
+            "older version. Before jobs resume, compare each pair and rename the one to keep to "
+            "PATH.\n",
+            n_beside);
     }
     rc = rc < 0 ? rc : await_deleted(cmd, done, n_done);
     free(done);

@@ -28,6 +28,7 @@ struct restore {
     const struct gfsi_cli_orphan *orphan;
     struct gfs_client_file *source;
     bool damaged;
+    bool beside;  /* whole, but another file has its path */
     char *buffer; /* two chunks */
 };
 
@@ -354,15 +355,19 @@ static int place(struct restore *r, const char *to, char out[GFSI_CLI_PATH_MAX])
     const char *suffix = r->damaged ? "damaged" : "orphan";
     int rc = path[0] == '/' && !r->damaged ? try_path(r, to, "", path, NULL, out) : TAKEN;
 
-    rc = rc == TAKEN && path[0] == '/' ? try_path(r, to, "", path, suffix, out) : rc;
+    if (rc == TAKEN && path[0] == '/') {
+        rc = try_path(r, to, "", path, suffix, out);
+        r->beside = !r->damaged && (rc == RESTORED || rc == FOUND);
+    }
     rc = rc == TAKEN ? to_lost_and_found(r, to, suffix, out) : rc;
-    return rc == GFS_EROFS
-               ? gfs_err_wrap(&r->cmd->error, rc, "mount its origin writable, or use --to")
-               : rc;
+    return rc == GFS_EROFS ? gfs_err_wrap(&r->cmd->error, rc,
+                                          "mount its origin writable (an origin must be reachable "
+                                          "to be mounted), or use --to")
+                           : rc;
 }
 
 int gfsi_cli_orphan_restore(struct gfs_command *cmd, const struct gfsi_cli_orphan *orphan,
-                            const char *to, char out_path[GFSI_CLI_PATH_MAX])
+                            const char *to, char out_path[GFSI_CLI_PATH_MAX], bool *out_beside)
 {
     char *buffer gfs_auto_free = malloc(2 * CHUNK);
     struct restore r = {.cmd = cmd, .orphan = orphan, .buffer = buffer};
@@ -370,6 +375,7 @@ int gfsi_cli_orphan_restore(struct gfs_command *cmd, const struct gfsi_cli_orpha
         buffer != NULL ? open_source(&r) : gfs_err_set(&cmd->error, GFS_ENOMEM, "out of memory");
 
     rc = rc < 0 ? rc : place(&r, to, out_path);
+    *out_beside = r.beside;
     gfs_client_file_close(r.source);
     return rc;
 }

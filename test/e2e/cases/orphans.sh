@@ -33,7 +33,16 @@ for file in $(holders /rotten) $(holders /half-rotten | head -n 1); do
     flip "$file"
 done
 
-start
+# The origin is away at first, so nothing is mounted and there is nowhere to restore to.
+mv "$ORIGIN" "$ORIGIN.away"
+start &
+starting=$!
+wait_for 60 "the orphans without an origin" has_orphans 6
+refuse goosefs fsadmin orphans --restore
+expect_text "$STATE/output" "an origin must be reachable to be mounted"
+mv "$ORIGIN.away" "$ORIGIN"
+expect "the mount once the origin is back" wait "$starting"
+
 expect_text "$STATE/up.txt" "6 orphaned file(s)"
 refuse goosefs fsadmin doctor
 expect_text "$STATE/output" "6 orphaned file(s)"
@@ -53,6 +62,12 @@ expect "one row for both copies" grep -Eq '^[0-9a-f]{16} +9000000 +2 closed +/ru
 refuse goosefs fsadmin orphans --discard
 refuse goosefs fsadmin orphans --discard 0123456789abcdef
 expect "one orphan given up" goosefs fsadmin orphans --discard "$(awk '$NF == "/unwanted" { print $1 }' "$STATE/list.txt")"
+
+restore() { goosefs fsadmin orphans --restore "$(awk -v path="$1" '$NF == path { print $1 }' "$STATE/list.txt")"; }
+expect "a file whose path has an older version" restore /rewritten >"$STATE/restored.txt"
+expect "a last line on the remaining step" grep -q '^1 file(s) came back as PATH.orphan-ID.*rename' <(tail -n 1 "$STATE/restored.txt")
+expect "a file whose path is free" restore /latest >"$STATE/restored.txt"
+expect "no further step for that one" test "$(cut -d ' ' -f 2- "$STATE/restored.txt")" = "restored to /latest"
 
 # Killed at ever later moments, until one run ends by itself.
 ms=10
