@@ -28,6 +28,9 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
 #define KINDS(X)                                                                                   \
     X(NO_MASTER, BOTH, "no-master", "No master is reachable",                                      \
       "Check that the masters run and that their names resolve.")                                  \
+    X(NO_ADDRESS, BOTH, "no-master", "No master is reachable",                                     \
+      "Set GOOSEFS_CONF_DIR; with 'goosefs up' it is "                                             \
+      "/var/lib/goosefs/NAME/goosefs/default/NAME/conf.")                                          \
     X(NO_LEADER, BOTH, "no-leader", "No leader",                                                   \
       "Start the missing masters: an election needs a quorum.")                                    \
     X(MASTER, STORAGE, "master-away", "A master is unreachable or lagging",                        \
@@ -151,11 +154,30 @@ static size_t count_answers(const struct gfsi_cli_cluster *c)
     return n;
 }
 
+static bool has_property(const struct gfs_cfg *cfg, const char *key)
+{
+    const char *value = gfs_cfg_property(cfg, key);
+
+    return value != NULL && value[0] != '\0';
+}
+
+/* Without any of these, the client falls back to localhost. */
+static bool has_master_address(const struct gfs_cfg *cfg)
+{
+    return has_property(cfg, "goosefs.master.rpc.addresses") ||
+           has_property(cfg, "goosefs.master.embedded.journal.addresses") ||
+           gfs_cfg_is_set(cfg, "goosefs.master.hostname");
+}
+
 static void check_leader(struct doctor *d, const struct gfsi_cli_cluster *c)
 {
     const size_t answers = count_answers(c);
 
-    if (answers == 0) {
+    if (answers == 0 && !has_master_address(d->cmd->cfg)) {
+        found(d, NO_ADDRESS, 0,
+              "no master address is configured, and the default %s is unreachable",
+              c->masters[0].address);
+    } else if (answers == 0) {
         found(d, NO_MASTER, 0, "none of %zu masters is reachable. %s: %s", c->n_masters,
               c->masters[0].address, c->masters[0].err.text);
     } else if (!c->led) {

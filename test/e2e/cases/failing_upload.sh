@@ -23,6 +23,12 @@ expect "an error in the health" grep -q "^error .*$WORDS" "$STATE/health.txt"
 refuse goosefs fsadmin doctor
 expect_text "$STATE/output" "$WORDS"
 
+# A doctor that was not told where the masters are does not blame them.
+refuse env -u GOOSEFS_CONF_DIR HOME="$STATE" goosefs fsadmin doctor
+expect "the variable to be named" grep -q "^no master address is configured.* Set GOOSEFS_CONF_DIR" "$STATE/output"
+refuse env -u GOOSEFS_CONF_DIR HOME="$STATE" GOOSEFS_MASTER_HOSTNAME=localhost goosefs fsadmin doctor
+expect_text "$STATE/output" "none of 1 masters is reachable"
+
 mock '{"faults": []}'
 expect "the upload" goosefs fs persist /
 expect "no failure any more" failing_for -eq 0
