@@ -3,7 +3,7 @@
 Usage: commands.py [NAME=VALUE]... PAGE[#HEADING]...
 
 NAME=VALUE replaces a page's placeholder assignment to NAME. Each line of a `text` block must occur
-in the output of the `sh` block before it, whatever the amount of white space.
+in the output of the `sh` block before it, whatever the amount of white space. `...` stands for any text.
 """
 
 import re
@@ -18,7 +18,7 @@ manual_output=$(mktemp)
 trap '[ $? = 0 ] || cat "$manual_output" >&3; rm -f "$manual_output"' EXIT
 trap 'echo "failed: $BASH_COMMAND" >&3' ERR
 manual_expect() {
-    grep -qF -- "$1" <(tr -s ' \t' ' ' <"$manual_output") && return
+    grep -qP -- "\Q${1//.../\\E.*\\Q}\E" <(tr -s ' \t' ' ' <"$manual_output") && return
     echo "missing from the output: $1"
     exit 1
 }"""
