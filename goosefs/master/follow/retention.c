@@ -29,6 +29,7 @@ struct check {
     struct gfs_arena *arena;
     Goosefs__V1__WorkerHeartbeatResponse *response;
     struct gfsi_master_state state;
+    uint64_t group;
     uint64_t timeline;
     int64_t now_ms;
     size_t label_bytes;
@@ -46,8 +47,16 @@ struct report {
 
 /* ---- proofs --------------------------------------------------------------------------------- */
 
+/* Whether the origin has what a worker has of a file, and readers of the file want just that. */
+static bool is_cache(const struct report *r)
+{
+    return r->file->version_id != 0 && r->exists && r->inode.version_id == r->file->version_id &&
+           (r->inode.flags & GFSI_WRITTEN) == 0;
+}
+
 /* Whether the journal has known the file, so that its silence means that the file was uploaded, replaced or removed. A file
- * without a timeline is from an older worker or master: its inode id and session have to be of this group's past. */
+ * without a timeline is from an older worker or master: its inode id and session have to be of this group's past, or the
+ * origin has to have its version. */
 static bool is_accounted_for(const struct check *c, const struct report *r)
 {
     const struct gfs_label *label = &r->label;
@@ -63,10 +72,27 @@ static bool is_accounted_for(const struct check *c, const struct report *r)
                    : gfsi_master_timeline_includes(c->view, label->timeline, label->index);
     }
 
+    if ((label->flags & GFS_LABEL_ORPHAN) == 0 && is_cache(r) &&
+        r->file->length == r->inode.length) {
+        return true;
+    }
+
     return r->current || ((label->flags & GFS_LABEL_ORPHAN) == 0 && c->state.written &&
                           r->file->inode_id >= gfs_label_first_inode(c->state.mounts_epoch) &&
                           r->file->inode_id < c->state.next_id &&
                           (session == UINT64_MAX || session >> 16 <= c->state.applied_index));
+}
+
+/* The label of an open file keeps its position while the file grows. So a journal that an earlier group left may include the
+ * label and still lack synced bytes. Such an orphan stays one when the shorter file is uploaded, replaced or removed. */
+static bool may_have_lost_writes(const struct check *c, const struct report *r)
+{
+    const struct gfs_label *label = &r->label;
+
+    return label->timeline != 0 && label->group != c->group &&
+           (label->flags & (GFS_LABEL_CLOSED | GFS_LABEL_RELEASED)) == 0 &&
+           ((r->exists && r->file->length > r->inode.length) ||
+            (!r->current && (label->flags & GFS_LABEL_ORPHAN) != 0));
 }
 
 /* A journal that has lost entries may still have all that matters of a file: its path and its final length. */
@@ -111,13 +137,6 @@ static bool is_spare(const struct check *c, const struct report *r)
 
     return reached &&
            gfsi_master_copies_has_too_many(c->f, c->view, c->beat->worker->id, r->file, &r->at);
-}
-
-/* Whether the origin has what a worker has of a file, and readers of the file want just that. */
-static bool is_cache(const struct report *r)
-{
-    return r->file->version_id != 0 && r->exists && r->inode.version_id == r->file->version_id &&
-           (r->inode.flags & GFSI_WRITTEN) == 0;
 }
 
 /* ---- what the worker is told ---------------------------------------------------------------- */
@@ -243,6 +262,11 @@ static int decide(struct check *c, const struct report *r)
         return agrees(c, r) ? relabel(c, r, true) : keep_orphan(c, r);
     }
 
+    if (may_have_lost_writes(c, r)) {
+        /* An open file keeps its label until it is closed: a new one would name this group. */
+        return r->current && (r->inode.flags & GFSI_OPEN) != 0 ? 0 : keep_orphan(c, r);
+    }
+
     if (r->current) {
         int rc = relabel(c, r, false);
 
@@ -329,6 +353,7 @@ int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_vi
                       .beat = beat,
                       .arena = arena,
                       .response = response,
+                      .group = raft_node_group(f->m->node),
                       .timeline = gfsi_master_timeline_current(view),
                       .now_ms = gfsi_master_now_ms()};
 

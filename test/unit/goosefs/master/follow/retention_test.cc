@@ -21,6 +21,8 @@ class Retention : public Follow
         gfs_label label;
         std::string path;
         uint64_t session = 0;
+        uint64_t length = 5;
+        uint64_t version_id = 0;
     };
 
     void Exchange()
@@ -38,7 +40,8 @@ class Retention : public Follow
             goosefs__v1__written_file__init(row);
             row->inode_id = file.inode;
             row->writer = writer;
-            row->length = 5;
+            row->length = file.length;
+            row->version_id = file.version_id;
             row->session = file.session;
             row->path = file.path.data();
             row->label = {labels ? size_t{GFS_LABEL_SIZE} : 0,
@@ -76,6 +79,9 @@ class Retention : public Follow
         }
         for (size_t i = 0; i < answer.n_orphan_written; i++) {
             held.at(answer.orphan_written[i]).label.flags |= GFS_LABEL_ORPHAN;
+        }
+        for (size_t i = 0; i < answer.n_cuts; i++) {
+            held.at(answer.cuts[i]->writer).length = answer.cuts[i]->length;
         }
         for (size_t i = 0; i < answer.n_drop_written; i++) {
             held.erase(answer.drop_written[i]);
@@ -123,6 +129,24 @@ class Retention : public Follow
     {
         cluster.Stop(1, 0);
         cluster.StartAll([](gfs_master_opts &o) { o.worker_timeout_ms = 10000; });
+    }
+    // The worker has 9 bytes of an open file, and the journal knows of none.
+    uint64_t WriteAhead(const std::string &name, bool earlier_group)
+    {
+        Exchange();
+        const Reply made = edit.Create(dir, name, 7);
+        const auto *created = made.As<Goosefs__V1__CreateResponse>();
+        Held &file = held[created->write->writer] = {created->info->id, {}, ""};
+        Settle();
+        file.length = 9;
+        file.label.group ^= earlier_group ? 1 : 0;
+        return created->write->writer;
+    }
+    void Close(uint64_t writer)
+    {
+        ASSERT_EQ(
+            edit.WriteProgress(held[writer].inode, writer, {.length = 5, .closes = true}).code, 0);
+        Settle();
     }
     void Discard(uint64_t writer)
     {
@@ -236,6 +260,51 @@ TEST_F(Retention, a_discarded_orphan_stays_if_the_journal_needs_it)
     Settle();
     EXPECT_EQ(Orphans(), std::vector<uint64_t>{});
     EXPECT_EQ(held.count(writer), 1u);
+}
+
+TEST_F(Retention, bytes_behind_the_closed_length_are_cut)
+{
+    const uint64_t writer = WriteAhead("x", false);
+    Close(writer);
+    EXPECT_EQ(held[writer].length, 5u);
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{});
+}
+
+TEST_F(Retention, a_longer_file_that_was_open_in_an_earlier_group_is_an_orphan)
+{
+    const uint64_t writer = WriteAhead("x", true);
+    ASSERT_EQ(edit.Rename(dir, "x", dir, "y").code, 0);
+    Settle();
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{}) << "its writer may still report the rest";
+    Close(writer);
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{writer});
+    ASSERT_EQ(edit.Remove(dir, "y").code, 0);
+    Settle();
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{writer});
+    EXPECT_EQ(held.at(writer).length, 9u);
+}
+
+TEST_F(Retention, a_longer_file_of_an_earlier_group_is_cut_once_it_is_discarded)
+{
+    const uint64_t writer = WriteAhead("x", true);
+    Close(writer);
+    ASSERT_EQ(held[writer].length, 9u);
+    Discard(writer);
+    Settle();
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{});
+    EXPECT_EQ(held.at(writer).length, 5u);
+}
+
+TEST_F(Retention, a_file_without_a_timeline_is_no_orphan_if_the_origin_has_its_version)
+{
+    Write(dir, "x", "/m/x");
+    const Reply old = Stat("/m/old");
+    const Goosefs__V1__FileInfo *info = old.As<Goosefs__V1__GetStatusResponse>()->info;
+    const uint64_t unknown_session = uint64_t{100000} << 16;
+    held[1] = {info->id, {}, "", unknown_session, info->length, info->version_id};
+    held[2] = {info->id, {}, "", unknown_session, info->length, info->version_id + 1};
+    Settle();
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{2});
 }
 
 TEST_F(Retention, a_later_leader_of_the_same_journal_has_the_proof_up_to_its_predecessors_end)
