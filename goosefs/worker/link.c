@@ -22,10 +22,9 @@
 #define PIN_PAUSE    (200 * GFS_NS_PER_MS)
 #define BUSY_NS      (50 * GFS_NS_PER_MS) /* to the next heartbeat, while `busy` is set */
 #define RENAME_NS    (20 * GFS_NS_PER_MS) /* to the next heartbeat after a sync or close ... */
-#define FILE_NS                                                                                    \
-    (GFS_NS_PER_MS / 10) /* ... and more for each written file that the leader has to look at */
-#define BATCH      10000 /* files of one heartbeat, by the .proto */
-#define FIGURES_NS (60 * GFS_NS_PER_S) /* what is older is no figure of now */
+#define FILE_NS      GFS_NS_PER_MS /* ... and more for each written file that the leader checks */
+#define BATCH        10000         /* files of one heartbeat, by the .proto */
+#define FIGURES_NS   (60 * GFS_NS_PER_S) /* what is older is no figure of now */
 
 struct master {
     struct gfsi_worker_link *link;
