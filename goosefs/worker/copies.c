@@ -9,14 +9,17 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/base/zeros.h>
 
 #include "link.h"
+#include "uploads.h"
 #include "worker_priv.h"
 #include "written.h"
 #include "written_peer.h"
@@ -71,20 +74,53 @@ static int copy_bytes(struct gfsi_worker_copies *copies, struct gfsi_worker_writ
     return rc;
 }
 
-/* Whether this worker has the whole file already: from a copy that the leader has not heard of, or from before it was
- * taken for lost. */
-static bool is_there(struct gfsi_worker_written *written, const struct gfs_write_ticket *ticket)
+/* 1: the bytes on the disk have the record's checksum. 0: they don't, or there is none. */
+static int has_checksum(struct gfsi_worker_copies *copies, struct gfsi_worker_written_file *file,
+                        const struct gfsi_worker_written_entry *entry, struct gfs_err *err)
 {
-    struct gfsi_worker_written_state state = {.length = 0};
+    char *buffer gfs_auto_free = malloc(CHUNK);
+    int64_t begin = gfs_clock_mono();
+    uint32_t crc = 0;
+
+    if (buffer == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    if (entry->crc_length != entry->length) {
+        return 0;
+    }
+    for (uint64_t at = 0; at < entry->length; at += CHUNK) {
+        size_t len = entry->length - at < CHUNK ? (size_t)(entry->length - at) : CHUNK;
+        struct gfsi_worker_piece piece;
+
+        if (!pace(copies, begin, at)) {
+            return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
+        }
+        if (gfsi_worker_written_piece(file, at, len, &piece, NULL) < 0 ||
+            pread(piece.fd, buffer, len, (off_t)piece.offset) != (ssize_t)len) {
+            return 0;
+        }
+        crc = gfs_crc32c(crc, buffer, len);
+    }
+    return crc == entry->crc;
+}
+
+/* Whether this worker has the whole file already, 1 or 0. A copy that the leader has not heard of was synced before its record
+ * said that it has ended. A writer's file, from before this worker was taken for lost, may never have been synced. */
+static int is_there(struct gfsi_worker_copies *copies, const struct gfs_write_ticket *ticket,
+                    struct gfs_err *err)
+{
+    struct gfsi_worker_written *written = gfsi_worker_store_written(copies->worker->store);
     struct gfsi_worker_written_file *file = NULL;
     struct gfsi_worker_written_entry entry;
-    bool there =
-        gfsi_worker_written_describe(written, ticket->file_id, &entry) == 0 &&
-        gfsi_worker_written_find(written, ticket, &file, NULL) == 0 &&
-        gfsi_worker_written_stat(file, &state, NULL) == 0 && state.ended &&
-        state.length == ticket->length_max &&
-        (state.session == GFSI_WRITTEN_COPY || (entry.label.flags & GFS_LABEL_CLOSED) != 0);
+    int there = gfsi_worker_written_describe(written, ticket->file_id, &entry) == 0 &&
+                entry.ended && !entry.failed && entry.length == ticket->length_max &&
+                gfsi_worker_written_find(written, ticket, &file, NULL) == 0;
 
+    if (there && entry.session != GFSI_WRITTEN_COPY) {
+        there = (entry.label.flags & GFS_LABEL_CLOSED) != 0
+                    ? has_checksum(copies, file, &entry, err)
+                    : 0;
+    }
     gfsi_worker_written_unref(file);
     return there;
 }
@@ -109,8 +145,10 @@ static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
                                     .timeout_ns = TIMEOUT,
                                     .fd = -1};
 
-    if (is_there(written, &ticket)) {
-        return 0;
+    const int there = is_there(copies, &ticket, err);
+
+    if (there != 0) {
+        return there < 0 ? there : 0;
     }
 
     char last = 0;
@@ -120,6 +158,7 @@ static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
     rc = rc < 0 || task->length == 0
              ? rc
              : gfsi_worker_peer_read(&peer, task->length - 1, &last, 1, err);
+    rc = rc < 0 ? rc : gfsi_worker_uploads_may_cut(written, task->writer, task->length, true, err);
     if (rc < 0) {
         gfsi_worker_peer_close(&peer);
         return rc;

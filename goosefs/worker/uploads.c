@@ -37,6 +37,7 @@ struct job {
     char *expected;
     char *upload;
     char *id;
+    bool needs_label; /* for a cut. Older leaders send none, and a cut order is proof by itself */
     bool has_access;
     struct gfs_ufs_access access;
 };
@@ -174,7 +175,7 @@ static int upload(void *arg, struct gfs_ufs *ufs, struct gfs_err *err)
     int rc = gfsi_worker_written_upload(written, &what, ufs, a->version, err);
 
     if (rc == GFS_EPRECONDITION) {
-        rc = gfsi_worker_uploads_end_writer(written, &closed, err);
+        rc = gfsi_worker_uploads_end_writer(written, &closed, a->job->needs_label, err);
         rc = rc < 0 ? rc : gfsi_worker_written_upload(written, &what, ufs, a->version, err);
     }
     return rc;
@@ -188,7 +189,7 @@ static void cut(const struct gfs_worker *worker, const struct job *job)
 
     gfsi_worker_uploads_seal(written, &closed);
 
-    int rc = gfsi_worker_uploads_end_writer(written, &closed, &err);
+    int rc = gfsi_worker_uploads_end_writer(written, &closed, job->needs_label, &err);
 
     gfs_debug("worker", "a closed file is cut to its length",
               "inode=%" PRIu64 " bytes=%" PRIu64 " error=%s", job->inode_id, job->length,
@@ -317,7 +318,7 @@ static char *write_id(const Goosefs__V1__UploadTask *task)
 
 /* Under the mutex. */
 static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
-                      const Goosefs__V1__UploadTask *task)
+                      const Goosefs__V1__UploadTask *task, bool needs_label)
 {
     struct job *job = find(uploads, task->writer);
 
@@ -348,6 +349,7 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     job->expected = strdup(task->expected);
     job->upload = strdup(task->upload);
     job->id = write_id(task);
+    job->needs_label = needs_label;
     job->has_access = task->has_mode;
     job->access = (struct gfs_ufs_access){task->mode, task->has_owner, task->uid, task->gid};
     if (job->path == NULL || job->expected == NULL || job->upload == NULL || job->id == NULL) {
@@ -368,7 +370,7 @@ static void take_cut(struct gfsi_worker_uploads *uploads, const Goosefs__V1__Wri
     task.writer = file->writer;
     task.length = file->length;
     if (find(uploads, file->writer) == NULL) {
-        take_task(uploads, 0, &task);
+        take_task(uploads, 0, &task, false);
     }
 }
 
@@ -409,7 +411,7 @@ void gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked
         }
     }
     for (size_t i = 0; i < response->n_uploads; i++) {
-        take_task(uploads, asked_ns, response->uploads[i]);
+        take_task(uploads, asked_ns, response->uploads[i], response->proves_drops);
     }
     for (size_t i = 0; i < response->n_cuts; i++) {
         take_cut(uploads, response->cuts[i]);

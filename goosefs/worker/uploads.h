@@ -32,9 +32,14 @@ struct gfs_write_ticket;
 void gfsi_worker_uploads_seal(struct gfsi_worker_written *written,
                               const struct gfs_write_ticket *closed);
 /* ... but its writer has not: it is gone, and must not come back while the file is read. What not all of its workers have was never
- * acknowledged, and is cut off. */
+ * acknowledged, and is cut off, if gfsi_worker_uploads_may_cut allows that. */
 int gfsi_worker_uploads_end_writer(struct gfsi_worker_written *written,
-                                   const struct gfs_write_ticket *ticket, struct gfs_err *err);
+                                   const struct gfs_write_ticket *ticket, bool needs_label,
+                                   struct gfs_err *err);
+/* GFS_EPRECONDITION: the file is an orphan, or its bytes behind `length` may have been acknowledged. `needs_label`: a file
+ * that has a label is cut only once that label says that it is closed. Does not touch a disk. */
+int gfsi_worker_uploads_may_cut(struct gfsi_worker_written *written, uint64_t file_id,
+                                uint64_t length, bool needs_label, struct gfs_err *err);
 
 /* The written files that one master hears of next. */
 struct gfsi_worker_written_report;

@@ -2,6 +2,8 @@
 #ifndef GFS_TEST_WORKER_UPLOADS_FIXTURE_H
 #define GFS_TEST_WORKER_UPLOADS_FIXTURE_H
 
+#include <algorithm>
+#include <array>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -13,6 +15,7 @@
 
 #include <gfs/base/clock.h>
 #include <gfs/rpc/server.h>
+#include <gfs/ticket/label.h>
 #include <gfs/worker/worker.h>
 
 #include <goosefs_master.pb-c.h>
@@ -164,6 +167,29 @@ class Master
         std::lock_guard<std::mutex> guard(mutex_);
         return orphan_heard_ == writer;
     }
+    // From now on it is a leader that labels files. Returns when the worker `host` has reported the label.
+    void Label(const std::string &host, uint64_t writer, uint32_t flags, uint64_t length = 0)
+    {
+        gfs_label label = {};
+        label.time_ms = 1;
+        label.flags = GFS_LABEL_CURRENT | flags;
+        label.length = length;
+        std::unique_lock<std::mutex> lock(mutex_);
+        gfs_label_encode(&label, label_.data());
+        label_host_ = host;
+        label_writer_ = writer;
+        lock.unlock();
+        EXPECT_TRUE(Eventually([&] {
+            std::lock_guard<std::mutex> guard(mutex_);
+            return label_writer_ == 0;
+        }));
+    }
+    // From now on it is a leader of a release without labels.
+    void Downgrade()
+    {
+        std::lock_guard<std::mutex> guard(mutex_);
+        label_host_ = "";
+    }
     uint16_t port = 0;
     std::string endpoint; // of a bucket
 
@@ -293,6 +319,20 @@ class Master
         Goosefs__V1__WrittenFile *cuts[] = {&m->cut_};
         response.n_cuts = m->cut_.writer != 0 ? 1 : 0;
         response.cuts = cuts;
+        Goosefs__V1__WrittenFile label = GOOSEFS__V1__WRITTEN_FILE__INIT, *labels[] = {&label};
+        for (size_t i = 0; m->label_host_ == q->worker->host && i < q->n_written; i++) {
+            const ProtobufCBinaryData &has = q->written[i]->label;
+            if (q->written[i]->writer == m->label_writer_ &&
+                std::equal(m->label_.begin(), m->label_.end(), has.data, has.data + has.len)) {
+                m->label_writer_ = 0;
+            }
+        }
+        label.writer = m->label_writer_;
+        label.label = {m->label_.size(), m->label_.data()};
+        label.path = path;
+        response.n_labels = m->label_host_ == q->worker->host && label.writer != 0 ? 1 : 0;
+        response.labels = labels;
+        response.proves_drops = !m->label_host_.empty();
         gfs_rpc_reply(call, &response.base);
     }
     gfs_rpc_server *server_ = nullptr;
@@ -304,6 +344,9 @@ class Master
     Goosefs__V1__WrittenFile cut_ = GOOSEFS__V1__WRITTEN_FILE__INIT;
     uint64_t drop_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0;
     std::vector<uint64_t> keep_;
+    std::array<uint8_t, GFS_LABEL_SIZE> label_ = {};
+    std::string label_host_;
+    uint64_t label_writer_ = 0; // 0: the label has arrived
     int beats_ = 0;
     std::map<uint64_t, uint64_t> cached_; // bytes by inode
     std::string found_, found_ticket_;

@@ -77,6 +77,41 @@ TEST_F(Uploads, AnOrphanIsNotCutAndAnOlderMasterCanNotDropIt)
     EXPECT_EQ(master_.Length(7), 5u);
 }
 
+TEST_F(Uploads, NoLeaderCutsAFileBelowTheLengthInItsLabel)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    master_.Label("w", 7, GFS_LABEL_CLOSED, 5);
+    master_.Ask({1007, 7, 100, 2, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_EPRECONDITION);
+    master_.Downgrade();
+    master_.Ask({1007, 7, 101, 2, "x", ""});
+    EXPECT_EQ(master_.Wait(101).error, GFS_EPRECONDITION);
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+TEST_F(Uploads, AnUploadCutsALabelledFileOnceItsLabelSaysClosed)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
+    master_.Label("w", 7, 0);
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_EPRECONDITION);
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 15).body, "hello, and more");
+    master_.Label("w", 7, GFS_LABEL_CLOSED, 5);
+    master_.Ask({1007, 7, 101, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(101).error, 0);
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(Uploads, AnOlderLeaderGetsTheLabelledFileOfADeadWriterUploaded)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
+    master_.Label("w", 7, 0);
+    master_.Downgrade();
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, 0);
+    EXPECT_EQ(Content("x"), "hello");
+}
+
 TEST_F(Uploads, WhatAClosedFileHasBeyondItsLengthGoes)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
@@ -183,6 +218,53 @@ TEST_F(Copies, WhatIsThereFromBeforeStaysIfTheSourceLacksTheFile)
     master_.Copy(7, 3, Address());
     ASSERT_EQ(master_.WaitForCopy(), GFS_ESTALE);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 3).body, "old");
+}
+
+// "w2" has a longer copy than the journal knows, with these flags in its label.
+class LongerCopy : public TwoWorkers, public testing::WithParamInterface<uint32_t>
+{
+};
+
+TEST_P(LongerCopy, IsNotReplaced)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "he"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+    master_.Label("w2", 7, GetParam(), 5);
+    master_.Copy(7, 2, Address());
+    EXPECT_EQ(master_.WaitForCopy(), GFS_EPRECONDITION);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+INSTANTIATE_TEST_SUITE_P(Copies, LongerCopy,
+                         testing::Values(0u, uint32_t{GFS_LABEL_CLOSED},
+                                         uint32_t{GFS_LABEL_ORPHAN}));
+
+TEST_F(Copies, AWritersClosedFileCountsWithoutASource)
+{
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+    ASSERT_EQ(Ask(other_, GFS_DATA_CLOSE, 7, "").header.status, 0);
+    master_.Label("w2", 7, GFS_LABEL_CLOSED, 5);
+    master_.Copy(7, 5, Address());
+    EXPECT_EQ(master_.WaitForCopy(), 0);
+}
+
+TEST_F(Copies, AWritersClosedFileThatHasLostPagesIsReplaced)
+{
+    for (gfs_worker *worker : {worker_, other_}) {
+        ASSERT_EQ(Ask(worker, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+        ASSERT_EQ(Ask(worker, GFS_DATA_CLOSE, 7, "").header.status, 0);
+    }
+    master_.Label("w2", 7, GFS_LABEL_CLOSED, 5);
+    for (const auto &entry : std::filesystem::recursive_directory_iterator(dir_ + "/cache-w2")) {
+        if (entry.path().filename() == "7-3ef") { // file id and inode id
+            std::fstream(entry.path()).seekp(-5, std::ios::end).write("\0\0\0\0\0", 5);
+        }
+    }
+    ASSERT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, std::string(5, '\0'));
+    master_.Copy(7, 5, Address());
+    ASSERT_EQ(master_.WaitForCopy(), 0);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, "hello");
 }
 
 TEST_F(Copies, TheMastersHearWhenOneFails)
