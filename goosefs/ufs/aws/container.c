@@ -102,34 +102,42 @@ bool gfsi_aws_has_container(void)
     return gfsi_aws_variable(RELATIVE_URI)[0] != '\0' || gfsi_aws_variable(FULL_URI)[0] != '\0';
 }
 
-int gfsi_aws_container_init(struct gfsi_s3_identity *identity, struct gfs_err *err)
+int gfsi_aws_container_url(const char *relative, const char *full, struct gfs_buf *out,
+                           char server[GFSI_S3_HOST_MAX], struct gfs_err *err)
 {
-    const char *relative = gfsi_aws_variable(RELATIVE_URI);
-    char server[GFSI_S3_HOST_MAX];
-
     if (relative[0] != '\0' && relative[0] != '/') {
         return gfs_err_set(err, GFS_EINVAL, RELATIVE_URI " does not begin with '/'");
     }
     if (relative[0] != '\0') {
-        gfs_buf_printf(&identity->request, "http://" ECS_AGENT "%s", relative);
+        gfs_buf_printf(out, "http://" ECS_AGENT "%s", relative);
     } else {
-        gfs_buf_puts(&identity->request, gfsi_aws_variable(FULL_URI));
+        gfs_buf_puts(out, full);
     }
 
-    const char *url = gfs_buf_str(&identity->request);
+    const char *url = gfs_buf_str(out);
     const char *separator = strstr(url, "://");
     size_t len =
         separator != NULL ? (size_t)(separator + 3 - url) + strcspn(separator + 3, "/?#") : 0;
 
-    snprintf(server, sizeof(server), "%.*s", (int)len, url);
-    if (len >= sizeof(server) || !is_safe(server)) {
+    snprintf(server, GFSI_S3_HOST_MAX, "%.*s", (int)len, url);
+    if (len >= GFSI_S3_HOST_MAX || !is_safe(server)) {
         return gfs_err_set(err, GFS_EINVAL,
                            FULL_URI " must be https, or http to a loopback address or to one of %s",
                            AGENTS);
     }
+    return 0;
+}
+
+int gfsi_aws_container_init(struct gfsi_s3_identity *identity, struct gfs_err *err)
+{
+    char server[GFSI_S3_HOST_MAX];
+    int rc = gfsi_aws_container_url(gfsi_aws_variable(RELATIVE_URI), gfsi_aws_variable(FULL_URI),
+                                    &identity->request, server, err);
+
+    if (rc < 0) {
+        return rc;
+    }
     identity->fetch = fetch;
-
-    int rc = gfsi_s3_identity_connect_local(identity, server, err);
-
+    rc = gfsi_s3_identity_connect_local(identity, server, err);
     return rc < 0 ? gfs_err_wrap(err, rc, FULL_URI) : 0;
 }

@@ -86,6 +86,9 @@ bool gfsi_s3_grant_of_json(const struct gfs_buf *text, const char *id, const cha
 
 /* EKS Pod Identity and ECS. */
 bool gfsi_aws_has_container(void);
+/* The agent's URL and its part before the path, from the values of the two variables. Touches no network. */
+int gfsi_aws_container_url(const char *relative, const char *full, struct gfs_buf *out,
+                           char server[GFSI_S3_HOST_MAX], struct gfs_err *err);
 int gfsi_aws_container_init(struct gfsi_s3_identity *identity, struct gfs_err *err);
 
 /* ---- aws/sts.c ---- */

@@ -303,24 +303,35 @@ TEST_F(AwsCredentials, TheContainersTokenIsReadForEachRequest)
     EXPECT_EQ(3U, seen_.size());
 }
 
-TEST_F(AwsCredentials, PlainHttpIsOnlyForLoopbackAndTheAgents)
+// The URL, or the error's text.
+std::string ContainerUrl(const char *relative, const char *full)
+{
+    char server[GFSI_S3_HOST_MAX];
+    gfs_err err = GFS_ERR_INIT;
+    gfs_buf url;
+
+    gfs_buf_init(&url, 4096);
+
+    const int rc = gfsi_aws_container_url(relative, full, &url, server, &err);
+    std::string result = rc == 0 ? gfs_buf_str(&url) : err.text;
+
+    gfs_buf_fini(&url);
+    return result;
+}
+
+TEST(AwsContainerUrl, PlainHttpIsOnlyForLoopbackAndTheAgents)
 {
     for (const char *url : {"http://169.254.170.23/v1/credentials", "http://[fd00:ec2::23]/v1",
                             "http://localhost:1", "https://example.invalid/k"}) {
-        AwsShell::Set("AWS_CONTAINER_CREDENTIALS_FULL_URI", url);
-        EXPECT_EQ("", Open({{PROVIDER, "Container"}})) << url;
+        EXPECT_EQ(url, ContainerUrl("", url));
     }
     for (const char *url :
          {"http://example.invalid/", "http://127.0.0.1:1@example.invalid/",
           "http://127.0.0.1.example.invalid/", "file:///k", "127.0.0.1", "http://["}) {
-        AwsShell::Set("AWS_CONTAINER_CREDENTIALS_FULL_URI", url);
-        EXPECT_HAS(Open({{PROVIDER, "Container"}}), "must be https") << url;
+        EXPECT_HAS(ContainerUrl("", url), "must be https") << url;
     }
-    AwsShell::Set("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/v2/credentials/7");
-    ASSERT_EQ("", Open({{PROVIDER, "Container"}}));
-    EXPECT_STREQ("http://169.254.170.2/v2/credentials/7", gfs_buf_str(&identity_->request));
-    AwsShell::Set("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", ".example.invalid/");
-    EXPECT_HAS(Open({{PROVIDER, "Container"}}), "does not begin with '/'");
+    EXPECT_EQ("http://169.254.170.2/v2/credentials/7", ContainerUrl("/v2/credentials/7", "unused"));
+    EXPECT_HAS(ContainerUrl(".example.invalid/", ""), "does not begin with '/'");
 }
 
 TEST_F(AwsCredentials, NoBadAnswerIsAKeyOrAMissingObject)
