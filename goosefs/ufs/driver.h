@@ -26,9 +26,6 @@ struct gfsi_ufs_writes {
     /* `id` is "" before; it stays so when nobody knows which write has made the object. */
     int (*maker)(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
                  char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
-    /* NULL: ids are not bound to paths. */
-    int (*proven_maker)(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
-                        char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 
     int (*set_access)(void *mount, const char *path, const struct gfs_ufs_access *access,
                       struct gfs_err *err);

@@ -235,16 +235,16 @@ int gfs_ufs_put_link(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, c
                                   : done(ufs, "link", target->path, version_out, rc, err);
 }
 
-static int find_maker(struct gfs_ufs *ufs, bool proven, const char *path, char *id_out,
-                      char *version_out, struct gfs_err *err)
+int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
+                  struct gfs_err *err)
 {
     const struct gfsi_ufs_writes *writes = writes_of(ufs);
     char version[GFS_UFS_VERSION_MAX + 1] = "";
     char id[GFS_UFS_WRITE_ID_MAX + 1] = "";
     int rc = writes->maker == NULL ? unsupported(ufs, "be written to", err) : check_name(path, err);
 
-    if (rc == 0 && (!proven || writes->proven_maker != NULL)) {
-        rc = (proven ? writes->proven_maker : writes->maker)(ufs->mount, path, id, version, err);
+    if (rc == 0) {
+        rc = writes->maker(ufs->mount, path, id, version, err);
         rc = gfsi_ufs_believe(ufs, rc, err);
     }
     if (rc == 0 && id[0] == '\0') {
@@ -257,18 +257,6 @@ static int find_maker(struct gfs_ufs *ufs, bool proven, const char *path, char *
         memcpy(version_out, version, sizeof(version));
     }
     return rc;
-}
-
-int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
-                  struct gfs_err *err)
-{
-    return find_maker(ufs, false, path, id_out, version_out, err);
-}
-
-int gfs_ufs_proven_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
-                         struct gfs_err *err)
-{
-    return find_maker(ufs, true, path, id_out, version_out, err);
 }
 
 int gfs_ufs_set_access(struct gfs_ufs *ufs, const char *path, const struct gfs_ufs_access *access,

@@ -153,10 +153,10 @@ int gfsi_s3_put(void *mount, const struct gfs_ufs_target *target,
     return rc;
 }
 
-static int find_maker(struct gfsi_s3 *s3, const char *path, bool proven,
-                      char id[GFS_UFS_WRITE_ID_MAX + 1], char version[GFS_UFS_VERSION_MAX + 1],
-                      struct gfs_err *err)
+static int s3_maker(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
+                    char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
+    struct gfsi_s3 *s3 = mount;
     struct gfsi_s3_now now = {.exists = false};
     struct gfs_buf key gfs_auto_buf;
 
@@ -165,30 +165,17 @@ static int find_maker(struct gfsi_s3 *s3, const char *path, bool proven,
     int rc = gfsi_s3_key(s3, path, "", &key, err);
 
     rc = rc < 0 ? rc : gfsi_s3_look(s3, gfs_buf_str(&key), &now, NULL, err);
-    if (rc == 0 && (now.bound || !proven)) {
+    if (rc == 0) {
         memcpy(id, now.id, sizeof(now.id));
         memcpy(version, now.version, sizeof(now.version));
     }
     return rc;
 }
 
-static int s3_maker(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
-                    char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
-{
-    return find_maker(mount, path, false, id, version, err);
-}
-
-static int s3_proven_maker(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
-                           char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
-{
-    return find_maker(mount, path, true, id, version, err);
-}
-
 const struct gfsi_ufs_writes gfsi_s3_writes = {
     .limits = gfsi_s3_limits,
     .put = gfsi_s3_put,
     .maker = s3_maker,
-    .proven_maker = s3_proven_maker,
     .upload_begin = gfsi_s3_upload_begin,
     .upload_part = gfsi_s3_upload_part,
     .upload_parts = gfsi_s3_upload_parts,

@@ -83,12 +83,6 @@ int gfs_ufs_put_link(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, c
 int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
                   struct gfs_err *err);
 
-/* The same, but only for an id that was written for this very path; use it to justify a delete.
- * GFS_ENOENT also for objects of releases before 0.3.0 and for all files of a file system, whose ids
- * survive a move by another program. */
-int gfs_ufs_proven_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
-                         struct gfs_err *err);
-
 /* The same for a file or directory that is there. GFS_EUNSUPPORTED: the origin has no such thing. */
 int gfs_ufs_set_access(struct gfs_ufs *ufs, const char *path, const struct gfs_ufs_access *access,
                        struct gfs_err *err);

@@ -458,8 +458,6 @@ TEST_F(LocalUfs, AnOverwriteKeepsTheAttributesOfUsers)
     EXPECT_EQ(6, getxattr((root_ + "/f").c_str(), "user.origin", value, sizeof(value)));
     EXPECT_STREQ("camera", value);
     EXPECT_EQ(0, gfs_ufs_maker(ufs_, "f", value, nullptr, &err_));
-    EXPECT_EQ(GFS_ENOENT, gfs_ufs_proven_maker(ufs_, "f", value, nullptr, &err_))
-        << "the id would survive a move by others";
 }
 
 TEST_F(LocalUfs, WhatAKilledWriterLeftIsRemovedWhenNobodyWritesItAnyMore)

@@ -43,10 +43,10 @@ class S3Attributes : public MockBucket
         return headers;
     }
 
-    std::string Maker(const char *path, bool proven = false)
+    std::string Maker(const char *path)
     {
         char id[GFS_UFS_WRITE_ID_MAX + 1];
-        int rc = (proven ? gfs_ufs_proven_maker : gfs_ufs_maker)(ufs_, path, id, nullptr, &err_);
+        int rc = gfs_ufs_maker(ufs_, path, id, nullptr, &err_);
 
         return rc == 0 ? id : gfs_err_name(rc);
     }
@@ -153,14 +153,13 @@ TEST_F(S3Attributes, AnIdCountsOnlyAtTheKeyThatItWasWrittenFor)
     Begin("aws", "'objects': {'older': {'headers': {'x-amz-meta-goosefs-write': 'w0'}}}");
     ASSERT_EQ(0, Put("f", "ours", GFS_UFS_NO_OBJECT)) << err_.text;
     Order("'objects': {'theirs': {'copy_of': 'f'}}");
-    EXPECT_EQ("w1", Maker("f", true));
+    EXPECT_EQ("w1", Maker("f"));
     EXPECT_EQ("NOENT", Maker("theirs"));
     EXPECT_EQ(GFS_EEXIST, Put("theirs", "ours", GFS_UFS_NO_OBJECT));
     EXPECT_EQ("w0", Maker("older"));
-    EXPECT_EQ("NOENT", Maker("older", true));
 
     ASSERT_EQ(0, Rename("f", "g")) << err_.text;
-    EXPECT_EQ("w1", Maker("g", true));
+    EXPECT_EQ("w1", Maker("g"));
     ASSERT_EQ(0, Rename("theirs", "h")) << err_.text;
     EXPECT_EQ("NOENT", Maker("h"));
 
