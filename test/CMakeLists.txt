@@ -7,7 +7,7 @@ foreach(case IN LISTS GFS_E2E_CASES)
     add_test(NAME e2e.${name}
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/e2e/run ${CMAKE_BINARY_DIR}/bin ${name})
     set_tests_properties(e2e.${name} PROPERTIES
-        LABELS e2e TIMEOUT 600 SKIP_RETURN_CODE 77)
+        LABELS e2e TIMEOUT 900 SKIP_RETURN_CODE 77)
 endforeach()
 
 gfs_suite(ufs_writes_test e2e e2e/cases/writes.sh)

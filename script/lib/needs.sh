@@ -45,7 +45,7 @@ needs_store() {
     install_go_program "versitygw-$STORE_VERSION" "github.com/versity/versitygw/cmd/versitygw@$STORE_VERSION"
 }
 
-need_hdfs() {
+needs_hdfs() {
     need_program java default-jre-headless
     need_program mvn maven
     install_hdfs
@@ -56,8 +56,11 @@ needs_sdk() {
 }
 
 needs_default() {
-    install_packages apache2-bin sqlite3
     needs_store
+}
+
+need_web_servers() {
+    install_packages apache2-bin caddy lighttpd libnginx-mod-http-fancyindex
 }
 
 needs_lint() {
@@ -86,14 +89,15 @@ needs_packages() {
 }
 
 needs_integration() {
-    needs_default
+    need_web_servers
     install_go_program "csi-sanity-$CSI_SANITY_VERSION" \
         "github.com/kubernetes-csi/csi-test/v5/cmd/csi-sanity@$CSI_SANITY_VERSION"
 }
 
 needs_origins() {
-    needs_default
-    need_hdfs
+    need_web_servers
+    needs_store
+    needs_hdfs
 }
 
 needs_pjdfstest() {
@@ -107,7 +111,8 @@ needs_web() {
 }
 
 needs_e2e-more() {
-    needs_origins
+    install_packages sqlite3
+    needs_hdfs
     needs_sdk
     install_pip "$HUB_PYTHON" "huggingface_hub==$HUB_VERSION"
 }

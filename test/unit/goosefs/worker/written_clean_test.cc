@@ -190,7 +190,8 @@ TEST_F(Clean, AFileMakesRoomWhenTheMastersSayThatTheOriginHasItAndNotBefore)
     EXPECT_EQ(Write(8, 5 * kMiB, std::string(kMiB, 'x')), 0);
     EXPECT_EQ(Write(8, 6 * kMiB, std::string(kMiB, 'x')), GFS_ENOSPC);
     master_.Keep(7);
-    EXPECT_EQ(Write(8, 6 * kMiB, std::string(kMiB, 'x')), 0);
+    // The room is free when the last thread has let go of the file. A client repeats the write, too.
+    EXPECT_TRUE(Eventually([&] { return Write(8, 6 * kMiB, std::string(kMiB, 'x')) == 0; }));
     EXPECT_TRUE(Eventually([&] { return !master_.Has(7) && master_.Cached(1007) == 0; }));
     DataClient::Target t = Target(7, data);
     t.length = kMiB;
