@@ -16,7 +16,7 @@ install_hdfs() {
 
 # Sets HDFS_JARS, or fails when they are not installed.
 hdfs_programs() {
-    HDFS_JARS=$(installed "hdfs-$HDFS_VERSION" origins) || exit 1
+    HDFS_JARS=$(installed "hdfs-$HDFS_VERSION" hdfs) || exit 1
 }
 
 hdfs_property() {
