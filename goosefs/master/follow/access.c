@@ -126,10 +126,18 @@ void gfsi_master_access_turn(struct gfsi_master_follow *f)
         uint64_t id;
 
         pthread_mutex_lock(&f->mutex);
-        if (f->n_access == 0 || f->n_active >= GFSI_STEPS_ACTIVE_MAX ||
-            (view == NULL && gfsi_master_view_open(f->m->ns, &view, NULL) != 0)) {
+        if (f->n_access == 0 || f->n_active >= GFSI_STEPS_ACTIVE_MAX) {
             pthread_mutex_unlock(&f->mutex);
             return;
+        }
+
+        /* The view comes before the mutex, as in heartbeats: opening it may wait for the database to grow. */
+        if (view == NULL) {
+            pthread_mutex_unlock(&f->mutex);
+            if (gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
+                return;
+            }
+            continue;
         }
 
         id = f->access[f->access_at];
