@@ -155,6 +155,12 @@ void gfs_rpc_server_call_self(struct gfs_rpc_server *server,
 {
     static const struct gfsi_rpc_carrier carrier = {.reply = carrier_reply, .free = carrier_free};
     char path[GFS_RPC_METHOD_MAX];
+
+    if (!atomic_load(&server->has_started)) {
+        refuse(done, arg, GFS_EUNAVAIL, "the server is starting");
+        return;
+    }
+
     const int len = snprintf(path, sizeof(path), "/%s/%s", service->name, name);
     struct gfsi_rpc_method *method = len > 0 && (size_t)len < sizeof(path)
                                          ? gfsi_rpc_method_find(server, path, (size_t)len)

@@ -147,6 +147,7 @@ int gfs_rpc_server_start(struct gfs_rpc_server *server, struct gfs_err *err)
     }
 
     gfsi_rpc_methods_sort(server);
+    atomic_store(&server->has_started, true);
     server->state = GFSI_SERVER_RUNNING;
     /* The guests' side first: the other one listens, and hands connections over as soon as it serves. */
     for (unsigned i = server->n_sides; i-- > 0;) {

@@ -91,6 +91,7 @@ struct gfs_rpc_server {
     struct gfsi_rpc_waits waits;
     atomic_uint refs;                              /* the owner, each call object */
     atomic_uint n_running;                         /* calls not yet freed: bounded by max_calls */
+    atomic_bool has_started;                       /* the table of methods is complete and sorted */
     atomic_uint n_of_host[GFSI_SERVER_HOST_SLOTS]; /* the same by host; some may share one */
     unsigned
         streams_of_host[GFSI_SERVER_HOST_SLOTS]; /* of methods with max_of_host; under the mutex */
