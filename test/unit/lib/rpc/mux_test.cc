@@ -226,7 +226,7 @@ TEST(Multiplexed, LargeMessagesPassAndLimitsHold)
 
 TEST(Multiplexed, ManyThreadsAndCallbacksGetTheirOwnAnswers)
 {
-    EchoServer server(ServerOpts());
+    EchoServer server(ServerOpts(16384)); // all calls are of one host, which gets a quarter
     Channel shared(server.target(), ChannelOpts());
     RaiseStream(&shared);
     Calls calls;

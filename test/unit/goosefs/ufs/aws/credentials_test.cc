@@ -380,7 +380,7 @@ TEST_F(AwsCredentials, KeysThatChangeInTheFileArePickedUp)
     shell_.Write(".aws/config", "[default]\naws_access_key_id=c\naws_secret_access_key=d\n");
     MakeDue();
     EXPECT_EQ("c:d:", Keys());
-    EXPECT_LE(identity_->refresh_ms, (time(nullptr) + 2) * 1000);
+    EXPECT_LE(identity_->refresh_ms, (time(nullptr) + 3) * 1000); // time() lags by a tick
 }
 
 TEST_F(AwsCredentials, AProfileThatCannotWorkSaysWhy)
