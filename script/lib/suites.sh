@@ -113,7 +113,7 @@ suite_e2e-more() {
 suite_tsan() {
     local PRESET=tsan
     build tsan "${THREADED[@]}"
-    run_ctest -L "$(labelled "${THREADED[@]}")" -E "$(long_cases)" -j $((JOBS * 3))
+    run_ctest -L "$(labelled "${THREADED[@]}")" -E "$(long_cases)"
 }
 
 # verifying writers on two mounts while everything is killed, for GFS_WRITES_SECONDS [90]

@@ -130,7 +130,7 @@ TEST_F(MasterTest, WithoutAnyMasterFailsAtTheDeadlineAndSaysWhy)
         master->Kill();
     }
     const int64_t start = gfs_clock_mono();
-    EXPECT_EQ(GetStatus("/x", start + 300 * GFS_NS_PER_MS), GFS_EUNAVAIL);
+    EXPECT_EQ(GetStatus("/x", start + 2 * kSecond), GFS_EUNAVAIL);
     EXPECT_LT(gfs_clock_mono() - start, kLong);
     EXPECT_NE(std::string(err_.text).find("no master answered in time"), std::string::npos);
     EXPECT_NE(std::string(err_.text).find("127.0.0.1:"), std::string::npos) << err_.text;

@@ -263,7 +263,7 @@ TEST_F(ExtentTest, TheLastExtentOfALargeFile)
 TEST_F(ExtentTest, AWorkersErrorIsTheAnswer)
 {
     for (int code : {GFS_EPRECONDITION, GFS_EUNSUPPORTED, GFS_EBUSY}) {
-        Serve([&](const gfs_data_target &, Reply *reply) {
+        Serve([code](const gfs_data_target &, Reply *reply) {
             reply->header.status = static_cast<int16_t>(code);
             reply->body = "because";
         });

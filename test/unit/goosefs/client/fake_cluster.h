@@ -149,6 +149,11 @@ class MasterTest : public ::testing::Test
         std::lock_guard<std::mutex> guard(cluster_.mutex);
         cluster_.fail_with = code;
     }
+    void SetTicket(const std::string &ticket)
+    {
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.ticket = ticket;
+    }
     void NoFollowerReads()
     {
         std::lock_guard<std::mutex> guard(cluster_.mutex);

@@ -333,7 +333,7 @@ TEST_F(FileTest, LoadReachesEveryByteOnce)
 
 TEST_F(FileTest, AnExpiredTicketIsReplacedAndTheReaderNoticesNothing)
 {
-    cluster_.ticket = "new ticket";
+    SetTicket("new ticket");
     for (auto &worker : workers_) {
         worker->judge = [](const std::string &ticket) {
             return ticket == "ticket" ? GFS_EUNAUTH : 0;
@@ -370,7 +370,7 @@ TEST_F(FileTest, AChangedFileIsLookedAtOnceAndNeverReadAgain)
 
 TEST_F(FileTest, AVersionThatTheMastersStillHaveIsReadWithTheirNewTicket)
 {
-    cluster_.ticket = "exact";
+    SetTicket("exact");
     for (auto &worker : workers_) {
         worker->judge = [](const std::string &ticket) {
             return ticket == "exact" ? 0 : GFS_ECHANGED;

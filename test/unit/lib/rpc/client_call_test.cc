@@ -123,6 +123,7 @@ TEST(ClientCall, AsyncCallsComeBackOnceEach)
     EchoServer server;
     Channel channel(server.target());
     Async async;
+    ASSERT_EQ(channel.Say("connect"), 0) << channel.err.text;
     for (int i = 0; i < 200; i++) {
         ASSERT_EQ(async.Start(channel.get(), "Say"), 0);
     }

@@ -287,8 +287,8 @@ TEST_F(Conflict, somebody_elses_link_is_not_overwritten)
         const std::string name = to[0] == '/' ? "out" : "in";
         fs::create_symlink(to, origin.Sub(name));
         WriteFile(dir, name, "hello");
-        ASSERT_EQ(edit.Link(dir, name + "-link", "full").code, 0);
         fs::create_symlink(to, origin.Sub(name + "-link"));
+        ASSERT_EQ(edit.Link(dir, name + "-link", "full").code, 0);
         EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
         EXPECT_EQ(fs::read_symlink(origin.Sub(name)), to);
         EXPECT_EQ(Content("old"), "12345");
