@@ -42,7 +42,10 @@ def summarise(path: Path, allowed_path: Path) -> int:
         text = f"{name}: {reason}" if reason else name
         listed = any(fnmatch.fnmatchcase(text, pattern) for pattern in allowed)
         if result == "skipped" and strict and not listed:
-            result, text = "failed", f"{text} (a skip that {allowed_path} does not allow)"
+            result, text = (
+                "failed",
+                f"{text} (a skip that {allowed_path} does not allow)",
+            )
         cases[result].append(text)
 
     for result in "skipped", "failed":

@@ -113,7 +113,8 @@ suite_e2e-more() {
 suite_tsan() {
     local PRESET=tsan
     build tsan "${THREADED[@]}"
-    run_ctest -L "$(labelled "${THREADED[@]}")" -E "$(long_cases)"
+    # Fewer at a time: the programs are several times slower, and their timeouts are not.
+    run_ctest -L "$(labelled "${THREADED[@]}")" -E "$(long_cases)" -j $((JOBS + 1))
 }
 
 # verifying writers on two mounts while everything is killed, for GFS_WRITES_SECONDS [90]

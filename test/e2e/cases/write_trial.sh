@@ -3,7 +3,7 @@
 # shellcheck source=test/e2e/mock_bucket.sh
 . test/e2e/mock_bucket.sh
 
-trial() { goosefs fsadmin doctor storage --try-writes "$@"; }
+trial() { goosefs fsadmin doctor storage --try-writes; }
 has_row() { expect "the row '$1'" grep -qE "^  $1" "$STATE/output"; }
 is_empty() {
     curl -fs "$MOCK/_mock" | python3 -c 'import json, sys; b = json.load(sys.stdin); sys.exit(bool(b["objects"] or b["uploads"]))'
@@ -28,7 +28,7 @@ has_row "put +allowed"
 has_row "copy +refused.*AccessDenied"
 expect_text "$STATE/output" "the origin of / fails the write trial"
 expect "an empty bucket after a refusal" is_empty
-refuse trial --format json
+refuse goosefs fsadmin doctor storage --try-writes --format json
 expect "the trial and the problem as JSON" python3 - "$STATE/output" <<'PY'
 import json, sys
 trial, problem = json.load(open(sys.argv[1]))

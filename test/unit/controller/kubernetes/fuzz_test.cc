@@ -2,8 +2,8 @@
 // order, objects are deleted and edited by hand, the controller is killed. While it goes on being
 // like that, all ends as it does in peace, and what is deleted leaves nothing.
 //
-// GFS_FUZZ_SEEDS=N: N more seeds for each density, GFS_FUZZ_FIRST=S from S on. Where every second
-// request fails, a case waits minutes for back-offs: test/long-cases.txt names those.
+// GFS_FUZZ_SEEDS=N: N more seeds for each density, GFS_FUZZ_FIRST=S from S on. It also adds two
+// densities at which half of all requests fail; there, back-offs can outlast a case's three minutes.
 #include "unit/controller/kubernetes/run.h"
 
 #include <random>
@@ -165,8 +165,16 @@ TEST_P(KubernetesFuzz, AllEndsAsItDoesInPeace)
     }
 }
 
-INSTANTIATE_TEST_SUITE_P(Failures, KubernetesFuzz,
-                         testing::Values(Density{2, false}, Density{3, false}, Density{5, false},
-                                         Density{7, false}, Density{2, true}, Density{4, true}));
+std::vector<Density> densities()
+{
+    std::vector<Density> all = {{3, false}, {5, false}, {7, false}, {4, true}};
+
+    if (getenv("GFS_FUZZ_SEEDS") != nullptr) {
+        all.insert(all.end(), {{2, false}, {2, true}});
+    }
+    return all;
+}
+
+INSTANTIATE_TEST_SUITE_P(Failures, KubernetesFuzz, testing::ValuesIn(densities()));
 
 } // namespace kube_run

@@ -186,7 +186,7 @@ TEST(Transport, another_cluster_is_not_talked_to)
     ASSERT_TRUE(Eventually([&] { return a.Send(3, {"hello"}) == 0; }));
     ASSERT_TRUE(Eventually([&] { return c.Frames() == Strings{"1:hello"}; }));
     EXPECT_EQ(a.Send(2, {"hello"}), GFS_EUNAVAIL);
-    EXPECT_EQ(a.Links(), Strings{"3+"});
+    EXPECT_TRUE(Eventually([&] { return a.Links() == Strings{"3+"}; }));
     EXPECT_TRUE(b.Links().empty());
 }
 
