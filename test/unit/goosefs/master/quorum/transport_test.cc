@@ -207,6 +207,7 @@ TEST(Transport, a_removed_peer_is_let_go)
     a.Start({1, 2});
     b.Start({2});
     ASSERT_TRUE(Eventually([&] { return a.Send(2, {"x"}) == 0; }));
+    ASSERT_TRUE(Eventually([&] { return b.Frames().size() == 1; }));
     a.Peers({1});
     EXPECT_EQ(a.Send(2, {"x"}), GFS_EUNAVAIL);
     a.Peers({1, 2});
