@@ -37,12 +37,20 @@ static uint64_t hash_of(const char *path, const char *detail)
     return out;
 }
 
+uint64_t gfsi_master_moved_sources(uint64_t inode_id, uint64_t mark)
+{
+    char step[48];
+
+    snprintf(step, sizeof(step), "%" PRIu64 "/%" PRIu64, inode_id, mark);
+    return hash_of(step, "") >> 1 | 1; /* 0 means that there is no log */
+}
+
 uint64_t gfsi_master_moved_targets(uint32_t mount_id, const char *path)
 {
     char mount[16];
 
     snprintf(mount, sizeof(mount), "%" PRIu32, mount_id);
-    return hash_of(path, mount) | UINT64_C(1) << 63; /* no mark is that high */
+    return hash_of(path, mount) | UINT64_C(1) << 63; /* no log of sources has this bit */
 }
 
 static int compare(const void *a, const void *b)

@@ -22,7 +22,10 @@ struct gfsi_master_moved {
     struct gfs_buf added;  /* ... not stored yet */
 };
 
-/* The id of the log of targets below a directory. That of sources is the mark of the step. */
+/* The id of the log of sources of one attempt to move a directory. Steps that begin together share their mark. */
+uint64_t gfsi_master_moved_sources(uint64_t inode_id, uint64_t mark);
+
+/* The id of the log of targets below a directory. */
 uint64_t gfsi_master_moved_targets(uint32_t mount_id, const char *path);
 
 /* A log that the journal lacks is empty. Finish *log also after a failure. */

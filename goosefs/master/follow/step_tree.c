@@ -405,7 +405,9 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
     const int other = gfsi_master_moved_load(
         job->m, gfsi_master_moved_targets(step->mount_id, step->work.to), &targets, &step->err);
 
-    rc = gfsi_master_moved_load(job->m, step->work.mark, &sources, &step->err);
+    const uint64_t log = gfsi_master_moved_sources(step->work.inode_id, step->work.mark);
+
+    rc = gfsi_master_moved_load(job->m, log, &sources, &step->err);
     rc = rc != 0 ? rc : other != 0 ? other : copy_tree(&tree);
     rc = rc != 0 ? rc : gfsi_master_step_confirm(job); /* else nothing would erase the log */
     rc = rc != 0 ? rc : gfsi_master_moved_store(job->m, &sources, &step->err);
@@ -414,7 +416,7 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
 
     /* An older master deletes all that is older than the time. */
     snprintf(step->version, sizeof(step->version), "%" PRId64 " %" PRIu64,
-             job->uncopied ? 1 : since_ms, step->work.mark);
+             job->uncopied ? 1 : since_ms, log);
     return rc;
 }
 

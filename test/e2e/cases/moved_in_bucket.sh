@@ -31,3 +31,9 @@ mock '{"objects": {"first/other": {"body": "o"}}}'
 kill -KILL "$(process_pid "$(goosefs fs leader)")"
 mock '{"faults": []}'
 wait_for 40 "the end of both moves" has_objects "first/other in/late logs/cold logs/secret old/a out/a second/a second/z"
+
+# Two directories whose moves begin together: the one that is cleared later still knows which objects have copies.
+mock '{"faults": [{"operation": "DeleteObject", "key": "second/a", "times": 2, "applied": false, "status": 403}]}'
+mv "$MNT/out" "$MNT/third" & mv "$MNT/second" "$MNT/fourth"
+wait $!
+wait_for 40 "both moves" has_objects "first/other fourth/a fourth/z in/late logs/cold logs/secret old/a third/a"
