@@ -18,6 +18,7 @@
 #define RENAMED      "renamed"
 #define REFUSALS     3 /* failed attempts, 3.5 s, before an object is left behind */
 #define PROBE        ".goosefs-probe"
+#define DIRECTORY    "directory" /* in place of a size in the log of targets */
 #define SIZE_TEXT    24
 
 /* Before each object of a tree. */
@@ -34,8 +35,9 @@ static int go_on(struct gfsi_master_job *job)
 struct tree {
     struct gfsi_master_job *job;
     const char *from;
-    const char *to;  /* NULL: delete */
-    size_t from_len; /* of the paths at which the walk began */
+    const char *to;       /* NULL: delete */
+    const char *original; /* not NULL: delete only copies of what this directory lacks */
+    size_t from_len;      /* of the paths at which the walk began */
     size_t to_len;
     struct gfsi_master_moved *sources;
     struct gfsi_master_moved *targets;
@@ -47,13 +49,14 @@ struct tree {
 
 static int copy_tree(const struct tree *tree);
 static int delete_tree(const struct tree *tree);
+static int for_each(const struct tree *tree);
 
 /* ---- copying -------------------------------------------------------------------------------- */
 
 static const char *size_text(const struct gfs_ufs_stat *stat, char out[SIZE_TEXT])
 {
     snprintf(out, SIZE_TEXT, "%" PRIu64, stat->size);
-    return out;
+    return stat->type == GFS_UFS_DIRECTORY ? DIRECTORY : out;
 }
 
 static int join(const struct tree *tree, const char *dir, const char *name, char out[GFSI_PATH_MAX])
@@ -76,7 +79,7 @@ static int log_targets(const struct tree *tree, const struct gfs_ufs_listing *pa
         char size[SIZE_TEXT];
         int rc = join(tree, tree->to, entry->name, to);
 
-        if (rc == 0 && entry->stat.type == GFS_UFS_FILE) {
+        if (rc == 0) {
             rc = tree->is_new ? GFS_ENOENT
                               : gfs_ufs_stat_path(job->ufs, to, &there, &job->step->err);
         }
@@ -242,6 +245,36 @@ static int delete_entry(struct tree *tree, const struct gfs_ufs_entry *entry, co
     return rc;
 }
 
+/* Between two attempts to copy a directory, its entries can be removed or moved at the old place. The first attempt's copies
+ * of those entries would otherwise come back as files. */
+static int prune_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *path)
+{
+    struct gfsi_master_job *job = tree->job;
+    const bool directory = entry->stat.type == GFS_UFS_DIRECTORY;
+    struct tree below = *tree;
+    struct gfs_ufs_stat stat;
+    char original[GFSI_PATH_MAX];
+    char size[SIZE_TEXT];
+    int rc = join(tree, tree->original, entry->name, original);
+
+    below.from = path;
+    below.original = original;
+    rc = rc != 0 || !directory ? rc : for_each(&below);
+    if (rc != 0 || !gfsi_master_moved_has(tree->targets, path + tree->from_len,
+                                          size_text(&entry->stat, size))) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    rc = gfs_ufs_stat_path(job->ufs, original, &stat, &job->step->err);
+    if (rc != GFS_ENOENT && rc != GFS_ENOTDIR) {
+        return rc;
+    }
+
+    rc = directory ? gfs_ufs_remove_directory(job->ufs, path, &job->step->err)
+                   : gfs_ufs_delete(job->ufs, path, entry->stat.version, &job->step->err);
+    return rc == GFS_ENOENT || rc == GFS_ENOTEMPTY || rc == GFS_ECHANGED ? 0 : rc;
+}
+
 /* ---- all below a directory ------------------------------------------------------------------- */
 
 static int on_entry(struct tree *tree, const struct gfs_ufs_entry *entry)
@@ -252,6 +285,10 @@ static int on_entry(struct tree *tree, const struct gfs_ufs_entry *entry)
     rc = rc != 0 ? rc : join(tree, tree->from, entry->name, from);
     if (rc != 0) {
         return rc;
+    }
+
+    if (tree->original != NULL) {
+        return prune_entry(tree, entry, from);
     }
 
     return tree->to != NULL ? copy_entry(tree, entry, from) : delete_entry(tree, entry, from);
@@ -380,6 +417,26 @@ static int clear_below(struct gfsi_master_job *job, const char *dir)
     return rc;
 }
 
+/* Only while the source exists: else the copies may be all that is left of it. */
+static int prune_former_attempt(const struct tree *copy)
+{
+    const struct tree tree = {.job = copy->job,
+                              .from = copy->to,
+                              .original = copy->from,
+                              .from_len = copy->to_len,
+                              .targets = copy->targets};
+    struct gfs_ufs_stat source;
+
+    if (copy->is_new || copy->targets->loaded.len == 0) {
+        return 0;
+    }
+
+    int rc = gfs_ufs_stat_path(tree.job->ufs, copy->from, &source, &tree.job->step->err);
+
+    rc = rc != 0 ? rc : for_each(&tree);
+    return rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 0 : rc;
+}
+
 int gfsi_master_copy_directory(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
@@ -408,7 +465,8 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
     const uint64_t log = gfsi_master_moved_sources(step->work.inode_id, step->work.mark);
 
     rc = gfsi_master_moved_load(job->m, log, &sources, &step->err);
-    rc = rc != 0 ? rc : other != 0 ? other : copy_tree(&tree);
+    rc = rc != 0 ? rc : other != 0 ? other : prune_former_attempt(&tree);
+    rc = rc != 0 ? rc : copy_tree(&tree);
     rc = rc != 0 ? rc : gfsi_master_step_confirm(job); /* else nothing would erase the log */
     rc = rc != 0 ? rc : gfsi_master_moved_store(job->m, &sources, &step->err);
     gfsi_master_moved_fini(&sources);

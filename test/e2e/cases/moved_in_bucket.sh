@@ -37,3 +37,15 @@ mock '{"faults": [{"operation": "DeleteObject", "key": "second/a", "times": 2, "
 mv "$MNT/out" "$MNT/third" & mv "$MNT/second" "$MNT/fourth"
 wait $!
 wait_for 40 "both moves" has_objects "first/other fourth/a fourth/z in/late logs/cold logs/secret old/a third/a"
+
+# A file is removed between two attempts to copy its directory: the first attempt's copy must not stay.
+mock '{"faults": [{"operation": "CopyObject", "key": "fifth/z", "times": -1, "applied": false, "status": 400,
+                   "body": "<Error><Code>Nonsense</Code></Error>"}]}'
+mv "$MNT/fourth" "$MNT/fifth"
+others="first/other in/late logs/cold logs/secret old/a third/a"
+wait_for 20 "half a copy" has_objects "fifth/a ${others/ / fourth/a fourth/z }"
+rm "$MNT/fifth/a"
+lacks() { ! curl -fs "$MOCK/_mock" | grep -qF "\"$1\": {"; }
+wait_for 20 "the removal at the old place" lacks fourth/a
+mock '{"faults": []}'
+wait_for 40 "the directory without the removed file" has_objects "fifth/z $others"
