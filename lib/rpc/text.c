@@ -71,7 +71,8 @@ static bool check(const ProtobufCMessageDescriptor *descriptor, struct reader r,
         const uint8_t *start;
         uint64_t tag, len = 0;
 
-        if (!read_varint(&r, &tag)) {
+        /* protobuf-c keeps a field 0 whose tag is padded, and packs it into a message that it can't unpack. */
+        if (!read_varint(&r, &tag) || tag >> 3 == 0) {
             return false;
         }
         switch (tag & 7) {

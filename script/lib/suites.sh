@@ -136,7 +136,7 @@ suite_fuzz() {
     for name in "${fuzzers[@]}"; do
         mkdir -p "build/fuzz/found/$name"
         record_command "libfuzzer.$name" isolated "build/fuzz/fuzz/$name" -max_total_time="${GFS_FUZZ_SECONDS:-15}" \
-            -timeout=20 -artifact_prefix="build/fuzz/found/$name-" -close_fd_mask=3 -verbosity=0 \
+            -timeout=20 -error_exitcode=1 -artifact_prefix="build/fuzz/found/$name-" -close_fd_mask=3 -verbosity=0 \
             "build/fuzz/found/$name" "test/fuzz/corpus/$name"
     done
 }

@@ -58,7 +58,7 @@ TEST(Text, FieldsNobodyKnowsAreLetPass)
 TEST(Text, BytesThatAreNoMessageAreMalformed)
 {
     for (const std::string &bytes :
-         {std::string("\x1a"),
+         {std::string("\x1a"), std::string("\x80\0\0", 3), // field 0 behind a padded tag
           std::string("\x1a\x05"
                       "abc"),
           std::string("\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff"), std::string("\x1b"),
