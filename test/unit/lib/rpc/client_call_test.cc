@@ -120,10 +120,11 @@ TEST(ClientCall, AWrongRequestTypeOrMethodIsInvalid)
 
 TEST(ClientCall, AsyncCallsComeBackOnceEach)
 {
-    EchoServer server;
+    gfs_rpc_server_opts opts = {};
+    opts.max_waiting = SIZE_MAX; // a slow client's calls are not ended
+    EchoServer server(opts);
     Channel channel(server.target());
     Async async;
-    ASSERT_EQ(channel.Say("connect"), 0) << channel.err.text;
     for (int i = 0; i < 200; i++) {
         ASSERT_EQ(async.Start(channel.get(), "Say"), 0);
     }

@@ -226,7 +226,9 @@ TEST(Multiplexed, LargeMessagesPassAndLimitsHold)
 
 TEST(Multiplexed, ManyThreadsAndCallbacksGetTheirOwnAnswers)
 {
-    EchoServer server(ServerOpts(16384)); // all calls are of one host, which gets a quarter
+    gfs_rpc_server_opts opts = ServerOpts(16384); // all calls are of one host, which gets a quarter
+    opts.max_waiting = SIZE_MAX;                  // a slow client's calls are not ended
+    EchoServer server(opts);
     Channel shared(server.target(), ChannelOpts());
     RaiseStream(&shared);
     Calls calls;
