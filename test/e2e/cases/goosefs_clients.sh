@@ -120,7 +120,7 @@ crate_tests() {
     "$BIN/../test/far" --to "$GOOSEFS_MASTER_ADDR" --round-trip-ms 0 --port 9200 >/dev/null &
     RELAY=$!
     wait_for 10 "port 9200" bash -c ': >/dev/tcp/127.0.0.1/9200'
-    client bash -c '. script/lib/goosefs_clients.sh
+    client bash -c '. script/lib/common.sh; . script/lib/goosefs_clients.sh
         sdk_cargo test --no-fail-fast --test "*" -- --include-ignored --test-threads=1' >"$STATE/crate.txt" 2>&1 || {
         grep -E '^test .*FAILED|panicked at|^Error: |^error: ' "$STATE/crate.txt" | head -n 60 >&2
         fail "tests of goosefs-sdk failed: $STATE/crate.txt"
@@ -159,7 +159,7 @@ lines_of_the_document() {
     done
     for name in Rust OpenDAL; do
         lines_of "$name" >"$CLIENTS_DIR/crates/docs/src/bin/${name,,}.rs"
-        client bash -c ". script/lib/goosefs_clients.sh
+        client bash -c ". script/lib/common.sh; . script/lib/goosefs_clients.sh
             crate_cargo '$CLIENTS_DIR/crates/docs' run --offline --quiet --bin ${name,,}" | tee -a "$STATE/lines.txt"
         expect_text "$STATE/lines.txt" "hello from $name"
     done
