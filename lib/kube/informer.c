@@ -348,12 +348,9 @@ json_t *gfs_kube_informer_get(struct gfs_kube_informer *inf, const char *ns, con
     if (k < 0 || (size_t)k >= sizeof key) {
         return NULL;
     }
-    pthread_mutex_lock(&inf->mutex);
-    json_t *text = json_incref(json_object_get(inf->objects, key));
-    pthread_mutex_unlock(&inf->mutex);
-    json_t *object = unpacked(text);
-    json_decref(text);
-    return object;
+    /* Parsed under the lock: jansson's reference counts do not order a free after another thread's reads. */
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&inf->mutex);
+    return unpacked(json_object_get(inf->objects, key));
 }
 
 size_t gfs_kube_informer_count(struct gfs_kube_informer *inf)

@@ -223,6 +223,25 @@ TEST_F(Informer, WhenThereIsNoRoomForMoreTheRestIsFollowed)
     EXPECT_EQ(1u, gfs_kube_informer_lists(informer));
 }
 
+// For ThreadSanitizer: a reader must not hold on to a text that the watch replaces.
+TEST_F(Informer, AnObjectIsReadWhileItChanges)
+{
+    constexpr int kVersions = 300;
+    SetList(List(Pod("a", 1), 1));
+    Start();
+    for (int version = 2; version <= kVersions; version++) {
+        api.Send(Event("MODIFIED", Pod("a", version)));
+    }
+    for (int seen = 1; seen < kVersions;) {
+        json_t *pod = gfs_kube_informer_get(informer, "ns", "a");
+        ASSERT_NE(nullptr, pod);
+        const int version = std::stoi(gfs_kube_version(pod));
+        json_decref(pod);
+        ASSERT_GE(version, seen);
+        seen = version;
+    }
+}
+
 // What ten thousand objects cost is what is kept of them, not what they are.
 TEST_F(Informer, OfTenThousandObjectsOnlyWhatIsReadIsKept)
 {
