@@ -25,34 +25,45 @@ class Quorum : public testing::Test
         return cluster.OnLeader(
             [&](Caller &c) { return c.Mount(path, "file://" + origin.path, id); });
     }
+    // `done_already`: the error that counts as success when an earlier try may have made the change.
     template <typename Request>
-    static Reply Admin(Cluster &cluster, const char *method, Request request, int i)
+    static Reply Admin(Cluster &cluster, const char *method, Request request, int i,
+                       int done_already)
     {
         std::string address = Journal(i);
         request.raft_address = address.data();
         Reply reply;
-        Eventually([&] { /* changes have to wait for each other, and for the leader's own commit */
-                         reply = cluster.OnLeader(
-                             [&](Caller &c) { return c.Meta(method, &request.base); });
-                         return reply.code != GFS_EABORTED && reply.code != GFS_EPRECONDITION;
+        bool in_doubt =
+            false; // a leader was deposed while it had the change, which may be committed
+        // Changes have to wait for each other, and for the leader's own commit.
+        Eventually([&] {
+            reply = cluster.OnLeader([&](Caller &c) {
+                Reply answer = c.Meta(method, &request.base);
+                in_doubt |= gfs_err_retryable(answer.code) && answer.code != GFS_EABORTED;
+                return answer;
+            });
+            return reply.code != GFS_EABORTED && reply.code != GFS_EPRECONDITION;
         });
+        if (in_doubt && reply.code == done_already) {
+            reply.code = 0;
+        }
         return reply;
     }
-    static Reply Remove(Cluster &cluster, int i)
+    static Reply Remove(Cluster &cluster, int i, int done_already = GFS_ENOENT)
     {
         Goosefs__V1__RemoveQuorumServerRequest q = GOOSEFS__V1__REMOVE_QUORUM_SERVER_REQUEST__INIT;
-        return Admin(cluster, "RemoveQuorumServer", q, i);
+        return Admin(cluster, "RemoveQuorumServer", q, i, done_already);
     }
-    static Reply Add(Cluster &cluster, int i)
+    static Reply Add(Cluster &cluster, int i, int done_already = GFS_EEXIST)
     {
         Goosefs__V1__AddQuorumServerRequest q = GOOSEFS__V1__ADD_QUORUM_SERVER_REQUEST__INIT;
-        return Admin(cluster, "AddQuorumServer", q, i);
+        return Admin(cluster, "AddQuorumServer", q, i, done_already);
     }
     static Reply Promote(Cluster &cluster, int i)
     {
         Goosefs__V1__PromoteQuorumServerRequest q =
             GOOSEFS__V1__PROMOTE_QUORUM_SERVER_REQUEST__INIT;
-        return Admin(cluster, "PromoteQuorumServer", q, i);
+        return Admin(cluster, "PromoteQuorumServer", q, i, 0);
     }
     // "ids of voters" + "/" + "ids of learners", as the leader has it.
     static std::string Members(Cluster &cluster)
@@ -202,7 +213,7 @@ TEST_F(Quorum, a_removed_master_stays_out_until_it_is_added_again)
     ASSERT_EQ(Remove(cluster, removed).code, 0);
     std::string two = removed == 1 ? "23/" : removed == 2 ? "13/" : "12/";
     EXPECT_EQ(Members(cluster), two);
-    EXPECT_EQ(Remove(cluster, removed).code, GFS_ENOENT);
+    EXPECT_EQ(Remove(cluster, removed, 0).code, GFS_ENOENT);
     EXPECT_EQ(Promote(cluster, removed).code, GFS_ENOENT);
 
     // The list of addresses names it still; what counts is the journal.
@@ -224,7 +235,7 @@ TEST_F(Quorum, a_removed_master_stays_out_until_it_is_added_again)
     ASSERT_EQ(cluster.Start(removed), 0) << cluster.error;
     EXPECT_EQ(Members(cluster), two);
     ASSERT_EQ(Add(cluster, removed).code, 0);
-    EXPECT_EQ(Add(cluster, removed).code, GFS_EEXIST);
+    EXPECT_EQ(Add(cluster, removed, 0).code, GFS_EEXIST);
     ASSERT_EQ(Promote(cluster, removed).code, 0);
     EXPECT_EQ(Members(cluster), "123/");
     EXPECT_TRUE(Eventually([&] { return cluster.At(removed).Stat("/m").code == 0; }));
