@@ -120,9 +120,7 @@ TEST(ClientCall, AWrongRequestTypeOrMethodIsInvalid)
 
 TEST(ClientCall, AsyncCallsComeBackOnceEach)
 {
-    gfs_rpc_server_opts opts = {};
-    opts.max_waiting = SIZE_MAX; // a slow client's calls are not ended
-    EchoServer server(opts);
+    EchoServer server;
     Channel channel(server.target());
     Async async;
     for (int i = 0; i < 200; i++) {

@@ -12,6 +12,9 @@ EchoServer::EchoServer(gfs_rpc_server_opts opts, const std::string &address,
 {
     gfs_err err = GFS_ERR_INIT;
     opts.name = "echo";
+    // The default limit ends calls when more than 64 requests are 200 ms late, as they are in a burst
+    // on a loaded machine. The cases about that limit set their own.
+    opts.max_waiting = opts.max_waiting != 0 ? opts.max_waiting : SIZE_MAX;
     if (gfs_rpc_server_new(&opts, &server_, &err) < 0) {
         throw std::runtime_error(err.text);
     }

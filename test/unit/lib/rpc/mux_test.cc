@@ -226,9 +226,7 @@ TEST(Multiplexed, LargeMessagesPassAndLimitsHold)
 
 TEST(Multiplexed, ManyThreadsAndCallbacksGetTheirOwnAnswers)
 {
-    gfs_rpc_server_opts opts = ServerOpts(16384); // all calls are of one host, which gets a quarter
-    opts.max_waiting = SIZE_MAX;                  // a slow client's calls are not ended
-    EchoServer server(opts);
+    EchoServer server(ServerOpts(16384)); // all calls are of one host, which gets a quarter
     Channel shared(server.target(), ChannelOpts());
     RaiseStream(&shared);
     Calls calls;
@@ -496,6 +494,9 @@ TEST(Multiplexed, OneHostDoesNotGetAllStreams)
     EchoServer server(ServerOpts());
     Channel channels[] = {Channel(server.target()), Channel(server.target()),
                           Channel(server.target())};
+    for (Channel &channel : channels) { // or a slow connection would count as a refusal
+        ASSERT_EQ(channel.Say("x"), 0) << channel.err.text;
+    }
     struct {
         Counter answered, closed;
         std::atomic<int> refused{0};

@@ -44,7 +44,11 @@ gfs_rpc_channel_opts ChannelOpts(const Identity *identity, bool multiplex = fals
 std::string Refused(const std::string &target, const Identity *identity)
 {
     Channel channel(target, ChannelOpts(identity));
-    EXPECT_EQ(channel.Say("x"), GFS_EUNAVAIL);
+    // A call waits 2 s for a handshake, which can take longer on a loaded machine.
+    EXPECT_TRUE(Eventually([&] {
+        EXPECT_EQ(channel.Say("x"), GFS_EUNAVAIL);
+        return strstr(channel.err.text, "no connection yet") == nullptr;
+    }));
     return channel.err.text;
 }
 

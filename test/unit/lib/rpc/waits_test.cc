@@ -48,11 +48,11 @@ TEST(Waits, WhatClientsDoNotReadIsBounded)
     Channel channel(server.target());
     Http2 idle(server.target());
 
-    // response_bytes = 1,000,000
-    for (unsigned i = 0; i < kCalls; i++) {
+    // response_bytes = 1,000,000. One at a time: requests that wait together count against the limit too.
+    for (int i = 1; i <= int{kCalls}; i++) {
         idle.Begin("/goosefs.test.Echo/Say", std::string("\0\0\0\0\x04\x10\xc0\x84\x3d", 9));
+        ASSERT_TRUE(server.said_large.WaitFor(i));
     }
-    ASSERT_TRUE(server.said_large.WaitFor(kCalls));
     EXPECT_TRUE(Eventually([&] {
         EXPECT_EQ(channel.Say("x"), 0);
         return gfs_rpc_server_running(server.get()) <= 10;
