@@ -2,7 +2,8 @@
 # shellcheck shell=bash
 #
 # GFS_RESULTS names a file with one line for each case: "passed|failed|skipped<TAB>NAME<TAB>REASON".
-# Without the variable, the results are only printed.
+# Without the variable, the results are only printed. Print why a case failed before recording it:
+# script/test keeps that in lines "output<TAB>NAME<TAB>TEXT" and repeats it in its summary.
 
 FAILED_CASES=0
 
