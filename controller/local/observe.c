@@ -6,6 +6,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/controller/masters.h>
 #include <gfs/kube/client.h>
+#include <gfs/kube/named.h>
 
 #include "local/local_priv.h"
 
@@ -39,20 +40,6 @@ void gfsi_local_event(struct gfsi_local *local, const char *ns, const char *kind
                                     now, "lastTimestamp", now));
 }
 
-static json_t *named(const json_t *list, const char *name)
-{
-    json_t *item = NULL;
-    size_t i = 0;
-
-    json_array_foreach(list, i, item)
-    {
-        if (strcmp(gfs_kube_text(item, "name", NULL), name) == 0) {
-            return item;
-        }
-    }
-    return NULL;
-}
-
 static const char *property(void *props, const char *key)
 {
     return gfs_props_get(props, key);
@@ -77,7 +64,7 @@ static void observe_pods(struct gfsi_local_pair *pair, const json_t *processes, 
 
     for (size_t i = 0; i < pair->plan->n_pods; i++) {
         const struct gfs_pod *pod = &pair->plan->pods[i];
-        const json_t *process = named(processes, pod->name);
+        const json_t *process = gfs_kube_named(processes, pod->name);
         const json_t *former = json_object_get(pair->pods, pod->name);
         json_int_t pid = json_integer_value(json_object_get(process, "pid"));
         json_int_t former_pid = json_integer_value(json_object_get(former, "pid"));
@@ -127,7 +114,7 @@ static void reconcile(struct gfsi_local *local, struct gfsi_local_pair *pair,
 
 static void observe_pair(struct gfsi_local *local, struct gfsi_local_pair *pair, const json_t *ps)
 {
-    const json_t *processes = json_object_get(named(ps, pair->key), "processes");
+    const json_t *processes = json_object_get(gfs_kube_named(ps, pair->key), "processes");
     struct gfs_observation seen = {.now_ms = gfs_clock_wall_ms(), .volume_ready = true};
     struct gfs_masters_view view = {0};
 

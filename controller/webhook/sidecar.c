@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include <gfs/kube/client.h>
+#include <gfs/kube/named.h>
 
 #include "webhook/review.h"
 
@@ -42,21 +43,6 @@ static const char *obstacle(const struct gfsi_webhook_pod *pod, const struct gfs
 
 /* ---- the container ---- */
 
-static json_t *named(const json_t *list, const char *name)
-{
-    json_t *item = NULL;
-    size_t i = 0;
-
-    json_array_foreach(list, i, item)
-    {
-        if (strcmp(gfs_kube_text(item, "name", NULL), name) == 0) {
-            return item;
-        }
-    }
-
-    return NULL;
-}
-
 /* The client's configuration and certificate. No other container of the pod has these volumes, so everybody in this one may
  * read them: the client's group is not the pod's. Directories of the node stay away. */
 static json_t *bring_volumes(const json_t *client, const char *name, json_t *volumes)
@@ -68,7 +54,7 @@ static json_t *bring_volumes(const json_t *client, const char *name, json_t *vol
     json_array_foreach(json_object_get(container, "volumeMounts"), i, mount)
     {
         const char *old = gfs_kube_text(mount, "name", NULL);
-        const json_t *volume = named(json_object_get(client, "volumes"), old);
+        const json_t *volume = gfs_kube_named(json_object_get(client, "volumes"), old);
         json_t *secret = json_object_get(volume, "secret");
 
         if (secret != NULL || json_object_get(volume, "configMap") != NULL) {
@@ -125,7 +111,7 @@ static void add_pull_secrets(const json_t *client, json_t *spec)
     {
         json_t *list = gfsi_webhook_member(spec, "imagePullSecrets", json_array);
 
-        if (named(list, gfs_kube_text(secret, "name", NULL)) == NULL) {
+        if (gfs_kube_named(list, gfs_kube_text(secret, "name", NULL)) == NULL) {
             json_array_append(list, secret);
         }
     }
@@ -176,7 +162,7 @@ static void serve(const struct gfsi_webhook_pod *pod, const struct gfsi_webhook_
     json_t *volumes = json_object_get(spec, "volumes");
     json_t *first = gfsi_webhook_member(spec, "initContainers", json_array);
     bool read_only = json_is_true(
-        gfs_kube_at(named(volumes, v->name), "persistentVolumeClaim", "readOnly", NULL));
+        gfs_kube_at(gfs_kube_named(volumes, v->name), "persistentVolumeClaim", "readOnly", NULL));
     char name[32], label[GFS_LABEL_KEY_MAX];
 
     snprintf(name, sizeof(name), "fluid-fuse-%d", n);

@@ -8,6 +8,8 @@
 
 #include <openssl/evp.h>
 
+#include <gfs/kube/named.h>
+
 static json_t *walk(const json_t *object, va_list ap)
 {
     json_t *at = (json_t *)(uintptr_t)object;
@@ -34,6 +36,19 @@ const char *gfs_kube_text(const json_t *object, ...)
     const char *text = json_string_value(walk(object, ap));
     va_end(ap);
     return text != NULL ? text : "";
+}
+
+json_t *gfs_kube_named(const json_t *array, const char *name)
+{
+    json_t *item = NULL;
+    size_t i = 0;
+    json_array_foreach(array, i, item)
+    {
+        if (strcmp(gfs_kube_text(item, "name", NULL), name) == 0) {
+            return item;
+        }
+    }
+    return NULL;
 }
 
 const char *gfs_kube_name(const json_t *object)
