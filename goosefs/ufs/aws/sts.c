@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
@@ -12,6 +11,7 @@
 #include "props.h"
 #include "s3/error.h"
 #include "s3/identity_priv.h"
+#include "s3/s3.h"
 #include "s3/sign.h"
 
 #define FORM_TYPE "application/x-www-form-urlencoded; charset=utf-8"
@@ -30,39 +30,21 @@ static int sign(const struct gfsi_s3_identity *identity, const struct gfsi_http_
     const char *name = strstr(request->url, "://") + 3;
     const char *path = strchr(name, '/');
     char host[GFSI_S3_HOST_MAX];
-    char now[GFSI_S3_TIME_MAX];
     char hash[GFSI_S3_HASH_MAX];
-    struct gfs_buf authorization gfs_auto_buf;
-    struct gfsi_s3_signing s = {
-        .key_id = keys->id,
-        .secret = keys->secret,
+    const struct gfsi_s3_signing s = {
         .region = identity->region,
         .service = "sts",
-        .time = now,
         .method = "POST",
         .path = path,
         .query = "",
-        .headers = {{"host", 4, host},
-                    {"content-type", 12, FORM_TYPE},
-                    {"x-amz-date", 10, now},
-                    {"x-amz-security-token", 20, keys->token}},
-        .n_headers = keys->token[0] != '\0' ? 4 : 3,
+        .headers = {{"host", 4, host}, {"content-type", 12, FORM_TYPE}},
+        .n_headers = 2,
         .payload_hash = hash,
     };
 
-    gfs_buf_init(&authorization, (size_t)2 * GFSI_SECRET_MAX);
     snprintf(host, sizeof(host), "%.*s", (int)(path - name), name);
-    gfsi_s3_time(time(NULL), now);
     gfsi_s3_hash(request->body, request->body_len, hash);
-
-    int rc = gfsi_http_header_add(headers, "x-amz-date", now);
-
-    if (rc == 0 && keys->token[0] != '\0') {
-        rc = gfsi_http_header_add(headers, "x-amz-security-token", keys->token);
-    }
-    rc = rc < 0 ? rc : gfsi_s3_sign(&s, &authorization);
-    return rc < 0 ? rc
-                  : gfsi_http_header_add(headers, "Authorization", gfs_buf_str(&authorization));
+    return gfsi_s3_add_signature(&s, keys, headers);
 }
 
 static int authorize(void *arg, const struct gfsi_http_request *request,

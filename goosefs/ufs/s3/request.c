@@ -49,6 +49,32 @@ static void add_signed_headers(struct gfsi_s3_signing *s, const char *const *lin
     }
 }
 
+int gfsi_s3_add_signature(const struct gfsi_s3_signing *what, const struct gfsi_s3_keys *keys,
+                          struct gfsi_http_headers *headers)
+{
+    struct gfsi_s3_signing s = *what;
+    struct gfs_buf authorization gfs_auto_buf;
+    char now[GFSI_S3_TIME_MAX];
+    int rc = 0;
+
+    gfs_buf_init(&authorization, (size_t)4 * GFSI_SECRET_MAX);
+    gfsi_s3_time(time(NULL), now);
+    s.key_id = keys->id;
+    s.secret = keys->secret;
+    s.time = now;
+    add(&s, "x-amz-date", 10, now);
+    if (keys->token[0] != '\0') {
+        add(&s, "x-amz-security-token", 20, keys->token);
+    }
+
+    for (size_t i = what->n_headers; rc == 0 && i < s.n_headers; i++) {
+        rc = gfsi_http_header_add(headers, s.headers[i].name, s.headers[i].value);
+    }
+    rc = rc < 0 ? rc : gfsi_s3_sign(&s, &authorization);
+    return rc < 0 ? rc
+                  : gfsi_http_header_add(headers, "Authorization", gfs_buf_str(&authorization));
+}
+
 static int sign(const struct call *call, const struct gfsi_http_request *request,
                 const struct gfsi_s3_keys *keys, struct gfsi_http_headers *headers)
 {
@@ -58,23 +84,16 @@ static int sign(const struct call *call, const struct gfsi_http_request *request
     };
     const char *path = strchr(call->host, '/');
     char host[GFSI_S3_HOST_MAX * 2];
-    char now[GFSI_S3_TIME_MAX];
     char hash[GFSI_S3_HASH_MAX];
-    struct gfs_buf authorization gfs_auto_buf;
     struct gfsi_s3_signing s = {
-        .key_id = keys->id,
-        .secret = keys->secret,
         .region = call->region,
-        .time = now,
         .method = methods[request->method],
         .path = path,
         .query = call->request->query != NULL ? call->request->query : "",
         .payload_hash = hash,
     };
 
-    gfs_buf_init(&authorization, (size_t)4 * GFSI_SECRET_MAX);
     snprintf(host, sizeof(host), "%.*s", (int)(path - call->host), call->host);
-    gfsi_s3_time(time(NULL), now);
     if (call->request->payload_hash != NULL) {
         gfs_str_copy(hash, sizeof(hash), call->request->payload_hash);
     } else {
@@ -82,23 +101,11 @@ static int sign(const struct call *call, const struct gfsi_http_request *request
     }
     add(&s, "host", 4, host);
     add_signed_headers(&s, request->headers);
-
-    size_t first = s.n_headers; /* what libcurl does not have yet */
-
-    add(&s, "x-amz-date", 10, now);
     add(&s, "x-amz-content-sha256", 20, hash);
-    if (keys->token[0] != '\0') {
-        add(&s, "x-amz-security-token", 20, keys->token);
-    }
 
-    int rc = 0;
+    int rc = gfsi_http_header_add(headers, "x-amz-content-sha256", hash);
 
-    for (size_t i = first; rc == 0 && i < s.n_headers; i++) {
-        rc = gfsi_http_header_add(headers, s.headers[i].name, s.headers[i].value);
-    }
-    rc = rc < 0 ? rc : gfsi_s3_sign(&s, &authorization);
-    return rc < 0 ? rc
-                  : gfsi_http_header_add(headers, "Authorization", gfs_buf_str(&authorization));
+    return rc < 0 ? rc : gfsi_s3_add_signature(&s, keys, headers);
 }
 
 static bool same_keys(const struct gfsi_s3_keys *a, const struct gfsi_s3_keys *b)

@@ -22,6 +22,13 @@ struct gfsi_s3_keys {
     char token[GFSI_SECRET_MAX + 1]; /* "": the key is not a temporary one */
 };
 
+struct gfsi_s3_signing;
+
+/* Signs `what` with these keys and the present time, and adds the headers for date, session token and
+ * signature. The headers in `what` are the caller's to send. */
+int gfsi_s3_add_signature(const struct gfsi_s3_signing *what, const struct gfsi_s3_keys *keys,
+                          struct gfsi_http_headers *headers);
+
 struct gfsi_s3 {
     struct gfsi_s3_place place;
     struct gfs_ufs_limits limits;
