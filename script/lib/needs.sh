@@ -74,7 +74,6 @@ needs_tidy() { install_packages clang-tidy; }
 needs_chart() { need_newer go golang-go; }
 needs_faults() { needs_store; }
 needs_fsx() { install_crate fsx "$FSX_VERSION"; }
-needs_writes() { needs_faults && needs_fsx; }
 needs_metrics() { install_packages prometheus; }
 
 # On x86-64 clang's runtime depends on the 32-bit libc, which has to match the libc that came with libfuse.
@@ -132,12 +131,7 @@ unpack_registry() {
 needs_kubernetes-first() {
     install_packages "${KUBE_PACKAGES[@]}" skopeo
     install_once docker-registry unpack_registry "$TOOLS/docker-registry"
-    if command -v micromamba >/dev/null; then
-        install_conda "kubernetes-v$KUBE_PACKAGED" "kubernetes-server=$KUBE_PACKAGED" "kubernetes-client=$KUBE_PACKAGED"
-    else
-        need_newer go golang-go
-        install_once "kubernetes-$(kube_version)" build_kubernetes
-    fi
+    install_conda "kubernetes-v$KUBE_PACKAGED" "kubernetes-server=$KUBE_PACKAGED" "kubernetes-client=$KUBE_PACKAGED"
     install_conda "$HELM_TOOL" "kubernetes-helm=$HELM_VERSION"
     needs_store
 }
