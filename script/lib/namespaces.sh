@@ -11,4 +11,10 @@ isolated() {
     fi
 }
 
+# confined SECONDS [UNSHARE_OPTION...] COMMAND...: as process 1 of new namespaces, whose network is down.
+# The command's processes and mounts end with it, or after SECONDS. Needs root.
+confined() {
+    timeout --foreground --signal KILL "$1" unshare --net --mount --pid --mount-proc --kill-child "${@:2}"
+}
+
 ISOLATE=(unshare --net --mount sh -c 'ip link set lo up && exec "$@"' isolated)

@@ -3,6 +3,8 @@
 # Sourced, not run. Sets STATE.
 # shellcheck shell=bash
 
+. script/lib/namespaces.sh
+
 STATE=/run/goosefs
 FIRST_BOOT=00000000-0000-4000-8000-000000000001
 # shellcheck disable=SC2034 # for the cases
@@ -14,7 +16,7 @@ in_namespaces() {
         echo "skipped: needs root and /dev/fuse"
         return 77
     fi
-    timeout --foreground --signal=KILL "$1" unshare --net --uts --pid --mount-proc --kill-child "${@:2}"
+    confined "$1" --uts "${@:2}"
 }
 
 # enter_machine DIR: the first step of such a command. DIR appears at STATE.
