@@ -2,8 +2,11 @@
 // order, objects are deleted and edited by hand, the controller is killed. While it goes on being
 // like that, all ends as it does in peace, and what is deleted leaves nothing.
 //
-// GFS_FUZZ_SEEDS=N: N more seeds for each density, GFS_FUZZ_FIRST=S from S on. It also adds two
-// densities at which half of all requests fail; there, back-offs can outlast a case's three minutes.
+// GFS_FUZZ_SEEDS=N: N more seeds for each density, GFS_FUZZ_FIRST=S from S on.
+//
+// The limit is every third request. A round ends at its first failed request, and a write needs the
+// read before it, so with every second request failing a round succeeds only by chance. Meanwhile
+// the pause between rounds grows to 30 s, as it should with an API server in that state.
 #include "unit/controller/kubernetes/run.h"
 
 #include <random>
@@ -165,16 +168,8 @@ TEST_P(KubernetesFuzz, AllEndsAsItDoesInPeace)
     }
 }
 
-std::vector<Density> densities()
-{
-    std::vector<Density> all = {{3, false}, {5, false}, {7, false}, {4, true}};
+const Density DENSITIES[] = {{3, false}, {5, false}, {7, false}, {4, true}};
 
-    if (getenv("GFS_FUZZ_SEEDS") != nullptr) {
-        all.insert(all.end(), {{2, false}, {2, true}});
-    }
-    return all;
-}
-
-INSTANTIATE_TEST_SUITE_P(Failures, KubernetesFuzz, testing::ValuesIn(densities()));
+INSTANTIATE_TEST_SUITE_P(Failures, KubernetesFuzz, testing::ValuesIn(DENSITIES));
 
 } // namespace kube_run
