@@ -4,7 +4,7 @@
 # start_python PYTHON: the image has none, so the pod gets that of the machine.
 start_python() {
     local dir n=0 mounts='' volumes=''
-    for dir in /usr "$CLIENTS_DIR" "$("$1" -c 'import sys; print(sys.base_prefix)')" "$PWD/test/clients"; do
+    for dir in /usr "${1%/bin/python}" "$("$1" -c 'import sys; print(sys.base_prefix)')" "$PWD/test/clients"; do
         [ $n = 0 ] || [[ $dir != /usr && $dir != /usr/* ]] || continue
         n=$((n + 1))
         mounts+="{name: v$n, mountPath: \"$dir\", readOnly: true},"
@@ -48,7 +48,9 @@ python_reads() {
 }
 
 python_is_refused() {
-    ! echo no | by_python me write /from-stranger && in_pod writer-1 '[ ! -e /data/from-stranger ]'
+    local said
+    ! said=$(echo no | by_python me write /from-stranger 2>&1) && grep PermissionDenied <<<"$said" &&
+        in_pod writer-1 '[ ! -e /data/from-stranger ]'
 }
 
 case_sdk() {

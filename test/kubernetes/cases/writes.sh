@@ -52,7 +52,8 @@ start_writer() {
 in_pod() {
     local pod=$1
     shift
-    k exec -i "$pod" -- bash -ec "$@"
+    # kubectl waits for ever if the command ends without reading a large input.
+    LAB_KUBECTL_SECONDS=300 k exec -i "$pod" -- bash -ec "$@"
 }
 
 # Close-to-open: what one pod has closed or renamed, the other one finds at its next open.
