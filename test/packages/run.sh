@@ -16,8 +16,8 @@ finish() {
     exit $status
 }
 
-# installed VERSION: what a user does with the package, in $WORK/bare.
-installed() {
+# use_package VERSION: what a user does with the package, in $WORK/bare.
+use_package() {
     local root=$WORK/bare package
     package=$(ls "$DIST"/goosefs_*.deb)
     cp "$package" "$root/root/goosefs.deb"
@@ -125,7 +125,7 @@ main() {
         rm -rf --one-file-system "$WORK/bare"
         make_debian "$version" "$WORK/bare"
         [ "$version" != 13 ] || make_base
-        installed "$version"
+        use_package "$version"
     done
     image
     say "package, image and bill of materials of $RELEASE are right"
