@@ -15,6 +15,7 @@ struct Talker {
     Counter opened, messages, half_closed, writable, closed;
     std::atomic<bool> cancelled{false};
     std::atomic<gfs_rpc_exchange *> exchange{nullptr};
+    std::mutex session_mutex; // two exchanges can open at once
     std::string session;
     int refuse = 0;
     bool echo = true;
@@ -52,7 +53,10 @@ struct Talker {
                 return self->refuse;
             }
             *out = self;
-            self->session = gfs_rpc_exchange_caller(e)->session;
+            {
+                std::lock_guard<std::mutex> guard(self->session_mutex);
+                self->session = gfs_rpc_exchange_caller(e)->session;
+            }
             gfs_rpc_exchange_unref(self->exchange.exchange(gfs_rpc_exchange_ref(e)));
             if (self->on_open) {
                 self->on_open(e);
