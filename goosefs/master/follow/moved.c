@@ -45,12 +45,14 @@ uint64_t gfsi_master_moved_sources(uint64_t inode_id, uint64_t mark)
     return hash_of(step, "") >> 1 | 1; /* 0 means that there is no log */
 }
 
-uint64_t gfsi_master_moved_targets(uint32_t mount_id, const char *path)
+uint64_t gfsi_master_moved_targets(uint64_t parent_id, const char *path)
 {
-    char mount[16];
+    const char *slash = strrchr(path, '/');
+    char parent[24];
 
-    snprintf(mount, sizeof(mount), "%" PRIu32, mount_id);
-    return hash_of(path, mount) | UINT64_C(1) << 63; /* no log of sources has this bit */
+    snprintf(parent, sizeof(parent), "%" PRIu64, parent_id);
+    /* No log of sources has the highest bit. */
+    return hash_of(slash != NULL ? slash + 1 : path, parent) | UINT64_C(1) << 63;
 }
 
 static int compare(const void *a, const void *b)

@@ -25,8 +25,9 @@ struct gfsi_master_moved {
 /* The id of the log of sources of one attempt to move a directory. Steps that begin together share their mark. */
 uint64_t gfsi_master_moved_sources(uint64_t inode_id, uint64_t mark);
 
-/* The id of the log of targets below a directory. */
-uint64_t gfsi_master_moved_targets(uint32_t mount_id, const char *path);
+/* The id of the log of targets below a directory, by its parent's inode and the last name of `path`. A partial copy keeps
+ * the id when a directory above it moves at the origin. */
+uint64_t gfsi_master_moved_targets(uint64_t parent_id, const char *path);
 
 /* A log that the journal lacks is empty. Finish *log also after a failure. */
 int gfsi_master_moved_load(struct gfs_master *m, uint64_t id, struct gfsi_master_moved *log,

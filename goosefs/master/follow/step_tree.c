@@ -360,7 +360,7 @@ int gfsi_master_remove_directory(struct gfsi_master_job *job, const char *path)
 
 /* Deletes what a directory has left there. `how` it has moved: RENAMED; "TIME LOG" after a copy, from older masters without
  * the log of sources; "" where a copy to this place was given up. */
-static int clear(struct gfsi_master_job *job, const char *path, const char *how)
+static int clear(struct gfsi_master_job *job, uint64_t parent_id, const char *path, const char *how)
 {
     if (strcmp(how, RENAMED) == 0) { /* nothing was left */
         return gfsi_master_remove_directory(job, path);
@@ -372,8 +372,7 @@ static int clear(struct gfsi_master_job *job, const char *path, const char *how)
     char *end = NULL;
     const int64_t since_ms = strtoll(how, &end, 10);
     const uint64_t log = strtoull(end, NULL, 10);
-    const uint64_t given_up =
-        *how == '\0' ? gfsi_master_moved_targets(job->step->mount_id, path) : 0;
+    const uint64_t given_up = *how == '\0' ? gfsi_master_moved_targets(parent_id, path) : 0;
     const struct tree tree = {.job = job,
                               .from = path,
                               .from_len = strlen(path),
@@ -386,8 +385,7 @@ static int clear(struct gfsi_master_job *job, const char *path, const char *how)
     rc = rc != 0 ? rc : other != 0 ? other : delete_tree(&tree);
     rc = rc != 0 ? rc : gfsi_master_moved_erase(job->m, log, err);
     rc = rc != 0 ? rc
-                 : gfsi_master_moved_erase(
-                       job->m, gfsi_master_moved_targets(job->step->mount_id, path), err);
+                 : gfsi_master_moved_erase(job->m, gfsi_master_moved_targets(parent_id, path), err);
     gfsi_master_moved_fini(&sources);
     gfsi_master_moved_fini(&targets);
     return rc;
@@ -409,7 +407,7 @@ static int clear_below(struct gfsi_master_job *job, const char *dir)
         gfsi_master_view_close(view); /* the journal waits for views */
         view = NULL;
         if (rc == 1 && strncmp(left.path, dir, len) == 0 && left.path[len] == '/') {
-            rc = clear(job, left.path, left.how);
+            rc = clear(job, left.parent_id, left.path, left.how);
             rc = rc == 0 || rc == GFS_ENOTEMPTY ? 1 : rc;
         }
     }
@@ -460,7 +458,7 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
                               .targets = &targets,
                               .is_new = !taken};
     const int other = gfsi_master_moved_load(
-        job->m, gfsi_master_moved_targets(step->mount_id, step->work.to), &targets, &step->err);
+        job->m, gfsi_master_moved_targets(step->work.to_dir, step->work.to), &targets, &step->err);
 
     const uint64_t log = gfsi_master_moved_sources(step->work.inode_id, step->work.mark);
 
@@ -494,8 +492,8 @@ void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master
 
     gfsi_master_view_close(view);
     if (arrived) {
-        (void)gfsi_master_moved_erase(m, gfsi_master_moved_targets(step->mount_id, step->work.to),
-                                      NULL);
+        (void)gfsi_master_moved_erase(
+            m, gfsi_master_moved_targets(step->work.to_dir, step->work.to), NULL);
     }
 }
 
@@ -506,5 +504,6 @@ void gfsi_master_directory_renamed(struct gfsi_master_step *step)
 
 int gfsi_master_clear_directory(struct gfsi_master_job *job)
 {
-    return clear(job, job->step->work.from, job->step->work.expected.version);
+    return clear(job, job->step->work.from_dir, job->step->work.from,
+                 job->step->work.expected.version);
 }

@@ -344,6 +344,7 @@ struct gfsi_master_work {
     uint64_t mark;
     uint64_t inode_id;
     uint64_t from_dir; /* DELETE: directory that `from` is in */
+    uint64_t to_dir;   /* COPY: directory that `to` is in */
     enum gfsi_master_work_kind kind;
     bool directory;
     bool tree;  /* DELETE: with all below; else a directory that is not empty at the origin stays */
@@ -426,6 +427,7 @@ int gfsi_master_view_is_behind(struct gfsi_master_view *view, uint32_t mount_id)
 
 /* What a directory has left at its old place, and nobody has deleted yet. */
 struct gfsi_master_left {
+    uint64_t parent_id;
     char path[GFSI_PATH_MAX];       /* as gfsi_master_view_ufs_path has it */
     char how[GFSI_VERSION_MAX + 1]; /* it has moved: OriginStepsEntry.Step.version */
 };

@@ -190,6 +190,7 @@ static int plan_aside(struct gfsi_master_view *view, const struct gfsi_master_in
 
     work->kind = GFSI_WORK_COPY;
     work->aside = true;
+    work->to_dir = gfsi_master_from_be64(name.bytes);
     memcpy(work->to, name.bytes + 8, name.len - 8);
     work->to[name.len - 8] = '\0';
     return 0;
@@ -324,6 +325,7 @@ int gfsi_master_view_work(struct gfsi_master_view *view, uint64_t id, struct gfs
         return work->too_long ? 0 : rc;
     }
 
+    work->to_dir = inode.parent_id;
     work->kind = moved ? GFSI_WORK_COPY : work->directory ? GFSI_WORK_MKDIR : GFSI_WORK_UPLOAD;
     return 0;
 }
@@ -375,6 +377,7 @@ int gfsi_master_view_next_left(struct gfsi_master_view *view, struct gfsi_master
 
         rc = gfsi_master_view_ufs_path(view, &left, out->path, sizeof(out->path));
         if (rc != GFS_ENAMETOOLONG) {
+            out->parent_id = gfsi_master_from_be64(mark.at.bytes);
             gfs_str_copy(out->how, sizeof(out->how), mark.expected.version);
             return rc != 0 ? rc : 1;
         }

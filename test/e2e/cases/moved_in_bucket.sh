@@ -49,3 +49,20 @@ lacks() { ! curl -fs "$MOCK/_mock" | grep -qF "\"$1\": {"; }
 wait_for 20 "the removal at the old place" lacks fourth/a
 mock '{"faults": []}'
 wait_for 40 "the directory without the removed file" has_objects "fifth/z $others"
+
+# The same, when the half copy has meanwhile moved with the directory above it.
+echo a >"$MNT/fifth/a"
+mkdir "$MNT/vault"
+wait_for 20 "the file" has_objects "fifth/a fifth/z $others"
+mock '{"faults": [{"operation": "CopyObject", "key": "vault/sixth/z", "times": -1, "applied": false, "status": 400,
+                   "body": "<Error><Code>Nonsense</Code></Error>"},
+                  {"operation": "CopyObject", "key": "ward/sixth/z", "times": -1, "applied": false, "status": 400,
+                   "body": "<Error><Code>Nonsense</Code></Error>"}]}'
+mv "$MNT/fifth" "$MNT/vault/sixth"
+wait_for 20 "half a copy" has_objects "fifth/a fifth/z $others vault/sixth/a"
+mv "$MNT/vault" "$MNT/ward"
+wait_for 20 "the half copy at the new place" has_objects "fifth/a fifth/z $others ward/sixth/a"
+rm "$MNT/ward/sixth/a"
+wait_for 20 "the removal at the old place" lacks fifth/a
+mock '{"faults": []}'
+wait_for 60 "the directory without the removed file" has_objects "$others ward/sixth/z"
