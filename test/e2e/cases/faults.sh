@@ -22,7 +22,10 @@ start_writable "${workers[@]}" --option "fs.s3a.endpoint=$STORE_URL" --option "f
     "$STATE/native" >"$STATE/writers.txt" 2>&1 &
 writers=$!
 away=0
-while kill -0 "$writers" 2>/dev/null; do
+# No kill comes after the writers' time. A process that is killed again and again waits longer each time before it is
+# restarted, and calls that wait for it would never end.
+until=$((SECONDS + ${GFS_WRITES_SECONDS:-60}))
+while [ $SECONDS -lt $until ] && kill -0 "$writers" 2>/dev/null; do
     sleep "${GFS_WRITES_PAUSE:-1}.$((RANDOM % 10))"
     kind=${kinds[RANDOM % ${#kinds[@]}]}
     if [ "$kind" != origin ]; then
@@ -42,6 +45,7 @@ echo "killed $(wc -l <"$STATE/kills.txt"), origin away $away times; again: GFS_W
 expect "no call that failed, and nothing that was lost" test $status = 0
 
 same_as_native() { diff -r --exclude=.sgwtmp "$1" "$STATE/native" >"$STATE/differences" 2>&1; }
+stop_more() { [ ! -s "$STATE/differences" ] || head "$STATE/differences" >&2; }
 expect "the first mount has what was written" same_as_native "$STATE/first"
 expect "the second mount has it, too" same_as_native "$STATE/second"
 wait_for 120 "the bucket to have it, object by object" same_as_native "$BUCKET"
