@@ -75,6 +75,7 @@ bool gfs_masters_observe_size(struct gfs_client *masters, struct gfs_observation
     char path[] = "/";
 
     request.path = path;
+    request.estimate = true;
     if (gfs_client_count(masters, &request, &count, in(COUNT_NS), NULL) < 0) {
         return false;
     }
@@ -86,12 +87,13 @@ bool gfs_masters_observe_size(struct gfs_client *masters, struct gfs_observation
     return true;
 }
 
-void gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out)
+static void ask_unsaved(struct gfs_client *masters, bool estimate, struct gfs_unsaved *out)
 {
     Goosefs__V1__GetUnsavedRequest request = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
     Goosefs__V1__GetUnsavedResponse *answer auto_answer = NULL;
 
     *out = (struct gfs_unsaved){0};
+    request.estimate = estimate;
     if (gfs_client_get_unsaved(masters, &request, &answer, in(ASK_NS), NULL) < 0) {
         return;
     }
@@ -115,6 +117,11 @@ void gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out)
     for (size_t i = 0; i < answer->n_workers; i++) {
         out->alone += answer->workers[i]->alone;
     }
+}
+
+void gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out)
+{
+    ask_unsaved(masters, false, out);
 }
 
 static bool same_uri(const char *a, const char *b)
@@ -186,7 +193,7 @@ void gfs_masters_observe(struct gfs_client *masters, const struct gfs_dataset *d
     see_mounts(masters, dataset, status);
     see_workers(masters, bound, seen, view);
     if (bound && dataset->writable) {
-        gfs_masters_unsaved(masters, &seen->unsaved);
+        ask_unsaved(masters, true, &seen->unsaved);
     }
     /* The capacity alone would say that nothing is cached. */
     if (bound && (!loaded || !gfs_masters_observe_size(masters, seen))) {

@@ -9,6 +9,7 @@
 
 #include <gfs/base/str.h>
 #include <gfs/cli/cli.h>
+#include <gfs/ticket/change_log.h>
 #include <raft/types.h>
 #include <raft/wal.h>
 
@@ -132,6 +133,25 @@ static void print_change(FILE *out, const Goosefs__V1__JournalEntry *entry)
     }
 }
 
+static void print_batch(FILE *out, const Goosefs__V1__BatchEntry *batch)
+{
+    const uint8_t *body = NULL;
+    size_t len = 0;
+    size_t at = 0;
+
+    fprintf(out, "%s of delegation %" PRIu64 " at %" PRIu64, batch->ends ? "last batch" : "batch",
+            batch->delegation, batch->offset);
+    while (gfs_change_log_next(batch->records.data, batch->records.len, &at, &body, &len)) {
+        Goosefs__V1__JournalEntry *record = goosefs__v1__journal_entry__unpack(NULL, len, body);
+
+        if (record != NULL) {
+            fputs("; ", out);
+            print_change(out, record);
+            goosefs__v1__journal_entry__free_unpacked(record, NULL);
+        }
+    }
+}
+
 static void print_command(FILE *out, const void *data, size_t len)
 {
     Goosefs__V1__JournalEntry *entry = goosefs__v1__journal_entry__unpack(NULL, len, data);
@@ -164,6 +184,10 @@ static void print_command(FILE *out, const void *data, size_t len)
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_TICKET_KEY: /* a secret */
         fputs("new key for read tickets", out);
         break;
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_DELEGATE:
+        fprintf(out, "delegate %" PRIu64, entry->delegate->directory_id);
+        break;
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_BATCH: print_batch(out, entry->batch); break;
     default: print_change(out, entry); break;
     }
 

@@ -1,4 +1,4 @@
-# The masters. The namespace needs LMDB, zlib and lib/base only, and nothing above it.
+# The masters. The namespace needs LMDB, zlib, lib/base and goosefs/ticket only, and nothing above it.
 gfs_component(master_ns
     SOURCES namespace/backup_file.c namespace/backup_make.c namespace/journal_codec.c namespace/locks.c namespace/ns.c namespace/ns_apply.c namespace/ns_attr.c
             namespace/ns_change.c namespace/ns_env.c namespace/ns_link.c namespace/ns_lock.c namespace/ns_locker.c namespace/ns_mark.c
@@ -6,9 +6,9 @@ gfs_component(master_ns
             namespace/ns_record.c namespace/ns_settled.c namespace/ns_step.c namespace/ns_sync.c namespace/ns_tx.c
             namespace/ns_version.c namespace/ns_view.c namespace/ns_walk.c namespace/ns_work.c
             namespace/ns_depth.c
-            namespace/ns_removed.c
+            namespace/ns_removed.c namespace/ns_batch.c namespace/ns_delegation.c namespace/ns_entry_dirs.c
     DEPS gfs_base gfs_proto_goosefs
-    PRIVATE_DEPS gfs_dep_lmdb gfs_dep_zlib)
+    PRIVATE_DEPS gfs_ticket gfs_dep_lmdb gfs_dep_zlib)
 
 # web/page/NAME as the text gfsi_web_NAME.
 set(texts "extern const char gfsi_web_index_html[], gfsi_web_page_css[], gfsi_web_page_js[], gfsi_web_uplot_css[], gfsi_web_uplot_js[];\n")
@@ -39,7 +39,8 @@ gfs_component(master
             registry/cachemap.c registry/lease_calls.c registry/lease_table.c registry/leases.c registry/placement.c
             registry/registry.c registry/load.c registry/load_parts.c
             service/backup_service.c service/restore.c service/change_service.c service/count_service.c service/crowd.c service/find.c service/fs_service.c service/info.c service/block_service.c
-            service/lease_changes.c service/lease_dirs.c service/lease_service.c service/lease_thread.c
+            service/delegation_recall.c service/delegation_recovery.c service/delegation_service.c
+            service/lease_changes.c service/lease_service.c service/lease_thread.c
             service/load_job.c service/load_list.c service/load_record.c service/load_service.c service/load_thread.c
             service/load_walk.c service/load_work.c service/load_pinned.c service/policy.c service/ttl.c service/ttl_end.c
             service/list_service.c service/lock_service.c service/meta_service.c service/mount_service.c
@@ -58,9 +59,9 @@ gfs_test(master_ns_test
             namespace/ns_lock_test.cc namespace/ns_mount_test.cc namespace/ns_persist_test.cc
             namespace/ns_sync_test.cc namespace/ns_test.cc namespace/ns_version_test.cc
             namespace/ns_walk_test.cc namespace/ns_work_test.cc
-            namespace/ns_depth_test.cc
+            namespace/ns_batch_test.cc namespace/ns_depth_test.cc
             namespace/ns_removed_test.cc
-    DEPS gfs_master_ns gfs_dep_lmdb)
+    DEPS gfs_master_ns gfs_ticket gfs_dep_lmdb)
 target_link_options(master_ns_test PRIVATE -Wl,--wrap=calloc)
 
 gfs_fuzzer(journal_entry_fuzz DEPS gfs_master_ns)

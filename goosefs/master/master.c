@@ -30,6 +30,7 @@
 #include "service/load_priv.h"
 #include "service/policy_priv.h"
 #include "service/request_priv.h"
+#include "service/delegation_priv.h"
 
 #define POOL_THREADS   4
 #define POOL_QUEUE     16384
@@ -231,6 +232,7 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_lockers_new(GFSI_LOCKED_MAX, &m->lockers);
     rc = rc != 0 ? rc : gfsi_master_pins_new(m, &m->pins);
     rc = rc != 0 ? rc : gfsi_master_leases_new(m, &m->leases);
+    rc = rc != 0 ? rc : gfsi_master_delegations_new(m, &m->delegations);
     rc = rc != 0 ? rc : gfsi_master_ttls_new(m, &m->ttls);
     rc = rc != 0 ? rc : gfsi_master_backups_new(&m->backups);
     rc = rc != 0 ? rc : gfsi_master_restore_new(m, &m->restore);
@@ -319,6 +321,7 @@ int gfs_master_start(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_journal_start(m, err);
     rc = rc != 0 ? rc : gfsi_master_leases_start(m->leases, err);
     rc = rc != 0 ? rc : gfsi_master_follow_new(m, &m->follow);
+    rc = rc != 0 ? rc : gfsi_master_delegations_start(m->delegations, err);
     rc = rc != 0 ? rc : gfsi_master_loads_new(m, &m->loads);
     rc = rc != 0 ? rc : make_rpc(m, err);
     rc = rc != 0 ? rc : gfsi_master_web_start(m->web, err);
@@ -381,6 +384,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     }
     gfsi_master_away_stop(m->away);
 
+    gfsi_master_delegations_stop(m->delegations);
     gfsi_master_follow_stop(m->follow);
     gfsi_master_loads_stop(m->loads);
     gfsi_master_leases_stop(m->leases);
@@ -420,6 +424,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_orphans_free(m->orphans);
     gfsi_master_lockers_free(m->lockers);
     gfsi_master_leases_free(m->leases);
+    gfsi_master_delegations_free(m->delegations);
     gfsi_master_restore_free(m->restore);
     gfsi_master_backups_free(m->backups);
     gfsi_master_web_free(m->web);
@@ -442,6 +447,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     m->ttls = NULL;
     m->pins = NULL;
     m->leases = NULL;
+    m->delegations = NULL;
     m->restore = NULL;
     m->web = NULL;
     m->backups = NULL;

@@ -54,6 +54,12 @@
     X(lease_recalls, COUNTER, "lease_recalls_total", "directory leases recalled")                  \
     X(lease_late, COUNTER, "lease_recalls_late_total",                                             \
       "clients that did not answer a recall, so that changes had to wait")                         \
+    X(delegated, COUNTER, "delegated_directories_total",                                           \
+      "directories delegated to clients on request")                                               \
+    X(batches, COUNTER, "delegation_batches_total",                                                \
+      "batches of changes sent by delegation holders")                                             \
+    X(recoveries, COUNTER, "delegation_recoveries_total",                                          \
+      "delegations ended from the log on a worker")                                                \
     X(jobs, GAUGE, "loads_running", "running loads")                                               \
     X(job_failures, COUNTER, "loads_failed_total", "failed loads")                                 \
     X(job_bytes, COUNTER, "loaded_bytes_total", "bytes cached by loads")                           \
@@ -106,6 +112,7 @@ struct gfs_master {
     struct gfsi_master_pins *pins;
     struct gfsi_master_walks *walks;
     struct gfsi_master_leases *leases;
+    struct gfsi_master_delegations *delegations;
     struct gfsi_master_loads *loads;
     struct gfsi_master_ttls *ttls;
     struct gfsi_master_backups *backups;
@@ -172,6 +179,13 @@ struct gfsi_lease_change *gfsi_master_leases_touch(struct gfs_master *m,
 /* It was applied. Clients that answer for these directories hear of it, and nobody waits. Frees them. */
 void gfsi_master_leases_touched(struct gfs_master *m, struct gfsi_lease_change *dirs,
                                 int64_t result);
+
+/* ---- service/delegation_recall.c ------------------------------------------------------------- */
+
+/* Before the master itself proposes an entry: recalls the delegations that are in its way, and waits a few seconds for their
+ * end. No view may be open. */
+void gfsi_master_delegations_make_way(struct gfsi_master_delegations *all,
+                                      const struct Goosefs__V1__JournalEntry *entry);
 
 /* ---- web/routes.c --------------------------------------------------------------------------- */
 

@@ -36,6 +36,8 @@ const struct gfs_rpc_right gfsi_master_rights[] = {
     {FS "Lock", CALLER},
     {FS "KeepLocks", CALLER},
     {FS "Lease", CALLER},
+    {FS "Delegate", CALLER},
+    {FS "Batch", CALLER},
 
     {LOAD "StartLoad", LOADER},
     {LOAD "GetLoads", LOADER},

@@ -1,9 +1,9 @@
 # Read tickets: signed by masters, checked by workers.
 gfs_component(ticket
-    SOURCES label.c proof.c ticket.c
+    SOURCES change_log.c label.c proof.c range.c ticket.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_dep_crypto)
 
-gfs_test(ticket_test SOURCES proof_test.cc ticket_test.cc DEPS gfs_ticket)
+gfs_test(ticket_test SOURCES proof_test.cc range_test.cc ticket_test.cc DEPS gfs_ticket)
 
 gfs_fuzzer(ticket_fuzz DEPS gfs_ticket gfs_dep_crypto)

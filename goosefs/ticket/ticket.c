@@ -11,6 +11,7 @@
 #include <gfs/base/err.h>
 #include <gfs/ticket/label.h>
 
+#include "range_priv.h"
 #include "ticket_priv.h"
 
 #define MAGIC       UINT32_C(0x31544647) /* "GFT1" */
@@ -248,7 +249,8 @@ int gfs_write_ticket_read(const uint8_t *data, size_t len, struct gfs_write_tick
 {
     uint64_t key;
 
-    return parse_write(data, len, out, &key);
+    return parse_write(data, len, out, &key) == 0 ? 0
+                                                  : gfsi_range_ticket_parse(data, len, out, &key);
 }
 
 int gfs_ticket_verify(const uint8_t *data, size_t len, const struct gfs_ticket_key *keys, size_t n)
@@ -260,6 +262,10 @@ int gfs_ticket_verify(const uint8_t *data, size_t len, const struct gfs_ticket_k
     uint64_t number;
     int rc = parse(data, len, &ticket, &number);
 
+    if (rc != 0 && gfsi_range_ticket_parse(data, len, &write, &number) == 0) {
+        len = GFS_RANGE_TICKET_SIZE; /* the signed part */
+        rc = 0;
+    }
     rc = rc == 0 || parse_write(data, len, &write, &number) == 0
              ? gfsi_ticket_find_key(keys, n, number, &key)
              : rc;

@@ -181,6 +181,11 @@ static int start(struct gfsi_master_follow *f, struct gfsi_master_step *step, ui
     }
 
     set_state(step, GFSI_STEP_RUNS);
+    if (gfsi_master_step_run_at_once(step)) {
+        set_state(step, GFSI_STEP_UPLOADS);
+        return 0;
+    }
+
     rc = gfsi_master_pool_submit(f->m->ufs_pool, SHARE(step->mount_id), step_task, step);
     return rc == GFS_EBUSY ? GFS_EABORTED : rc;
 }

@@ -230,6 +230,9 @@ void gfsi_master_copied_record(struct gfs_master *m, const struct gfsi_master_st
 void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master_step *step);
 void gfsi_master_copied_forget(struct gfsi_master_step *step);
 
+/* gfsi_master_step_run for an upload that needs no look at the origin, right after this leader has committed the step's begin.
+ * False: it is another kind of step. */
+bool gfsi_master_step_run_at_once(struct gfsi_master_step *step);
 /* Carries a step out, and fills its end. Of an upload by a worker only step->expected. Blocks. */
 void gfsi_master_step_run(struct gfs_master *m, struct gfsi_master_step *step);
 

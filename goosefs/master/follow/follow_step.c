@@ -299,6 +299,12 @@ static int delete (struct gfsi_master_job *job)
     return rc == GFS_ENOTEMPTY || rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 0 : rc;
 }
 
+/* Former writes of this name may have come since, or come now: what is there is theirs then, and no conflict. */
+static bool knows_what_is_there(const struct gfsi_master_step *step)
+{
+    return step->work.expected.known && step->work.expected.n_writes <= 1 && !step->looks;
+}
+
 /* What an upload replaces. */
 static int expect(struct gfsi_master_job *job)
 {
@@ -308,8 +314,7 @@ static int expect(struct gfsi_master_job *job)
     int rc;
 
     gfs_str_copy(step->expected, sizeof(step->expected), e->version);
-    /* Former writes of this name may have come since, or come now: what is there is theirs then, and no conflict. */
-    if (e->known && e->n_writes <= 1 && !step->looks) {
+    if (knows_what_is_there(step)) {
         return 0;
     }
 
@@ -343,7 +348,10 @@ static int carry_out(struct gfsi_master_job *job)
         return gfsi_master_access_set(job);
     }
 
-    rc = gfsi_master_step_confirm(job);
+    /* The delete of a file asks after its look at the origin. */
+    rc = work->kind == GFSI_WORK_DELETE && !work->directory && *work->expected.upload == '\0'
+             ? 0
+             : gfsi_master_step_confirm(job);
     if (rc != 0) {
         return rc;
     }
@@ -425,17 +433,35 @@ bool gfsi_master_origin_renames(struct gfs_master *m, const struct gfsi_master_m
     return limits.parts_max == 0; /* a file system: buckets have uploads in parts, and copy */
 }
 
-void gfsi_master_step_run(struct gfs_master *m, struct gfsi_master_step *step)
+static void clear_end(struct gfsi_master_step *step)
 {
-    struct gfsi_master_origin *origin = NULL;
-    struct gfsi_master_job job = {.m = m, .step = step};
-
+    step->rc = 0;
     step->err = (struct gfs_err)GFS_ERR_INIT;
     step->lost = false;
     step->stays = false;
     step->n_other_dirs = 0;
     gfsi_master_copied_forget(step);
     *step->version = '\0';
+}
+
+bool gfsi_master_step_run_at_once(struct gfsi_master_step *step)
+{
+    if (!gfsi_master_step_is_upload(step) || step->late.write.number != 0 || step->only_access ||
+        !knows_what_is_there(step)) {
+        return false;
+    }
+
+    clear_end(step);
+    gfs_str_copy(step->expected, sizeof(step->expected), step->work.expected.version);
+    return true;
+}
+
+void gfsi_master_step_run(struct gfs_master *m, struct gfsi_master_step *step)
+{
+    struct gfsi_master_origin *origin = NULL;
+    struct gfsi_master_job job = {.m = m, .step = step};
+
+    clear_end(step);
     step->rc = prepare(&job, &origin);
     if (step->rc == 0) {
         job.ufs = gfsi_master_origin_ufs(origin);

@@ -16,6 +16,7 @@
 #include "follow/writers_priv.h"
 #include "follow/orphans_priv.h"
 #include "registry/placement_priv.h"
+#include "namespace/delegation_priv.h"
 
 #define KEPT_MS    (INT64_C(60) * 1000) /* readers who have just looked a file up go on */
 #define SURE_MS    (INT64_C(10) * 1000)
@@ -304,6 +305,19 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
     }
 
     r.exists = inode_rc == 0;
+    const int pending =
+        r.exists ? GFSI_NOT_PENDING : gfsi_master_view_pending(c->view, file->inode_id);
+    if (pending < 0 || pending == GFSI_PENDING) {
+        return 0;
+    }
+    if ((r.label.flags & GFS_LABEL_LOG) != 0) { /* its delegation has ended */
+        c->response->drop_written[c->response->n_drop_written++] = file->writer;
+        return 0;
+    }
+    if (pending == GFSI_PENDING_LOST) {
+        return keep_orphan(c, &r);
+    }
+
     r.current = r.exists && mark_rc == 0 && r.at.writer == file->writer;
     return decide(c, &r);
 }

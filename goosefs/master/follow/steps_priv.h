@@ -69,6 +69,8 @@ struct gfsi_master_abandoned {
     int64_t first_ms;  /* when a leader looked first, by the wall clock; 0: not known yet */
 };
 
+#define GFSI_SAMPLED_MAX 4096
+
 struct gfsi_master_follow {
     struct gfs_master *m;
     pthread_t thread;
@@ -103,6 +105,11 @@ struct gfsi_master_follow {
     uint64_t rested;   /* changes up to this entry are old enough */
     uint64_t resting;  /* ... and these will be, `rest_ms` after: */
     int64_t rests_ms;
+    int64_t sampled_ms;
+    uint64_t sampled[GFSI_SAMPLED_MAX]; /* inodes whose changes were resting then */
+    uint64_t overdue[GFSI_SAMPLED_MAX]; /* ... and at the sample before */
+    size_t n_sampled;
+    size_t n_overdue;
     struct gfsi_master_todo all_at; /* where the next look at the list goes on */
     struct gfsi_master_todo
         new_at; /* ... and that at what is new: changes after entry `new_from` */

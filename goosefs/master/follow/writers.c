@@ -259,11 +259,12 @@ void gfsi_master_writers_grant(struct gfsi_master_writers *w, uint64_t inode_id,
     }
 }
 
-uint32_t gfsi_master_writers_number(struct gfsi_master_writers *w)
+uint32_t gfsi_master_writers_number(struct gfsi_master_writers *w, uint32_t count)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    return ++w->number;
+    w->number = w->number <= UINT32_MAX - count ? w->number + count : count;
+    return w->number - count + 1;
 }
 
 void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint64_t worker,
@@ -373,6 +374,16 @@ void gfsi_master_writers_end(struct gfsi_master_writers *w, uint64_t inode_id)
     struct row *row = find(w, inode_id);
 
     if (row != NULL) {
+        forget(w, row);
+    }
+}
+
+void gfsi_master_writers_closed(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    struct row *row = find(w, inode_id);
+
+    if (row != NULL && row->writer.at.writer == writer) {
         forget(w, row);
     }
 }

@@ -83,8 +83,9 @@ int gfsi_master_writers_put(struct gfsi_master_writers *w, uint64_t term,
 void gfsi_master_writers_grant(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer,
                                uint64_t length_max);
 
-/* The lower half of a writer's number. Workers keep files by it, so it does not come twice soon. */
-uint32_t gfsi_master_writers_number(struct gfsi_master_writers *w);
+/* The lower half of a writer's number: the first of `count` consecutive ones. Workers keep files by it, so it does not come
+ * twice soon. */
+uint32_t gfsi_master_writers_number(struct gfsi_master_writers *w, uint32_t count);
 
 /* A worker says how much it has of a file. Without effect if the writer is another one by now. */
 void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint64_t worker,
@@ -113,5 +114,7 @@ size_t gfsi_master_copies_of(const struct gfs_master *m, struct gfsi_master_view
 
 /* The file has no writer any more. */
 void gfsi_master_writers_end(struct gfsi_master_writers *w, uint64_t inode_id);
+/* The same, unless the file has another writer by now. */
+void gfsi_master_writers_closed(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "namespace/locks_priv.h"
 #include "namespace/ns_priv.h"
+#include "namespace/delegation_priv.h"
 
 #define SETTING_KEY_MAX   255
 #define SETTING_VALUE_MAX 65536
@@ -226,6 +227,14 @@ static int check_lock(const Goosefs__V1__LockEntry *lock, struct gfs_err *err)
                : gfs_err_set(err, GFS_EINVAL, "a lock without a client, or with a bad range");
 }
 
+static int check_delegate(const Goosefs__V1__DelegateEntry *e, struct gfs_err *err)
+{
+    return e->delegation != 0 || (e->count >= 2 && e->count <= GFSI_DELEGATION_IDS &&
+                                  e->n_workers > 0 && e->n_workers <= GFSI_HOLDERS_MAX)
+               ? 0
+               : gfs_err_set(err, GFS_EINVAL, "a delegation without ids or workers, or too many");
+}
+
 int gfsi_master_journal_check(const Goosefs__V1__JournalEntry *entry, struct gfs_err *err)
 {
     if (entry->operation_id.len != 0 && entry->operation_id.len != GFSI_OP_ID_SIZE) {
@@ -266,6 +275,8 @@ int gfsi_master_journal_check(const Goosefs__V1__JournalEntry *entry, struct gfs
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_ORIGIN_STEPS:
         return check_steps(entry->origin_steps, err);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_LOCK: return check_lock(entry->lock, err);
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_DELEGATE: return check_delegate(entry->delegate, err);
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_BATCH: return 0; /* ns_batch.c checks each record */
     default: return gfs_err_set(err, GFS_EUNSUPPORTED, "an entry of an unknown type");
     }
 }

@@ -15,6 +15,8 @@
 
 #include <gfs/base/log.h>
 
+#include "namespace/delegation_priv.h"
+
 /* It may be writable from now on, or no more. */
 static int64_t remount(struct gfsi_master_view *tx, const Goosefs__V1__MountEntry *mount)
 {
@@ -65,6 +67,16 @@ static int64_t change_written(struct gfsi_master_view *tx, const Goosefs__V1__Jo
 
 static int64_t change(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *entry)
 {
+    uint64_t delegation;
+    uint64_t dir;
+    /* The leader has looked before it proposed the entry, but a delegation may have begun since. */
+    int rc =
+        tx->batch != NULL ? 0 : gfsi_master_view_delegation_in_way(tx, entry, &delegation, &dir);
+
+    if (rc != 0) {
+        return rc < 0 ? rc : GFS_EABORTED;
+    }
+
     switch (entry->body_case) {
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY:
         return gfsi_master_apply_sync_directory(tx, entry->sync_directory);
@@ -86,6 +98,8 @@ static int64_t change(struct gfsi_master_view *tx, const Goosefs__V1__JournalEnt
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_LOCK: return gfsi_master_apply_lock(tx, entry->lock);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_HOLDERS:
         return gfsi_master_apply_holders(tx, entry->holders);
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_DELEGATE: return gfsi_master_apply_delegate(tx, entry);
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_BATCH: return gfsi_master_apply_batch(tx, entry);
     default: return change_written(tx, entry); /* the decoder lets no others pass */
     }
 }
@@ -173,7 +187,8 @@ static int remember(struct gfsi_master_view *tx, const uint8_t id[GFSI_OP_ID_SIZ
 }
 
 /* An operation that has an id and was applied before answers with its first result. */
-static int64_t apply_operation(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *entry)
+int64_t gfsi_master_apply_operation(struct gfsi_master_view *tx,
+                                    const Goosefs__V1__JournalEntry *entry)
 {
     const uint8_t *id = entry->operation_id.data;
     MDB_val done;
@@ -225,7 +240,7 @@ static int apply_entry(struct gfsi_master_view *tx, const struct gfsi_master_ns_
 
     tx->index = entry->index;
     rc = rc != 0 ? rc : gfsi_master_numbers_of_group(tx, decoded);
-    *result = rc != 0 ? rc : apply_operation(tx, decoded);
+    *result = rc != 0 ? rc : gfsi_master_apply_operation(tx, decoded);
     gfsi_master_journal_free(decoded);
     if (*result == GFS_ENOMEM) { /* no result of the entry: other masters have the memory */
         *result = gfsi_master_view_failed(tx, ENOMEM);

@@ -64,6 +64,11 @@ static int check_writable(struct gfsi_master_view *tx, const struct gfsi_master_
 static int check_path_length(struct gfsi_master_view *tx, uint64_t dir, size_t name_len)
 {
     char path[GFSI_PATH_MAX];
+
+    if (tx->batch != NULL) {
+        return 0; /* its client has checked it, and has told the program that the name is there */
+    }
+
     int rc = gfsi_master_view_path(tx, dir, path, sizeof(path));
 
     return rc == 0 && strlen(path) + 1 + name_len >= sizeof(path) ? GFS_ENAMETOOLONG : rc;
@@ -132,7 +137,7 @@ static int make(struct gfsi_master_view *tx, const struct gfsi_master_inode *dir
                 const Goosefs__V1__CreateEntry *entry, uint64_t *out_id)
 {
     bool inherits = entry->inherits && (dir->mode & S_ISGID) != 0;
-    uint64_t id = tx->state.next_id++;
+    uint64_t id = tx->batch != NULL ? entry->inode_id : tx->state.next_id++;
     struct gfsi_master_mark mark = {
         .mount_id = dir->mount_id,
         .writer = entry->writer,
@@ -147,7 +152,8 @@ static int make(struct gfsi_master_view *tx, const struct gfsi_master_inode *dir
         .length = entry->link.len,
         .mtime_ms = entry->time_ms,
         .ctime_ms = entry->time_ms,
-        .synced_ms = entry->time_ms,
+        .synced_ms =
+            tx->batch != NULL ? tx->batch->time_ms : entry->time_ms, /* the leader's clock */
         .mode = (entry->mode & 07777) | (inherits && entry->directory ? S_ISGID : 0),
         .mount_id = dir->mount_id,
         .name = name_of(&entry->name),

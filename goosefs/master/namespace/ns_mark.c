@@ -31,6 +31,8 @@
 
 #include <string.h>
 
+#include "namespace/delegation_priv.h"
+
 #define MARK_FIXED     40
 #define EXPECTED_FIXED 32
 #define MARK_MAX                                                                                   \
@@ -433,11 +435,18 @@ int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode 
     return rc != 0 ? rc : gfsi_master_tx_unmark(tx, id);
 }
 
-/* Whether the origin has something in a directory that readers don't see there. 1 or 0. */
+/* Whether the origin has something in a directory that readers don't see there, or a client may have made something there that
+ * the journal lacks. 1 or 0. */
 static int has_hidden(struct gfsi_master_view *tx, uint64_t dir)
 {
+    struct gfsi_master_delegation delegation;
     MDB_val key;
     MDB_val rec;
+    int rc = gfsi_master_view_delegated(tx, dir, &delegation);
+
+    if (rc != GFS_ENOENT) {
+        return rc == 0 ? 1 : rc;
+    }
 
     return gfsi_master_view_first_of(tx, GFSI_T_HIDDEN, dir, &key, &rec);
 }

@@ -3,6 +3,7 @@
  *   meta     "state"                  -> counters, applied index, epoch (struct gfsi_master_state)
  *            "ticket-keys"            -> the keys that sign read tickets, newest first
  *            "group"                  -> the Raft group whose numbers are given out
+ *            others                   -> delegations (delegation_priv.h)
  *   edge     parent id be64, name     -> inode record: a listing is one cursor walk. Of a further
  *                                        name: the file's id be64
  *   inode    id be64                  -> key of its edge; also for the node of a changed file
@@ -48,8 +49,9 @@
 #define GFSI_WRITES_MAX      8    /* that may have changed one object, and whose end is not known */
 #define GFSI_XATTRS_MAX      64   /* of one inode ... */
 #define GFSI_XATTR_MAX       4096 /* ... and bytes of the value of each */
-#define GFSI_LINKS_MAX       65535 /* further names of one file */
-#define GFSI_STEPS_MAX       1000  /* at the origin, in one entry */
+#define GFSI_LINKS_MAX       65535               /* further names of one file */
+#define GFSI_STEPS_MAX       1000                /* at the origin, in one entry */
+#define GFSI_LENGTH_MAX      (UINT64_C(1) << 62) /* of any file: workers take no more */
 #define GFSI_TICKET_KEY_SIZE 32
 #define GFSI_QUOTA           "goosefs.master.namespace.quota" /* among the settings */
 #define GFSI_TICKET_KEYS     3 /* the next one, the one that signs, the one before */

@@ -79,7 +79,8 @@ struct gfsi_master_view {
     uint64_t writes; /* within the transaction */
     uint64_t reads;  /* records that were looked up: tests compare what questions cost */
     bool careful;    /* each entry has a transaction of its own within the batch's */
-    bool torn;       /* an entry has failed halfway: again, carefully */
+    const Goosefs__V1__JournalEntry *batch; /* whose records are being applied, or NULL */
+    bool torn;                              /* an entry has failed halfway: again, carefully */
 };
 
 /* Keeps LMDB's error code in the view, and returns GFS_EIO. */
@@ -304,6 +305,24 @@ int64_t gfsi_master_apply_holders(struct gfsi_master_view *tx,
                                   const Goosefs__V1__HoldersEntry *entry);
 int64_t gfsi_master_apply_persist(struct gfsi_master_view *tx,
                                   const Goosefs__V1__PersistEntry *entry);
+/* ns_apply.c: one change with its operation id. Returns its result. */
+int64_t gfsi_master_apply_operation(struct gfsi_master_view *tx,
+                                    const Goosefs__V1__JournalEntry *entry);
+
+/* ns_delegation.c, ns_batch.c */
+struct gfsi_master_delegation;
+int64_t gfsi_master_apply_delegate(struct gfsi_master_view *tx,
+                                   const Goosefs__V1__JournalEntry *entry);
+int64_t gfsi_master_apply_batch(struct gfsi_master_view *tx,
+                                const Goosefs__V1__JournalEntry *entry);
+/* Adds a directory, and counts it in *d. Does not write the delegation's record. */
+int gfsi_master_tx_delegate(struct gfsi_master_view *tx, struct gfsi_master_delegation *d,
+                            uint64_t dir);
+int gfsi_master_tx_put_delegation(struct gfsi_master_view *tx,
+                                  const struct gfsi_master_delegation *d);
+int gfsi_master_tx_end_delegation(struct gfsi_master_view *tx,
+                                  const struct gfsi_master_delegation *d, bool incomplete);
+
 /* ns_change.c: what has to hold for a new name. *out is its directory. */
 int gfsi_master_tx_check_new_name(struct gfsi_master_view *tx, uint64_t dir,
                                   const ProtobufCBinaryData *name, struct gfsi_master_inode *out);

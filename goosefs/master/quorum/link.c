@@ -23,6 +23,7 @@ struct link {
     uint64_t peer; /* incoming: 0 until the hello */
     bool incoming;
     bool up;
+    bool applies_batches;
 };
 
 /* ---- hello ---------------------------------------------------------------------------------- */
@@ -37,6 +38,7 @@ static int send_hello(struct gfsi_master_transport *t, struct gfs_rpc_stream *st
     hello.from = t->opts.self;
     hello.to = to;
     hello.protocol = PROTOCOL;
+    hello.applies_batches = true;
     if (t->opts.home != NULL) {
         t->opts.home(t->opts.arg, &home);
         hello.group = home.group;
@@ -88,10 +90,11 @@ static void log_refused(struct gfsi_master_transport *t, const Goosefs__V1__Raft
              hello->to, GFS_Q(hello->cluster_id), hello->protocol, n);
 }
 
-/* Whether the hello fits; `expect` 0 takes any peer. *out_from is the sender. */
-static bool check_hello(struct gfsi_master_transport *t, uint64_t expect, const void *data,
-                        size_t len, uint64_t *out_from)
+/* Whether the hello fits; a link without a peer takes any. */
+static bool check_hello(struct link *link, const void *data, size_t len)
 {
+    struct gfsi_master_transport *t = link->t;
+    const uint64_t expect = link->peer;
     Goosefs__V1__RaftHello *hello =
         len > HELLO_MAX ? NULL : goosefs__v1__raft_hello__unpack(NULL, len, data);
     bool fits;
@@ -105,7 +108,8 @@ static bool check_hello(struct gfsi_master_transport *t, uint64_t expect, const 
            hello->protocol == PROTOCOL && hello->from != 0 && hello->from != t->opts.self &&
            (expect == 0 || hello->from == expect);
     if (fits) {
-        *out_from = hello->from;
+        link->peer = hello->from;
+        link->applies_batches = hello->applies_batches;
         fits = check_home(t, hello);
     } else {
         log_refused(t, hello, len);
@@ -132,6 +136,7 @@ static void link_up(struct link *link, struct gfs_rpc_stream *stream)
         first = !gfsi_master_peer_reachable(p);
         old = *slot;
         *slot = gfs_rpc_stream_ref(stream);
+        p->applies_batches = link->applies_batches;
         gfs_backoff_reset(&p->backoff);
     }
 
@@ -191,7 +196,7 @@ static void take_message(struct link *link, struct gfs_rpc_stream *stream, const
         return;
     }
 
-    if (!check_hello(t, link->peer, data, len, &link->peer) ||
+    if (!check_hello(link, data, len) ||
         (link->incoming && send_hello(t, stream, link->peer) != 0)) {
         gfs_rpc_stream_close(stream);
         return;

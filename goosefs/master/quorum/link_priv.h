@@ -22,6 +22,7 @@ struct gfsi_master_peer {
     struct gfs_rpc_stream *out; /* up; a reference */
     struct gfs_rpc_stream *in;  /* up; a reference */
     bool dialing;               /* a stream of ours exists, up or not */
+    bool applies_batches;       /* by its last hello */
     int64_t next_try;
     struct gfs_backoff backoff;
 };

@@ -47,6 +47,7 @@ static const char *name_of(const Goosefs__V1__JournalEntry *entry)
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_PERSIST: return "persist";
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_UPLOAD: return "upload";
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_HOLDERS: return "holders";
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_BATCH: return "batch";
     default: return "change";
     }
 }
@@ -151,6 +152,7 @@ static int wait_below(struct gfsi_master_flight *flight, unsigned max)
 int gfsi_master_flight_propose(struct gfs_master *m, struct gfsi_master_flight *flight,
                                const Goosefs__V1__JournalEntry *entry, unsigned max)
 {
+    gfsi_master_delegations_make_way(m->delegations, entry);
     pthread_mutex_lock(&flight->mutex);
     flight->n++;
     pthread_mutex_unlock(&flight->mutex);

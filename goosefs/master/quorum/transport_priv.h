@@ -47,6 +47,8 @@ int gfsi_master_transport_start(struct gfsi_master_transport *t, struct gfs_err 
 void gfsi_master_transport_peers(struct gfsi_master_transport *t, const uint64_t *ids,
                                  const char *const *addresses, size_t n);
 
+/* Whether all peers have said that they know the entries of delegations. Any thread. */
+bool gfsi_master_transport_all_apply_batches(struct gfsi_master_transport *t);
 /* One frame, copied. UNAVAIL: no link; BUSY: its queue is full. Never blocks. Any thread. */
 int gfsi_master_transport_send(struct gfsi_master_transport *t, uint64_t peer,
                                const struct iovec *iov, int iovcnt);

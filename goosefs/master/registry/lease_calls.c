@@ -73,7 +73,9 @@ static void answer(struct gfsi_leases *l, struct gfsi_lease_session *s, int64_t 
     int64_t from = s->came_ms < l->confirmed_ms ? s->came_ms : l->confirmed_ms;
 
     from = hold != NULL && hold->recalled_ms < from ? hold->recalled_ms : from;
-    *out = (struct gfsi_lease_answer){.call = s->call, .session = s->id};
+    *out = (struct gfsi_lease_answer){
+        .call = s->call, .session = s->id, .ends_delegation = s->ends_delegation};
+    s->ends_delegation = false;
     gfsi_lease_session_leave(l, s);
     s->call = NULL;
     s->told_ms = now_ms;
@@ -146,6 +148,36 @@ static bool may_get(const struct gfsi_leases *l, const struct gfsi_lease_session
            l->hosts[host].leases <= l->limits.all / 8;
 }
 
+static bool is_quiet_for(const struct gfsi_lease_dir *dir, uint64_t session, int64_t now_ms)
+{
+    return (dir->changing == 0 && (!dir->is_hot || dir->hot_until <= now_ms)) ||
+           dir->owner == session;
+}
+
+bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uint64_t session,
+                                uint64_t id)
+{
+    const struct gfsi_lease_session *s = gfsi_lease_session_find(l, session);
+    const struct gfsi_lease_dir *dir = gfsi_lease_dir_find(l, id);
+
+    if (s == NULL || !may_get(l, s, now_ms)) {
+        return false;
+    }
+
+    return dir == NULL || (is_quiet_for(dir, session, now_ms) &&
+                           dir->n_holds == (gfsi_lease_hold_find(l, s, id) != NULL ? 1u : 0u));
+}
+
+void gfsi_leases_end_delegation(struct gfsi_leases *l, uint64_t session)
+{
+    struct gfsi_lease_session *s = gfsi_lease_session_find(l, session);
+
+    if (s != NULL) {
+        s->ends_delegation = true;
+        gfsi_lease_session_ready(l, s);
+    }
+}
+
 static bool give(struct gfsi_leases *l, struct gfsi_lease_session *s, uint64_t id, int64_t now_ms)
 {
     const struct gfsi_lease_hold *held = gfsi_lease_hold_find(l, s, id);
@@ -161,9 +193,7 @@ static bool give(struct gfsi_leases *l, struct gfsi_lease_session *s, uint64_t i
         return false;
     }
 
-    given = ((dir->changing == 0 && (!dir->is_hot || dir->hot_until <= now_ms)) ||
-             dir->owner == s->id) &&
-            gfsi_lease_hold_add(l, s, dir);
+    given = is_quiet_for(dir, s->id, now_ms) && gfsi_lease_hold_add(l, s, dir);
     gfsi_lease_dir_tidy(dir);
     return given;
 }
@@ -211,7 +241,7 @@ int gfsi_leases_ask(struct gfsi_leases *l, int64_t now_ms, const struct gfsi_lea
 
     s->call = ask->call;
     s->came_ms = now_ms;
-    if (gives || s->all != 0 || s->n_recalled > 0 || ask->wait_ms == 0) {
+    if (gives || s->all != 0 || s->n_recalled > 0 || s->ends_delegation || ask->wait_ms == 0) {
         answer(l, s, now_ms, out);
         return 1;
     }

@@ -50,7 +50,8 @@ struct gfsi_lease_session {
     uint64_t recalls; /* the last number */
     uint64_t
         all; /* not 0: with this number everything was recalled, and the client has not said that it knows */
-    bool awaited; /* it may have leases of the former leader */
+    bool ends_delegation; /* for the next answer */
+    bool awaited;         /* it may have leases of the former leader */
     int64_t heard_ms;
     int64_t told_ms;    /* its last call was answered */
     int64_t expires_ms; /* then it no longer answers, whether we hear of it or not */

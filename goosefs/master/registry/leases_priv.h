@@ -87,6 +87,7 @@ struct gfsi_lease_answer {
     uint32_t lease_ms;
     uint64_t recall;
     bool recalled_all;
+    bool ends_delegation;
     size_t n;
     uint64_t recalled[GFSI_LEASE_TOLD_MAX];
 };
@@ -95,6 +96,12 @@ struct gfsi_lease_answer {
  * the answer of the one before, or has no call. */
 int gfsi_leases_ask(struct gfsi_leases *l, int64_t now_ms, const struct gfsi_lease_ask *ask,
                     struct gfsi_lease_answer *out, struct gfsi_lease_answer *former);
+/* Whether the session could have a lease on the directory, and no other session has one. */
+bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uint64_t session,
+                                uint64_t id);
+/* The session's next answer comes at once, and asks the client to end its delegation. Nothing confirms that. */
+void gfsi_leases_end_delegation(struct gfsi_leases *l, uint64_t session);
+
 /* Takes out a call that has an answer now. */
 bool gfsi_leases_next_answer(struct gfsi_leases *l, int64_t now_ms, struct gfsi_lease_answer *out);
 

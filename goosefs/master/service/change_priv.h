@@ -81,8 +81,6 @@ int gfsi_master_write_place(struct gfsi_master_request *r, const struct gfsi_mas
                             uint32_t client, uint64_t proof, struct gfsi_master_holders *out,
                             struct gfs_err *err);
 
-#define GFSI_LENGTH_MAX (UINT64_C(1) << 62) /* of any file: workers take no more */
-
 /* Whether a writer may say that its file has this length. FBIG: it is more than the quota has room for, and than
  * the writer was ever told. */
 int gfsi_master_write_check_length(struct gfsi_master_request *r,

@@ -8,6 +8,8 @@
 #include <gfs/base/str.h>
 #include <gfs/ufs/ufs.h>
 
+#include "service/delegation_priv.h"
+
 #define INTERVAL_OF_MOUNT ".user.file.metadata.sync.interval"
 
 static int64_t fresh_after(const struct gfsi_master_request *r, int64_t interval_ms)
@@ -145,12 +147,22 @@ static int resolve(struct gfsi_master_request *r, const char *path, bool follow,
     for (int i = 0; i < LINKS_MAX && (rc == GFS_ENOTDIR || (rc == 0 && follow)) &&
                     (out->flags & GFSI_SYMLINK) != 0;
          i++) {
+        if (gfsi_master_delegation_guard(r, out) != 0) {
+            return GFS_EBUSY;
+        }
+
         path = replace_link(r, out->id, path, rc == 0 ? NULL : rest);
         if (path == NULL) {
             break;
         }
 
         rc = gfsi_master_view_resolve(r->view, path, out, &rest);
+    }
+
+    /* A delegation renames no directory, and removes only delegated ones: so only the last inode of a path can be outdated. */
+    if ((rc == 0 || rc == GFS_ENOENT || rc == GFS_ENOTDIR) &&
+        gfsi_master_delegation_guard(r, out) != 0) {
+        return GFS_EBUSY;
     }
 
     return rc == 0 && gfsi_master_is_removed(out) ? GFS_ENOENT : rc;
@@ -190,7 +202,12 @@ int gfsi_master_find_id(struct gfsi_master_request *r, uint64_t id, struct gfsi_
 {
     int rc = gfsi_master_view_inode(r->view, id, out);
 
-    return rc == GFS_ENOENT ? gfsi_master_not_found(r, GFS_ESTALE, err) : rc;
+    if (rc != GFS_ENOENT) {
+        return rc != 0 ? rc : gfsi_master_delegation_guard(r, out);
+    }
+
+    rc = gfsi_master_delegation_guard_id(r, id);
+    return rc != 0 ? rc : gfsi_master_not_found(r, GFS_ESTALE, err);
 }
 
 int gfsi_master_find(struct gfsi_master_request *r, const Goosefs__V1__PathOrId *target,

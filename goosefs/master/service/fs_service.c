@@ -11,6 +11,7 @@
 #include "follow/follow_priv.h"
 #include "registry/registry_priv.h"
 #include "service/lease_priv.h"
+#include "service/delegation_priv.h"
 
 /* ---- GetStatus, Lookup ---------------------------------------------------------------------- */
 
@@ -224,6 +225,8 @@ GFSI_METHOD(get_xattr, gfsi_master_run_get_xattr, GFSI_READ)
 GFSI_METHOD(try_writes, gfsi_master_run_try_writes, GFSI_CHANGE)
 GFSI_METHOD(get_unsaved, gfsi_master_run_get_unsaved, GFSI_CHANGE)
 GFSI_METHOD(persist, gfsi_master_run_persist, GFSI_EDIT)
+GFSI_METHOD(delegate, gfsi_master_run_delegate, GFSI_EDIT)
+GFSI_METHOD(batch, gfsi_master_run_batch, GFSI_EDIT)
 GFSI_METHOD(lock, gfsi_master_run_lock, GFSI_EDIT)
 GFSI_METHOD(keep_locks, gfsi_master_run_keep_locks, GFSI_EDIT)
 
@@ -261,6 +264,8 @@ int gfsi_master_fs_service_add(struct gfs_master *m, struct gfs_err *err)
         {"Lock", on_lock},
         {"KeepLocks", on_keep_locks},
         {"Lease", gfsi_master_on_lease},
+        {"Delegate", on_delegate},
+        {"Batch", on_batch},
         {NULL, NULL},
     };
 

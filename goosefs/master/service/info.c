@@ -79,6 +79,7 @@ static int info_written(struct gfsi_master_request *r, const struct gfsi_master_
 
     out->written = (inode->flags & GFSI_MARKS) != 0;
     out->open = (inode->flags & GFSI_OPEN) != 0;
+    out->moved = (inode->flags & GFSI_MOVED) != 0;
     out->persistence = out->open      ? GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED
                        : out->written ? GOOSEFS__V1__PERSISTENCE__TO_BE_PERSISTED
                                       : GOOSEFS__V1__PERSISTENCE__PERSISTED;
@@ -112,6 +113,20 @@ static int info_written(struct gfsi_master_request *r, const struct gfsi_master_
     return rc;
 }
 
+/* A listing asks for each of its entries. */
+static bool is_writable(struct gfsi_master_request *r, uint32_t mount_id)
+{
+    struct gfsi_master_mount mount;
+
+    if (r->last_mount.id != mount_id) {
+        r->last_mount.id = mount_id;
+        r->last_mount.writable =
+            gfsi_master_view_mount(r->view, mount_id, &mount) == 0 && mount.writable;
+    }
+
+    return r->last_mount.writable;
+}
+
 int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                           const char *path, const char *ufs_path, Goosefs__V1__FileInfo *out)
 {
@@ -137,11 +152,13 @@ int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_maste
     out->special = inode->type;
     out->device = inode->device;
     out->links = inode->links;
+    out->counts_links = (inode->flags & GFSI_COUNTED) != 0;
     out->rights = gfsi_master_rights_of(inode);
     out->version = text(&r->arena, inode->version);
     out->version_id = inode->version_id;
     out->version_exact = (inode->flags & GFSI_VERSION_EXACT) != 0;
     out->mount_id = inode->mount_id;
+    out->writable = is_writable(r, inode->mount_id);
     out->ufs_path = borrow(ufs_path);
     out->child_count = inode->child_count;
     out->children_loaded = (inode->flags & GFSI_LOADED) != 0;

@@ -1,4 +1,5 @@
 /* Changes wait until no other client answers for what they change. */
+#include "namespace/delegation_priv.h"
 #include "service/lease_state_priv.h"
 
 #include <stdlib.h>
@@ -12,6 +13,11 @@ uint64_t gfsi_master_lease_session_of(const ProtobufCMessage *message)
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "session");
 
     return f == NULL ? 0 : *(const uint64_t *)(const void *)((const char *)message + f->offset);
+}
+
+static int add_dir(void *change, uint64_t dir)
+{
+    return gfsi_lease_change_add(change, dir);
 }
 
 int gfsi_master_lease_note(struct gfsi_master_request *r, const Goosefs__V1__JournalEntry *entry)
@@ -28,7 +34,8 @@ int gfsi_master_lease_note(struct gfsi_master_request *r, const Goosefs__V1__Jou
     }
 
     r->change.session = gfsi_master_lease_session_of(r->message);
-    return gfsi_master_lease_dirs(r->view, entry, &r->change);
+    return gfsi_master_view_entry_dirs(r->view, entry,
+                                       &(struct gfsi_master_dirs){add_dir, &r->change});
 }
 
 /* Somebody has renamed it while the entry was on its way, and may have a lease on the other directory. */
@@ -44,7 +51,8 @@ bool gfsi_master_lease_moved(struct gfsi_master_request *r)
     r->parent = inode.parent_id;
     r->links = inode.links;
     r->change.session = gfsi_master_lease_session_of(r->message);
-    return gfsi_master_lease_dirs_of(r->view, inode.id, &r->change) == 0;
+    return gfsi_master_view_inode_dirs(r->view, inode.id,
+                                       &(struct gfsi_master_dirs){add_dir, &r->change}) == 0;
 }
 
 int gfsi_master_lease_begin(struct gfsi_master_request *r)
@@ -92,7 +100,7 @@ struct gfsi_lease_change *gfsi_master_leases_touch(struct gfs_master *m,
     struct gfsi_lease_change *dirs = calloc(1, sizeof(*dirs));
 
     if (dirs != NULL && gfsi_master_view_open(m->ns, &view, NULL) == 0) {
-        (void)gfsi_master_lease_dirs(view, entry, dirs);
+        (void)gfsi_master_view_entry_dirs(view, entry, &(struct gfsi_master_dirs){add_dir, dirs});
     }
 
     if (dirs != NULL && dirs->n == 0) {
@@ -147,4 +155,20 @@ bool gfsi_master_lease_is_gone(struct gfsi_master_leases *l, uint64_t session)
 
     return session != 0 && gfsi_master_leases_leads(l) &&
            gfsi_leases_is_gone(l->table, gfsi_master_now_ms(), session);
+}
+
+bool gfsi_master_lease_is_uncontended(struct gfsi_master_leases *l, uint64_t session, uint64_t dir)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    return gfsi_master_leases_leads(l) &&
+           gfsi_leases_is_uncontended(l->table, gfsi_master_now_ms(), session, dir);
+}
+
+void gfsi_master_lease_end_delegation(struct gfsi_master_leases *l, uint64_t session)
+{
+    pthread_mutex_lock(&l->mutex);
+    gfsi_leases_end_delegation(l->table, session);
+    pthread_mutex_unlock(&l->mutex);
+    gfsi_master_leases_pump(l);
 }

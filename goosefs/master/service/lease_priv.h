@@ -17,6 +17,8 @@ void gfsi_master_on_lease(struct gfs_rpc_call *call, const ProtobufCMessage *req
 
 /* The client's session that a request names; 0: none. */
 uint64_t gfsi_master_lease_session_of(const ProtobufCMessage *message);
+/* How long answers about a directory stay true, as far as its origin is concerned; 0: it can't be leased. */
+int64_t gfsi_master_lease_fresh_ms(struct gfsi_master_request *r, uint64_t id);
 /* Whether the client of a session seems to be gone. */
 bool gfsi_master_lease_is_gone(struct gfsi_master_leases *l, uint64_t session);
 
@@ -30,13 +32,11 @@ bool gfsi_master_lease_moved(struct gfsi_master_request *r);
 int gfsi_master_lease_begin(struct gfsi_master_request *r);
 void gfsi_master_lease_end(struct gfsi_master_request *r);
 
-/* ---- lease_dirs.c --------------------------------------------------------------------------- */
+/* ---- delegations ---------------------------------------------------------------------------- */
 
-/* Adds the directories of which clients know something that the entry changes; 0: it may be any. */
-int gfsi_master_lease_dirs(struct gfsi_master_view *view, const Goosefs__V1__JournalEntry *entry,
-                           struct gfsi_lease_change *out);
-/* The same of an inode: the directories that have its names, and itself if it is one. */
-int gfsi_master_lease_dirs_of(struct gfsi_master_view *view, uint64_t inode_id,
-                              struct gfsi_lease_change *out);
+/* Whether a session would be the only one with a lease on the directory. */
+bool gfsi_master_lease_is_uncontended(struct gfsi_master_leases *l, uint64_t session, uint64_t dir);
+/* Asks the client of a session to end its delegation. */
+void gfsi_master_lease_end_delegation(struct gfsi_master_leases *l, uint64_t session);
 
 #endif

@@ -13,6 +13,7 @@
 #include <gfs/base/cond.h>
 
 #include "quorum/quorum_priv.h"
+#include "namespace/delegation_priv.h"
 #include "service/lease_state_priv.h"
 
 /* A client looks at everything again after this time. So what an entry changes that recalls nothing is known then,
@@ -37,6 +38,7 @@ static void reply(struct gfsi_master_leases *l, struct gfsi_lease_answer *answer
     response.session = answer->session;
     response.lease_ms = answer->lease_ms;
     response.recall = answer->recall;
+    response.ends_delegation = answer->ends_delegation;
     response.recalled_all = answer->recalled_all;
     response.recalled = answer->recalled;
     response.n_recalled = answer->n;
@@ -121,9 +123,9 @@ static int end_session(struct gfsi_master_request *r, uint64_t session, struct g
 
 /* ---- questions ------------------------------------------------------------------------------ */
 
-/* How long answers about a directory stay true, as far as its origin is concerned; 0: it can't be leased. */
-static int64_t fresh_ms(struct gfsi_master_request *r, uint64_t id)
+int64_t gfsi_master_lease_fresh_ms(struct gfsi_master_request *r, uint64_t id)
 {
+    struct gfsi_master_delegation delegation;
     struct gfsi_master_inode inode;
     int64_t after;
     int64_t left;
@@ -131,6 +133,11 @@ static int64_t fresh_ms(struct gfsi_master_request *r, uint64_t id)
 
     if (gfsi_master_view_inode(r->view, id, &inode) != 0 || inode.id != id ||
         (inode.flags & GFSI_DIRECTORY) == 0) {
+        return 0;
+    }
+
+    if (gfsi_master_view_delegated(r->view, id, &delegation) == 0 &&
+        delegation.session != gfsi_master_lease_session_of(r->message)) {
         return 0;
     }
 
@@ -162,7 +169,7 @@ static int want(struct gfsi_master_request *r, uint64_t **dirs, int64_t **fresh,
     }
 
     for (size_t i = 0; i < max; i++) {
-        (*fresh)[*n] = fresh_ms(r, q->directories[i]);
+        (*fresh)[*n] = gfsi_master_lease_fresh_ms(r, q->directories[i]);
         (*dirs)[*n] = q->directories[i];
         *n += (*fresh)[*n] > 0 ? 1 : 0;
     }

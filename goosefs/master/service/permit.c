@@ -4,10 +4,11 @@
 
 #include <string.h>
 
-#include <gfs/base/hash.h>
 #include <gfs/base/name.h>
 
 #include "follow/follow_priv.h"
+
+#include <gfs/ticket/change_log.h>
 
 /* As file systems that have 34 bits for the seconds: from 1901 to 2446. */
 #define DATE_MIN  (-(INT64_C(1) << 31) * 1000)
@@ -18,12 +19,8 @@
 
 uint64_t gfsi_master_rights_of(const struct gfsi_master_inode *inode)
 {
-    uint64_t owner = gfs_hash_bytes(GFS_HASH_INIT, inode->owner.s, inode->owner.len);
-    uint64_t others = gfs_hash_bytes(GFS_HASH_INIT, inode->group.s, inode->group.len);
-
-    others =
-        gfs_hash_byte(gfs_hash_byte(others, (uint8_t)inode->mode), (uint8_t)(inode->mode >> 8));
-    return (owner ^ owner >> 32) << 32 | (uint32_t)(others ^ others >> 32) | 1; /* never 0 */
+    return gfs_rights_number(inode->owner.s, inode->owner.len, inode->group.s, inode->group.len,
+                             inode->mode);
 }
 
 uint32_t gfsi_master_permits_all(struct gfsi_master_view *view,

@@ -2,6 +2,7 @@
 #include "service/change_priv.h"
 
 #include "follow/follow_priv.h"
+#include "service/delegation_priv.h"
 
 int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
 {
@@ -17,6 +18,7 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
     int rc = r->sure ? gfsi_master_edit_begin(r, &q->operation_id, err) : GFSI_RUN_SURE;
 
     rc = rc != 0 ? rc : gfsi_master_view_inode(r->view, q->id, &inode); /* of any version */
+    rc = rc != 0 ? rc : gfsi_master_delegation_guard(r, &inode);
     if (rc != 0) {
         return rc == GFS_ENOENT ? gfsi_master_not_found(r, GFS_ESTALE, err) : rc;
     }

@@ -16,6 +16,7 @@
 #include "pool_priv.h"
 #include "quorum/quorum_priv.h"
 #include "service/lease_priv.h"
+#include "service/delegation_priv.h"
 
 #define MAX_LOADS 4096 /* of one request: more than a path has components */
 
@@ -190,14 +191,17 @@ static int load(struct gfsi_master_request *r, bool tree)
 int gfsi_master_request_edit(struct gfsi_master_request *r, const Goosefs__V1__JournalEntry *entry,
                              struct gfs_err *err)
 {
+    Goosefs__V1__JournalEntry own = *entry;
     int rc = gfsi_master_journal_check(entry, err);
 
+    own.session_id = gfsi_master_lease_session_of(r->message);
+    rc = rc != 0 ? rc : gfsi_master_delegation_guard_entry(r, &own);
     if (rc != 0) {
         return rc;
     }
 
     gfs_buf_init(&r->edit, GFSI_ENTRY_MAX);
-    rc = gfsi_master_entry_encode(r->m, entry, &r->edit);
+    rc = gfsi_master_entry_encode(r->m, &own, &r->edit);
     rc = rc != 0 ? rc : gfsi_master_lease_note(r, entry);
     if (rc != 0) {
         gfs_buf_fini(&r->edit);
@@ -299,11 +303,17 @@ static void run_task(void *arg)
 
     r->arena = (struct gfs_arena)GFS_ARENA_INIT(SIZE_MAX);
     rc = gfsi_master_view_open(r->m->ns, &r->view, &err);
+    rc = rc != 0 || r->kind != GFSI_WALK ? rc : gfsi_master_delegation_guard_all(r);
     rc = rc != 0 ? rc : gfsi_master_lease_moved(r) ? GFSI_RUN_WAIT : r->run(r, &err);
     gfsi_master_request_end_view(r);
     gfs_arena_fini(&r->arena);
     if (rc == GFSI_RUN_EDIT || rc == GFSI_RUN_WAIT) {
         wait_for_leases(r);
+        return;
+    }
+
+    if (rc != 0 && r->recall_to != 0) {
+        gfsi_master_delegations_wait(r->m->delegations, r);
         return;
     }
 

@@ -62,6 +62,10 @@ struct gfsi_master_request {
     struct gfsi_master_view *view;
     struct gfs_arena arena;        /* for the reply */
     struct gfs_ticket_key signing; /* once a ticket was asked for; number 0 before */
+    struct {
+        uint32_t id;
+        bool writable;
+    } last_mount; /* that an inode of the reply was in */
 
     uint64_t load;
     struct gfsi_master_waiter waiter;
@@ -104,6 +108,13 @@ struct gfsi_master_request {
     uint64_t parent; /* ... and where it was */
     uint32_t links;
     uint64_t session; /* of the call Lease: a new one */
+
+    /* Delegations: `run` has failed with BUSY, and runs again once those from `recall_from` to `recall_to` have ended. */
+    uint64_t recall_from;
+    uint64_t recall_to;  /* 0: none */
+    uint64_t recall_dir; /* that the request needs; 0: no particular one */
+    bool recalled_all;
+    STAILQ_ENTRY(gfsi_master_request) in_recall;
 };
 
 /* Takes the call over. */

@@ -7,6 +7,7 @@
 #include "follow/writers_priv.h"
 #include "follow/orphans_priv.h"
 #include "registry/placement_priv.h"
+#include "service/delegation_priv.h"
 
 #define CHANGES_MAX 100000
 #define WORKERS_MAX 4096
@@ -114,6 +115,23 @@ static int count_one(struct count *c, uint64_t id)
     return 0;
 }
 
+/* Of those that were not recalled, the journal may lack changes. */
+static int count_delegations(struct count *c)
+{
+    struct gfsi_master_delegation d = {.id = 0};
+    int rc = 0;
+
+    while ((rc = gfsi_master_view_next_delegation(c->r->view, &d)) == 1) {
+        struct gfsi_master_holders at = {.n = d.n_workers};
+
+        memcpy(at.workers, d.workers, sizeof(at.workers));
+        count_holders(c, &at);
+        c->response.changes++;
+    }
+
+    return rc;
+}
+
 /* Orphans count as changes, so that whatever waits for the origin waits for them, too. Nobody copies an orphan to another
  * worker: each holder counts as the only one. */
 static void count_orphan(void *arg, const struct gfsi_master_orphan *orphan)
@@ -171,7 +189,7 @@ int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *e
 {
     struct count c = {.r = r, .response = GOOSEFS__V1__GET_UNSAVED_RESPONSE__INIT};
     struct gfsi_master_todo at = {0, 0, 0};
-    int rc = 0;
+    int rc = gfsi_master_delegation_guard_all(r);
 
     (void)err;
     c.workers = gfs_arena_alloc(&r->arena, WORKERS_MAX * sizeof(*c.workers));
@@ -184,6 +202,7 @@ int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *e
            (rc = gfsi_master_view_next_todo(r->view, &at)) == 1) {
         rc = count_one(&c, at.inode_id);
     }
+    rc = rc != 0 ? rc : count_delegations(&c);
     if (rc == 0) {
         count_orphans(&c);
         answer(&c);

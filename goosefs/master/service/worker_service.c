@@ -11,6 +11,7 @@
 #include "service/change_priv.h"
 #include "service/load_priv.h"
 #include "service/policy_priv.h"
+#include "service/delegation_priv.h"
 
 static int64_t mono_ms(void)
 {
@@ -41,12 +42,14 @@ static int beat(struct gfs_master *m, uint64_t host, const Goosefs__V1__WorkerHe
     worker = *q->worker;
     worker.decommissioned = gfsi_master_is_decommissioned(view, worker.id);
     gfsi_master_placement_beat(m->placement, &worker, host, gfsi_master_now_ms());
-    rc = gfsi_master_follow_uploads(m->follow, view, q, arena, response);
+    rc = gfsi_master_delegations_beat(m->delegations, q, arena, response);
+    rc = rc != 0 ? rc : gfsi_master_follow_uploads(m->follow, view, q, arena, response);
     rc = rc != 0 ? rc : gfsi_master_follow_drops(m->follow, view, q, arena, response);
     if (rc != 0) {
         return rc;
     }
 
+    response->takes_lists = true;
     response->loads = gfsi_master_loads_run(m->loads);
     response->spared_from = gfsi_master_loads_spared_from(m->loads);
     response->mounts_epoch = state.mounts_epoch;
@@ -186,7 +189,16 @@ static int run_free(struct gfsi_master_request *r, struct gfs_err *err)
 
 GFSI_METHOD(free, run_free, GFSI_CHANGE)
 GFSI_METHOD(orphans, gfsi_master_run_orphans, GFSI_CHANGE)
-GFSI_METHOD(decommission, gfsi_master_run_decommission, GFSI_CHANGE)
+
+/* A delegation goes on writing to the workers that it began with. */
+static int run_decommission(struct gfsi_master_request *r, struct gfs_err *err)
+{
+    int rc = gfsi_master_delegation_guard_all(r);
+
+    return rc != 0 ? rc : gfsi_master_run_decommission(r, err);
+}
+
+GFSI_METHOD(decommission, run_decommission, GFSI_CHANGE)
 
 static int run_report_upload(struct gfsi_master_request *r, struct gfs_err *err)
 {
@@ -197,8 +209,14 @@ static int run_report_upload(struct gfsi_master_request *r, struct gfs_err *err)
         return GFSI_RUN_SURE;
     }
 
-    gfsi_master_follow_report(r->m->follow, r->view,
-                              (const Goosefs__V1__ReportUploadRequest *)r->message);
+    const Goosefs__V1__ReportUploadRequest *q =
+        (const Goosefs__V1__ReportUploadRequest *)r->message;
+
+    gfsi_master_follow_report(r->m->follow, r->view, q);
+    for (size_t i = 0; i < q->n_more; i++) {
+        gfsi_master_follow_report(r->m->follow, r->view, q->more[i]);
+    }
+
     gfs_rpc_reply(r->call, &response.base);
     return 0;
 }

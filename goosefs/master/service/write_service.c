@@ -38,7 +38,7 @@ int gfsi_master_write_place(struct gfsi_master_request *r, const struct gfsi_mas
                             struct gfs_err *err)
 {
     *out = (struct gfsi_master_holders){
-        .writer = (uint64_t)client << 32 | gfsi_master_writers_number(r->m->writers),
+        .writer = (uint64_t)client << 32 | gfsi_master_writers_number(r->m->writers, 1),
         .proof = gfsi_master_proof(proof),
     };
 
@@ -312,10 +312,10 @@ static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_ino
 int gfsi_master_write_find(struct gfsi_master_request *r, uint64_t id,
                            struct gfsi_master_inode *out, struct gfs_err *err)
 {
-    int rc = gfsi_master_view_inode(r->view, id, out);
+    int rc = gfsi_master_find_id(r, id, out, err);
 
     if (rc != 0) {
-        return rc == GFS_ENOENT ? gfsi_master_not_found(r, GFS_ESTALE, err) : rc;
+        return rc;
     }
 
     if ((out->flags & (GFSI_DIRECTORY | GFSI_SYMLINK | GFSI_SPECIAL)) != 0) {

@@ -90,9 +90,10 @@ static void ask(struct question *question, const ProtobufCServiceDescriptor *ser
 void gfsi_questions_ask(struct gfsi_questions *q)
 {
     const Goosefs__V1__GetLoadsRequest loads = GOOSEFS__V1__GET_LOADS_REQUEST__INIT;
-    const Goosefs__V1__GetUnsavedRequest unsaved = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
+    Goosefs__V1__GetUnsavedRequest unsaved = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
     int64_t until = gfs_clock_mono() + WAIT_NS;
 
+    unsaved.estimate = true;
     ask(&q->loads, &goosefs__v1__load_master__descriptor, "GetLoads", &loads.base);
     ask(&q->unsaved, &goosefs__v1__file_system_master__descriptor, "GetUnsaved", &unsaved.base);
     pthread_mutex_lock(&q->mutex); /* until gfsi_questions_release */

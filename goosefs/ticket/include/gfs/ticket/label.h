@@ -24,6 +24,7 @@ enum gfs_label_flags {
     GFS_LABEL_RELEASED = 1u << 3,
     /* The present journal does not account for the file: it stays until an operator restores or discards it. */
     GFS_LABEL_ORPHAN = 1u << 4,
+    GFS_LABEL_LOG = 1u << 5, /* the log of a delegation, and no file of a user */
 };
 
 struct gfs_label {

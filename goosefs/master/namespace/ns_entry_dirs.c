@@ -1,14 +1,15 @@
 /* Which directories an entry of the journal concerns: those for which a client may answer with something that the
- * entry changes. */
-#include "service/lease_priv.h"
+ * entry changes. Leases on them are recalled, and delegations of them refuse the entry. So a change here changes how logs
+ * with delegations are applied (ns_apply.c). */
+#include "namespace/delegation_priv.h"
 
-static int add(struct gfsi_lease_change *out, uint64_t dir)
+static int add(const struct gfsi_master_dirs *out, uint64_t dir)
 {
-    return dir == 0 ? 0 : gfsi_lease_change_add(out, dir); /* the root has no parent */
+    return dir == 0 ? 0 : out->add(out->arg, dir); /* the root has no parent */
 }
 
-int gfsi_master_lease_dirs_of(struct gfsi_master_view *view, uint64_t inode_id,
-                              struct gfsi_lease_change *out)
+int gfsi_master_view_inode_dirs(struct gfsi_master_view *view, uint64_t inode_id,
+                                const struct gfsi_master_dirs *out)
 {
     struct gfsi_master_inode inode;
     uint64_t parent = 0;
@@ -30,7 +31,7 @@ int gfsi_master_lease_dirs_of(struct gfsi_master_view *view, uint64_t inode_id,
 
 /* A name in a directory, and what it is the name of. */
 static int dirs_of_name(struct gfsi_master_view *view, uint64_t parent,
-                        const ProtobufCBinaryData *name, struct gfsi_lease_change *out)
+                        const ProtobufCBinaryData *name, const struct gfsi_master_dirs *out)
 {
     struct gfsi_master_inode inode;
     int rc = gfsi_master_view_child(view, parent, (const char *)name->data, name->len, &inode);
@@ -40,7 +41,7 @@ static int dirs_of_name(struct gfsi_master_view *view, uint64_t parent,
     }
 
     if (rc == 0 && ((inode.flags & GFSI_DIRECTORY) != 0 || inode.links > 0)) {
-        rc = gfsi_master_lease_dirs_of(view, inode.id, out);
+        rc = gfsi_master_view_inode_dirs(view, inode.id, out);
         return rc != 0 ? rc : add(out, parent);
     }
 
@@ -49,7 +50,7 @@ static int dirs_of_name(struct gfsi_master_view *view, uint64_t parent,
 
 /* Workers read files of the origin by their place there, which a client knows from the masters. */
 static int dirs_of_steps(struct gfsi_master_view *view, const Goosefs__V1__OriginStepsEntry *steps,
-                         struct gfsi_lease_change *out)
+                         const struct gfsi_master_dirs *out)
 {
     int rc = 0;
 
@@ -59,8 +60,8 @@ static int dirs_of_steps(struct gfsi_master_view *view, const Goosefs__V1__Origi
         rc = gfsi_master_view_inode(view, steps->steps[i]->inode_id, &inode);
         if (rc == 0 && (inode.flags & GFSI_MOVED) != 0) {
             rc = (inode.flags & GFSI_DIRECTORY) != 0
-                     ? gfsi_lease_change_add(out, 0)
-                     : gfsi_master_lease_dirs_of(view, inode.id, out);
+                     ? out->add(out->arg, 0)
+                     : gfsi_master_view_inode_dirs(view, inode.id, out);
         }
 
         rc = rc == GFS_ENOENT ? 0 : rc;
@@ -72,7 +73,7 @@ static int dirs_of_steps(struct gfsi_master_view *view, const Goosefs__V1__Origi
 /* A directory that was listed, and those in it that get another mode. */
 static int dirs_of_listing(struct gfsi_master_view *view, uint64_t dir,
                            Goosefs__V1__InodeEntry *const *children, size_t n,
-                           struct gfsi_lease_change *out)
+                           const struct gfsi_master_dirs *out)
 {
     int rc = add(out, dir);
 
@@ -90,8 +91,9 @@ static int dirs_of_listing(struct gfsi_master_view *view, uint64_t dir,
     return rc;
 }
 
-int gfsi_master_lease_dirs(struct gfsi_master_view *view, const Goosefs__V1__JournalEntry *entry,
-                           struct gfsi_lease_change *out)
+int gfsi_master_view_entry_dirs(struct gfsi_master_view *view,
+                                const Goosefs__V1__JournalEntry *entry,
+                                const struct gfsi_master_dirs *out)
 {
     int rc;
 
@@ -112,17 +114,18 @@ int gfsi_master_lease_dirs(struct gfsi_master_view *view, const Goosefs__V1__Jou
                    ? rc
                    : dirs_of_name(view, entry->rename->to_parent_id, &entry->rename->to_name, out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_LINK:
-        rc = gfsi_master_lease_dirs_of(view, entry->link->inode_id, out);
+        rc = gfsi_master_view_inode_dirs(view, entry->link->inode_id, out);
         return rc != 0 ? rc : add(out, entry->link->to_parent_id);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_ATTRIBUTES:
-        return gfsi_master_lease_dirs_of(view, entry->set_attributes->inode_id, out);
+        return gfsi_master_view_inode_dirs(view, entry->set_attributes->inode_id, out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE:
-        return gfsi_master_lease_dirs_of(view, entry->write->inode_id, out);
+        return gfsi_master_view_inode_dirs(view, entry->write->inode_id, out);
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_DELEGATE: return add(out, entry->delegate->directory_id);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_ORIGIN_STEPS:
         return dirs_of_steps(view, entry->origin_steps, out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_MOUNT:
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOUNT:
-    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_UNMOUNT: return gfsi_lease_change_add(out, 0);
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_UNMOUNT: return out->add(out->arg, 0);
     default: return 0; /* clients do not keep the rest, or not for long (FRESH_MAX) */
     }
 }
