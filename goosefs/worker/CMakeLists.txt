@@ -5,7 +5,7 @@ add_library(gfs_data_proto INTERFACE)
 target_include_directories(gfs_data_proto INTERFACE ${CMAKE_SOURCE_DIR}/goosefs/client/include)
 
 gfs_component(worker
-    SOURCES config.c copies.c figures.c holder.c index.c labels.c link.c loads.c loads_rate.c mounts.c packs.c packs_disk.c peers.c pins.c record.c server.c server_conn.c
+    SOURCES config.c copies.c figures.c holder.c index.c labels.c log_tails.c upload_results.c link.c loads.c loads_rate.c mounts.c packs.c packs_disk.c peers.c pins.c record.c server.c server_conn.c
             server_listen.c server_places.c server_receive.c server_request.c server_send.c server_ticket.c space.c store.c
             kept.c store_boot.c store_cleanup.c
             store_disk.c store_extent.c store_fetch.c store_origin.c store_queue.c store_read.c store_spare.c store_tables.c

@@ -15,6 +15,7 @@
 #include "figures.h"
 #include "worker_priv.h"
 #include "written.h"
+#include "log_tails.h"
 
 #define CALL_TIMEOUT (2 * GFS_NS_PER_S)
 #define RETRY_MIN    (50 * GFS_NS_PER_MS)
@@ -46,6 +47,7 @@ struct master {
     uint64_t since; /* the last change of the store that the master has */
     struct gfsi_worker_cached *cached;
     struct gfsi_worker_written_report *written;
+    struct gfsi_worker_log_tails tails;
     struct gfsi_worker_figures told; /* what the master knows of */
     int64_t told_ns;
 };
@@ -71,7 +73,8 @@ static void take_response(struct master *m, int64_t asked_ns,
 {
     struct gfsi_worker_link *link = m->link;
 
-    m->busy = response->n_uploads + response->n_copies + response->n_free > 0;
+    m->busy =
+        response->n_uploads + response->n_copies + response->n_free > 0 || response->delegates;
     m->passes = response->proves_drops ? m->passes : 0;
     m->leads = response->proves_drops;
     m->busy |= gfsi_worker_labels_take(link->worker->labels, response);
@@ -79,6 +82,7 @@ static void take_response(struct master *m, int64_t asked_ns,
     gfsi_worker_mounts_take(link->worker->mounts, response);
     gfsi_worker_uploads_take(link->worker->uploads, asked_ns, response);
     gfsi_worker_copies_take(link->worker->copies, response);
+    gfsi_worker_log_tails_take(&m->tails, gfsi_worker_store_written(link->worker->store), response);
     for (size_t i = 0; i < response->n_free; i++) {
         gfsi_worker_store_free(link->worker->store, response->free[i]->inode_id,
                                response->free[i]->version_id);
@@ -205,7 +209,10 @@ static int fill_request(struct master *m, struct request *r, uint64_t *next)
         r->files[i].bytes = m->cached[i].bytes;
         r->file_pointers[i] = &r->files[i];
     }
-    gfsi_worker_written_report_fill(m->written, m->link->worker, &r->message);
+    gfsi_worker_written_report_fill(m->written, m->link->worker, m->passes < 2, &r->message);
+    r->message.keeps_logs = true;
+    r->message.log_tails = m->tails.list;
+    r->message.n_log_tails = m->tails.n;
     r->message.mounts_epoch = gfsi_worker_mounts_epoch(m->link->worker->mounts);
     fill_figures(m, r);
     return (int)n;
@@ -555,6 +562,7 @@ struct gfsi_worker_link *gfsi_worker_link_free(struct gfsi_worker_link *link)
             gfs_rpc_channel_free(link->masters[i].channel);
         }
         free(link->masters[i].cached);
+        gfsi_worker_log_tails_clear(&link->masters[i].tails);
         gfsi_worker_written_report_free(link->masters[i].written);
     }
     gfs_rpc_identity_unref(link->identity);

@@ -17,6 +17,7 @@
 #include "turns.h"
 #include "worker_priv.h"
 #include "written.h"
+#include "upload_results.h"
 
 #define THREADS GFSI_TURNS_MAX /* each with 1 MiB at most; an upload in parts has 4 more */
 /* So long after the last word of the leader an upload ends: this process may have been halted, and another worker
@@ -49,6 +50,7 @@ struct gfsi_worker_uploads {
     bool stopping;
     bool leaving;
     struct gfsi_worker_turns jobs;
+    struct gfsi_worker_upload_results *results;
     size_t n;
     pthread_t threads[THREADS];
     size_t n_threads;
@@ -90,25 +92,8 @@ struct attempt {
     char version[GFS_UFS_VERSION_MAX + 1];
 };
 
-static void send_report(const struct gfsi_worker_uploads *uploads,
-                        const Goosefs__V1__ReportUploadRequest *request)
-{
-    struct gfsi_worker_link *link = uploads->worker->link;
-    ProtobufCMessage *answer = NULL;
-    struct gfs_err err = GFS_ERR_INIT;
-
-    if (link != NULL && gfsi_worker_link_ask(link, "ReportUpload", &request->base,
-                                             GFSI_LINK_PATIENCE, &answer, &err) < 0) {
-        gfs_debug("worker", "the masters were not told of an upload", "error=%s", GFS_Q(err.text));
-    }
-    if (answer != NULL) {
-        protobuf_c_message_free_unpacked(answer, NULL);
-    }
-}
-
-/* An end that no master hears of is no harm: they ask again, and the repeat finds what is there. */
 static void report(const struct gfsi_worker_uploads *uploads, const struct job *job, uint64_t mark,
-                   const struct attempt *a, int rc, const struct gfs_err *why)
+                   const struct attempt *a, int rc, const struct gfs_err *why, bool more_follow)
 {
     Goosefs__V1__ReportUploadRequest request = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
 
@@ -117,7 +102,7 @@ static void report(const struct gfsi_worker_uploads *uploads, const struct job *
     request.error = rc;
     request.version = (char *)(uintptr_t)a->version;
     request.text = (char *)(uintptr_t)gfs_err_text(why, rc);
-    send_report(uploads, &request);
+    gfsi_worker_upload_results_add(uploads->results, &request, more_follow);
 }
 
 /* If this worker is lost, another one goes on with the upload. */
@@ -131,7 +116,7 @@ static void tell_begun(void *arg, const char *upload)
     pthread_mutex_unlock(&a->uploads->mutex);
     request.inode_id = a->job->inode_id;
     request.upload = (char *)(uintptr_t)upload;
-    send_report(a->uploads, &request);
+    gfsi_worker_upload_report(a->worker, &request);
 }
 
 static bool is_wanted(void *arg)
@@ -216,13 +201,14 @@ static bool run(struct gfsi_worker_uploads *uploads, struct job *job)
 
     uint64_t mark = job->mark;
     bool stopping = uploads->stopping;
+    bool more_follow = uploads->n > 1;
 
     pthread_mutex_unlock(&uploads->mutex);
     gfs_debug("worker", "upload ended", "inode=%" PRIu64 " bytes=%" PRIu64 " error=%s",
               job->inode_id, job->length, GFS_Q(rc < 0 ? gfs_err_text(&err, rc) : ""));
     gfs_metric_add(rc < 0 ? uploads->m_failed : uploads->m_done, 1);
     if (!stopping) {
-        report(uploads, job, mark, &a, rc, &err);
+        report(uploads, job, mark, &a, rc, &err, more_follow);
     }
     if (rc == 0) {
         gfsi_worker_written_remember(gfsi_worker_store_written(uploads->worker->store),
@@ -235,6 +221,7 @@ static void *uploads_main(void *arg)
 {
     struct gfsi_worker_uploads *uploads = arg;
 
+    pthread_setname_np(pthread_self(), "upload");
     pthread_mutex_lock(&uploads->mutex);
     while (!uploads->stopping) {
         struct gfsi_worker_turn *turn =
@@ -332,6 +319,9 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
         stop(uploads, job);
         return;
     }
+    if (*task->path != '\0' && gfsi_worker_upload_results_has(uploads->results, task)) {
+        return;
+    }
     job = uploads->n < GFSI_UPLOADS_MAX && !uploads->leaving ? calloc(1, sizeof(*job)) : NULL;
     if (job == NULL) {
         return;
@@ -402,6 +392,7 @@ void gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked
     for (size_t i = 0; i < response->n_keep_written; i++) {
         gfsi_worker_written_keep(written, response->keep_written[i]);
     }
+    gfsi_worker_upload_results_beat(uploads->results, asked_ns, response);
     pthread_mutex_lock(&uploads->mutex);
     for (size_t i = 0; i < response->n_stop_uploads; i++) {
         struct job *job = find(uploads, response->stop_uploads[i]);
@@ -427,7 +418,8 @@ int gfsi_worker_uploads_start(const struct gfs_worker *worker, struct gfsi_worke
 {
     struct gfsi_worker_uploads *uploads = calloc(1, sizeof(*uploads));
 
-    if (uploads == NULL) {
+    if (uploads == NULL || (uploads->results = gfsi_worker_upload_results_new(worker)) == NULL) {
+        free(uploads);
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     uploads->worker = worker;
@@ -468,9 +460,9 @@ void gfsi_worker_uploads_leave(struct gfsi_worker_uploads *uploads, int64_t dead
 {
     int64_t now = gfs_clock_mono();
     int64_t patient = now + (deadline - now) / 2;
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&uploads->mutex);
     struct gfsi_worker_turn *turn;
 
+    pthread_mutex_lock(&uploads->mutex);
     uploads->leaving = true;
     while (any_runs(uploads) && gfs_cond_wait(&uploads->changed, &uploads->mutex, patient)) {
     }
@@ -480,6 +472,8 @@ void gfsi_worker_uploads_leave(struct gfsi_worker_uploads *uploads, int64_t dead
     }
     while (any_runs(uploads) && gfs_cond_wait(&uploads->changed, &uploads->mutex, deadline)) {
     }
+    pthread_mutex_unlock(&uploads->mutex);
+    gfsi_worker_upload_results_drain(uploads->results, deadline);
 }
 
 struct gfsi_worker_uploads *gfsi_worker_uploads_stop(struct gfsi_worker_uploads *uploads)
@@ -500,6 +494,7 @@ struct gfsi_worker_uploads *gfsi_worker_uploads_stop(struct gfsi_worker_uploads 
         TAILQ_REMOVE(&uploads->jobs, turn, next);
         free_job(job_of(turn));
     }
+    gfsi_worker_upload_results_free(uploads->results);
     pthread_cond_destroy(&uploads->changed);
     pthread_mutex_destroy(&uploads->mutex);
     free(uploads);

@@ -45,8 +45,9 @@ int gfsi_worker_uploads_may_cut(struct gfsi_worker_written *written, uint64_t fi
 struct gfsi_worker_written_report;
 struct gfsi_worker_written_report *gfsi_worker_written_report_new(void);
 void gfsi_worker_written_report_free(struct gfsi_worker_written_report *report); /* NULL is fine */
+/* Quick heartbeats get short pages, unless the master `hurries` to see the whole list. */
 void gfsi_worker_written_report_fill(struct gfsi_worker_written_report *report,
-                                     const struct gfs_worker *worker,
+                                     const struct gfs_worker *worker, bool hurries,
                                      Goosefs__V1__WorkerHeartbeatRequest *out);
 
 #endif

@@ -6,11 +6,16 @@
 #include "worker_priv.h"
 #include "written.h"
 
-#define REPORT_MAX 1000         /* files of one heartbeat, by the .proto */
-#define PATHS_MAX  (256u << 10) /* bytes of the orphans' paths in one heartbeat */
+#include <gfs/base/clock.h>
+
+#define REPORT_MAX 1000 /* files of one heartbeat, by the .proto */
+#define REPORT_MIN 100
+#define ROW_NS     GFS_NS_PER_MS /* of the time between two heartbeats, for each file above that */
+#define PATHS_MAX  (256u << 10)  /* bytes of the orphans' paths in one heartbeat */
 
 struct gfsi_worker_written_report {
     uint64_t at; /* the next one of the list */
+    int64_t filled_ns;
     struct gfsi_worker_written_entry names[REPORT_MAX];
     Goosefs__V1__WrittenFile rows[REPORT_MAX];
     Goosefs__V1__WrittenFile *list[REPORT_MAX];
@@ -49,14 +54,19 @@ static void fill_row(const struct gfsi_worker_written_entry *entry, uint8_t labe
 }
 
 void gfsi_worker_written_report_fill(struct gfsi_worker_written_report *report,
-                                     const struct gfs_worker *worker,
+                                     const struct gfs_worker *worker, bool hurries,
                                      Goosefs__V1__WorkerHeartbeatRequest *out)
 {
+    const int64_t now = gfs_clock_mono();
+    const int64_t rows = REPORT_MIN + (now - report->filled_ns) / ROW_NS;
+    const size_t max = hurries || rows > REPORT_MAX ? REPORT_MAX : (size_t)rows;
+
+    report->filled_ns = now;
     out->short_of_room = gfsi_worker_written_is_short(gfsi_worker_store_written(worker->store));
     out->written = report->list;
     out->n_written =
         gfsi_worker_written_list_paths(gfsi_worker_store_written(worker->store), &report->at,
-                                       report->names, REPORT_MAX, report->paths, PATHS_MAX);
+                                       report->names, max, report->paths, PATHS_MAX);
     out->labels = true;
     out->written_ends = report->at == 0;
     for (size_t i = 0; i < out->n_written; i++) {

@@ -54,7 +54,7 @@
 #include "store.h"
 
 #define GFSI_WRITTEN_FILES_MAX 1000000 /* of a worker, beyond: GFS_EBUSY */
-#define GFSI_WRITTEN_OPEN_MAX  512     /* descriptors of files that nothing uses */
+#define GFSI_WRITTEN_OPEN_MAX  1024    /* descriptors of files that nothing uses */
 
 struct gfsi_worker_written;
 struct gfsi_worker_written_file;
@@ -89,7 +89,8 @@ void gfsi_worker_written_seal(struct gfsi_worker_written_file *file,
  * since; what was not synced may be lost, and a higher session is needed to go on. GFS_EPERM: the ticket
  * is for reading. GFS_EIO: the file has failed. */
 
-/* GFS_ENOSPC: the ticket's length, the quota or the disk is full; what was there before is intact. */
+/* GFS_ENOSPC: the ticket's length, the quota or the disk is full; what was there before is intact. GFS_EBUSY: the quota is
+ * full, but uploads are about to free room; clients try again. */
 int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
                               const struct gfs_write_ticket *ticket, uint64_t offset,
                               const void *data, size_t len, struct gfs_err *err);

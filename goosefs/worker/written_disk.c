@@ -37,14 +37,13 @@ static bool is_taken(int fd)
     return unsupported && fdatasync(fd) == 0;
 }
 
-/* Closes the descriptor that was not used for the longest time. Returns false when there is none. */
-static bool close_idle(struct gfsi_worker_written *written)
+bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigned keep)
 {
     pthread_mutex_lock(&written->mutex);
 
     struct gfsi_worker_written_file *file = TAILQ_FIRST(&written->idle);
 
-    if (written->n_open < GFSI_WRITTEN_OPEN_MAX || file == NULL) {
+    if (written->n_open < keep || file == NULL) {
         pthread_mutex_unlock(&written->mutex);
         return false;
     }
@@ -72,7 +71,7 @@ static int open_file(struct gfsi_worker_written_file *file, int flags, struct gf
     struct gfsi_worker_written *written = file->all;
     char path[GFSI_STORE_PATH];
 
-    while (close_idle(written)) {
+    while (gfsi_worker_written_close_idle(written, GFSI_WRITTEN_OPEN_MAX)) {
     }
     gfsi_worker_written_path(file, path);
 
@@ -87,6 +86,9 @@ static int open_file(struct gfsi_worker_written_file *file, int flags, struct gf
     if (file->fd < 0) {
         file->fd = GFS_TAKE_FD(fd);
         written->n_open++;
+    }
+    if (written->n_open >= GFSI_WRITTEN_OPEN_MAX * 3 / 4) {
+        gfsi_worker_written_push_wake(written);
     }
     return file->fd;
 }

@@ -73,6 +73,8 @@ struct gfsi_worker_written {
     struct gfsi_worker_store *store;
     uint64_t boot;
     _Atomic int64_t active_ns; /* when a file was last created, synced or closed; 0: never */
+    atomic_uint uploading;
+    _Atomic int64_t uploaded_ns; /* when an upload last succeeded; 0: never */
     void (*_Atomic wake)(void *arg);
     void *wake_arg;
     atomic_bool warned;                  /* that all directories are in memory */
@@ -166,6 +168,9 @@ void gfsi_worker_written_path(const struct gfsi_worker_written_file *file,
                               char out[GFSI_STORE_PATH]);
 /* The descriptor of a file with a reference, good as long as that. */
 int gfsi_worker_written_fd(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Closes the descriptor that was not used for the longest time, after the disk has taken its bytes. False: there is none, or
+ * fewer than `keep` are open. */
+bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigned keep);
 /* Under `io`: makes the file in its directory, and writes the first record. */
 int gfsi_worker_written_create(struct gfsi_worker_written_file *file, struct gfs_err *err);
 /* Under `io`: writes the record under the next number. `durable`: it is on disk when this returns 0. */
@@ -180,6 +185,8 @@ int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_
 
 /* Under `io`: [from, to) of the disk's file was written. */
 void gfsi_worker_written_push(struct gfsi_worker_written_file *file, uint64_t from, uint64_t to);
+/* Under the table's mutex: the thread has work. False: it can't be started. */
+bool gfsi_worker_written_push_wake(struct gfsi_worker_written *written);
 void gfsi_worker_written_push_stop(struct gfsi_worker_written *written);
 
 /* ---- written_space.c: under `io` ---- */

@@ -2,6 +2,8 @@
  * has little left to wait for. The kernel by itself begins when a tenth of the memory is dirty, or after half a
  * minute. Nothing depends on it: what finds no place in the queue is for SYNC.
  *
+ * The thread also closes idle descriptors, which waits for the disk, before the next new file would have to.
+ *
  * SYNC_FILE_RANGE_WRITE alone does not wait, and leaves errors of the disk to fdatasync. */
 #include <fcntl.h>
 
@@ -16,8 +18,16 @@ static void *push_main(void *arg)
 {
     struct gfsi_worker_written *written = arg;
 
+    pthread_setname_np(pthread_self(), "written-push");
     pthread_mutex_lock(&written->mutex);
     while (!written->push_stops || written->n_pushes > 0) {
+        if (written->n_pushes == 0 && written->n_open >= GFSI_WRITTEN_OPEN_MAX / 2 &&
+            !TAILQ_EMPTY(&written->idle)) {
+            pthread_mutex_unlock(&written->mutex);
+            gfsi_worker_written_close_idle(written, GFSI_WRITTEN_OPEN_MAX / 2);
+            pthread_mutex_lock(&written->mutex);
+            continue;
+        }
         if (written->n_pushes == 0) {
             gfs_cond_wait(&written->pushes_come, &written->mutex, INT64_MAX);
             continue;
@@ -40,22 +50,29 @@ static void *push_main(void *arg)
     return NULL;
 }
 
+bool gfsi_worker_written_push_wake(struct gfsi_worker_written *written)
+{
+    if (written->push_stops || (!written->pusher_started &&
+                                pthread_create(&written->pusher, NULL, push_main, written) != 0)) {
+        return false;
+    }
+    written->pusher_started = true;
+    pthread_cond_signal(&written->pushes_come);
+    return true;
+}
+
 /* False: there is no room, or no thread. */
 static bool enqueue(struct gfsi_worker_written_file *file)
 {
     struct gfsi_worker_written *written = file->all;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->mutex);
 
-    if (written->n_pushes == GFSI_WRITTEN_PUSHES_MAX || written->push_stops ||
-        (!written->pusher_started &&
-         pthread_create(&written->pusher, NULL, push_main, written) != 0)) {
+    if (written->n_pushes == GFSI_WRITTEN_PUSHES_MAX || !gfsi_worker_written_push_wake(written)) {
         return false;
     }
-    written->pusher_started = true;
     written->pushes[(written->first_push + written->n_pushes++) % GFSI_WRITTEN_PUSHES_MAX] =
         (struct gfsi_worker_written_push){file, file->push_from, file->push_to};
     file->refs++; /* the caller has one: it is not idle */
-    pthread_cond_signal(&written->pushes_come);
     return true;
 }
 

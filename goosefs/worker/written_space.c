@@ -5,8 +5,19 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 
 #include "written_priv.h"
+
+#define RELEASE_NS (5 * GFS_NS_PER_S) /* from the end of an upload until its file may be evicted */
+
+static bool uploads_free_room(struct gfsi_worker_written *written)
+{
+    const int64_t uploaded_ns = atomic_load(&written->uploaded_ns);
+
+    return atomic_load(&written->uploading) > 0 ||
+           (uploaded_ns != 0 && gfs_clock_mono() - uploaded_ns < RELEASE_NS);
+}
 
 /* Whether the disk's file has all of [from, to), so that writing there needs no room. */
 static bool is_there(int fd, uint64_t from, uint64_t to)
@@ -35,8 +46,9 @@ int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, u
     }
     pthread_mutex_unlock(&store->mutex);
     if (!ok && !is_there(fd, from, to)) {
-        return gfs_err_set(err, GFS_ENOSPC, "the quota of tier %s is full of written%s files",
-                           dir->tier.alias, pinned ? " and pinned" : "");
+        return gfs_err_set(err, uploads_free_room(file->all) ? GFS_EBUSY : GFS_ENOSPC,
+                           "the quota of tier %s is full of written%s files", dir->tier.alias,
+                           pinned ? " and pinned" : "");
     }
     *reserved = ok ? wanted : 0;
     return 0;

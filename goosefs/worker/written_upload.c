@@ -18,6 +18,7 @@
 #include <gfs/base/crc32c.h>
 #include <gfs/base/hash.h>
 #include <gfs/base/log.h>
+#include <gfs/base/clock.h>
 
 #include "written_priv.h"
 
@@ -488,13 +489,17 @@ int gfsi_worker_written_upload(struct gfsi_worker_written *written,
                            what->file_id);
     }
 
+    atomic_fetch_add(&written->uploading, 1);
+
     int rc = what->target.id != NULL
                  ? upload(&job, version_out, err)
                  : gfs_err_set(err, GFS_EINVAL, "an upload needs an id, or it can't be repeated");
 
     if (rc == 0) {
+        atomic_store(&written->uploaded_ns, gfs_clock_mono());
         gfsi_worker_written_pack(job.file, what->version_id);
     }
+    atomic_fetch_sub(&written->uploading, 1);
     gfsi_worker_written_unref(job.file);
     return rc;
 }

@@ -188,7 +188,10 @@ TEST_F(Clean, AFileMakesRoomWhenTheMastersSayThatTheOriginHasItAndNotBefore)
     EXPECT_EQ(Write(8, 0, "begin"), 0);
     EXPECT_EQ(Write(8, 4 * kMiB, std::string(kMiB, 'x')), 0);
     EXPECT_EQ(Write(8, 5 * kMiB, std::string(kMiB, 'x')), 0);
-    EXPECT_EQ(Write(8, 6 * kMiB, std::string(kMiB, 'x')), GFS_ENOSPC);
+    // Right after the upload the writer is asked to wait; without the masters' word that ends.
+    EXPECT_EQ(Write(8, 6 * kMiB, std::string(kMiB, 'x')), GFS_EBUSY);
+    EXPECT_TRUE(
+        Eventually([&] { return Write(8, 6 * kMiB, std::string(kMiB, 'x')) == GFS_ENOSPC; }));
     master_.Keep(7);
     // The room is free when the last thread has let go of the file. A client repeats the write, too.
     EXPECT_TRUE(Eventually([&] { return Write(8, 6 * kMiB, std::string(kMiB, 'x')) == 0; }));
