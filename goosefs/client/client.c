@@ -1,6 +1,7 @@
 /* Life of a client. */
 #include "lease_priv.h"
 #include "writer_priv.h"
+#include "delegation_priv.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -142,6 +143,10 @@ int gfs_client_new(const struct gfs_client_opts *opts, struct gfs_client **out, 
 
 void gfs_client_close(struct gfs_client *client)
 {
+    if (client->lease != NULL) {
+        gfsi_delegation_stop(client->lease->delegation); /* while calls are still possible */
+    }
+
     pthread_mutex_lock(&client->mutex);
     client->closed = true;
     pthread_cond_broadcast(&client->changed);

@@ -10,6 +10,8 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 
+#include "delegation_priv.h"
+
 #define WAIT_MS     700
 #define CALL_NS     (2 * GFS_NS_PER_S) /* an answer that is later prolongs nothing */
 #define REST_MS     20000
@@ -30,7 +32,8 @@ struct gfsi_lease_call {
     struct gfsi_lease *lease;
     uint32_t era;
     int64_t sent;
-    uint64_t list; /* the directory that is listed; 0: it is about leases */
+    uint64_t list;  /* the directory that is listed; 0: it is about leases */
+    uint64_t stamp; /* gfsi_names_stamp when it was sent */
     char after[256];
     int rc;
     char leader[GFS_HOST_NAME_MAX + 8];
@@ -84,6 +87,16 @@ void gfsi_lease_flush(struct gfsi_lease *lease)
     if (some) { /* until the kernel forgets by itself */
         gfsi_client_sleep(lease->client, gfs_clock_mono() + CALL_NS);
     }
+}
+
+void gfsi_lease_flush_names(struct gfsi_lease *lease)
+{
+    gfsi_lease_flush(lease);
+    pthread_mutex_lock(&lease->mutex);
+    const int64_t until = gfsi_names_kernel_until(lease->names);
+    pthread_mutex_unlock(&lease->mutex);
+    gfsi_client_sleep(lease->client,
+                      until > lease->inherited_until ? until : lease->inherited_until);
 }
 
 /* ---- questions ------------------------------------------------------------------------------ */
@@ -146,6 +159,7 @@ static void give_back(struct gfsi_lease *lease)
     gfsi_names_recall(lease->names, 0, gfs_clock_mono());
     memset(lease->asked, 0, sizeof(lease->asked));
     lease->era++;
+    gfsi_delegation_recall(lease->delegation);
 }
 
 /* *out is part of the request, and lasts as long. */
@@ -220,7 +234,8 @@ static void list(struct session *s)
     const uint64_t dir = lease->to_list;
 
     lease->to_list = 0;
-    if (!gfsi_names_wants_list(lease->names, dir, &after) ||
+    if (gfsi_delegation_has(lease->delegation, dir) || /* the masters may lack some of its names */
+        !gfsi_names_wants_list(lease->names, dir, &after) ||
         (call = calloc(1, sizeof(*call))) == NULL) {
         return;
     }
@@ -230,6 +245,8 @@ static void list(struct session *s)
     request.after = call->after;
     request.limit = PAGE;
     request.tickets = true;
+    request.session = lease->session;
+    call->stamp = gfsi_names_stamp(lease->names);
     lease->lists++;
     pthread_mutex_unlock(&lease->mutex);
     send_call(s, call, "ListStatus", &request.base, LIST_NS);
@@ -257,7 +274,7 @@ static void lost_leader(struct session *s, const struct gfsi_lease_call *call)
     pthread_mutex_lock(&lease->mutex);
     drop_all(lease);
     pthread_mutex_unlock(&lease->mutex);
-    gfsi_lease_flush(lease);
+    gfsi_lease_flush_names(lease);
 
     int next = call->leader[0] != '\0' ? gfsi_client_find_master(lease->client, call->leader) : -1;
     if (next < 0 || next == (int)lease->master) {
@@ -287,6 +304,11 @@ static bool take_leases(struct gfsi_lease *lease, const struct gfsi_lease_call *
         }
     }
     lease->works = true;
+    if (r->ends_delegation) {
+        gfsi_delegation_recall(lease->delegation);
+    }
+
+    gfsi_names_trim(lease->names, now); /* the table learns the time */
     gfsi_names_extend(lease->names, call->sent + r->lease_ms * GFS_NS_PER_MS);
     /* An answer that was overtaken may grant what was recalled since. */
     for (size_t i = 0; r->recall >= lease->done && i < r->n_grants; i++) {
@@ -322,7 +344,7 @@ static void take_answer(struct session *s, const struct gfsi_lease_call *call)
     const bool recalled = take_leases(lease, call, r);
     pthread_mutex_unlock(&lease->mutex);
     if (recalled) {
-        gfsi_lease_flush(lease);
+        gfsi_lease_flush_names(lease);
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
         lease->done = r->recall;
     }
@@ -332,9 +354,11 @@ static void take_page(struct gfsi_lease *lease, const struct gfsi_lease_call *ca
 {
     if (call->rc == 0) {
         pthread_mutex_lock(&lease->mutex);
+        gfsi_names_answer_is_of(lease->names, call->stamp);
         gfsi_names_learn_page(
             lease->names, call->list, call->after,
             (const Goosefs__V1__ListStatusResponse *)(const void *)call->response);
+        gfsi_names_answer_is_of(lease->names, UINT64_MAX);
         gfsi_names_trim(lease->names, gfs_clock_mono());
         lease->to_list = lease->to_list != 0 ? lease->to_list : call->list;
         pthread_mutex_unlock(&lease->mutex);
@@ -419,6 +443,7 @@ int gfs_client_lease(struct gfs_client *client, const struct gfs_lease_opts *opt
         .by_inode = opts->by_inode,
         .lose = lose,
         .arg = lease,
+        .kernel_name_ns = opts->kernel_name_ns,
     };
 
     if (lease == NULL || gfsi_names_new(&names, &lease->names) != 0) {
@@ -432,7 +457,9 @@ int gfs_client_lease(struct gfs_client *client, const struct gfs_lease_opts *opt
     pthread_mutex_init(&lease->mutex, NULL);
     pthread_mutex_init(&lease->forgetting, NULL);
     gfs_cond_init(&lease->changed);
-    if (pthread_create(&lease->thread, NULL, run, lease) != 0) {
+    lease->inherited_until = opts->succeeds ? gfs_clock_mono() + opts->kernel_name_ns : 0;
+    if (gfsi_delegation_new(lease, &lease->delegation) != 0 ||
+        pthread_create(&lease->thread, NULL, run, lease) != 0) {
         gfsi_lease_free(lease);
         return gfs_err_set(err, GFS_ENOMEM, "no thread for leases");
     }
@@ -487,6 +514,7 @@ void gfsi_lease_free(struct gfsi_lease *lease)
         TAILQ_REMOVE(&lease->answered, call, next);
         call_free(call);
     }
+    gfsi_delegation_free(lease->delegation);
     gfsi_names_free(lease->names);
     free(lease->lost);
     pthread_mutex_destroy(&lease->mutex);

@@ -5,6 +5,9 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/assert.h>
+
+#include "delegation_priv.h"
 
 #define PAGE       1000 /* of a listing without a limit */
 #define ANSWER_MAX (UINT64_C(64) << 20)
@@ -174,12 +177,13 @@ static void learn_list(struct gfsi_lease *lease, const Goosefs__V1__ListStatusRe
 }
 
 static void learn(struct gfsi_lease *lease, enum gfs_client_method method,
-                  const ProtobufCMessage *request, const ProtobufCMessage *response)
+                  const ProtobufCMessage *request, const ProtobufCMessage *response, uint64_t stamp)
 {
     const void *q = request;
     const void *r = response;
 
     pthread_mutex_lock(&lease->mutex);
+    gfsi_names_answer_is_of(lease->names, stamp);
     if (method == GFS_CLIENT_METHOD_lookup) {
         learn_lookup(lease, q, r);
     } else if (method == GFS_CLIENT_METHOD_list_status) {
@@ -187,12 +191,102 @@ static void learn(struct gfsi_lease *lease, enum gfs_client_method method,
     } else {
         learn_status(lease, q, r);
     }
+    gfsi_names_answer_is_of(lease->names, UINT64_MAX);
     gfsi_names_trim(lease->names, gfs_clock_mono());
     const bool lost = lease->n_lost > 0;
     pthread_mutex_unlock(&lease->mutex);
     if (lost) {
         gfsi_lease_flush(lease);
     }
+}
+
+/* ---- asking the masters --------------------------------------------------------------------- */
+
+/* With the session, if the request has a place for it: the masters do not recall this client's delegation then. */
+static int ask_masters(struct gfsi_lease *lease, enum gfs_client_method method,
+                       const ProtobufCMessage *request, ProtobufCMessage **out, int64_t deadline,
+                       struct gfs_err *err)
+{
+    const ProtobufCMessageDescriptor *type = request->descriptor;
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field_by_name(type, "session");
+    union {
+        ProtobufCMessage base;
+        char bytes[256];
+    } copy;
+
+    if (field != NULL) {
+        GFS_ASSERT_LE(type->sizeof_message, sizeof(copy));
+        memcpy(&copy, request, type->sizeof_message);
+        pthread_mutex_lock(&lease->mutex);
+        memcpy(copy.bytes + field->offset, &lease->session, sizeof(lease->session));
+        pthread_mutex_unlock(&lease->mutex);
+        request = &copy.base;
+    }
+
+    return gfsi_client_ask_masters(lease->client, method, request, out, deadline, err);
+}
+
+/* With the lock. Whether the answer may depend on changes that the masters have not got. */
+static bool needs_log(struct gfsi_lease *lease, enum gfs_client_method method, const void *request)
+{
+    const Goosefs__V1__LookupRequest *lookup = request;
+    const Goosefs__V1__ListStatusRequest *list = request;
+
+    if (method == GFS_CLIENT_METHOD_lookup) {
+        return gfsi_delegation_may_have(lease->delegation, lookup->parent_id);
+    }
+
+    return method != GFS_CLIENT_METHOD_list_status || list->target == NULL ||
+           list->target->id == 0 || list->recursive ||
+           gfsi_delegation_may_have(lease->delegation, list->target->id);
+}
+
+/* The same afterwards: it has the attributes of a delegated directory. */
+static bool shows_delegated(struct gfsi_lease *lease, enum gfs_client_method method,
+                            const void *response)
+{
+    const Goosefs__V1__LookupResponse *found = response;
+    const Goosefs__V1__ListStatusResponse *page = response;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
+
+    if (method == GFS_CLIENT_METHOD_lookup) {
+        return found->info != NULL && gfsi_delegation_has(lease->delegation, found->info->id);
+    }
+
+    for (size_t i = 0; i < page->n_entries; i++) {
+        if (page->entries[i]->directory &&
+            gfsi_delegation_has(lease->delegation, page->entries[i]->id)) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+static int ask_and_learn(struct gfsi_lease *lease, enum gfs_client_method method,
+                         const ProtobufCMessage *request, ProtobufCMessage **out, int64_t deadline,
+                         struct gfs_err *err)
+{
+    pthread_mutex_lock(&lease->mutex);
+    const uint64_t stamp = gfsi_names_stamp(lease->names);
+    const bool pending = gfsi_delegation_is_pending(lease->delegation);
+    const bool flushes = pending && needs_log(lease, method, request);
+    pthread_mutex_unlock(&lease->mutex);
+
+    int rc = flushes ? gfsi_delegation_flush(lease->delegation, deadline, err) : 0;
+    rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
+    if (rc == 0 && pending && !flushes && shows_delegated(lease, method, *out)) {
+        protobuf_c_message_free_unpacked(*out, NULL);
+        *out = NULL;
+        rc = gfsi_delegation_flush(lease->delegation, deadline, err);
+        rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
+    }
+    if (rc == 0) {
+        learn(lease, method, request, *out, stamp);
+    }
+
+    return rc;
 }
 
 static int read_call(struct gfsi_lease *lease, enum gfs_client_method method,
@@ -217,11 +311,11 @@ static int read_call(struct gfsi_lease *lease, enum gfs_client_method method,
         absent.may_be_absent = true;
         request = &absent.base;
     }
-    rc = gfsi_client_ask_masters(lease->client, method, request, out, deadline, err);
+    rc = ask_and_learn(lease, method, request, out, deadline, err);
     if (rc != 0) {
         return rc;
     }
-    learn(lease, method, request, *out);
+
     if (lookup && ((const Goosefs__V1__LookupResponse *)(const void *)*out)->info == NULL) {
         protobuf_c_message_free_unpacked(*out, NULL);
         *out = NULL;
@@ -232,67 +326,44 @@ static int read_call(struct gfsi_lease *lease, enum gfs_client_method method,
 
 /* ---- own changes ---------------------------------------------------------------------------- */
 
-struct own {
-    struct gfsi_names_change change;
-    union {
-        ProtobufCMessage base;
-        Goosefs__V1__CreateRequest create;
-        Goosefs__V1__OpenWriteRequest open_write;
-        Goosefs__V1__WriteProgressRequest write_progress;
-        Goosefs__V1__RemoveRequest remove;
-        Goosefs__V1__RenameRequest rename;
-        Goosefs__V1__LinkRequest link;
-        Goosefs__V1__SetAttributesRequest set_attributes;
-    } q; /* as the caller gave it, and the session */
-};
-
-/* Whose leases are not recalled for it. */
-#define TAKE(method)                                                                               \
-    do {                                                                                           \
-        own->q.method = *(const __typeof__(own->q.method) *)request;                               \
-        own->q.method.session = lease->session;                                                    \
-    } while (0)
-
 /* With the lock. False: the call changes nothing that is kept here. */
 static bool begin(struct gfsi_lease *lease, enum gfs_client_method method, const void *request,
-                  struct own *own)
+                  struct gfsi_names_change *change)
 {
-    struct gfsi_names_change *change = &own->change;
+    const Goosefs__V1__CreateRequest *create = request;
+    const Goosefs__V1__RemoveRequest *remove = request;
+    const Goosefs__V1__RenameRequest *rename = request;
+    const Goosefs__V1__LinkRequest *link = request;
     struct gfsi_names *names = lease->names;
 
     switch (method) {
     case GFS_CLIENT_METHOD_create:
-        TAKE(create);
-        gfsi_names_touch(names, change, own->q.create.parent_id, own->q.create.name);
+        gfsi_names_touch(names, change, create->parent_id, create->name);
         return true;
     case GFS_CLIENT_METHOD_remove:
-        TAKE(remove);
-        gfsi_names_touch(names, change, own->q.remove.parent_id, own->q.remove.name);
+        gfsi_names_touch(names, change, remove->parent_id, remove->name);
         return true;
     case GFS_CLIENT_METHOD_rename:
-        TAKE(rename);
-        gfsi_names_touch(names, change, own->q.rename.parent_id, own->q.rename.name);
-        gfsi_names_touch(names, change, own->q.rename.to_parent_id, own->q.rename.to_name);
-        if (own->q.rename.keep_as[0] != '\0') {
-            gfsi_names_touch(names, change, own->q.rename.to_parent_id, own->q.rename.keep_as);
+        gfsi_names_touch(names, change, rename->parent_id, rename->name);
+        gfsi_names_touch(names, change, rename->to_parent_id, rename->to_name);
+        if (rename->keep_as[0] != '\0') {
+            gfsi_names_touch(names, change, rename->to_parent_id, rename->keep_as);
         }
         return true;
     case GFS_CLIENT_METHOD_link:
-        TAKE(link);
-        gfsi_names_touch(names, change, own->q.link.to_parent_id, own->q.link.to_name);
-        gfsi_names_touch_node(names, change, own->q.link.id);
+        gfsi_names_touch(names, change, link->to_parent_id, link->to_name);
+        gfsi_names_touch_node(names, change, link->id);
         return true;
     case GFS_CLIENT_METHOD_open_write:
-        TAKE(open_write);
-        gfsi_names_touch_node(names, change, own->q.open_write.id);
+        gfsi_names_touch_node(names, change, ((const Goosefs__V1__OpenWriteRequest *)request)->id);
         return true;
     case GFS_CLIENT_METHOD_write_progress:
-        TAKE(write_progress);
-        gfsi_names_touch_node(names, change, own->q.write_progress.id);
+        gfsi_names_touch_node(names, change,
+                              ((const Goosefs__V1__WriteProgressRequest *)request)->id);
         return true;
     case GFS_CLIENT_METHOD_set_attributes:
-        TAKE(set_attributes);
-        gfsi_names_touch_node(names, change, own->q.set_attributes.id);
+        gfsi_names_touch_node(names, change,
+                              ((const Goosefs__V1__SetAttributesRequest *)request)->id);
         return true;
     default: return false;
     }
@@ -302,6 +373,7 @@ static bool begin(struct gfsi_lease *lease, enum gfs_client_method method, const
 struct said {
     const Goosefs__V1__FileInfo *info, *parent, *to_parent;
     uint64_t index;
+    bool writes; /* the client has a grant to write the file */
 };
 
 static struct said said_by(enum gfs_client_method method, const void *response)
@@ -312,13 +384,15 @@ static struct said said_by(enum gfs_client_method method, const void *response)
         return (struct said){.index = r->index, __VA_ARGS__};                                      \
     }
     switch (method) {
-    case GFS_CLIENT_METHOD_create: SAID(Create, .info = r->info, .parent = r->parent)
+    case GFS_CLIENT_METHOD_create:
+        SAID(Create, .info = r->info, .parent = r->parent, .writes = r->write != NULL)
     case GFS_CLIENT_METHOD_remove: SAID(Remove, .parent = r->parent)
     case GFS_CLIENT_METHOD_rename:
         SAID(Rename, .info = r->info, .parent = r->parent, .to_parent = r->to_parent)
     case GFS_CLIENT_METHOD_link: SAID(Link, .info = r->info, .parent = r->parent)
-    case GFS_CLIENT_METHOD_open_write: SAID(OpenWrite, .info = r->info)
-    case GFS_CLIENT_METHOD_write_progress: SAID(WriteProgress, .info = r->info)
+    case GFS_CLIENT_METHOD_open_write: SAID(OpenWrite, .info = r->info, .writes = r->write != NULL)
+    case GFS_CLIENT_METHOD_write_progress:
+        SAID(WriteProgress, .info = r->info, .writes = r->write != NULL)
     case GFS_CLIENT_METHOD_set_attributes: SAID(SetAttributes, .info = r->info)
     default: return (struct said){.index = 0};
     }
@@ -326,9 +400,12 @@ static struct said said_by(enum gfs_client_method method, const void *response)
 }
 
 /* With the lock. */
-static void take_result(struct gfsi_lease *lease, enum gfs_client_method method, struct own *own,
+static void take_result(struct gfsi_lease *lease, enum gfs_client_method method,
+                        const void *request, struct gfsi_names_change *change,
                         const struct said *said)
 {
+    const Goosefs__V1__RemoveRequest *remove = request;
+    const Goosefs__V1__RenameRequest *rename = request;
     struct gfsi_names *names = lease->names;
     const Goosefs__V1__FileInfo *info = said->info;
 
@@ -339,19 +416,22 @@ static void take_result(struct gfsi_lease *lease, enum gfs_client_method method,
         gfsi_names_learn_dir(names, said->to_parent, said->index);
     }
     if (method == GFS_CLIENT_METHOD_remove) {
-        gfsi_names_result(names, &own->change, own->q.remove.parent_id, own->q.remove.name, NULL,
-                          said->index);
-    } else if (method == GFS_CLIENT_METHOD_rename && !own->q.rename.exchange) {
-        gfsi_names_result(names, &own->change, own->q.rename.parent_id, own->q.rename.name, NULL,
-                          said->index);
+        gfsi_names_result(names, change, remove->parent_id, remove->name, NULL, said->index);
+    } else if (method == GFS_CLIENT_METHOD_rename && !rename->exchange) {
+        gfsi_names_result(names, change, rename->parent_id, rename->name, NULL, said->index);
     } else if (method == GFS_CLIENT_METHOD_rename) {
         gfsi_names_recall(names, 0, gfs_clock_mono()); /* the answer tells of one of the two only */
     }
     if (info != NULL && info->directory) {
         gfsi_names_learn_dir(names, info, said->index);
     }
+    /* The delegation has the paths of its directories. The answer to an exchange tells of one of the two only. */
+    if (method == GFS_CLIENT_METHOD_rename &&
+        (rename->exchange || info == NULL || info->directory)) {
+        gfsi_delegation_recall(lease->delegation);
+    }
     if (info != NULL && info->parent_id != 0 && info->name[0] != '\0') {
-        gfsi_names_result(names, &own->change, info->parent_id, info->name, info, said->index);
+        gfsi_names_result(names, change, info->parent_id, info->name, info, said->index);
     }
 }
 
@@ -362,21 +442,22 @@ static bool is_open(int rc)
            rc == GFS_ENOTLEADER || rc == GFS_EABORTED || rc == GFS_EPROTO;
 }
 
-static void end(struct gfsi_lease *lease, enum gfs_client_method method, struct own *own, int rc,
-                const ProtobufCMessage *response)
+static void end(struct gfsi_lease *lease, enum gfs_client_method method, const void *request,
+                struct gfsi_names_change *change, int rc, const ProtobufCMessage *response)
 {
     const struct said said = rc == 0 ? said_by(method, response) : (struct said){.index = 0};
     /* Masters do not tell a client of its own changes. So one that is made later must be that of another session. */
     const bool lost = is_open(rc) || (rc == 0 && said.index == 0);
 
     pthread_mutex_lock(&lease->mutex);
-    gfsi_names_changed(lease->names, &own->change, said.index);
+    gfsi_names_changed(lease->names, change, said.index);
     if (lost) {
         lease->restart = lease->session != 0;
         gfsi_names_recall(lease->names, 0, gfs_clock_mono());
         pthread_cond_signal(&lease->changed);
     } else if (rc == 0) {
-        take_result(lease, method, own, &said);
+        change->writes = said.writes && lease->opts.delegates;
+        take_result(lease, method, request, change, &said);
         gfsi_names_trim(lease->names, gfs_clock_mono());
     }
     const bool flush = lease->n_lost > 0;
@@ -390,22 +471,52 @@ int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,
                     const ProtobufCMessage *request, ProtobufCMessage **out, int64_t deadline,
                     struct gfs_err *err)
 {
-    struct own own = {.change = {.n = 0}};
+    struct gfsi_names_change change = {.n = 0};
 
     __atomic_store_n(&lease->used, gfs_clock_mono(), __ATOMIC_RELAXED);
     if (method == GFS_CLIENT_METHOD_lookup || method == GFS_CLIENT_METHOD_get_status ||
         method == GFS_CLIENT_METHOD_list_status) {
         return read_call(lease, method, request, out, deadline, err);
     }
-    pthread_mutex_lock(&lease->mutex);
-    const bool changes = begin(lease, method, request, &own);
-    pthread_mutex_unlock(&lease->mutex);
-    const int rc = gfsi_client_ask_masters(lease->client, method, changes ? &own.q.base : request,
-                                           out, deadline, err);
-    if (changes) {
-        end(lease, method, &own, rc, rc == 0 ? *out : NULL);
+    if (method == GFS_CLIENT_METHOD_list_workers || method == GFS_CLIENT_METHOD_get_master_info) {
+        return gfsi_client_ask_masters(lease->client, method, request, out, deadline, err);
     }
+
+    int rc = method == GFS_CLIENT_METHOD_write_progress
+                 ? GFSI_NOT_DELEGATED /* the writer knows which reports may be */
+                 : gfsi_delegation_change(lease->delegation, method, request, out, deadline, err);
+    if (rc != GFSI_NOT_DELEGATED) {
+        return rc;
+    }
+
+    /* Once the change has begun, nothing that it touches is changed under the delegation. */
+    pthread_mutex_lock(&lease->mutex);
+    const bool changes = begin(lease, method, request, &change);
+    pthread_mutex_unlock(&lease->mutex);
+
+    rc = gfsi_delegation_flush(lease->delegation, deadline, err);
+    rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
+    if (changes) {
+        end(lease, method, request, &change, rc, rc == 0 ? *out : NULL);
+    }
+
     return rc;
+}
+
+int gfs_client_flush(struct gfs_client *client, int64_t deadline, struct gfs_err *err)
+{
+    struct gfsi_lease *lease = client->lease;
+    const int rc = lease != NULL ? gfsi_delegation_flush(lease->delegation, deadline, err) : 0;
+
+    if (lease == NULL || rc != 0) {
+        return rc;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
+    const bool lost = lease->delegation->lost;
+
+    lease->delegation->lost = false;
+    return lost ? gfs_err_set(err, GFS_EIO, "changes under a delegation are lost") : 0;
 }
 
 /* ---- for kernels ---------------------------------------------------------------------------- */
@@ -421,6 +532,16 @@ bool gfs_client_tell(struct gfs_client *client, uint64_t node, uint64_t index,
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
     gfsi_names_tell(lease->names, gfs_clock_mono(), node, index, &out->name_ns, &out->attr_ns);
     return lease->works;
+}
+
+int64_t gfs_client_tell_name(struct gfs_client *client, uint64_t node, uint64_t index)
+{
+    if (client->lease == NULL) {
+        return 0;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->lease->mutex);
+    return gfsi_names_tell_name(client->lease->names, gfs_clock_mono(), node, index);
 }
 
 int64_t gfs_client_watch(struct gfs_client *client, uint64_t node, uint64_t index, int64_t ns)

@@ -20,13 +20,15 @@ struct gfsi_lease {
     pthread_mutex_t mutex; /* all below; never held while something is sent */
     pthread_cond_t changed;
     struct gfsi_names *names;
-    uint64_t session; /* as the leader gave it; 0: none yet */
-    uint64_t done;    /* the last recall that was carried out */
-    int64_t used;     /* when there was a call; atomic */
-    unsigned master;  /* the thread's: who is asked */
-    uint32_t era;     /* answers to calls of a former one are old */
-    bool works;       /* a master has given a session */
-    bool restart;     /* nobody knows whether a change was made: the next session is another one */
+    struct gfsi_delegation *delegation; /* never NULL */
+    int64_t inherited_until; /* a kernel may believe names that a predecessor has told it */
+    uint64_t session;        /* as the leader gave it; 0: none yet */
+    uint64_t done;           /* the last recall that was carried out */
+    int64_t used;            /* when there was a call; atomic */
+    unsigned master;         /* the thread's: who is asked */
+    uint32_t era;            /* answers to calls of a former one are old */
+    bool works;              /* a master has given a session */
+    bool restart; /* nobody knows whether a change was made: the next session is another one */
     bool stop;
 
     uint64_t wanted[GFSI_LEASE_WANTED_MAX];
@@ -58,6 +60,9 @@ void gfsi_lease_free(struct gfsi_lease *lease);
 void gfsi_lease_want(struct gfsi_lease *lease, uint64_t dir, int64_t now);
 /* Without: the kernel forgets what `names` has lost sight of. */
 void gfsi_lease_flush(struct gfsi_lease *lease);
+
+/* The same, and waits until it believes none of those names either: before others may change them. */
+void gfsi_lease_flush_names(struct gfsi_lease *lease);
 
 /* lease_calls.c: instead of gfsi_client_ask_masters. */
 int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,

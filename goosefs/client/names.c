@@ -6,8 +6,10 @@
 
 #include <gfs/base/err.h>
 #include <gfs/base/hash.h>
+#include <gfs/base/clock.h>
 
-#define MALLOC_BYTES 16 /* that each allocation costs in addition */
+#define KERNEL_TICKS_NS (20 * GFS_NS_PER_MS) /* the kernel rounds a timeout up to its ticks */
+#define MALLOC_BYTES    16                   /* that each allocation costs in addition */
 
 int gfsi_names_new(const struct gfsi_names_opts *opts, struct gfsi_names **out)
 {
@@ -18,6 +20,7 @@ int gfsi_names_new(const struct gfsi_names_opts *opts, struct gfsi_names **out)
     }
     t->opts = *opts;
     t->opts.dir_max = opts->dir_max != 0 ? opts->dir_max : opts->bytes_max / 4 * 3;
+    t->asked = UINT64_MAX;
     TAILQ_INIT(&t->by_use);
     *out = t;
     return 0;
@@ -29,6 +32,11 @@ void gfsi_names_free(struct gfsi_names *t)
         gfsi_names_recall(t, 0, INT64_MAX);
         free(t);
     }
+}
+
+int64_t gfsi_names_kernel_until(const struct gfsi_names *t)
+{
+    return t->kernel_names_until;
 }
 
 size_t gfsi_names_bytes(const struct gfsi_names *t)
@@ -318,7 +326,7 @@ bool gfsi_names_is_leased(const struct gfsi_names *t, uint64_t id, int64_t now)
 {
     const struct gfsi_names_dir *dir = gfsi_names_dir_find(t, id);
 
-    return dir != NULL && now < t->until && now < dir->fresh_until;
+    return dir != NULL && !dir->unleased && now < t->until && now < dir->fresh_until;
 }
 
 struct gfsi_names_dir *gfsi_names_dir_use(struct gfsi_names *t, uint64_t id, int64_t now)
@@ -344,6 +352,10 @@ static void dir_free(struct gfsi_names *t, struct gfsi_names_dir *dir)
     *at = dir->next;
     TAILQ_REMOVE(&t->by_use, dir, by_use);
     t->n_dirs--;
+    /* The kernel counts from when the caller goes on, which may be a while after the answer. */
+    if (dir->names_told != 0 && t->now - dir->names_told < GFS_NS_PER_S) {
+        t->kernel_names_until = t->now + t->opts.kernel_name_ns + KERNEL_TICKS_NS;
+    }
 
     for (size_t i = 0; i < dir->n; i++) {
         drop(t, dir->names[i]);
@@ -369,7 +381,10 @@ void gfsi_names_grant(struct gfsi_names *t, uint64_t id, uint64_t index, int64_t
 {
     struct gfsi_names_dir *dir = gfsi_names_dir_find(t, id);
 
-    if (dir != NULL) { /* it was leased all the time */
+    if (dir != NULL && dir->unleased && dir->fresh_until <= t->now) {
+        dir_free(t, dir);     /* its delegation may have been ended by the leader */
+    } else if (dir != NULL) { /* it was leased or delegated all the time */
+        dir->unleased = false;
         dir->fresh_until = fresh_until > dir->fresh_until ? fresh_until : dir->fresh_until;
         return;
     }
@@ -403,6 +418,19 @@ void gfsi_names_recall(struct gfsi_names *t, uint64_t id, int64_t now)
     }
     while ((dir = TAILQ_FIRST(&t->by_use)) != NULL) {
         dir_free(t, dir);
+    }
+}
+
+void gfsi_names_distrust(struct gfsi_names *t, int64_t now)
+{
+    struct gfsi_names_dir *next;
+
+    t->now = now;
+    for (struct gfsi_names_dir *dir = TAILQ_FIRST(&t->by_use); dir != NULL; dir = next) {
+        next = TAILQ_NEXT(dir, by_use);
+        if (dir->unleased) {
+            dir_free(t, dir);
+        }
     }
 }
 

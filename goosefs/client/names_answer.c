@@ -163,6 +163,21 @@ void gfsi_names_tell(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t 
     }
 }
 
+int64_t gfsi_names_tell_name(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t index)
+{
+    int64_t name_ns = 0;
+    const struct gfsi_name *name = gfsi_names_node_find(t, node);
+    struct gfsi_names_dir *dir = name != NULL ? gfsi_names_dir_use(t, name->dir->id, now) : NULL;
+
+    if (dir != NULL && name->kind >= GFSI_NAME_PARTIAL && name->index <= index &&
+        gfsi_names_slot_of(t, dir->id, name->bytes)->busy == 0) {
+        name_ns = (t->until < dir->fresh_until ? t->until : dir->fresh_until) - now;
+        dir->names_told = now;
+    }
+
+    return name_ns < t->opts.kernel_name_ns ? name_ns : t->opts.kernel_name_ns;
+}
+
 int64_t gfsi_names_watch(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t index,
                          int64_t ns)
 {

@@ -10,20 +10,27 @@
     8 /* the same for tickets: `ls` has made the names known, and now somebody reads the files */
 
 /* An answer may be of before something that is known already. */
-static struct gfsi_names_dir *dir_for(const struct gfsi_names *t, uint64_t id, uint64_t index)
+static struct gfsi_names_dir *dir_for(struct gfsi_names *t, uint64_t id, uint64_t index)
 {
     struct gfsi_names_dir *dir = gfsi_names_dir_find(t, id);
 
-    return dir != NULL && index != 0 && index >= dir->floor ? dir : NULL;
+    return dir != NULL && index != 0 && index >= dir->floor &&
+                   gfsi_names_slot_of(t, id, "")->predicted <= t->asked
+               ? dir
+               : NULL;
 }
 
-static enum gfsi_name_kind kind_of(const Goosefs__V1__FileInfo *info)
+enum gfsi_name_kind gfsi_names_kind_of(const Goosefs__V1__FileInfo *info, bool own)
 {
-    /* Of a directory, a file that is written, and one with several names the attributes change elsewhere; without a
+    if (info == NULL) {
+        return GFSI_NAME_ABSENT;
+    }
+
+    /* Of a directory, a file that others write, and one with several names the attributes change elsewhere; without a
      * node the length is not known yet. */
-    return info == NULL                                                          ? GFSI_NAME_ABSENT
-           : info->directory || info->open || info->links > 0 || info->node == 0 ? GFSI_NAME_PARTIAL
-                                                                                 : GFSI_NAME_KNOWN;
+    return info->directory || (info->open && !own) || info->links > 0 || info->node == 0
+               ? GFSI_NAME_PARTIAL
+               : GFSI_NAME_KNOWN;
 }
 
 /* What only costs memory here. */
@@ -40,9 +47,9 @@ static Goosefs__V1__FileInfo slim(const Goosefs__V1__FileInfo *info)
 }
 
 static void put(struct gfsi_names *t, struct gfsi_names_dir *dir, const char *name,
-                const Goosefs__V1__FileInfo *info, uint64_t index)
+                const Goosefs__V1__FileInfo *info, uint64_t index, bool own)
 {
-    const enum gfsi_name_kind kind = kind_of(info);
+    const enum gfsi_name_kind kind = gfsi_names_kind_of(info, own);
     const uint64_t node = info == NULL ? 0 : t->opts.by_inode ? info->id : info->node;
     bool found;
 
@@ -73,7 +80,7 @@ void gfsi_names_learn(struct gfsi_names *t, uint64_t id, const char *name,
     struct gfsi_names_dir *dir = dir_for(t, id, index);
 
     if (dir != NULL) {
-        put(t, dir, name, info, index);
+        put(t, dir, name, info, index, false);
     }
 }
 
@@ -83,7 +90,8 @@ void gfsi_names_learn_dir(struct gfsi_names *t, const Goosefs__V1__FileInfo *inf
 
     if (dir != NULL && index != 0 && index >= dir->self_floor &&
         (dir->self == NULL || dir->self_old || index > dir->self->index) &&
-        gfsi_names_slot_node(t, info->id)->busy == 0) {
+        gfsi_names_slot_node(t, info->id)->busy == 0 &&
+        gfsi_names_slot_node(t, info->id)->predicted <= t->asked) {
         const Goosefs__V1__FileInfo kept = slim(info);
         gfsi_names_put_self(t, dir, &kept, index);
     }
@@ -106,7 +114,7 @@ void gfsi_names_learn_page(struct gfsi_names *t, uint64_t id, const char *after,
         const char *name = page->entries[i]->name;
         bool found;
 
-        put(t, dir, name, page->entries[i], page->index);
+        put(t, dir, name, page->entries[i], page->index, false);
         gfsi_names_at(dir, name, &found);
         if (!found) { /* it is being changed */
             gfsi_names_put(t, dir, name, GFSI_NAME_UNKNOWN, NULL, 0);
@@ -297,6 +305,6 @@ void gfsi_names_result(struct gfsi_names *t, const struct gfsi_names_change *cha
         dir->attr_floor = index;
     }
     if (alone && !late && index >= dir->from) {
-        put(t, dir, name, info, index);
+        put(t, dir, name, info, index, change->writes);
     }
 }

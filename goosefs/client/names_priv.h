@@ -29,6 +29,7 @@ struct gfsi_names_opts {
     /* A kernel may still believe the attributes of this node, and nothing here will tell when they change. */
     void (*lose)(void *arg, uint64_t node);
     void *arg;
+    int64_t kernel_name_ns; /* for how long a kernel may believe a name; 0: it believes none */
 };
 int gfsi_names_new(const struct gfsi_names_opts *opts, struct gfsi_names **out);
 void gfsi_names_free(struct gfsi_names *t);
@@ -71,6 +72,10 @@ int gfsi_names_list(struct gfsi_names *t, int64_t now, uint64_t id, const char *
 void gfsi_names_tell(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t index,
                      int64_t *out_name_ns, int64_t *out_attr_ns);
 
+/* See gfs_client_tell_name. */
+int64_t gfsi_names_tell_name(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t index);
+/* Until when a kernel may believe a name of a directory that was forgotten here. */
+int64_t gfsi_names_kernel_until(const struct gfsi_names *t);
 /* See gfs_client_watch. */
 int64_t gfsi_names_watch(struct gfsi_names *t, int64_t now, uint64_t node, uint64_t index,
                          int64_t ns);
@@ -99,6 +104,7 @@ bool gfsi_names_wants_list(struct gfsi_names *t, uint64_t id, const char **out_a
 #define GFSI_NAMES_TOUCHED_MAX 6
 struct gfsi_names_change { /* in the caller's storage; begins as all zero */
     unsigned n;
+    bool writes; /* the file of its answer is open for this client */
     struct {
         uint64_t dir;     /* 0: an inode's attributes */
         const char *name; /* borrowed until the end */
@@ -116,6 +122,33 @@ void gfsi_names_changed(struct gfsi_names *t, struct gfsi_names_change *change, 
  * its way at the same time. */
 void gfsi_names_result(struct gfsi_names *t, const struct gfsi_names_change *change, uint64_t id,
                        const char *name, const Goosefs__V1__FileInfo *info, uint64_t index);
+
+/* ---- changes under a delegation (names_predict.c) ----
+ *
+ * The masters hear of such a change later, so what it leads to is computed here. */
+
+/* Before the masters are asked something. */
+uint64_t gfsi_names_stamp(const struct gfsi_names *t);
+/* What is learnt from now on is the answer to a question with this stamp. Where a change was predicted since, it may lack that, and
+ * is not kept. UINT64_MAX: no such change can be missing. */
+void gfsi_names_answer_is_of(struct gfsi_names *t, uint64_t stamp);
+
+/* A delegation vouches for a directory until then, and answers of this index and later ones are kept. `empty`: it has no names. */
+void gfsi_names_trust(struct gfsi_names *t, int64_t now, const Goosefs__V1__FileInfo *info,
+                      uint64_t index, int64_t until, bool empty);
+/* Forgets the directories that only a delegation vouches for. */
+void gfsi_names_distrust(struct gfsi_names *t, int64_t now);
+
+/* Whether all names of a directory are known; whether it has none; whether a change of one is on its way to the masters. */
+bool gfsi_names_is_complete(struct gfsi_names *t, int64_t now, uint64_t id);
+bool gfsi_names_is_empty(struct gfsi_names *t, int64_t now, uint64_t id);
+bool gfsi_names_is_changing(struct gfsi_names *t, uint64_t id);
+
+/* A name leads to this from now on; NULL: to nothing. Returns the index under which it is kept. */
+uint64_t gfsi_names_predict(struct gfsi_names *t, uint64_t id, const char *name,
+                            const Goosefs__V1__FileInfo *info);
+/* The same for a directory's own attributes. */
+uint64_t gfsi_names_predict_dir(struct gfsi_names *t, const Goosefs__V1__FileInfo *info);
 
 #ifdef __cplusplus
 }

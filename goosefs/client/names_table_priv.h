@@ -47,7 +47,8 @@ struct gfsi_names_dir {
     uint64_t attr_floor; /* of the last change of a file's attributes */
     uint64_t self_floor; /* the same for its own attributes */
     int64_t fresh_until;
-    size_t bytes;             /* of its names */
+    int64_t names_told; /* when a kernel was last allowed to believe one of its names; 0: never */
+    size_t bytes;       /* of its names */
     struct gfsi_name *self;   /* its own attributes, or NULL */
     bool self_old;            /* ... as they were before a change of this client */
     struct gfsi_name **names; /* in byte order */
@@ -55,6 +56,7 @@ struct gfsi_names_dir {
     size_t n_unknown;
     unsigned misses;     /* names that the masters were asked for */
     unsigned ticketless; /* tickets of known files that they were asked for since the last page */
+    bool unleased;       /* a delegation vouches for it until `fresh_until`, and no lease does */
     bool complete;       /* a name that is not here does not exist */
     char covered[NAME_MAX + 1]; /* as far as this name it is complete ... */
     struct gfsi_names_window
@@ -68,12 +70,15 @@ struct gfsi_names {
     int64_t now; /* as of the last question */
     int64_t until;
     uint64_t stamps;
+    uint64_t asked;                      /* gfsi_names_answer_is_of */
+    int64_t kernel_names_until;          /* gfsi_names_kernel_until */
     TAILQ_HEAD(, gfsi_names_dir) by_use; /* the most recent last */
     struct gfsi_names_dir *dirs[GFSI_NAMES_DIR_BUCKETS];
     struct gfsi_name *nodes[GFSI_NAMES_NODE_BUCKETS];
     struct gfsi_names_slot {
-        uint32_t busy;  /* changes on their way */
-        uint64_t stamp; /* of the last one that began */
+        uint32_t busy;      /* changes on their way */
+        uint64_t stamp;     /* of the last one that began */
+        uint64_t predicted; /* ... and of the last one under a delegation */
     } slots[GFSI_NAMES_SLOTS];
 };
 
@@ -102,6 +107,9 @@ void gfsi_names_unknow(struct gfsi_names *t, struct gfsi_name *name);
 
 struct gfsi_names_slot *gfsi_names_slot_of(struct gfsi_names *t, uint64_t dir, const char *name);
 struct gfsi_names_slot *gfsi_names_slot_node(struct gfsi_names *t, uint64_t node);
+
+/* What a FileInfo is kept as. `own`: if the file is open, this client writes it. */
+enum gfsi_name_kind gfsi_names_kind_of(const Goosefs__V1__FileInfo *info, bool own);
 
 static inline const uint8_t *gfsi_name_info(const struct gfsi_name *name)
 {

@@ -109,6 +109,7 @@ struct gfs_writer {
     uint64_t synced;   /* ... the last before a sync */
     uint64_t vital;    /* ... the last of length or workers: they know it when a sync returns */
     bool late;         /* a sync has left it to the keeper to tell them the date */
+    uint64_t holders;  /* the sum of the ids of the workers that they know to have all bytes */
     int64_t told;      /* when they heard of it last, monotonic ns */
     int64_t ask_again; /* for another worker, not before */
     int lost;          /* why it can't be written any more; 0: it can */
@@ -169,6 +170,7 @@ bool gfsi_writer_lacks(struct gfs_writer *w, uint64_t completions);
 /* writer_report.c. `replace`: the answer may name other workers. */
 enum gfsi_report {
     GFSI_REPORT_STATE,
+    GFSI_REPORT_LENGTH, /* the same, but the masters need not hear at once that the writer is alive */
     GFSI_REPORT_OPENS,
     GFSI_REPORT_REPLACE,
     GFSI_REPORT_CLOSES,

@@ -9,6 +9,8 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#include "delegation_priv.h"
+
 /* Workers that are new get the file from those that have it (writer_fill.c). */
 int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, bool begins)
 {
@@ -28,6 +30,7 @@ int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *
     w->through = grant->through;
     for (size_t i = 0; i < grant->n_workers; i++) {
         gfsi_writer_add(w, grant->workers[i], begins);
+        w->holders += begins ? grant->workers[i] : 0;
     }
     w->wanted = grant->copies > 0 ? grant->copies : w->wanted;
     w->wanted = w->wanted < GFSI_COPIES_MAX ? w->wanted : GFSI_COPIES_MAX;
@@ -68,13 +71,39 @@ static uint64_t fill(const struct gfs_writer *w, enum gfsi_report what,
     return w->changes;
 }
 
-static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressResponse *response,
-                        uint64_t changes)
+static uint64_t sum_of_workers(const Goosefs__V1__WriteProgressRequest *request)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < request->n_workers; i++) {
+        sum += request->workers[i];
+    }
+
+    return sum;
+}
+
+/* With `mutex`. A record of a delegation's log has length, date and whether the file is closed, and gets no answer. */
+static bool fits_log(const struct gfs_writer *w, enum gfsi_report what,
+                     const Goosefs__V1__WriteProgressRequest *request)
+{
+    return (what == GFSI_REPORT_LENGTH || what == GFSI_REPORT_CLOSES) && w->client->lease != NULL &&
+           w->opened && !w->through && w->length_max == 0 && sum_of_workers(request) == w->holders;
+}
+
+/* `response` NULL: the report went to a delegation's log. */
+static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRequest *request,
+                        const Goosefs__V1__WriteProgressResponse *response, uint64_t changes)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
     w->reported = changes;
     w->late = false;
+    if (response == NULL) {
+        return;
+    }
+
     w->told = gfs_clock_mono();
+    w->holders = request->n_workers > 0 ? sum_of_workers(request) : w->holders;
     if (response->info != NULL && response->info->node != 0) {
         w->state.node = response->info->node;
     }
@@ -94,12 +123,19 @@ int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t dead
     pthread_mutex_t *telling gfs_auto_mutex = gfs_lock(&w->telling);
     pthread_mutex_lock(&w->mutex);
     const uint64_t changes = fill(w, what, &request, workers, without);
+    const bool may_log = fits_log(w, what, &request);
     pthread_mutex_unlock(&w->mutex);
     gfs_client_operation_id(id);
     request.operation_id = (ProtobufCBinaryData){.data = id, .len = sizeof(id)};
-    const int rc = gfs_client_write_progress(w->client, &request, &response, deadline, err);
+    int rc = may_log ? gfsi_delegation_change(w->client->lease->delegation,
+                                              GFS_CLIENT_METHOD_write_progress, &request.base, NULL,
+                                              deadline, err)
+                     : GFSI_NOT_DELEGATED;
+    if (rc == GFSI_NOT_DELEGATED) {
+        rc = gfs_client_write_progress(w->client, &request, &response, deadline, err);
+    }
     if (rc == 0) {
-        take_answer(w, response, changes);
+        take_answer(w, &request, response, changes);
         goosefs__v1__write_progress_response__free_unpacked(response, NULL);
     }
     return rc;
@@ -138,7 +174,7 @@ int gfs_writer_report(struct gfs_writer *w, int64_t deadline, struct gfs_err *er
     pthread_mutex_lock(&w->mutex);
     const bool known = w->reported == w->changes;
     pthread_mutex_unlock(&w->mutex);
-    return known ? 0 : gfsi_writer_report(w, GFSI_REPORT_STATE, deadline, err);
+    return known ? 0 : gfsi_writer_report(w, GFSI_REPORT_LENGTH, deadline, err);
 }
 
 /* All copies, or with CLOSE those that are complete, have carried out the request. */
@@ -232,6 +268,15 @@ int gfs_writer_leave(struct gfs_writer *w, bool broken, int64_t deadline, struct
     return rc;
 }
 
+/* The close of a killed predecessor may be committed between the leader's check of this one and its commit. The second report
+ * finds the file closed with this length, which is success. */
+static int report_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    const int rc = gfsi_writer_report(w, GFSI_REPORT_CLOSES, deadline, err);
+
+    return rc == GFS_EPRECONDITION ? gfsi_writer_report(w, GFSI_REPORT_CLOSES, deadline, err) : rc;
+}
+
 int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
     if (w == NULL) {
@@ -241,7 +286,7 @@ int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err
     gfsi_writers_remove(w); /* nothing is reported for it any more but: */
     deadline = gfsi_client_deadline(w->client, deadline);
     int rc = finish(w, GFS_DATA_CLOSE, deadline, err);
-    rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_CLOSES, deadline, err);
+    rc = rc < 0 ? rc : report_close(w, deadline, err);
     gfsi_writer_unref(w);
     return rc;
 }

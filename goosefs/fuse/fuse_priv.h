@@ -226,6 +226,8 @@ void gfsi_fuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mo
 void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,
                         struct fuse_file_info *fi);
 void gfsi_fuse_op_flush(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
+void gfsi_fuse_op_fsyncdir(fuse_req_t req, fuse_ino_t node, int datasync,
+                           struct fuse_file_info *fi);
 void gfsi_fuse_op_fsync(fuse_req_t req, fuse_ino_t node, int datasync, struct fuse_file_info *fi);
 void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t offset, off_t length,
                             struct fuse_file_info *fi);

@@ -66,6 +66,8 @@ void gfsi_fuse_goosefs_attr(const struct gfsi_fuse_goosefs_backend *b,
         .gid = owner_of(b, info->group, b->gid),
         .rights = info->rights,
         .open = info->open,
+        .writable = info->writable,
+        .stored = info->writable && !info->written && !info->open,
     };
 }
 

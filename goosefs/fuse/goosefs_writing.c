@@ -10,6 +10,7 @@
 #include <gfs/base/log.h>
 #include <gfs/client/write.h>
 #include <gfs/fuse/server.h>
+#include <gfs/client/lease.h>
 
 #define OPENS_MAX 16 /* operations for one open: each is a new one if another machine was faster */
 
@@ -322,6 +323,22 @@ static int backend_link(void *ctx, uint64_t node, uint64_t to_parent, const char
     return rc == 0 ? 0 : fail("link", rc, &err);
 }
 
+static int backend_sync_names(void *ctx)
+{
+    const struct gfsi_fuse_goosefs_backend *b = ctx;
+    struct gfs_err err = GFS_ERR_INIT;
+    int rc = gfs_client_flush(b->client, 0, &err);
+
+    return rc == 0 ? 0 : fail("sync names", rc, &err);
+}
+
+static int64_t backend_tell_name(void *ctx, const struct gfs_fuse_attr *attr)
+{
+    const struct gfsi_fuse_goosefs_backend *b = ctx;
+
+    return gfs_client_tell_name(b->client, attr->node, attr->index);
+}
+
 /* ---- attributes ----------------------------------------------------------------------------- */
 
 static int backend_change(void *ctx, uint64_t node, const struct gfs_fuse_change *change,
@@ -446,4 +463,6 @@ const struct gfs_fuse_write_ops gfsi_fuse_goosefs_write_ops = {
     .get_xattr = backend_get_xattr,
     .lock = gfsi_fuse_goosefs_lock,
     .keep_locks = gfsi_fuse_goosefs_keep_locks,
+    .sync_names = backend_sync_names,
+    .tell_name = backend_tell_name,
 };

@@ -154,15 +154,24 @@ static void tell_figures(void *arg, struct gfs_lease_figures *out)
     };
 }
 
+/* A name can't be taken from the kernel (tell.c), so another node's change waits for so long at most. */
+#define KERNEL_NAME_NS (40 * GFS_NS_PER_MS)
+
 static void begin_leases(void *arg)
 {
     struct app *app = arg;
-    const struct gfs_lease_opts opts = {.by_inode = app->backend.number != 0,
-                                        .forget = forget,
-                                        .session = gfs_fuse_kept_number(),
-                                        .keep = keep,
-                                        .figures = tell_figures,
-                                        .arg = app};
+    const bool writable = app->backend.number != 0;
+    const struct gfs_lease_opts opts = {
+        .by_inode = writable,
+        .forget = forget,
+        .session = gfs_fuse_kept_number(),
+        .keep = keep,
+        .figures = tell_figures,
+        .arg = app,
+        .client = app->backend.number,
+        .delegates = writable && gfs_cfg_bool(app->cfg, "goosefs.fuse.delegation.enabled"),
+        .succeeds = gfs_fuse_generation() > 1,
+        .kernel_name_ns = writable ? KERNEL_NAME_NS : 0};
     struct gfs_err err = GFS_ERR_INIT;
 
     if (gfs_client_lease(app->client, &opts, &err) != 0) { /* works without, too */

@@ -172,6 +172,18 @@ static void getattr_for_open(struct gfs_fuse *fuse, fuse_req_t req, uint64_t id,
     }
 }
 
+/* Another machine may change mode and owner of a file that has a writer here. */
+static void refresh_written(struct gfs_fuse *fuse, uint64_t id, struct gfs_fuse_attr *inout)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr now;
+
+    if (b->ops->getattr(b->ctx, id, &now) == 0) {
+        gfsi_fuse_writer_overlay(&fuse->writers, &now);
+        *inout = now;
+    }
+}
+
 void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
@@ -201,6 +213,8 @@ void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info
         if (rc == 0 && !gfsi_fuse_reads_former(fuse, fi, &attr)) {
             gfsi_fuse_writer_told(&fuse->writers, &attr);
         }
+    } else if (fi == NULL) {
+        refresh_written(fuse, id, &attr);
     }
     if (rc == GFS_ESTALE && gfsi_fuse_is_in_removed(fuse, id, &attr)) {
         gfsi_fuse_stat_from_attr(fuse, &attr, &gone);

@@ -86,6 +86,7 @@ const struct fuse_lowlevel_ops gfsi_fuse_write_ops = {
     .write = gfsi_fuse_op_write,
     .flush = gfsi_fuse_op_flush,
     .fsync = gfsi_fuse_op_fsync,
+    .fsyncdir = gfsi_fuse_op_fsyncdir,
     .fallocate = gfsi_fuse_op_fallocate,
     .setxattr = gfsi_fuse_op_setxattr,
     .getxattr = gfsi_fuse_op_getxattr,

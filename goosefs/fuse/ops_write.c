@@ -24,41 +24,55 @@ bool gfsi_fuse_handle_writes(uint64_t handle)
 
 /* ---- opening -------------------------------------------------------------------------------- */
 
-/* Whether another machine writes the file, and this handle can do without a writer until it changes something: so two
- * machines can have one lock file or database open. Who opens a file only to write, or to append, waits at once. */
-static bool is_written_elsewhere(struct gfs_fuse *fuse, uint64_t node, int flags,
-                                 struct gfs_fuse_attr *out)
+/* Whether a handle can do without a writer until it changes something, so that an open alone makes no new version. While
+ * another machine writes the file, that holds only for O_RDWR: two machines can have one lock file or database open, but a
+ * program that opens a file only to write, or to append, waits at once. */
+static bool can_wait(struct gfs_fuse *fuse, uint64_t node, int flags, struct gfs_fuse_attr *out)
 {
     const struct gfs_fuse_backend *b = &fuse->config.backend;
 
+    if (gfsi_fuse_writer_attr(&fuse->writers, node, out) ||
+        ((flags & O_TRUNC) != 0 && (flags & O_ACCMODE) != O_RDWR) ||
+        b->ops->getattr(b->ctx, node, out) != 0) {
+        return false;
+    }
+    if (!out->open) {
+        return out->writable && (flags & O_TRUNC) == 0;
+    }
     return (flags & O_ACCMODE) == O_RDWR && (flags & O_APPEND) == 0 &&
-           !gfsi_fuse_writer_attr(&fuse->writers, node, out) &&
-           b->ops->getattr(b->ctx, node, out) == 0 && out->open &&
            ((flags & O_TRUNC) == 0 || out->size == 0);
 }
 
-/* The writer for a new handle; *out NULL: it needs none yet. Machines that share files by locks have them open at the
- * same time: there a write waits for the other one's, not the open. */
+/* The writer for a new handle; *out NULL: it needs none yet. *out_version: that the kernel may keep pages of; 0: they would
+ * get old. Machines that share files by locks have them open at the same time: there a write waits for the other one's, not the
+ * open. */
 static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
-                       struct gfsi_fuse_writer **out)
+                       struct gfsi_fuse_writer **out, uint64_t *out_version)
 {
     struct gfs_fuse_attr attr;
 
     *out = NULL;
+    *out_version = 0;
     if (fuse->locks != NULL && (flags & O_TRUNC) == 0) {
         gfsi_fuse_locks_refresh(fuse, node);
         return 0;
     }
-    if (is_written_elsewhere(fuse, node, flags, &attr)) {
+    if (can_wait(fuse, node, flags, &attr)) {
+        gfsi_fuse_file_seen(&fuse->files, node, attr.version);
+        *out_version = attr.open ? 0 : attr.version;
         return gfsi_fuse_judged_is(&fuse->judged, &attr, gfs_clock_mono()) ? 0 : GFS_ESTALE;
     }
-    return gfsi_fuse_writer_open(&fuse->writers, node, (flags & O_TRUNC) != 0, out);
+
+    const int rc = gfsi_fuse_writer_open(&fuse->writers, node, (flags & O_TRUNC) != 0, out);
+
+    *out_version = rc == 0 ? (*out)->attr.version : 0;
+    return rc;
 }
 
-int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
-                          struct fuse_file_info *fi)
+static int fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
+                       uint64_t version, struct fuse_file_info *fi)
 {
-    const uint64_t version = w != NULL ? w->attr.version : 0;
+    const bool uncached = w == NULL && version == 0;
     int rc = gfsi_fuse_writer_hold(&fuse->writers, node, gfsi_fuse_worker_self()->again);
 
     if (w != NULL) {
@@ -69,11 +83,17 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
     }
     gfsi_fuse_count_cached(fuse, node);
     fi->fh = gfsi_fuse_new_handle(GFSI_IO_WRITTEN);
-    fi->direct_io = w == NULL ? 1 : 0; /* pages would get old */
+    fi->direct_io = uncached ? 1 : 0;
     /* With a writer, all that changes the file comes from this kernel. */
-    fi->keep_cache = gfsi_fuse_keeps_pages(fuse, node, version, w == NULL) ? 1 : 0;
+    fi->keep_cache = gfsi_fuse_keeps_pages(fuse, node, version, uncached) ? 1 : 0;
     gfsi_fuse_answer_is(0, node, NULL);
     return 0;
+}
+
+int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
+                          struct fuse_file_info *fi)
+{
+    return fill_handle(fuse, node, w, w != NULL ? w->attr.version : 0, fi);
 }
 
 void gfsi_fuse_release_writer(struct gfs_fuse *fuse, uint64_t node)
@@ -85,11 +105,10 @@ void gfsi_fuse_release_writer(struct gfs_fuse *fuse, uint64_t node)
 /* Whether the kernel has to find out how long the file is before it is opened to append. It takes ESTALE for a reason to look
  * the path up again, and comes back once. If the file has changed elsewhere by then, too, the first write finds the end
  * (find_end), and whoever asks where that is before gets the present length. */
-static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, const struct gfsi_fuse_writer *w,
-                        int flags)
+static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t version, int flags)
 {
-    if ((flags & (O_APPEND | O_TRUNC)) != O_APPEND ||
-        gfsi_fuse_pages_is_told(&fuse->pages, node, w->attr.version)) {
+    if (version == 0 || (flags & (O_APPEND | O_TRUNC)) != O_APPEND ||
+        gfsi_fuse_pages_is_told(&fuse->pages, node, version)) {
         return false;
     }
     if (gfsi_fuse_worker_self()->back) {
@@ -103,16 +122,19 @@ void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_inf
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct gfsi_fuse_writer *w;
-    int rc = find_writer(fuse, node, fi->flags, &w);
+    uint64_t version;
+    int rc = find_writer(fuse, node, fi->flags, &w, &version);
 
-    if (rc == 0 && w != NULL && has_to_look(fuse, node, w, fi->flags)) {
-        gfsi_fuse_writer_put(&fuse->writers, w);
+    if (rc == 0 && has_to_look(fuse, node, version, fi->flags)) {
+        if (w != NULL) {
+            gfsi_fuse_writer_put(&fuse->writers, w);
+        }
         rc = GFS_ESTALE;
     }
     if (rc == 0 && w != NULL) {
         gfsi_fuse_clear_rights(fuse, node, w); /* with O_TRUNC */
     }
-    rc = rc != 0 ? rc : gfsi_fuse_fill_handle(fuse, node, w, fi);
+    rc = rc != 0 ? rc : fill_handle(fuse, node, w, version, fi);
     if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
     } else if (fuse_reply_open(req, fi) != 0) {
@@ -268,22 +290,51 @@ void gfsi_fuse_op_flush(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *
     reply(req, rc);
 }
 
+/* Workers may have bytes of a writer that has ended. */
+static int sync_content(struct gfs_fuse *fuse, fuse_ino_t node)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->writers, node);
+    struct gfs_fuse_attr attr;
+
+    if (w == NULL && b->ops->getattr(b->ctx, node, &attr) == 0 && attr.stored) {
+        return 0;
+    }
+
+    int rc = w != NULL ? 0 : gfsi_fuse_writer_open(&fuse->writers, node, false, &w);
+
+    if (rc == 0) {
+        rc = report(fuse, w, ops_of(fuse)->sync);
+        gfsi_fuse_writer_put(&fuse->writers, w);
+    }
+    return rc;
+}
+
+static int sync_names(struct gfs_fuse *fuse)
+{
+    return ops_of(fuse)->sync_names != NULL ? ops_of(fuse)->sync_names(fuse->config.backend.ctx)
+                                            : 0;
+}
+
 void gfsi_fuse_op_fsync(fuse_req_t req, fuse_ino_t node, int datasync, struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
-    struct gfsi_fuse_writer *w;
     int rc = 0;
 
     (void)datasync;
     if (gfsi_fuse_handle_writes(fi->fh)) {
-        rc = gfsi_fuse_writer_open(&fuse->writers, node, false, &w);
-        if (rc == 0) {
-            rc = report(fuse, w, ops_of(fuse)->sync);
-            gfsi_fuse_writer_put(&fuse->writers, w);
-        }
+        rc = sync_content(fuse, node);
         rc = rc == 0 ? gfsi_fuse_writer_take_lost(&fuse->writers, node) : rc;
     }
-    reply(req, rc);
+    reply(req, rc == 0 ? sync_names(fuse) : rc);
+}
+
+void gfsi_fuse_op_fsyncdir(fuse_req_t req, fuse_ino_t node, int datasync, struct fuse_file_info *fi)
+{
+    (void)node;
+    (void)datasync;
+    (void)fi;
+    reply(req, sync_names(fuse_req_userdata(req)));
 }
 
 /* Space is not reserved, but a file can be made longer. Holes can't be punched. */

@@ -50,6 +50,7 @@ static const struct op {
     [27] = {"OPENDIR", "opendir", NOTHING},
     [28] = {"READDIR", "readdir", RANGE},
     [29] = {"RELEASEDIR", "releasedir", NOTHING},
+    [30] = {"FSYNCDIR", NULL, NOTHING},
     [31] = {"GETLK", NULL, NOTHING},
     [32] = {"SETLK", NULL, NOTHING},
     [33] = {"SETLKW", NULL, NOTHING},
@@ -237,6 +238,14 @@ static bool is_for_removed(struct gfs_fuse *fuse, const struct gfsi_fuse_worker 
            gfsi_fuse_is_in_removed(fuse, dir, &attr);
 }
 
+/* Answers about names that programs expect, and act on. */
+static bool is_ordinary(int code)
+{
+    return code == GFS_ENOENT || code == GFS_EROFS || code == GFS_EEXIST || code == GFS_ENOTEMPTY ||
+           code == GFS_EISDIR || code == GFS_ENOTDIR || code == GFS_ENODATA ||
+           code == GFS_ENAMETOOLONG;
+}
+
 void gfsi_fuse_reply_error(fuse_req_t req, int code)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
@@ -256,7 +265,7 @@ void gfsi_fuse_reply_error(fuse_req_t req, int code)
     }
 
     /* ESTALE of a request by id: the kernel looks the path up again and takes what is there. */
-    if (code != GFS_ENOENT && code != GFS_EROFS && code != GFS_ESTALE) {
+    if (code != GFS_ESTALE && !is_ordinary(code)) {
         gfs_metric_add(fuse->op_metrics[w->op].errors, 1);
         log_error(fuse, w, code);
     }

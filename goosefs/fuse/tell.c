@@ -47,6 +47,20 @@ int64_t gfsi_fuse_file_name_ns(const struct gfs_fuse *fuse)
     return name_ns(fuse, true);
 }
 
+/* On a mount that can be written the backend knows for how long nobody else changes a name. */
+static int64_t entry_ns(const struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+
+    if (b->ops->writing == NULL || b->ops->writing->tell_name == NULL) {
+        return name_ns(fuse, S_ISREG(attr->mode));
+    }
+
+    const int64_t ns =
+        S_ISDIR(attr->mode) || attr->links == 0 ? b->ops->writing->tell_name(b->ctx, attr) : 0;
+    return ns < fuse->config.entry_timeout_ns ? ns : fuse->config.entry_timeout_ns;
+}
+
 void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr,
                                struct fuse_entry_param *out)
 {
@@ -64,7 +78,7 @@ void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr
         .ino = gfsi_fuse_kernel_node(fuse, attr->node),
         .generation = 1, /* nodes are never used again */
         .attr_timeout = attr_seconds(fuse, attr, attr_ns),
-        .entry_timeout = gfsi_fuse_seconds(name_ns(fuse, S_ISREG(attr->mode))),
+        .entry_timeout = gfsi_fuse_seconds(entry_ns(fuse, attr)),
     };
     gfsi_fuse_stat_from_attr(fuse, attr, &out->attr);
     gfsi_fuse_judged_told(&fuse->judged, attr);

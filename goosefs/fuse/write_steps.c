@@ -127,6 +127,7 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_write_table *t, struct gfsi_fuse_wri
     w->attr = *attr;
     w->attr.version = now.version;
     w->writer = writer;
+    w->began = gfs_clock_mono();
     w->through = ops_of(t)->is_through != NULL && ops_of(t)->is_through(t->backend->ctx, writer);
     w->inherited = false;
 }

@@ -11,6 +11,8 @@
 
 #define EARLY_MAX (1 << 20) /* bytes that are copied if the file is written again after all */
 #define IDLE_NS   (5 * GFS_NS_PER_S)
+#define LINGER_NS (1 * GFS_NS_PER_S) /* the same without a handle */
+#define AGE_NS    (10 * GFS_NS_PER_S) /* an older writer does not linger, so the origin gets a turn */
 #define LOOK_NS   (1 * GFS_NS_PER_S) /* how often idle ones are looked for */
 #define BEGIN_NS  (1 * GFS_NS_PER_S) /* a reader waits for a writer that begins */
 #define IDLE_MAX  (64 << 20) /* bytes that are copied when a file is written again after a pause */
@@ -42,11 +44,13 @@ static bool may_end(const struct gfsi_fuse_write_table *t, const struct gfsi_fus
 
 static struct gfsi_fuse_writer *find_idle(struct gfsi_fuse_write_table *t)
 {
-    const int64_t before = gfs_clock_mono() - IDLE_NS;
+    const int64_t now = gfs_clock_mono();
 
     for (size_t i = 0; i < GFSI_WRITE_BUCKETS; i++) {
         for (struct gfsi_fuse_writer *w = t->buckets[i]; w != NULL; w = w->next) {
-            if (w->used <= before && may_end(t, w)) {
+            const int64_t idle_ns = w->handles == 0 && !w->inherited ? LINGER_NS : IDLE_NS;
+
+            if (now - w->used >= idle_ns && may_end(t, w)) {
                 return w;
             }
         }
@@ -286,6 +290,13 @@ int gfsi_fuse_writer_hold(struct gfsi_fuse_write_table *t, uint64_t node, bool a
     return 0;
 }
 
+/* Others see all of the file already: close(2) has reported it. */
+static bool lingers(const struct gfsi_fuse_writer *w)
+{
+    return w->state == GFSI_WRITER_OPEN && !w->through && !w->changed && w->attr.size > EARLY_MAX &&
+           gfs_clock_mono() - w->began < AGE_NS;
+}
+
 int gfsi_fuse_writer_release(struct gfsi_fuse_write_table *t, uint64_t node)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
@@ -298,7 +309,7 @@ int gfsi_fuse_writer_release(struct gfsi_fuse_write_table *t, uint64_t node)
         w->handles--;
         gfsi_fuse_writer_note(t, w);
     }
-    return gfsi_fuse_writer_end_unused(t, node);
+    return lingers(w) ? 0 : gfsi_fuse_writer_end_unused(t, node);
 }
 
 int gfsi_fuse_writer_finish(struct gfsi_fuse_write_table *t, uint64_t node)

@@ -5,7 +5,9 @@
  *   NONE ----------------------> OPENING --> OPEN -----------------------------------------> ENDING --> NONE
  *
  * An entry exists as long as the file has handles or a writer. The writer of a file that is not large also ends when it
- * was not used for a moment: another machine may wait for it. The next change opens another one. Whoever needs the writer
+ * was not used for a moment: another machine may wait for it. The next change opens another one, which
+ * copies the file. So a writer that had to copy much outlives its last handle for a second: logs are opened for each line.
+ * Whoever needs the writer
  * waits while another thread opens or ends it, so a file has never two, and a read never misses what was written before.
  *
  * A successor goes on with all writers: they are noted in the session memfd, so that what they wrote gets its length
@@ -51,6 +53,7 @@ struct gfsi_fuse_writer {
     size_t handles; /* that may write */
     size_t uses;    /* at this moment */
     int64_t used;   /* last, monotonic ns */
+    int64_t began;  /* when the writer was opened */
     struct gfs_session_writer *note;
 };
 

@@ -80,6 +80,11 @@ static const struct gfs_cfg_option OPTIONS[] = {
      .type = GFS_CFG_BOOL,
      .default_value = "true",
      .help = "cache directories under leases from the masters"},
+    {.property = "goosefs.fuse.delegation.enabled",
+     .type = GFS_CFG_BOOL,
+     .default_value = "true",
+     .help = "change directories that only this mount uses locally, and journal the changes in "
+             "batches"},
     {.property = "goosefs.fuse.seccomp.enabled",
      .type = GFS_CFG_BOOL,
      .default_value = "true",

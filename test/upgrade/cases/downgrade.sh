@@ -8,14 +8,16 @@ OLD=$(release_programs "$PREVIOUS_RELEASE")
 start_release "$BIN"
 start_writing
 step true
-for n in "${MASTERS[@]}"; do
-    goosefs "-Dgoosefs.master.rpc.addresses=127.0.0.$n:9200" fsadmin journal checkpoint
-done
 
 install_programs "$OLD"
 roll_plugin
 roll_clients
 step replace_keeper
+# Old masters cannot apply the entries of delegations. `fs count` ends those that are left.
+goosefs fs count / >/dev/null
+for n in "${MASTERS[@]}"; do
+    goosefs "-Dgoosefs.master.rpc.addresses=127.0.0.$n:9200" fsadmin journal checkpoint
+done
 roll_workers
 roll_masters
 

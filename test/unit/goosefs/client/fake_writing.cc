@@ -19,6 +19,11 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
     std::vector<uint64_t> workers;
     {
         std::lock_guard<std::mutex> guard(self->cluster_->mutex);
+        if (r->closes && self->cluster_->refused_closes > 0) {
+            self->cluster_->refused_closes--;
+            gfs_rpc_fail(call, GFS_EPRECONDITION, "the file is not open");
+            return;
+        }
         workers.assign(r->workers, r->workers + r->n_workers);
         self->cluster_->progress.push_back(
             {r->opens != 0, r->closes != 0, r->replace != 0, r->length, workers, r->left != 0});

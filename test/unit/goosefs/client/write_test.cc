@@ -123,6 +123,19 @@ TEST_F(WriteTest, WhatIsWrittenIsAtAllWorkersWhenTheCallReturns)
     EXPECT_GT(state.mtime_ms, 0);
 }
 
+TEST_F(WriteTest, ACloseThatMeetsThatOfAKilledPredecessorIsReportedOnceMore)
+{
+    for (const int refusals : {1, 2}) {
+        ASSERT_EQ(Open(), 0) << err_.text;
+        {
+            std::lock_guard<std::mutex> guard(cluster_.mutex);
+            cluster_.refused_closes = refusals;
+        }
+        EXPECT_EQ(gfs_writer_close(writer_, 0, &err_), refusals == 1 ? 0 : GFS_EPRECONDITION);
+        writer_ = nullptr;
+    }
+}
+
 TEST_F(WriteTest, ALargeWriteArrivesWhole)
 {
     const std::string data = Pattern((18u << 20) + 12345); // more than one exchange

@@ -117,6 +117,8 @@ const char *gfs_client_master(const struct gfs_client *client, size_t i);
     X(persist, file_system_master, Persist, LEADER)                                                \
     X(lock, file_system_master, Lock, LEADER)                                                      \
     X(keep_locks, file_system_master, KeepLocks, LEADER)                                           \
+    X(delegate, file_system_master, Delegate, LEADER)                                              \
+    X(batch, file_system_master, Batch, LEADER)                                                    \
     X(start_load, load_master, StartLoad, LEADER)                                                  \
     X(get_loads, load_master, GetLoads, LEADER)                                                    \
     X(stop_load, load_master, StopLoad, LEADER)                                                    \

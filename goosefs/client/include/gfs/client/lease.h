@@ -40,6 +40,14 @@ struct gfs_lease_opts {
     void (*figures)(
         void *arg, struct gfs_lease_figures *out); /* NULL, or asked now and then. Must not block */
     void *arg;
+
+    /* Delegations (docs/decisions/044-delegations.md): the client makes changes in a directory that it alone uses without
+     * asking the masters. */
+    uint32_t client; /* its number in requests to write; 0: it writes nothing */
+    bool delegates;  /* it asks for them */
+    bool succeeds;   /* a process with the same number and proof may have died with one */
+    /* For how long a kernel may believe a name (gfs_client_tell_name). Each recall may take that much longer. */
+    int64_t kernel_name_ns;
 };
 
 /* Once. Until a master gives leases, all is asked as without them. */
@@ -56,6 +64,14 @@ struct gfs_lease_told {
  * not believe it any more, and waits until the answer is on its way. False: there are no leases. */
 bool gfs_client_tell(struct gfs_client *client, uint64_t node, uint64_t index,
                      struct gfs_lease_told *out);
+
+/* The same for the only name of the node: returns for how long the kernel may believe it. `forget` is not called for names:
+ * a recall waits until that time has passed. */
+int64_t gfs_client_tell_name(struct gfs_client *client, uint64_t node, uint64_t index);
+
+/* Returns when the masters' journal has all changes that were made under a delegation. `deadline` as for calls.
+ * GFS_EIO, once: some of them are lost. */
+int gfs_client_flush(struct gfs_client *client, int64_t deadline, struct gfs_err *err);
 
 /* As gfs_client_tell, for a kernel that is to believe a file's attributes beyond the lease: `forget` is called for
  * up to `ns` from now, by this process only. Returns for how long; 0: not at all. */

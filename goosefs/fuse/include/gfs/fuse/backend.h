@@ -43,6 +43,8 @@ struct gfs_fuse_attr {
         rights; /* other permissions or owners have another number; see gfs_fuse_judged_by(). 0: not known */
     bool open;      /* a file that is being written: size, date and bytes may change */
     uint64_t index; /* of when this is; for `tell` */
+    bool writable;  /* opening it to write can wait for the first change. False: not known */
+    bool stored;    /* the origin has the content, so there is nothing to sync. False: not known */
 };
 
 struct gfs_fuse_statfs {
@@ -135,6 +137,11 @@ struct gfs_fuse_write_ops {
                 struct gfs_fuse_lock *out_by);
     /* Comes every 15 s while the mount may have locks. 1: it has; 0: it has none. */
     int (*keep_locks)(void *ctx);
+
+    /* NULL, or: returns when all names and attributes that were changed so far are on disk. */
+    int (*sync_names)(void *ctx);
+    /* NULL, or: for how long the kernel may believe the only name of an object that it is about to get. Must not wait. */
+    int64_t (*tell_name)(void *ctx, const struct gfs_fuse_attr *attr);
 };
 
 struct gfs_fuse_backend_ops {

@@ -1,0 +1,232 @@
+"""delegations.py STATE ORIGIN CASE...: processes die while a client holds changes that no master has.
+
+The masters are frozen while the first mount makes changes, so each change that returns was made under a delegation. Then the masters are
+killed, and with them whatever the client had sent.
+"""
+
+import contextlib
+import errno
+import os
+import signal
+import stat
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+STATE, ORIGIN = map(Path, sys.argv[1:3])
+FIRST, SECOND = STATE / "first", STATE / "second"
+ATTEMPTS = 60
+FROZEN_S = 0.8  # below the time for which a client trusts a delegation without a lease
+
+
+def pids(program, word=None):
+    for entry in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            words = (entry / "cmdline").read_bytes().decode().split("\0")
+            ours = any(w.startswith(f"{STATE}/") for w in words)
+            if words[0].endswith(program) and ours and (not word or word in words):
+                yield int(entry.name)
+
+
+def send(number, victims):
+    victims = list(victims)
+    assert victims, "the process is not there"
+    for pid in victims:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
+def masters():
+    return pids("goosefs-master")
+
+
+def client():
+    return pids("goosefs-fuse", str(FIRST))
+
+
+def eventually(what, check):
+    deadline = time.monotonic() + 120
+    while not check():
+        assert time.monotonic() < deadline, f"never: {what}"
+        time.sleep(0.1)
+
+
+class Tree:
+    """A directory of the first mount, and what it has to hold."""
+
+    def __init__(self, name):
+        self.name = name
+        self.root = FIRST / name
+        self.files = {}
+        self.seen = {}
+        self.rounds = 0
+        self.root.mkdir()
+
+    def change(self):
+        self.rounds += 1
+        n = self.rounds
+        directory = self.root / f"d{n}"
+        data = os.urandom(1000 + n)
+        directory.mkdir(0o750)
+        (directory / "draft").write_bytes(data)
+        (directory / "gone").write_bytes(b"gone")
+        (directory / "draft").rename(directory / "file")
+        (directory / "file").chmod(0o640)
+        os.utime(directory / "file", ns=(10**18, 10**18 + n))
+        (directory / "gone").unlink()
+        (directory / "link").symlink_to("file")
+        (directory / "empty").mkdir()
+        (directory / "empty").rmdir()
+        self.files[f"d{n}/file"] = data
+        for name in (f"d{n}", f"d{n}/file", f"d{n}/link"):
+            self.seen[name] = attributes(self.root / name)
+
+    def change_without_masters(self):
+        """Returns with frozen masters."""
+        for _ in range(ATTEMPTS):
+            self.change()
+            self.change()
+            send(signal.SIGSTOP, masters())
+            rounds = self.rounds
+            thread = threading.Thread(target=self.change)
+            thread.start()
+            thread.join(FROZEN_S)
+            if not thread.is_alive():
+                assert f"d{rounds + 1}/link" in self.seen, "a change has failed"
+                return
+            send(signal.SIGCONT, masters())
+            thread.join()
+        sys.exit("no change returns without the masters")
+
+    def is_at(self, top):
+        root = top / self.name
+        with contextlib.suppress(OSError):
+            return (
+                {p.name for p in root.iterdir()}
+                == {f"d{n + 1}" for n in range(self.rounds)}
+                and all((root / p).read_bytes() == d for p, d in self.files.items())
+                and all(
+                    sorted(os.listdir((root / p).parent)) == ["file", "link"]
+                    for p in self.files
+                )
+            )
+        return False
+
+    def check(self, mount):
+        assert self.is_at(mount), f"{mount / self.name} lacks acknowledged changes"
+        for name, predicted in self.seen.items():
+            found = attributes(mount / self.name / name)
+            assert found == predicted, f"{mount}, {name}: {found}, not {predicted}"
+
+
+def attributes(path):
+    s = path.lstat()
+    size = 0 if stat.S_ISDIR(s.st_mode) else s.st_size
+    return s.st_ino, s.st_mode, s.st_nlink, s.st_uid, s.st_gid, size, s.st_mtime_ns
+
+
+def killed_client(tree):
+    send(signal.SIGKILL, client())
+    send(signal.SIGKILL, masters())
+    tree.change()
+    tree.check(FIRST)
+    tree.check(SECOND)
+
+
+def killed_keeper(tree):
+    send(signal.SIGKILL, pids("fuse-keeper"))
+    send(signal.SIGKILL, masters())
+    tree.change()
+    tree.check(SECOND)
+
+
+def frozen_client(tree):
+    frozen = list(client())
+    send(signal.SIGSTOP, frozen)
+    send(signal.SIGKILL, masters())
+    try:
+        tree.check(SECOND)
+        (SECOND / tree.name / "d1/file").write_bytes(b"by the other node")
+    finally:
+        send(signal.SIGCONT, frozen)
+    tree.files["d1/file"] = b"by the other node"
+    del tree.seen["d1/file"]
+    tree.change()
+    tree.check(FIRST)
+    tree.check(SECOND)
+
+
+def synced_directory(tree):
+    fd = os.open(tree.root, os.O_RDONLY)
+    thread = threading.Thread(target=os.fsync, args=(fd,))
+    thread.start()
+    thread.join(FROZEN_S)
+    waited = thread.is_alive()
+    send(signal.SIGCONT, masters())
+    thread.join()
+    os.close(fd)
+    assert waited, "fsync returned although no master has the changes"
+    tree.check(SECOND)
+
+
+def refused_rename(tree):
+    """A change that has to wait for the origin keeps no other change waiting."""
+    send(signal.SIGCONT, masters())
+    eventually("the origin has the files", lambda: tree.is_at(ORIGIN))
+    directory, at_origin = tree.root / "d1", ORIGIN / tree.name / "d1"
+    logs = list(STATE.glob("node/up/log/up-master-*.log"))
+    back = threading.Thread(
+        target=(directory / "moved").rename, args=[directory / "file"]
+    )
+    subprocess.run(["chattr", "+i", at_origin], check=True)
+    try:
+        (directory / "file").rename(directory / "moved")
+        eventually("a refusal", lambda: any("d1/moved" in p.read_text() for p in logs))
+        for name in ("x", "y"):
+            (directory / name).mkdir()
+            (directory / name).rmdir()
+        back.start()
+        back.join(FROZEN_S)
+        with (FIRST / "elsewhere").open("wb") as f:
+            os.fsync(f.fileno())
+    finally:
+        subprocess.run(["chattr", "-i", at_origin], check=True)
+    back.join()
+
+
+def cut_off_node(tree):
+    """The other node has waited for a minute, so the last changes are given up. fsync has to say so."""
+    fd = os.open(FIRST, os.O_RDONLY)
+    frozen = [*client(), *pids("goosefs-worker")]
+    send(signal.SIGSTOP, frozen)
+    send(signal.SIGKILL, masters())
+    try:
+        names = os.listdir(SECOND / tree.name)
+    finally:
+        send(signal.SIGCONT, frozen)
+    assert f"d{tree.rounds}" not in names
+    try:
+        os.fsync(fd)
+        sys.exit("fsync has hidden the loss")
+    except OSError as error:
+        assert error.errno == errno.EIO
+    os.fsync(fd)
+    os.close(fd)
+
+
+def killed_node(tree):
+    """No successor comes, and nobody asks for the directory."""
+    victims = [*client(), *pids("fuse-keeper"), *pids("goosefs-worker"), *masters()]
+    send(signal.SIGSTOP, victims)
+    send(signal.SIGKILL, victims)
+
+
+for case in [globals()[name] for name in sys.argv[3:]]:
+    print(case.__name__, flush=True)
+    changed = Tree(case.__name__)
+    changed.change_without_masters()
+    case(changed)
+    if case is not cut_off_node:
+        eventually("the origin has all changes", lambda t=changed: t.is_at(ORIGIN))
