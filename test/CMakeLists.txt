@@ -44,7 +44,9 @@ endif()
 # What script/bench writes does to a mount.
 add_executable(writes_load bench/writes/load.c)
 target_link_libraries(writes_load PRIVATE gfs_flags)
-set_target_properties(writes_load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
+add_executable(writes_one_directory bench/writes/one_directory.c)
+target_link_libraries(writes_one_directory PRIVATE gfs_flags)
+set_target_properties(writes_load writes_one_directory PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
 
 # What script/bench data does to mounts, and a FUSE server to compare them with.
 add_executable(data_load bench/data/load.c)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# bench: checkpoints beside the native disk, small files and renames beside s3fs, pauses when processes die
+# bench: small files and programs beside rclone and s3fs, checkpoints beside the native disk, pauses when processes die
 set -euo pipefail
 . script/lib/common.sh
 . script/lib/bench.sh
@@ -8,18 +8,22 @@ set -euo pipefail
 
 # WRITES_BENCH_QUICK=1: a quarter of the bytes, and a third of the time. WRITES_BENCH_ONLY="small pauses": these parts.
 QUICK=${WRITES_BENCH_QUICK:-}
-PARTS=${WRITES_BENCH_ONLY:-small checkpoints pauses visible}
+PARTS=${WRITES_BENCH_ONLY:-programs small checkpoints pauses visible}
 CHECKPOINT_MB=$([ -n "$QUICK" ] && echo 256 || echo 1024)
 SECONDS_EACH=$([ -n "$QUICK" ] && echo 4 || echo 12)
 ROUNDS=$([ -n "$QUICK" ] && echo 2 || echo 5)
+PROGRAM_ROUNDS=$([ -n "$QUICK" ] && echo 1 || echo 3)
 BIN=build/release
 LOAD=$BIN/test/writes_load
 READER_PID=
+. test/stores/tools.sh
+. test/bench/writes/programs.sh
 
 cleanup() {
     leave_reader || true
     leave_s3fs || true
     leave_ours || true
+    leave_programs || true
     stop_store
     rm -rf --one-file-system "$STATE"
 }
@@ -172,7 +176,7 @@ bench_visible() {
 
 main() {
     local program part
-    build release programs writes_load
+    build release programs writes_load writes_one_directory
     script/setup --for store
     program=$(store_program)
     state_dir writes-bench
@@ -182,8 +186,8 @@ main() {
     PATH=$PWD/$BIN/bin:$PATH
     export GOOSEFS_STATE_DIR=$STATE/node
     mkdir -p "$STATE/buckets/ours" "$STATE/buckets/peer"
-    start_store "$program" "$STATE/buckets"
     for part in $PARTS; do
+        [ "$part" = programs ] || [ -n "$STORE_PID" ] || start_store "$program" "$STATE/buckets"
         "bench_$part"
     done
 }

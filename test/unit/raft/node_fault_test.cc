@@ -64,6 +64,7 @@ struct FaultyDisk {
         io.arg = this;
         io.openat = [](void *arg, int dirfd, const char *name, int flags, mode_t mode) {
             if (static_cast<FaultyDisk *>(arg)->full && (flags & O_CREAT) != 0) {
+                static_cast<FaultyDisk *>(arg)->refusals++;
                 return -ENOSPC;
             }
             return raft_wal_io_posix()->openat(nullptr, dirfd, name, flags, mode);
@@ -77,6 +78,7 @@ struct FaultyDisk {
     raft_wal_io io;
     std::atomic<bool> full{false};
     std::atomic<bool> broken{false};
+    std::atomic<int> refusals{0};
 };
 
 TEST(RaftNode, FailedFlushEndsTheLeaderAndLosesNothingAcknowledged)
@@ -134,6 +136,10 @@ TEST(RaftNode, FullDiskRefusesProposalsUntilASnapshotFreesIt)
     do {
         r = c.ProposeAt(1, value);
         taken += r.status == RAFT_NODE_OK;
+        // With its second try for the next spare, the log knows that the disk is full.
+        while (!std::filesystem::exists(c.DirOf(1) + "/spare.tmp") && disk.refusals < 2) {
+            std::this_thread::yield();
+        }
     } while (r.status == RAFT_NODE_OK);
     EXPECT_EQ(RAFT_NODE_FULL, r.status);
     raft_node_info info;

@@ -1,0 +1,167 @@
+# The part `programs` of script/bench writes: one directory and ordinary programs, on our mount, on rclone's and on the plain
+# disk, with MinIO as the bucket. Sourced, not run. Each side waits for its uploads before the next one is timed.
+# shellcheck shell=bash
+
+FILES=3000
+APPENDS=100
+ONE_DIRECTORY=$BIN/test/writes_one_directory
+MINIO_PID=
+RCLONE_PID=
+
+start_minio() {
+    local tool port
+    tool=$(installed "$MINIO" stores)
+    port=$(free_port)
+    STORE_URL=http://127.0.0.1:$port
+    mkdir -p "$STATE/minio/ours" "$STATE/minio/rclone"
+    MINIO_ROOT_USER=$STORE_KEY MINIO_ROOT_PASSWORD=$STORE_SECRET MINIO_UPDATE=off MINIO_BROWSER=off \
+        "$tool/bin/minio" server --quiet --address "127.0.0.1:$port" "$STATE/minio" >"$STATE/minio.log" 2>&1 &
+    MINIO_PID=$!
+    wait_for 60 "MinIO" curl -fsS -m 5 "$STORE_URL/minio/health/cluster"
+}
+
+mount_rclone() {
+    local tool
+    tool=$(installed "$RCLONE" stores)
+    mkdir -p "$STATE/rclone"
+    RCLONE_S3_PROVIDER=Minio RCLONE_S3_ENDPOINT=$STORE_URL RCLONE_S3_ACCESS_KEY_ID=$STORE_KEY \
+        RCLONE_S3_SECRET_ACCESS_KEY=$STORE_SECRET env -u AWS_CA_BUNDLE "$tool/bin/rclone" mount :s3:rclone "$STATE/rclone" \
+        --config /dev/null --cache-dir "$STATE/rclone-cache" --vfs-cache-mode full --vfs-write-back 1s --transfers 16 \
+        2>"$STATE/rclone.log" &
+    RCLONE_PID=$!
+    wait_for 20 "rclone's mount" mountpoint -q "$STATE/rclone"
+}
+
+leave_programs() {
+    local pid
+    for pid in $RCLONE_PID $MINIO_PID; do
+        kill -TERM "$pid"
+        wait "$pid" || true
+    done
+    RCLONE_PID='' MINIO_PID=''
+}
+
+# settle SIDE: returns when its bucket has all changes.
+settle() {
+    case $1 in
+    ours) goosefs fs persist --timeout 10m / >/dev/null ;;
+    rclone) wait_for 600 "rclone's uploads" sh -c "! grep -rqs '\"Dirty\": true' '$STATE/rclone-cache/vfsMeta'" ;;
+    esac
+    sync
+}
+
+side_cpu_us() {
+    case $1 in
+    ours) cpu_us ;;
+    rclone) awk -v hz="$(getconf CLK_TCK)" '{ printf "%d\n", ($14 + $15) * 1000000 / hz }' "/proc/$RCLONE_PID/stat" ;;
+    esac
+}
+
+# note SIDE NAME EXPRESSION: one round's value.
+note() {
+    awk -v name="$2" "BEGIN { print name, $3 }" >>"$STATE/$1-programs"
+}
+
+# timed SIDE NAME COMMAND...
+timed() {
+    local begin=$EPOCHREALTIME
+    "${@:3}" >/dev/null
+    note "$1" "$2" "$EPOCHREALTIME - $begin"
+    settle "$1"
+}
+
+# MinIO has a directory for each object.
+await_objects() {
+    until [ "$(find "$STATE/minio/$1" -mindepth 1 -maxdepth 1 2>/dev/null | wc -l)" -ge "$FILES" ]; do
+        sleep 0.2
+    done
+}
+
+measure_files() {
+    local side=$1 dir=$STATE/$1/round-$2 begin cpu
+    mkdir -p "$dir/one" "$dir/many"
+    note "$side" create_1 "$FILES / $("$ONE_DIRECTORY" create "$dir/one" 1 "$FILES")"
+    settle "$side"
+
+    begin=$EPOCHREALTIME cpu=$(side_cpu_us "$side")
+    note "$side" create_16 "$FILES / $("$ONE_DIRECTORY" create "$dir/many" 16 "$FILES")"
+    if [ "$side" != disk ]; then
+        await_objects "$side/round-$2/many"
+        note "$side" all_uploaded_s "$EPOCHREALTIME - $begin"
+        settle "$side"
+        note "$side" create_cpu_us "($(side_cpu_us "$side") - $cpu) / $FILES"
+    fi
+
+    ls -l "$dir/many" >/dev/null
+    timed "$side" ls_writable_s ls -l "$dir/many"
+    note "$side" rename_16 "$FILES / $("$ONE_DIRECTORY" rename "$dir/many" 16 "$FILES")"
+    settle "$side"
+}
+
+measure_trees() {
+    local side=$1 dir=$STATE/$1/round-$2
+    mkdir "$dir/tree"
+    timed "$side" untar_s tar -xf "$STATE/tree.tar" -C "$dir/tree"
+    timed "$side" rm_tree_s rm -rf "$dir/tree"
+    timed "$side" git_clone_s git clone --quiet "file://$STATE/repository" "$dir/clone"
+}
+
+measure_edits() {
+    local side=$1 dir=$STATE/$1/round-$2
+    head -c 16M /dev/zero >"$dir/log"
+    settle "$side"
+    note "$side" append_ms "1000 * $("$ONE_DIRECTORY" append "$dir" 1 "$APPENDS") / $APPENDS"
+    settle "$side"
+    timed "$side" sqlite_commits_s sqlite3 "$dir/database" ".read $STATE/commits.sql"
+}
+
+# The tree is this project's, without links: rclone's mount has none.
+make_inputs() {
+    mkdir "$STATE/repository"
+    git archive HEAD | tar -x -C "$STATE/repository"
+    find "$STATE/repository" -type l -delete
+    tar -cf "$STATE/tree.tar" -C "$STATE/repository" .
+    git -C "$STATE/repository" init --quiet
+    git -C "$STATE/repository" add --force .
+    git -C "$STATE/repository" -c user.name=bench -c user.email=bench@localhost commit --quiet -m tree
+    {
+        echo "PRAGMA journal_mode=WAL; CREATE TABLE t(n);"
+        seq -f "INSERT INTO t VALUES(%g);" 300
+    } >"$STATE/commits.sql"
+}
+
+# beside_side NAME UNIT SIDE
+beside_side() {
+    figure writes "$1" "$(value ours programs "$1")" "$2" "$3" "$(value "$3" programs "$1")"
+}
+
+bench_programs() {
+    local round side name
+    script/setup --for stores
+    command -v sqlite3 >/dev/null || quietly apt-get install -y --no-install-recommends sqlite3
+    make_inputs
+    stop_store
+    start_minio
+    mount_ours
+    export GOOSEFS_CONF_DIR=$GOOSEFS_STATE_DIR/ours/goosefs/default/ours/conf
+    mount_rclone
+    for round in $(seq "$PROGRAM_ROUNDS"); do
+        for side in ${WRITES_BENCH_SIDES:-ours rclone disk}; do
+            say "programs on $side, round $round of $PROGRAM_ROUNDS"
+            measure_files "$side" "$round"
+            measure_trees "$side" "$round"
+            measure_edits "$side" "$round"
+        done
+    done
+
+    touch "$STATE/rclone-programs" "$STATE/disk-programs"
+    for name in create_1:1/s create_16:1/s create_cpu_us:us all_uploaded_s:s rename_16:1/s untar_s:s rm_tree_s:s \
+        git_clone_s:s append_ms:ms; do
+        beside_side "${name%:*}" "${name#*:}" rclone
+    done
+    beside_side sqlite_commits_s s disk
+    beside_side ls_writable_s s disk
+    figure writes client_rss_mb "$(rss_mb "$(process_pid "$(process_named ours-fuse-)")")" MiB
+    leave_ours
+    leave_programs
+}
