@@ -33,6 +33,10 @@ CONSTANTS = {
         "mounter/include/gfs/mounter/session.h",
         "GFS_SESSION_WRITERS_MAX",
     ),
+    "directories of one delegation": (
+        "goosefs/ticket/include/gfs/ticket/change_log.h",
+        "GFS_DELEGATION_DIRS_MAX",
+    ),
     "open directories": ("goosefs/fuse/dir_table.h", "GFSI_DIRS_MAX"),
     "concurrent requests": (
         "goosefs/fuse/include/gfs/fuse/server.h",
