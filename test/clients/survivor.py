@@ -14,7 +14,9 @@ import goosefs
 from goosefs import exceptions
 
 EACH = 30  # files of a round
-BROKEN = ("transport error", "connection closed")
+# A connection can break before the request, the response's headers or its body. An error that the client's HTTP/2 library
+# caused names that library as its source; a status that a master sent has no source.
+BROKEN = ("transport error", "connection closed", "source: hyper::", "source: h2::")
 
 
 def one_round(fs, top, written):
