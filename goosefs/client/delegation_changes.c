@@ -104,11 +104,6 @@ static char *new_path(struct change *c, uint64_t dir, const char *name)
     return path;
 }
 
-static bool is_date(int64_t ms, uint32_t ns)
-{
-    return ms >= 0 && ms <= GFS_CHANGE_LOG_DATE_MAX && ns < GFS_NS_PER_MS;
-}
-
 /* ---- results -------------------------------------------------------------------------------- */
 
 static ProtobufCBinaryData bytes_of(const char *text)
@@ -128,6 +123,12 @@ static void set_rights(info_t *info)
                                      strlen(info->group), info->mode);
 }
 
+#define ENTRY(kind, field, body)                                                                   \
+    (&(Goosefs__V1__JournalEntry){                                                                 \
+        .base = PROTOBUF_C_MESSAGE_INIT(&goosefs__v1__journal_entry__descriptor),                  \
+        .body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_##kind,                                      \
+        .field = (body)})
+
 /* The answer is made first, because nothing may fail once the record is there. */
 static bool record(struct change *c, Goosefs__V1__JournalEntry *entry,
                    const ProtobufCBinaryData *operation_id, const ProtobufCMessage *answer)
@@ -143,7 +144,7 @@ static bool record(struct change *c, Goosefs__V1__JournalEntry *entry,
 
     entry->operation_id = *operation_id;
     return (answer == NULL || c->answer != NULL) && operation_id->len == GFS_CLIENT_OPERATION_ID &&
-           is_date(c->time_ms, 0) && gfsi_delegation_append(c->d, &entry->base);
+           gfs_change_log_is_date(c->time_ms, 0) && gfsi_delegation_append(c->d, &entry->base);
 }
 
 /* Names were added to a directory, or removed; `directories` of them are directories. */
@@ -239,12 +240,9 @@ static bool create(struct change *c, const Goosefs__V1__CreateRequest *q)
     entry.gid = q->gid;
     entry.time_ms = c->time_ms;
 
-    Goosefs__V1__JournalEntry whole = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
-    whole.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_CREATE;
-    whole.create = &entry;
     if ((q->directory && kept_path == NULL) ||
         (info.open && !grant_writing(c, q, &info, path, &grant)) ||
-        !record(c, &whole, &q->operation_id, &answer.base)) {
+        !record(c, ENTRY(CREATE, create, &entry), &q->operation_id, &answer.base)) {
         return false;
     }
 
@@ -292,10 +290,7 @@ static bool remove_name(struct change *c, const Goosefs__V1__RemoveRequest *q)
     entry.directory = q->directory;
     entry.time_ms = c->time_ms;
 
-    Goosefs__V1__JournalEntry whole = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
-    whole.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOVE;
-    whole.remove = &entry;
-    if (!record(c, &whole, &q->operation_id, &answer.base)) {
+    if (!record(c, ENTRY(REMOVE, remove, &entry), &q->operation_id, &answer.base)) {
         return false;
     }
 
@@ -335,10 +330,7 @@ static bool rename_file(struct change *c, const Goosefs__V1__RenameRequest *q)
     entry.to_name = bytes_of(q->to_name);
     entry.time_ms = c->time_ms;
 
-    Goosefs__V1__JournalEntry whole = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
-    whole.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_RENAME;
-    whole.rename = &entry;
-    if (!record(c, &whole, &q->operation_id, &answer.base)) {
+    if (!record(c, ENTRY(RENAME, rename, &entry), &q->operation_id, &answer.base)) {
         return false;
     }
 
@@ -411,12 +403,10 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
     apply_attributes(&entry, text, info);
     answer.info = info;
 
-    Goosefs__V1__JournalEntry whole = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
-    whole.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_ATTRIBUTES;
-    whole.set_attributes = &entry;
     if (entry.uid == UINT32_MAX || entry.gid == UINT32_MAX ||
-        !is_date(entry.mtime_ms, entry.mtime_ns) || !is_date(entry.atime_ms, entry.atime_ns) ||
-        !record(c, &whole, &q->operation_id, &answer.base)) {
+        !gfs_change_log_is_date(entry.mtime_ms, entry.mtime_ns) ||
+        !gfs_change_log_is_date(entry.atime_ms, entry.atime_ns) ||
+        !record(c, ENTRY(SET_ATTRIBUTES, set_attributes, &entry), &q->operation_id, &answer.base)) {
         return false;
     }
 
@@ -433,7 +423,7 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
     info_t *info = find(c, q->id);
 
     if (info == NULL || !info->open || info->node != q->node || !holds(c, info->parent_id) ||
-        !is_date(q->mtime_ms, q->mtime_ns)) {
+        !gfs_change_log_is_date(q->mtime_ms, q->mtime_ns)) {
         c->lacks = 0; /* a close is no reason to ask for a directory */
         return false;
     }
@@ -445,10 +435,7 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
     entry.mtime_ms = q->mtime_ms;
     entry.mtime_ns = q->mtime_ns;
 
-    Goosefs__V1__JournalEntry whole = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
-    whole.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
-    whole.write = &entry;
-    if (!record(c, &whole, &q->operation_id, NULL)) {
+    if (!record(c, ENTRY(WRITE, write, &entry), &q->operation_id, NULL)) {
         return false;
     }
 

@@ -9,10 +9,12 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
-#define GATHER_NS (40 * GFS_NS_PER_MS) /* that a record waits for others */
-#define WORKER_NS GFS_NS_PER_S         /* after that, the leader gets the record instead */
-#define FAILED_NS (5 * GFS_NS_PER_S)   /* without a delegation, after a worker has failed */
-#define ORIGIN_NS (10 * GFS_NS_PER_MS) /* between batches whose next record waits for the origin */
+#define GATHER_NS  (40 * GFS_NS_PER_MS) /* that a record waits for others */
+#define WORKER_NS  GFS_NS_PER_S         /* after that, the leader gets the record instead */
+#define FAILED_NS  (5 * GFS_NS_PER_S)   /* without a delegation, after a worker has failed */
+#define KEYS_NS    (20 * GFS_NS_PER_MS) /* for a worker to fetch the ticket's key */
+#define KEYS_TRIES 4
+#define ORIGIN_NS  (10 * GFS_NS_PER_MS) /* between batches whose next record waits for the origin */
 
 bool gfsi_delegation_append(struct gfsi_delegation *d, const ProtobufCMessage *record)
 {
@@ -93,34 +95,46 @@ static int ask_workers(struct gfsi_delegation *d, const struct gfsi_delegation_g
         rc = lanes[i].rc;
         err = lanes[i].err;
     }
-    if (rc == 0) {
-        return 0;
-    }
-
-    gfs_debug("client", "a worker lacks the delegation's log", "delegation=%" PRIu64 " error=%s",
-              grant->id, GFS_Q(gfs_err_text(&err, rc)));
-    gfsi_client_workers_want_refresh(client);
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&d->lease->mutex);
-    if (d->grant.id == grant->id) {
-        gfsi_delegation_recall(d);
-    }
-    /* The log of one that has ended is fenced or gone, which says nothing about the worker. */
-    if (rc != GFS_EPRECONDITION && rc != GFS_ESTALE) {
-        d->not_before = gfs_clock_mono() + FAILED_NS;
+    if (rc != 0) {
+        gfs_debug("client", "a worker lacks the delegation's log",
+                  "delegation=%" PRIu64 " error=%s", grant->id, GFS_Q(gfs_err_text(&err, rc)));
     }
     return rc;
 }
 
+static void give_up(struct gfsi_delegation *d, uint64_t id, int rc)
+{
+    gfsi_client_workers_want_refresh(d->lease->client);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&d->lease->mutex);
+    if (d->grant.id == id) {
+        gfsi_delegation_recall(d);
+    }
+    /* The log of a delegation that has ended is fenced or gone, which says nothing about the worker. */
+    if (rc != GFS_EPRECONDITION && rc != GFS_ESTALE) {
+        d->not_before = gfs_clock_mono() + FAILED_NS;
+    }
+}
+
+/* A worker of a new cluster gets its first ticket before the key, refuses it, and asks the masters. */
 int gfsi_delegation_open_log(struct gfsi_delegation *d, const struct gfsi_delegation_grant *grant,
                              int64_t deadline)
 {
-    const struct gfsi_write_request request = {.client = d->lease->client,
-                                               .type = GFS_DATA_TRUNCATE};
+    struct gfs_client *client = d->lease->client;
+    const struct gfsi_write_request request = {.client = client, .type = GFS_DATA_TRUNCATE};
+    int rc = ask_workers(d, grant, &request, deadline);
 
-    return ask_workers(d, grant, &request, deadline);
+    for (int i = 1; rc == GFS_EUNAVAIL && i < KEYS_TRIES; i++) {
+        rc = gfsi_client_sleep(client, gfs_clock_mono() + KEYS_NS)
+                 ? ask_workers(d, grant, &request, deadline)
+                 : GFS_ECANCELLED;
+    }
+    if (rc != 0) {
+        give_up(d, grant->id, rc);
+    }
+    return rc;
 }
 
-/* Whoever comes first also sends the records of those that wait. False: the workers may lack the record. */
+/* The first thread also sends the records of the threads that wait. False: the workers may lack the record. */
 static bool log_up_to(struct gfsi_delegation *d, uint64_t id, uint64_t length)
 {
     pthread_mutex_t *logging gfs_auto_mutex = gfs_lock(&d->logging);
@@ -137,8 +151,14 @@ static bool log_up_to(struct gfsi_delegation *d, uint64_t id, uint64_t length)
                                                .offset = d->logged,
                                                .length = (size_t)(d->length - d->logged)};
     pthread_mutex_unlock(mutex);
-    if (bytes == NULL || ask_workers(d, &grant, &request, gfs_clock_mono() + WORKER_NS) != 0) {
+    if (bytes == NULL) {
         return done;
+    }
+
+    const int rc = ask_workers(d, &grant, &request, gfs_clock_mono() + WORKER_NS);
+    if (rc != 0) {
+        give_up(d, id, rc);
+        return false;
     }
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(mutex);

@@ -10,8 +10,6 @@
 #include "namespace/journal_priv.h"
 #include "namespace/ns_store_priv.h"
 
-#define NS_PER_MS 1000000
-
 /* ---- what a record may say ------------------------------------------------------------------ */
 
 static bool is_name(const ProtobufCBinaryData *name)
@@ -22,16 +20,11 @@ static bool is_name(const ProtobufCBinaryData *name)
     return gfs_name_check(text, NULL) == 0;
 }
 
-static bool is_date(int64_t ms, uint32_t ns)
-{
-    return ms >= 0 && ms <= GFS_CHANGE_LOG_DATE_MAX && ns < NS_PER_MS;
-}
-
 static bool complete_create(struct gfsi_master_delegation *d, Goosefs__V1__CreateEntry *create)
 {
     if (create->inode_id < d->next_id || create->inode_id >= d->id || create->special != 0 ||
         create->n_workers != 0 || create->uid == UINT32_MAX || create->gid == UINT32_MAX ||
-        !is_name(&create->name) || !is_date(create->time_ms, 0) ||
+        !is_name(&create->name) || !gfs_change_log_is_date(create->time_ms, 0) ||
         (create->directory && d->n_dirs >= 2 * (uint64_t)GFS_DELEGATION_DIRS_MAX)) {
         return false;
     }
@@ -52,7 +45,8 @@ static bool complete_write(const struct gfsi_master_delegation *d, struct gfsi_m
 {
     if (write->opens || write->keep || write->writer != mark->writer ||
         write->writer >> 32 != d->first_writer >> 32 || mark->proof != d->proof ||
-        write->length > GFSI_LENGTH_MAX || !is_date(write->mtime_ms, write->mtime_ns)) {
+        write->length > GFSI_LENGTH_MAX ||
+        !gfs_change_log_is_date(write->mtime_ms, write->mtime_ns)) {
         return false;
     }
 
@@ -65,13 +59,15 @@ static bool complete_write(const struct gfsi_master_delegation *d, struct gfsi_m
 static bool is_allowed_rename(const Goosefs__V1__RenameEntry *rename)
 {
     return !rename->exchange && rename->inode_id == 0 && rename->keep_as.len == 0 &&
-           is_name(&rename->to_name) && is_date(rename->time_ms, 0);
+           is_name(&rename->to_name) && gfs_change_log_is_date(rename->time_ms, 0);
 }
 
 static bool is_allowed_change(const Goosefs__V1__SetAttributesEntry *set)
 {
-    return set->uid != UINT32_MAX && set->gid != UINT32_MAX && is_date(set->time_ms, 0) &&
-           is_date(set->mtime_ms, set->mtime_ns) && is_date(set->atime_ms, set->atime_ns);
+    return set->uid != UINT32_MAX && set->gid != UINT32_MAX &&
+           gfs_change_log_is_date(set->time_ms, 0) &&
+           gfs_change_log_is_date(set->mtime_ms, set->mtime_ns) &&
+           gfs_change_log_is_date(set->atime_ms, set->atime_ns);
 }
 
 struct check {
@@ -113,7 +109,7 @@ static int64_t apply_record(struct gfsi_master_view *tx, struct gfsi_master_dele
         allowed = rc == 0 && complete_write(d, &mark, &write);
         break;
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOVE:
-        allowed = is_date(entry.remove->time_ms, 0);
+        allowed = gfs_change_log_is_date(entry.remove->time_ms, 0);
         break;
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_RENAME: allowed = is_allowed_rename(entry.rename); break;
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_ATTRIBUTES:

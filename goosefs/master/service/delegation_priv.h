@@ -1,7 +1,7 @@
-/* Delegations on the leader (docs/decisions/044-delegations.md): who gets one, who waits for its end, and how it ends
+/* Delegations on the leader (docs/decisions/044-delegations.md): which client gets one, which requests wait for its end, and how it ends
  * without its holder. The journal has the delegations; what is kept here may be lost. Any thread.
  *
- *   held ──somebody needs a directory──> recalled ──1 s──> fenced ──a worker has sent the tail, 1.1 s──> ended
+ *   held ──a request needs a directory──> recalled ──1 s──> fenced ──a worker has sent the tail, 1.1 s──> ended
  *     │                                     │                │
  *     └────────── the holder's last batch ──┴────────────────┴─────────────────────────────────────────> ended
  *

@@ -19,11 +19,16 @@ extern "C" {
 #define GFS_CHANGE_LOG_HEAD     8
 #define GFS_CHANGE_LOG_TAIL_MAX (256u << 10) /* bytes that the journal may lack, and of a batch */
 #define GFS_DELEGATION_DIRS_MAX 4096         /* directories of one delegation */
-#define GFS_CHANGE_LOG_DATE_MAX (INT64_C(1000) << 33) /* ms; dates of records begin with 1970 */
 
 /* Longest time for which a client answers for a delegated directory that it has no lease on. The leader waits longer than
  * that before it ends the delegation of a client that may be alive. */
 #define GFS_DELEGATION_TRUST_MS 1000
+
+/* Whether a record may have this date: milliseconds since 1970, and nanoseconds behind them. */
+static inline bool gfs_change_log_is_date(int64_t ms, uint32_t ns)
+{
+    return ms >= 0 && ms <= INT64_C(1000) << 33 && ns < 1000000;
+}
 
 /* Fills in the head of a record whose body of `len` bytes is already behind it. */
 void gfs_change_log_seal(uint8_t *record, size_t len);
