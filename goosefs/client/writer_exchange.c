@@ -11,6 +11,7 @@
 #include <gfs/base/clock.h>
 
 #define POLL_MS     200
+#define POLLED_MAX  65536 /* bytes of a request whose answer is polled for */
 #define SHORT_MS    25
 #define SILENCE_NS  (2 * GFS_NS_PER_S) /* before a ping, and until its answer; at most try_ns */
 #define SHORT_TICKS 6 /* of SHORT_MS: the same, when another worker has the change already */
@@ -201,12 +202,29 @@ static void serve(struct exchange *x, struct gfsi_write_lane *lane, short events
     }
 }
 
+/* A socket usually takes a small request whole, and the answer comes sooner than a sleeping thread wakes up. */
+static void send_at_once(struct exchange *x, struct gfsi_write_lane *lanes, size_t n, int64_t limit)
+{
+    const struct gfsi_write_lane *last = NULL;
+
+    for (size_t i = 0; i < n; i++) {
+        if (lanes[i].conn != NULL && !lanes[i].conn->unproven) {
+            serve(x, &lanes[i], POLLOUT, limit);
+            last = lanes[i].conn != NULL && lanes[i].piece == x->n_pieces ? &lanes[i] : last;
+        }
+    }
+    if (last != NULL && x->request->type != GFS_DATA_SYNC && x->request->length <= POLLED_MAX) {
+        gfs_spin_for_input(&x->request->client->spin, last->conn->fd);
+    }
+}
+
 /* Until all lanes have ended. */
 static void run(struct exchange *x, struct gfsi_write_lane *lanes, size_t n)
 {
     const int64_t patience =
         x->request->type == GFS_DATA_SYNC ? SYNC_NS : PATIENCE * x->request->client->try_ns;
     const int64_t limit = earlier(x->deadline, gfs_clock_mono() + patience);
+    send_at_once(x, lanes, n, limit);
     for (;;) {
         struct pollfd fds[GFSI_COPIES_MAX];
         size_t running = 0;
