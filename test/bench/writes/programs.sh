@@ -1,4 +1,4 @@
-# The part `programs` of script/bench writes: one directory and ordinary programs, on our mount, on rclone's and on the plain
+# The part `programs` of script/bench writes: one directory and ordinary programs, on our mount, on the peers' and on the plain
 # disk, with MinIO as the bucket. Sourced, not run. Each side waits for its uploads before the next one is timed.
 # shellcheck shell=bash
 
@@ -6,55 +6,45 @@ FILES=3000
 APPENDS=100
 ONE_DIRECTORY=$BIN/test/writes_one_directory
 MINIO_PID=
-RCLONE_PID=
+. test/bench/writes/peers.sh
 
 start_minio() {
     local tool port
     tool=$(installed "$MINIO" stores)
     port=$(free_port)
     STORE_URL=http://127.0.0.1:$port
-    mkdir -p "$STATE/minio/ours" "$STATE/minio/rclone"
+    mkdir -p "$STATE"/minio/{ours,rclone,geesefs,juicefs}
     MINIO_ROOT_USER=$STORE_KEY MINIO_ROOT_PASSWORD=$STORE_SECRET MINIO_UPDATE=off MINIO_BROWSER=off \
         "$tool/bin/minio" server --quiet --address "127.0.0.1:$port" "$STATE/minio" >"$STATE/minio.log" 2>&1 &
     MINIO_PID=$!
     wait_for 60 "MinIO" curl -fsS -m 5 "$STORE_URL/minio/health/cluster"
 }
 
-mount_rclone() {
-    local tool
-    tool=$(installed "$RCLONE" stores)
-    mkdir -p "$STATE/rclone"
-    RCLONE_S3_PROVIDER=Minio RCLONE_S3_ENDPOINT=$STORE_URL RCLONE_S3_ACCESS_KEY_ID=$STORE_KEY \
-        RCLONE_S3_SECRET_ACCESS_KEY=$STORE_SECRET env -u AWS_CA_BUNDLE "$tool/bin/rclone" mount :s3:rclone "$STATE/rclone" \
-        --config /dev/null --cache-dir "$STATE/rclone-cache" --vfs-cache-mode full --vfs-write-back 1s --transfers 16 \
-        2>"$STATE/rclone.log" &
-    RCLONE_PID=$!
-    wait_for 20 "rclone's mount" mountpoint -q "$STATE/rclone"
-}
-
 leave_programs() {
-    local pid
-    for pid in $RCLONE_PID $MINIO_PID; do
-        kill -TERM "$pid"
-        wait "$pid" || true
-    done
-    RCLONE_PID='' MINIO_PID=''
+    leave_peers
+    if [ -n "$MINIO_PID" ]; then
+        kill -TERM "$MINIO_PID"
+        wait "$MINIO_PID" || true
+        MINIO_PID=
+    fi
 }
 
-# settle SIDE: returns when its bucket has all changes.
+# settle SIDE: returns when its bucket has all changes. JuiceFS uploads before close returns.
 settle() {
     case $1 in
     ours) goosefs fs persist --timeout 10m / >/dev/null ;;
     rclone) wait_for 600 "rclone's uploads" sh -c "! grep -rqs '\"Dirty\": true' '$STATE/rclone-cache/vfsMeta'" ;;
+    geesefs) sync "$STATE/geesefs" ;;
     esac
     sync
 }
 
 side_cpu_us() {
-    case $1 in
-    ours) cpu_us ;;
-    rclone) awk -v hz="$(getconf CLK_TCK)" '{ printf "%d\n", ($14 + $15) * 1000000 / hz }' "/proc/$RCLONE_PID/stat" ;;
-    esac
+    if [ "$1" = ours ]; then
+        cpu_us
+    elif [ "$1" != disk ]; then
+        awk -v hz="$(getconf CLK_TCK)" '{ printf "%d\n", ($14 + $15) * 1000000 / hz }' "/proc/${PEER_PIDS[$1]}/stat"
+    fi
 }
 
 # note SIDE NAME EXPRESSION: one round's value.
@@ -86,7 +76,7 @@ measure_files() {
     begin=$EPOCHREALTIME cpu=$(side_cpu_us "$side")
     note "$side" create_16 "$FILES / $("$ONE_DIRECTORY" create "$dir/many" 16 "$FILES")"
     if [ "$side" != disk ]; then
-        await_objects "$side/round-$2/many"
+        [ "$side" = juicefs ] || await_objects "$side/round-$2/many"
         note "$side" all_uploaded_s "$EPOCHREALTIME - $begin"
         settle "$side"
         note "$side" create_cpu_us "($(side_cpu_us "$side") - $cpu) / $FILES"
@@ -106,13 +96,34 @@ measure_trees() {
     timed "$side" git_clone_s git clone --quiet "file://$STATE/repository" "$dir/clone"
 }
 
+# appends SIDE NAME DIR SIZE
+appends() {
+    head -c "$4" /dev/zero >"$3/log"
+    settle "$1"
+    note "$1" "$2" "1000 * $("$ONE_DIRECTORY" append "$3" 1 "$APPENDS") / $APPENDS"
+    settle "$1"
+    rm "$3/log"
+}
+
 measure_edits() {
     local side=$1 dir=$STATE/$1/round-$2
-    head -c 16M /dev/zero >"$dir/log"
-    settle "$side"
-    note "$side" append_ms "1000 * $("$ONE_DIRECTORY" append "$dir" 1 "$APPENDS") / $APPENDS"
-    settle "$side"
+    appends "$side" append_ms "$dir" 16M
+    appends "$side" append_1gib_ms "$dir" 1G
+    timed "$side" small_writes_s dd if=/dev/zero of="$dir/records" bs=512 count=50000 status=none
     timed "$side" sqlite_commits_s sqlite3 "$dir/database" ".read $STATE/commits.sql"
+}
+
+# The time for ten times the files in one directory, uploads included, as a multiple of the time for $FILES.
+measure_tenfold() {
+    local count begin seconds=()
+    for count in "$FILES" $((FILES * 10)); do
+        mkdir "$STATE/ours/$count"
+        begin=$EPOCHREALTIME
+        "$ONE_DIRECTORY" create "$STATE/ours/$count" 16 "$count" >/dev/null
+        settle ours
+        seconds+=("($EPOCHREALTIME - $begin)")
+    done
+    figure writes tenfold_files_ratio "$(awk "BEGIN { print ${seconds[1]} / ${seconds[0]} }")" ratio
 }
 
 # The tree is this project's, without links: rclone's mount has none.
@@ -135,18 +146,37 @@ beside_side() {
     figure writes "$1" "$(value ours programs "$1")" "$2" "$3" "$(value "$3" programs "$1")"
 }
 
+# report_programs SIDE...
+report_programs() {
+    local side name
+    for side in "$@"; do
+        if [ "$side" = disk ]; then
+            beside_side sqlite_commits_s s disk
+            beside_side ls_writable_s s disk
+        elif [ "$side" != ours ]; then
+            for name in create_1:1/s create_16:1/s create_cpu_us:us all_uploaded_s:s rename_16:1/s untar_s:s rm_tree_s:s \
+                git_clone_s:s append_ms:ms append_1gib_ms:ms small_writes_s:s; do
+                beside_side "${name%:*}" "${name#*:}" "$side"
+            done
+        fi
+    done
+}
+
+# WRITES_BENCH_PEERS="rclone disk": only these.
 bench_programs() {
-    local round side name
+    local round side sides
     script/setup --for stores
     command -v sqlite3 >/dev/null || quietly apt-get install -y --no-install-recommends sqlite3
+    read -ra sides <<<"ours ${WRITES_BENCH_PEERS:-$(installed_peers) disk}"
     make_inputs
     stop_store
     start_minio
-    mount_ours
+    for side in "${sides[@]}"; do
+        [ "$side" = disk ] || "mount_$side"
+    done
     export GOOSEFS_CONF_DIR=$GOOSEFS_STATE_DIR/ours/goosefs/default/ours/conf
-    mount_rclone
     for round in $(seq "$PROGRAM_ROUNDS"); do
-        for side in ${WRITES_BENCH_SIDES:-ours rclone disk}; do
+        for side in "${sides[@]}"; do
             say "programs on $side, round $round of $PROGRAM_ROUNDS"
             measure_files "$side" "$round"
             measure_trees "$side" "$round"
@@ -154,13 +184,8 @@ bench_programs() {
         done
     done
 
-    touch "$STATE/rclone-programs" "$STATE/disk-programs"
-    for name in create_1:1/s create_16:1/s create_cpu_us:us all_uploaded_s:s rename_16:1/s untar_s:s rm_tree_s:s \
-        git_clone_s:s append_ms:ms; do
-        beside_side "${name%:*}" "${name#*:}" rclone
-    done
-    beside_side sqlite_commits_s s disk
-    beside_side ls_writable_s s disk
+    report_programs "${sides[@]}"
+    measure_tenfold
     figure writes client_rss_mb "$(rss_mb "$(process_pid "$(process_named ours-fuse-)")")" MiB
     leave_ours
     leave_programs
