@@ -83,11 +83,17 @@ static struct gfsi_fuse_file *find_to_read(struct gfsi_fuse_file_table *t, uint6
     return latest;
 }
 
-/* By node, `version` is the latest that will do. 0: any. */
+bool gfsi_fuse_file_continues(const struct gfs_fuse_attr *attr, uint64_t version)
+{
+    return attr->version <= version || (attr->edit_of != 0 && attr->edit_of <= version);
+}
+
+/* 0: any version. */
 static bool will_do(const struct gfsi_fuse_file_table *t, const struct gfsi_fuse_file *f,
                     uint64_t version)
 {
-    return version == 0 || (t->by_node ? f->attr.version <= version : f->attr.version == version);
+    return version == 0 ||
+           (t->by_node ? gfsi_fuse_file_continues(&f->attr, version) : f->attr.version == version);
 }
 
 static uint32_t *changes_of(struct gfsi_fuse_file_table *t, uint64_t node)

@@ -88,4 +88,8 @@ void gfsi_fuse_file_local_end(struct gfsi_fuse_file_table *t, struct gfsi_fuse_f
 
 /* One handle less. Unknown pairs (opened by a predecessor) are fine. By node, a former version goes first. */
 void gfsi_fuse_file_release(struct gfsi_fuse_file_table *t, uint64_t node, uint64_t version);
+
+/* On a writable mount: whether a reader of `version` may get this file's bytes. An edit is followed, a rewrite is not. */
+bool gfsi_fuse_file_continues(const struct gfs_fuse_attr *attr, uint64_t version);
+
 #endif

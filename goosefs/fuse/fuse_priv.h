@@ -212,9 +212,10 @@ int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
 /* Others than size and date of a file that may be open here. */
 void gfsi_fuse_attr_changed(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr);
 void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
-/* Makes a handle for writing. `w`: the file's writer, which is given back, or NULL: the first change opens one. */
+/* Makes a handle for writing. `w`: the file's writer, which is given back, or NULL: the first change opens one.
+ * `version`: of which the kernel may keep pages, or 0. */
 int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
-                          struct fuse_file_info *fi);
+                          uint64_t version, struct fuse_file_info *fi);
 /* Answers and returns true when the file has a writer. */
 bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t off);
 void gfsi_fuse_release_writer(struct gfs_fuse *fuse, uint64_t node);
@@ -266,7 +267,7 @@ void gfsi_fuse_unlock_released(struct gfs_fuse *fuse, fuse_ino_t node,
 /* For the OPEN or CREATE that this thread serves, on a mount that can be written: each open file has a number of its own. */
 uint64_t gfsi_fuse_new_handle(enum gfsi_fuse_io_mode mode);
 
-/* read(2) asks for the length when it comes to the file's end; fstat(2) asks without a handle. If the file has changed, the
+/* read(2) asks for the length when it comes to the file's end; fstat(2) asks without a handle. If the file was rewritten, the
  * reader's version ends where it did: the length in *inout becomes that one, and true is returned. */
 bool gfsi_fuse_reads_former(struct gfs_fuse *fuse, const struct fuse_file_info *fi,
                             struct gfs_fuse_attr *inout);

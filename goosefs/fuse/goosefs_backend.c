@@ -67,6 +67,7 @@ void gfsi_fuse_goosefs_attr(const struct gfsi_fuse_goosefs_backend *b,
         .rights = info->rights,
         .open = info->open,
         .writable = info->writable,
+        .edit_of = by_inode ? gfsi_fuse_goosefs_version(info->edit_of) : 0,
         .stored = info->writable && !info->written && !info->open,
     };
 }

@@ -69,7 +69,8 @@ void gfsi_fuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mo
     }
     int rc = create(fuse, gfsi_fuse_backend_node(fuse, parent), &what, fi->flags, &attr, &w);
 
-    rc = rc != 0 ? rc : gfsi_fuse_fill_handle(fuse, attr.node, w, fi);
+    rc = rc != 0 ? rc
+                 : gfsi_fuse_fill_handle(fuse, attr.node, w, w != NULL ? w->attr.version : 0, fi);
     if (rc != 0) {
         gfsi_fuse_reply_error(req, gfsi_fuse_name_error(fuse, parent, name, rc));
         return;

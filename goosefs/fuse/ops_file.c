@@ -294,14 +294,19 @@ static bool read_spliced(struct gfs_fuse *fuse, fuse_req_t req, uint64_t node, u
     return true;
 }
 
-/* The masters know of a new version before its writer here has begun, and the kernel's pages go on with that. */
+/* Whether a stale read may succeed with a later version: one that another machine has edited, or one of a writer here. The
+ * masters know of that before the writer has begun, and the kernel's pages go on with it. */
 static bool has_moved_on(struct gfs_fuse *fuse, uint64_t node, uint64_t version)
 {
-    if (fuse->config.backend.ops->writing == NULL) {
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr now;
+
+    if (b->ops->writing == NULL) {
         return false;
     }
     gfsi_fuse_writer_wait_begun(&fuse->writers, node);
-    return version == 0 || gfsi_fuse_pages_version(&fuse->pages, node) != version;
+    return version == 0 || gfsi_fuse_pages_version(&fuse->pages, node) != version ||
+           (b->ops->getattr(b->ctx, node, &now) == 0 && now.edit_of != 0 && now.edit_of <= version);
 }
 
 /* False, without an answer: to be tried again. */
@@ -339,6 +344,7 @@ bool gfsi_fuse_reads_former(struct gfs_fuse *fuse, const struct fuse_file_info *
                             struct gfs_fuse_attr *inout)
 {
     if (fuse->config.backend.ops->writing == NULL || fi == NULL || (fi->fh & ONE_VERSION) == 0 ||
+        gfsi_fuse_file_continues(inout, gfsi_fuse_pages_version(&fuse->pages, inout->node)) ||
         !gfsi_fuse_pages_former(&fuse->pages, inout->node, inout->version, &inout->size)) {
         return false;
     }

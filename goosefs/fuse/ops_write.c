@@ -1,5 +1,5 @@
-/* Files that are written. A handle for writing has the mode GFSI_IO_WRITTEN, and is known by its node. There is no
- * cache of writes: a write(2) has returned when all workers have the bytes. */
+/* Files that are written. A handle for writing has the mode GFSI_IO_WRITTEN, and is known by its node. A write(2)
+ * has returned when all workers have the bytes, or a write buffer has (write_buffer.h). */
 #include "fuse_priv.h"
 
 #include <errno.h>
@@ -11,6 +11,8 @@
 #include <time.h>
 
 #include <gfs/base/clock.h>
+
+#include "write_buffer.h"
 
 static const struct gfs_fuse_write_ops *ops_of(const struct gfs_fuse *fuse)
 {
@@ -69,8 +71,8 @@ static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
     return rc;
 }
 
-static int fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
-                       uint64_t version, struct fuse_file_info *fi)
+int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
+                          uint64_t version, struct fuse_file_info *fi)
 {
     const bool uncached = w == NULL && version == 0;
     int rc = gfsi_fuse_writer_hold(&fuse->writers, node, gfsi_fuse_worker_self()->again);
@@ -88,12 +90,6 @@ static int fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_wr
     fi->keep_cache = gfsi_fuse_keeps_pages(fuse, node, version, uncached) ? 1 : 0;
     gfsi_fuse_answer_is(0, node, NULL);
     return 0;
-}
-
-int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
-                          struct fuse_file_info *fi)
-{
-    return fill_handle(fuse, node, w, w != NULL ? w->attr.version : 0, fi);
 }
 
 void gfsi_fuse_release_writer(struct gfs_fuse *fuse, uint64_t node)
@@ -118,13 +114,29 @@ static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t version
     return true;
 }
 
+/* The kernel checks whether a file runs before it opens it to write, but for O_RDONLY | O_TRUNC only after OPEN has emptied it. */
+static bool may_empty_a_running_program(struct gfs_fuse *fuse, fuse_ino_t node, int flags)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+
+    return (flags & O_ACCMODE) == O_RDONLY && gfsi_fuse_mode_is_open(&fuse->modes, node) &&
+           b->ops->getattr(b->ctx, node, &attr) == 0 &&
+           (attr.mode & (S_IXUSR | S_IXGRP | S_IXOTH)) != 0;
+}
+
 void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct gfsi_fuse_writer *w;
     uint64_t version;
-    int rc = find_writer(fuse, node, fi->flags, &w, &version);
 
+    if (may_empty_a_running_program(fuse, node, fi->flags)) {
+        gfsi_fuse_reply_errno(req, ETXTBSY);
+        return;
+    }
+
+    int rc = find_writer(fuse, node, fi->flags, &w, &version);
     if (rc == 0 && has_to_look(fuse, node, version, fi->flags)) {
         if (w != NULL) {
             gfsi_fuse_writer_put(&fuse->writers, w);
@@ -134,7 +146,7 @@ void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_inf
     if (rc == 0 && w != NULL) {
         gfsi_fuse_clear_rights(fuse, node, w); /* with O_TRUNC */
     }
-    rc = rc != 0 ? rc : fill_handle(fuse, node, w, version, fi);
+    rc = rc != 0 ? rc : gfsi_fuse_fill_handle(fuse, node, w, version, fi);
     if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
     } else if (fuse_reply_open(req, fi) != 0) {
@@ -144,14 +156,14 @@ void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_inf
 
 /* ---- bytes ---------------------------------------------------------------------------------- */
 
-static bool has_bytes(struct gfs_fuse *fuse, const struct gfsi_fuse_writer *w, const char *buf,
+static bool has_bytes(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
                       size_t size, uint64_t offset)
 {
     char *there = malloc(size);
-    const bool has = there != NULL &&
-                     ops_of(fuse)->pread(fuse->config.backend.ctx, w->writer, there, size,
-                                         offset) == (ssize_t)size &&
-                     memcmp(there, buf, size) == 0;
+    const bool has =
+        there != NULL &&
+        gfsi_fuse_writer_pread(&fuse->writers, w, there, size, offset) == (ssize_t)size &&
+        memcmp(there, buf, size) == 0;
 
     free(there);
     return has;
@@ -159,12 +171,12 @@ static bool has_bytes(struct gfs_fuse *fuse, const struct gfsi_fuse_writer *w, c
 
 /* Where to append. The kernel does so where it believes the end to be, and does not ask: another machine may have written
  * since this one had a writer. What a killed predecessor has appended already gets the same place again. */
-static uint64_t find_end(struct gfs_fuse *fuse, const struct gfsi_fuse_writer *w, const char *buf,
+static uint64_t find_end(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
                          size_t size, uint64_t offset)
 {
     struct gfs_fuse_attr now = w->attr;
 
-    ops_of(fuse)->stat(fuse->config.backend.ctx, w->writer, &now);
+    gfsi_fuse_writer_stat(&fuse->writers, w, &now);
     if (now.size == offset || size == 0 || !gfsi_fuse_worker_self()->again) {
         return now.size;
     }
@@ -199,7 +211,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->writers, w, false);
         offset = appends ? find_end(fuse, w, buf, size, offset) : offset;
-        rc = ops_of(fuse)->pwrite(fuse->config.backend.ctx, w->writer, buf, size, offset);
+        rc = gfsi_fuse_writer_pwrite(&fuse->writers, w, buf, size, offset);
         gfsi_fuse_writer_put(&fuse->writers, w);
     }
     if (rc != 0) {
@@ -227,7 +239,7 @@ bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t 
     }
     char *buf = size <= GFS_FUSE_MAX_READ ? gfsi_fuse_reply_bufs_take(&fuse->reply_bufs) : NULL;
     if (buf != NULL) {
-        n = ops_of(fuse)->pread(fuse->config.backend.ctx, w->writer, buf, size, (uint64_t)off);
+        n = gfsi_fuse_writer_pread(&fuse->writers, w, buf, size, (uint64_t)off);
     }
     gfsi_fuse_writer_put(&fuse->writers, w);
     if (n < 0) {
@@ -244,8 +256,9 @@ bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t 
 static int report(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, int (*how)(void *, void *))
 {
     const uint64_t changes = __atomic_load_n(&w->changes, __ATOMIC_ACQUIRE);
-    const int rc = how(fuse->config.backend.ctx, w->writer);
+    int rc = gfsi_fuse_writer_drain(&fuse->writers, w);
 
+    rc = rc != 0 ? rc : how(fuse->config.backend.ctx, w->writer);
     if (rc == 0) {
         gfsi_fuse_writer_reported(&fuse->writers, w, changes);
     }
@@ -342,7 +355,6 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
                             struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
-    void *ctx = fuse->config.backend.ctx;
     struct gfsi_fuse_writer *w;
     struct gfs_fuse_attr attr;
 
@@ -354,10 +366,10 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
     int rc = gfsi_fuse_writer_open(&fuse->writers, node, false, &w);
     if (rc == 0) {
         attr = w->attr;
-        ops_of(fuse)->stat(ctx, w->writer, &attr);
+        gfsi_fuse_writer_stat(&fuse->writers, w, &attr);
         if ((uint64_t)(offset + length) > attr.size) {
             gfsi_fuse_writer_changes(&fuse->writers, w, false);
-            rc = ops_of(fuse)->truncate(ctx, w->writer, (uint64_t)(offset + length));
+            rc = gfsi_fuse_writer_truncate(&fuse->writers, w, (uint64_t)(offset + length));
         }
         gfsi_fuse_writer_put(&fuse->writers, w);
     }
@@ -377,7 +389,7 @@ static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
     if (rc == 0) {
         through = w->through;
         gfsi_fuse_writer_changes(&fuse->writers, w, false);
-        rc = size > 0 ? ops_of(fuse)->truncate(fuse->config.backend.ctx, w->writer, size) : 0;
+        rc = size > 0 ? gfsi_fuse_writer_truncate(&fuse->writers, w, size) : 0;
         gfsi_fuse_writer_put(&fuse->writers, w);
     }
     /* truncate(2) is an open, a change and a close: all see it now. */
@@ -443,7 +455,7 @@ int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
 
     if (w != NULL) {
         if (rc == 0 && change->set_mtime) {
-            ops_of(fuse)->set_mtime(ctx, w->writer, change->mtime_ms, change->mtime_ns);
+            gfsi_fuse_writer_set_mtime(&fuse->writers, w, change->mtime_ms, change->mtime_ns);
             gfsi_fuse_writer_changes(&fuse->writers, w, true);
         }
         gfsi_fuse_writer_put(&fuse->writers, w);

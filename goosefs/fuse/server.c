@@ -1,5 +1,6 @@
 /* Life of the server: made, mounted or taken over, run, ended. */
 #include "fuse_priv.h"
+#include "write_buffer.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -407,9 +408,13 @@ static int adopt(struct gfs_fuse *fuse)
                                   GFS_SESSION_HAS(state, dir_nodes) ? &state->dir_nodes : NULL);
     }
     fuse->dirs.notes = GFS_SESSION_HAS(state, dirs) ? state->dirs : NULL;
-    return GFS_SESSION_HAS(state, writers)
-               ? gfsi_fuse_write_table_adopt(&fuse->writers, state->writers)
-               : 0;
+
+    const int rc = GFS_SESSION_HAS(state, writers)
+                       ? gfsi_fuse_write_table_adopt(&fuse->writers, state->writers)
+                       : 0;
+    return rc == 0 && fuse->config.backend.ops->writing != NULL && GFS_SESSION_HAS(state, buffers)
+               ? gfsi_fuse_buffers_start(&fuse->writers, state->buffers)
+               : rc;
 }
 
 static int start(struct gfs_fuse *fuse, struct gfs_err *err)
@@ -470,6 +475,7 @@ int gfs_fuse_run(struct gfs_fuse *fuse, struct gfs_err *err)
     if (!wait_for_end(fuse, signal_fd)) {
         /* Threads are in the kernel, waiting for requests, and cannot be joined; everything that
          * matters outlives this process. */
+        gfsi_fuse_buffers_stop(&fuse->writers);
         gfs_info("fuse", "leaving", "pid=%d", getpid());
         _exit(0);
     }

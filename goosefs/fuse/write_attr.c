@@ -5,6 +5,8 @@
 
 #include <gfs/base/auto.h>
 
+#include "write_buffer.h"
+
 static const struct gfs_fuse_write_ops *ops_of(const struct gfsi_fuse_write_table *t)
 {
     return t->backend->ops->writing;
@@ -14,7 +16,7 @@ static const struct gfs_fuse_write_ops *ops_of(const struct gfsi_fuse_write_tabl
 static void tell(struct gfsi_fuse_write_table *t, struct gfsi_fuse_writer *w,
                  struct gfs_fuse_attr *out)
 {
-    ops_of(t)->stat(t->backend->ctx, w->writer, out);
+    gfsi_fuse_writer_stat(t, w, out);
     out->open = true;
     gfsi_fuse_pages_length(t->pages, w->node, 0, out->size);
     gfsi_fuse_pages_told(t->pages, w->node, out->version);

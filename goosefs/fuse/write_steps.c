@@ -6,6 +6,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#include "write_buffer.h"
 #include "write_notes.h"
 
 static const struct gfs_fuse_write_ops *ops_of(const struct gfsi_fuse_write_table *t)
@@ -30,6 +31,7 @@ struct gfsi_fuse_writer *gfsi_fuse_writer_find(struct gfsi_fuse_write_table *t, 
 
 void gfsi_fuse_writer_put_in(struct gfsi_fuse_write_table *t, struct gfsi_fuse_writer *w)
 {
+    pthread_mutex_init(&w->buffering, NULL);
     w->next = *bucket_of(t, w->node);
     *bucket_of(t, w->node) = w;
     t->count++;
@@ -72,7 +74,9 @@ void gfsi_fuse_writer_drop_unused(struct gfsi_fuse_write_table *t, struct gfsi_f
     }
     *at = w->next;
     t->count--;
+    gfsi_fuse_writer_lose_buffer(w, GFS_EIO);
     gfsi_fuse_writer_forget(w);
+    pthread_mutex_destroy(&w->buffering);
     free(w);
 }
 
@@ -83,7 +87,8 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_write_table *t, struct gfsi_fuse_write
 
     w->state = GFSI_WRITER_ENDING;
     pthread_mutex_unlock(&t->mutex);
-    ops_of(t)->stat(t->backend->ctx, w->writer, &last);
+    const int drained = gfsi_fuse_writer_drain(t, w);
+    gfsi_fuse_writer_stat(t, w, &last);
     gfsi_fuse_pages_length(t->pages, w->node, 0, last.size);
     int rc = ops_of(t)->close(t->backend->ctx, w->writer);
     if (rc != 0 && rc != GFS_ESTALE && rc != GFS_ENOENT) { /* it may have been removed meanwhile */
@@ -93,6 +98,7 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_write_table *t, struct gfsi_fuse_write
     gfsi_fuse_file_outdated(t->files, w->node);
     pthread_mutex_lock(&t->mutex);
     w->writer = NULL;
+    gfsi_fuse_writer_lose_buffer(w, drained);
     w->lost = rc == GFS_EPRECONDITION || rc == GFS_EIO ? GFS_EIO : w->lost;
     w->changed = w->changed && rc != 0;
     gfsi_fuse_writer_settle(t, w, GFSI_WRITER_NONE);
@@ -124,9 +130,15 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_write_table *t, struct gfsi_fuse_wri
 
     ops_of(t)->stat(t->backend->ctx, writer, &now);
     gfsi_fuse_pages_go_on(t->pages, w->node, attr->version, now.version);
+    /* A predecessor's buffer, of a file that another machine has written since, or that the masters have cut. */
+    if (w->buffer != NULL &&
+        (w->buffer->version != attr->version || w->buffer->offset > now.size)) {
+        gfsi_fuse_writer_lose_buffer(w, GFS_EIO);
+    }
     w->attr = *attr;
     w->attr.version = now.version;
     w->writer = writer;
+    w->wrote_at = 0;
     w->began = gfs_clock_mono();
     w->through = ops_of(t)->is_through != NULL && ops_of(t)->is_through(t->backend->ctx, writer);
     w->inherited = false;
@@ -141,7 +153,7 @@ int gfsi_fuse_writer_begin(struct gfsi_fuse_write_table *t, struct gfsi_fuse_wri
 
     w->state = GFSI_WRITER_OPENING;
     pthread_mutex_unlock(&t->mutex);
-    if (w->inherited && !truncate) {
+    if (w->inherited && !truncate && w->buffer == NULL) {
         rc = t->backend->ops->getattr(t->backend->ctx, w->node, &attr);
     }
     /* A predecessor may have ended it: then another one would be for nothing, unless somebody wants to write. */
@@ -154,6 +166,9 @@ int gfsi_fuse_writer_begin(struct gfsi_fuse_write_table *t, struct gfsi_fuse_wri
         gfsi_fuse_writer_take(t, w, &attr, writer);
     } else {
         w->inherited = w->inherited && rc != 0 && gfs_err_retryable(rc);
+        if (!w->inherited) {
+            gfsi_fuse_writer_lose_buffer(w, GFS_EIO);
+        }
     }
     gfsi_fuse_writer_settle(t, w, writer != NULL ? GFSI_WRITER_OPEN : GFSI_WRITER_NONE);
     return rc;

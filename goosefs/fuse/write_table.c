@@ -6,6 +6,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 
+#include "write_buffer.h"
 #include "write_notes.h"
 #include "write_steps.h"
 
@@ -37,9 +38,9 @@ static bool may_end(const struct gfsi_fuse_write_table *t, const struct gfsi_fus
         return true;
     }
     if (w->state == GFSI_WRITER_OPEN) {
-        ops_of(t)->stat(t->backend->ctx, w->writer, &now);
+        gfsi_fuse_writer_stat(t, w, &now);
     }
-    return w->state == GFSI_WRITER_OPEN && now.size <= IDLE_MAX;
+    return w->state == GFSI_WRITER_OPEN && now.size <= IDLE_MAX && !w->refused;
 }
 
 static struct gfsi_fuse_writer *find_idle(struct gfsi_fuse_write_table *t)
@@ -101,6 +102,7 @@ int gfsi_fuse_write_table_init(struct gfsi_fuse_write_table *t,
     pthread_mutex_init(&t->mutex, NULL);
     gfs_cond_init(&t->settled);
     gfs_cond_init(&t->idle);
+    gfs_cond_init(&t->buffered);
     return 0;
 }
 
@@ -109,6 +111,7 @@ void gfsi_fuse_write_table_fini(struct gfsi_fuse_write_table *t)
     if (t->backend == NULL) {
         return;
     }
+    gfsi_fuse_buffers_stop(t);
     pthread_mutex_lock(&t->mutex);
     t->stop = true;
     pthread_cond_broadcast(&t->idle);
@@ -133,6 +136,7 @@ void gfsi_fuse_write_table_fini(struct gfsi_fuse_write_table *t)
         }
     }
     pthread_mutex_unlock(&t->mutex);
+    pthread_cond_destroy(&t->buffered);
     pthread_cond_destroy(&t->idle);
     pthread_cond_destroy(&t->settled);
     pthread_mutex_destroy(&t->mutex);
@@ -220,10 +224,11 @@ int gfsi_fuse_writer_open(struct gfsi_fuse_write_table *t, uint64_t node, bool t
     if (rc != 0) {
         return rc;
     }
-    const bool open = w->state == GFSI_WRITER_OPEN;
+    /* A predecessor's buffer is cut off like the bytes of a writer that is open. */
+    const bool open = w->state == GFSI_WRITER_OPEN || w->buffer != NULL;
     /* One that a predecessor has ended is opened with the second try. */
     for (int i = 0; rc == 0 && i < 2 && w->state != GFSI_WRITER_OPEN; i++) {
-        rc = gfsi_fuse_writer_begin(t, w, truncate);
+        rc = gfsi_fuse_writer_begin(t, w, truncate && !open);
     }
     if (rc != 0) {
         gfsi_fuse_writer_drop_unused(t, w);
@@ -233,7 +238,7 @@ int gfsi_fuse_writer_open(struct gfsi_fuse_write_table *t, uint64_t node, bool t
     *out = w;
     if (open && truncate) {
         pthread_mutex_unlock(&t->mutex);
-        rc = ops_of(t)->truncate(t->backend->ctx, w->writer, 0);
+        rc = gfsi_fuse_writer_truncate(t, w, 0);
         pthread_mutex_lock(&t->mutex);
         w->uses -= rc != 0 ? 1 : 0;
     }
@@ -368,7 +373,7 @@ bool gfsi_fuse_writer_end_early(struct gfsi_fuse_write_table *t, uint64_t node, 
     struct gfs_fuse_attr now = {.size = 0};
 
     if (w != NULL) {
-        ops_of(t)->stat(t->backend->ctx, w->writer, &now);
+        gfsi_fuse_writer_stat(t, w, &now);
     }
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
 

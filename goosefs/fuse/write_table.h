@@ -55,6 +55,14 @@ struct gfsi_fuse_writer {
     int64_t used;   /* last, monotonic ns */
     int64_t began;  /* when the writer was opened */
     struct gfs_session_writer *note;
+
+    /* write_buffer.c. Under `buffering`, which is taken before the table's lock. */
+    pthread_mutex_t buffering;
+    struct gfs_session_buffer *buffer; /* NULL: the backend has all bytes */
+    uint64_t buffered_end;             /* offset behind the buffer's bytes, or 0 */
+    bool refused;                      /* by the backend, at the last try */
+    uint64_t wrote_to;                 /* where the last write ended ... */
+    int64_t wrote_at;                  /* ... and when, monotonic ns; 0: there was none */
 };
 
 #define GFSI_WRITE_BUCKETS 256
@@ -72,6 +80,13 @@ struct gfsi_fuse_write_table {
     size_t next_note;                 /* where to look for a free one */
     pthread_t closer;
     bool closer_started, stop;
+
+    /* write_buffer.c */
+    struct gfs_session_buffer *buffers; /* GFS_SESSION_BUFFERS_MAX, or NULL */
+    pthread_cond_t buffered;
+    int64_t drain_at; /* monotonic ns; INT64_MAX: no buffer was taken since the last drain */
+    pthread_t drainer;
+    bool drainer_started, unbuffered;
 };
 
 /* Does nothing when the backend can't write. */

@@ -33,6 +33,10 @@ CONSTANTS = {
         "mounter/include/gfs/mounter/session.h",
         "GFS_SESSION_WRITERS_MAX",
     ),
+    "files with a write buffer": (
+        "mounter/include/gfs/mounter/session.h",
+        "GFS_SESSION_BUFFERS_MAX",
+    ),
     "directories of one delegation": (
         "goosefs/ticket/include/gfs/ticket/change_log.h",
         "GFS_DELEGATION_DIRS_MAX",

@@ -24,6 +24,10 @@ def write(data, at=0):
     return lambda fd: os.pwrite(fd, data, at)
 
 
+def small_writes(data):
+    return lambda fd: [os.pwrite(fd, data[at:at + 100], at) for at in range(0, len(data), 100)]
+
+
 def date(seconds):
     return lambda fd: os.utime(fd, (seconds, seconds))
 
@@ -38,6 +42,8 @@ CASES = [
     ("other bytes", [write(SOME)], [write(OTHER)], os.fsync, OTHER, None),
     ("other bytes and a date", [write(SOME)], [write(OTHER), date(10**9)], os.fsync, OTHER, 10**9),
     ("a date", [write(SOME), date(10**9)], [], os.fsync, SOME, 10**9),
+    ("buffered writes", [], [small_writes(SOME)], os.fsync, SOME, None),
+    ("buffered writes in place and a date", [write(SOME)], [small_writes(OTHER), date(10**9)], os.close, OTHER, 10**9),
 ]
 
 wrong = 0

@@ -457,7 +457,9 @@ static int begin_writing(struct gfsi_master_view *tx, struct gfsi_master_inode *
         mark->flags &= ~(uint32_t)GFSI_MARK_COPYING;
     }
 
+    const uint64_t edit_of = inode->edit_of != 0 ? inode->edit_of : inode->node;
     rc = rc != 0 ? rc : gfsi_master_tx_renumber(tx, inode);
+    inode->edit_of = edit_of;
     inode->flags &= ~(uint32_t)(GFSI_MOVED | GFSI_VERSION_EXACT | GFSI_LENGTH_UNKNOWN);
     inode->flags |= GFSI_OPEN | GFSI_WRITTEN | GFSI_OWN;
     inode->version = (struct gfsi_master_str){"", 0};
@@ -493,6 +495,7 @@ int64_t gfsi_master_apply_write(struct gfsi_master_view *tx, const Goosefs__V1__
     }
 
     inode->flags &= entry->closes ? ~(uint32_t)GFSI_OPEN : UINT32_MAX;
+    inode->edit_of = entry->length < inode->length ? 0 : inode->edit_of;
     inode->length = entry->length;
     inode->mtime_ms = entry->mtime_ms;
     inode->mtime_ns = entry->mtime_ns;

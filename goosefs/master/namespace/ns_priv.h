@@ -95,8 +95,11 @@ struct gfsi_master_inode {
     uint64_t length;
     uint64_t version_id;
     uint64_t child_count;
-    uint64_t listing_id; /* directory: listing in progress, 0 = none */
-    uint64_t seen_id;    /* listing of the parent that last saw it */
+    union {
+        uint64_t listing_id; /* directory: listing in progress, 0 = none */
+        uint64_t edit_of;    /* file: FileInfo.edit_of */
+    };
+    uint64_t seen_id; /* listing of the parent that last saw it */
     int64_t mtime_ms;
     int64_t ctime_ms;
     int64_t synced_ms; /* directory: start of its last complete listing */

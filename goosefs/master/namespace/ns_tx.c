@@ -110,6 +110,7 @@ int gfsi_master_tx_renumber(struct gfsi_master_view *tx, struct gfsi_master_inod
     }
 
     inode->node = tx->state.next_id++;
+    inode->edit_of = 0;
     gfsi_master_edge_key(&edge, inode->parent_id, inode->name.s, inode->name.len);
     gfsi_master_be64(key, inode->node);
     return gfsi_master_tx_put(tx, GFSI_T_INODE, key, sizeof(key), edge.bytes, edge.len);

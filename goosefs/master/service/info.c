@@ -159,6 +159,7 @@ int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_maste
     out->version_exact = (inode->flags & GFSI_VERSION_EXACT) != 0;
     out->mount_id = inode->mount_id;
     out->writable = is_writable(r, inode->mount_id);
+    out->edit_of = (inode->flags & GFSI_DIRECTORY) == 0 ? inode->edit_of : 0;
     out->ufs_path = borrow(ufs_path);
     out->child_count = inode->child_count;
     out->children_loaded = (inode->flags & GFSI_LOADED) != 0;

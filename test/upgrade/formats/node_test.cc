@@ -57,7 +57,10 @@ TEST(Formats, Session)
         SESSION(dirs[1].at[1].position) + SESSION(dirs[1].at[1].name) + SESSION(owners) +
         SESSION(owners[1].handle) + SESSION(owners[1].node) + SESSION(owners[1].owner) +
         SESSION(dir_nodes.base) + SESSION(dir_nodes.given) + SESSION(dir_nodes.known[1].id) +
-        SESSION(dir_nodes.known[1].place) + SESSION(dir_nodes.known[1].node);
+        SESSION(dir_nodes.known[1].place) + SESSION(dir_nodes.known[1].node) + SESSION(buffers) +
+        SESSION(buffers[1].node) + SESSION(buffers[1].version) + SESSION(buffers[1].offset) +
+        SESSION(buffers[1].mtime_ms) + SESSION(buffers[1].mtime_ns) + SESSION(buffers[1].length) +
+        SESSION(buffers[1].bytes);
     const std::string messages = PLACE(gfs_control_msg, type) + PLACE(gfs_control_msg, status) +
                                  PLACE(gfs_control_msg, extra) + PLACE(gfs_control_msg, value) +
                                  PLACE(gfs_control_msg, text);

@@ -67,6 +67,8 @@ enum gfs_session_init_state {
 #define GFS_SESSION_DIRS_MAX     1024  /* places, each shared by many open directories */
 #define GFS_SESSION_OWNERS_MAX   8192  /* who has locks, once for each file; beyond: ENOLCK */
 #define GFS_SESSION_KNOWN_MAX    16384 /* directories; the latest are known */
+#define GFS_SESSION_BUFFERS_MAX  16    /* files whose small writes are gathered at the same time */
+#define GFS_SESSION_BUFFER_SIZE  65536
 
 /* A request between read(2) and the reply. On kernels without FUSE_NOTIFY_RESEND (before 6.9) the
  * successor executes these again: every operation of a read-only client may run twice. The kernel
@@ -139,6 +141,18 @@ struct gfs_session_dir_nodes {
     } known[GFS_SESSION_KNOWN_MAX];
 };
 
+/* Acknowledged writes that the workers may not have yet (goosefs/fuse/write_buffer.h). `length` is written last and cleared
+ * first. */
+struct gfs_session_buffer {
+    uint64_t node;    /* 0: free */
+    uint64_t version; /* of the file, which the bytes belong to */
+    uint64_t offset;
+    int64_t mtime_ms; /* the file's date once it has them */
+    uint32_t mtime_ns;
+    uint32_t length;
+    unsigned char bytes[GFS_SESSION_BUFFER_SIZE];
+};
+
 /* Whether the kernel sends OPEN (goosefs/fuse/skip_open.c). */
 enum gfs_session_skip_state {
     GFS_SESSION_OPEN_SENT = 0,    /* as long as the mount is there */
@@ -191,6 +205,8 @@ struct gfs_session {
     struct gfs_session_dir dirs[GFS_SESSION_DIRS_MAX];
     struct gfs_session_owner owners[GFS_SESSION_OWNERS_MAX];
     struct gfs_session_dir_nodes dir_nodes;
+    /* Writable mounts only, so that a keeper of release c1dc7b61 can take the others over. */
+    struct gfs_session_buffer buffers[GFS_SESSION_BUFFERS_MAX];
 };
 
 #define GFS_SESSION_SIZE_MIN offsetof(struct gfs_session, writers)

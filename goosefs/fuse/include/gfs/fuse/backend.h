@@ -44,7 +44,9 @@ struct gfs_fuse_attr {
     bool open;      /* a file that is being written: size, date and bytes may change */
     uint64_t index; /* of when this is; for `tell` */
     bool writable;  /* opening it to write can wait for the first change. False: not known */
-    bool stored;    /* the origin has the content, so there is nothing to sync. False: not known */
+    uint64_t
+        edit_of; /* the oldest version that became this one by appends and writes in place, or 0 */
+    bool stored; /* the origin has the content, so there is nothing to sync. False: not known */
 };
 
 struct gfs_fuse_statfs {
