@@ -24,7 +24,7 @@ FROZEN_S = 0.8  # below the time for which a client trusts a delegation without 
 def pids(program, word=None):
     for entry in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(OSError):
-            words = (entry / "cmdline").read_bytes().decode().split("\0")
+            words = os.fsdecode((entry / "cmdline").read_bytes()).split("\0")
             ours = any(w.startswith(f"{STATE}/") for w in words)
             if words[0].endswith(program) and ours and (not word or word in words):
                 yield int(entry.name)
@@ -63,6 +63,8 @@ class Tree:
         self.seen = {}
         self.rounds = 0
         self.root.mkdir()
+        # Once the masters are frozen and the lease has run out, an open would wait for ever.
+        self.fd = os.open(self.root, os.O_RDONLY)
 
     def change(self):
         self.rounds += 1
@@ -159,14 +161,12 @@ def frozen_client(tree):
 
 
 def synced_directory(tree):
-    fd = os.open(tree.root, os.O_RDONLY)
-    thread = threading.Thread(target=os.fsync, args=(fd,))
+    thread = threading.Thread(target=os.fsync, args=(tree.fd,))
     thread.start()
     thread.join(FROZEN_S)
     waited = thread.is_alive()
     send(signal.SIGCONT, masters())
     thread.join()
-    os.close(fd)
     assert waited, "fsync returned although no master has the changes"
     tree.check(SECOND)
 
@@ -198,7 +198,6 @@ def refused_rename(tree):
 
 def cut_off_node(tree):
     """The other node has waited for a minute, so the last changes are given up. fsync has to say so."""
-    fd = os.open(FIRST, os.O_RDONLY)
     frozen = [*client(), *pids("goosefs-worker")]
     send(signal.SIGSTOP, frozen)
     send(signal.SIGKILL, masters())
@@ -208,12 +207,11 @@ def cut_off_node(tree):
         send(signal.SIGCONT, frozen)
     assert f"d{tree.rounds}" not in names
     try:
-        os.fsync(fd)
+        os.fsync(tree.fd)
         sys.exit("fsync has hidden the loss")
     except OSError as error:
         assert error.errno == errno.EIO
-    os.fsync(fd)
-    os.close(fd)
+    os.fsync(tree.fd)
 
 
 def killed_node(tree):
@@ -228,5 +226,6 @@ for case in [globals()[name] for name in sys.argv[3:]]:
     changed = Tree(case.__name__)
     changed.change_without_masters()
     case(changed)
+    os.close(changed.fd)
     if case is not cut_off_node:
         eventually("the origin has all changes", lambda t=changed: t.is_at(ORIGIN))

@@ -11,7 +11,7 @@ def kill():
     for pid in filter(str.isdigit, os.listdir("/proc")):
         try:
             with open(f"/proc/{pid}/cmdline", "rb") as f:
-                words = f.read().decode().split("\0")
+                words = os.fsdecode(f.read()).split("\0")
         except OSError:
             continue
         if words[0].endswith("goosefs-fuse") and first in words:

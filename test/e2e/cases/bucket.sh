@@ -2,6 +2,8 @@
 # shellcheck shell=bash
 
 program=$(store_program)
+# Other cases run beside this one, and pass the usual secret to `goosefs up` as an argument.
+STORE_SECRET=secret-of-${STATE##*/}
 
 # Where Secrets are, and what each holds.
 export GOOSEFS_SECRETS_DIR="$STATE/secrets"
@@ -26,7 +28,9 @@ expect "a bucket that can be read" goosefs up --detach "${options[@]}" s3://mirr
 cp -r "$ORIGIN/mirror/hbase" "$STATE/expected"
 rm "$STATE/expected/late"
 expect "all files but one as they are in the bucket" diff -r --exclude=late "$STATE/expected" "$STATE/mnt/hbase"
-expect "no secret in a command line" bash -c "! ps -eo args= | grep '[g]oosefs-test-secret'"
+ps -ww -eo args= >"$STATE/arguments"
+expect_text "$STATE/arguments" "goosefs-worker --properties $STATE/"
+! grep -F "$STORE_SECRET" "$STATE/arguments" || fail "a secret is in a command line"
 
 finds() { ! goosefs fsadmin doctor >"$STATE/output" 2>&1 && grep -qF -- "$1" "$STATE/output"; }
 
@@ -39,4 +43,4 @@ start_store "$program" "$ORIGIN" "${STORE_URL##*:}"
 wait_for 60 "the doctor to name the key" finds "An origin rejects the credentials"
 write_key
 expect "a file that was not read before" cmp "$ORIGIN/mirror/hbase/late" "$STATE/mnt/hbase/late"
-expect_text "$STATE/store.log" /mirror/hbase/late
+wait_for 10 "its request in the server's log" grep -qF /mirror/hbase/late "$STATE/store.log"

@@ -8,8 +8,9 @@ expect "a data set that can be written" \
 
 workers() { pgrep -f -- "goosefs-worker --properties $GOOSEFS_STATE_DIR/" | sort -n; }
 three_workers() { [ "$(workers | wc -l)" = 3 ]; }
-# Workers that have all bytes on their disk, of the file that is written.
-copies() { find "$GOOSEFS_STATE_DIR" -path '*/written/??/*' -size "+$1k" | wc -l; }
+# files KIB: the workers' copies of the written file that are larger. Other files come and go during the search.
+files() { find "$GOOSEFS_STATE_DIR" -ignore_readdir_race -path '*/written/??/*' -size "+$1k" | sort; }
+copies() { files "$1" | wc -l; }
 # wrote MIB: the writer has come so far.
 wrote() { [ "$(stat -c %s "$STATE/progress" 2>/dev/null || echo 0)" -ge "$1" ]; }
 
@@ -45,26 +46,25 @@ go_on() {
 wait_for 60 "the first 8 MiB" wrote 8
 expect "two workers with the file" [ "$(copies 4000)" -ge 2 ]
 
-holder() { # the process of the N-th worker that has the file
-    local path
-    path=$(find "$GOOSEFS_STATE_DIR" -path '*/written/??/*' -size +4000k | sort | sed -n "${1}p")
-    path=${path%%/goosefsworker/*}
+copy() { files 4000 | sed -n "${1}p"; }
+holder() { # holder FILE: the process of its worker
+    local path=${1%%/goosefsworker/*}
     pgrep -f -- "goosefs-worker --properties $GOOSEFS_STATE_DIR/.*/${path##*/}\."
 }
 
-kill -KILL "$(holder 1)"
+kill -KILL "$(holder "$(copy 1)")"
 go_on 8
 wait_for 60 "the killed worker, started again" three_workers
 
-STOPPED=$(holder 2)
+STOPPED=$(holder "$(copy 2)")
 kill -STOP "$STOPPED"
 go_on 8
 kill -CONT "$STOPPED"
 go_on 4
 
 # The disk of one is empty when it comes back.
-LOST=$(holder 1)
-DISK=$(find "$GOOSEFS_STATE_DIR" -path '*/written/??/*' -size +4000k | sort | head -1)
+DISK=$(copy 1)
+LOST=$(holder "$DISK")
 rm -f "$DISK"
 kill -KILL "$LOST"
 go_on 8

@@ -77,7 +77,7 @@ until timeout --foreground -s KILL "$((ms / 1000)).$(printf %03d $((ms % 1000)))
 done
 expect "no orphans any more" has_orphans 0
 expect "a repeat without effect" goosefs fsadmin orphans --restore
-expect "a doctor without findings" goosefs fsadmin doctor
+wait_for 60 "a doctor without findings" goosefs fsadmin doctor
 expect "mode, owner and date" test "$(stat -c '%a %u:%g %Y' "$MNT/run/model.pt")" = "640 1234:56 1700000000"
 
 expect "all of it at the origin" goosefs fs persist /

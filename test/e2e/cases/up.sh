@@ -22,8 +22,9 @@ goosefs ps >"$STATE/ps"
 for text in "one: readable at $STATE/mnt/one" "two: readable at $STATE/mnt/two" one-master-2 two-worker- leader; do
     expect_text "$STATE/ps" "$text"
 done
-goosefs logs one-master-0 >"$STATE/logs"
-expect "the log of that process" cmp "$STATE/logs" "$STATE/node/one/log/one-master-0.log"
+# The process may add a line between the two reads.
+prints_its_log() { goosefs logs one-master-0 | cmp - "$STATE/node/one/log/one-master-0.log"; }
+wait_for 30 "the log of that process" prints_its_log
 goosefs logs two >"$STATE/logs"
 expect_text "$STATE/logs" "two/log/two-master-0.log"
 expect_text "$STATE/logs" "DEBUG fuse: READ"

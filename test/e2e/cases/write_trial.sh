@@ -14,6 +14,7 @@ start_on_mock
 mkdir "$STATE/kept"
 start_web "$STATE/kept" "$STATE/web"
 expect "a read-only mount" goosefs fs mount --readonly /kept "http://127.0.0.1:$WEB_PORT/"
+wait_for 60 "all three masters" goosefs fsadmin doctor storage # a follower may still be starting
 trial >"$STATE/output" || fail "a store that can be written fails the trial: $(cat "$STATE/output")"
 has_row "put +allowed"
 has_row "part copy +unsupported"

@@ -49,8 +49,9 @@ expect "the directory to be brought to the bucket" timeout 300 goosefs fs persis
 (
     i=0
     while [ ! -e "$STATE/moved" ]; do
-        mkdir -p "$BUCKET/run/logs"
-        { echo "$i" >"$BUCKET/run/logs/other-$i"; } 2>/dev/null && i=$((i + 1)) # else it was just removed
+        # An object appears whole. The server may remove its empty directories at any moment.
+        echo "$i" >"$STATE/other"
+        { mkdir -p "$BUCKET/run/logs" && mv "$STATE/other" "$BUCKET/run/logs/other-$i"; } 2>/dev/null && i=$((i + 1))
         echo "$i" >"$STATE/others"
         sleep 0.005
     done
