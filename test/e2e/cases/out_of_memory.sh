@@ -12,15 +12,22 @@ if ! mkdir "$group" || [ ! -w "$group/$limit" ]; then
 fi
 rmdir "$group"
 
-# starve PROCESS: what it has allocated stays with its old group, and the new one has no room for more.
+# starve PROCESS: what it has allocated stays with its old group, and the new one has no room for a single page.
+# A process that only repeats itself needs none, so the cache is freed and loaded meanwhile.
 starve() {
     local pid
     pid=$(process_pid "$1")
     mkdir "$group"
-    echo 1M >"$group/$limit"
+    echo 0 >"$group/$limit"
     echo "$pid" >"$group/cgroup.procs"
-    wait_for 120 "$1 to be killed and run again" restarted "$1" "$pid"
+    wait_for 120 "$1 to be killed and run again" restarted_after_work "$1" "$pid"
     rmdir "$group"
+}
+
+restarted_after_work() {
+    goosefs fs free /hbase
+    goosefs fs load /hbase
+    restarted "$@"
 }
 
 mounted_mirror 8
