@@ -424,7 +424,7 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
 
     if (info == NULL || !info->open || info->node != q->node || !holds(c, info->parent_id) ||
         !gfs_change_log_is_date(q->mtime_ms, q->mtime_ns)) {
-        c->lacks = 0; /* a close is no reason to ask for a directory */
+        c->lacks = q->closes ? 0 : c->lacks; /* no further report follows a close */
         return false;
     }
 

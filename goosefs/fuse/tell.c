@@ -61,8 +61,9 @@ static int64_t entry_ns(const struct gfs_fuse *fuse, const struct gfs_fuse_attr 
     return ns < fuse->config.entry_timeout_ns ? ns : fuse->config.entry_timeout_ns;
 }
 
-void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr,
-                               struct fuse_entry_param *out)
+/* All but the time for which the kernel believes the name. */
+static void tell_attributes(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr,
+                            struct fuse_entry_param *out)
 {
     const struct gfs_fuse_backend *b = &fuse->config.backend;
     int64_t attr_ns = fuse->config.attr_timeout_ns;
@@ -78,10 +79,16 @@ void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr
         .ino = gfsi_fuse_kernel_node(fuse, attr->node),
         .generation = 1, /* nodes are never used again */
         .attr_timeout = attr_seconds(fuse, attr, attr_ns),
-        .entry_timeout = gfsi_fuse_seconds(entry_ns(fuse, attr)),
     };
     gfsi_fuse_stat_from_attr(fuse, attr, &out->attr);
     gfsi_fuse_judged_told(&fuse->judged, attr);
+}
+
+void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr,
+                               struct fuse_entry_param *out)
+{
+    tell_attributes(fuse, attr, out);
+    out->entry_timeout = gfsi_fuse_seconds(entry_ns(fuse, attr));
 }
 
 /* The kernel's latest node of a directory, or of anything else. */
@@ -123,7 +130,7 @@ void gfsi_fuse_reply_attr(fuse_req_t req, const struct gfs_fuse_attr *attr, bool
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&gfsi_fuse_worker_self()->telling);
     struct fuse_entry_param entry;
 
-    gfsi_fuse_entry_from_attr(fuse, attr, &entry);
+    tell_attributes(fuse, attr, &entry);
     if (S_ISDIR(attr->mode) && w->node != latest_node(fuse, attr->node)) {
         entry.attr_timeout = 0; /* only the latest node's are dropped when they change */
     }

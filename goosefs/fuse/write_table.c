@@ -13,7 +13,7 @@
 #define EARLY_MAX (1 << 20) /* bytes that are copied if the file is written again after all */
 #define IDLE_NS   (5 * GFS_NS_PER_S)
 #define LINGER_NS (1 * GFS_NS_PER_S) /* the same without a handle */
-#define AGE_NS    (10 * GFS_NS_PER_S) /* an older writer does not linger, so the origin gets a turn */
+#define AGE_NS    (5 * GFS_NS_PER_S) /* an older writer does not linger, so the origin gets a turn */
 #define LOOK_NS   (1 * GFS_NS_PER_S) /* how often idle ones are looked for */
 #define BEGIN_NS  (1 * GFS_NS_PER_S) /* a reader waits for a writer that begins */
 #define IDLE_MAX  (64 << 20) /* bytes that are copied when a file is written again after a pause */
