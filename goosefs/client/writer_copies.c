@@ -98,6 +98,17 @@ void gfsi_writer_renew_copy(struct gfs_writer *w, struct gfsi_write_copy *copy)
     copy->ticket = ref(w->ticket);
 }
 
+void gfsi_writer_replace_copies(struct gfs_writer *w, const uint64_t *workers, size_t n)
+{
+    while (w->n_copies > 0) {
+        unref(w->copies[--w->n_copies].ticket);
+    }
+    for (size_t i = 0; i < n; i++) {
+        w->copies[w->n_copies++] = (struct gfsi_write_copy){
+            .worker = workers[i], .ticket = ref(w->ticket), .made = true, .complete = true};
+    }
+}
+
 void gfsi_writer_forget_copies(struct gfs_writer *w)
 {
     while (w->n_copies > 0) {

@@ -39,11 +39,12 @@ static bool look_after(struct gfs_writer *w, char *buf)
     const int64_t now = gfs_clock_mono();
     pthread_mutex_lock(&w->mutex);
     const bool lost = w->lost != 0;
+    const bool opened = w->opened; /* until then it holds `turn`, for as long as a copy takes */
     pthread_mutex_unlock(&w->mutex);
     if (lost) {
         return false;
     }
-    const bool more = gfsi_writer_fill(w, buf);
+    const bool more = opened && gfsi_writer_fill(w, buf);
 
     pthread_mutex_lock(&w->mutex);
     /* Where room is limited, others have to know soon how much of it is taken. */

@@ -116,7 +116,52 @@ static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *b
     return rc;
 }
 
-/* The file's bytes, from where they are now; the masters then give the file its new version. */
+/* With `turn`. Asks the grant's heirs to start the new file with the bytes that they hold. Those that do become the
+ * copies. False: none did, and nothing has changed. */
+static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, int64_t deadline)
+{
+    const struct gfsi_write_request request = {
+        .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = w->state.length};
+    const size_t n = grant->n_heirs < GFSI_COPIES_MAX ? grant->n_heirs : GFSI_COPIES_MAX;
+    if (n == 0 || grant->inherit_ticket.len > GFS_DATA_TICKET_MAX) {
+        return false;
+    }
+    struct gfsi_client_ticket *ticket gfs_auto_free =
+        gfsi_client_ticket_new(&grant->inherit_ticket);
+    struct gfsi_client_workers *workers =
+        ticket != NULL ? gfsi_client_workers_get(w->client, deadline, NULL) : NULL;
+    if (workers == NULL) {
+        return false;
+    }
+    struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
+    for (size_t i = 0; i < n; i++) {
+        lanes[i] =
+            (struct gfsi_write_lane){.worker = gfsi_client_workers_find(workers, grant->heirs[i]),
+                                     .ticket = ticket,
+                                     .create = true,
+                                     .complete = true};
+    }
+    gfsi_write_exchange(&request, lanes, n, deadline);
+    gfsi_client_workers_release(w->client, workers);
+
+    uint64_t heirs[GFSI_COPIES_MAX];
+    size_t n_heirs = 0;
+    for (size_t i = 0; i < n; i++) {
+        gfs_debug("client", "a worker was asked to inherit a file",
+                  "inode=%" PRIu64 " worker=%016" PRIx64 " error=%s", w->inode_id, grant->heirs[i],
+                  GFS_Q(lanes[i].rc < 0 ? gfs_err_text(&lanes[i].err, lanes[i].rc) : ""));
+        if (lanes[i].rc == 0) {
+            heirs[n_heirs++] = grant->heirs[i];
+        }
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    if (n_heirs > 0) {
+        gfsi_writer_replace_copies(w, heirs, n_heirs);
+    }
+    return n_heirs > 0;
+}
+
+/* With `turn`. Copies the file's bytes from where they are now. */
 static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_t deadline,
                  struct gfs_err *err)
 {
@@ -124,20 +169,35 @@ static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_
     char *buf = malloc(GFSI_COPY_STEP);
     int rc = buf != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
     rc = rc < 0 || info->length == 0 ? rc : gfs_client_file_open(w->client, info, &file, err);
-    pthread_mutex_lock(&w->turn);
     w->brings = true;
     for (w->anew = rc == 0 && file != NULL; w->anew;) {
         w->anew = false; /* true again, if all workers fail on the way and there are others */
         rc = bring_all(w, file, buf, deadline, err);
     }
     w->brings = false;
-    pthread_mutex_unlock(&w->turn);
     gfs_client_file_close(file);
     free(buf);
+    return rc;
+}
+
+/* The workers get the file's present bytes; the masters then give the file its new version. */
+static int open_existing(struct gfs_writer *w, const Goosefs__V1__FileInfo *info,
+                         const Goosefs__V1__WriteGrant *grant, int64_t deadline,
+                         struct gfs_err *err)
+{
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+    const bool inherited = inherit(w, grant, deadline);
+    int rc = inherited ? 0 : bring(w, info, deadline, err);
     rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_OPENS, deadline, err);
-    pthread_mutex_lock(&w->mutex);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     w->opened = rc == 0;
-    pthread_mutex_unlock(&w->mutex);
+    if (rc == 0 && inherited) {
+        /* Only the ticket in that answer proves to a worker that the former version is not needed. */
+        for (size_t i = 0; i < w->n_copies; i++) {
+            gfsi_writer_renew_copy(w, &w->copies[i]);
+        }
+    }
     return rc;
 }
 
@@ -165,7 +225,7 @@ int gfs_writer_open(struct gfs_client *client, const Goosefs__V1__FileInfo *info
     }
     rc = gfsi_writers_add(w, err); /* from here on the masters hear of it */
     if (rc == 0 && grant->copy) {
-        rc = bring(w, info, deadline, err);
+        rc = open_existing(w, info, grant, deadline, err);
     } else if (rc == 0 && from == GFS_WRITER_OPENED) {
         rc = go_on(w, deadline, err);
     } else if (rc == 0 && from == GFS_WRITER_EMPTIED) {

@@ -149,6 +149,8 @@ void gfsi_writer_add(struct gfs_writer *w, uint64_t worker, bool begins);
 void gfsi_writer_note_failed(struct gfs_writer *w, const struct gfsi_write_copy *copy);
 /* With `mutex`: the worker gets the newest ticket. */
 void gfsi_writer_renew_copy(struct gfs_writer *w, struct gfsi_write_copy *copy);
+/* With `mutex`: these workers have all bytes, and take the place of the grant's. */
+void gfsi_writer_replace_copies(struct gfs_writer *w, const uint64_t *workers, size_t n);
 /* With `mutex`: gives all references back. */
 void gfsi_writer_forget_copies(struct gfs_writer *w);
 

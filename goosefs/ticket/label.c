@@ -31,7 +31,7 @@ void gfs_label_encode(const struct gfs_label *label, uint8_t out[GFS_LABEL_SIZE]
     put(&at, (uint64_t)label->time_ms, 8);
     put(&at, label->parent_id, 8);
     put(&at, label->path_hash, 8);
-    put(&at, label->length, 8);
+    put(&at, (label->flags & GFS_LABEL_INHERITS) != 0 ? label->base : label->length, 8);
     put(&at, (uint64_t)label->mtime_ms, 8);
     put(&at, label->mtime_ns, 4);
     put(&at, label->mode, 4);
@@ -60,6 +60,10 @@ struct gfs_label gfs_label_decode(const uint8_t *data, size_t len)
     label.uid = (uint32_t)get(&data, 4);
     label.gid = (uint32_t)get(&data, 4);
     label.flags = (uint32_t)get(&data, 4);
+    if ((label.flags & GFS_LABEL_INHERITS) != 0) {
+        label.base = label.length;
+        label.length = 0;
+    }
     return label;
 }
 

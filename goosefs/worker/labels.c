@@ -27,6 +27,7 @@ static void store(struct gfsi_worker_written *written, const batch *b)
         const struct gfs_label label = gfs_label_decode(file->label.data, file->label.len);
 
         gfsi_worker_written_label(written, file->writer, &label, file->path);
+        gfsi_worker_written_name_version(written, file->writer, file->version_id);
     }
     for (size_t i = 0; i < b->n_release_written; i++) {
         gfsi_worker_written_flag(written, b->release_written[i], GFS_LABEL_RELEASED);

@@ -75,8 +75,7 @@ void gfsi_worker_written_enter(struct gfsi_worker_written *written,
     written->n_files++;
 }
 
-/* Under the table's mutex. */
-static void ref(struct gfsi_worker_written_file *file)
+void gfsi_worker_written_ref_locked(struct gfsi_worker_written_file *file)
 {
     file->refs++;
     if (file->idle) {
@@ -89,7 +88,7 @@ void gfsi_worker_written_ref_served(struct gfsi_worker_written_file *file)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->all->mutex);
 
-    ref(file);
+    gfsi_worker_written_ref_locked(file);
 }
 
 struct gfsi_worker_written_file *gfsi_worker_written_unref(struct gfsi_worker_written_file *file)
@@ -127,7 +126,7 @@ struct gfsi_worker_written_file *gfsi_worker_written_ref(struct gfsi_worker_writ
     struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, file_id);
 
     if (file != NULL) {
-        ref(file);
+        gfsi_worker_written_ref_locked(file);
     }
     return file;
 }
@@ -156,7 +155,7 @@ int gfsi_worker_written_find(struct gfsi_worker_written *written,
     int rc = check_names(file, ticket, err);
 
     if (rc == 0) {
-        ref(file);
+        gfsi_worker_written_ref_locked(file);
         *out = file;
     }
     return rc;
@@ -176,26 +175,26 @@ static int enter_new(struct gfsi_worker_written *written, struct gfsi_worker_wri
                            written->n_files);
     }
     gfsi_worker_written_enter(written, file);
-    ref(file);
+    gfsi_worker_written_ref_locked(file);
     return 0;
 }
 
-/* Takes the file out of the table. False: that was done before. */
-static bool leave(struct gfsi_worker_written_file *file)
+bool gfsi_worker_written_leave(struct gfsi_worker_written_file *file)
 {
     struct gfsi_worker_written *written = file->all;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->mutex);
 
-    if (file->dropped) {
+    if (file->dropped || (file->borrowers > 0 && file->successor == NULL)) {
         return false;
     }
     file->dropped = true;
+    file->refs--; /* the caller has another one */
     LIST_REMOVE(file, in_bucket);
     written->n_files--;
     return true;
 }
 
-static int unlink_file(const struct gfsi_worker_written_file *file, struct gfs_err *err)
+void gfsi_worker_written_unlink(const struct gfsi_worker_written_file *file)
 {
     char path[GFSI_STORE_PATH];
 
@@ -203,9 +202,7 @@ static int unlink_file(const struct gfsi_worker_written_file *file, struct gfs_e
     if (unlink(path) < 0 && errno != ENOENT) {
         gfs_warn("worker", "cannot unlink a written file, it will be there after a restart",
                  "path=%s errno=%d", GFS_Q(path), errno);
-        return gfs_err_set_errno(err, errno, "%s", path);
     }
-    return 0;
 }
 
 /* Makes the file of a ticket. GFS_EEXIST: another thread was faster. */
@@ -224,26 +221,41 @@ static int make(struct gfsi_worker_written *written, const struct gfs_write_tick
     file->dir = gfsi_worker_written_choose(written);
     gfsi_worker_written_take_label(file, ticket);
 
-    pthread_mutex_lock(&file->io); /* whoever finds it now waits until it is there */
+    int rc = (file->record.label.flags & GFS_LABEL_INHERITS) != 0
+                 ? gfsi_worker_written_borrow(file, ticket->length_max, err)
+                 : 0;
 
-    int rc = enter_new(written, file, err);
+    pthread_mutex_lock(&file->io); /* whoever finds it now waits until it is there */
+    rc = rc < 0 ? rc : enter_new(written, file, err);
+
     bool entered = rc == 0;
 
     rc = entered ? gfsi_worker_written_create(file, err) : rc;
     pthread_mutex_unlock(&file->io);
     if (!entered) {
+        gfsi_worker_written_disown(file);
         gfsi_worker_written_file_free(file);
         return rc;
     }
     if (rc < 0) {
         atomic_store(&file->failed, true);
-        leave(file);
-        gfsi_worker_written_unref(file);
+        gfsi_worker_written_leave(file);
         gfsi_worker_written_unref(file);
         return rc;
     }
     *out = file;
     return 0;
+}
+
+/* Whether a writer that the journal does not know yet starts a copy. It has not heard that the file borrows. */
+static bool starts_over(struct gfsi_worker_written_file *file,
+                        const struct gfs_write_ticket *ticket)
+{
+    const uint32_t flags = gfsi_worker_written_label_of(ticket).flags;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->all->mutex);
+
+    return file->base != NULL && ticket->label != NULL &&
+           (flags & (GFS_LABEL_CURRENT | GFS_LABEL_INHERITS)) == 0;
 }
 
 int gfsi_worker_written_get(struct gfsi_worker_written *written,
@@ -252,6 +264,11 @@ int gfsi_worker_written_get(struct gfsi_worker_written *written,
 {
     int rc = gfsi_worker_written_find(written, ticket, out, err);
 
+    if (rc == 0 && create && starts_over(*out, ticket)) {
+        gfsi_worker_written_drop(written, ticket->file_id);
+        *out = gfsi_worker_written_unref(*out);
+        rc = GFS_ESTALE;
+    }
     if (rc != GFS_ESTALE || !create || ticket->session == 0) {
         return rc;
     }
@@ -332,19 +349,16 @@ size_t gfsi_worker_written_list(struct gfsi_worker_written *written, uint64_t *a
 /* ---- the end of a file ---------------------------------------------------------------------- */
 
 /* Its reads go on, so its descriptor is opened first. Without one they fail. */
-static int drop(struct gfsi_worker_written_file *file, struct gfs_err *err)
+static void drop(struct gfsi_worker_written_file *file)
 {
-    int rc = 0;
-
     pthread_mutex_lock(&file->all->store->mutex);
     gfsi_worker_written_retire(file);
     pthread_mutex_unlock(&file->all->store->mutex);
     gfsi_worker_written_fd(file, NULL);
-    if (leave(file)) {
-        rc = unlink_file(file, err);
-        gfsi_worker_written_unref(file); /* the table's */
+    if (gfsi_worker_written_leave(file)) {
+        gfsi_worker_written_unlink(file);
+        gfsi_worker_written_drop_predecessors(file, false); /* they would keep its room taken */
     }
-    return rc;
 }
 
 void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file_id)
@@ -352,7 +366,7 @@ void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file
     struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
 
     if (file != NULL) {
-        drop(file, NULL);
+        drop(file);
         gfsi_worker_written_unref(file);
     }
 }
@@ -374,6 +388,8 @@ void gfsi_worker_written_reap(struct gfsi_worker_written *written)
         if (file == NULL) {
             return;
         }
+
+        gfsi_worker_written_disown(file);
 
         uint64_t bytes = file->space.bytes + file->charged; /* one of them is 0 */
         bool held = file->fd >= 0 && file->handed_out && gfsi_worker_is_open_elsewhere(file->fd);

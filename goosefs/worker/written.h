@@ -27,7 +27,7 @@
  *   ended      the bytes do not change, unless a higher session comes. So a client that was killed before the masters
  *              had closed the file goes on, and closes it again
  *   sealed     the bytes do not change, whatever ticket comes. One that was kept back is of no use. Whoever writes the
- *              file again gets another one here
+ *              file again gets another one here, which may inherit the bytes (written_inherit.c)
  *   failed     a disk did not take what it had accepted. Nothing may be read, written or uploaded
  *
  * Order on the disk. A file begins with a header that has two places for its record (written_record.c).
@@ -63,7 +63,7 @@ struct gfsi_worker_written_file;
 struct gfsi_worker_written *gfsi_worker_store_written(struct gfsi_worker_store *store);
 
 /* The file of a ticket, with a reference. `create`: it is made when there is none. GFS_ESTALE: it is not
- * here. GFS_ENOSPC: no directory has room. */
+ * here, or the base that the ticket names is not. GFS_ENOSPC: no directory has room. */
 int gfsi_worker_written_get(struct gfsi_worker_written *written,
                             const struct gfs_write_ticket *ticket, bool create,
                             struct gfsi_worker_written_file **out, struct gfs_err *err);
@@ -155,6 +155,11 @@ size_t gfsi_worker_written_list_paths(struct gfsi_worker_written *written, uint6
 void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t file_id,
                                const struct gfs_label *label, const char *path);
 
+/* The version id of a file whose label says that it is closed: reads of that version are answered from it, as after its
+ * upload by this worker. Waits for a disk. */
+void gfsi_worker_written_name_version(struct gfsi_worker_written *written, uint64_t file_id,
+                                      uint64_t version_id);
+
 /* Sets GFS_LABEL_RELEASED or GFS_LABEL_ORPHAN, and clears the other. Waits for a disk. */
 void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag);
 
@@ -206,7 +211,7 @@ void gfsi_worker_written_remember(struct gfsi_worker_written *written, uint64_t 
 /* The origin has the file: it is a part of the cache from now on, and may be evicted. */
 void gfsi_worker_written_keep(struct gfsi_worker_written *written, uint64_t file_id);
 
-/* Deletes the file, if it is here. Reads that have it go on. */
+/* Deletes the file, if it is here and no other one borrows its bytes. Reads that have it go on. */
 void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file_id);
 
 #endif

@@ -25,8 +25,17 @@
 
 /* ---- one file ------------------------------------------------------------------------------- */
 
-/* The newer one of two records. GFS_ENOENT: nothing was ever written there. */
-static int read_record(int fd, uint8_t header[GFSI_WRITTEN_HEADER],
+static bool is_named(const struct gfsi_worker_written_record *record, const char *name)
+{
+    char expected[64];
+
+    snprintf(expected, sizeof(expected), "%" PRIx64 "-%" PRIx64, record->file_id, record->inode_id);
+    return strcmp(name, expected) == 0;
+}
+
+/* The newer one of two records. One of another name is a successor's, whose rename did not happen. GFS_ENOENT: nothing was
+ * ever written there. */
+static int read_record(int fd, const char *name, uint8_t header[GFSI_WRITTEN_HEADER],
                        struct gfsi_worker_written_record *out)
 {
     static const uint8_t zeros[GFSI_WRITTEN_PLACE];
@@ -44,7 +53,7 @@ static int read_record(int fd, uint8_t header[GFSI_WRITTEN_HEADER],
 
         empty = empty && memcmp(place, zeros, sizeof(zeros)) == 0;
         if (gfsi_worker_written_decode(place, GFSI_WRITTEN_PLACE, &record) == 0 &&
-            (rc < 0 || record.number > out->number)) {
+            is_named(&record, name) && (rc < 0 || record.number > out->number)) {
             *out = record;
             rc = 0;
         }
@@ -114,15 +123,12 @@ static int load_file(struct gfsi_worker_written *written, uint32_t dir, int at, 
         return GFS_EIO;
     }
 
-    int rc = read_record(fd, header, &record);
-    char expected[64];
+    int rc = read_record(fd, name, header, &record);
 
     if (rc < 0) {
         return rc == GFS_ENOENT && st.st_size <= GFSI_WRITTEN_HEADER ? 1 : GFS_ECORRUPT;
     }
-    snprintf(expected, sizeof(expected), "%" PRIx64 "-%" PRIx64, record.file_id, record.inode_id);
-    if (strcmp(name, expected) != 0 ||
-        gfsi_worker_written_lookup(written, record.file_id) != NULL) {
+    if (gfsi_worker_written_lookup(written, record.file_id) != NULL) {
         return GFS_ECORRUPT;
     }
     return enter(written, dir, &record, &st);
@@ -217,6 +223,19 @@ static int load_dir(struct gfsi_worker_written *written, uint32_t number, struct
 
 /* ---- all ------------------------------------------------------------------------------------ */
 
+static void for_each(struct gfsi_worker_written *written,
+                     void (*call)(struct gfsi_worker_written_file *file))
+{
+    for (size_t i = 0; i < GFSI_WRITTEN_BUCKETS; i++) {
+        struct gfsi_worker_written_file *file = NULL;
+
+        LIST_FOREACH(file, &written->buckets[i], in_bucket)
+        {
+            call(file);
+        }
+    }
+}
+
 int gfsi_worker_written_open(struct gfsi_worker_store *store, struct gfsi_worker_written **out,
                              struct gfs_err *err)
 {
@@ -242,6 +261,7 @@ int gfsi_worker_written_open(struct gfsi_worker_store *store, struct gfsi_worker
         gfsi_worker_written_close(written);
         return rc == GFS_ENOMEM ? gfs_err_set(err, rc, "out of memory") : rc;
     }
+    for_each(written, gfsi_worker_written_borrow_again);
     if (written->n_files > 0) {
         gfs_info("worker", "written files found", "files=%zu", written->n_files);
     }
@@ -255,6 +275,7 @@ struct gfsi_worker_written *gfsi_worker_written_close(struct gfsi_worker_written
         return NULL;
     }
     gfsi_worker_written_push_stop(written);
+    for_each(written, gfsi_worker_written_disown);
     gfsi_worker_written_reap(written);
     for (size_t i = 0; i < GFSI_WRITTEN_BUCKETS; i++) {
         struct gfsi_worker_written_file *file = NULL;

@@ -1,6 +1,6 @@
 /* Written files as a part of the cache, so that what was written is not read again from the origin.
  *
- *   written --- its upload begins ---> served --- the masters say that the origin has it ---> clean ---> evicted
+ *   written -- its version is named -> served --- the masters say that the origin has it ---> clean ---> evicted
  *                                        |                                                      |
  *                                        +------------- the masters want it dropped ------------+---> gone
  *
@@ -176,6 +176,24 @@ void gfsi_worker_written_retire(struct gfsi_worker_written_file *file)
     }
 }
 
+bool gfsi_worker_written_reclaim(struct gfsi_worker_written_file *file)
+{
+    struct gfsi_worker_space *space = &file->all->store->dirs[file->dir].space;
+
+    if (file->clean && file->retired) {
+        return false;
+    }
+    gfsi_worker_written_retire(file);
+    if (file->clean) {
+        file->clean = false;
+        file->charged = file->space.bytes;
+        file->all->bytes[file->dir] += file->charged;
+        gfsi_worker_space_forget(space, &file->space);
+        space->used += file->charged;
+    }
+    return true;
+}
+
 void gfsi_worker_written_evict(struct gfsi_worker_written_file *file)
 {
     struct gfsi_worker_written *written = file->all;
@@ -239,9 +257,37 @@ void gfsi_worker_written_pack(struct gfsi_worker_written_file *file, uint64_t ve
     char *data gfs_auto_free = version_id != 0 && length > 0 ? malloc(length) : NULL;
     int fd = data != NULL ? gfsi_worker_written_fd(file, NULL) : -1;
 
-    if (fd >= 0 && pread(fd, data, length, GFSI_WRITTEN_HEADER) == (ssize_t)length) {
+    if (fd >= 0 && pread(fd, data, length, GFSI_WRITTEN_HEADER) == (ssize_t)length &&
+        !atomic_load(&file->overwritten)) {
         (void)gfsi_worker_packs_put(store, file->dir, file->inode_id, version_id, data, length, 0);
     }
+}
+
+/* What was written before the machine was booted may have been lost in part. */
+void gfsi_worker_written_name_version(struct gfsi_worker_written *written, uint64_t file_id,
+                                      uint64_t version_id)
+{
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+
+    if (file == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&file->io);
+
+    struct gfsi_worker_written_record *r = &file->record;
+
+    if ((r->label.flags & GFS_LABEL_CLOSED) != 0 && r->label.length == atomic_load(&file->length) &&
+        r->ended && r->boot == written->boot) {
+        gfsi_worker_written_serve(file, version_id);
+    }
+    if (atomic_load(&file->version_id) != r->version_id && *r->upload == '\0') {
+        r->version_id = atomic_load(&file->version_id);
+        r->sealed = true;
+        (void)gfsi_worker_written_note(file, false, NULL); /* else it is dropped after a restart */
+        atomic_store(&file->sealed, true);
+    }
+    pthread_mutex_unlock(&file->io);
+    gfsi_worker_written_unref(file);
 }
 
 void gfsi_worker_written_remember(struct gfsi_worker_written *written, uint64_t file_id)

@@ -95,11 +95,16 @@ static int open_file(struct gfsi_worker_written_file *file, int flags, struct gf
 
 int gfsi_worker_written_fd(struct gfsi_worker_written_file *file, struct gfs_err *err)
 {
-    pthread_mutex_lock(&file->all->mutex);
+    struct gfsi_worker_written *written = file->all;
+
+    pthread_mutex_lock(&written->mutex);
+    while (file->successor != NULL) {
+        file = file->successor;
+    }
 
     int fd = file->fd;
 
-    pthread_mutex_unlock(&file->all->mutex);
+    pthread_mutex_unlock(&written->mutex);
     return fd >= 0 ? fd : open_file(file, 0, err);
 }
 
@@ -122,8 +127,9 @@ static int sync_fd(struct gfsi_worker_written_file *file, int fd, struct gfs_err
     return fdatasync(fd) == 0 ? 0 : fail(file, errno, err);
 }
 
-int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable,
-                             struct gfs_err *err)
+int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
+                                   const struct gfsi_worker_written_record *record, bool durable,
+                                   struct gfs_err *err)
 {
     uint8_t place[GFSI_WRITTEN_PLACE];
     int fd = gfsi_worker_written_fd(file, err);
@@ -136,26 +142,54 @@ int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable
      * power failure may leave. A new file without a name on disk has nothing to lose. */
     int rc = (file->named || file->found) && !file->recorded ? sync_fd(file, fd, err) : 0;
 
-    if (rc == 0 && (file->record.label.flags & GFS_LABEL_ORPHAN) != 0) {
+    if (rc == 0 && (record->label.flags & GFS_LABEL_ORPHAN) != 0) {
         rc = gfsi_worker_dir_admit_orphans(&file->all->store->dirs[file->dir], err);
     }
     if (rc < 0) {
         return rc;
     }
-    file->record.number++;
-    file->record.failed = atomic_load(&file->failed);
-    gfsi_worker_written_show(file);
 
-    size_t len = gfsi_worker_written_encode(&file->record, place);
-    off_t at = (off_t)(file->record.number % 2 * GFSI_WRITTEN_PLACE);
+    size_t len = gfsi_worker_written_encode(record, place);
+    off_t at = (off_t)(record->number % 2 * GFSI_WRITTEN_PLACE);
 
-    file->recorded = false;
     if (pwrite(fd, place, len, at) != (ssize_t)len) {
         return gfs_err_set_errno(err, errno != 0 ? errno : EIO, "record of file %" PRIx64,
                                  file->id);
     }
-    rc = durable ? sync_fd(file, fd, err) : 0;
-    file->recorded = durable && rc == 0;
+    return durable ? sync_fd(file, fd, err) : 0;
+}
+
+int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable,
+                             struct gfs_err *err)
+{
+    struct gfsi_worker_written_record record = file->record;
+
+    record.number++;
+    record.failed = atomic_load(&file->failed);
+
+    /* A superseded file has no header any more. */
+    int rc =
+        file->successor == NULL ? gfsi_worker_written_put_record(file, &record, durable, err) : 0;
+
+    if (rc == 0) {
+        file->record = record;
+        file->recorded = durable;
+        gfsi_worker_written_show(file);
+    }
+    return rc;
+}
+
+/* *fd: -1, or the descriptor from an earlier attempt. */
+static int create_header(struct gfsi_worker_written_file *file, int *fd, struct gfs_err *err)
+{
+    *fd = *fd >= 0 ? *fd : open_file(file, O_CREAT | O_EXCL, err);
+
+    int rc = *fd < 0 ? *fd : gfsi_worker_written_note(file, false, err);
+
+    if (rc == 0 && fallocate(*fd, FALLOC_FL_KEEP_SIZE, 0, GFSI_SPACE_UNIT) < 0 && errno == ENOSPC) {
+        rc = gfs_err_set_errno(err, ENOSPC, "file %" PRIx64,
+                               file->id); /* no CLOSE may fail for it */
+    }
     return rc;
 }
 
@@ -174,12 +208,12 @@ int gfsi_worker_written_create(struct gfsi_worker_written_file *file, struct gfs
         return rc;
     }
 
-    int fd = open_file(file, O_CREAT | O_EXCL, err);
+    int fd = -1;
 
-    rc = fd < 0 ? fd : gfsi_worker_written_note(file, false, err);
-    if (rc == 0 && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, GFSI_SPACE_UNIT) < 0 && errno == ENOSPC) {
-        rc = gfs_err_set_errno(err, ENOSPC, "file %" PRIx64,
-                               file->id); /* no CLOSE may fail for it */
+    rc = create_header(file, &fd, err);
+    if (rc == GFS_ENOSPC) {
+        gfsi_worker_written_make_room(file, GFSI_WRITTEN_HEADER);
+        rc = create_header(file, &fd, err);
     }
     gfsi_worker_written_charge(file, fd, reserved);
     if (fd >= 0 && rc < 0) {

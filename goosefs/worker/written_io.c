@@ -61,9 +61,9 @@ void gfsi_worker_written_seal(struct gfsi_worker_written_file *file,
     }
 }
 
-/* Under `io`: whether the ticket's writer may change the file. */
-static int check_writer(struct gfsi_worker_written_file *file,
-                        const struct gfs_write_ticket *ticket, struct gfs_err *err)
+/* Under `io`. */
+static int check_session(struct gfsi_worker_written_file *file,
+                         const struct gfs_write_ticket *ticket, struct gfs_err *err)
 {
     const struct gfsi_worker_written_record *r = &file->record;
     int rc = check_state(file, err);
@@ -95,6 +95,29 @@ static int check_writer(struct gfsi_worker_written_file *file,
                            r->session);
     }
     return 0;
+}
+
+/* Under `io`: whether the ticket's writer may change the file. A file that borrows its bytes takes them over first, and that
+ * ends the former version. So it needs a ticket from after the journal's switch, or the leader's label. */
+static int check_writer(struct gfsi_worker_written_file *file,
+                        const struct gfs_write_ticket *ticket, struct gfs_err *err)
+{
+    const uint32_t flags = gfsi_worker_written_label_of(ticket).flags;
+
+    if (file->successor != NULL || (flags & GFS_LABEL_INHERITS) != 0) {
+        return gfs_err_set(err, GFS_EPRECONDITION, "the ticket can't change file %" PRIu64,
+                           file->id);
+    }
+
+    const int rc = check_session(file, ticket, err);
+
+    if (rc < 0 || file->base == NULL) {
+        return rc;
+    }
+    return (flags & GFS_LABEL_CURRENT) != 0 || ticket->session == GFSI_WRITTEN_MASTERS
+               ? gfsi_worker_written_succeed(file, err)
+               : gfs_err_set(err, GFS_EBUSY, "the masters have yet to confirm file %" PRIu64,
+                             file->id);
 }
 
 static int check_length(const struct gfs_write_ticket *ticket, uint64_t from, uint64_t len,
@@ -181,6 +204,8 @@ int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
         return rc;
     }
 
+    gfsi_worker_written_unshare(file, offset);
+
     size_t done = gfsi_worker_written_put_bytes(file, fd, data, len, at);
     int errnum = errno;
 
@@ -195,6 +220,12 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
                                  struct gfs_err *err)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    if (file->base != NULL &&
+        (gfsi_worker_written_label_of(ticket).flags & GFS_LABEL_INHERITS) != 0) {
+        return gfsi_worker_written_confirm_borrow(file, err);
+    }
+
     int rc = check_writer(file, ticket, err);
 
     rc = rc == 0 ? check_length(ticket, 0, length, err) : rc;
@@ -204,6 +235,7 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
     if (fd < 0) {
         return fd;
     }
+    gfsi_worker_written_unshare(file, length);
     if (ftruncate(fd, (off_t)(GFSI_WRITTEN_HEADER + length)) < 0) {
         return gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
     }
@@ -291,7 +323,7 @@ int gfsi_worker_written_piece(struct gfsi_worker_written_file *file, uint64_t of
                            length);
     }
 
-    int fd = gfsi_worker_written_fd(file, err);
+    int fd = gfsi_worker_written_bytes_fd(file, err);
 
     if (fd < 0) {
         return fd;

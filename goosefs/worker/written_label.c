@@ -58,12 +58,16 @@ static void note_activity(struct gfsi_worker_written *written)
     }
 }
 
+struct gfs_label gfsi_worker_written_label_of(const struct gfs_write_ticket *ticket)
+{
+    return gfs_label_decode(ticket->label, ticket->label != NULL ? GFS_LABEL_SIZE : 0);
+}
+
 bool gfsi_worker_written_take_label(struct gfsi_worker_written_file *file,
                                     const struct gfs_write_ticket *ticket)
 {
     const struct gfs_label before = file->record.label;
-    const struct gfs_label label =
-        gfs_label_decode(ticket->label, ticket->label != NULL ? GFS_LABEL_SIZE : 0);
+    const struct gfs_label label = gfsi_worker_written_label_of(ticket);
 
     note_activity(file->all);
     return ticket->label != NULL && (before.flags & GFS_LABEL_ORPHAN) == 0 &&
@@ -104,7 +108,8 @@ void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t fil
     if (file != NULL && strlen(path) < GFS_TICKET_PATH_MAX) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 
-        if (set_label(file, label, path)) {
+        /* The leader labels only what the journal names. Until the file has its bytes, its label names the base. */
+        if (gfsi_worker_written_succeed(file, NULL) == 0 && set_label(file, label, path)) {
             write_record(file);
         }
     }

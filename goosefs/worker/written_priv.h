@@ -1,7 +1,8 @@
 /* Structures of written files.
  *
  * Locks: a file's `io` is held while its bytes or its record change, and by a disk's speed. Under it the
- * table's mutex or the store's may be taken, one at a time. Readers take the table's only. */
+ * table's mutex or the store's may be taken, one at a time, or the `io` of the file's base. Readers take the table's
+ * only. */
 #ifndef GFSI_WORKER_WRITTEN_PRIV_H
 #define GFSI_WORKER_WRITTEN_PRIV_H
 
@@ -34,6 +35,12 @@ struct gfsi_worker_written_file {
     struct gfsi_worker_written_entry
         shown; /* the record, for readers that must not wait for `io` */
 
+    /* Under the table's mutex: written_inherit.c. The first two change under `io`, too, and are references. */
+    struct gfsi_worker_written_file *base;        /* whose bytes it borrows */
+    struct gfsi_worker_written_file *successor;   /* that has taken its disk file over */
+    struct gfsi_worker_written_file *predecessor; /* whose successor it is */
+    unsigned borrowers;
+
     /* Under the store's mutex: written_clean.c. */
     struct gfsi_worker_file *served;                 /* its version, if reads of that come here */
     TAILQ_ENTRY(gfsi_worker_written_file) in_unread; /* while it is clean and `unread` */
@@ -45,7 +52,8 @@ struct gfsi_worker_written_file {
     bool retired;    /* it is leaving: nothing of the above will be set any more */
 
     atomic_bool failed;
-    atomic_bool sealed; /* and the record says so */
+    atomic_bool overwritten; /* a successor has changed its bytes */
+    atomic_bool sealed;      /* and the record says so */
     _Atomic uint64_t length;
     _Atomic uint64_t version_id; /* under which readers know the bytes; 0: not known */
 
@@ -59,6 +67,7 @@ struct gfsi_worker_written_file {
     uint32_t crc;        /* of the first crc_length bytes, as long as they are written in order */
     uint64_t crc_length; /* UINT64_MAX: not known */
     uint64_t charged;    /* bytes of the directory's quota */
+    uint64_t shared;     /* bytes from the start that predecessors still serve */
     uint64_t push_from;  /* of the disk's file: written since the last push */
     uint64_t push_to;
 };
@@ -114,6 +123,16 @@ void gfsi_worker_written_enter(struct gfsi_worker_written *written,
 struct gfsi_worker_written_file *gfsi_worker_written_ref(struct gfsi_worker_written *written,
                                                          uint64_t file_id);
 
+/* Under the table's mutex: one more reference. */
+void gfsi_worker_written_ref_locked(struct gfsi_worker_written_file *file);
+
+/* Takes the file out of the table, and releases the table's reference. False: that was done before, or another file
+ * borrows its bytes. */
+bool gfsi_worker_written_leave(struct gfsi_worker_written_file *file);
+
+/* Removes its name from the disk. */
+void gfsi_worker_written_unlink(const struct gfsi_worker_written_file *file);
+
 /* A reference to one that the store's mutex keeps from being retired, and so from being freed. */
 void gfsi_worker_written_ref_served(struct gfsi_worker_written_file *file);
 
@@ -137,6 +156,8 @@ void gfsi_worker_written_give(struct gfsi_worker_written_file *file);
 void gfsi_worker_written_hide(struct gfsi_worker_written_file *file);
 /* Locked. The same, and the file is no part of the cache any more: it is about to be dropped. */
 void gfsi_worker_written_retire(struct gfsi_worker_written_file *file);
+/* Locked. The same, and its room counts as dirty again. False: it is being evicted. */
+bool gfsi_worker_written_reclaim(struct gfsi_worker_written_file *file);
 /* Not locked. Drops a retired one, with the caller's reference, and frees its room. */
 void gfsi_worker_written_evict(struct gfsi_worker_written_file *file);
 /* Not locked. Drops what is clean of an inode; version_id 0: of all its versions. */
@@ -146,7 +167,31 @@ void gfsi_worker_written_free(struct gfsi_worker_store *store, uint64_t inode_id
 void gfsi_worker_written_evict_unread(struct gfsi_worker_written *written, uint32_t dir,
                                       uint64_t bytes);
 
+/* ---- written_inherit.c ---- */
+
+/* Lets a file that is not in use yet borrow the bytes of the base that its label names, which has `length` of them.
+ * GFS_ESTALE: this worker does not hold them. */
+int gfsi_worker_written_borrow(struct gfsi_worker_written_file *file, uint64_t length,
+                               struct gfs_err *err);
+/* The same at a start, for any length. A file whose base is gone has failed. */
+void gfsi_worker_written_borrow_again(struct gfsi_worker_written_file *file);
+/* Under `io`. The answer to a request with an inherit ticket. */
+int gfsi_worker_written_confirm_borrow(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Under `io`, once the journal names the file: it takes the disk file of its base over, if it has one. */
+int gfsi_worker_written_succeed(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Under `io`, before bytes from `offset` on change. */
+void gfsi_worker_written_unshare(struct gfsi_worker_written_file *file, uint64_t offset);
+/* `overwritten`: reads and uploads that have them fail from now on. */
+void gfsi_worker_written_drop_predecessors(struct gfsi_worker_written_file *file, bool overwritten);
+/* Releases its base and its successor. Nothing may use the file any more. */
+void gfsi_worker_written_disown(struct gfsi_worker_written_file *file);
+/* The descriptor for reading the file's bytes, as gfsi_worker_written_fd. GFS_ESTALE: they were overwritten. */
+int gfsi_worker_written_bytes_fd(struct gfsi_worker_written_file *file, struct gfs_err *err);
+
 /* ---- written_label.c: under `io` ---- */
+
+/* All zero if the ticket has none. */
+struct gfs_label gfsi_worker_written_label_of(const struct gfs_write_ticket *ticket);
 
 /* Copies the record to `shown`. */
 void gfsi_worker_written_show(struct gfsi_worker_written_file *file);
@@ -166,13 +211,17 @@ size_t gfsi_worker_written_put_bytes(struct gfsi_worker_written_file *file, int 
 
 void gfsi_worker_written_path(const struct gfsi_worker_written_file *file,
                               char out[GFSI_STORE_PATH]);
-/* The descriptor of a file with a reference, good as long as that. */
+/* The descriptor of a file with a reference, good as long as that. Of a superseded file it is its last successor's. */
 int gfsi_worker_written_fd(struct gfsi_worker_written_file *file, struct gfs_err *err);
 /* Closes the descriptor that was not used for the longest time, after the disk has taken its bytes. False: there is none, or
  * fewer than `keep` are open. */
 bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigned keep);
 /* Under `io`: makes the file in its directory, and writes the first record. */
 int gfsi_worker_written_create(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Under `io`: writes `record` to the place in the file's header that its number says. */
+int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
+                                   const struct gfsi_worker_written_record *record, bool durable,
+                                   struct gfs_err *err);
 /* Under `io`: writes the record under the next number. `durable`: it is on disk when this returns 0. */
 int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable,
                              struct gfs_err *err);

@@ -55,6 +55,9 @@ struct part {
 
 static int damaged(const struct job *job, struct gfs_err *err)
 {
+    pthread_mutex_lock(&job->file->all->store->mutex);
+    gfsi_worker_written_retire(job->file); /* nor does it stay as cache */
+    pthread_mutex_unlock(&job->file->all->store->mutex);
     gfs_warn("worker", "a written file is damaged and not uploaded", "file=%" PRIx64 " path=%s",
              job->file->id, GFS_Q(job->what->target.path));
     return gfs_err_set(err, GFS_ECORRUPT, "file %" PRIu64 " is not what was written",
@@ -97,6 +100,9 @@ static int read_bytes(void *arg, uint64_t offset, void *buffer, size_t len, stru
         ssize_t n = pread(job->fd, (char *)buffer + done, len - done,
                           (off_t)(GFSI_WRITTEN_HEADER + at + done));
 
+        if (n == 0 && atomic_load(&job->file->overwritten)) {
+            break;
+        }
         if (n == 0 || (n < 0 && errno != EINTR)) {
             return gfs_err_set_errno(err, n == 0 ? EIO : errno, "file %" PRIu64, job->file->id);
         }
@@ -104,7 +110,7 @@ static int read_bytes(void *arg, uint64_t offset, void *buffer, size_t len, stru
     }
     pthread_mutex_lock(&job->file->io);
 
-    bool same = job->file->record.session == job->session;
+    bool same = job->file->record.session == job->session && !atomic_load(&job->file->overwritten);
 
     pthread_mutex_unlock(&job->file->io);
     return same
@@ -119,6 +125,9 @@ static uint64_t next_data(void *arg, uint64_t offset)
     off_t begin = (off_t)(GFSI_WRITTEN_HEADER + part->base);
     off_t at = part->job->has_crc ? -1 : lseek(part->job->fd, begin + (off_t)offset, SEEK_DATA);
 
+    if (atomic_load(&part->job->file->overwritten)) {
+        return offset; /* what a successor has cut off is no hole: the read fails */
+    }
     if (at < 0) {
         return !part->job->has_crc && errno == ENXIO ? part->length : offset;
     }
@@ -417,7 +426,7 @@ static int begin(struct job *job, struct gfs_err *err)
             err, GFS_EPRECONDITION, "file %" PRIu64 " has %" PRIu64 " bytes here%s, not %" PRIu64,
             file->id, state.length, state.ended ? "" : " and is being written", job->what->length);
     }
-    job->fd = gfsi_worker_written_fd(file, err);
+    job->fd = gfsi_worker_written_bytes_fd(file, err);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 

@@ -203,6 +203,7 @@ static int relabel(struct check *c, const struct report *r, bool anyway)
     row->writer = r->file->writer;
     row->label = (ProtobufCBinaryData){GFS_LABEL_SIZE, bytes};
     row->path = copy;
+    row->version_id = r->inode.version_id; /* each holder of a closed file keeps it as cache */
     c->response->labels[c->response->n_labels++] = row;
     c->label_bytes += strlen(path);
     return 0;

@@ -218,6 +218,23 @@ static int sign_read(struct gfsi_master_request *r, const struct gfsi_master_ino
     return gfs_ticket_sign(&r->signing, &ticket, out, GFS_TICKET_MAX);
 }
 
+int gfsi_master_info_sign_write_ticket(struct gfsi_master_request *r,
+                                       const struct gfs_write_ticket *ticket,
+                                       ProtobufCBinaryData *out, struct gfs_err *err)
+{
+    uint8_t bytes[GFS_TICKET_MAX];
+    int n = r->signing.number != 0 ? 0 : find_key(r, err);
+
+    n = n != 0 ? n : gfs_write_ticket_sign(&r->signing, ticket, bytes, sizeof(bytes));
+    if (n < 0) {
+        return n;
+    }
+
+    out->len = (size_t)n;
+    out->data = (uint8_t *)gfs_arena_dup(&r->arena, (const char *)bytes, (size_t)n);
+    return out->data == NULL ? GFS_ENOMEM : 0;
+}
+
 int gfsi_master_info_sign_written(struct gfsi_master_request *r,
                                   const struct gfsi_master_inode *inode, uint64_t writer,
                                   uint64_t session, bool labelled, ProtobufCBinaryData *out,
@@ -231,28 +248,20 @@ int gfsi_master_info_sign_written(struct gfsi_master_request *r,
         .length_max = session == 0 && (inode->flags & GFSI_OPEN) == 0 ? inode->length : INT64_MAX,
         .mount_id = inode->mount_id,
     };
-    uint8_t bytes[GFS_TICKET_MAX];
     uint8_t encoded[GFS_LABEL_SIZE];
     struct gfs_label label;
     char path[GFSI_PATH_MAX];
-    int n = r->signing.number != 0 ? 0 : find_key(r, err);
+    int rc = 0;
 
     if (labelled && gfsi_master_label_make(r->m, r->view, inode, writer, 0, &label, path) == 0) {
         gfs_label_encode(&label, encoded);
         ticket.label = encoded;
         ticket.path = path;
     } else {
-        n = n != 0 ? n : gfsi_master_info_ufs_path(r, inode, &ticket.path);
+        rc = gfsi_master_info_ufs_path(r, inode, &ticket.path);
     }
 
-    n = n != 0 ? n : gfs_write_ticket_sign(&r->signing, &ticket, bytes, sizeof(bytes));
-    if (n < 0) {
-        return n;
-    }
-
-    out->len = (size_t)n;
-    out->data = (uint8_t *)gfs_arena_dup(&r->arena, (const char *)bytes, (size_t)n);
-    return out->data == NULL ? GFS_ENOMEM : 0;
+    return rc != 0 ? rc : gfsi_master_info_sign_write_ticket(r, &ticket, out, err);
 }
 
 int gfsi_master_info_sign(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,

@@ -201,6 +201,11 @@ uint64_t gfsi_master_rights_of(const struct gfsi_master_inode *inode);
 int gfsi_master_info_sign(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                           Goosefs__V1__FileInfo *info, struct gfs_err *err);
 
+/* Signs the ticket into the request's arena. */
+int gfsi_master_info_sign_write_ticket(struct gfsi_master_request *r,
+                                       const struct gfs_write_ticket *ticket,
+                                       ProtobufCBinaryData *out, struct gfs_err *err);
+
 /* A ticket for the file that workers keep for a writer; session 0: to read it. `labelled`: only newer workers get it. */
 int gfsi_master_info_sign_written(struct gfsi_master_request *r,
                                   const struct gfsi_master_inode *inode, uint64_t writer,

@@ -7,7 +7,8 @@
  *       +-----------------------> copies -------------------+
  *
  * The journal knows who has a file open. Who copies is known to the leader alone (writers_priv.h): until the
- * copy is complete, nothing has changed. */
+ * copy is complete, nothing has changed. Workers that hold the file need no copy:
+ * docs/decisions/045-edits-without-a-copy.md */
 #include "service/change_priv.h"
 
 #include <inttypes.h>
@@ -15,10 +16,15 @@
 
 #include <gfs/sdk/model.h>
 
+#include "follow/decommission_priv.h"
 #include "follow/orphans_priv.h"
+#include "follow/timeline_priv.h"
 #include "registry/placement_priv.h"
 #include "follow/writers_priv.h"
+#include "registry/registry_priv.h"
 #include "service/lease_priv.h"
+
+#define COPIED_MAX (UINT64_C(64) << 10) /* bytes: a file up to this size is always copied */
 
 uint64_t gfsi_master_write_term(const struct gfsi_master_request *r)
 {
@@ -87,7 +93,7 @@ int gfsi_master_write_get(struct gfsi_master_request *r, const struct gfsi_maste
     }
 
     if (!gfsi_master_writers_get(r->m->writers, term, inode->id, out) ||
-        out->at.writer != at.writer || out->copies) {
+        out->at.writer != at.writer) {
         gfsi_master_view_state(r->view, &state);
         *out = (struct gfsi_master_writer){.inode_id = inode->id,
                                            .session = state.applied_index << 16,
@@ -96,8 +102,12 @@ int gfsi_master_write_get(struct gfsi_master_request *r, const struct gfsi_maste
         return gfsi_master_writers_put(r->m->writers, term, out);
     }
 
+    /* A writer that has copied keeps its session: a higher one costs its workers an fdatasync. */
+    const bool copied = out->copies;
+
     out->at = at;
-    return 0;
+    out->copies = false;
+    return copied ? gfsi_master_writers_put(r->m->writers, term, out) : 0;
 }
 
 static bool is_silent(const struct gfsi_master_writer *writer)
@@ -229,6 +239,89 @@ int gfsi_master_write_propose(struct gfsi_master_request *r, Goosefs__V1__WriteE
     return gfsi_master_request_edit(r, &entry, err);
 }
 
+/* ---- inheriting ----------------------------------------------------------------------------- */
+
+/* Workers that store labels also inherit: both came with 0.3.0. */
+static void add_heir(struct gfsi_master_request *r, uint64_t worker, Goosefs__V1__WriteGrant *out)
+{
+    if (out->n_heirs < GFSI_HOLDERS_MAX &&
+        gfsi_master_placement_is_live(r->m->placement, worker, gfsi_master_now_ms()) &&
+        !gfsi_master_is_decommissioned(r->view, worker) &&
+        gfsi_master_orphans_all_label(r->m->orphans, &worker, 1)) {
+        out->heirs[out->n_heirs++] = worker;
+    }
+}
+
+/* Only the journal's holders: another worker's copy of the same length may lack changes. */
+static int find_dirty(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                      Goosefs__V1__WriteGrant *out, uint64_t *base)
+{
+    struct gfsi_master_holders at = {.n = 0};
+    const int rc = gfsi_master_view_holders(r->view, inode->id, &at);
+
+    for (size_t i = 0; rc == 0 && i < at.n; i++) {
+        add_heir(r, at.workers[i], out);
+    }
+
+    *base = at.writer;
+    return rc;
+}
+
+/* The registry does not tell a written file from extents. A worker that has only extents refuses. */
+static int find_clean(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                      Goosefs__V1__WriteGrant *out, uint64_t *base)
+{
+    Goosefs__V1__GetStatusResponse status = GOOSEFS__V1__GET_STATUS_RESPONSE__INIT;
+    const int rc =
+        gfsi_master_registry_caches(r->m->registry, inode->id, inode->version_id,
+                                    gfs_clock_mono() / GFS_NS_PER_MS, &r->arena, &status);
+
+    for (size_t i = 0; rc == 0 && i < status.n_caches; i++) {
+        if (status.caches[i]->bytes >= inode->length) {
+            add_heir(r, status.caches[i]->worker, out);
+        }
+    }
+
+    *base = inode->version_id;
+    return rc;
+}
+
+/* Sets `heirs` and `inherit_ticket` of a grant that says `copy`, if any worker may hold the file. */
+static int offer_inheritance(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                             const struct gfsi_master_writer *writer, Goosefs__V1__WriteGrant *out,
+                             struct gfs_err *err)
+{
+    uint8_t encoded[GFS_LABEL_SIZE];
+    char path[GFSI_PATH_MAX];
+    struct gfs_label label;
+    const struct gfs_write_ticket ticket = {.inode_id = inode->id,
+                                            .file_id = writer->at.writer,
+                                            .session = writer->session,
+                                            .length_max = inode->length,
+                                            .mount_id = inode->mount_id,
+                                            .path = path,
+                                            .label = encoded};
+
+    if (inode->length <= COPIED_MAX || (inode->flags & GFSI_OWN) == 0 ||
+        gfsi_master_label_make(r->m, r->view, inode, ticket.file_id, 0, &label, path) != 0) {
+        return 0;
+    }
+
+    out->heirs = gfs_arena_alloc(&r->arena, GFSI_HOLDERS_MAX * sizeof(out->heirs[0]));
+
+    const int rc = out->heirs == NULL                   ? GFS_ENOMEM
+                   : (inode->flags & GFSI_WRITTEN) != 0 ? find_dirty(r, inode, out, &label.base)
+                                                        : find_clean(r, inode, out, &label.base);
+
+    if (rc != 0 || out->n_heirs == 0) {
+        return rc;
+    }
+
+    label.flags |= GFS_LABEL_INHERITS;
+    gfs_label_encode(&label, encoded);
+    return gfsi_master_info_sign_write_ticket(r, &ticket, &out->inherit_ticket, err);
+}
+
 /* ---- OpenWrite ------------------------------------------------------------------------------ */
 
 /* `writer` NULL: the one that has the file open. */
@@ -246,6 +339,7 @@ static int reply_open(struct gfsi_master_request *r, const struct gfsi_master_in
         grant.begins = r->writer != 0 && grant.writer == r->writer;
     }
 
+    rc = rc != 0 || writer == NULL ? rc : offer_inheritance(r, inode, writer, &grant, err);
     if (rc == 0) {
         response.info = &info;
         response.index = gfsi_master_view_index(r->view);

@@ -167,7 +167,7 @@ TEST_F(WorkerFormats, WrittenFile)
     record.mount_id = 9;
     record.path = "path";
     record.upload = "upload";
-    record.label = {11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 0};
+    record.label = {11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 0, 0};
 
     const auto encode = [&] {
         uint8_t place[GFSI_WRITTEN_PLACE];

@@ -47,6 +47,9 @@ class WriteTest : public MasterTest
         grant.workers = ids.data();
         grant.copy = copy;
         grant.copies = 2;
+        grant.n_heirs = heirs_.size();
+        grant.heirs = heirs_.data();
+        grant.inherit_ticket = grant.ticket;
         grant.length_max = length_max_;
         err_ = GFS_ERR_INIT;
         return gfs_writer_open(client_, &info, &grant, from, In(kLong), &writer_, &err_);
@@ -102,6 +105,7 @@ class WriteTest : public MasterTest
     std::vector<std::unique_ptr<FakeWorker>> workers_;
     gfs_writer *writer_ = nullptr;
     uint64_t length_max_ = 0;
+    std::vector<uint64_t> heirs_;
 };
 
 } // namespace
@@ -121,6 +125,27 @@ TEST_F(WriteTest, WhatIsWrittenIsAtAllWorkersWhenTheCallReturns)
     gfs_writer_stat(writer_, &state);
     EXPECT_EQ(state.length, 11u);
     EXPECT_GT(state.mtime_ms, 0);
+}
+
+TEST_F(WriteTest, WorkersThatInheritTheFileGetOnlyWhatIsAppended)
+{
+    heirs_ = {22, 33};
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 100000, true), 0) << err_.text;
+    ASSERT_EQ(Write("more", 100000), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->Written(), std::nullopt);
+    EXPECT_EQ(workers_[1]->received, 4u);
+    EXPECT_EQ(workers_[2]->received, 4u);
+    EXPECT_TRUE(Progress().at(0).opens);
+    EXPECT_EQ(Progress().at(0).workers, heirs_);
+}
+
+TEST_F(WriteTest, AFileThatNoWorkerInheritsIsCopied)
+{
+    heirs_ = {33};
+    workers_[2]->write_status = GFS_ESTALE;
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 100000, true), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->received, 100000u);
+    EXPECT_EQ(Progress().at(0).workers, (std::vector<uint64_t>{11, 22}));
 }
 
 TEST_F(WriteTest, ACloseThatMeetsThatOfAKilledPredecessorIsReportedOnceMore)

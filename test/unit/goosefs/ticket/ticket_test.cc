@@ -118,7 +118,7 @@ int Verify(const std::vector<uint8_t> &blob)
 
 TEST(WriteTicket, carries_a_label_under_its_signature)
 {
-    const gfs_label label = {1, 2, 3, 4, 5, 6, 7, -8, 9, 10, 11, 12, 13};
+    const gfs_label label = {1, 2, 3, 4, 5, 6, 7, -8, 9, 10, 11, 12, 13, 0};
     uint8_t encoded[GFS_LABEL_SIZE], again[GFS_LABEL_SIZE];
     gfs_write_ticket ticket = WRITTEN;
 

@@ -3,15 +3,10 @@
 #include <fstream>
 #include <map>
 #include <random>
-#include <set>
 
 #include <sys/syscall.h>
 
-#include "store_fixture.h"
-
-extern "C" {
-#include "written.h"
-}
+#include "written_versions.h"
 
 namespace
 {
@@ -19,8 +14,8 @@ namespace
 struct Disk {
     std::atomic<bool> on{false}; // only for the tests here, which have one writer
     std::mutex mutex;
-    std::map<std::string, std::string> bytes; // of a file, when it was last synced
-    std::set<std::string> names;              // that were there when their directory was
+    std::map<ino_t, std::string> bytes; // of a file, when it was last synced
+    std::map<std::string, ino_t> names; // that were there when their directory was
 };
 
 Disk g_disk;
@@ -45,7 +40,9 @@ void NoteSync(int fd)
 
     if (S_ISDIR(st.st_mode)) {
         for (const auto &e : std::filesystem::directory_iterator(path)) {
-            g_disk.names.insert(e.path());
+            if (stat(e.path().c_str(), &st) == 0) {
+                g_disk.names[e.path()] = st.st_ino;
+            }
         }
         return;
     }
@@ -53,10 +50,10 @@ void NoteSync(int fd)
     std::string data(static_cast<size_t>(st.st_size), '\0');
 
     ASSERT_EQ(st.st_size, pread(fd, &data[0], data.size(), 0));
-    g_disk.bytes[path] = data;
+    g_disk.bytes[st.st_ino] = data;
 }
 
-class WrittenPower : public Store
+class WrittenPower : public WrittenVersions
 {
   protected:
     void SetUp() override
@@ -65,6 +62,7 @@ class WrittenPower : public Store
         g_disk.bytes.clear();
         g_disk.names.clear();
         g_disk.on = true;
+        tiers_[0].quota = 16 << 20; // names that were synced once come back with each failure
         Open();
     }
 
@@ -78,17 +76,21 @@ class WrittenPower : public Store
     void Fail()
     {
         Close();
-        for (const auto &e : std::filesystem::recursive_directory_iterator(dir_)) {
-            std::string path = e.path();
+        for (const auto &path : FilesIn("/written/")) {
+            std::filesystem::remove(path);
+        }
 
-            if (!e.is_regular_file() || path.find("/written/") == std::string::npos) {
-                continue;
-            }
-            if (g_disk.names.count(path) == 0) {
-                std::filesystem::remove(path);
-            } else {
-                std::ofstream(path, std::ios::trunc) << g_disk.bytes[path];
-            }
+        std::map<ino_t, std::string> bytes;
+
+        bytes.swap(g_disk.bytes);
+        for (auto &[path, inode] : g_disk.names) {
+            const std::string data = bytes[inode];
+            struct stat st;
+
+            std::ofstream(path) << data;
+            ASSERT_EQ(0, stat(path.c_str(), &st));
+            inode = st.st_ino;
+            g_disk.bytes[inode] = data;
         }
         boot_ = "boot-" + std::to_string(++boots_);
         config_.boot_id = boot_.c_str();
@@ -137,6 +139,35 @@ class WrittenPower : public Store
     std::string boot_;
     int boots_ = 1;
 };
+
+TEST_F(WrittenPower, synced_bytes_survive_a_failure_at_each_step_of_later_appends)
+{
+    const std::string synced = Noise(5000);
+    uint64_t current = 1, length = synced.size();
+
+    ASSERT_EQ(0, Write({1}, 0, synced, true));
+    ASSERT_EQ(0, Sync({1}));
+    for (uint64_t id = 2; id < 40; id++) {
+        const unsigned steps = random_() % 4;
+
+        ASSERT_EQ(0, Inherit(id, current, length)) << err_.text;
+        current = steps >= 1 ? id : current; // the journal names it
+        if (steps >= 2) {
+            ASSERT_EQ(0, Write({id}, length++, "x")) << err_.text;
+        }
+        if (steps >= 3) {
+            ASSERT_EQ(0, End({id}));
+        }
+        if (random_() % 2 == 0) {
+            Fail();
+
+            const std::string found = WrittenVersions::Content(current);
+
+            ASSERT_TRUE(found.substr(0, synced.size()) == synced) << id << " after " << steps;
+            length = found.size();
+        }
+    }
+}
 
 TEST_F(WrittenPower, what_sync_answered_is_there_after_each_failure)
 {

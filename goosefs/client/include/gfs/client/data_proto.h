@@ -25,6 +25,9 @@
  *   NOSPC          the quota, the disk or the ticket's length is full; what was answered before is intact
  *   FBIG           the worker's file system has no file that is so long; the same
  *
+ * A TRUNCATE with GFS_DATA_CREATE and WriteGrant.inherit_ticket makes the file with the bytes of the former version.
+ * STALE: the worker does not hold that version as a written file.
+ *
  * Whoever listens at a worker's address may be a stranger. So a client sends a challenge first on each connection, to
  * workers that can answer it (WorkerInfo.proves), and neither tickets nor bytes before the answer is right.
  *

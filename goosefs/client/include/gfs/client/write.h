@@ -39,7 +39,7 @@ enum gfs_writer_from {
 };
 
 /* Goes on from an answer to Create or OpenWrite. If the grant says `copy`, the file's present bytes are
- * brought to the workers first. `deadline` as for calls, here and below. Close before the client is freed. */
+ * brought to the workers first, unless a worker holds them. `deadline` as for calls, here and below. Close before the client is freed. */
 int gfs_writer_open(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
                     const Goosefs__V1__WriteGrant *grant, enum gfs_writer_from from,
                     int64_t deadline, struct gfs_writer **out, struct gfs_err *err);

@@ -25,6 +25,8 @@ enum gfs_label_flags {
     /* The present journal does not account for the file: it stays until an operator restores or discards it. */
     GFS_LABEL_ORPHAN = 1u << 4,
     GFS_LABEL_LOG = 1u << 5, /* the log of a delegation, and no file of a user */
+    /* The file starts with the bytes of `base`, and has none of its own yet. docs/decisions/045-edits-without-a-copy.md */
+    GFS_LABEL_INHERITS = 1u << 6,
 };
 
 struct gfs_label {
@@ -43,6 +45,8 @@ struct gfs_label {
     uint32_t uid;
     uint32_t gid;
     uint32_t flags;
+    uint64_t
+        base; /* with GFS_LABEL_INHERITS, encoded in the place of `length`: a file id or a version id */
 };
 
 void gfs_label_encode(const struct gfs_label *label, uint8_t out[GFS_LABEL_SIZE]);

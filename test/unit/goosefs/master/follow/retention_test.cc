@@ -178,6 +178,31 @@ TEST_F(Retention, a_write_ticket_has_a_label_only_for_workers_that_know_labels)
     EXPECT_EQ(path_in_ticket("y"), "y");
 }
 
+TEST_F(Retention, holders_that_know_labels_inherit_a_large_file_under_an_unconfirmed_label)
+{
+    const uint64_t writer = WriteAhead("x", false), length = 1 << 20;
+    const uint64_t inode = held[writer].inode;
+    ASSERT_EQ(edit.WriteProgress(inode, writer, {.length = length, .closes = true}).code, 0);
+
+    const Reply opened = edit.OpenWrite(inode, 7);
+    ASSERT_EQ(opened.code, 0) << opened.text;
+    const auto *grant = opened.As<Goosefs__V1__OpenWriteResponse>()->write;
+    gfs_write_ticket ticket = {};
+    ASSERT_EQ(grant->n_heirs, 1u);
+    ASSERT_EQ(gfs_write_ticket_read(grant->inherit_ticket.data, grant->inherit_ticket.len, &ticket),
+              0);
+    const gfs_label label = gfs_label_decode(ticket.label, GFS_LABEL_SIZE);
+    EXPECT_EQ(std::tie(label.base, ticket.file_id, ticket.length_max),
+              std::tie(writer, grant->writer, length));
+    EXPECT_EQ(label.flags & (GFS_LABEL_INHERITS | GFS_LABEL_CURRENT), GFS_LABEL_INHERITS);
+
+    labels = false;
+    Exchange();
+    const Reply again = edit.OpenWrite(inode, 7);
+    ASSERT_EQ(again.code, 0) << again.text;
+    EXPECT_EQ(again.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs, 0u);
+}
+
 TEST_F(Retention, a_label_follows_the_file_and_its_directory_and_is_sent_once)
 {
     const uint64_t writer = Write(Node("/m/full"), "tmp", "/m/full/tmp");
