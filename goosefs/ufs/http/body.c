@@ -42,7 +42,9 @@ static void setup_source(CURL *h, struct gfsi_http_sending *sending)
 {
     curl_easy_setopt(h, CURLOPT_UPLOAD, 1L);
     curl_easy_setopt(h, CURLOPT_INFILESIZE_LARGE, (curl_off_t)sending->source->length);
-    curl_easy_setopt(h, CURLOPT_UPLOAD_BUFFERSIZE, BUFFER_SIZE);
+    curl_easy_setopt(h, CURLOPT_UPLOAD_BUFFERSIZE,
+                     sending->source->length <= GFSI_HTTP_SMALL_BODY ? GFSI_HTTP_SMALL_BODY
+                                                                     : BUFFER_SIZE);
     curl_easy_setopt(h, CURLOPT_READFUNCTION, on_read);
     curl_easy_setopt(h, CURLOPT_READDATA, sending);
     curl_easy_setopt(h, CURLOPT_SEEKFUNCTION, on_seek);

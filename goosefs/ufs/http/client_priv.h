@@ -10,6 +10,10 @@
 #include "http/client.h"
 #include "http/host.h"
 
+/* Bytes of a source that are sent without waiting for "100 Continue". They fit into the sockets' buffers, so a refusal
+ * still arrives. */
+#define GFSI_HTTP_SMALL_BODY (64L * 1024)
+
 struct gfsi_http_client {
     struct gfsi_http_options options;
     char host[256]; /* of `options.base` */

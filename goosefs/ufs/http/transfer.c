@@ -268,7 +268,8 @@ static int setup_headers(struct transfer *t)
         snprintf(id, sizeof(id), "%08" PRIx32, gfs_log_request());
         rc = gfsi_http_header_add(&t->headers, "X-Request-Id", id);
     }
-    if (t->request->body_len > 0) {
+    if (t->request->body_len > 0 ||
+        (t->request->source != NULL && t->request->source->length <= GFSI_HTTP_SMALL_BODY)) {
         rc = rc < 0 ? rc : add_line(&t->headers, "Expect:"); /* a round trip for nothing */
     }
     if (rc == 0 && t->request->body_len == 0 && !has_type(t->request)) {
