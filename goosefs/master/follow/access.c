@@ -14,6 +14,8 @@
 
 #include <gfs/base/log.h>
 
+#define LINK_MODE 0644 /* of the file that stands in for a link which the origin can't have */
+
 /* What a client has set is a number. Names are those of listings. */
 static bool read_number(const struct gfsi_master_str *text, uint32_t *out)
 {
@@ -40,7 +42,9 @@ bool gfsi_master_access_of(const struct gfsi_master_inode *inode, struct gfs_ufs
         return removed;
     }
 
-    *out = (struct gfs_ufs_access){.mode = removed ? S_IRUSR : inode->mode};
+    const uint32_t mode = (inode->flags & GFSI_SYMLINK) != 0 ? LINK_MODE : inode->mode;
+
+    *out = (struct gfs_ufs_access){.mode = removed ? S_IRUSR : mode};
     out->owned = read_number(&inode->owner, &out->uid) && read_number(&inode->group, &out->gid);
     return true;
 }
@@ -99,7 +103,7 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view, u
     char path[GFSI_PATH_MAX];
 
     if (gfsi_master_view_inode(view, id, &inode) != 0 || !gfsi_master_access_of(&inode, &access) ||
-        (inode.flags & (GFSI_SPECIAL | GFSI_SYMLINK | GFSI_MOUNT_POINT)) != 0) {
+        (inode.flags & (GFSI_SPECIAL | GFSI_MOUNT_POINT)) != 0) {
         return true;
     }
 

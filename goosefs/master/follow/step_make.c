@@ -32,7 +32,7 @@ int gfsi_master_step_put(struct gfsi_master_job *job)
         .path = step->work.to,
         .replaces = step->expected,
         .id = id,
-        .access = step->has_access && *job->link == '\0' ? &step->access : NULL,
+        .access = step->has_access ? &step->access : NULL,
     };
 
     gfsi_master_write_format(&write, id);

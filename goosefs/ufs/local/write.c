@@ -155,10 +155,28 @@ static int set_access(int fd, bool directory, const struct gfs_ufs_access *acces
     return fchmod(fd, mode);
 }
 
+/* A symbolic link has an owner, and no mode. -1 with errno. */
+static int own_link(int dir, const char *name, const struct gfs_ufs_access *access)
+{
+    return access == NULL || !access->owned ||
+                   fchownat(dir, name, access->uid, access->gid, AT_SYMLINK_NOFOLLOW) == 0 ||
+                   errno == EPERM || errno == EINVAL
+               ? 0
+               : -1;
+}
+
 static int local_set_access(void *mount, const char *path, const struct gfs_ufs_access *access,
                             struct gfs_err *err)
 {
+    const char *name = NULL;
+    int dir gfs_auto_fd = gfsi_local_parent(mount, path, false, &name, NULL);
     struct gfs_ufs_stat stat;
+    struct stat st;
+
+    if (dir >= 0 && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode)) {
+        return own_link(dir, name, access) == 0 ? 0 : fail(mount, path, errno, err);
+    }
+
     int fd gfs_auto_fd = gfsi_local_open(mount, path, O_RDONLY | O_NOFOLLOW, err);
     int rc = fd < 0 ? fd : gfsi_local_stat_fd(mount, path, fd, &stat, err);
 
@@ -266,7 +284,9 @@ static int local_put_link(void *mount, const struct gfs_ufs_target *target, cons
     if (symlinkat(text, dir, temp) < 0) { /* PERM: the file system has no links */
         return errno == EPERM ? GFS_EUNSUPPORTED : fail(local, target->path, errno, err);
     }
-    rc = publish(local, target, dir, temp, name, version, err);
+    rc = own_link(dir, temp, target->access) == 0
+             ? publish(local, target, dir, temp, name, version, err)
+             : fail(local, target->path, errno, err);
     if (rc != 0) {
         unlinkat(dir, temp, 0);
         return rc < 0 ? rc : 0;

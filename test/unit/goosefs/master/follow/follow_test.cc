@@ -383,6 +383,23 @@ TEST_F(Follow, the_origin_gets_the_modes_that_clients_have_set)
     EXPECT_TRUE(Eventually([&] { return mode("full/file") == 0600; })) << "it is there already";
 }
 
+TEST_F(Follow, the_origin_gets_the_owner_of_a_link_and_its_target_keeps_its_own)
+{
+    const auto owner = [&](const std::string &name) {
+        struct stat st = {};
+        return lstat(origin.Sub(name).c_str(), &st) == 0 ? st.st_uid : UINT32_MAX;
+    };
+    if (geteuid() != 0) {
+        GTEST_SKIP() << "only root gives files away";
+    }
+    const Reply made = edit.Link(dir, "link", "old");
+    ASSERT_EQ(made.code, 0) << made.text;
+    EXPECT_TRUE(Eventually([&] { return owner("link") == 0 && Unsaved() == 0; }));
+    ASSERT_EQ(edit.SetOwner(made.As<Goosefs__V1__CreateResponse>()->info->id, 1234).code, 0);
+    EXPECT_TRUE(Eventually([&] { return owner("link") == 1234; }));
+    EXPECT_EQ(owner("old"), 0u);
+}
+
 TEST_F(Follow, a_worker_hears_that_an_upload_is_not_wanted_any_more)
 {
     Beat(1);

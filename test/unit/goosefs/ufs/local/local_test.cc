@@ -374,7 +374,7 @@ TEST_F(LocalUfs, NothingIsReadOrWrittenThroughALink)
     EXPECT_EQ(GFS_ENOENT, gfs_ufs_stat_path(ufs_, "alias/deep", &st, &err_));
     EXPECT_EQ(GFS_ENOENT, gfs_ufs_list(ufs_, "alias", &listing, &err_));
     EXPECT_EQ(GFS_ENOENT, gfs_ufs_set_access(ufs_, "alias/deep", &access, &err_));
-    EXPECT_EQ(GFS_ENOENT, gfs_ufs_set_access(ufs_, "inside", &access, &err_));
+    EXPECT_EQ(0, gfs_ufs_set_access(ufs_, "inside", &access, &err_)) << "of the link itself";
     EXPECT_EQ(GFS_ENOTDIR, gfs_ufs_put(ufs_, &target, &source, nullptr, &err_));
     EXPECT_EQ(GFS_ENOTDIR, gfs_ufs_make_directory(ufs_, "alias/new", &err_));
     EXPECT_FALSE(std::filesystem::exists(root_ + "/sub/new"));
