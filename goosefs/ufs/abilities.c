@@ -22,6 +22,8 @@ static const struct {
                                  "forbid-overwrite headers are sent, and " COMPARED_BEFORE},
     [GFSI_CAN_COPY_IF_MATCH] = {"copy with If-Match", GFSI_UFS_BUCKET, COMPARED_BEFORE},
     [GFSI_CAN_DELETE_IF_MATCH] = {"delete with If-Match", GFSI_UFS_BUCKET, COMPARED_BEFORE},
+    [GFSI_CAN_DELETE_BATCHES] = {"batch delete", GFSI_UFS_BUCKET, "objects are deleted one by one"},
+    [GFSI_CAN_BATCH_IF_MATCH] = {"batch delete with ETags", GFSI_UFS_BUCKET, COMPARED_BEFORE},
     [GFSI_CAN_FORBID_OVERWRITE] = {"forbid-overwrite headers", GFSI_UFS_BUCKET,
                                    "If-None-Match alone protects an existing object"},
     [GFSI_CAN_QUOTE_ETAGS] = {"quoted ETags in conditions", GFSI_UFS_BUCKET,

@@ -7,7 +7,7 @@
 #include <gfs/base/arena.h>
 #include <gfs/base/buf.h>
 #include <gfs/ufs/ufs.h>
-#include <gfs/ufs/write.h>
+#include <gfs/ufs/bulk.h>
 
 #include "abilities.h"
 
@@ -42,13 +42,14 @@ struct gfsi_ufs_writes {
                            char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
     int (*upload_abort)(void *mount, const char *path, const char *upload, struct gfs_err *err);
 
-    /* NULL: copy.c reads the object and puts it. The id of `to` may be NULL. */
+    /* NULL: copy.c reads the object and puts it. The id of `to` may be NULL. `checked`: as in gfs_ufs_copy_checked. */
     int (*copy)(void *mount, const char *from, const char *version, const struct gfs_ufs_target *to,
-                char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+                bool checked, char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
     int (*rename)(void *mount, const char *from, const char *version, const char *to,
                   struct gfs_err *err);
     /* This and remove_directory may answer GFS_ENOENT, which is a success if the mount's root is there. */
     int (*remove)(void *mount, const char *path, const char *version, struct gfs_err *err);
+    int (*remove_many)(void *mount, const struct gfs_ufs_deletions *list, struct gfs_err *err);
     int (*make_directory)(void *mount, const char *path, struct gfs_err *err);
     int (*remove_directory)(void *mount, const char *path, struct gfs_err *err);
     int (*clean)(void *mount, const char *path, struct gfs_err *err);

@@ -400,8 +400,8 @@ static int check_two(const char *from, const char *version, const char *to, stru
     return rc < 0 ? rc : check_name(to, err);
 }
 
-int gfs_ufs_copy_to(struct gfs_ufs *ufs, const char *from, const char *version,
-                    const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
+static int copy(struct gfs_ufs *ufs, const char *from, const char *version,
+                const struct gfs_ufs_target *to, bool seen, char *version_out, struct gfs_err *err)
 {
     const struct gfsi_ufs_writes *writes = writes_of(ufs);
     char copied[GFS_UFS_VERSION_MAX + 1] = "";
@@ -421,12 +421,24 @@ int gfs_ufs_copy_to(struct gfs_ufs *ufs, const char *from, const char *version,
     if (strcmp(from, to->path) == 0) {
         return gfs_err_set(err, GFS_EINVAL, "'%.256s' can't be copied onto itself", from);
     }
-    rc = writes->copy != NULL ? writes->copy(ufs->mount, from, version, to, copied, err)
+    rc = writes->copy != NULL ? writes->copy(ufs->mount, from, version, to, seen, copied, err)
                               : gfsi_ufs_copy_through(ufs, from, version, to, copied, err);
     if (rc == 0 && version_out != NULL) {
         memcpy(version_out, copied, sizeof(copied));
     }
     return done(ufs, "copy", to->path, copied, rc, err);
+}
+
+int gfs_ufs_copy_to(struct gfs_ufs *ufs, const char *from, const char *version,
+                    const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
+{
+    return copy(ufs, from, version, to, false, version_out, err);
+}
+
+int gfs_ufs_copy_checked(struct gfs_ufs *ufs, const char *from, const char *version,
+                         const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
+{
+    return copy(ufs, from, version, to, true, version_out, err);
 }
 
 int gfs_ufs_copy(struct gfs_ufs *ufs, const char *from, const char *version, const char *to,
@@ -474,6 +486,22 @@ int gfs_ufs_delete(struct gfs_ufs *ufs, const char *path, const char *version, s
     }
     rc = done(ufs, "delete", path, "", writes->remove(ufs->mount, path, version, err), err);
     return rc == GFS_ENOENT ? 0 : rc;
+}
+
+int gfs_ufs_delete_many(struct gfs_ufs *ufs, const struct gfs_ufs_deletions *list,
+                        struct gfs_err *err)
+{
+    const struct gfsi_ufs_writes *writes = writes_of(ufs);
+    int rc = writes->remove_many != NULL ? 0 : unsupported(ufs, "delete in batches", err);
+
+    for (size_t i = 0; i < list->count; i++) {
+        list->items[i].deleted = false;
+        rc = rc < 0 ? rc : check_name(list->items[i].path, err);
+        rc = rc < 0 ? rc : check_version(list->items[i].version, err);
+    }
+    return rc < 0 || list->count == 0 ? rc
+                                      : done(ufs, "delete_many", list->items[0].path, "",
+                                             writes->remove_many(ufs->mount, list, err), err);
 }
 
 int gfs_ufs_make_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err *err)

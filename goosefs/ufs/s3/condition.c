@@ -3,7 +3,8 @@
  * The condition is compared with a HEAD, because many stores ignore its header. The header is sent as
  * well, because only the store can compare in the same step as it writes. After every refusal the
  * object is looked at again, and only if the condition still holds is the request sent in another form.
- * The form that succeeds is remembered in the mount's abilities.
+ * The form that succeeds is remembered in the mount's abilities. The first HEAD is left out if the caller has
+ * just sent one, or knows that the store enforces the condition.
  *
  * Any request may be sent again after an answer that got lost. PUT writes the same bytes once more, and
  * DELETE finds nothing. With a condition the repeat is refused, which is why objects have the id of
@@ -347,10 +348,12 @@ int gfsi_s3_change(struct gfsi_s3 *s3, struct gfsi_s3_change *change, struct gfs
 {
     struct attempt a = {.s3 = s3, .change = change, .reply = reply, .replaces = change->replaces};
     const struct gfsi_s3_now *seen = GFS_TAKE_PTR(change->seen);
+    const bool checks = change->replaces != NULL && change->only == NULL && !change->checked;
 
+    change->checked = false;
     *reply = (struct gfsi_s3_reply){.unproven = false};
 
-    int rc = change->replaces != NULL && change->only == NULL ? check(&a, seen, err) : 0;
+    int rc = checks ? check(&a, seen, err) : 0;
 
     if (rc != 0) {
         return rc < 0 ? rc : 0;
@@ -371,6 +374,24 @@ int gfsi_s3_change(struct gfsi_s3 *s3, struct gfsi_s3_change *change, struct gfs
         }
     }
     return gfs_err_wrap(err, GFS_EUNAVAIL, "refused in every form");
+}
+
+void gfsi_s3_probe_put(struct gfsi_s3 *s3, const struct gfsi_s3_change *change,
+                       struct gfsi_s3_reply *reply)
+{
+    struct gfsi_s3_reply again;
+    struct attempt a = {.s3 = s3, .change = change, .reply = &again, .replaces = change->replaces};
+
+    choose_form(&a);
+
+    const int rc = send_form(&a, NULL);
+
+    if (rc == GFS_ECHANGED && again.refusal.status == 412) {
+        gfsi_ufs_learn(&s3->abilities, a.ability, GFS_UFS_ABILITY_YES);
+    } else if (rc == 0 || check(&a, NULL, NULL) == 1) {
+        /* With some encryptions the same bytes get another ETag. */
+        memcpy(reply->version, again.version, sizeof(again.version));
+    }
 }
 
 int gfsi_s3_remove(void *mount, const char *path, const char *version, struct gfs_err *err)

@@ -131,9 +131,10 @@ static bool replaces_metadata(const struct copy *c)
 static int send_whole(struct gfsi_s3 *s3, void *arg, struct gfsi_s3_headers *headers,
                       struct gfsi_s3_reply *reply, struct gfs_err *err)
 {
-    const struct copy *c = arg;
+    struct copy *c = arg;
     struct gfsi_s3_change change = c->change;
 
+    c->change.checked = false;
     if (replaces_metadata(c)) {
         gfsi_s3_headers_add(headers, "x-amz-metadata-directive: REPLACE");
     }
@@ -237,6 +238,7 @@ static int copy_parts(struct copy *c, bool relay, struct gfs_err *err)
     char upload[GFS_UFS_UPLOAD_MAX + 1];
 
     c->refused = false;
+    c->change.checked = false; /* the completion comes much later */
     c->reply = (struct gfsi_s3_reply){.unproven = false};
 
     int rc = gfsi_s3_check(c->s3, &c->change, &c->reply, err);
@@ -350,12 +352,13 @@ static int copy(struct copy *c, struct gfs_err *err)
 }
 
 int gfsi_s3_copy(void *mount, const char *from, const char *version,
-                 const struct gfs_ufs_target *to, char version_out[GFS_UFS_VERSION_MAX + 1],
-                 struct gfs_err *err)
+                 const struct gfs_ufs_target *to, bool checked,
+                 char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
     struct copy c auto_copy;
     int rc = copy_init(&c, mount, from, version, to, err);
 
+    c.change.checked = checked;
     rc = rc < 0 ? rc : copy(&c, err);
     if (rc == 0) {
         memcpy(version_out, c.reply.version, sizeof(c.reply.version));

@@ -8,6 +8,7 @@
 
 #include "s3/error.h"
 #include "s3/page.h"
+#include "s3/xml_tree.h"
 
 #define PART_MAX 2048 /* bytes of one part's XML: it has some checksums, too */
 
@@ -104,13 +105,7 @@ int gfsi_s3_parts_write(const struct gfs_ufs_part *parts, size_t count, struct g
                  "<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
     for (size_t i = 0; i < count; i++) {
         gfs_buf_printf(out, "<Part><PartNumber>%" PRIu32 "</PartNumber><ETag>", parts[i].number);
-        for (const char *p = parts[i].tag; *p != '\0'; p++) {
-            if (strchr("<>&\"'", *p) != NULL) {
-                gfs_buf_printf(out, "&#%d;", *p);
-            } else {
-                gfs_buf_append(out, p, 1);
-            }
-        }
+        gfsi_s3_xml_escape(parts[i].tag, strlen(parts[i].tag), out);
         gfs_buf_puts(out, "</ETag></Part>");
     }
     return gfs_buf_puts(out, "</CompleteMultipartUpload>");

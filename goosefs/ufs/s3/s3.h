@@ -46,6 +46,7 @@ struct gfsi_s3 {
     char kms_key[GFSI_SECRET_MAX + 64];
     const char *unknown_encryption; /* that the mount wants; NULL: none */
     struct gfsi_ufs_abilities abilities;
+    uint64_t small_puts; /* of new objects, while If-None-Match was only accepted; atomic */
 
     pthread_mutex_t mutex;
     char region[GFSI_S3_REGION_MAX]; /* the store may name another one than was set */

@@ -6,8 +6,7 @@
 
 #include "s3/write.h"
 
-#define WRONG_VERSION "\"00000000000000000000000000000001\""
-#define TAGS          "goosefs=trial"
+#define TAGS "goosefs=trial"
 
 static int read_nothing(void *arg, uint64_t offset, void *buffer, size_t len, struct gfs_err *err)
 {
@@ -46,8 +45,8 @@ static int try_condition(struct gfsi_s3 *s3, enum gfsi_ufs_ability ability, cons
 {
     bool absent = ability == GFSI_CAN_PUT_IF_ABSENT || ability == GFSI_CAN_COMPLETE_IF_ABSENT ||
                   ability == GFSI_CAN_COPY_IF_ABSENT || ability == GFSI_CAN_FORBID_OVERWRITE;
-    const struct gfs_ufs_target to = {.path = change->path,
-                                      .replaces = absent ? GFS_UFS_NO_OBJECT : WRONG_VERSION};
+    const struct gfs_ufs_target to = {
+        .path = change->path, .replaces = absent ? GFS_UFS_NO_OBJECT : GFSI_S3_WRONG_VERSION};
 
     change->replaces = to.replaces;
     if (ability == GFSI_CAN_COPY_IF_ABSENT || ability == GFSI_CAN_COPY_IF_MATCH) {

@@ -11,11 +11,34 @@
 #include "s3/write.h"
 
 #define CHUNK ((size_t)256 * 1024)
+/* Up to this size, a HEAD before the put of a new object costs more than sending the bytes in vain now and then. */
+#define SMALL_PUT   (UINT64_C(1) << 20)
+#define PROBE_AFTER 100 /* such puts: a mount that writes few gains nothing from the probe */
+
+static void format_md5(const uint8_t digest[16], char out[GFSI_S3_MD5_LINE_MAX])
+{
+    char text[32];
+
+    EVP_EncodeBlock((uint8_t *)text, digest, 16);
+    snprintf(out, GFSI_S3_MD5_LINE_MAX, "content-md5: %s", text);
+}
+
+int gfsi_s3_md5_line(const void *body, size_t len, char out[GFSI_S3_MD5_LINE_MAX],
+                     struct gfs_err *err)
+{
+    uint8_t digest[EVP_MAX_MD_SIZE];
+
+    if (EVP_Digest(body, len, digest, NULL, EVP_md5(), NULL) != 1) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    format_md5(digest, out);
+    return 0;
+}
 
 static int digest_source(const struct gfsi_s3 *s3, const struct gfs_ufs_source *source,
                          EVP_MD_CTX *md5, EVP_MD_CTX *sha256, struct gfs_err *err)
 {
-    char *chunk gfs_auto_free = malloc(CHUNK);
+    char *chunk gfs_auto_free = malloc(source->length < CHUNK ? (size_t)source->length + 1 : CHUNK);
 
     if (chunk == NULL || md5 == NULL || sha256 == NULL ||
         EVP_DigestInit_ex(md5, EVP_md5(), NULL) != 1 ||
@@ -49,13 +72,11 @@ int gfsi_s3_checksum_of(const struct gfsi_s3 *s3, const struct gfs_ufs_source *s
     EVP_MD_CTX *md5 = EVP_MD_CTX_new();
     EVP_MD_CTX *sha256 = EVP_MD_CTX_new();
     uint8_t digest[EVP_MAX_MD_SIZE];
-    char text[32];
     int rc = digest_source(s3, source, md5, sha256, err);
 
     if (rc == 0) {
         EVP_DigestFinal_ex(md5, digest, NULL);
-        EVP_EncodeBlock((uint8_t *)text, digest, 16);
-        snprintf(out->md5_line, sizeof(out->md5_line), "content-md5: %s", text);
+        format_md5(digest, out->md5_line);
         gfs_str_copy(out->payload_hash, sizeof(out->payload_hash), "UNSIGNED-PAYLOAD");
     }
     if (rc == 0 && !s3->place.https) {
@@ -74,6 +95,11 @@ struct put {
     struct gfsi_s3_checksum checksum;
 };
 
+static bool is_small_and_new(const struct gfsi_s3_change *put)
+{
+    return put->replaces != NULL && put->replaces[0] == '\0' && put->size <= SMALL_PUT;
+}
+
 static int send_put(struct gfsi_s3 *s3, void *arg, struct gfsi_s3_headers *headers,
                     struct gfsi_s3_reply *reply, struct gfs_err *err)
 {
@@ -81,8 +107,14 @@ static int send_put(struct gfsi_s3 *s3, void *arg, struct gfsi_s3_headers *heade
     int rc = gfsi_s3_headers_add(headers, "%s", put->checksum.md5_line);
 
     put->change.request.headers = headers->lines;
-    return rc < 0 ? gfs_err_set(err, rc, "%s has too many headers", put->change.path)
-                  : gfsi_s3_change(s3, &put->change, reply, err);
+    rc = rc < 0 ? gfs_err_set(err, rc, "%s has too many headers", put->change.path)
+                : gfsi_s3_change(s3, &put->change, reply, err);
+    if (rc == 0 && is_small_and_new(&put->change) &&
+        gfsi_ufs_ability(&s3->abilities, GFSI_CAN_PUT_IF_ABSENT) == GFS_UFS_ABILITY_ACCEPTED &&
+        __atomic_add_fetch(&s3->small_puts, 1, __ATOMIC_RELAXED) == PROBE_AFTER) {
+        gfsi_s3_probe_put(s3, &put->change, reply);
+    }
+    return rc;
 }
 
 /* New bytes that are not gzip must not be labelled so. */
@@ -109,7 +141,7 @@ int gfsi_s3_put(void *mount, const struct gfs_ufs_target *target,
 {
     struct gfsi_s3 *s3 = mount;
     struct gfsi_s3_attributes attributes gfsi_s3_auto_attributes = GFSI_S3_ATTRIBUTES_INIT;
-    struct gfsi_s3_now now;
+    struct gfsi_s3_now now = {.exists = false};
     struct gfsi_s3_reply reply;
     struct gfs_buf key gfs_auto_buf;
 
@@ -140,7 +172,10 @@ int gfsi_s3_put(void *mount, const struct gfs_ufs_target *target,
     put.change.request.payload_hash = put.checksum.payload_hash;
     rc = rc < 0 ? rc : gfsi_s3_check_encryption(s3, err);
     rc = rc < 0 ? rc : gfsi_s3_checksum_of(s3, source, &put.checksum, err);
-    rc = rc < 0 ? rc : gfsi_s3_look(s3, creation.key, &now, &attributes, err);
+    put.change.checked =
+        is_small_and_new(&put.change) &&
+        gfsi_ufs_ability(&s3->abilities, GFSI_CAN_PUT_IF_ABSENT) == GFS_UFS_ABILITY_YES;
+    rc = rc < 0 || put.change.checked ? rc : gfsi_s3_look(s3, creation.key, &now, &attributes, err);
     if (rc == 0 && now.exists &&
         (target->replaces == NULL || strcmp(target->replaces, now.version) == 0)) {
         rc = gfsi_s3_inherit(s3, creation.key, &attributes, err);
@@ -184,6 +219,7 @@ const struct gfsi_ufs_writes gfsi_s3_writes = {
     .copy = gfsi_s3_copy,
     .rename = gfsi_s3_rename,
     .remove = gfsi_s3_remove,
+    .remove_many = gfsi_s3_remove_many,
     .make_directory = gfsi_s3_make_directory,
     .remove_directory = gfsi_s3_remove_directory,
     .try_ability = gfsi_s3_try_ability,

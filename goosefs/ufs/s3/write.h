@@ -1,6 +1,6 @@
 /* What the files that write to a bucket share. From the bottom up: proof.c sends one request and judges
  * its answer, condition.c makes one change under a condition, attributes.c gives a new object its
- * headers, and write.c, upload.c, copy.c and directory.c are the operations. */
+ * headers, and write.c, upload.c, copy.c, delete.c and directory.c are the operations. */
 #ifndef GFSI_S3_WRITE_H
 #define GFSI_S3_WRITE_H
 
@@ -49,6 +49,7 @@ struct gfsi_s3_change {
     const char *source_version;     /* of the object that is copied; else NULL */
     bool any_source;                /* the store is not asked to compare source_version */
     const struct gfsi_s3_now *seen; /* the object a moment ago; NULL: not looked at. Used once */
+    bool checked;                   /* no HEAD before the first request. Used once */
     /* For trials: sends only the header of this ability, without a look before or a fallback. */
     const enum gfsi_ufs_ability *only;
 };
@@ -60,6 +61,13 @@ int gfsi_s3_change(struct gfsi_s3 *s3, struct gfsi_s3_change *change, struct gfs
 /* The first step of it, for a caller with much to do before. 1: the change has been made already. */
 int gfsi_s3_check(struct gfsi_s3 *s3, const struct gfsi_s3_change *change,
                   struct gfsi_s3_reply *reply, struct gfs_err *err);
+
+/* Repeats the successful put of a new object, to learn whether the store enforces If-None-Match. A store that ignores it gets
+ * the same bytes again, and reply->version is updated. */
+void gfsi_s3_probe_put(struct gfsi_s3 *s3, const struct gfsi_s3_change *change,
+                       struct gfsi_s3_reply *reply);
+
+#define GFSI_S3_WRONG_VERSION "\"00000000000000000000000000000001\"" /* that no object has */
 
 int gfsi_s3_remove(void *mount, const char *path, const char *version, struct gfs_err *err);
 
@@ -93,9 +101,15 @@ int gfsi_s3_create(struct gfsi_s3 *s3, const struct gfsi_s3_creation *creation,
 
 /* ---- write.c ---- */
 
+#define GFSI_S3_MD5_LINE_MAX 48
+
+/* The header Content-MD5 for a body. */
+int gfsi_s3_md5_line(const void *body, size_t len, char out[GFSI_S3_MD5_LINE_MAX],
+                     struct gfs_err *err);
+
 /* What a store wants to know of a source before it gets the bytes. */
 struct gfsi_s3_checksum {
-    char md5_line[48]; /* a header */
+    char md5_line[GFSI_S3_MD5_LINE_MAX];
     char payload_hash[GFSI_S3_PAYLOAD_HASH_MAX];
 };
 int gfsi_s3_checksum_of(const struct gfsi_s3 *s3, const struct gfs_ufs_source *source,
@@ -135,8 +149,8 @@ int gfsi_s3_upload_finish(struct gfsi_s3 *s3, const struct gfsi_s3_change *objec
 /* ---- copy.c ---- */
 
 int gfsi_s3_copy(void *mount, const char *from, const char *version,
-                 const struct gfs_ufs_target *to, char version_out[GFS_UFS_VERSION_MAX + 1],
-                 struct gfs_err *err);
+                 const struct gfs_ufs_target *to, bool checked,
+                 char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 int gfsi_s3_rename(void *mount, const char *from, const char *version, const char *to,
                    struct gfs_err *err);
 
@@ -144,6 +158,10 @@ int gfsi_s3_rename(void *mount, const char *from, const char *version, const cha
 int gfsi_s3_try_copy(struct gfsi_s3 *s3, enum gfsi_ufs_ability ability, const char *from,
                      const struct gfs_ufs_target *to, struct gfsi_s3_reply *reply,
                      struct gfs_err *err);
+
+/* ---- delete.c ---- */
+
+int gfsi_s3_remove_many(void *mount, const struct gfs_ufs_deletions *list, struct gfs_err *err);
 
 /* ---- directory.c ---- */
 

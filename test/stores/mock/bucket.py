@@ -10,6 +10,7 @@ from email.utils import formatdate
 from urllib.parse import parse_qsl, quote, unquote
 from xml.etree import ElementTree
 
+from batch import delete_objects
 from messages import (
     Answer,
     Content,
@@ -377,7 +378,13 @@ class Bucket:
 
     def delete_object(self, request):
         self.check_conditions(request, self.switches.delete_conditions)
-        key = request.key
+        self.remove(request.key)
+        return Answer(204)
+
+    def delete_objects(self, request):
+        return delete_objects(self, request)
+
+    def remove(self, key):
         self.objects.pop(key, None)
         if self.switches.versioned:
             self.history.append((key, None))
@@ -385,7 +392,6 @@ class Bucket:
             n != key and n.startswith(key) for n in [*self.objects, *self.directories]
         ):
             self.directories.discard(key)
-        return Answer(204)
 
     # ---- uploads in parts ----
 

@@ -32,6 +32,8 @@ class Request:
                 return "ListObjectVersions"
             if method == "GET" and "uploads" in query:
                 return "ListMultipartUploads"
+            if method == "POST" and "delete" in query:
+                return "DeleteObjects"
             names = {"GET": "ListObjects", "HEAD": "HeadBucket", "PUT": "CreateBucket"}
         elif "uploadId" in query:
             names = {

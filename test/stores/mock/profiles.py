@@ -15,6 +15,10 @@ class Switches:
     complete_conditions: str = ENFORCE
     copy_conditions: str = ENFORCE
     delete_conditions: str = ENFORCE
+    batch_delete: bool = True
+    batch_conditions: str = (
+        ""  # for the ETags of DeleteObjects; "": as delete_conditions
+    )
     forbid_header: str = ""  # its own header for "must be new"
     unquoted_if_match: bool = False  # a PUT compares If-Match with the bare ETag
     upper_case_etags: bool = False
@@ -69,6 +73,7 @@ PROFILES = {
         "complete_conditions": REFUSE,
         "copy_conditions": IGNORE,
         "delete_conditions": IGNORE,
+        "batch_delete": False,
         "copy_max": 0,
         "part_copy": "refuse",
         "tags": "refuse",

@@ -63,6 +63,8 @@ class Store:
         if request.bucket != self.bucket.name:
             raise Refusal(404, "NoSuchBucket", "The bucket does not exist.")
         subject = request.key or request.query.get("prefix", "")
+        if request.operation == "DeleteObjects":
+            subject = switches.prefix  # each key is judged by itself
         if request.operation in switches.deny or not subject.startswith(
             switches.prefix
         ):

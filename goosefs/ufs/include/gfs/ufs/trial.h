@@ -9,7 +9,7 @@
 extern "C" {
 #endif
 
-#define GFS_UFS_ABILITIES_MAX  24
+#define GFS_UFS_ABILITIES_MAX  32
 #define GFS_UFS_TRIAL_ROWS_MAX 16
 
 enum gfs_ufs_ability_state {

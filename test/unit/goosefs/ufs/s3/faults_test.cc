@@ -2,6 +2,8 @@
 // lost, no success may be reported that is not true, and a repeat has to finish the change.
 #include <functional>
 
+#include <gfs/ufs/bulk.h>
+
 #include "mock_bucket.h"
 
 namespace
@@ -13,6 +15,8 @@ const char *const kBadAnswers[] = {
     "'status': 200, 'body': '<Error><Code>InternalError</Code></Error>'",
     "'status': 200, 'headers': {'ETag': 'page'}, 'body': '<html><ETag>1</ETag>Sign in</html>'",
     "'status': 200, 'body': '<CopyObjectResult><ETag>1</ETag></CopyObjectResult>'",
+    "'status': 200, 'body': '<DeleteResult/>'",
+    "'status': 200, 'body': '<DeleteResult><Deleted><Key>f</Key></Deleted>'",
     "'status': 202",
     "'status': 302, 'headers': {'Location': '/elsewhere'}",
     "'status': 400",
@@ -58,6 +62,46 @@ int MakeDirectory(MockBucket &m)
     return gfs_ufs_make_directory(m.ufs_, "d", &m.err_);
 }
 
+// As the masters do it: what the list leaves is deleted one by one. "g" has another version than expected, and has to stay.
+int DeleteMany(MockBucket &m)
+{
+    gfs_ufs_deletion items[] = {{"d", kOldETag, false},
+                                {"e", kOldETag, false},
+                                {"f", kOldETag, false},
+                                {"g", kOldETag, false},
+                                {"h", kOldETag, false}};
+    const gfs_ufs_deletions list = {items, std::size(items), nullptr, nullptr};
+
+    (void)gfs_ufs_delete_many(m.ufs_, &list, &m.err_);
+    EXPECT_FALSE(items[3].deleted);
+    for (const gfs_ufs_deletion &item : items) {
+        int rc = item.deleted || &item == &items[3]
+                     ? 0
+                     : gfs_ufs_delete(m.ufs_, item.path, item.version, &m.err_);
+
+        if (rc < 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+const std::string kMany =
+    kOld +
+    ", 'd': {'copy_of': 'f'}, 'e': {'copy_of': 'f'}, 'h': {'copy_of': 'f'}, 'g': {'body': 'new'}";
+
+// Any of the four may be gone, and in the end all are.
+std::vector<std::string> StatesOfMany()
+{
+    std::vector<std::string> states;
+
+    for (int left = 15; left >= 0; left--) {
+        states.push_back(std::string(left & 1 ? "d=old " : "") + (left & 2 ? "e=old " : "") +
+                         (left & 4 ? "f=old " : "") + "g=new " + (left & 8 ? "h=old " : ""));
+    }
+    return states;
+}
+
 const Change kChanges[] = {
     {"Put", "aws", "", [](MockBucket &m) { return m.Put("n", "new", ""); }, {"", "n=new "}},
     {"PutWithoutConditions",
@@ -96,6 +140,8 @@ const Change kChanges[] = {
      kOld,
      [](MockBucket &m) { return gfs_ufs_delete(m.ufs_, "f", kOldETag, &m.err_); },
      {"f=old ", ""}},
+    {"DeleteMany", "aws", kMany, DeleteMany, StatesOfMany()},
+    {"DeleteManyWithoutConditions", "cos", kMany, DeleteMany, StatesOfMany()},
     {"MakeDirectory", "aws", "", MakeDirectory, {"", "d/= "}},
     {"RemoveDirectory",
      "aws",

@@ -64,6 +64,29 @@ TEST_F(S3Quirks, AWriterWhoComesBetweenIsNotOverwritten)
     }
 }
 
+TEST_F(S3Quirks, NewObjectsNeedNoHeadOnceTheStoreHasEnforcedTheCondition)
+{
+    for (const auto &[profile, heads] : {std::pair{"aws", 0}, {"cos", 1}, {"gcs", 1}}) {
+        SCOPED_TRACE(profile);
+        Begin(profile, kOld);
+        for (int i = 0; i < 100; i++) {
+            const std::string name = "n" + std::to_string(i);
+
+            ASSERT_EQ(0, Put(name.c_str(), name, GFS_UFS_NO_OBJECT)) << err_.text;
+        }
+        EXPECT_EQ(std::string(version_), Version("n99"));
+        EXPECT_EQ(101, State().Count("PutObject"));
+
+        Order("");
+        ASSERT_EQ(0, Put("last", "1", GFS_UFS_NO_OBJECT)) << err_.text;
+        EXPECT_EQ(heads, State().Count("HeadObject"));
+        EXPECT_EQ(1, State().Count("PutObject"));
+        EXPECT_EQ(0, Put("last", "1", GFS_UFS_NO_OBJECT)) << "the repeat: " << err_.text;
+        EXPECT_EQ(GFS_EEXIST, Put("f", "ours", GFS_UFS_NO_OBJECT));
+        EXPECT_EQ("old", State().objects["f"].body);
+    }
+}
+
 TEST_F(S3Quirks, AnOddRefusalDoesNotDropTheCondition)
 {
     for (const char *refusal : {"409, 'body': '<Error><Code>OperationAborted</Code></Error>'",
