@@ -77,10 +77,11 @@ static void take_response(struct master *m, int64_t asked_ns,
         response->n_uploads + response->n_copies + response->n_free > 0 || response->delegates;
     m->passes = response->proves_drops ? m->passes : 0;
     m->leads = response->proves_drops;
-    m->busy |= gfsi_worker_labels_take(link->worker->labels, response);
     gfsi_worker_tickets_take(link->worker->tickets, response);
     gfsi_worker_mounts_take(link->worker->mounts, response);
-    gfsi_worker_uploads_take(link->worker->uploads, asked_ns, response);
+    m->busy |= gfsi_worker_uploads_take(link->worker->uploads, asked_ns, response) && m->leads;
+    /* After the files are kept as cache: that gives way to a label that is being stored. */
+    m->busy |= gfsi_worker_labels_take(link->worker->labels, response);
     gfsi_worker_copies_take(link->worker->copies, response);
     gfsi_worker_log_tails_take(&m->tails, gfsi_worker_store_written(link->worker->store), response);
     for (size_t i = 0; i < response->n_free; i++) {
@@ -209,7 +210,8 @@ static int fill_request(struct master *m, struct request *r, uint64_t *next)
         r->files[i].bytes = m->cached[i].bytes;
         r->file_pointers[i] = &r->files[i];
     }
-    gfsi_worker_written_report_fill(m->written, m->link->worker, m->passes < 2, &r->message);
+    gfsi_worker_written_report_fill(m->written, m->link->worker, m->leads && m->passes < 2,
+                                    &r->message);
     r->message.keeps_logs = true;
     r->message.log_tails = m->tails.list;
     r->message.n_log_tails = m->tails.n;
@@ -307,6 +309,7 @@ static void *master_main(void *arg)
     struct gfsi_worker_link *link = m->link;
     struct gfs_backoff backoff;
 
+    pthread_setname_np(pthread_self(), "heartbeat");
     gfs_backoff_init(&backoff, RETRY_MIN, link->worker->config.heartbeat_ns,
                      (uint64_t)(uintptr_t)m ^ (uint64_t)gfs_clock_mono());
     pthread_mutex_lock(&link->mutex);

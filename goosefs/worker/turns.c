@@ -81,22 +81,33 @@ static void send_back(struct gfsi_worker_turns *turns, uint64_t share)
     }
 }
 
-struct gfsi_worker_turn *gfsi_worker_turns_take(struct gfsi_worker_turns *turns)
+struct gfsi_worker_turn *gfsi_worker_turns_next(const struct gfsi_worker_turns *turns)
 {
     struct running running = find_running(turns);
     struct gfsi_worker_turn *best = NULL;
+    const struct gfsi_worker_turn *counted = NULL;
     struct gfsi_worker_turn *turn;
+    struct count n = {.large = 0};
     unsigned least = GFSI_TURNS_MAX;
 
     TAILQ_FOREACH(turn, turns, next)
     {
-        struct count n = count(&running, turn->share);
-
+        if (counted == NULL || counted->share != turn->share) {
+            n = count(&running, turn->share);
+            counted = turn;
+        }
         if (!turn->runs && n.share < least && may_run(&n, turn->size)) {
             best = turn;
             least = n.share;
         }
     }
+    return best;
+}
+
+struct gfsi_worker_turn *gfsi_worker_turns_take(struct gfsi_worker_turns *turns)
+{
+    struct gfsi_worker_turn *best = gfsi_worker_turns_next(turns);
+
     if (best != NULL) {
         best->runs = true;
         send_back(turns, best->share);

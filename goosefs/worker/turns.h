@@ -30,6 +30,9 @@ uint64_t gfsi_worker_share(uint64_t writer, bool has_owner, uint32_t uid);
  * NULL: none may run now. */
 struct gfsi_worker_turn *gfsi_worker_turns_take(struct gfsi_worker_turns *turns);
 
+/* The one that gfsi_worker_turns_take would return. */
+struct gfsi_worker_turn *gfsi_worker_turns_next(const struct gfsi_worker_turns *turns);
+
 /* One that waits ends as soon as it runs: it is next. */
 void gfsi_worker_turns_hurry(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn);
 

@@ -23,6 +23,8 @@
 /* So long after the last word of the leader an upload ends: this process may have been halted, and another worker
  * has the task by then. */
 #define SURE (8 * GFS_NS_PER_S)
+/* After the last upload, the leader records the results before it begins more. */
+#define LINGER (500 * GFS_NS_PER_MS)
 
 struct job {
     struct gfsi_worker_turn turn; /* the first member; under the mutex */
@@ -52,6 +54,7 @@ struct gfsi_worker_uploads {
     struct gfsi_worker_turns jobs;
     struct gfsi_worker_upload_results *results;
     size_t n;
+    int64_t busy_ns; /* of the last heartbeat that found jobs */
     pthread_t threads[THREADS];
     size_t n_threads;
     struct gfs_metric *m_done;
@@ -217,9 +220,18 @@ static bool run(struct gfsi_worker_uploads *uploads, struct job *job)
     return true;
 }
 
+/* Under the mutex. The thread that is woken wakes the next one in its turn. */
+static void wake_next(struct gfsi_worker_uploads *uploads)
+{
+    if (gfsi_worker_turns_next(&uploads->jobs) != NULL) {
+        pthread_cond_signal(&uploads->changed);
+    }
+}
+
 static void *uploads_main(void *arg)
 {
     struct gfsi_worker_uploads *uploads = arg;
+    bool more_may_run = true; /* the end of a small upload makes room for just one */
 
     pthread_setname_np(pthread_self(), "upload");
     pthread_mutex_lock(&uploads->mutex);
@@ -229,15 +241,19 @@ static void *uploads_main(void *arg)
 
         if (turn == NULL) {
             pthread_cond_wait(&uploads->changed, &uploads->mutex);
+            more_may_run = true;
             continue;
         }
-        pthread_cond_signal(&uploads->changed); /* there may be one more that can run now */
+        if (more_may_run) {
+            wake_next(uploads);
+        }
         pthread_mutex_unlock(&uploads->mutex);
 
         bool ended = run(uploads, job_of(turn));
 
         pthread_mutex_lock(&uploads->mutex);
         turn->runs = false;
+        more_may_run = turn->size != GFSI_TURN_SMALL;
         if (ended) {
             TAILQ_REMOVE(&uploads->jobs, turn, next);
             uploads->n--;
@@ -348,7 +364,6 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     }
     TAILQ_INSERT_TAIL(&uploads->jobs, &job->turn, next);
     uploads->n++;
-    pthread_cond_signal(&uploads->changed);
 }
 
 /* Under the mutex. To cut a long file may take a disk longer than a heartbeat may. An upload cuts by itself. */
@@ -379,7 +394,7 @@ static bool is_proven(struct gfsi_worker_written *written,
             entry.inode_id >= gfs_label_first_inode(response->mounts_epoch));
 }
 
-void gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
+bool gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
                               const Goosefs__V1__WorkerHeartbeatResponse *response)
 {
     struct gfsi_worker_written *written = gfsi_worker_store_written(uploads->worker->store);
@@ -408,7 +423,13 @@ void gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked
         take_cut(uploads, response->cuts[i]);
     }
     stop_forgotten(uploads);
+    wake_next(uploads);
+    uploads->busy_ns = uploads->n > 0 ? asked_ns : uploads->busy_ns;
+
+    const bool busy = uploads->busy_ns != 0 && asked_ns - uploads->busy_ns < LINGER;
+
     pthread_mutex_unlock(&uploads->mutex);
+    return busy;
 }
 
 /* ---- start and stop ------------------------------------------------------------------------- */

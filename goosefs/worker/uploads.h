@@ -22,8 +22,8 @@ void gfsi_worker_uploads_leave(struct gfsi_worker_uploads *uploads, int64_t dead
 /* Ends the threads. Mounts and store are cancelled, so that nothing takes long. Accepts NULL, returns NULL. */
 struct gfsi_worker_uploads *gfsi_worker_uploads_stop(struct gfsi_worker_uploads *uploads);
 
-/* From the answer to a heartbeat that was sent at `asked_ns`. */
-void gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
+/* From the answer to a heartbeat that was sent at `asked_ns`. Returns whether more tasks are likely to follow soon. */
+bool gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
                               const Goosefs__V1__WorkerHeartbeatResponse *response);
 
 struct gfsi_worker_written;

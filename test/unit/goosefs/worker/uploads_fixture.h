@@ -162,6 +162,11 @@ class Master
         std::lock_guard<std::mutex> guard(mutex_);
         orphan_ = writer;
     }
+    void Release(uint64_t writer)
+    {
+        std::lock_guard<std::mutex> guard(mutex_);
+        release_ = writer;
+    }
     bool IsOrphan(uint64_t writer)
     {
         std::lock_guard<std::mutex> guard(mutex_);
@@ -288,6 +293,8 @@ class Master
         response.mounts_epoch = m->epoch_;
         response.n_orphan_written = m->orphan_ != 0 ? 1 : 0;
         response.orphan_written = &m->orphan_;
+        response.n_release_written = m->release_ != 0 ? 1 : 0;
+        response.release_written = &m->release_;
         response.next_mount_id = kMount + 1;
         response.mounts_changed = q->mounts_epoch == 0;
         response.n_mounts = response.mounts_changed ? 1 : 0;
@@ -342,7 +349,7 @@ class Master
     std::map<uint64_t, End> ends_;
     std::map<uint64_t, uint64_t> written_; // length by writer
     Goosefs__V1__WrittenFile cut_ = GOOSEFS__V1__WRITTEN_FILE__INIT;
-    uint64_t drop_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0;
+    uint64_t drop_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0, release_ = 0;
     std::vector<uint64_t> keep_;
     std::array<uint8_t, GFS_LABEL_SIZE> label_ = {};
     std::string label_host_;

@@ -56,6 +56,17 @@ TEST_F(Uploads, TheMastersHearOfWrittenFilesUntilTheySayThatOneMayGo)
     EXPECT_TRUE(master_.Has(8));
 }
 
+TEST_F(Uploads, MostHeartbeatsLeaveAReleasedFileOut)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 8, "hello"), 0);
+    EXPECT_TRUE(Eventually([&] { return master_.Has(7) && master_.Has(8); }));
+    master_.Release(7);
+    EXPECT_TRUE(Eventually([&] { return !master_.Has(7); }));
+    EXPECT_TRUE(master_.Has(8));
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
 TEST_F(Uploads, AnOlderMasterCanNotDropAFileOfAnEarlierGroup)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
