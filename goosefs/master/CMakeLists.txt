@@ -26,7 +26,7 @@ gfs_component(master
     SOURCES counters.c master.c pool.c rights.c
             web/events.c web/files.c web/forward.c web/health.c web/history.c web/overview.c web/questions.c
             web/routes.c web/series.c web/totals.c ${CMAKE_CURRENT_BINARY_DIR}/web_page.c
-            follow/access.c follow/conflict.c follow/copies.c follow/follow.c follow/follow_step.c follow/late.c
+            follow/access.c follow/barrier.c follow/conflict.c follow/copies.c follow/deletes.c follow/follow.c follow/follow_step.c follow/late.c
             follow/late_dirs.c follow/lockers.c follow/quota.c follow/rest.c follow/silent.c follow/step_make.c follow/step_tree.c
             follow/steps.c follow/uploads.c follow/write_id.c follow/writers.c follow/look.c follow/pauses.c
             follow/copied.c follow/moved.c follow/waits.c follow/abandoned.c follow/decommission.c
@@ -72,7 +72,7 @@ gfs_test(master_test
             follow/late_test.cc follow/moved_test.cc follow/long_paths_test.cc follow/persist_test.cc follow/worker_test.cc
             follow/writers_test.cc inside.c pool_test.cc origin/long_directory_test.cc follow/fair_test.cc
             follow/inside_follow.c
-            follow/abandoned_test.cc follow/retention_test.cc
+            follow/abandoned_test.cc follow/overdue_test.cc follow/retention_test.cc
             origin/away_test.cc origin/web_origin_test.cc quorum/apply_test.cc
             quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
             registry/cachemap_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc

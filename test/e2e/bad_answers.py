@@ -79,5 +79,7 @@ def sweep(root, objects):
     print(f"{root}: {len(cases)} bad answers, {len(listings)} empty listings")
 
 
+# A fault picks its request by the key, which a batch delete lacks. ufs_faults_test sweeps those.
+mock({"set": {"batch_delete": False}})
 sweep("directory", {"from/a": "one"})
 sweep("replace", {"from": "new", "into": "old"})

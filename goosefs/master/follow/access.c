@@ -85,7 +85,7 @@ void gfsi_master_access_close(struct gfsi_master_job *job)
 int gfsi_master_access_set(struct gfsi_master_job *job)
 {
     const struct gfsi_master_step *step = job->step;
-    int rc = gfsi_master_still_leads(job->m)
+    int rc = gfsi_master_follow_leads(step->follow)
                  ? gfs_ufs_set_access(job->ufs, step->work.from, &step->access, &job->step->err)
                  : GFS_EABORTED;
 

@@ -10,14 +10,12 @@
 #include "follow/copies_priv.h"
 #include "follow/late_priv.h"
 #include "follow/timeline_priv.h"
-#include "pool_priv.h"
 #include "quorum/quorum_priv.h"
 #include "registry/placement_priv.h"
 
 #define TICK      (250 * GFS_NS_PER_MS) /* to notice workers that are gone, and pauses that are over */
 #define HAND_OVER 5000 /* ms that a former leader's last request may still change something */
 #define SURE_EACH 1000 /* ms between two barriers of the thread itself */
-#define SHARE(id) (UINT64_MAX - (id)) /* of a mount in the pool: readers have their own */
 
 /* ---- the end of steps ----------------------------------------------------------------------- */
 
@@ -103,27 +101,6 @@ static void end_steps(struct gfsi_master_follow *f)
 
 /* ---- the begin of steps --------------------------------------------------------------------- */
 
-static void set_state(struct gfsi_master_step *step, enum gfsi_master_step_state state)
-{
-    struct gfsi_master_follow *f = step->follow;
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-
-    step->state = state;
-    if (state == GFSI_STEP_ENDED) {
-        f->awake = true;
-        pthread_cond_signal(&f->changed);
-    }
-}
-
-static void step_task(void *arg)
-{
-    struct gfsi_master_step *step = arg;
-
-    gfsi_master_step_run(step->follow->m, step);
-    set_state(step, step->rc == 0 && gfsi_master_step_is_upload(step) ? GFSI_STEP_UPLOADS
-                                                                      : GFSI_STEP_ENDED);
-}
-
 /* A worker that lives and has the file; after a failure, another one. */
 static bool find_worker(struct gfsi_master_follow *f, struct gfsi_master_step *step)
 {
@@ -165,29 +142,22 @@ static int take_over(struct gfsi_master_follow *f, struct gfsi_master_step *step
     step->next_id = state.next_id;
     step->removed = gfsi_master_is_removed(&inode);
     step->has_access = gfsi_master_access_of(&inode, &step->access);
+    if (inode.id != 0 && !work.directory) {
+        gfsi_master_rest_begun(f, step, &inode);
+    }
+
     return 0;
 }
 
 static int start(struct gfsi_master_follow *f, struct gfsi_master_step *step, uint64_t index)
 {
-    int rc = take_over(f, step, index);
+    int rc = index == 0 ? GFS_EABORTED : take_over(f, step, index);
 
-    if (rc != 0) {
-        return rc;
-    }
-
-    if (gfsi_master_step_is_upload(step) && !find_worker(f, step)) {
+    if (rc == 0 && gfsi_master_step_is_upload(step) && !find_worker(f, step)) {
         return gfs_err_set(&step->err, GFS_EUNAVAIL, "no worker that has the file is there");
     }
 
-    set_state(step, GFSI_STEP_RUNS);
-    if (gfsi_master_step_run_at_once(step)) {
-        set_state(step, GFSI_STEP_UPLOADS);
-        return 0;
-    }
-
-    rc = gfsi_master_pool_submit(f->m->ufs_pool, SHARE(step->mount_id), step_task, step);
-    return rc == GFS_EBUSY ? GFS_EABORTED : rc;
+    return rc;
 }
 
 static void begin_steps(struct gfsi_master_follow *f)
@@ -195,15 +165,26 @@ static void begin_steps(struct gfsi_master_follow *f)
     struct gfsi_master_step *steps[GFSI_STEPS_ACTIVE_MAX];
     size_t n = collect(f, GFSI_STEP_CHOSEN, steps);
     uint64_t index = n == 0 ? 0 : record(f, steps, n, false);
+    size_t n_deletes = 0;
 
     for (size_t i = 0; i < n; i++) {
-        int rc = index == 0 ? GFS_EABORTED : start(f, steps[i], index);
+        struct gfsi_master_step *step = steps[i];
 
-        if (rc != 0) {
-            steps[i]->rc = rc;
-            set_state(steps[i], GFSI_STEP_ENDED);
+        step->rc = start(f, step, index);
+        if (step->rc != 0) {
+            gfsi_master_steps_move(step, GFSI_STEP_ENDED);
+        } else if (gfsi_master_step_run_at_once(step)) {
+            gfsi_master_steps_move(step, GFSI_STEP_UPLOADS);
+        } else if (gfsi_master_deletes_take(step)) {
+            gfsi_master_steps_move(step, GFSI_STEP_RUNS);
+            steps[n_deletes++] = step;
+        } else {
+            gfsi_master_steps_move(step, GFSI_STEP_RUNS);
+            gfsi_master_steps_run_alone(step);
         }
     }
+
+    gfsi_master_deletes_run(f->m, steps, n_deletes);
 }
 
 /* ---- workers -------------------------------------------------------------------------------- */
@@ -253,6 +234,7 @@ static void set_term(struct gfsi_master_follow *f, uint64_t term)
 
     f->term = term;
     f->sure_ms = 0;
+    f->barrier_ms = 0;
 }
 
 /* Whether this master may change origins. */
@@ -322,6 +304,7 @@ static void *follow_main(void *arg)
     struct gfsi_master_follow *f = arg;
     bool more = false;
 
+    pthread_setname_np(pthread_self(), "write-back");
     pthread_mutex_lock(&f->mutex);
     while (!f->stopping) {
         if (!more && !f->awake) {

@@ -30,6 +30,7 @@
 #define GFSI_COPIED_MAX       65536 /* files of one copy whose versions are recorded */
 #define GFSI_CAUSE_MAX        64
 #define GFSI_OTHER_DIRS_MAX   64
+#define GFSI_DIRTY_KEYS       2     /* a file is known by its inode, and by its name (rest.c) */
 #define GFSI_STEPS_PAUSED_MAX 10000 /* that failed, and tell why */
 
 struct gfsi_master_follow;
@@ -45,6 +46,10 @@ void gfsi_master_follow_free(struct gfsi_master_follow *f);
 void gfsi_master_follow_changed(struct gfsi_master_follow *f);
 /* Somebody waits for the origin: what has been changed so far rests no longer. The same. */
 void gfsi_master_follow_hurry(struct gfsi_master_follow *f);
+
+/* Whether a writer has to wait a moment before it opens a closed file, because the file's overdue upload is about to begin. */
+bool gfsi_master_follow_holds(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                              uint64_t inode_id);
 
 /* A client has changed mode or owner of an inode: the origin gets them, too. Does not block. */
 void gfsi_master_follow_access(struct gfsi_master_follow *f, uint64_t inode_id);
@@ -80,6 +85,8 @@ void gfsi_master_follow_too_long(struct gfsi_master_follow *f, char out[GFS_ERR_
 /* Somebody waits for an inode: after a failure it is tried again soon. Returns the failure's code, 0 if nothing has
  * failed, or another try runs. */
 int gfsi_master_follow_wanted(struct gfsi_master_follow *f, uint64_t inode_id);
+/* The same for every change that has failed. */
+void gfsi_master_follow_all_wanted(struct gfsi_master_follow *f);
 
 /* The last conflict with somebody else at an origin, for people; "" if there was none since this master started. */
 void gfsi_master_follow_conflict(struct gfsi_master_follow *f, char out[GFS_ERR_TEXT_MAX]);
@@ -125,8 +132,9 @@ struct gfsi_master_step {
     TAILQ_ENTRY(gfsi_master_step) in_list;
     struct gfsi_master_follow *follow;
     enum gfsi_master_step_state state;
-    uint64_t term; /* in which it began */
-    bool renames;  /* the origin can: nothing has to be copied */
+    uint64_t term;  /* in which it began */
+    bool renames;   /* the origin can: nothing has to be copied */
+    bool at_bucket; /* known for copies and deletes */
     /* Somebody else's object was in the way. The step looks whether it still is, and does what the mount wants then.
      * It does not move anything, so that the inode can get another name meanwhile. */
     bool looks;
@@ -139,6 +147,12 @@ struct gfsi_master_step {
     uint64_t parent_id; /* of the inode, when the step began */
     uint64_t next_id;   /* that no inode had then */
     uint64_t worker;
+    uint64_t
+        told_sequence; /* its heartbeats from this one on show that it has the task; 0: not told */
+    int64_t told_ms;
+    bool stopped;     /* it was told to stop */
+    int64_t dirty_ms; /* since when the file has had unsaved changes; 0: no file */
+    uint64_t dirty_keys[GFSI_DIRTY_KEYS];
     uint64_t length;
     uint64_t version_id;
     bool has_access;  /* clients have said who may do what */
@@ -206,6 +220,9 @@ bool gfsi_master_write_is_own(const struct gfsi_master_expected *expected, const
 
 /* Whether this master leads, and has applied all that was committed when this was called. Blocks. */
 bool gfsi_master_still_leads(struct gfs_master *m);
+
+/* The same for steps, which share a barrier for a short time. */
+bool gfsi_master_follow_leads(struct gfsi_master_follow *f);
 
 /* quota.c: records this leader's quota, if the journal has another one. Blocks. */
 void gfsi_master_quota_record(struct gfs_master *m);

@@ -1,11 +1,7 @@
-/* One step at an origin. All of them can be repeated, also by another master after this one died in the middle.
- *
- * A master that no longer leads must not change an origin any more: the next one has gone on. So each step
- * asks first, behind a barrier, whether its mark is still the one in force. */
+/* One step at an origin. All of them can be repeated, also by another master after this one died in the middle. */
 #include "follow/follow_priv.h"
 
 #include <inttypes.h>
-#include <semaphore.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,48 +13,6 @@
 
 #define LOOKS_MAX 1000000 /* entries below a directory that moves */
 #define PATH_SURE 800     /* bytes that every origin takes */
-
-/* ---- who leads ------------------------------------------------------------------------------ */
-
-struct barrier {
-    sem_t passed;
-    int status;
-};
-
-static void on_barrier(void *arg, int status, uint64_t read_index)
-{
-    struct barrier *b = arg;
-
-    (void)read_index;
-    b->status = status;
-    sem_post(&b->passed);
-}
-
-bool gfsi_master_still_leads(struct gfs_master *m)
-{
-    struct barrier b = {.status = RAFT_NODE_OK};
-
-    sem_init(&b.passed, 0, 0);
-    raft_node_read(m->node, on_barrier, &b);
-    while (sem_wait(&b.passed) != 0) {
-    }
-
-    sem_destroy(&b.passed);
-    return b.status == RAFT_NODE_OK && raft_node_is_leader(m->node);
-}
-
-int gfsi_master_step_confirm(struct gfsi_master_job *job)
-{
-    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
-    struct gfsi_master_work work;
-
-    job->done = 0;
-    return gfsi_master_still_leads(job->m) && gfsi_master_view_open(job->m->ns, &view, NULL) == 0 &&
-                   gfsi_master_view_work(view, job->step->work.inode_id, &work) == 0 &&
-                   work.mark == job->step->work.mark
-               ? 0
-               : gfs_err_set(&job->step->err, GFS_EABORTED, "changed since, or not the leader");
-}
 
 /* ---- one name ------------------------------------------------------------------------------- */
 
@@ -145,6 +99,38 @@ static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *f
     return rc != 0 ? (rc < 0 ? rc : 0) : gfsi_master_conflict(job, to->version);
 }
 
+/* The usual rename in a bucket: the source has the known version, which the copy checks by itself, and the target is as
+ * expected. 1: copied. 0: it is not that simple. */
+static int copy_as_expected(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    const struct gfsi_master_expected *expected = &step->work.expected;
+    struct gfs_ufs_stat from = {.version_exact = true};
+    struct gfs_ufs_stat to = {.size = 0};
+
+    if (!step->at_bucket || step->looks || step->again || step->work.aside || !expected->known ||
+        *job->known == '\0') {
+        return 0;
+    }
+
+    int rc = gfsi_master_step_look(job, &to);
+
+    if (rc < 0 || (rc == 1 && (to.type != GFS_UFS_FILE || !has_version(expected, to.version)))) {
+        return rc < 0 ? rc : 0;
+    }
+
+    const struct gfs_ufs_target target = {.path = step->work.to, .replaces = to.version};
+
+    gfs_str_copy(from.version, sizeof(from.version), job->known);
+    rc = gfsi_master_step_copy(job, step->work.from, &from, &target, true, step->version);
+    if (rc == GFS_ENOENT || rc == GFS_ECHANGED || rc == GFS_EUNSUPPORTED) {
+        step->again = true; /* the source may have changed after it was copied */
+        return 0;
+    }
+
+    return rc < 0 ? rc : 1;
+}
+
 static int move_file(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
@@ -152,8 +138,13 @@ static int move_file(struct gfsi_master_job *job)
     struct gfs_ufs_stat to;
     const char *version;
     bool same;
-    int rc = gfs_ufs_stat_path(job->ufs, step->work.from, &from, &step->err);
+    int rc = copy_as_expected(job);
 
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+
+    rc = gfs_ufs_stat_path(job->ufs, step->work.from, &from, &step->err);
     if (rc != 0) {
         return rc == GFS_ENOENT ? move_is_gone(job, false) : rc;
     }
@@ -172,7 +163,7 @@ static int move_file(struct gfsi_master_job *job)
         const struct gfs_ufs_target target = {.path = step->work.to,
                                               .replaces = step->work.aside ? NULL : seen.version};
 
-        rc = gfsi_master_step_copy(job, step->work.from, &from, &target, to.version);
+        rc = gfsi_master_step_copy(job, step->work.from, &from, &target, false, to.version);
     } else {
         rc = gfs_ufs_rename(job->ufs, step->work.from, version, step->work.to, &step->err);
         rc = rc != 0 ? rc : gfsi_master_step_look(job, &to);
@@ -276,7 +267,11 @@ static int delete (struct gfsi_master_job *job)
     int rc;
 
     gfsi_master_step_abort_upload(job, work->from);
-    rc = gfs_ufs_stat_path(job->ufs, work->from, &now, err);
+
+    /* In a bucket, removing a directory touches no object of its name. */
+    rc = work->directory && !work->tree && job->step->at_bucket
+             ? GFS_ENOENT
+             : gfs_ufs_stat_path(job->ufs, work->from, &now, err);
 
     /* Some stores go on listing a directory that has lost its last object, until it is deleted itself. */
     if (rc == GFS_ENOENT && work->directory) {

@@ -31,6 +31,10 @@ bool gfsi_master_has_turn(const struct gfsi_master_follow *f, const struct gfsi_
     size_t large = 0;
     size_t large_share = 0;
 
+    if (!is_large(work) && f->n_active < SHARE_MAX) {
+        return true;
+    }
+
     TAILQ_FOREACH(step, &f->active, in_list)
     {
         bool same = step->work.share == work->share;
@@ -76,7 +80,9 @@ static bool is_ready(struct gfsi_master_follow *f, uint32_t mount_id,
         return false;
     }
 
-    if (!gfsi_master_has_turn(f, work)) {
+    if ((f->share_is_full && f->full_share == work->share) || !gfsi_master_has_turn(f, work)) {
+        f->share_is_full |= !is_large(work);
+        f->full_share = is_large(work) ? f->full_share : work->share;
         f->crowded++;
         return false;
     }
@@ -87,7 +93,8 @@ static bool is_ready(struct gfsi_master_follow *f, uint32_t mount_id,
 static void choose(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
                    const struct gfsi_master_work *work)
 {
-    bool renames = work->kind == GFSI_WORK_COPY && gfsi_master_origin_renames(f->m, mount);
+    const bool has_source = work->kind == GFSI_WORK_COPY || work->kind == GFSI_WORK_DELETE;
+    const bool at_bucket = has_source && !gfsi_master_origin_renames(f->m, mount);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_step *known;
     struct gfsi_master_pause *pause;
@@ -122,7 +129,8 @@ static void choose(struct gfsi_master_follow *f, const struct gfsi_master_mount 
     step->looks = before.failures > 0 && gfsi_master_step_met_other(before.rc);
     step->follow = f;
     step->term = f->term;
-    step->renames = renames && !step->looks;
+    step->at_bucket = at_bucket;
+    step->renames = work->kind == GFSI_WORK_COPY && !at_bucket && !step->looks;
     step->again = work->renaming || work->copying;
     step->policy = gfsi_master_policy_of(mount);
     step->mount_id = mount->id;
@@ -203,16 +211,59 @@ static bool look_at_new(struct gfsi_master_follow *f)
     return go_on(f, &f->new_at, f->new_from);
 }
 
+static bool is_overdue(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t id)
+{
+    struct gfsi_master_inode inode;
+
+    if (gfsi_master_view_inode(view, id, &inode) != 0 || (inode.flags & GFSI_DIRECTORY) != 0) {
+        return false;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+    return gfsi_master_rest_note(f, &inode);
+}
+
+/* Notes the changes since the last time, rested or not, and chooses the files that are overdue. */
+static void look_for_overdue(struct gfsi_master_follow *f)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_mount mount = {.id = 0};
+    struct gfsi_master_work work;
+
+    if (gfsi_master_ns_applied(f->m->ns) <= f->noted_to ||
+        gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
+        return;
+    }
+
+    while (gfsi_master_view_next_mount(view, &mount) == 1) {
+        struct gfsi_master_todo at = {mount.id, f->noted_to + 1, 0};
+
+        while (gfsi_master_view_next_todo(view, &at) == 1 && at.mount_id == mount.id) {
+            if (is_overdue(f, view, at.inode_id) && !gfsi_master_follow_is_full(f) &&
+                gfsi_master_view_work(view, at.inode_id, &work) == 0) {
+                look_at(f, &mount, &work, false);
+            }
+        }
+    }
+
+    f->noted_to = gfsi_master_view_index(view);
+}
+
 void gfsi_master_look_begin(struct gfsi_master_follow *f)
 {
     f->all_at = f->new_at = (struct gfsi_master_todo){0, 0, 0};
-    f->new_to = gfsi_master_ns_applied(f->m->ns);
+    f->new_to = f->noted_to = gfsi_master_ns_applied(f->m->ns);
     f->look_ms = 0;
 }
 
 bool gfsi_master_choose(struct gfsi_master_follow *f)
 {
     int64_t now_ms = gfsi_master_now_ms();
+
+    f->share_is_full = false;
+    look_for_overdue(f);
+
     bool more = look_at_new(f);
 
     if (now_ms < f->look_ms) {

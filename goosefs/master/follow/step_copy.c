@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/ufs/bulk.h>
 
 #include "follow/step_priv.h"
 
@@ -10,10 +11,10 @@
 
 int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
                           const struct gfs_ufs_stat *stat, const struct gfs_ufs_target *to,
-                          char *version)
+                          bool checked, char *version)
 {
-    const int rc = gfs_ufs_copy_to(job->ufs, from, stat->version_exact ? stat->version : NULL, to,
-                                   version, &job->step->err);
+    const int rc = (checked ? gfs_ufs_copy_checked : gfs_ufs_copy_to)(
+        job->ufs, from, stat->version_exact ? stat->version : NULL, to, version, &job->step->err);
 
     /* For a step, ABORTED means that it is outdated: it would be repeated at once, and never be reported. */
     return rc == GFS_EABORTED ? GFS_EUNAVAIL : rc;

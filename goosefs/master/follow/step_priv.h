@@ -53,10 +53,11 @@ int gfsi_master_step_probe(struct gfsi_master_job *job, const char *path);
 
 /* ---- step_copy.c ------------------------------------------------------------------------------ */
 
-/* Copies the object that `stat` describes. `version`: that of the copy, GFS_UFS_VERSION_MAX + 1 bytes. */
+/* Copies the object that `stat` describes. `checked`: the caller has just looked at the target. `version`: that of
+ * the copy, GFS_UFS_VERSION_MAX + 1 bytes. */
 int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
                           const struct gfs_ufs_stat *stat, const struct gfs_ufs_target *to,
-                          char *version);
+                          bool checked, char *version);
 /* Whether two objects of a bucket have the same ETag, and so the same bytes. A file system's versions prove nothing. */
 bool gfsi_master_same_etag(struct gfsi_master_job *job, const struct gfs_ufs_stat *a,
                            const struct gfs_ufs_stat *b);
@@ -72,6 +73,16 @@ void gfsi_master_copied_note(struct gfsi_master_job *job, const char *from, cons
 
 /* The object or directory at `from` has got another name, since somebody else has its own: readers have to see both. */
 void gfsi_master_copied_beside(struct gfsi_master_job *job, const char *from);
+
+/* ---- deletes.c -------------------------------------------------------------------------------- */
+
+struct gfsi_master_moved;
+
+/* Deletes in batches the objects of a page of `dir` that the log of a copy has, by their paths behind `root_len` bytes. Sets
+ * deleted[i] for each entry that is gone. */
+void gfsi_master_deletes_copied(struct gfsi_master_job *job, const char *dir, size_t root_len,
+                                const struct gfsi_master_moved *sources,
+                                const struct gfs_ufs_listing *page, bool *deleted);
 
 /* ---- step_tree.c ------------------------------------------------------------------------------ */
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
@@ -149,15 +150,15 @@ static bool is_refusal(int rc)
 /* An object that can't be copied stays under its old name, so that the rest of the directory, and all that is written into
  * it, does not wait for ever. That needs an archived source, or a refusal that comes again while the target takes others. */
 static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_target *to,
-                     const struct gfs_ufs_stat *stat)
+                     const struct gfs_ufs_stat *stat, bool checked)
 {
     struct gfsi_master_job *job = tree->job;
     char version[GFS_UFS_VERSION_MAX + 1] = "";
-    int rc = gfsi_master_step_copy(job, from, stat, to, version);
+    int rc = gfsi_master_step_copy(job, from, stat, to, checked, version);
     bool stays = rc == GFS_EPRECONDITION;
 
     if (is_refusal(rc) && job->step->failures >= REFUSALS && takes_objects(tree)) {
-        rc = gfsi_master_step_copy(job, from, stat, to, version);
+        rc = gfsi_master_step_copy(job, from, stat, to, false, version);
         stays = is_refusal(rc);
     }
 
@@ -196,8 +197,13 @@ static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, cons
     below.from = from;
     below.to = to;
     below.is_new = !taken;
-    return entry->stat.type == GFS_UFS_DIRECTORY ? copy_tree(&below)
-                                                 : copy_file(tree, from, &target, &entry->stat);
+
+    /* Nobody has looked at the name that a conflict has given. */
+    const bool checked = strcmp(to + strlen(tree->to) + 1, entry->name) == 0;
+
+    return entry->stat.type == GFS_UFS_DIRECTORY
+               ? copy_tree(&below)
+               : copy_file(tree, from, &target, &entry->stat, checked);
 }
 
 /* ---- deleting ------------------------------------------------------------------------------- */
@@ -299,12 +305,19 @@ static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *be
 {
     struct tree *tree = arg;
     size_t n = gfs_ufs_listing_count(part);
+    const bool deletes = tree->rc == 0 && tree->to == NULL && tree->original == NULL && n > 1;
+    bool *deleted gfs_auto_free = deletes ? calloc(n, sizeof(bool)) : NULL;
 
     (void)below;
     (void)err;
+    if (deleted != NULL) {
+        gfsi_master_deletes_copied(tree->job, tree->from, tree->from_len, tree->sources, part,
+                                   deleted);
+    }
+
     tree->rc = tree->rc == 0 && tree->to != NULL ? log_targets(tree, part) : tree->rc;
     for (size_t i = 0; i < n && tree->rc == 0; i++) {
-        tree->rc = on_entry(tree, gfs_ufs_listing_at(part, i));
+        tree->rc = deleted != NULL && deleted[i] ? 0 : on_entry(tree, gfs_ufs_listing_at(part, i));
     }
 
     return tree->rc;

@@ -9,7 +9,6 @@
 
 #include "pool_priv.h"
 
-#define SHARE(id) (UINT64_MAX - (id))
 #define PAUSE_MIN 500 /* ms; doubles with each failure */
 #define PAUSE_MAX (5 * 60 * 1000)
 
@@ -85,6 +84,7 @@ void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_ste
     int64_t pause = step->failures < 16 ? (int64_t)PAUSE_MIN << step->failures : PAUSE_MAX;
 
     if (step->rc == GFS_EABORTED || step->rc == GFS_ECANCELLED) {
+        gfsi_master_rest_given_up(f, step);
         gfsi_master_steps_remove(f, step); /* it has changed meanwhile, or goes on elsewhere */
         return;
     }
@@ -114,16 +114,17 @@ void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_ste
     gfsi_master_steps_pause(f, step);
 }
 
-static bool is_within(const char *path, const char *dir)
-{
-    size_t len = strlen(dir);
-
-    return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0');
-}
-
+/* Whether one path is the other, or lies below it. */
 static bool meet(const char *a, const char *b)
 {
-    return *a != '\0' && *b != '\0' && (is_within(a, b) || is_within(b, a));
+    size_t i = 0;
+
+    while (a[i] != '\0' && a[i] == b[i]) {
+        i++;
+    }
+
+    return i > 0 &&
+           (a[i] == b[i] || (a[i] == '\0' && b[i] == '/') || (a[i] == '/' && b[i] == '\0'));
 }
 
 bool gfsi_master_steps_conflict(const struct gfsi_master_follow *f, uint32_t mount_id,
@@ -159,6 +160,63 @@ void gfsi_master_steps_describe(const struct gfsi_master_step *step,
     out->version = (char *)(uintptr_t)step->version;
 }
 
+/* ---- on the pool ---------------------------------------------------------------------------- */
+
+bool gfsi_master_steps_run(const struct gfsi_master_follow *f)
+{
+    const struct gfsi_master_step *step;
+
+    TAILQ_FOREACH_REVERSE(step, &f->active, gfsi_master_step_list, in_list)
+    {
+        if (step->state == GFSI_STEP_RUNS || step->state == GFSI_STEP_UPLOADS) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+void gfsi_master_steps_end(struct gfsi_master_follow *f, struct gfsi_master_step *step)
+{
+    step->state = GFSI_STEP_ENDED;
+    if (!f->awake || !gfsi_master_steps_run(f)) {
+        f->awake = true;
+        pthread_cond_signal(&f->changed);
+    }
+}
+
+void gfsi_master_steps_move(struct gfsi_master_step *step, enum gfsi_master_step_state next)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&step->follow->mutex);
+
+    if (next == GFSI_STEP_ENDED) {
+        gfsi_master_steps_end(step->follow, step);
+    } else {
+        step->state = next;
+    }
+}
+
+static void run_alone(void *arg)
+{
+    struct gfsi_master_step *step = arg;
+
+    gfsi_master_step_run(step->follow->m, step);
+    gfsi_master_steps_move(step, step->rc == 0 && gfsi_master_step_is_upload(step)
+                                     ? GFSI_STEP_UPLOADS
+                                     : GFSI_STEP_ENDED);
+}
+
+void gfsi_master_steps_run_alone(struct gfsi_master_step *step)
+{
+    const int rc = gfsi_master_pool_submit(step->follow->m->ufs_pool,
+                                           GFSI_POOL_SHARE(step->mount_id), run_alone, step);
+
+    if (rc != 0) {
+        step->rc = rc == GFS_EBUSY ? GFS_EABORTED : rc;
+        gfsi_master_steps_move(step, GFSI_STEP_ENDED);
+    }
+}
+
 /* ---- steps that the journal knows nothing of ------------------------------------------------ */
 
 struct gfsi_master_step *gfsi_master_steps_beside(struct gfsi_master_follow *f, uint32_t mount_id,
@@ -189,23 +247,18 @@ struct gfsi_master_step *gfsi_master_steps_beside(struct gfsi_master_follow *f, 
 static void run_beside(void *arg)
 {
     struct gfsi_master_step *step = arg;
-    struct gfsi_master_follow *f = step->follow;
 
-    gfsi_master_step_run(f->m, step);
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-
+    gfsi_master_step_run(step->follow->m, step);
     step->rc = GFS_EABORTED;
-    step->state = GFSI_STEP_ENDED;
-    f->awake = true;
-    pthread_cond_signal(&f->changed);
+    gfsi_master_steps_move(step, GFSI_STEP_ENDED);
 }
 
 bool gfsi_master_steps_submit(struct gfsi_master_step *step)
 {
     struct gfsi_master_follow *f = step->follow;
 
-    if (gfsi_master_pool_submit(f->m->ufs_pool, SHARE(step->mount_id), run_beside, step) == 0) {
+    if (gfsi_master_pool_submit(f->m->ufs_pool, GFSI_POOL_SHARE(step->mount_id), run_beside,
+                                step) == 0) {
         return true;
     }
 

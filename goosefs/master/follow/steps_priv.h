@@ -10,7 +10,8 @@
 
 #include "goosefs_journal.pb-c.h"
 
-#define GFSI_STEP_BUCKETS 1024
+#define GFSI_STEP_BUCKETS         1024
+#define GFSI_POOL_SHARE(mount_id) (UINT64_MAX - (mount_id)) /* readers have their own */
 
 #define GFSI_UNNEEDED_MAX 65536
 #define GFSI_ACCESS_MAX   65536
@@ -69,7 +70,17 @@ struct gfsi_master_abandoned {
     int64_t first_ms;  /* when a leader looked first, by the wall clock; 0: not known yet */
 };
 
-#define GFSI_SAMPLED_MAX 4096
+#define GFSI_DIRTY_MAX 65536
+
+/* An inode or a name that has unsaved changes (rest.c). */
+struct gfsi_master_dirty {
+    uint64_t key; /* 0: the row is free */
+    int64_t since_ms;
+    int64_t changed_ms;
+    int64_t held_ms;        /* when a writer began to wait for the upload; 0: never */
+    uint64_t first_version; /* that is still open, and no other one was closed before; else 0 */
+    bool open;
+};
 
 struct gfsi_master_follow {
     struct gfs_master *m;
@@ -79,6 +90,7 @@ struct gfsi_master_follow {
     bool stopping;
     bool awake;   /* there may be something to do */
     bool hurries; /* nothing that has been changed so far rests any longer */
+    bool holds;   /* a writer waits for the begin of an upload */
     struct gfs_hash_secret secret;
     LIST_HEAD(, gfsi_master_step) buckets[GFSI_STEP_BUCKETS];
     struct gfsi_master_step_list active;
@@ -96,20 +108,18 @@ struct gfsi_master_follow {
     size_t n_access;
     char conflict[GFS_ERR_TEXT_MAX]; /* the last one */
     struct gfsi_master_copy copies[GFSI_COPIES_MAX];
-    uint64_t term;   /* 0: this master does not lead */
-    int64_t sure_ms; /* when it was last sure of that, and had applied all that was committed */
+    uint64_t term;      /* 0: this master does not lead */
+    int64_t sure_ms;    /* when it was last sure of that, and had applied all that was committed */
+    int64_t barrier_ms; /* when the last barrier of a step began that passed */
     struct gfsi_master_unneeded unneeded[GFSI_UNNEEDED_MAX];
+    struct gfsi_master_dirty dirty[GFSI_DIRTY_MAX];
 
     /* The thread's own. */
     int64_t begins_ms; /* in this term, nothing begins before */
     uint64_t rested;   /* changes up to this entry are old enough */
     uint64_t resting;  /* ... and these will be, `rest_ms` after: */
     int64_t rests_ms;
-    int64_t sampled_ms;
-    uint64_t sampled[GFSI_SAMPLED_MAX]; /* inodes whose changes were resting then */
-    uint64_t overdue[GFSI_SAMPLED_MAX]; /* ... and at the sample before */
-    size_t n_sampled;
-    size_t n_overdue;
+    uint64_t noted_to;              /* `dirty` has the changes up to this entry */
     struct gfsi_master_todo all_at; /* where the next look at the list goes on */
     struct gfsi_master_todo
         new_at; /* ... and that at what is new: changes after entry `new_from` */
@@ -117,7 +127,9 @@ struct gfsi_master_follow {
     uint64_t new_to;
     size_t n_too_long; /* in this pass through the list */
     char too_long_name[300];
-    size_t crowded;                    /* pieces of work that wait for their turn, in this look */
+    size_t crowded;      /* pieces of work that wait for their turn, in this look */
+    uint64_t full_share; /* ... one that has all of its steps, if the next is set */
+    bool share_is_full;
     int64_t look_ms;                   /* not before the list is looked at again */
     struct gfsi_master_todo copies_at; /* where the search for lost copies goes on */
     int64_t copies_ms;                 /* ... and when */
@@ -136,6 +148,10 @@ void gfsi_master_steps_pause(struct gfsi_master_follow *f, struct gfsi_master_st
  * counted. */
 void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_step *step);
 void gfsi_master_steps_remove(struct gfsi_master_follow *f, struct gfsi_master_step *step);
+/* Whether a step is on the pool or at a worker. */
+bool gfsi_master_steps_run(const struct gfsi_master_follow *f);
+/* The step's result is there. Wakes the thread, unless that is waiting for other steps to end, too. */
+void gfsi_master_steps_end(struct gfsi_master_follow *f, struct gfsi_master_step *step);
 /* Whether an active step has a path that is the same as, above or below one of this work's. */
 bool gfsi_master_steps_conflict(const struct gfsi_master_follow *f, uint32_t mount_id,
                                 const struct gfsi_master_work *work);
@@ -147,11 +163,32 @@ struct gfsi_master_step *gfsi_master_steps_beside(struct gfsi_master_follow *f, 
 /* Without the mutex: has the pool run it. False: not now, and the step is gone. */
 bool gfsi_master_steps_submit(struct gfsi_master_step *step);
 
+/* Without the mutex: has the pool run a step of the journal. If the pool is full, the step ends and is chosen again. */
+void gfsi_master_steps_run_alone(struct gfsi_master_step *step);
+/* Without the mutex. */
+void gfsi_master_steps_move(struct gfsi_master_step *step, enum gfsi_master_step_state next);
+
+/* deletes.c: whether a step that has begun can run in a list; has the pool run such steps. Without the mutex. */
+bool gfsi_master_deletes_take(const struct gfsi_master_step *step);
+void gfsi_master_deletes_run(struct gfs_master *m, struct gfsi_master_step **steps, size_t n);
+
 /* access.c; on the thread. */
 void gfsi_master_access_turn(struct gfsi_master_follow *f);
 
 /* abandoned.c; on the thread. */
 void gfsi_master_abandoned_turn(struct gfsi_master_follow *f);
+
+/* ---- rest.c; under the mutex ----------------------------------------------------------------- */
+
+/* A file has changed. Returns whether it is overdue. */
+bool gfsi_master_rest_note(struct gfsi_master_follow *f, const struct gfsi_master_inode *inode);
+/* The step takes the file's unsaved changes over; and gives them back, when it ends without saving them. */
+void gfsi_master_rest_begun(struct gfsi_master_follow *f, struct gfsi_master_step *step,
+                            const struct gfsi_master_inode *inode);
+void gfsi_master_rest_given_up(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
+/* Whether an outdated upload goes on: it is overdue, and its name still is that of a file. */
+bool gfsi_master_rest_finishes(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                               struct gfsi_master_step *step);
 
 /* ---- rest.c; on the thread ------------------------------------------------------------------- */
 

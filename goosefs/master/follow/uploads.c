@@ -15,6 +15,7 @@
 
 #define UPLOADS_MAX 256  /* that one worker has at a time */
 #define LARGE_MAX   128  /* ... of large files */
+#define REPEAT_MS   1000 /* a task is told again: a worker gives up one of which it hears nothing */
 #define WANTED_MS   1000 /* before the next try, when somebody waits */
 
 static int fill_task(struct gfs_arena *arena, const struct gfsi_master_step *step,
@@ -66,14 +67,14 @@ static bool is_outdated(struct gfsi_master_view *view, const struct gfsi_master_
 static int fill_stops(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t worker,
                       struct gfs_arena *arena, Goosefs__V1__WorkerHeartbeatResponse *response)
 {
-    const struct gfsi_master_step *step;
+    struct gfsi_master_step *step;
     struct gfsi_master_state state;
 
     gfsi_master_view_state(view, &state);
     TAILQ_FOREACH(step, &f->active, in_list)
     {
         if (step->state != GFSI_STEP_UPLOADS || step->worker != worker ||
-            !is_outdated(view, &state, step)) {
+            !is_outdated(view, &state, step) || gfsi_master_rest_finishes(f, view, step)) {
             continue;
         }
 
@@ -108,14 +109,25 @@ static void note_restart(struct gfsi_master_follow *f, uint64_t worker)
     }
 }
 
+/* A worker counts a heartbeat when it has handled the answer. One before 0.3.0, without labels, sends quick heartbeats only
+ * while each answer has tasks. */
+static bool has_task(const Goosefs__V1__WorkerHeartbeatRequest *beat,
+                     const struct gfsi_master_step *step, int64_t now_ms)
+{
+    return beat->labels && step->told_sequence != 0 && beat->sequence >= step->told_sequence &&
+           now_ms - step->told_ms < REPEAT_MS;
+}
+
 int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                                const Goosefs__V1__WorkerHeartbeatRequest *beat,
                                struct gfs_arena *arena,
                                Goosefs__V1__WorkerHeartbeatResponse *response)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    const struct gfsi_master_step *step;
+    const int64_t now_ms = gfsi_master_now_ms();
+    struct gfsi_master_step *step;
     uint64_t worker = beat->worker->id;
+    size_t n = 0;
     size_t large = 0;
     int rc = fill_stops(f, view, worker, arena, response);
 
@@ -135,6 +147,16 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
             continue; /* the first ones stay the first until they end */
         }
 
+        if (++n > UPLOADS_MAX) {
+            break;
+        }
+
+        if (has_task(beat, step, now_ms)) {
+            continue;
+        }
+
+        step->told_sequence = beat->sequence + 1;
+        step->told_ms = now_ms;
         if (response->uploads == NULL) {
             response->uploads =
                 gfs_arena_alloc(arena, UPLOADS_MAX * sizeof(Goosefs__V1__UploadTask *));
@@ -142,8 +164,8 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
 
         rc = response->uploads == NULL
                  ? GFS_ENOMEM
-                 : fill_task(arena, step, &response->uploads[response->n_uploads]);
-        if (rc != 0 || ++response->n_uploads == UPLOADS_MAX) {
+                 : fill_task(arena, step, &response->uploads[response->n_uploads++]);
+        if (rc != 0) {
             break;
         }
     }
@@ -232,9 +254,7 @@ void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_
             GFS_EUNAVAIL; /* by the origin: it counts as a failure, and is retried after a pause */
     }
 
-    step->state = GFSI_STEP_ENDED;
-    f->awake = true;
-    pthread_cond_signal(&f->changed);
+    gfsi_master_steps_end(f, step);
 }
 
 /* The next one whose upload has to be recorded. */
@@ -260,13 +280,17 @@ static bool next_name(struct gfsi_master_follow *f, Goosefs__V1__UploadEntry *ou
     return false;
 }
 
-/* The file got another name before the journal knew of the upload, so that nothing else aborts it. */
+/* The file got another name before the journal knew of the upload, so that nothing else aborts it. An overdue upload that
+ * goes on is not late: its object has to stay. */
 static void note_nameless(struct gfsi_master_follow *f, const Goosefs__V1__UploadEntry *upload)
 {
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    const int rc = gfsi_master_view_open(f->m->ns, &view, NULL);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    const struct gfsi_master_step *step = gfsi_master_steps_find(f, upload->inode_id);
+    struct gfsi_master_step *step = gfsi_master_steps_find(f, upload->inode_id);
 
-    if (step != NULL && step->work.mark == upload->mark) {
+    if (step != NULL && step->work.mark == upload->mark &&
+        (rc != 0 || !gfsi_master_rest_finishes(f, view, step))) {
         gfsi_master_late_note(f, step);
     }
 }
@@ -347,4 +371,16 @@ int gfsi_master_follow_wanted(struct gfsi_master_follow *f, uint64_t inode_id)
 
     step->next_ms = step->next_ms < soon_ms ? step->next_ms : soon_ms;
     return gfsi_master_step_looks_next(step) ? 0 : step->rc;
+}
+
+void gfsi_master_follow_all_wanted(struct gfsi_master_follow *f)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    const int64_t soon_ms = gfsi_master_now_ms() + WANTED_MS;
+    struct gfsi_master_step *step;
+
+    TAILQ_FOREACH(step, &f->paused, in_list)
+    {
+        step->next_ms = step->next_ms < soon_ms ? step->next_ms : soon_ms;
+    }
 }

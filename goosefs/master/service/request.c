@@ -200,6 +200,11 @@ int gfsi_master_request_edit(struct gfsi_master_request *r, const Goosefs__V1__J
         return rc;
     }
 
+    if (entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE && entry->write->opens &&
+        gfsi_master_follow_holds(r->m->follow, r->view, entry->write->inode_id)) {
+        return gfs_err_set(err, GFS_EABORTED, "the file's upload is about to begin");
+    }
+
     gfs_buf_init(&r->edit, GFSI_ENTRY_MAX);
     rc = gfsi_master_entry_encode(r->m, &own, &r->edit);
     rc = rc != 0 ? rc : gfsi_master_lease_note(r, entry);
