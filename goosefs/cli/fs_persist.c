@@ -10,13 +10,18 @@
 #define POLL_MIN (20 * GFS_NS_PER_MS)
 #define POLL_MAX (500 * GFS_NS_PER_MS)
 #define SAY_NS   (10 * GFS_NS_PER_S)
+#define SAMPLE   64 /* one of so many files is waited for, before each of those that are left is */
+
+/* The walks through a directory, in their order. */
+enum round { ASK, WAIT_FOR_SOME, WAIT_FOR_ALL };
 
 struct persist {
     struct gfs_command *cmd;
     int64_t until; /* monotonic ns, as the next one */
     int64_t said;  /* when it was told last what is waited for, or the waiting began */
     bool replace;
-    bool waits; /* the second round */
+    enum round round;
+    uint64_t passed;
     uint64_t files, bytes;
     struct gfsi_cli_progress progress;
 };
@@ -31,55 +36,97 @@ const char *gfsi_cli_persistence(const Goosefs__V1__FileInfo *info)
     }
 }
 
+static int call(const struct persist *p, Goosefs__V1__PersistRequest request,
+                Goosefs__V1__PersistResponse **out)
+{
+    uint8_t operation[GFS_CLIENT_OPERATION_ID];
+
+    gfs_client_operation_id(operation);
+    request.operation_id = (ProtobufCBinaryData){.data = operation, .len = sizeof(operation)};
+    return gfs_client_persist(gfsi_cli_client(p->cmd), &request, out, 0, &p->cmd->error);
+}
+
 /* Asks for the file, and for how far that is. */
 static int ask(const struct persist *p, uint64_t id, bool replace,
                Goosefs__V1__PersistResponse **out)
 {
     Goosefs__V1__PersistRequest request = GOOSEFS__V1__PERSIST_REQUEST__INIT;
-    uint8_t operation[GFS_CLIENT_OPERATION_ID];
 
-    gfs_client_operation_id(operation);
     request.id = id;
     request.replace = replace;
-    request.operation_id = (ProtobufCBinaryData){.data = operation, .len = sizeof(operation)};
-    return gfs_client_persist(gfsi_cli_client(p->cmd), &request, out, 0, &p->cmd->error);
+    return call(p, request, out);
 }
 
-/* Whoever waits for long hears for which file, and for whom. */
-static void say(struct persist *p, const char *path, const Goosefs__V1__FileInfo *info)
+/* The same for all below a directory. Older masters answer for the directory alone. */
+static int ask_below(const struct persist *p, uint64_t id, uint64_t ids_below,
+                     Goosefs__V1__PersistResponse **out)
+{
+    Goosefs__V1__PersistRequest request = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+
+    request.id = id;
+    request.below = true;
+    request.ids_below = ids_below;
+    return call(p, request, out);
+}
+
+/* One pause of the waiting for `path`. A failure may pass, so only the time that was given ends it. Whoever waits for long
+ * hears for what. */
+static int pause_for(struct persist *p, const char *path, const char *state, const char *why,
+                     int64_t *pause)
 {
     const int64_t now = gfs_clock_mono();
 
+    if (now > p->until) {
+        return gfs_err_set(&p->cmd->error, GFS_ETIMEOUT, "%s is %s still%s%s", path, state,
+                           why[0] != '\0' ? ": " : "", why);
+    }
     if (now - p->said > SAY_NS) {
         p->said = now;
-        fprintf(p->cmd->err, "waiting for %s: %s%s%s\n", path, gfsi_cli_persistence(info),
-                info->origin_error[0] != '\0' ? ", " : "", info->origin_error);
+        fprintf(p->cmd->err, "waiting for %s: %s%s%s\n", path, state, why[0] != '\0' ? ", " : "",
+                why);
         fflush(p->cmd->err);
     }
+    gfs_clock_sleep_until(now + *pause);
+    *pause = *pause * 3 / 2 < POLL_MAX ? *pause * 3 / 2 : POLL_MAX;
+    return 0;
 }
 
-/* A failure may pass, so only the time that was given ends the waiting. */
 static int wait_for(struct persist *p, uint64_t id, const char *path)
 {
     int64_t pause = POLL_MIN;
+    int rc = 0;
 
-    for (;;) {
+    while (rc == 0) {
         Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
-        const int rc = ask(p, id, false, &answer);
 
+        rc = ask(p, id, false, &answer);
         if (rc < 0 || !answer->info->written) {
-            return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc; /* it was removed */
+            break;
         }
-        if (gfs_clock_mono() > p->until) {
-            return gfs_err_set(&p->cmd->error, GFS_ETIMEOUT, "%s is %s still%s%s", path,
-                               gfsi_cli_persistence(answer->info),
-                               answer->info->origin_error[0] != '\0' ? ": " : "",
-                               answer->info->origin_error);
-        }
-        say(p, path, answer->info);
-        gfs_clock_sleep_until(gfs_clock_mono() + pause);
-        pause = pause * 3 / 2 < POLL_MAX ? pause * 3 / 2 : POLL_MAX;
+        rc = pause_for(p, path, gfsi_cli_persistence(answer->info), answer->info->origin_error,
+                       &pause);
     }
+    return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc; /* it was removed */
+}
+
+/* Last of all, since a rename in a bucket leaves its source to be deleted. */
+static int wait_for_deletes(struct persist *p, uint64_t dir)
+{
+    int64_t pause = POLL_MIN;
+    uint64_t ids_below = 0;
+    int rc = 0;
+
+    while (rc == 0) {
+        Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
+
+        rc = ask_below(p, dir, ids_below, &answer);
+        if (rc < 0 || answer->deleting[0] == '\0') {
+            break;
+        }
+        ids_below = ids_below != 0 ? ids_below : answer->next_id;
+        rc = pause_for(p, answer->deleting, "to be deleted", answer->delete_error, &pause);
+    }
+    return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
 }
 
 /* First all files are asked for, then they are waited for: many go to the origin at the same time. */
@@ -91,18 +138,57 @@ static int on_entry(void *arg, const Goosefs__V1__FileInfo *info, const char *pa
     if (!info->written) {
         return 0;
     }
-    if (p->waits) {
-        const int rc = wait_for(p, info->id, path);
+    if (p->round == ASK) {
+        const bool is_coming =
+            !p->replace && info->persistence == GOOSEFS__V1__PERSISTENCE__TO_BE_PERSISTED;
+        const int rc = is_coming ? 0 : ask(p, info->id, p->replace, &answer);
 
-        gfsi_cli_progress_add(&p->progress, rc == 0 ? info->length : 0);
-        return rc;
+        p->files += info->directory ? 0 : 1;
+        p->bytes += info->length;
+        return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
     }
 
-    const int rc = ask(p, info->id, p->replace, &answer);
+    const bool waits = p->round == WAIT_FOR_ALL || ++p->passed % SAMPLE == 0;
+    const int rc = waits ? wait_for(p, info->id, path) : 0;
+    const bool counts = rc == 0 && (p->round == WAIT_FOR_SOME || p->files <= SAMPLE);
 
-    p->files += info->directory ? 0 : 1;
-    p->bytes += info->length;
-    return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
+    gfsi_cli_progress_add(&p->progress, counts ? info->length : 0);
+    return rc;
+}
+
+static int walk(struct persist *p, enum round round, const Goosefs__V1__FileInfo *info,
+                const char *path)
+{
+    p->round = round;
+
+    const int rc = on_entry(p, info, path);
+
+    return rc < 0 || !info->directory
+               ? rc
+               : gfsi_cli_walk(p->cmd, path, GFSI_CLI_RECURSIVE, on_entry, p);
+}
+
+static int persist_files(struct persist *p, const Goosefs__V1__FileInfo *info, const char *path)
+{
+    Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
+
+    p->files = 0;
+    p->bytes = 0;
+
+    int rc = walk(p, ASK, info, path);
+
+    if (rc == 0 && info->directory && p->files > 0) {
+        rc = ask_below(p, info->id, 0, &answer);
+        rc = rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    gfsi_cli_progress_start(&p->progress, p->cmd->err, path, p->bytes);
+    rc = p->files > SAMPLE ? walk(p, WAIT_FOR_SOME, info, path) : 0;
+    rc = rc < 0 ? rc : walk(p, WAIT_FOR_ALL, info, path);
+    gfsi_cli_progress_end(&p->progress);
+    return rc;
 }
 
 /* While a directory above moves at the origin, that has the file at another place. */
@@ -129,22 +215,9 @@ static int run_path(struct gfs_command *cmd, const char *path, void *arg)
     char size[32];
     int rc = gfsi_cli_stat_path(cmd, path, false, &answer);
 
-    p->files = 0;
-    p->bytes = 0;
-    for (int round = 0; rc == 0 && round < 2; round++) {
-        p->waits = round == 1;
-        if (p->waits) {
-            gfsi_cli_progress_start(&p->progress, cmd->err, path, p->bytes);
-        }
-        rc = on_entry(p, answer->info, path);
-        rc = rc < 0 || !answer->info->directory
-                 ? rc
-                 : gfsi_cli_walk(cmd, path, GFSI_CLI_RECURSIVE, on_entry, p);
-        if (p->waits) {
-            gfsi_cli_progress_end(&p->progress);
-        }
-    }
+    rc = rc == 0 ? persist_files(p, answer->info, path) : rc;
     rc = rc == 0 ? wait_above(p, path) : rc;
+    rc = rc == 0 && answer->info->directory ? wait_for_deletes(p, answer->info->id) : rc;
     if (rc == 0) {
         fprintf(cmd->out, "persisted %s: %" PRIu64 " files, %s\n", path, p->files,
                 gfs_format_size(p->bytes, size, sizeof(size)));

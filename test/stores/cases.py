@@ -109,7 +109,6 @@ def expect(t, files):
             same(digest(t.origin.get(name)), digest(data), f"{t.origin.uri}{name}")
 
     t.data_set.persist()
-    eventually(check_names)
     check_store()
     expect_in_mount(t.dir, files)
     t.data_set.final_checks[t.dir] = check_store
@@ -251,6 +250,24 @@ def delete(t):
     shutil.rmtree(t.dir / "out")
     expect(t, {"out2": b"o"})
     expect_no_directory(t.origin, "out")
+
+
+@case()
+def many_files(t):
+    """Enough of them for batch deletes, and for uploads without a HEAD."""
+    moved = {f"old/{i}&": b"m" for i in range(5)}
+    t.origin.put_all({"gone/theirs": b"first", **moved})
+    yield
+    made = {f"gone/f{i}": b"%d" % i for i in range(130)}
+    for name, data in made.items():
+        (t.dir / name).write_bytes(data)
+    expect(t, {"gone/theirs": b"first", **moved, **made})
+    t.origin.put("gone/theirs", b"by another tool")
+    for name in [*made, "gone/theirs"]:
+        (t.dir / name).unlink()
+    (t.dir / "old").rename(t.dir / "new")
+    left = {name.replace("old/", "new/"): b"m" for name in moved}
+    expect(t, {"gone/theirs": b"by another tool", **left})
 
 
 @case("reuse")

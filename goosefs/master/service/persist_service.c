@@ -1,8 +1,83 @@
 /* Persist: brings files to their origin that were to stay with the workers, and tells how far that is. */
 #include "service/change_priv.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "follow/follow_priv.h"
 #include "service/delegation_priv.h"
+
+/* Whether a path is `dir`, or lies below it. */
+static bool is_within(const char *path, const char *dir)
+{
+    const size_t len = strcmp(dir, "/") == 0 ? 0 : strlen(dir);
+
+    return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0');
+}
+
+/* Where the origin still has what was removed, as a path of the namespace. False: the inode lives, or the origin can't
+ * reach that path. */
+static bool find_removed(struct gfsi_master_view *view, const struct gfsi_master_todo *at,
+                         char out[2 * GFSI_PATH_MAX])
+{
+    const struct gfsi_master_inode removed = {.id = at->inode_id, .flags = GFSI_MOVED};
+    struct gfsi_master_inode inode;
+    struct gfsi_master_mount mount;
+    char below[GFSI_PATH_MAX];
+
+    if (gfsi_master_view_inode(view, at->inode_id, &inode) != GFS_ENOENT ||
+        gfsi_master_view_mount(view, (uint32_t)at->mount_id, &mount) != 0 ||
+        gfsi_master_view_ufs_path(view, &removed, below, sizeof(below)) != 0) {
+        return false;
+    }
+
+    snprintf(out, (size_t)2 * GFSI_PATH_MAX, "%s/%s",
+             strcmp(mount.path, "/") == 0 ? "" : mount.path, below);
+    return true;
+}
+
+/* Names the first delete below a directory that its origin lacks. Ids are never used again, so with `ids_below` a caller waits
+ * for a finite set, however busy the directory is. */
+static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
+                        uint64_t ids_below, struct gfs_err *err)
+{
+    Goosefs__V1__PersistResponse response = GOOSEFS__V1__PERSIST_RESPONSE__INIT;
+    struct gfsi_master_todo at = {0, 0, 0};
+    struct gfsi_master_state state;
+    Goosefs__V1__FileInfo info;
+    char trouble[GFS_ERR_TEXT_MAX] = "";
+    char removed[2 * GFSI_PATH_MAX];
+    char path[GFSI_PATH_MAX];
+    int rc = gfsi_master_view_path(r->view, dir->id, path, sizeof(path));
+
+    rc = rc != 0 ? rc : gfsi_master_info_entry(r, dir, &info, err);
+    while (rc == 0 && (rc = gfsi_master_view_next_todo(r->view, &at)) == 1) {
+        rc = (ids_below == 0 || at.inode_id < ids_below) && find_removed(r->view, &at, removed) &&
+             is_within(removed, path);
+    }
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    if (rc == 1) {
+        response.deleting = removed;
+        (void)gfsi_master_follow_wanted(r->m->follow, at.inode_id);
+        gfsi_master_follow_trouble(r->m->follow, at.inode_id, trouble);
+    }
+
+    if (ids_below == 0) {
+        gfsi_master_follow_all_wanted(r->m->follow);
+    }
+
+    gfsi_master_follow_hurry(r->m->follow);
+    gfsi_master_view_state(r->view, &state);
+    response.info = &info;
+    response.next_id = state.next_id;
+    response.delete_error = trouble;
+    gfs_rpc_reply(r->call, &response.base);
+    return 0;
+}
 
 int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
 {
@@ -21,6 +96,10 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_delegation_guard(r, &inode);
     if (rc != 0) {
         return rc == GFS_ENOENT ? gfsi_master_not_found(r, GFS_ESTALE, err) : rc;
+    }
+
+    if (q->below) {
+        return answer_below(r, &inode, q->ids_below, err);
     }
 
     if ((inode.flags & GFSI_MARKS) != 0) {

@@ -1,0 +1,41 @@
+# Deletes and renames reach a bucket with few requests, `fs persist` waits for them, and another writer's object stays.
+# shellcheck shell=bash
+# shellcheck source=test/e2e/mock_bucket.sh
+. test/e2e/mock_bucket.sh
+
+requests() { # requests [OPERATION]: how many the mock has had since its last order
+    curl -fs "$MOCK/_mock" | python3 -c \
+        'import json, sys; print(sum(sys.argv[1] in ("", r["operation"]) for r in json.load(sys.stdin)["requests"]))' "${1:-}"
+}
+
+objects=$(printf '"d/%s": {"body": "x"}, ' $(seq 200) theirs)$(printf '"r/%s": {"body": "x"}, ' $(seq 20))
+mock "{\"objects\": {$objects \"denied/a\": {}}}"
+start_on_mock --property goosefs.user.file.persistence.initial.wait.time=1h
+expect "the listings" goosefs fs loadMetadata -R /
+
+mock '{"objects": {"d/theirs": {"body": "changed"}}}'
+expect "a removal" rm -r "$MNT/d"
+expect "the deletes" goosefs fs persist --timeout 2m /
+expect "only the other writer's object of the directory" has_objects "d/theirs denied/a $(printf 'r/%s\n' $(seq 20) | LC_ALL=C sort | xargs)"
+expect "fewer requests than half the objects" test "$(requests)" -lt 100
+
+mock '{}'
+for i in $(seq 20); do
+    mv "$MNT/r/$i" "$MNT/r/new$i"
+done
+expect "the renames" goosefs fs persist --timeout 2m /r
+expect "no old name" has_objects "d/theirs denied/a $(printf 'r/new%s\n' $(seq 20) | LC_ALL=C sort | xargs)"
+expect "one copy for each" test "$(requests CopyObject)" = 20
+expect "three HEADs for each" test "$(requests HeadObject)" -le 60
+
+mock '{"set": {"deny": ["DeleteObject"]}}'
+expect "a removal that the store refuses" rm "$MNT/denied/a"
+expect "no wait for another directory" goosefs fs persist --timeout 2m /r
+refused() {
+    ! goosefs fs persist --timeout 1s /denied 2>"$STATE/refused.txt" &&
+        grep -q "/denied/a is to be deleted still: .*access denied" "$STATE/refused.txt"
+}
+wait_for 60 "persist to name the refused delete" refused
+mock '{"set": {"deny": []}}'
+expect "the delete in the end" goosefs fs persist --timeout 2m /
+expect "an end" goosefs down --volumes
