@@ -412,9 +412,11 @@ static int adopt(struct gfs_fuse *fuse)
     const int rc = GFS_SESSION_HAS(state, writers)
                        ? gfsi_fuse_write_table_adopt(&fuse->writers, state->writers)
                        : 0;
-    return rc == 0 && fuse->config.backend.ops->writing != NULL && GFS_SESSION_HAS(state, buffers)
-               ? gfsi_fuse_buffers_start(&fuse->writers, state->buffers)
-               : rc;
+    const bool buffers =
+        fuse->config.backend.ops->writing != NULL && GFS_SESSION_HAS(state, buffers) &&
+        !gfsi_fuse_channel_negotiated(fuse, FUSE_POSIX_LOCKS, fuse->config.cluster_locks);
+
+    return rc == 0 && buffers ? gfsi_fuse_buffers_start(&fuse->writers, state->buffers) : rc;
 }
 
 static int start(struct gfs_fuse *fuse, struct gfs_err *err)

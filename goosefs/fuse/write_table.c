@@ -10,13 +10,15 @@
 #include "write_notes.h"
 #include "write_steps.h"
 
-#define EARLY_MAX (1 << 20) /* bytes that are copied if the file is written again after all */
+#define EARLY_MAX (1 << 20) /* bytes that may be copied if the file is written again after all */
 #define IDLE_NS   (5 * GFS_NS_PER_S)
 #define LINGER_NS (1 * GFS_NS_PER_S) /* the same without a handle */
 #define AGE_NS    (5 * GFS_NS_PER_S) /* an older writer does not linger, so the origin gets a turn */
 #define LOOK_NS   (1 * GFS_NS_PER_S) /* how often idle ones are looked for */
 #define BEGIN_NS  (1 * GFS_NS_PER_S) /* a reader waits for a writer that begins */
-#define IDLE_MAX  (64 << 20) /* bytes that are copied when a file is written again after a pause */
+#define IDLE_MAX                                                                                   \
+    (64                                                                                            \
+     << 20) /* of a file whose writer ends in a pause; a larger one would be uploaded unfinished */
 #define OTHERS_NS (5 * GFS_NS_PER_S) /* close(2) waits for writes by others at the same moment */
 
 static const struct gfs_fuse_write_ops *ops_of(const struct gfsi_fuse_write_table *t)

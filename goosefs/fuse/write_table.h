@@ -6,7 +6,7 @@
  *
  * An entry exists as long as the file has handles or a writer. The writer of a file that is not large also ends when it
  * was not used for a moment: another machine may wait for it. The next change opens another one, which
- * copies the file. So a writer that had to copy much outlives its last handle for a second: logs are opened for each line.
+ * costs journal entries. So the writer of an edit of a larger file outlives its last handle for a second: logs are opened for each line.
  * Whoever needs the writer
  * waits while another thread opens or ends it, so a file has never two, and a read never misses what was written before.
  *

@@ -114,9 +114,7 @@ static int open_log(struct gfsi_keeper_mount *m, struct gfs_err *err)
 static int mount_it(struct gfsi_keeper_mount *m, struct gfs_err *err)
 {
     const uint32_t checked = GFS_KEEPER_READ_ONLY | GFS_KEEPER_DEFAULT_PERMISSIONS;
-    int rc =
-        gfsi_keeper_session_new(m->spec->max_read, (m->spec->options & GFS_KEEPER_READ_ONLY) == 0,
-                                &m->session_fd, &m->session, err);
+    int rc = gfsi_keeper_session_new(m->spec->max_read, &m->session_fd, &m->session, err);
 
     if (rc == 0) {
         m->session->flags =

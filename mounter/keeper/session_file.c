@@ -24,15 +24,14 @@ static int map(int fd, struct gfs_session **out, struct gfs_err *err)
     return 0;
 }
 
-int gfsi_keeper_session_new(uint32_t max_read, bool writable, int *out_fd, struct gfs_session **out,
+int gfsi_keeper_session_new(uint32_t max_read, int *out_fd, struct gfs_session **out,
                             struct gfs_err *err)
 {
     int fd gfs_auto_fd = memfd_create("gfs-session", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    const size_t size =
-        writable ? sizeof(struct gfs_session) : offsetof(struct gfs_session, buffers);
     uint64_t cookie;
 
-    if (fd < 0 || ftruncate(fd, (off_t)size) != 0 || fcntl(fd, F_ADD_SEALS, SEALS) != 0 ||
+    if (fd < 0 || ftruncate(fd, sizeof(struct gfs_session)) != 0 ||
+        fcntl(fd, F_ADD_SEALS, SEALS) != 0 ||
         getrandom(&cookie, sizeof(cookie), 0) != sizeof(cookie)) {
         return gfs_err_set_errno(err, errno, "session memfd");
     }
@@ -42,7 +41,7 @@ int gfsi_keeper_session_new(uint32_t max_read, bool writable, int *out_fd, struc
     if (rc == 0) {
         (*out)->magic = GFS_SESSION_MAGIC;
         (*out)->version = GFS_SESSION_VERSION;
-        (*out)->size = size;
+        (*out)->size = sizeof(struct gfs_session);
         (*out)->max_read = max_read;
         (*out)->cookie = cookie;
         *out_fd = GFS_TAKE_FD(fd);

@@ -8,7 +8,7 @@
 #include <gfs/mounter/session.h>
 
 /* Creates the memfd, sized and sealed, and maps it. */
-int gfsi_keeper_session_new(uint32_t max_read, bool writable, int *out_fd, struct gfs_session **out,
+int gfsi_keeper_session_new(uint32_t max_read, int *out_fd, struct gfs_session **out,
                             struct gfs_err *err);
 
 /* Maps the memfd if it is the session with `cookie`, of the right size and sealed. */

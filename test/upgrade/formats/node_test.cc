@@ -57,10 +57,7 @@ TEST(Formats, Session)
         SESSION(dirs[1].at[1].position) + SESSION(dirs[1].at[1].name) + SESSION(owners) +
         SESSION(owners[1].handle) + SESSION(owners[1].node) + SESSION(owners[1].owner) +
         SESSION(dir_nodes.base) + SESSION(dir_nodes.given) + SESSION(dir_nodes.known[1].id) +
-        SESSION(dir_nodes.known[1].place) + SESSION(dir_nodes.known[1].node) + SESSION(buffers) +
-        SESSION(buffers[1].node) + SESSION(buffers[1].version) + SESSION(buffers[1].offset) +
-        SESSION(buffers[1].mtime_ms) + SESSION(buffers[1].mtime_ns) + SESSION(buffers[1].length) +
-        SESSION(buffers[1].bytes);
+        SESSION(dir_nodes.known[1].place) + SESSION(dir_nodes.known[1].node);
     const std::string messages = PLACE(gfs_control_msg, type) + PLACE(gfs_control_msg, status) +
                                  PLACE(gfs_control_msg, extra) + PLACE(gfs_control_msg, value) +
                                  PLACE(gfs_control_msg, text);
@@ -68,6 +65,15 @@ TEST(Formats, Session)
     ExpectKnown("session",
                 std::to_string(GFS_SESSION_VERSION) + "/" + std::to_string(sizeof(gfs_session)),
                 head + tables + messages + std::to_string(gfs_session_bucket(123456789)));
+}
+
+TEST(Formats, SessionBuffers)
+{
+    ExpectKnown("session-buffers", "1",
+                SESSION(buffers) + SESSION(buffers[1].node) + SESSION(buffers[1].version) +
+                    SESSION(buffers[1].offset) + SESSION(buffers[1].mtime_ms) +
+                    SESSION(buffers[1].mtime_ns) + SESSION(buffers[1].length) +
+                    SESSION(buffers[1].bytes));
 }
 
 TEST(Formats, PluginVolume)

@@ -67,8 +67,8 @@ enum gfs_session_init_state {
 #define GFS_SESSION_DIRS_MAX     1024  /* places, each shared by many open directories */
 #define GFS_SESSION_OWNERS_MAX   8192  /* who has locks, once for each file; beyond: ENOLCK */
 #define GFS_SESSION_KNOWN_MAX    16384 /* directories; the latest are known */
-#define GFS_SESSION_BUFFERS_MAX  16    /* files whose small writes are gathered at the same time */
-#define GFS_SESSION_BUFFER_SIZE  65536
+#define GFS_SESSION_BUFFERS_MAX  7     /* files whose small writes are gathered at the same time */
+#define GFS_SESSION_BUFFER_SIZE  24576
 
 /* A request between read(2) and the reply. On kernels without FUSE_NOTIFY_RESEND (before 6.9) the
  * successor executes these again: every operation of a read-only client may run twice. The kernel
@@ -203,10 +203,13 @@ struct gfs_session {
     struct gfs_session_writer writers[GFS_SESSION_WRITERS_MAX];
     struct gfs_session_told told[GFS_SESSION_TOLD_MAX];
     struct gfs_session_dir dirs[GFS_SESSION_DIRS_MAX];
-    struct gfs_session_owner owners[GFS_SESSION_OWNERS_MAX];
+    /* A mount has locks between nodes for its whole life, or never. Write buffers take the place of that table, because a
+     * keeper of release c1dc7b61 does not take over a larger memfd. */
+    union {
+        struct gfs_session_owner owners[GFS_SESSION_OWNERS_MAX];
+        struct gfs_session_buffer buffers[GFS_SESSION_BUFFERS_MAX];
+    };
     struct gfs_session_dir_nodes dir_nodes;
-    /* Writable mounts only, so that a keeper of release c1dc7b61 can take the others over. */
-    struct gfs_session_buffer buffers[GFS_SESSION_BUFFERS_MAX];
 };
 
 #define GFS_SESSION_SIZE_MIN offsetof(struct gfs_session, writers)
