@@ -41,25 +41,6 @@ static void choose(void *arg, const struct gfsi_master_orphan *orphan)
     p->writers[at] = writer;
 }
 
-/* The ticket leaves the length open, so that reading does not seal a file that somebody still writes. */
-static int sign(struct gfsi_master_request *r, const Goosefs__V1__WrittenFile *file,
-                ProtobufCBinaryData *out)
-{
-    const struct gfs_write_ticket ticket = {
-        .inode_id = file->inode_id, .file_id = file->writer, .length_max = INT64_MAX, .path = ""};
-    uint8_t bytes[GFS_TICKET_MAX];
-    int n = r->signing.number != 0 ? 0 : gfsi_master_info_signing_key(r->view, &r->signing);
-
-    n = n != 0 ? n : gfs_write_ticket_sign(&r->signing, &ticket, bytes, sizeof(bytes));
-    if (n < 0) {
-        return n;
-    }
-
-    out->len = (size_t)n;
-    out->data = (uint8_t *)gfs_arena_dup(&r->arena, (const char *)bytes, (size_t)n);
-    return out->data == NULL ? GFS_ENOMEM : 0;
-}
-
 static void add(void *arg, const struct gfsi_master_orphan *orphan)
 {
     struct page *p = arg;
@@ -87,8 +68,14 @@ static void add(void *arg, const struct gfsi_master_orphan *orphan)
     row->live =
         gfsi_master_placement_is_live(p->r->m->placement, orphan->worker, gfsi_master_now_ms());
     row->file = file;
-    p->rc = file->path == NULL || file->label.data == NULL ? GFS_ENOMEM
-                                                           : sign(p->r, file, &row->ticket);
+
+    /* The ticket leaves the length open, so that reading does not seal a file that somebody still writes. */
+    const struct gfs_write_ticket ticket = {
+        .inode_id = file->inode_id, .file_id = file->writer, .length_max = INT64_MAX, .path = ""};
+
+    p->rc = file->path == NULL || file->label.data == NULL
+                ? GFS_ENOMEM
+                : gfsi_master_info_sign_write_ticket(p->r, &ticket, &row->ticket, NULL);
     p->rc = p->rc != 0 ? p->rc : gfs_buf_append(&p->copies, &row, sizeof(Goosefs__V1__Orphan *));
 }
 
