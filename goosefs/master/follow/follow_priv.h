@@ -50,6 +50,10 @@ void gfsi_master_follow_hurry(struct gfsi_master_follow *f);
 /* Whether a writer has to wait a moment before it opens a closed file, because the file's overdue upload is about to begin. */
 bool gfsi_master_follow_holds(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                               uint64_t inode_id);
+/* Whether the next version of a closed file must not inherit its bytes: the file is overdue, and its writers change them in
+ * place. */
+bool gfsi_master_follow_needs_copy(struct gfsi_master_follow *f,
+                                   const struct gfsi_master_inode *inode);
 
 /* A client has changed mode or owner of an inode: the origin gets them, too. Does not block. */
 void gfsi_master_follow_access(struct gfsi_master_follow *f, uint64_t inode_id);
@@ -153,6 +157,7 @@ struct gfsi_master_step {
     bool stopped;     /* it was told to stop */
     int64_t dirty_ms; /* since when the file has had unsaved changes; 0: no file */
     uint64_t dirty_keys[GFSI_DIRTY_KEYS];
+    bool needs_copy; /* the next writer leaves the bytes alone that it uploads */
     uint64_t length;
     uint64_t version_id;
     bool has_access;  /* clients have said who may do what */

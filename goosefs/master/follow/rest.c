@@ -113,7 +113,11 @@ void gfsi_master_rest_begun(struct gfsi_master_follow *f, struct gfsi_master_ste
 
         if (row != NULL) {
             step->dirty_ms = row->since_ms < step->dirty_ms ? row->since_ms : step->dirty_ms;
-            row->key = 0;
+            step->needs_copy |= row->needs_copy && now_ms - row->since_ms >= overdue_ms(f);
+            *row = (struct gfsi_master_dirty){.key = row->key,
+                                              .since_ms = now_ms,
+                                              .changed_ms = now_ms,
+                                              .needs_copy = row->needs_copy};
         }
     }
 }
@@ -123,7 +127,8 @@ void gfsi_master_rest_given_up(struct gfsi_master_follow *f, const struct gfsi_m
     const int64_t now_ms = gfsi_master_now_ms();
 
     for (size_t i = 0; step->dirty_ms != 0 && i < GFSI_DIRTY_KEYS; i++) {
-        (void)note(f, step->dirty_keys[i], step->dirty_ms, now_ms);
+        note(f, step->dirty_keys[i], step->dirty_ms, now_ms)->needs_copy |=
+            !step->stopped && now_ms - step->dirty_ms >= overdue_ms(f);
     }
 }
 
@@ -182,6 +187,26 @@ bool gfsi_master_follow_holds(struct gfsi_master_follow *f, struct gfsi_master_v
     f->awake = true;
     pthread_cond_signal(&f->changed);
     return true;
+}
+
+bool gfsi_master_follow_needs_copy(struct gfsi_master_follow *f,
+                                   const struct gfsi_master_inode *inode)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode->id);
+    const int64_t now_ms = gfsi_master_now_ms();
+    uint64_t keys[GFSI_DIRTY_KEYS];
+
+    if (step != NULL && (step->state == GFSI_STEP_RUNS || step->state == GFSI_STEP_UPLOADS)) {
+        return step->needs_copy && step->version_id == inode->version_id;
+    }
+
+    keys_of(f, inode, keys);
+
+    const struct gfsi_master_dirty *row = find(f, keys[0], now_ms);
+
+    return (step != NULL && step->needs_copy) ||
+           (row != NULL && row->needs_copy && now_ms - row->since_ms >= overdue_ms(f));
 }
 
 /* ---- the rest ------------------------------------------------------------------------------- */

@@ -17,6 +17,7 @@
 #include <gfs/sdk/model.h>
 
 #include "follow/decommission_priv.h"
+#include "follow/follow_priv.h"
 #include "follow/orphans_priv.h"
 #include "follow/timeline_priv.h"
 #include "registry/placement_priv.h"
@@ -303,6 +304,7 @@ static int offer_inheritance(struct gfsi_master_request *r, const struct gfsi_ma
                                             .label = encoded};
 
     if (inode->length <= COPIED_MAX || (inode->flags & GFSI_OWN) == 0 ||
+        gfsi_master_follow_needs_copy(r->m->follow, inode) ||
         gfsi_master_label_make(r->m, r->view, inode, ticket.file_id, 0, &label, path) != 0) {
         return 0;
     }

@@ -31,6 +31,29 @@ class Overdue : public Follow
         }
         return false;
     }
+    // The tasks in the answer to heartbeat `number` of worker 1. Workers have labels since 0.3.0.
+    size_t CountTasks(uint64_t number, bool labels)
+    {
+        Goosefs__V1__WorkerHeartbeatRequest q = GOOSEFS__V1__WORKER_HEARTBEAT_REQUEST__INIT;
+        Goosefs__V1__WorkerInfo worker = GOOSEFS__V1__WORKER_INFO__INIT;
+        Goosefs__V1__TierInfo tier = GOOSEFS__V1__TIER_INFO__INIT, *tiers[] = {&tier};
+        std::string host = "worker-1", address = "worker-1:1";
+
+        tier.capacity = uint64_t{1} << 40;
+        worker.id = 1;
+        worker.host = host.data();
+        worker.data_address = address.data();
+        worker.tiers = tiers;
+        worker.n_tiers = 1;
+        q.worker = &worker;
+        q.sequence = number;
+        q.labels = labels;
+
+        const Reply reply = cluster.OnLeader([&](Caller &caller) {
+            return caller.Call(goosefs__v1__worker_master__descriptor, "Heartbeat", &q.base);
+        });
+        return reply.As<Goosefs__V1__WorkerHeartbeatResponse>()->n_uploads;
+    }
     // Opens the file again as soon as the leader allows it, as clients do.
     void Reopen()
     {
@@ -108,6 +131,36 @@ TEST_F(Overdue, a_name_that_is_replaced_all_the_time_reaches_the_origin)
     ExpectInTheEnd("state", "last");
 }
 
+TEST_F(Overdue, the_next_version_is_a_copy_after_a_write_in_place_has_ended_the_upload)
+{
+    const std::string large(1 << 20, 'x');
+    const auto inherits = [&] {
+        CountTasks(0, true);
+        const Reply opened = edit.OpenWrite(Node("/m/x"), 7);
+        EXPECT_EQ(opened.code, 0) << opened.text;
+        return opened.code == 0 && opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs > 0;
+    };
+
+    Beat(1);
+    WriteFile(dir, "x", large);
+    ASSERT_TRUE(Eventually([&] { return !Tasks(1).empty(); }));
+    id = Node("/m/x");
+    Jump(20 * rest_ms);
+    EXPECT_TRUE(Eventually(inherits)) << "appends leave the upload's bytes alone";
+    EXPECT_TRUE(Eventually([&] {
+        if (!inherits()) {
+            return true;
+        }
+        for (const Task &task : Tasks(1)) {
+            Jump(20 * rest_ms);
+            Reopen();
+            Close(large);
+            Report(task, "", GFS_EABORTED, "the file is written again");
+        }
+        return false;
+    }));
+}
+
 TEST_F(Overdue, an_upload_is_stopped_when_its_name_is_gone)
 {
     Beat(1);
@@ -118,24 +171,11 @@ TEST_F(Overdue, an_upload_is_stopped_when_its_name_is_gone)
     EXPECT_EQ(Beat(1).As<Goosefs__V1__WorkerHeartbeatResponse>()->n_stop_uploads, 1u);
 }
 
-TEST_F(Follow, a_worker_is_told_a_task_again_only_after_a_lost_answer_or_a_second)
+TEST_F(Overdue, a_worker_is_told_a_task_again_only_after_a_lost_answer_or_a_second)
 {
-    Goosefs__V1__WorkerHeartbeatRequest q = GOOSEFS__V1__WORKER_HEARTBEAT_REQUEST__INIT;
-    Goosefs__V1__WorkerInfo worker = GOOSEFS__V1__WORKER_INFO__INIT;
-    std::string host = "worker-1", address = "worker-1:1";
-    const auto tasks = [&](uint64_t number) {
-        q.sequence = number;
-        const Reply reply = cluster.OnLeader([&](Caller &caller) {
-            return caller.Call(goosefs__v1__worker_master__descriptor, "Heartbeat", &q.base);
-        });
-        return reply.As<Goosefs__V1__WorkerHeartbeatResponse>()->n_uploads;
-    };
+    bool labels = true;
+    const auto tasks = [&](uint64_t number) { return CountTasks(number, labels); };
 
-    worker.id = 1;
-    worker.host = host.data();
-    worker.data_address = address.data();
-    q.worker = &worker;
-    q.labels = true;
     Beat(1);
     WriteFile(dir, "x", "one");
     ASSERT_TRUE(Eventually([&] { return tasks(0) == 1; }));
@@ -145,7 +185,7 @@ TEST_F(Follow, a_worker_is_told_a_task_again_only_after_a_lost_answer_or_a_secon
     EXPECT_TRUE(Eventually([&] { return tasks(next++) == 0; }));
     Jump(1000);
     EXPECT_EQ(tasks(next++), 1u);
-    q.labels = false;
+    labels = false;
     EXPECT_EQ(tasks(next++), 1u) << "an older worker";
 }
 
