@@ -9,6 +9,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 
+#include "write_notes.h"
 #include "write_steps.h"
 
 #define SMALL_MAX (GFS_SESSION_BUFFER_SIZE / 2)
@@ -203,13 +204,14 @@ void gfsi_fuse_writer_stat(const struct gfsi_fuse_write_table *t, const struct g
     }
 }
 
-void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_writer *w, int error)
+void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_write_table *t, struct gfsi_fuse_writer *w,
+                                  int error)
 {
     if (w->buffer != NULL) {
-        gfs_warn("fuse", "buffered writes are lost; fsync or close will fail",
-                 "inode=%" PRIu64 " bytes=%" PRIu32 " error=%s", w->node, w->buffer->length,
-                 gfs_err_name(error));
-        w->lost = error;
+        gfs_warn("fuse", "buffered writes are lost", "inode=%" PRIu64 " bytes=%" PRIu32 " error=%s",
+                 w->node, w->buffer->length, gfs_err_name(error));
+        w->buffer_lost = w->handles > 0;
+        gfsi_fuse_writer_note(t, w);
         give_back(w);
     }
 }

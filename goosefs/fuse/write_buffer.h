@@ -24,9 +24,10 @@ void gfsi_fuse_writer_stat(const struct gfsi_fuse_write_table *t, const struct g
 /* Returns when the backend has all that was written. */
 int gfsi_fuse_writer_drain(struct gfsi_fuse_write_table *t, struct gfsi_fuse_writer *w);
 
-/* Drops bytes that cannot be written any more; the next fsync(2) or close(2) returns `error`. With the table's lock, while the
+/* Drops bytes that cannot be written any more because of `error`; fsync(2) and close(2) fail from now on. With the table's lock, while the
  * writer is not open. */
-void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_writer *w, int error);
+void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_write_table *t, struct gfsi_fuse_writer *w,
+                                  int error);
 
 /* Gathers in `buffers` (GFS_SESSION_BUFFERS_MAX) from now on, and goes on with what a predecessor left there. After
  * gfsi_fuse_write_table_adopt(), before any other use. */

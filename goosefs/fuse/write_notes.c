@@ -21,7 +21,8 @@ void gfsi_fuse_writer_note(struct gfsi_fuse_write_table *t, struct gfsi_fuse_wri
             (w->state != GFSI_WRITER_NONE || w->inherited ? GFS_SESSION_WRITER_OPEN : 0) |
             (w->through ? GFS_SESSION_WRITER_THROUGH : 0) |
             (w->changed ? GFS_SESSION_WRITER_CHANGED : 0) |
-            (w->dated ? GFS_SESSION_WRITER_DATED : 0);
+            (w->dated ? GFS_SESSION_WRITER_DATED : 0) |
+            (w->buffer_lost ? GFS_SESSION_WRITER_LOST : 0);
         w->note->handles = (uint32_t)w->handles;
         __atomic_store_n(&w->note->node, w->node, __ATOMIC_RELEASE);
     }
@@ -66,6 +67,7 @@ void gfsi_fuse_writer_recall(struct gfsi_fuse_writer *w, struct gfs_session_writ
                                    .through = (note->open & GFS_SESSION_WRITER_THROUGH) != 0,
                                    .changed = (note->open & GFS_SESSION_WRITER_CHANGED) != 0,
                                    .dated = (note->open & GFS_SESSION_WRITER_DATED) != 0,
+                                   .buffer_lost = (note->open & GFS_SESSION_WRITER_LOST) != 0,
                                    .handles = note->handles,
                                    .used = gfs_clock_mono(),
                                    .note = note};

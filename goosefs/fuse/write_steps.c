@@ -74,7 +74,7 @@ void gfsi_fuse_writer_drop_unused(struct gfsi_fuse_write_table *t, struct gfsi_f
     }
     *at = w->next;
     t->count--;
-    gfsi_fuse_writer_lose_buffer(w, GFS_EIO);
+    gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
     gfsi_fuse_writer_forget(w);
     pthread_mutex_destroy(&w->buffering);
     free(w);
@@ -84,10 +84,17 @@ void gfsi_fuse_writer_drop_unused(struct gfsi_fuse_write_table *t, struct gfsi_f
 int gfsi_fuse_writer_end(struct gfsi_fuse_write_table *t, struct gfsi_fuse_writer *w)
 {
     struct gfs_fuse_attr last = w->attr;
+    const bool has_handles = w->handles > 0;
 
     w->state = GFSI_WRITER_ENDING;
     pthread_mutex_unlock(&t->mutex);
     const int drained = gfsi_fuse_writer_drain(t, w);
+    if (drained != 0 && has_handles) { /* the program may go on, and would leave a hole */
+        pthread_mutex_lock(&t->mutex);
+        gfsi_fuse_writer_settle(t, w, GFSI_WRITER_OPEN);
+        return drained;
+    }
+
     gfsi_fuse_writer_stat(t, w, &last);
     gfsi_fuse_pages_length(t->pages, w->node, 0, last.size);
     int rc = ops_of(t)->close(t->backend->ctx, w->writer);
@@ -98,7 +105,7 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_write_table *t, struct gfsi_fuse_write
     gfsi_fuse_file_outdated(t->files, w->node);
     pthread_mutex_lock(&t->mutex);
     w->writer = NULL;
-    gfsi_fuse_writer_lose_buffer(w, drained);
+    gfsi_fuse_writer_lose_buffer(t, w, drained);
     w->lost = rc == GFS_EPRECONDITION || rc == GFS_EIO ? GFS_EIO : w->lost;
     w->changed = w->changed && rc != 0;
     gfsi_fuse_writer_settle(t, w, GFSI_WRITER_NONE);
@@ -133,7 +140,7 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_write_table *t, struct gfsi_fuse_wri
     /* A predecessor's buffer, of a file that another machine has written since, or that the masters have cut. */
     if (w->buffer != NULL &&
         (w->buffer->version != attr->version || w->buffer->offset > now.size)) {
-        gfsi_fuse_writer_lose_buffer(w, GFS_EIO);
+        gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
     }
     w->attr = *attr;
     w->attr.version = now.version;
@@ -167,7 +174,7 @@ int gfsi_fuse_writer_begin(struct gfsi_fuse_write_table *t, struct gfsi_fuse_wri
     } else {
         w->inherited = w->inherited && rc != 0 && gfs_err_retryable(rc);
         if (!w->inherited) {
-            gfsi_fuse_writer_lose_buffer(w, GFS_EIO);
+            gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
         }
     }
     gfsi_fuse_writer_settle(t, w, writer != NULL ? GFSI_WRITER_OPEN : GFSI_WRITER_NONE);

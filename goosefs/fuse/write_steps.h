@@ -22,6 +22,7 @@ int gfsi_fuse_writer_begin(struct gfsi_fuse_write_table *t, struct gfsi_fuse_wri
 /* It is open from now on, with this writer of the backend. */
 void gfsi_fuse_writer_take(struct gfsi_fuse_write_table *t, struct gfsi_fuse_writer *w,
                            const struct gfs_fuse_attr *attr, void *writer);
+/* A writer whose buffer is refused stays open as long as the file has handles. */
 int gfsi_fuse_writer_end(struct gfsi_fuse_write_table *t, struct gfsi_fuse_writer *w);
 /* Ends the writer of a file that has no handles, when nobody uses it any more. */
 int gfsi_fuse_writer_end_unused(struct gfsi_fuse_write_table *t, uint64_t node);

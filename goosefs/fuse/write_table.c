@@ -126,13 +126,13 @@ void gfsi_fuse_write_table_fini(struct gfsi_fuse_write_table *t)
         while (t->buckets[i] != NULL) {
             struct gfsi_fuse_writer *w = t->buckets[i];
 
+            w->handles = 0;
             if (w->inherited) {
                 gfsi_fuse_writer_begin(t, w, false);
             }
             if (w->state == GFSI_WRITER_OPEN) {
                 gfsi_fuse_writer_end(t, w);
             }
-            w->handles = 0;
             w->inherited = false;
             gfsi_fuse_writer_drop_unused(t, w);
         }
@@ -314,6 +314,7 @@ int gfsi_fuse_writer_release(struct gfsi_fuse_write_table *t, uint64_t node)
     }
     if (w->handles > 0) {
         w->handles--;
+        w->buffer_lost = w->buffer_lost && w->handles > 0;
         gfsi_fuse_writer_note(t, w);
     }
     return lingers(w) ? 0 : gfsi_fuse_writer_end_unused(t, node);
@@ -411,7 +412,7 @@ int gfsi_fuse_writer_take_lost(struct gfsi_fuse_write_table *t, uint64_t node)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
-    int rc = w != NULL ? w->lost : 0;
+    int rc = w == NULL ? 0 : w->buffer_lost ? GFS_EIO : w->lost;
 
     if (w != NULL) {
         w->lost = 0;

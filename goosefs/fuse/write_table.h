@@ -49,6 +49,8 @@ struct gfsi_fuse_writer {
     bool changed;   /* something was written, and perhaps the masters have not heard of it */
     bool dated;     /* ... and then the file's date was set */
     int lost; /* a writer has ended with this, and its bytes are gone: gfsi_fuse_writer_take_lost */
+    bool
+        buffer_lost; /* each fsync(2) and close(2) fails until the last handle is gone: the first close may be a child's */
     uint64_t changes;
     size_t handles; /* that may write */
     size_t uses;    /* at this moment */

@@ -104,7 +104,8 @@ struct gfs_session_writer {
 #define GFS_SESSION_WRITER_THROUGH 2 /* close(2) waits for the origin */
 #define GFS_SESSION_WRITER_CHANGED                                                                 \
     4 /* something was written, and perhaps the masters have not heard of it */
-#define GFS_SESSION_WRITER_DATED 8 /* ... and then the file's date was set */
+#define GFS_SESSION_WRITER_DATED 8  /* ... and then the file's date was set */
+#define GFS_SESSION_WRITER_LOST  16 /* its write buffer could not be written */
 
 /* Of which version of a file the kernel knows the length. open(2) with O_APPEND depends on it, and the kernel takes only one
  * refusal. `version` is 0 while the place passes from one file to another. */

@@ -246,12 +246,30 @@ TEST_F(WriteBuffer, ARefusedBufferFailsLaterCallsAndIsWrittenOnceThereIsRoom)
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), 0);
 }
 
-TEST_F(WriteBuffer, ABufferThatIsRefusedWhenTheWriterEndsFailsClose)
+// A child closes its copy of the descriptor at exec, and ignores the error.
+TEST_F(WriteBuffer, ACloseThatFailsKeepsTheBufferForTheHandleThatLivesOn)
+{
+    bool through = false;
+    int rc = 0;
+    BufferAndRefuse(GFS_ENOSPC);
+    Put();
+    while (!gfsi_fuse_writer_end_early(&t_, kNode, &rc, &through)) { // the drainer has a use
+    }
+    EXPECT_EQ(rc, GFS_ENOSPC);
+
+    file_.error = 0;
+    ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, false, &w_), 0);
+    ASSERT_EQ(Append("more"), 0);
+    ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Stored(), want_);
+}
+
+TEST_F(WriteBuffer, TheLastHandleEndsAWriterWhoseBufferIsRefused)
 {
     BufferAndRefuse(GFS_ENOSPC);
     Put();
-    gfsi_fuse_writer_yield(&t_, kNode);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), GFS_ENOSPC);
+    gfsi_fuse_writer_release(&t_, kNode);
+    EXPECT_EQ(t_.count, 0U);
 }
 
 TEST_F(WriteBuffer, AFileCanBeEmptiedWhileItsBufferIsRefused)
@@ -293,6 +311,10 @@ TEST_F(WriteBuffer, ASuccessorWritesNothingIntoAnotherVersionAndSaysSo)
     ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
     EXPECT_EQ(Stored(), std::string(want_.size(), 'x'));
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), GFS_EIO);
+
+    Kill();
+    Start();
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), GFS_EIO) << "until the last handle is gone";
 }
 
 TEST_F(WriteBuffer, AfterTheStopTheBackendHasAllAndNothingIsGathered)
