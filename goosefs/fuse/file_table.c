@@ -343,6 +343,15 @@ static int begin_read(struct gfsi_fuse_file_table *t, uint64_t node, uint64_t ve
     return 0;
 }
 
+/* Before a direct read at the end of a file, the kernel does not ask for the length. */
+static bool was_edited(const struct gfsi_fuse_file_table *t, const struct gfs_fuse_attr *read)
+{
+    struct gfs_fuse_attr now;
+
+    return t->backend->ops->getattr(t->backend->ctx, read->node, &now) == 0 &&
+           now.version > read->version && gfsi_fuse_file_continues(&now, read->version);
+}
+
 /* *out_old: there may be a later version, or more of it. */
 static ssize_t read_one(struct gfsi_fuse_file_table *t, uint64_t node, uint64_t version, void *buf,
                         size_t size, uint64_t offset, bool *out_old)
@@ -356,11 +365,13 @@ static ssize_t read_one(struct gfsi_fuse_file_table *t, uint64_t node, uint64_t 
     uint64_t left = offset < f->attr.size ? f->attr.size - offset : 0;
     n = t->backend->ops->pread(t->backend->ctx, f->file, buf, size, offset);
     /* The kernel takes a short answer for the end of the file. That is right only while somebody writes it, and has made it
-     * shorter. */
-    if (n >= 0 && (uint64_t)n < (size < left ? size : left) && !f->attr.open) {
+     * shorter, and not for the pages of an earlier version, which the kernel would fill up with zeros. */
+    if (n >= 0 && (uint64_t)n < (size < left ? size : left) &&
+        (!f->attr.open || (t->by_node && version != 0 && f->attr.version > version))) {
         n = GFS_ECHANGED;
     }
-    *out_old = n == GFS_ECHANGED || n == GFS_ESTALE || (f->attr.open && size > left);
+    *out_old = n == GFS_ECHANGED || n == GFS_ESTALE || (f->attr.open && size > left) ||
+               (t->by_node && left == 0 && was_edited(t, &f->attr));
     end_read(t, f);
     return n;
 }

@@ -1,4 +1,4 @@
-# A reader that keeps a file open follows what another node appends, and never gets a part of a file that was rewritten.
+# A reader that keeps a file open follows what another node appends, but not a rewrite.
 # shellcheck shell=bash
 
 . script/lib/writable.sh
@@ -8,7 +8,7 @@ seq 100000 >"$ORIGIN/long.log"
 start_writable "file://$ORIGIN"
 
 expect "readers that stay open" timeout 300 python3 - "$STATE/first" "$STATE/second" <<'PYTHON'
-import os, sys
+import errno, os, sys
 
 def put(name, data, mode):
     with open(f"{sys.argv[1]}/{name}", mode) as file:
@@ -36,6 +36,29 @@ for number in range(8):
     put("long.log", b"more\n", "ab")
     want += b"more\n"
 assert got + rest(fd) == want
+
+# Opened while the writer has it, so without the page cache.
+with open(f"{sys.argv[1]}/direct", "wb", 0) as file:
+    file.write(b"first\n")
+    os.fsync(file.fileno())
+    fd = os.open(f"{sys.argv[2]}/direct", os.O_RDONLY)
+    file.write(b"second\n")
+assert rest(fd) == b"first\nsecond\n"
+put("direct", b"third\n", "ab")
+assert rest(fd) == b"third\n"
+
+# Cut by a writer that has not told the masters yet.
+put("cut", b"x" * 8_000_000, "wb")
+fd = os.open(f"{sys.argv[2]}/cut", os.O_RDONLY)
+got = os.read(fd, 4096)
+with open(f"{sys.argv[1]}/cut", "r+b", 0) as file:
+    file.truncate(6_000_000)
+    try:
+        while more := os.read(fd, 1 << 16):
+            got += more
+    except OSError as error:
+        assert error.errno == errno.ESTALE, error
+assert b"\0" not in got, "zeros that the file never had"
 PYTHON
 
 echo "line 0" >"$STATE/first/job.log"
