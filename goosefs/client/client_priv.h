@@ -56,6 +56,7 @@ struct gfsi_client_worker {
 struct gfsi_client_workers {
     unsigned refs; /* under client->mutex */
     size_t n;
+    size_t n_known;  /* by the masters, dead ones included */
     size_t n_placed; /* the first ones get extents; the others are decommissioned */
     struct gfsi_client_worker *list[GFS_CLIENT_WORKERS_MAX];
     uint64_t ids[GFS_CLIENT_WORKERS_MAX];

@@ -125,6 +125,7 @@ static struct gfsi_client_workers *list_make(const struct gfs_client *client,
     workers->refs = 1;
     workers->copies = client->copies;
     workers->client = client->number;
+    workers->n_known = response->n_workers;
     list_add(workers, client, present, response, false);
     const size_t staying = workers->n;
     list_add(workers, client, present, response, true);

@@ -299,9 +299,13 @@ static void tell_how_many(struct gfs_writer *w)
     pthread_mutex_unlock(&w->mutex);
     pthread_mutex_lock(&w->client->mutex);
     const bool before = w->client->short_of_workers;
+    const bool is_only = n == 1 && w->client->workers != NULL && w->client->workers->n_known == 1;
     w->client->short_of_workers = n < wanted;
     pthread_mutex_unlock(&w->client->mutex);
-    if (n < wanted && !before) {
+    if (n < wanted && !before && is_only) {
+        gfs_info("client", "there is one worker, so files have one copy until write-back",
+                 "configured=%zu", wanted);
+    } else if (n < wanted && !before) {
         gfs_warn(
             "client",
             "files are written to fewer workers than configured: no other one has room or lives",
