@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
@@ -287,6 +288,9 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
     }
     rc = gfsi_worker_written_note(file, false, err);
     file->record.ended = rc == 0;
+    if (file->record.label.time_ms != 0 && (file->record.label.flags & GFS_LABEL_RELEASED) == 0) {
+        atomic_store(&file->all->closed_ns, gfs_clock_mono());
+    }
     return rc;
 }
 

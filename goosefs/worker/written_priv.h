@@ -84,6 +84,7 @@ struct gfsi_worker_written {
     _Atomic int64_t active_ns; /* when a file was last created, synced or closed; 0: never */
     atomic_uint uploading;
     _Atomic int64_t uploaded_ns; /* when an upload last succeeded; 0: never */
+    _Atomic int64_t closed_ns;   /* when a file that is to be uploaded was last closed; 0: never */
     void (*_Atomic wake)(void *arg);
     void *wake_arg;
     atomic_bool warned;                  /* that all directories are in memory */

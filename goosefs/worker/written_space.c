@@ -10,12 +10,16 @@
 #include "written_priv.h"
 
 #define RELEASE_NS (5 * GFS_NS_PER_S) /* from the end of an upload until its file may be evicted */
+#define BEGIN_NS                                                                                   \
+    (15 * GFS_NS_PER_S) /* from a close until the upload has begun, also after an election */
 
 static bool uploads_free_room(struct gfsi_worker_written *written)
 {
     const int64_t uploaded_ns = atomic_load(&written->uploaded_ns);
+    const int64_t closed_ns = atomic_load(&written->closed_ns);
 
     return atomic_load(&written->uploading) > 0 ||
+           (closed_ns != 0 && gfs_clock_mono() - closed_ns < BEGIN_NS) ||
            (uploaded_ns != 0 && gfs_clock_mono() - uploaded_ns < RELEASE_NS);
 }
 
