@@ -1,7 +1,7 @@
 # The FUSE server over any backend: libfuse3, no network.
 gfs_component(fuse
     SOURCES server.c worker.c request.c channel.c control.c ops_table.c ops_common.c ops_meta.c ops_file.c
-            ops_dir.c ops_write.c ops_create.c ops_change.c write_table.c write_attr.c write_buffer.c write_notes.c write_steps.c
+            ops_dir.c ops_write.c ops_create.c ops_change.c write_table.c write_attr.c write_buffer.c write_notes.c write_order.c write_steps.c
             file_table.c dir_table.c dir_nodes.c judged.c sent_back.c skip_open.c
             mode_table.c page_table.c backing.c clear_rights.c interrupt.c locks.c lock_owners.c removed.c ops_lock.c stat_file.c reply_bufs.c confine.c counted.c tell.c
     DEPS gfs_base gfs_keeper_client

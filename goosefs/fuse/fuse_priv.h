@@ -100,6 +100,13 @@ struct gfs_fuse {
     struct gfs_metric *interrupts;
 };
 
+/* write_order.c: the WRITE that a thread serves. */
+struct gfsi_fuse_write_range {
+    pthread_mutex_t mutex; /* held until the backend or a write buffer has the bytes */
+    _Atomic uint64_t node; /* 0: none */
+    _Atomic uint64_t from, to;
+};
+
 /* One of the pool's threads; also what the library's I/O hooks find their slot by. */
 struct gfsi_fuse_worker {
     struct gfs_fuse *fuse;
@@ -122,6 +129,7 @@ struct gfsi_fuse_worker {
     uint32_t changes;        /* that the backend was asked for */
     const char *served;      /* where the bytes come from: "copied" ...; NULL: there are none */
     pthread_mutex_t telling; /* held while the kernel gets something that it may believe */
+    struct gfsi_fuse_write_range writing;
     uint32_t backing_seq;
     uint32_t backing_ticket; /* of the keeper's answer it waits for; 0: none */
     int backing_answer;      /* 0: not yet */
@@ -249,6 +257,11 @@ void gfsi_fuse_op_setxattr(fuse_req_t req, fuse_ino_t node, const char *name, co
 void gfsi_fuse_op_removexattr(fuse_req_t req, fuse_ino_t node, const char *name);
 void gfsi_fuse_op_getxattr(fuse_req_t req, fuse_ino_t node, const char *name, size_t size);
 void gfsi_fuse_op_listxattr(fuse_req_t req, fuse_ino_t node, size_t size);
+
+/* write_order.c: around the calling thread's WRITE, and before a READ. */
+void gfsi_fuse_write_begins(uint64_t node, uint64_t offset, size_t size);
+void gfsi_fuse_write_ends(void);
+void gfsi_fuse_await_writes(struct gfs_fuse *fuse, uint64_t node, uint64_t offset, size_t size);
 
 /* ops_lock.c */
 void gfsi_fuse_op_getlk(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi,

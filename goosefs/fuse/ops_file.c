@@ -390,6 +390,9 @@ void gfsi_fuse_op_read(fuse_req_t req, fuse_ino_t node, size_t size, off_t off,
     if (gfsi_fuse_stat_read(fuse, req, node, size, off)) {
         return;
     }
+    if (fuse->config.backend.ops->writing != NULL) {
+        gfsi_fuse_await_writes(fuse, node, (uint64_t)off, size);
+    }
     for (int i = 1; !try_read(fuse, req, node, fi->fh, size, off, i == READS_MAX); i++) {
     }
 }

@@ -205,8 +205,9 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     const bool appends = (fi->flags & O_APPEND) != 0 && !fi->writepage;
     uint64_t offset = (uint64_t)off;
     struct gfsi_fuse_writer *w;
-    int rc = gfsi_fuse_writer_open(&fuse->writers, node, false, &w);
 
+    gfsi_fuse_write_begins(node, offset, size);
+    int rc = gfsi_fuse_writer_open(&fuse->writers, node, false, &w);
     if (rc == 0) {
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->writers, w, false);
@@ -214,6 +215,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         rc = gfsi_fuse_writer_pwrite(&fuse->writers, w, buf, size, offset);
         gfsi_fuse_writer_put(&fuse->writers, w);
     }
+    gfsi_fuse_write_ends();
     if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
         return;

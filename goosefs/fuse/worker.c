@@ -89,6 +89,7 @@ static int start_one(struct gfs_fuse *fuse)
     w->fuse = fuse;
     w->index = n;
     pthread_mutex_init(&w->telling, NULL);
+    pthread_mutex_init(&w->writing.mutex, NULL);
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_SIZE);
     atomic_fetch_add(&fuse->workers, 1);
