@@ -15,6 +15,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #include "file_priv.h"
 
@@ -269,7 +270,7 @@ struct gfs_ahead *gfs_ahead_new(struct gfs_client *client, struct gfs_metrics *m
     }
     pthread_mutex_init(&ahead->mutex, NULL);
     gfs_cond_init(&ahead->changed);
-    if (pthread_create(&ahead->thread, NULL, run, ahead) != 0) {
+    if (gfs_thread_start(&ahead->thread, "prefetch", run, ahead) != 0) {
         pthread_cond_destroy(&ahead->changed);
         pthread_mutex_destroy(&ahead->mutex);
         free(ahead);

@@ -10,6 +10,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #define TRUST_NS   (GFS_DELEGATION_TRUST_MS * GFS_NS_PER_MS)
 #define BURST_NS   GFS_NS_PER_S        /* two changes within so long begin a delegation */
@@ -255,7 +256,6 @@ static void *run(void *arg)
     struct gfsi_delegation *d = arg;
     pthread_mutex_t *mutex = &d->lease->mutex;
 
-    pthread_setname_np(pthread_self(), "delegation");
     pthread_mutex_lock(mutex);
     for (bool last = false; !last;) {
         const int64_t now = gfs_clock_mono();
@@ -299,8 +299,8 @@ int gfsi_delegation_new(struct gfsi_lease *lease, struct gfsi_delegation **out)
     if (lease->opts.delegates) {
         d->dirs = calloc(GFSI_DELEGATION_PLACES, sizeof(*d->dirs));
         d->tail = malloc(GFS_CHANGE_LOG_TAIL_MAX);
-        d->thread_started =
-            d->dirs != NULL && d->tail != NULL && pthread_create(&d->thread, NULL, run, d) == 0;
+        d->thread_started = d->dirs != NULL && d->tail != NULL &&
+                            gfs_thread_start(&d->thread, "delegation", run, d) == 0;
         if (!d->thread_started) {
             gfsi_delegation_free(d);
             return GFS_ENOMEM;

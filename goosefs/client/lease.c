@@ -9,6 +9,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #include "delegation_priv.h"
 
@@ -459,7 +460,7 @@ int gfs_client_lease(struct gfs_client *client, const struct gfs_lease_opts *opt
     gfs_cond_init(&lease->changed);
     lease->inherited_until = opts->succeeds ? gfs_clock_mono() + opts->kernel_name_ns : 0;
     if (gfsi_delegation_new(lease, &lease->delegation) != 0 ||
-        pthread_create(&lease->thread, NULL, run, lease) != 0) {
+        gfs_thread_start(&lease->thread, "lease", run, lease) != 0) {
         gfsi_lease_free(lease);
         return gfs_err_set(err, GFS_ENOMEM, "no thread for leases");
     }

@@ -11,6 +11,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #define REFRESH_NS (5 * GFS_NS_PER_S)
 #define PAUSE_NS   (200 * GFS_NS_PER_MS) /* between refreshes that readers ask for */
@@ -225,7 +226,7 @@ struct gfsi_client_workers *gfsi_client_workers_get(struct gfs_client *client, i
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
     if (!client->refresher_started && !client->closed) {
-        const int rc = pthread_create(&client->refresher, NULL, refresh, client);
+        const int rc = gfs_thread_start(&client->refresher, "worker-list", refresh, client);
         if (rc != 0) {
             gfs_err_set_errno(err, rc, "cannot start a thread");
             return NULL;

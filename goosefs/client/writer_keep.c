@@ -10,6 +10,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #define LOOK_NS  (1 * GFS_NS_PER_S)
 #define TELL_NS  (15 * GFS_NS_PER_S) /* the masters want to hear every 20 s */
@@ -119,8 +120,9 @@ int gfsi_writers_add(struct gfs_writer *w, struct gfs_err *err)
     struct gfs_client *client = w->client;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
     if (!client->keeper_started) {
-        const int rc =
-            client->closed ? ECANCELED : pthread_create(&client->keeper, NULL, keep, client);
+        const int rc = client->closed
+                           ? ECANCELED
+                           : gfs_thread_start(&client->keeper, "writer-reports", keep, client);
         if (rc != 0) {
             return gfs_err_set_errno(err, rc, "cannot start a thread");
         }

@@ -9,6 +9,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #define PAUSE_MIN (2 * GFS_NS_PER_MS) /* between two questions for one request */
 #define PAUSE_MAX (100 * GFS_NS_PER_MS)
@@ -378,11 +379,11 @@ struct gfsi_fuse_locks *gfsi_fuse_locks_new(struct gfs_fuse *fuse, bool inherite
     gfs_cond_init(&l->changed);
     gfs_cond_init(&l->released);
     gfs_cond_init(&l->stopped);
-    if (pthread_create(&l->waiter, NULL, serve_waiting, l) != 0) {
+    if (gfs_thread_start(&l->waiter, "lock-waits", serve_waiting, l) != 0) {
         free(l);
         return NULL;
     }
-    if (pthread_create(&l->keeper, NULL, keep, l) != 0) {
+    if (gfs_thread_start(&l->keeper, "lock-renewal", keep, l) != 0) {
         l->keeper = l->waiter;
         gfsi_fuse_locks_free(l);
         return NULL;

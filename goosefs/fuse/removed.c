@@ -10,6 +10,7 @@
 #include <gfs/base/err.h>
 #include <gfs/base/log.h>
 #include <gfs/base/name.h>
+#include <gfs/base/thread.h>
 
 #define HOUR   (3600 * GFS_NS_PER_S)
 #define MINUTE (60 * GFS_NS_PER_S)
@@ -97,7 +98,7 @@ struct gfsi_fuse_removed *gfsi_fuse_removed_new(struct gfsi_fuse_mode_table *mod
     r->interval = timeout_ns > 0 ? gfs_name_hidden_interval(timeout_ns, HOUR) : HOUR;
     pthread_mutex_init(&r->mutex, NULL);
     gfs_cond_init(&r->stopped);
-    if (pthread_create(&r->thread, NULL, run, r) != 0) {
+    if (gfs_thread_start(&r->thread, "removed-files", run, r) != 0) {
         pthread_cond_destroy(&r->stopped);
         pthread_mutex_destroy(&r->mutex);
         free(r);

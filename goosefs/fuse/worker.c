@@ -60,6 +60,7 @@ static void *run(void *arg)
     uint64_t one = 1;
 
     self = w;
+    pthread_setname_np(pthread_self(), "fuse-request");
     if (w->index < fuse->config.threads) {
         if (fuse->state != NULL) {
             gfsi_fuse_channel_recover_slots(w);

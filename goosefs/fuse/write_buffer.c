@@ -8,6 +8,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #include "write_notes.h"
 #include "write_steps.h"
@@ -240,7 +241,6 @@ static void *run(void *arg)
 {
     struct gfsi_fuse_write_table *t = arg;
 
-    pthread_setname_np(pthread_self(), "write-buffers");
     for (bool last = false; !last;) {
         pthread_mutex_lock(&t->mutex);
         while (!LOAD(&t->unbuffered) && gfs_clock_mono() < t->drain_at) {
@@ -273,7 +273,7 @@ int gfsi_fuse_buffers_start(struct gfsi_fuse_write_table *t, struct gfs_session_
     }
 
     t->buffers = buffers;
-    t->drainer_started = pthread_create(&t->drainer, NULL, run, t) == 0;
+    t->drainer_started = gfs_thread_start(&t->drainer, "write-buffers", run, t) == 0;
     return t->drainer_started ? 0 : GFS_ENOMEM;
 }
 

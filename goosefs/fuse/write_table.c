@@ -5,6 +5,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/thread.h>
 
 #include "write_buffer.h"
 #include "write_notes.h"
@@ -86,7 +87,7 @@ static void *end_idle(void *arg)
 
 static int start_closer(struct gfsi_fuse_write_table *t)
 {
-    if (!t->closer_started && pthread_create(&t->closer, NULL, end_idle, t) != 0) {
+    if (!t->closer_started && gfs_thread_start(&t->closer, "idle-writers", end_idle, t) != 0) {
         return GFS_ENOMEM;
     }
     t->closer_started = true;

@@ -9,6 +9,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 #include <gfs/http/http.h>
 #include <gfs/sdk/master.h>
 #include <gfs/sdk/sessions.h>
@@ -326,7 +327,7 @@ int gfs_master_start(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : make_rpc(m, err);
     rc = rc != 0 ? rc : gfsi_master_web_start(m->web, err);
     rc = rc != 0 ? rc : gfs_rpc_server_start(m->rpc, err);
-    if (rc == 0 && pthread_create(&m->expirer, NULL, expirer_main, m) != 0) {
+    if (rc == 0 && gfs_thread_start(&m->expirer, "expiry", expirer_main, m) != 0) {
         rc = gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }
 

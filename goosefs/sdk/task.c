@@ -8,6 +8,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #define ARENA_MAX  ((size_t)64 << 20)
 #define PATH_BYTES 4096
@@ -397,7 +398,7 @@ int gfsi_sdk_wait_new(struct gfsi_sdk_wait **out, struct gfs_err *err)
     pthread_mutex_init(&w->mutex, NULL);
     gfs_cond_init(&w->changed);
     STAILQ_INIT(&w->tasks);
-    w->runs = pthread_create(&w->thread, NULL, wait_main, w) == 0;
+    w->runs = gfs_thread_start(&w->thread, "sdk-wait", wait_main, w) == 0;
     if (!w->runs) {
         gfsi_sdk_wait_free(w);
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");

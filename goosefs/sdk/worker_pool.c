@@ -7,6 +7,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/thread.h>
 
 #define THREADS_MAX 64
 #define LATER_NS    (20 * GFS_NS_PER_MS)
@@ -48,7 +49,6 @@ static void *work(void *arg)
 {
     struct gfsi_sdk_pool *pool = arg;
 
-    pthread_setname_np(pthread_self(), "sdk-pool");
     pthread_mutex_lock(&pool->mutex);
     for (;;) {
         int64_t until;
@@ -83,7 +83,7 @@ struct gfsi_sdk_pool *gfsi_sdk_pool_new(void)
         STAILQ_INIT(&pool->jobs);
         STAILQ_INIT(&pool->later);
         /* With one thread everything gets done. */
-        if (pthread_create(&pool->threads[0], NULL, work, pool) != 0) {
+        if (gfs_thread_start(&pool->threads[0], "sdk-pool", work, pool) != 0) {
             gfsi_sdk_pool_free(pool);
             return NULL;
         }
@@ -101,7 +101,7 @@ void gfsi_sdk_pool_add(struct gfsi_sdk_pool *pool, struct gfsi_sdk_job *job)
     pthread_cond_signal(&pool->changed);
     /* One that waits behind another job may wait for a minute, or for ever if that needs it. */
     if (pool->n_jobs > pool->n_idle && !pool->stopping && pool->n_threads < THREADS_MAX &&
-        pthread_create(&pool->threads[pool->n_threads], NULL, work, pool) == 0) {
+        gfs_thread_start(&pool->threads[pool->n_threads], "sdk-pool", work, pool) == 0) {
         pool->n_threads++;
     }
 }

@@ -16,6 +16,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 #include <gfs/base/zeros.h>
 
 #include "link.h"
@@ -271,7 +272,7 @@ int gfsi_worker_copies_start(const struct gfs_worker *worker, struct gfsi_worker
     copies->worker = worker;
     pthread_mutex_init(&copies->mutex, NULL);
     gfs_cond_init(&copies->changed);
-    if (pthread_create(&copies->thread, NULL, copies_main, copies) != 0) {
+    if (gfs_thread_start(&copies->thread, "replication", copies_main, copies) != 0) {
         free(copies);
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }

@@ -6,6 +6,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #include "written.h"
 
@@ -109,7 +110,7 @@ int gfsi_worker_labels_start(struct gfsi_worker_written *written, struct gfsi_wo
     labels->written = written;
     pthread_mutex_init(&labels->mutex, NULL);
     gfs_cond_init(&labels->changed);
-    if (pthread_create(&labels->thread, NULL, labels_main, labels) != 0) {
+    if (gfs_thread_start(&labels->thread, "labels", labels_main, labels) != 0) {
         free(labels);
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }

@@ -9,6 +9,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 #include <gfs/base/version.h>
 #include <gfs/rpc/client.h>
 
@@ -309,7 +310,6 @@ static void *master_main(void *arg)
     struct gfsi_worker_link *link = m->link;
     struct gfs_backoff backoff;
 
-    pthread_setname_np(pthread_self(), "heartbeat");
     gfs_backoff_init(&backoff, RETRY_MIN, link->worker->config.heartbeat_ns,
                      (uint64_t)(uintptr_t)m ^ (uint64_t)gfs_clock_mono());
     pthread_mutex_lock(&link->mutex);
@@ -486,7 +486,7 @@ static int start_master(struct gfsi_worker_link *link, struct master *m, struct 
     m->cached = calloc(BATCH, sizeof(*m->cached));
     m->written = gfsi_worker_written_report_new();
     if (m->cached == NULL || m->written == NULL ||
-        pthread_create(&m->thread, NULL, master_main, m) != 0) {
+        gfs_thread_start(&m->thread, "heartbeat", master_main, m) != 0) {
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }
     m->started = true;

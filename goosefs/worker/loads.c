@@ -17,6 +17,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 #include <gfs/ticket/ticket.h>
 
 #include "link.h"
@@ -439,7 +440,7 @@ int gfsi_worker_loads_start(const struct gfs_worker *worker, struct gfsi_worker_
     TAILQ_INIT(&loads->ended);
     pthread_mutex_init(&loads->mutex, NULL);
     gfs_cond_init(&loads->changed);
-    if (pthread_create(&loads->thread, NULL, loads_main, loads) != 0) {
+    if (gfs_thread_start(&loads->thread, "loads", loads_main, loads) != 0) {
         free(loads);
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }

@@ -12,6 +12,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #define UNKNOWN_WAIT (5 * GFS_NS_PER_S)
 #define WARN_NS      (10 * GFS_NS_PER_S) /* between two lines about one origin */
@@ -75,7 +76,7 @@ struct gfsi_worker_mounts *gfsi_worker_mounts_new(const char *local_roots,
         pthread_mutex_init(&mounts->mutex, NULL);
         gfs_cond_init(&mounts->changed);
         mounts->epoch_seen = gfs_clock_mono();
-        if (pthread_create(&mounts->greeter, NULL, greet, mounts) != 0) {
+        if (gfs_thread_start(&mounts->greeter, "origin-connect", greet, mounts) != 0) {
             mounts->cancelled = true; /* no thread to wait for */
             return gfsi_worker_mounts_free(mounts);
         }

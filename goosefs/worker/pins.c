@@ -11,6 +11,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #include "link.h"
 #include "worker_priv.h"
@@ -331,7 +332,7 @@ int gfsi_worker_pins_start(struct gfs_worker *worker, struct gfsi_worker_pins **
     pthread_mutex_init(&pins->mutex, NULL);
     gfs_cond_init(&pins->changed);
     STAILQ_INIT(&pins->questions);
-    pins->started = pthread_create(&pins->thread, NULL, pins_main, pins) == 0;
+    pins->started = gfs_thread_start(&pins->thread, "pins", pins_main, pins) == 0;
     if (!pins->started) {
         gfsi_worker_pins_free(pins);
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");

@@ -12,6 +12,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #include "server_priv.h"
 
@@ -324,13 +325,13 @@ static int start(struct gfsi_worker_server *server, const struct gfsi_worker_ser
         return gfs_err_set_errno(err, errno, "epoll");
     }
     while (server->n_senders < config->send_threads && server->n_senders < 64) {
-        if (pthread_create(&server->senders[server->n_senders], NULL, gfsi_worker_sender_main,
-                           server)) {
+        if (gfs_thread_start(&server->senders[server->n_senders], "data-send",
+                             gfsi_worker_sender_main, server)) {
             return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
         }
         server->n_senders++;
     }
-    if (pthread_create(&server->loop_thread, NULL, loop_main, server) != 0) {
+    if (gfs_thread_start(&server->loop_thread, "data-loop", loop_main, server) != 0) {
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }
     server->loop_started = true;

@@ -15,6 +15,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #include "server_priv.h"
 
@@ -308,7 +309,8 @@ int gfsi_worker_conn_receive(struct gfsi_worker_conn *conn)
     server->n_waiting++;
     if (!server->queue_closed && /* else nobody would wait for the new one to end */
         server->n_waiting > server->n_idle_receivers && server->n_receivers < GFSI_RECEIVERS_MAX &&
-        pthread_create(&server->receivers[server->n_receivers], NULL, receiver_main, server) == 0) {
+        gfs_thread_start(&server->receivers[server->n_receivers], "data-receive", receiver_main,
+                         server) == 0) {
         server->n_receivers++;
     }
 

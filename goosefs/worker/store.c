@@ -13,6 +13,7 @@
 #include <gfs/base/file.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #include "store_priv.h"
 #include "written_priv.h"
@@ -88,7 +89,7 @@ static void read_boot_id(struct gfsi_worker_store *store)
 
 static int start_threads(struct gfsi_worker_store *store, struct gfs_err *err)
 {
-    if (pthread_create(&store->cleanup_thread, NULL, gfsi_worker_cleanup_main, store) != 0) {
+    if (gfs_thread_start(&store->cleanup_thread, "cleanup", gfsi_worker_cleanup_main, store) != 0) {
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }
     store->cleanup_started = true;

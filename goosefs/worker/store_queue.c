@@ -11,6 +11,7 @@
 
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #include "store_fetch.h"
 
@@ -345,7 +346,7 @@ static void *fetch_main(void *arg)
 bool gfsi_worker_fetcher_start(struct gfsi_worker_store *store)
 {
     if (store->closing || store->n_threads >= 2 * store->config.fetch_threads ||
-        pthread_create(&store->threads[store->n_threads], NULL, fetch_main, store) != 0) {
+        gfs_thread_start(&store->threads[store->n_threads], "fetch", fetch_main, store) != 0) {
         return false;
     }
     store->n_threads++;

@@ -9,6 +9,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #include "link.h"
 #include "worker_priv.h"
@@ -85,7 +86,6 @@ static void *send_main(void *arg)
 {
     struct gfsi_worker_upload_results *results = arg;
 
-    pthread_setname_np(pthread_self(), "upload-results");
     pthread_mutex_lock(&results->mutex);
     while (!results->stopping) {
         if (results->unsent != NULL && gfs_clock_mono() >= results->due_ns) {
@@ -174,7 +174,7 @@ struct gfsi_worker_upload_results *gfsi_worker_upload_results_new(const struct g
     STAILQ_INIT(&results->all);
     pthread_mutex_init(&results->mutex, NULL);
     gfs_cond_init(&results->changed);
-    if (pthread_create(&results->thread, NULL, send_main, results) != 0) {
+    if (gfs_thread_start(&results->thread, "upload-results", send_main, results) != 0) {
         free(results);
         return NULL;
     }

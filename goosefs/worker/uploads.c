@@ -12,6 +12,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 
 #include "link.h"
 #include "turns.h"
@@ -233,7 +234,6 @@ static void *uploads_main(void *arg)
     struct gfsi_worker_uploads *uploads = arg;
     bool more_may_run = true; /* the end of a small upload makes room for just one */
 
-    pthread_setname_np(pthread_self(), "upload");
     pthread_mutex_lock(&uploads->mutex);
     while (!uploads->stopping) {
         struct gfsi_worker_turn *turn =
@@ -453,8 +453,8 @@ int gfsi_worker_uploads_start(const struct gfs_worker *worker, struct gfsi_worke
         gfs_metrics_get(worker->metrics, GFS_METRIC_COUNTER, "goosefs_worker_upload_failures_total",
                         "", "Tries to put a file to its origin that failed");
     for (; uploads->n_threads < THREADS; uploads->n_threads++) {
-        if (pthread_create(&uploads->threads[uploads->n_threads], NULL, uploads_main, uploads) !=
-            0) {
+        if (gfs_thread_start(&uploads->threads[uploads->n_threads], "upload", uploads_main,
+                             uploads) != 0) {
             gfsi_worker_uploads_stop(uploads);
             return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
         }

@@ -9,6 +9,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/thread.h>
 
 #include "written_priv.h"
 
@@ -18,7 +19,6 @@ static void *push_main(void *arg)
 {
     struct gfsi_worker_written *written = arg;
 
-    pthread_setname_np(pthread_self(), "written-push");
     pthread_mutex_lock(&written->mutex);
     while (!written->push_stops || written->n_pushes > 0) {
         if (written->n_pushes == 0 && written->n_open >= GFSI_WRITTEN_OPEN_MAX / 2 &&
@@ -52,8 +52,9 @@ static void *push_main(void *arg)
 
 bool gfsi_worker_written_push_wake(struct gfsi_worker_written *written)
 {
-    if (written->push_stops || (!written->pusher_started &&
-                                pthread_create(&written->pusher, NULL, push_main, written) != 0)) {
+    if (written->push_stops ||
+        (!written->pusher_started &&
+         gfs_thread_start(&written->pusher, "written-push", push_main, written) != 0)) {
         return false;
     }
     written->pusher_started = true;

@@ -19,6 +19,7 @@
 #include <gfs/base/hash.h>
 #include <gfs/base/log.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/thread.h>
 
 #include "written_priv.h"
 
@@ -269,7 +270,7 @@ static int send_all(struct sending *s)
     size_t n = 0;
 
     while (n < AT_ONCE - 1 && n + 1 < s->n &&
-           pthread_create(&threads[n], NULL, send_some, s) == 0) {
+           gfs_thread_start(&threads[n], "upload-part", send_some, s) == 0) {
         n++;
     }
     send_some(s);

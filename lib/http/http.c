@@ -3,6 +3,7 @@
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/hosts.h>
+#include <gfs/base/thread.h>
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -190,7 +191,7 @@ int gfs_http_start(struct gfs_http *http, const char *address, struct gfs_err *e
     sigset_t all, old;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &old);
-    int errnum = pthread_create(&http->thread, NULL, gfsi_http_loop_main, &http->loop);
+    int errnum = gfs_thread_start(&http->thread, "http-loop", gfsi_http_loop_main, &http->loop);
     pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (errnum != 0) {
         gfsi_http_loop_fini(&http->loop);

@@ -10,6 +10,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/thread.h>
 
 #define PART     8            /* of the time */
 #define LEAST_NS GFS_NS_PER_S /* a page may be made again behind this, whatever it costs */
@@ -154,7 +155,8 @@ struct gfsi_http_answer *gfsi_http_page_ask(struct gfsi_http_pages *pages, size_
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&pages->mutex);
 
     /* The thread starts with the first request: most processes are never asked. */
-    pages->started = pages->started || pthread_create(&pages->thread, NULL, pages_main, pages) == 0;
+    pages->started =
+        pages->started || gfs_thread_start(&pages->thread, "http-pages", pages_main, pages) == 0;
     if (!pages->started || (page->last != NULL && page->busy_until > gfs_clock_mono() + LEAST_NS)) {
         return ref_last(page);
     }

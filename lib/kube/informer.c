@@ -5,6 +5,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #include <malloc.h>
 #include <pthread.h>
@@ -313,7 +314,7 @@ static void *run(void *arg)
 
 int gfs_kube_informer_start(struct gfs_kube_informer *inf, struct gfs_err *err)
 {
-    int errnum = pthread_create(&inf->thread, NULL, run, inf);
+    int errnum = gfs_thread_start(&inf->thread, "informer", run, inf);
     if (errnum != 0) {
         return gfs_err_set_errno(err, errnum, "can't start a thread");
     }

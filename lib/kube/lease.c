@@ -4,6 +4,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/thread.h>
 #include <gfs/kube/resources.h>
 
 #include <pthread.h>
@@ -215,7 +216,7 @@ int gfs_kube_elector_start(struct gfs_kube_client *client, const struct gfs_kube
         elector_free(e);
         return gfs_err_set(err, GFS_EINVAL, "a lease needs retry < renew < lease duration");
     }
-    int errnum = pthread_create(&e->thread, NULL, run, e);
+    int errnum = gfs_thread_start(&e->thread, "leader-election", run, e);
     if (errnum != 0) {
         elector_free(e);
         return gfs_err_set_errno(err, errnum, "can't start a thread");

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #include "follow/copies_priv.h"
 #include "follow/late_priv.h"
@@ -304,7 +305,6 @@ static void *follow_main(void *arg)
     struct gfsi_master_follow *f = arg;
     bool more = false;
 
-    pthread_setname_np(pthread_self(), "write-back");
     pthread_mutex_lock(&f->mutex);
     while (!f->stopping) {
         if (!more && !f->awake) {
@@ -339,7 +339,7 @@ int gfsi_master_follow_new(struct gfs_master *m, struct gfsi_master_follow **out
     pthread_mutex_init(&f->mutex, NULL);
     gfs_cond_init(&f->changed);
     if (gfs_hash_secret_init(&f->secret) != 0 ||
-        pthread_create(&f->thread, NULL, follow_main, f) != 0) {
+        gfs_thread_start(&f->thread, "write-back", follow_main, f) != 0) {
         free(f);
         return GFS_ENOMEM;
     }

@@ -15,6 +15,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/file.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 #include <gfs/rpc/client.h>
 
 #include "goosefs_master.pb-c.h"
@@ -236,11 +237,10 @@ int gfsi_master_rejoin_start(struct gfs_master *m, struct gfs_err *err)
         return 0;
     }
 
-    if (pthread_create(&m->rejoiner, NULL, rejoin_main, m) != 0) {
+    if (gfs_thread_start(&m->rejoiner, "rejoin", rejoin_main, m) != 0) {
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }
 
-    pthread_setname_np(m->rejoiner, "rejoin");
     m->rejoiner_runs = true;
     return 0;
 }

@@ -12,6 +12,7 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #include "rights.h"
 
@@ -339,13 +340,12 @@ int gfsi_master_transport_start(struct gfsi_master_transport *t, struct gfs_err 
         return rc;
     }
 
-    rc = pthread_create(&t->dialer, NULL, dialer_main, t);
+    rc = gfs_thread_start(&t->dialer, "raft-dial", dialer_main, t);
     if (rc != 0) {
         return gfs_err_set_errno(err, rc, "cannot start a thread");
     }
 
     t->dialer_runs = true;
-    pthread_setname_np(t->dialer, "raft-dial");
     return 0;
 }
 

@@ -6,6 +6,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/thread.h>
 #include <gfs/ticket/change_log.h>
 
 #include "follow/follow_priv.h"
@@ -391,7 +392,6 @@ static void *run(void *arg)
 {
     struct gfsi_master_delegations *all = arg;
 
-    pthread_setname_np(pthread_self(), "delegations");
     for (bool stopped = false; !stopped;) {
         pthread_mutex_lock(&all->mutex);
         if (!all->woken) {
@@ -428,7 +428,7 @@ int gfsi_master_delegations_new(struct gfs_master *m, struct gfsi_master_delegat
 
 int gfsi_master_delegations_start(struct gfsi_master_delegations *all, struct gfs_err *err)
 {
-    all->runs = pthread_create(&all->thread, NULL, run, all) == 0;
+    all->runs = gfs_thread_start(&all->thread, "delegations", run, all) == 0;
     return all->runs ? 0 : gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
 }
 

@@ -7,6 +7,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/thread.h>
 
 #include "quorum/quorum_priv.h"
 #include "service/lease_state_priv.h"
@@ -282,7 +283,7 @@ static void *leases_main(void *arg)
 
 int gfsi_master_leases_start(struct gfsi_master_leases *l, struct gfs_err *err)
 {
-    l->runs = pthread_create(&l->thread, NULL, leases_main, l) == 0;
+    l->runs = gfs_thread_start(&l->thread, "leases", leases_main, l) == 0;
     return l->runs ? 0 : gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
 }
 

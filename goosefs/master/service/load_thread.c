@@ -8,6 +8,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 #include <gfs/client/placement.h>
 
 #include "follow/decommission_priv.h"
@@ -403,7 +404,7 @@ int gfsi_master_loads_new(struct gfs_master *m, struct gfsi_master_loads **out)
     pthread_mutex_init(&loads->records, NULL);
     pthread_mutex_init(&loads->mutex, NULL);
     gfs_cond_init(&loads->changed);
-    if (pthread_create(&loads->thread, NULL, loads_main, loads) != 0) {
+    if (gfs_thread_start(&loads->thread, "loads", loads_main, loads) != 0) {
         free(loads);
         return GFS_ENOMEM;
     }

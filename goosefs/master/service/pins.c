@@ -9,6 +9,7 @@
 #include <sys/queue.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/thread.h>
 
 #include "namespace/journal_priv.h"
 #include "quorum/quorum_priv.h"
@@ -172,7 +173,7 @@ int gfsi_master_pins_new(struct gfs_master *m, struct gfsi_master_pins **out)
     pthread_mutex_init(&pins->mutex, NULL);
     pthread_cond_init(&pins->changed, NULL);
     while (pins->n_threads < THREADS) {
-        if (pthread_create(&pins->threads[pins->n_threads], NULL, pins_main, pins) != 0) {
+        if (gfs_thread_start(&pins->threads[pins->n_threads], "pins", pins_main, pins) != 0) {
             gfsi_master_pins_free(pins);
             return GFS_ENOMEM;
         }

@@ -17,6 +17,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/str.h>
+#include <gfs/base/thread.h>
 
 #include "follow/follow_priv.h"
 #include "namespace/backup_priv.h"
@@ -363,11 +364,10 @@ int gfsi_master_restore_start(struct gfsi_master_restore *r, struct gfs_err *err
         return 0;
     }
 
-    if (pthread_create(&r->thread, NULL, restore_main, r) != 0) {
+    if (gfs_thread_start(&r->thread, "restore", restore_main, r) != 0) {
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }
 
-    pthread_setname_np(r->thread, "restore");
     r->runs = true;
     return 0;
 }

@@ -8,6 +8,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/thread.h>
 
 #include "follow/follow_priv.h"
 #include "quorum/quorum_priv.h"
@@ -159,7 +160,7 @@ int gfsi_master_ttls_new(struct gfs_master *m, struct gfsi_master_ttls **out)
 
 int gfsi_master_ttls_start(struct gfsi_master_ttls *ttls, struct gfs_err *err)
 {
-    ttls->runs = pthread_create(&ttls->thread, NULL, ttls_main, ttls) == 0;
+    ttls->runs = gfs_thread_start(&ttls->thread, "ttl", ttls_main, ttls) == 0;
     return ttls->runs ? 0 : gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
 }
 
