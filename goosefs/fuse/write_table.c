@@ -17,9 +17,7 @@
 #define AGE_NS    (5 * GFS_NS_PER_S) /* an older writer does not linger, so the origin gets a turn */
 #define LOOK_NS   (1 * GFS_NS_PER_S) /* how often idle ones are looked for */
 #define BEGIN_NS  (1 * GFS_NS_PER_S) /* a reader waits for a writer that begins */
-#define IDLE_MAX                                                                                   \
-    (64                                                                                            \
-     << 20) /* of a file whose writer ends in a pause; a larger one would be uploaded unfinished */
+#define IDLE_MAX  (64 << 20)         /* a larger file stays open in a pause, to spare its upload */
 #define OTHERS_NS (5 * GFS_NS_PER_S) /* close(2) waits for writes by others at the same moment */
 
 static const struct gfs_fuse_write_ops *ops_of(const struct gfsi_fuse_write_table *t)

@@ -17,9 +17,8 @@ struct gfs_ufs_deletion {
 struct gfs_ufs_deletions {
     struct gfs_ufs_deletion *items;
     size_t count;
-    bool (*may_delete)(
-        void *
-            arg); /* asked right before each request that deletes; false: GFS_EABORTED. May be NULL */
+    /* Asked right before each request that deletes; false: GFS_EABORTED. May be NULL. */
+    bool (*may_delete)(void *arg);
     void *arg;
 };
 
