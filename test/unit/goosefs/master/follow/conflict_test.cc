@@ -221,10 +221,10 @@ TEST_F(Conflict, what_was_removed_here_and_changed_there_stays)
 // `old` is gone and `x` is there, as after a rename of a leader that died. But none has begun one.
 TEST_F(Conflict, somebody_elses_file_is_not_taken_for_one_that_was_renamed)
 {
+    const uint64_t id = Stat("/m/old").As<Goosefs__V1__GetStatusResponse>()->info->id;
     fs::remove(origin.Sub("old"));
     origin.Write("x", "abcde");
     ASSERT_EQ(edit.Rename(dir, "old", dir, "x").code, 0);
-    const uint64_t id = Stat("/m/x").As<Goosefs__V1__GetStatusResponse>()->info->id;
     EXPECT_TRUE(InTime([&] {
         Names();
         const Reply now = Stat("/m/x");

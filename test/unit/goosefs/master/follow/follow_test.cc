@@ -212,9 +212,18 @@ TEST_F(Follow, what_workers_have_of_a_writer_that_is_gone_stays)
 TEST_F(Follow, an_empty_file_needs_no_worker_and_can_t_be_lost)
 {
     const Goosefs__V1__GetUnsavedRequest q = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
+    // A new leader may begin to count the writer's silence only after the first jump.
+    const auto is_given_up = [&](const char *path) {
+        const Reply now = Stat(path);
+        const bool open = now.code != 0 || now.As<Goosefs__V1__GetStatusResponse>()->info->open;
+        if (open) {
+            Jump(61000);
+        }
+        return !open;
+    };
     Beat(1);
     ASSERT_EQ(edit.Create(dir, "x", 7).code, 0);
-    Jump(61000);
+    ASSERT_TRUE(Eventually([&] { return is_given_up("/m/x"); }));
     EXPECT_TRUE(Eventually([&] {
         for (const Task &task : Tasks(1)) {
             Report(task, "", GFS_ESTALE, "this worker does not have the file");

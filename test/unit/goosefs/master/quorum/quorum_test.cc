@@ -138,8 +138,8 @@ class Quorum : public testing::Test
             }));
         }
         for (int i = 1; i <= 3; i++) {
-            Reply info = cluster.At(i).Info();
-            ASSERT_EQ(info.code, 0);
+            Reply info; // the channel may not have reconnected since the restart
+            ASSERT_TRUE(Eventually([&] { return (info = cluster.At(i).Info()).code == 0; }));
             EXPECT_STREQ(info.As<Goosefs__V1__GetMasterInfoResponse>()->leader_rpc_address, "");
         }
     }
