@@ -147,6 +147,31 @@ static int parse_address(const char *address, struct sockaddr_storage *out, sock
     return gfs_err_set(err, GFS_EINVAL, "'%s' is not an IP address", host);
 }
 
+/* [::] stands for every address: of both families whatever net.ipv6.bindv6only says, and of IPv4
+ * alone on a kernel without IPv6, for which `sa` and `len` are rewritten. */
+static int open_socket(struct sockaddr_storage *sa, socklen_t *len)
+{
+    const int type = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
+    const struct sockaddr_in6 v6 = *(struct sockaddr_in6 *)sa;
+    int fd = socket(sa->ss_family, type, 0);
+    int off = 0;
+
+    if (sa->ss_family != AF_INET6 || !IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr)) {
+        return fd;
+    }
+    if (fd >= 0) {
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
+        return fd;
+    }
+    if (errno != EAFNOSUPPORT) {
+        return -1;
+    }
+    *(struct sockaddr_in *)sa =
+        (struct sockaddr_in){.sin_family = AF_INET, .sin_port = v6.sin6_port};
+    *len = sizeof(struct sockaddr_in);
+    return socket(AF_INET, type, 0);
+}
+
 int gfs_http_listen(const char *address, uint16_t *out_port, struct gfs_err *err)
 {
     struct sockaddr_storage sa;
@@ -156,7 +181,7 @@ int gfs_http_listen(const char *address, uint16_t *out_port, struct gfs_err *err
         return rc;
     }
 
-    int fd gfs_auto_fd = socket(sa.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd gfs_auto_fd = open_socket(&sa, &len);
     int one = 1;
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 ||
         bind(fd, (struct sockaddr *)&sa, len) != 0 || listen(fd, BACKLOG) != 0) {

@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -20,6 +21,7 @@
 
 #include "support/eventually.h"
 #include "support/net.h"
+#include "support/syscalls.h"
 
 namespace
 {
@@ -490,6 +492,23 @@ TEST_F(Http, AProcessMayHaveSeveral)
     EXPECT_EQ("a / -", Get("/").body);
     gfs_http_free(first);
     EXPECT_EQ("a / -", Get("/").body);
+}
+
+TEST_F(Http, EveryAddressMeansIPv4OnAKernelWithoutIPv6)
+{
+    OwnNetwork network;
+    if (!network.Works()) {
+        GTEST_SKIP() << "needs root and ip(8)";
+    }
+    char text[] = "served";
+    ASSERT_EQ(GFS_OK, gfs_http_route(http, "/", Echo, text));
+    std::thread([this] {
+        ASSERT_TRUE(FailSyscall(SYS_socket, EAFNOSUPPORT, AF_INET6));
+        EXPECT_LT(gfs_http_start(http, "[::1]:8080", nullptr), 0);
+        Start("[::]:8080");
+    }).join();
+    EXPECT_NE(HttpGet(8080, "/", OwnNetwork::kAddress).find("served"), std::string::npos);
+    gfs_http_stop(http);
 }
 
 TEST_F(Http, APortInUseIsNamed)

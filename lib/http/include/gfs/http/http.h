@@ -72,7 +72,7 @@ int gfs_http_route_health(struct gfs_http *http, const char *path, gfs_http_chec
                           void *user);
 
 /* Listens on "host:port" (an IP literal; port 0 picks one) and serves. A port in use is an error
- * that names it. */
+ * that names it. "[::]" is every IPv4 and IPv6 address, and works on kernels without IPv6, too. */
 int gfs_http_start(struct gfs_http *http, const char *address, struct gfs_err *err);
 void gfs_http_stop(struct gfs_http *http);
 uint16_t gfs_http_port(const struct gfs_http *http); /* 0 while stopped */
