@@ -111,12 +111,19 @@ static int set_label(struct gfsi_csi_node *node, const struct gfsi_csi_volume *v
     return rc;
 }
 
-static bool is_mounted(const struct gfsi_csi_node *node, const struct gfsi_csi_volume *volume)
+/* In pod mode the label is what makes a fuse pod start. Without the label, the stage succeeds only
+ * if a pod serves the mount anyway: one that runs already, or on every node. */
+static int label_and_mount(struct gfsi_csi_node *node, const struct gfsi_csi_volume *volume,
+                           int64_t deadline, bool *out_made, struct gfs_err *err)
 {
-    struct gfs_mounttable *table gfs_auto_mounttable = NULL;
+    struct gfs_err why = GFS_ERR_INIT;
+    int labelled = set_label(node, volume, deadline, &why);
+    int rc = gfsi_csi_fuse_ensure(node, volume, labelled < 0, deadline, out_made, err);
 
-    return node->mounts.read(node->mounts.self, &table, NULL) == 0 &&
-           gfsi_csi_mounts_find(table, volume) != NULL;
+    if (labelled == 0 || rc != GFS_EUNAVAIL) {
+        return rc;
+    }
+    return gfs_err_wrap(err, labelled, "%s; and without the label", gfs_err_text(&why, labelled));
 }
 
 /* A final error leaves nothing: what only this stage brought goes. */
@@ -141,22 +148,13 @@ int gfsi_csi_node_stage(struct gfsi_csi_node *node, const struct gfsi_csi_reques
                         int64_t deadline, struct gfs_err *err)
 {
     const struct gfsi_csi_volume *volume = &request->volume;
-    struct gfs_err why = GFS_ERR_INIT;
     bool made = false;
     int rc = check_staged(node, request, err);
 
     if (rc < 0) {
         return rc;
     }
-
-    /* In pod mode the label is what makes a fuse pod start: before waiting for anything. Where a
-     * pod is already, an API server that is away keeps no call waiting. */
-    int labelled = set_label(node, volume, deadline, &why);
-
-    rc = gfsi_csi_fuse_ensure(node, volume, false, deadline, &made, err);
-    if (rc == 0 && labelled < 0 && !is_mounted(node, volume)) {
-        rc = gfs_err_set(err, labelled, "%s", gfs_err_text(&why, labelled));
-    }
+    rc = label_and_mount(node, volume, deadline, &made, err);
     if (rc == 0) {
         rc = gfsi_csi_journal_put(node->journal, volume, GFSI_STAGED, &request->use, err);
     }

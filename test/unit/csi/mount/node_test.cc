@@ -183,6 +183,23 @@ TEST_F(NodeTest, StageNeedsNoApiServerWhereTheMountIs)
     EXPECT_EQ(stage(), 0) << "the keeper found who mounts: " << err.text;
 }
 
+TEST_F(NodeTest, StageReturnsTheLabelersErrorWhenNoPodServesTheMount)
+{
+    struct gfs_csi_node_labeler labeler = {};
+    labeler.set = [](void *, const char *, int64_t, struct gfs_err *e) {
+        return gfs_err_set(e, GFS_EPERM, "nodes is forbidden");
+    };
+    labeler.remove = [](void *, const char *, int64_t, struct gfs_err *) { return 0; };
+    node.labeler = &labeler;
+    node.launch_mode = GFS_CSI_LAUNCH_POD;
+    keeper.no_launcher = true;
+    EXPECT_EQ(stage(), GFS_EPERM);
+    EXPECT_EQ(std::string(err.text).find("nodes is forbidden"), 0u) << err.text;
+    EXPECT_EQ(keeper.mounted, 1);
+    EXPECT_EQ(mounts.find(fluid_path), nullptr) << "the stage is undone";
+    EXPECT_EQ(gfsi_csi_journal_find(node.journal, kVolume, nullptr), GFS_ENOENT);
+}
+
 // ---- publish ----
 
 TEST_F(NodeTest, PublishBindsAndIsIdempotent)
