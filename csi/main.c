@@ -83,6 +83,9 @@ static const struct gfs_cfg_option options[] = {
      .metavar = "FILE",
      .help = "kubeconfig with the node's identity, to label the Node; default, and where there is "
              "no such file: no label"},
+    {.flag = "service-account",
+     .type = GFS_CFG_BOOL,
+     .help = "label the Node with the service account of this pod, not with --kubelet-kube-config"},
     {.flag = "node-labeler",
      .type = GFS_CFG_STR,
      .default_value = "/usr/local/bin/csi-node-labeler",
@@ -202,10 +205,11 @@ static int fill_labeler(struct daemon *d, struct gfs_err *err)
 {
     const char *kubeconfig = gfs_cfg_str(d->cfg, "kubelet-kube-config");
 
-    if (kubeconfig[0] == '\0') {
+    if (gfs_cfg_bool(d->cfg, "service-account")) {
+        kubeconfig = "";
+    } else if (kubeconfig[0] == '\0') {
         return 0;
-    }
-    if (access(kubeconfig, R_OK) < 0) {
+    } else if (access(kubeconfig, R_OK) < 0) {
         gfs_warn("csi", "no identity of this node: it gets no labels", "file=%s error=%s",
                  GFS_Q(kubeconfig), GFS_Q(strerror(errno)));
         return 0;

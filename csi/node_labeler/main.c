@@ -22,7 +22,7 @@ static const struct gfs_cfg_option options[] = {
      .type = GFS_CFG_STR,
      .default_value = "/etc/kubernetes/kubelet.conf",
      .metavar = "FILE",
-     .help = "kubeconfig with the node's identity"},
+     .help = "kubeconfig with the node's identity; \"\": the service account of this pod"},
     {.flag = "node", .type = GFS_CFG_STR, .metavar = "NAME", .help = "name of the Node"},
     {.flag = "timeout-ms",
      .type = GFS_CFG_INT,
@@ -87,9 +87,11 @@ static int apply(const struct gfs_cfg *cfg, json_t *labels, bool check, struct g
                                               .timeout_ns =
                                                   gfs_cfg_int(cfg, "timeout-ms") * GFS_NS_PER_MS};
     const char *name = gfs_cfg_str(cfg, "node");
+    const char *kubeconfig = gfs_cfg_str(cfg, "kubeconfig");
     struct gfs_kube_config config = {0};
     struct gfs_kube_client *client = NULL;
-    int rc = gfs_kube_config_load(gfs_cfg_str(cfg, "kubeconfig"), NULL, &config, err);
+    int rc = kubeconfig[0] != '\0' ? gfs_kube_config_load(kubeconfig, NULL, &config, err)
+                                   : gfs_kube_config_in_cluster(&config, err);
 
     if (rc == 0) {
         rc = gfs_kube_client_new(&config, &opts, &client, err);

@@ -16,6 +16,7 @@
 #include <gfs/csi/labeler.h>
 
 #define TEXT_MAX      400                   /* of the program's error message */
+#define VARIABLE_MAX  320                   /* a name and a DNS name */
 #define RUN_MAX_NS    (20 * GFS_NS_PER_S)   /* an API server that takes longer counts as away */
 #define KILL_AFTER_NS (500 * GFS_NS_PER_MS) /* later than the program gives up by itself */
 
@@ -64,15 +65,28 @@ struct task {
     size_t n;
 };
 
+/* "NAME=value" of a variable of this process; the value is empty if the variable is not set. */
+static char *inherit(const char *name, char out[VARIABLE_MAX])
+{
+    const char *value = getenv(name);
+
+    snprintf(out, VARIABLE_MAX, "%s=%s", name, value != NULL ? value : "");
+    return out;
+}
+
 static int spawn(const struct gfs_csi_node_program *p, const struct task *task, int64_t timeout_ns,
                  int output, pid_t *out_pid)
 {
     char timeout[48];
+    char host[VARIABLE_MAX];
+    char port[VARIABLE_MAX];
     char *argv[9 + GFS_CSI_LABELS_MAX] = {p->program,    (char *)(uintptr_t) "--kubeconfig",
                                           p->kubeconfig, (char *)(uintptr_t) "--node",
                                           p->node,       (char *)(uintptr_t) "--timeout-ms",
                                           timeout,       (char *)(uintptr_t)task->verb};
-    char *env[] = {(char *)(uintptr_t) "PATH=/usr/local/bin:/usr/bin:/bin", NULL};
+    char *env[] = {(char *)(uintptr_t) "PATH=/usr/local/bin:/usr/bin:/bin",
+                   inherit("KUBERNETES_SERVICE_HOST", host),
+                   inherit("KUBERNETES_SERVICE_PORT", port), NULL};
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attr;
     sigset_t none;
@@ -173,7 +187,7 @@ int gfs_csi_node_program_new(const char *program, const char *kubeconfig, const 
 {
     struct gfs_csi_node_program *p;
 
-    if (access(program, X_OK) < 0 || access(kubeconfig, R_OK) < 0) {
+    if (access(program, X_OK) < 0 || (kubeconfig[0] != '\0' && access(kubeconfig, R_OK) < 0)) {
         return gfs_err_set(err, GFS_EINVAL, "%s must be a program and %s a kubeconfig", program,
                            kubeconfig);
     }

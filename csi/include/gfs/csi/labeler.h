@@ -33,7 +33,7 @@ struct gfs_csi_node_labeler {
 };
 
 /* The labeler of a real node: runs `program` (csi-node-labeler) for each change, with the
- * kubeconfig of the node's own identity, with which it can change no other Node. */
+ * kubeconfig of the node's own identity, or with the pod's service account if `kubeconfig` is "". */
 struct gfs_csi_node_program;
 
 /* Strings are copied. GFS_EINVAL when one of the files is not there. */

@@ -140,6 +140,25 @@ TEST_F(Labeler, ACheckWritesOnlyWhatIsMissing)
     EXPECT_EQ(check(3), GFS_EUNAVAIL) << err.text;
 }
 
+// The real program with a real token runs in test/kubernetes.
+TEST_F(Labeler, WithoutAKubeconfigTheProgramLearnsWhereTheApiServerIs)
+{
+    const std::string script = dir.path() + "/labeler";
+    std::ofstream(script)
+        << "#!/bin/sh\n"
+        << "echo \"$1=$2 $KUBERNETES_SERVICE_HOST $KUBERNETES_SERVICE_PORT\" >&2\n"
+        << "exit 77\n";
+    ASSERT_EQ(chmod(script.c_str(), 0700), 0);
+    program = gfs_csi_node_program_free(program);
+    ASSERT_EQ(gfs_csi_node_program_new(script.c_str(), "", "node-1", &program, &err), 0);
+    setenv("KUBERNETES_SERVICE_HOST", "::1", 1);
+    setenv("KUBERNETES_SERVICE_PORT", "6443", 1);
+    EXPECT_EQ(Set(), GFS_EPERM);
+    EXPECT_NE(std::string(err.text).find("--kubeconfig= ::1 6443"), std::string::npos) << err.text;
+    unsetenv("KUBERNETES_SERVICE_HOST");
+    unsetenv("KUBERNETES_SERVICE_PORT");
+}
+
 TEST_F(Labeler, AProgramOrKubeconfigThatIsNotThereIsSaidAtStart)
 {
     struct gfs_csi_node_program *p = nullptr;
