@@ -1,6 +1,6 @@
 gfs_component(csi
     SOURCES plugin.c service_identity.c service_node.c updatedb.c
-            mount/engine.c mount/fuse_mount.c mount/generation.c mount/journal.c
+            mount/clone.c mount/engine.c mount/fuse_mount.c mount/generation.c mount/journal.c
             mount/journal_record.c mount/keeper.c mount/lock.c mount/mounts.c mount/path.c
             mount/publish.c mount/stage.c
             probe/prober.c probe/prober_child.c probe/stats.c
@@ -43,6 +43,7 @@ gfs_test(csi_conformance_test
             ${CMAKE_SOURCE_DIR}/test/conformance/csi_hostile_test.cc
             ${CMAKE_SOURCE_DIR}/test/conformance/csi_faults_test.cc
             ${CMAKE_SOURCE_DIR}/test/conformance/csi_keeper_test.cc
+            ${CMAKE_SOURCE_DIR}/test/conformance/csi_old_kernel_test.cc
             ${CMAKE_SOURCE_DIR}/test/conformance/csi_program_test.cc
             ${CMAKE_SOURCE_DIR}/test/conformance/csi_sweep_test.cc
     DEPS gfs_rpc_plain gfs_proto_csi gfs_mounttable

@@ -12,6 +12,8 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#include "mount/clone_priv.h"
+
 #define STACK_MAX     64 /* mounts on one target */
 #define BUSY_TRIES    3  /* before a busy mount is detached */
 #define BUSY_PAUSE_NS (20 * GFS_NS_PER_MS)
@@ -25,26 +27,11 @@ static int kernel_read(void *self, struct gfs_mounttable **out, struct gfs_err *
 static int kernel_bind(void *self, const struct gfsi_csi_bind *bind, struct gfs_err *err)
 {
     int tree gfs_auto_fd = -1;
-    struct mount_attr attr = {
-        .attr_set = MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV |
-                    (bind->flags.read_only ? (uint64_t)MOUNT_ATTR_RDONLY : 0) |
-                    (bind->flags.noexec ? (uint64_t)MOUNT_ATTR_NOEXEC : 0) |
-                    (bind->flags.noatime ? (uint64_t)MOUNT_ATTR_NOATIME : 0) |
-                    (bind->flags.nodiratime ? (uint64_t)MOUNT_ATTR_NODIRATIME : 0),
-        .attr_clr = bind->flags.noatime ? MOUNT_ATTR__ATIME : 0,
-        /* What is mounted at the source later does not show up in pods. The target's own
-         * propagation is that of the directory it is attached to. */
-        .propagation = MS_PRIVATE,
-    };
+    int rc = gfsi_csi_clone_mount(bind->source, &bind->flags, &tree, err);
 
     (void)self;
-    tree = (int)syscall(SYS_open_tree, bind->source, "",
-                        OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
-    if (tree < 0) {
-        return gfs_err_set_errno(err, errno, "open_tree of %s", bind->source_path);
-    }
-    if (syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0) {
-        return gfs_err_set_errno(err, errno, "mount_setattr (Linux 5.12 is needed)");
+    if (rc < 0) {
+        return gfs_err_wrap(err, rc, "binding %s", bind->source_path);
     }
     if (syscall(SYS_move_mount, tree, "", bind->target, "",
                 MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_EMPTY_PATH) < 0) {
