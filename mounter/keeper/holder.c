@@ -138,6 +138,39 @@ static void free_removed(struct gfsi_holder *h)
     }
 }
 
+/* Would a mount that has been served end with this process, although a launcher can take it over? */
+static bool needs_launcher(struct gfsi_holder *h)
+{
+    const struct gfsi_keeper_mount *m = gfsi_keeper_mount_now(h);
+
+    return m != NULL && m->launch != NULL && !m->remembered && !m->launcher_has_device &&
+           m->life.state != GFS_KEEPER_STARTING && gfsi_keeper_fusedev_alive(&m->dev);
+}
+
+static void begin_leave(struct gfsi_holder *h)
+{
+    if (h->leave_until != 0) {
+        return;
+    }
+    h->leave_until = gfs_clock_mono() + GFS_LAUNCH_HANDOVER_S * GFS_NS_PER_S;
+    if (needs_launcher(h)) {
+        gfs_info("keeper", "staying until a launcher has the mount", "id=%s", h->config.id);
+    }
+}
+
+static bool may_leave(struct gfsi_holder *h)
+{
+    if (!needs_launcher(h)) {
+        return true;
+    }
+    if (gfs_clock_mono() < h->leave_until) {
+        return false;
+    }
+    gfs_error("keeper", "no launcher took the mount over", "id=%s seconds=%d", h->config.id,
+              GFS_LAUNCH_HANDOVER_S);
+    return true;
+}
+
 static void begin_stop(struct gfsi_holder *h)
 {
     if (h->stopping) {
@@ -145,8 +178,7 @@ static void begin_stop(struct gfsi_holder *h)
     }
     h->stopping = true;
     h->stop_deadline = gfs_clock_mono() + STOP_KILL_NS;
-    for (struct gfsi_keeper_mount *m = h->mounts; m != NULL && !h->config.keeper->leave;
-         m = m->next) {
+    for (struct gfsi_keeper_mount *m = h->mounts; m != NULL; m = m->next) {
         struct gfs_err err = GFS_ERR_INIT;
         bool detached = false;
 
@@ -173,7 +205,12 @@ static void signal_ready(struct gfsi_keeper_source *source, uint32_t events)
     struct signalfd_siginfo info;
 
     (void)events;
-    if (read(h->signal_fd, &info, sizeof(info)) == sizeof(info)) {
+    if (read(h->signal_fd, &info, sizeof(info)) != sizeof(info)) {
+        return;
+    }
+    if (h->config.keeper->leave) {
+        begin_leave(h);
+    } else {
         begin_stop(h);
     }
 }
@@ -220,7 +257,7 @@ static int wait_ms(const struct gfsi_holder *h, int64_t now)
 
 static bool finished(struct gfsi_holder *h)
 {
-    if (h->ended || (h->stopping && h->config.keeper->leave)) {
+    if (h->ended || (h->leave_until != 0 && may_leave(h))) {
         return true;
     }
     if (!h->stopping) {

@@ -17,6 +17,7 @@
 #include <gfs/base/file.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/mounter/launch_proto.h>
 #include <gfs/mounter/packet.h>
 
 #include "fusedev.h"
@@ -395,9 +396,14 @@ static void begin_stop(struct gfsi_keeper *k)
     }
     gfs_info("keeper", "stopping", "mounts=%zu leave=%d", k->n_children, k->config.leave);
     k->stop_until = gfs_clock_mono() + STOP_NS;
-    unlink(k->config.socket_path);
-    close(k->listen_fd);
-    k->listen_fd = -1;
+    if (k->config.leave) {
+        /* Holders may wait for launchers. The socket keeps a second keeper from starting meanwhile. */
+        k->stop_until += GFS_LAUNCH_HANDOVER_S * GFS_NS_PER_S;
+    } else {
+        unlink(k->config.socket_path);
+        close(k->listen_fd);
+        k->listen_fd = -1;
+    }
     gfsi_keeper_children_stop(k);
 }
 

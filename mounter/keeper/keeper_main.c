@@ -67,7 +67,9 @@ static const struct gfs_cfg_program program = {
     .epilog =
         "SIGTERM unmounts everything and stops the clients.\n"
         "SIGKILL, or SIGTERM with --leave, leaves mounts served by their clients; the next keeper\n"
-        "at the same socket takes them over.\n",
+        "at the same socket takes them over. With --leave it first waits, for up to 110 s, until "
+        "each\n"
+        "mount that needs a launcher has one.\n",
 };
 
 /* UID[:GID]; without GID the same number. */

@@ -53,10 +53,11 @@ struct gfsi_keeper_mount {
     struct gfsi_keeper_client client;
     uint64_t answered_before;          /* session->answered when the client was started */
     struct gfsi_keeper_launch *launch; /* starts its clients; NULL: the keeper does */
-    uint32_t spawn_seq; /* of the SPAWN the client came from; 0: an earlier keeper's */
-    bool spawning;      /* asked for, not heard of yet */
-    int64_t spawned_at; /* when */
-    bool remembered;    /* from an earlier keeper's time; no device yet: its launcher has it */
+    uint32_t spawn_seq;       /* of the SPAWN the client came from; 0: an earlier keeper's */
+    bool spawning;            /* asked for, not heard of yet */
+    int64_t spawned_at;       /* when */
+    bool launcher_has_device; /* the launcher that is connected now */
+    bool remembered; /* from an earlier keeper's time; no device yet: its launcher has it */
     uint64_t remembered_cookie;        /* of its session */
     uint64_t remounts;                 /* times it was made anew */
     enum gfs_keeper_state known_state; /* since `since` */
@@ -91,6 +92,8 @@ struct gfsi_holder {
     bool ended; /* the keeper wants no more of us, or has died */
     bool stopping;
     int64_t stop_deadline;
+    int64_t
+        leave_until; /* since SIGTERM with --leave: until when a launcher is waited for; else 0 */
     int64_t published_at; /* to the page */
     struct gfsi_keeper_launch *launches;
     uint32_t launch_seq;

@@ -199,6 +199,7 @@ void gfsi_keeper_launch_lost(struct gfsi_keeper_launch *l, const char *why)
     l->ready = false;
     for (struct gfsi_keeper_mount *m = l->holder->mounts; m != NULL; m = m->next) {
         if (m->launch == l && !m->removed) {
+            m->launcher_has_device = false;
             gfsi_keeper_client_act(m, gfsi_keeper_life_launcher(&m->life, gfs_clock_mono(), false));
         }
     }

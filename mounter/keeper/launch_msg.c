@@ -24,6 +24,7 @@ static int serve_hello(struct gfsi_keeper_launch *l, const struct gfs_keeper_msg
         .type = GFS_KEEPER_HELLO | GFS_KEEPER_REPLY,
         .seq = msg->seq,
         .version = GFS_KEEPER_VERSION,
+        .flags = GFS_LAUNCH_KNOWS_LEAVE,
     };
 
     if (msg->version < GFS_KEEPER_VERSION) {
@@ -115,6 +116,8 @@ static int serve_held(struct gfsi_keeper_launch *l, const struct gfs_keeper_msg 
     if (m->remembered) {
         rc = adopt(m, msg->pid, fds, &why);
     } else if (m->life.running || msg->pid == 0) {
+        m->launcher_has_device =
+            gfsi_keeper_session_same(m->session_fd, fds[FD_SESSION], NULL) == 0;
         return 0; /* as we know */
     } else {
         rc = gfsi_keeper_session_same(m->session_fd, fds[FD_SESSION], &why);
@@ -125,6 +128,7 @@ static int serve_held(struct gfsi_keeper_launch *l, const struct gfs_keeper_msg 
                  GFS_Q(gfs_err_text(&why, rc)));
         return 0;
     }
+    m->launcher_has_device = true;
     go_on(m, msg->pid != 0);
     return 0;
 }
@@ -143,6 +147,14 @@ static void serve_ready(struct gfsi_keeper_launch *l)
     }
 }
 
+static void serve_leave(struct gfsi_keeper_launch *l)
+{
+    const struct gfs_keeper_msg reply = {.type = GFS_LAUNCH_LEAVE | GFS_KEEPER_REPLY};
+
+    gfsi_keeper_launch_send(l, &reply, NULL, 0);
+    gfsi_keeper_launch_lost(l, "it leaves");
+}
+
 static int serve_started(struct gfsi_keeper_mount *m, const struct gfs_keeper_msg *msg, int *fds,
                          size_t n_fds, struct gfs_err *err)
 {
@@ -150,6 +162,7 @@ static int serve_started(struct gfsi_keeper_mount *m, const struct gfs_keeper_ms
         return gfs_err_set(err, GFS_EPROTO, "STARTED with %zu descriptors", n_fds);
     }
     m->spawning = false;
+    m->launcher_has_device = true;
     m->client.pid = (pid_t)msg->pid;
     m->client.pidfd = GFS_TAKE_FD(fds[0]);
     if (gfsi_keeper_client_watch_pidfd(m, err) != 0) {
@@ -184,6 +197,7 @@ int gfsi_keeper_launch_message(struct gfsi_keeper_launch *l, int *fds, size_t n_
     case GFS_KEEPER_HELLO: return serve_hello(l, msg, err);
     case GFS_LAUNCH_HELD: return serve_held(l, msg, fds, n_fds, err);
     case GFS_LAUNCH_READY: serve_ready(l); return 0;
+    case GFS_LAUNCH_LEAVE: serve_leave(l); return 0;
     default: break;
     }
 

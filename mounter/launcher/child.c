@@ -1,6 +1,7 @@
 /* The launcher's clients: starting them, reporting them, waiting for their end. */
 #include "launcher/launcher_priv.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -65,6 +66,19 @@ bool gfsi_launcher_clients_any(const struct gfsi_launcher *l)
 {
     for (size_t i = 0; i < GFS_LAUNCH_MOUNTS_MAX; i++) {
         if (l->clients[i].pid != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool gfsi_launcher_clients_hold_mount(const struct gfsi_launcher *l)
+{
+    for (size_t i = 0; i < GFS_LAUNCH_MOUNTS_MAX; i++) {
+        /* The device reports POLLERR once its connection has ended. */
+        struct pollfd device = {.fd = l->clients[i].fuse_fd};
+
+        if (device.fd >= 0 && poll(&device, 1, 0) <= 0) {
             return true;
         }
     }

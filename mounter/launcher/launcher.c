@@ -36,6 +36,7 @@ static void disconnect(struct gfsi_launcher *l, const char *why)
     close(l->fd);
     l->fd = -1;
     l->greeted = false;
+    l->asked_to_leave = false;
     l->connect_at = gfs_clock_mono();
     gfs_backoff_reset(&l->backoff);
 }
@@ -105,8 +106,36 @@ static void serve_hello_reply(struct gfsi_launcher *l)
     }
     gfs_info("launcher", "keeper found", "directory=%s", GFS_Q(l->config.directory));
     l->greeted = true;
+    l->keeper_knows_leave = (l->msg->flags & GFS_LAUNCH_KNOWS_LEAVE) != 0;
     gfs_backoff_reset(&l->backoff);
     gfsi_launcher_clients_tell(l);
+}
+
+static void stop(struct gfsi_launcher *l, const char *why)
+{
+    gfs_info("launcher", "stopping", "reason=%s", GFS_Q(why));
+    l->stopping = true;
+    l->kill_at = gfs_clock_mono() + LEAVE_NS;
+    /* First, so that the keeper waits for the next launcher instead of asking us. */
+    disconnect(l, "stopping");
+    gfsi_launcher_clients_signal_all(l, SIGTERM);
+}
+
+/* After SIGTERM. A mount ends with the last descriptor of its device, so a keeper must have one. */
+static void try_leave(struct gfsi_launcher *l)
+{
+    if (!gfsi_launcher_clients_hold_mount(l)) {
+        stop(l, "it has no mount");
+    } else if (gfs_clock_mono() >= l->leave_until) {
+        gfs_error("launcher", "no keeper took the mounts over", "seconds=%d",
+                  GFS_LAUNCH_HANDOVER_S);
+        stop(l, "out of time");
+    } else if (l->greeted && !l->keeper_knows_leave) {
+        stop(l, "a keeper of an earlier version has the mounts");
+    } else if (l->greeted && !l->asked_to_leave) {
+        l->asked_to_leave = true;
+        gfsi_launcher_send(l, &(struct gfs_keeper_msg){.type = GFS_LAUNCH_LEAVE}, NULL, 0);
+    }
 }
 
 static void serve(struct gfsi_launcher *l, int *fds, size_t n_fds)
@@ -116,6 +145,7 @@ static void serve(struct gfsi_launcher *l, int *fds, size_t n_fds)
     case GFS_LAUNCH_SPAWN: gfsi_launcher_clients_spawn(l, fds, n_fds); break;
     case GFS_LAUNCH_KILL: gfsi_launcher_clients_kill(l); break;
     case GFS_LAUNCH_DROP: gfsi_launcher_clients_drop(l); break;
+    case GFS_LAUNCH_LEAVE | GFS_KEEPER_REPLY: stop(l, "the keeper has the mounts"); break;
     default: break;
     }
 }
@@ -157,14 +187,10 @@ static void signals_ready(struct gfsi_launcher *l)
     struct signalfd_siginfo info;
 
     while (read(l->signal_fd, &info, sizeof(info)) == sizeof(info)) {
-        if (info.ssi_signo != SIGCHLD && !l->stopping) {
-            gfs_info("launcher", "stopping, the keeper keeps the mounts", "signal=%u",
+        if (info.ssi_signo != SIGCHLD && l->leave_until == 0) {
+            gfs_info("launcher", "serving until a keeper has the mounts", "signal=%u",
                      info.ssi_signo);
-            l->stopping = true;
-            l->kill_at = gfs_clock_mono() + LEAVE_NS;
-            /* First, so that the keeper waits for the next launcher instead of asking us. */
-            disconnect(l, "stopping");
-            gfsi_launcher_clients_signal_all(l, SIGTERM);
+            l->leave_until = gfs_clock_mono() + GFS_LAUNCH_HANDOVER_S * GFS_NS_PER_S;
         }
     }
     gfsi_launcher_clients_reap(l);
@@ -206,6 +232,9 @@ static int wait_ms(const struct gfsi_launcher *l)
 {
     int64_t at = l->settled ? INT64_MAX : gfsi_launcher_clients_settle_at(l);
 
+    if (l->leave_until != 0 && l->leave_until < at) {
+        at = l->leave_until;
+    }
     if (l->stopping) {
         at = l->kill_at;
     } else if (l->fd < 0 && l->connect_at < at) {
@@ -241,6 +270,9 @@ static int loop(struct gfsi_launcher *l, struct gfs_err *err)
         }
         if (fds[1].revents != 0) {
             changes_ready(l);
+        }
+        if (l->leave_until != 0 && !l->stopping) {
+            try_leave(l);
         }
         if (l->stopping && gfs_clock_mono() >= l->kill_at) {
             gfsi_launcher_clients_signal_all(l, SIGKILL);

@@ -34,9 +34,12 @@ struct gfsi_launcher {
     int inotify_fd;
     int fd; /* to the keeper, -1: none */
     bool greeted;
-    bool stopping;
-    int64_t kill_at;    /* stopping: SIGKILL then */
-    int64_t connect_at; /* next try */
+    bool keeper_knows_leave;
+    bool asked_to_leave; /* on this connection */
+    int64_t leave_until; /* since SIGTERM: until when a keeper is waited for; else 0 */
+    bool stopping;       /* clients are told to end */
+    int64_t kill_at;     /* stopping: SIGKILL then */
+    int64_t connect_at;  /* next try */
     int64_t started_at;
     bool settled; /* the file `unsettled` is not there */
     struct gfs_backoff backoff;
@@ -66,5 +69,7 @@ void gfsi_launcher_clients_signal_all(struct gfsi_launcher *l, int signal);
  * no client. */
 int64_t gfsi_launcher_clients_settle_at(const struct gfsi_launcher *l);
 bool gfsi_launcher_clients_any(const struct gfsi_launcher *l);
+/* Has the launcher the device of a mount whose FUSE connection lives? */
+bool gfsi_launcher_clients_hold_mount(const struct gfsi_launcher *l);
 
 #endif

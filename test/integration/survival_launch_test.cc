@@ -329,4 +329,122 @@ TEST_F(LaunchedSurvival, AStrangerInTheLaunchDirectoryChangesNothing)
     EXPECT_EQ(Stat().restarts, 0u);
 }
 
+// Both pods of a node get SIGTERM. Kubernetes starts a pod's successor only when the pod has ended.
+class HandOver : public LaunchedSurvival
+{
+  protected:
+    void SetUp() override
+    {
+        keeper_args_.emplace_back("--leave");
+        LaunchedSurvival::SetUp();
+        if (IsSkipped()) {
+            return;
+        }
+        StartLauncher();
+        ASSERT_EQ(Mount(Launched()), 0);
+        readers_ = std::make_unique<Readers>(mountpoint_, kSize, 4);
+        ASSERT_TRUE(readers_->Progress());
+    }
+
+    void TearDown() override
+    {
+        StopLauncher(SIGKILL);
+        if (keeper_ > 0) {
+            StopKeeper(SIGKILL);
+        }
+        readers_.reset();
+        LaunchedSurvival::TearDown();
+    }
+
+    bool Logged(const std::string &text)
+    {
+        return eventually([&] {
+            std::stringstream log;
+            log << std::ifstream(dir_ + "/keeper.log").rdbuf();
+            return log.str().find(text) != std::string::npos;
+        });
+    }
+
+    static bool HasEnded(pid_t child)
+    {
+        siginfo_t info = {};
+        return waitid(P_PID, static_cast<id_t>(child), &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
+               info.si_pid == child;
+    }
+
+    void ReplaceKeeperWhenItEnds()
+    {
+        ASSERT_TRUE(eventually([&] { return HasEnded(keeper_); }));
+        EXPECT_EQ(StopKeeper(0), 0);
+        StartKeeper();
+    }
+
+    void ReplaceLauncherWhenItEnds()
+    {
+        ASSERT_TRUE(eventually([&] { return HasEnded(launcher_parent_); }));
+        EXPECT_EQ(StopLauncher(0), 0);
+        StartLauncher();
+    }
+
+    void ExpectNoReaderNoticed()
+    {
+        ASSERT_TRUE(Serves());
+        ASSERT_TRUE(readers_->Progress());
+        EXPECT_EQ(readers_->errors_, 0u) << "last: " << strerror(readers_->last_errno_);
+        EXPECT_EQ(readers_->wrong_, 0u);
+        EXPECT_EQ(Stat().remounts, 0u);
+    }
+
+    std::unique_ptr<Readers> readers_;
+};
+
+TEST_F(HandOver, ALauncherServesAfterSigtermUntilAKeeperHasTheMount)
+{
+    EXPECT_EQ(StopKeeper(SIGTERM), 0);
+    ASSERT_EQ(KillOne(launcher_, SIGTERM), 0);
+    ASSERT_TRUE(Logged("serving until a keeper has the mounts"));
+    ASSERT_TRUE(readers_->Progress());
+    ASSERT_FALSE(HasEnded(launcher_parent_));
+    StartKeeper();
+    ASSERT_NO_FATAL_FAILURE(ReplaceLauncherWhenItEnds());
+    ExpectNoReaderNoticed();
+}
+
+TEST_F(HandOver, AKeeperStaysAfterSigtermUntilALauncherHasTheMount)
+{
+    EXPECT_EQ(StopLauncher(SIGTERM), 0);
+    ASSERT_EQ(KillOne(keeper_, SIGTERM), 0);
+    ASSERT_TRUE(Logged("staying until a launcher has the mount"));
+    StartLauncher();
+    ASSERT_NO_FATAL_FAILURE(ReplaceKeeperWhenItEnds());
+    ExpectNoReaderNoticed();
+}
+
+TEST_F(HandOver, OfKeeperAndLauncherThatGetSigtermTogetherOneStays)
+{
+    for (int round = 0; round < 10 && !HasFailure(); round++) {
+        const bool keeper_first = round % 2 == 0;
+        ASSERT_EQ(KillOne(keeper_first ? keeper_ : launcher_, SIGTERM), 0);
+        ASSERT_EQ(KillOne(keeper_first ? launcher_ : keeper_, SIGTERM), 0);
+        ASSERT_TRUE(eventually([&] { return HasEnded(keeper_) || HasEnded(launcher_parent_); }));
+        if (HasEnded(keeper_)) {
+            ASSERT_NO_FATAL_FAILURE(ReplaceKeeperWhenItEnds());
+            ASSERT_NO_FATAL_FAILURE(ReplaceLauncherWhenItEnds());
+        } else {
+            ASSERT_NO_FATAL_FAILURE(ReplaceLauncherWhenItEnds());
+            ASSERT_NO_FATAL_FAILURE(ReplaceKeeperWhenItEnds());
+        }
+        ExpectNoReaderNoticed();
+    }
+}
+
+TEST_F(HandOver, ALauncherWhoseMountHasEndedWaitsForNoKeeper)
+{
+    readers_.reset();
+    StopKeeper(SIGKILL);
+    ASSERT_EQ(umount2(mountpoint_.c_str(), MNT_FORCE | MNT_DETACH), 0) << strerror(errno);
+    EXPECT_EQ(StopLauncher(SIGTERM), 0);
+    EXPECT_TRUE(Logged("it has no mount"));
+}
+
 } // namespace

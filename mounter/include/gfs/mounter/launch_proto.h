@@ -7,9 +7,9 @@
  * DIR, so the path authenticates, and SO_PEERCRED must be the client's uid or root. One launcher
  * per DIR at a time: the second is closed and tries again.
  *
- * Transport and framing are those of <gfs/mounter/keeper_proto.h>; nothing is a reply but HELLO's.
+ * Transport and framing are those of <gfs/mounter/keeper_proto.h>; only HELLO and LEAVE have replies.
  *
- *   launcher: HELLO    VERSION           first; answered with STATUS, VERSION
+ *   launcher: HELLO    VERSION           first; answered with STATUS, VERSION, FLAGS
  *   launcher: HELD     ID, PID           for each mount it already has, after an earlier keeper:
  *                                        PID 0, or of the client that runs. Descriptors: FUSE
  *                                        device, session memfd, the keeper's end of the control
@@ -25,6 +25,8 @@
  *                                        STATUS is an error code; else STATUS is as of waitpid(2)
  *   keeper:   KILL     ID, SIGNAL        to the client of ID, if one runs
  *   keeper:   DROP     ID                unmounted: close the descriptors kept
+ *   launcher: LEAVE                      after SIGTERM, if FLAGS had GFS_LAUNCH_KNOWS_LEAVE. With
+ *                                        its reply the keeper closes the connection
  *
  * PID is of the launcher's pid namespace: for reports only. To follow the process the keeper
  * watches the pidfd, which works across namespaces.
@@ -32,7 +34,13 @@
  * Deaths. The launcher's: its clients die with it (they are its pid namespace, and have asked for
  * SIGKILL at its death); the keeper waits for the next one, callers wait. The keeper's: the
  * launcher and its clients go on; the next keeper gets HELD. Both: the connection is lost, and
- * mounted anew when keeper and launcher have found each other. */
+ * mounted anew when keeper and launcher have found each other.
+ *
+ * SIGTERM. Neither side ends while it alone has the device of a mount, for at most
+ * GFS_LAUNCH_HANDOVER_S. A launcher serves on, and connects to the next keeper if need be, until
+ * its LEAVE is answered. A keeper (with --leave) that has answered LEAVE, or has no launcher, stays
+ * until the next launcher has started a client. If both get SIGTERM, the keeper's one thread
+ * decides: it either answers and stays, or ends without an answer, and the launcher stays. */
 #ifndef GFS_MOUNTER_LAUNCH_PROTO_H
 #define GFS_MOUNTER_LAUNCH_PROTO_H
 
@@ -47,6 +55,9 @@ extern "C" {
 #define GFS_LAUNCH_ID         64532 /* uid and gid of clients without privileges, unless said */
 #define GFS_LAUNCH_MOUNTS_MAX 16    /* of one launcher; then EXITED with BUSY */
 #define GFS_LAUNCH_FDS_MAX    4     /* of one message */
+#define GFS_LAUNCH_HANDOVER_S 110   /* below the 120 s that both pods have to terminate */
+
+#define GFS_LAUNCH_KNOWS_LEAVE 1u /* bit of FLAGS in the reply to HELLO */
 
 /* Message types, beside GFS_KEEPER_HELLO. */
 enum gfs_launch_type {
@@ -57,6 +68,7 @@ enum gfs_launch_type {
     GFS_LAUNCH_EXITED = 36,
     GFS_LAUNCH_KILL = 37,
     GFS_LAUNCH_DROP = 38,
+    GFS_LAUNCH_LEAVE = 39,
 };
 
 #ifdef __cplusplus

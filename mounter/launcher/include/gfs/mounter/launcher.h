@@ -17,9 +17,9 @@ struct gfs_launcher_config {
                             * NULL: none */
 };
 
-/* Runs until SIGTERM or SIGINT, which must be blocked (gfs_fuse_block_signals): then its clients
- * are told to leave, and 0 returned when they have; the mounts stay, the keeper has them. Call it
- * from a process with one thread. */
+/* Runs until SIGTERM or SIGINT, which must be blocked (gfs_fuse_block_signals): then, once a keeper
+ * has the mounts, its clients are told to leave, and 0 is returned when they have. Call it from a
+ * process with one thread. */
 int gfs_launcher_run(const struct gfs_launcher_config *config, struct gfs_err *err);
 
 #ifdef __cplusplus
