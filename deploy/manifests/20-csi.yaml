@@ -24,12 +24,14 @@ spec:
   template:
     metadata:
       labels: {app: csi-nodeplugin-fluid}
+      annotations: {"cluster-autoscaler.kubernetes.io/enable-ds-eviction": "false"}
     spec:
       serviceAccountName: fluid-csi
       automountServiceAccountToken: false
       enableServiceLinks: false
-      priorityClassName: fluid-node-plugin
-      terminationGracePeriodSeconds: 40
+      priorityClassName: system-node-critical
+      terminationGracePeriodSeconds: 120 # the keeper waits for a client's pod that is being replaced, too
+      nodeSelector: {"kubernetes.io/os": "linux"}
       tolerations: [{"operator": "Exists"}]
       imagePullSecrets: []
       affinity:
@@ -63,8 +65,8 @@ spec:
             - --launch-mode=pod
             - --clean-policy=OnDemand
             - --kubelet-root=/var/lib/kubelet
-            - --kubelet-kube-config=/etc/fluid/kubelet.conf
-            - --metrics-addr=0.0.0.0:9808
+            - --service-account
+            - --metrics-addr=[::]:9808
             - --metrics-names=false
             - start
           env:
@@ -87,12 +89,17 @@ spec:
             - {name: run, mountPath: /run/fluid}
             - {name: state, mountPath: /var/lib/fluid/csi}
             - {name: kubelet, mountPath: "/var/lib/kubelet", mountPropagation: Bidirectional}
-            - {name: kubelet-conf, mountPath: /etc/fluid/kubelet.conf, readOnly: true}
+            - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
             - {name: mount-root, mountPath: "/runtime-mnt", mountPropagation: HostToContainer}
       volumes:
         - {name: run, hostPath: {path: /run/fluid, type: DirectoryOrCreate}}
         - {name: state, hostPath: {path: /var/lib/fluid/csi, type: DirectoryOrCreate}}
         - {name: kubelet, hostPath: {path: "/var/lib/kubelet", type: Directory}}
-        - {name: kubelet-conf, hostPath: {path: "/etc/kubernetes/kubelet.conf", type: File}}
+        - name: token # not automounted: with launchMode process, tenants' clients run in the keeper's container
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 3600}
+              - configMap: {name: kube-root-ca.crt}
+              - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
         - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
         - {name: mount-root, hostPath: {path: "/runtime-mnt", type: DirectoryOrCreate}}

@@ -22,9 +22,12 @@ spec:
   template:
     metadata:
       labels: {app: dataset-controller}
+      annotations: {}
     spec:
       serviceAccountName: dataset-controller
       priorityClassName: fluid-controller
+      nodeSelector: {"kubernetes.io/os": "linux"}
+      tolerations: []
       enableServiceLinks: false
       imagePullSecrets: []
       containers:
@@ -39,7 +42,7 @@ spec:
             - --csi-driver=fuse.csi.fluid.io
             - --leader-elect
             - --leader-elect-namespace=fluid-system
-            - --metrics-addr=0.0.0.0:8080
+            - --metrics-addr=[::]:8080
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -74,9 +77,12 @@ spec:
   template:
     metadata:
       labels: {app: goosefsruntime-controller}
+      annotations: {}
     spec:
       serviceAccountName: goosefsruntime-controller
       priorityClassName: fluid-controller
+      nodeSelector: {"kubernetes.io/os": "linux"}
+      tolerations: []
       enableServiceLinks: false
       imagePullSecrets: []
       containers:
@@ -95,7 +101,7 @@ spec:
             - --csi-driver=fuse.csi.fluid.io
             - --leader-elect
             - --leader-elect-namespace=fluid-system
-            - --metrics-addr=0.0.0.0:8080
+            - --metrics-addr=[::]:8080
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -138,9 +138,12 @@ spec:
   template:
     metadata:
       labels: {app: dataprocess-controller}
+      annotations: {}
     spec:
       serviceAccountName: dataprocess-controller
       priorityClassName: fluid-controller
+      nodeSelector: {"kubernetes.io/os": "linux"}
+      tolerations: []
       enableServiceLinks: false
       imagePullSecrets: []
       containers:
@@ -153,7 +156,7 @@ spec:
             - --controllers=dataprocess
             - --leader-elect
             - --leader-elect-namespace=fluid-system
-            - --metrics-addr=0.0.0.0:8080
+            - --metrics-addr=[::]:8080
             - "--allowed-host-paths=/mnt/*,/data*,/cache*,/dev/shm,/var/lib/goosefs"
           env:
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "goosefs.local/goosefs:latest"}

@@ -71,7 +71,7 @@ needs_lint() {
 
 needs_format() { install_packages clang-format; }
 needs_tidy() { install_packages clang-tidy; }
-needs_chart() { need_newer go golang-go; }
+needs_chart() { install_conda "$HELM_TOOL" "kubernetes-helm=$HELM_VERSION"; }
 needs_faults() { needs_store; }
 needs_fsx() { install_crate fsx "$FSX_VERSION"; }
 needs_metrics() { install_packages prometheus; }
@@ -132,7 +132,7 @@ needs_kubernetes-first() {
     install_packages "${KUBE_PACKAGES[@]}" skopeo
     install_once docker-registry unpack_registry "$TOOLS/docker-registry"
     install_conda "kubernetes-v$KUBE_PACKAGED" "kubernetes-server=$KUBE_PACKAGED" "kubernetes-client=$KUBE_PACKAGED"
-    install_conda "$HELM_TOOL" "kubernetes-helm=$HELM_VERSION"
+    needs_chart
     needs_store
 }
 

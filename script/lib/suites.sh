@@ -147,7 +147,7 @@ suite_release() {
     quietly script/release --dry-run --bin build/release/bin --output build/dist 999.0.0
 }
 
-# the chart by Go's templates, which Helm uses, against deploy/manifests
+# the chart as Helm renders it, and against deploy/manifests
 suite_chart() {
     test/deploy/check.sh --render
 }

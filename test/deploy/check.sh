@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # What is deployed, checked without a cluster and without a container engine.
 # Usage: test/deploy/check.sh [--render] [--update]
-#   --render    also: Go's templates, which helm uses, make the same manifests of the chart
+#   --render    also: the chart as Helm renders it (chart_test.py)
 #   --update    write test/deploy/beside-fluid.diff anew
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -63,28 +63,10 @@ dockerfile() {
     return 0
 }
 
-# render [VALUE...]: the chart as Go's templates see it.
-render() {
-    deploy/generate --values | go run test/deploy/render.go deploy/chart/fluid fluid-system "$@"
-}
-
-# applied DIR: its manifests as helm has them: one text, without the namespace.
-applied() {
-    local file
-    for file in "$1"/[0-9]*.yaml; do
-        sed '1d' "$file"
-    done | sed '1,/^---$/d'
-}
-
 rendered() {
-    command -v go >/dev/null || { echo "no go: chart not rendered"; return 0; }
-    diff -u <(applied deploy/manifests) <(render) >&2 ||
-        bad "the chart rendered by Go's templates is not deploy/manifests"
-    [ "$(render launchMode=pod csi.updateStrategy=RollingUpdate | grep -cE -- '--launch-mode=pod|type: RollingUpdate')" = 3 ] ||
-        bad "the chart does not take launchMode=pod"
-    deploy/generate --set webhook.enabled=true --set monitoring.enabled=true --output "$TMP"
-    diff -u <(applied "$TMP") <(render webhook.enabled=true monitoring.enabled=true) >&2 ||
-        bad "the chart with webhook and monitoring is not what deploy/generate makes"
+    local helm
+    helm=$(. script/lib/common.sh && installed "$HELM_TOOL" chart)
+    python3 -B test/deploy/chart_test.py "$helm/bin/helm" || bad "the chart as Helm renders it"
 }
 
 # What beside-fluid.yaml changes. Nothing that it installs has the place or name of something that Fluid 1.1 has.
@@ -101,19 +83,15 @@ beside() {
     if grep -nE 'fluid-system|fuse\.csi\.fluid\.io|/runtime-mnt' "$dir"/[0-9]*.yaml >&2; then
         bad "the chart beside Fluid names what is Fluid's"
     fi
-    if $RENDER && command -v go >/dev/null; then
-        diff -u <(applied "$dir") <(deploy/generate -f deploy/chart/fluid/beside-fluid.yaml --values |
-            go run test/deploy/render.go deploy/chart/fluid goosefs-system) >&2 ||
-            bad "Go's templates make something else of beside-fluid.yaml"
-    fi
     rm -r "$dir"
 }
 
-# The node plugin gets kubeConfigFile, or else kubelet.conf of confDir.
+# With kubelet's identity the node plugin gets kubeConfigFile, or else kubelet.conf of confDir.
 kubelet_conf() {
-    deploy/generate --set csi.kubelet.confDir=/etc/k --output "$TMP"
+    deploy/generate --set csi.nodeIdentity=kubelet --set csi.kubelet.confDir=/etc/k --output "$TMP"
     grep -qF 'path: "/etc/k/kubelet.conf"' "$TMP/20-csi.yaml" || bad "the chart does not take csi.kubelet.confDir"
-    deploy/generate --set csi.kubelet.confDir=/etc/k --set csi.kubelet.kubeConfigFile=/etc/own --output "$TMP"
+    deploy/generate --set csi.nodeIdentity=kubelet --set csi.kubelet.confDir=/etc/k --set csi.kubelet.kubeConfigFile=/etc/own \
+        --output "$TMP"
     grep -qF 'path: "/etc/own"' "$TMP/20-csi.yaml" || bad "csi.kubelet.kubeConfigFile does not win over confDir"
 }
 

@@ -7,8 +7,10 @@ imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
 runtime:
-  # Where data sets are mounted on every node.
-  mountRoot: /runtime-mnt
+  # Where data sets are mounted on every node. It can't change while Datasets exist.
+  # "": what the cluster uses already, else /var/lib/fluid/mnt. `helm template` can't see the cluster: set /runtime-mnt
+  # for an installation from before 0.3.0. For deploy/generate, "" is /runtime-mnt.
+  mountRoot: ""
   # Secrets with which nodes pull the images of runtimes: names, separated by commas.
   imagePullSecrets: ""
 
@@ -22,17 +24,23 @@ csi:
   # alone. beside-fluid.yaml has all values for that.
   driver: fuse.csi.fluid.io
   updateStrategy: RollingUpdate
+  # The credentials with which the plugin labels its node: serviceAccount or kubelet. "": serviceAccount from Kubernetes
+  # 1.30 on, where a policy confines the account to its node; before that, the account could change every node.
+  nodeIdentity: ""
   kubelet:
     rootDir: /var/lib/kubelet
-    # Kubelet's own kubeconfig, with whose identity the plugin labels its node: one file that every node has.
-    # Certificates that it names have to be below rootDir. If there is none, name any other file
-    # (/etc/hostname): then runtimes get no clients, unless they have spec.fuse.global: true.
-    # "": kubelet.conf in confDir.
+    # For nodeIdentity kubelet: kubelet's kubeconfig, a file that every node has. Certificates that it names have to be
+    # below rootDir, and exec plugins don't work. "": kubelet.conf in confDir.
     kubeConfigFile: ""
     confDir: /etc/kubernetes
   # true: /metrics has figures of each mount, and so tells every pod the names of all data sets of a node.
   metricsNames: false
+  # With a lower priority, such as fluid-node-plugin, kubelet evicts the plugin under disk pressure.
+  priorityClassName: system-node-critical
+  nodeSelector: {"kubernetes.io/os": "linux"}
   tolerations: [{"operator": "Exists"}]
+  # The cluster autoscaler must not evict the plugin while the node's pods still have volumes to unmount.
+  podAnnotations: {"cluster-autoscaler.kubernetes.io/enable-ds-eviction": "false"}
   plugins:
     resources: {"limits": {"memory": "256Mi"}, "requests": {"cpu": "10m", "memory": "32Mi"}}
   keeper:
@@ -45,10 +53,18 @@ dataset:
   # Warn and Audit.
   secretActions: ["Deny"]
   resources: {"limits": {"memory": "200Mi"}, "requests": {"cpu": "20m", "memory": "40Mi"}}
+  priorityClassName: fluid-controller
+  nodeSelector: {"kubernetes.io/os": "linux"}
+  tolerations: []
+  podAnnotations: {}
 # 0: DataProcesses are not run.
 dataprocess:
   replicas: 1
   resources: {"limits": {"memory": "200Mi"}, "requests": {"cpu": "10m", "memory": "40Mi"}}
+  priorityClassName: fluid-controller
+  nodeSelector: {"kubernetes.io/os": "linux"}
+  tolerations: []
+  podAnnotations: {}
 goosefsruntime:
   replicas: 1
   # Directories of nodes where runtimes may have caches and journals: patterns, separated by commas; "*" is not
@@ -57,6 +73,10 @@ goosefsruntime:
   # Images that runtimes may name beside the one above: the same; "*" is anything.
   allowedImages: ""
   resources: {"limits": {"memory": "200Mi"}, "requests": {"cpu": "20m", "memory": "40Mi"}}
+  priorityClassName: fluid-controller
+  nodeSelector: {"kubernetes.io/os": "linux"}
+  tolerations: []
+  podAnnotations: {}
 
 # Prometheus and Grafana: what is read, alerts and a dashboard. Needs the Prometheus operator; without it take the files of
 # monitoring/ (docs/monitoring.md).
@@ -75,3 +95,7 @@ webhook:
   enabled: false
   replicas: 2
   resources: {"limits": {"memory": "200Mi"}, "requests": {"cpu": "10m", "memory": "20Mi"}}
+  priorityClassName: fluid-controller
+  nodeSelector: {"kubernetes.io/os": "linux"}
+  tolerations: []
+  podAnnotations: {}

@@ -1,4 +1,16 @@
-# Pods that hold mounts are evicted last when a node runs out of memory or disk.
+# GKE admits pods of the system's priority classes outside kube-system only if a quota covers them.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: goosefs-critical-pods
+  namespace: {{ .Release.Namespace }}
+spec:
+  hard: {pods: 1G}
+  scopeSelector:
+    matchExpressions:
+      - {scopeName: PriorityClass, operator: In, values: [system-node-critical, system-cluster-critical]}
+---
+# For csi.priorityClassName, where system-node-critical is not allowed. Kubelet evicts these pods under disk pressure.
 apiVersion: scheduling.k8s.io/v1
 kind: PriorityClass
 metadata:

@@ -10,7 +10,7 @@ metadata:
   name: goosefsruntime-controller
   namespace: {{ .Release.Namespace }}
 ---
-# Has no rights: the node plugin asks the API server for nothing.
+# Its rights are in 40-policies.yaml, with the policy that bounds them.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -88,6 +88,10 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch, patch]
+  # Default requests, limits and claim sizes that the namespace admits.
+  - apiGroups: [""]
+    resources: [resourcequotas, limitranges]
+    verbs: [list]
   # list: kubelet says in them why it can't start a pod.
   - apiGroups: [""]
     resources: [events]

@@ -15,20 +15,22 @@ metadata:
   labels: {app: csi-nodeplugin-fluid}
 spec:
   selector:
-    matchLabels: {app: csi-nodeplugin-fluid}
+    matchLabels: {app: csi-nodeplugin-fluid{{ include "fluid.mountRootLabel" . }}}
   # While a node's pod is replaced, its mounts are the clients' alone (keeper's --leave); the next
   # keeper takes them over.
   updateStrategy:
     type: {{ .Values.csi.updateStrategy }}
   template:
     metadata:
-      labels: {app: csi-nodeplugin-fluid}
+      labels: {app: csi-nodeplugin-fluid{{ include "fluid.mountRootLabel" . }}}
+      annotations: {{ toJson .Values.csi.podAnnotations }}
     spec:
       serviceAccountName: fluid-csi
       automountServiceAccountToken: false
       enableServiceLinks: false
-      priorityClassName: fluid-node-plugin
-      terminationGracePeriodSeconds: 40
+      priorityClassName: {{ .Values.csi.priorityClassName | default "fluid-node-plugin" }}
+      terminationGracePeriodSeconds: 120 # the keeper waits for a client's pod that is being replaced, too
+      nodeSelector: {{ toJson .Values.csi.nodeSelector }}
       tolerations: {{ toJson .Values.csi.tolerations }}
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       affinity:
@@ -49,7 +51,7 @@ spec:
           resources: {{ toJson .Values.csi.keeper.resources }}
           volumeMounts:
             - {name: run, mountPath: /run/fluid}
-            - {name: mount-root, mountPath: "{{ .Values.runtime.mountRoot }}", mountPropagation: Bidirectional}
+            - {name: mount-root, mountPath: "{{ include "fluid.mountRoot" . }}", mountPropagation: Bidirectional}
             - {name: bdi, mountPath: /sys/devices/virtual/bdi} # read_ahead_kb: a pod's /sys may be read-only
         - name: plugins
           image: {{ .Values.image }}
@@ -62,14 +64,18 @@ spec:
             - --launch-mode={{ .Values.launchMode }}
             - --clean-policy=OnDemand
             - --kubelet-root={{ .Values.csi.kubelet.rootDir }}
+{{- if include "fluid.serviceAccount" . }}
+            - --service-account
+{{- else }}
             - --kubelet-kube-config=/etc/fluid/kubelet.conf
-            - --metrics-addr=0.0.0.0:9808
+{{- end }}
+            - --metrics-addr=[::]:9808
             - --metrics-names={{ .Values.csi.metricsNames }}
             - start
           env:
             - name: NODE_ID
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
-            - {name: MOUNT_ROOT, value: "{{ .Values.runtime.mountRoot }}"}
+            - {name: MOUNT_ROOT, value: "{{ include "fluid.mountRoot" . }}"}
             - {name: GOOSEFS_KEEPER_SOCKET, value: /run/fluid/fuse-keeper.sock}
           securityContext: {privileged: true, runAsUser: 0}
           ports: [{name: metrics, containerPort: 9808}]
@@ -86,12 +92,25 @@ spec:
             - {name: run, mountPath: /run/fluid}
             - {name: state, mountPath: /var/lib/fluid/csi}
             - {name: kubelet, mountPath: "{{ .Values.csi.kubelet.rootDir }}", mountPropagation: Bidirectional}
+{{- if include "fluid.serviceAccount" . }}
+            - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+{{- else }}
             - {name: kubelet-conf, mountPath: /etc/fluid/kubelet.conf, readOnly: true}
-            - {name: mount-root, mountPath: "{{ .Values.runtime.mountRoot }}", mountPropagation: HostToContainer}
+{{- end }}
+            - {name: mount-root, mountPath: "{{ include "fluid.mountRoot" . }}", mountPropagation: HostToContainer}
       volumes:
         - {name: run, hostPath: {path: /run/fluid, type: DirectoryOrCreate}}
         - {name: state, hostPath: {path: /var/lib/fluid/csi, type: DirectoryOrCreate}}
         - {name: kubelet, hostPath: {path: "{{ .Values.csi.kubelet.rootDir }}", type: Directory}}
+{{- if include "fluid.serviceAccount" . }}
+        - name: token # not automounted: with launchMode process, tenants' clients run in the keeper's container
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 3600}
+              - configMap: {name: kube-root-ca.crt}
+              - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
+{{- else }}
         - {name: kubelet-conf, hostPath: {path: "{{ or .Values.csi.kubelet.kubeConfigFile (print .Values.csi.kubelet.confDir `/kubelet.conf`) }}", type: File}}
+{{- end }}
         - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
-        - {name: mount-root, hostPath: {path: "{{ .Values.runtime.mountRoot }}", type: DirectoryOrCreate}}
+        - {name: mount-root, hostPath: {path: "{{ include "fluid.mountRoot" . }}", type: DirectoryOrCreate}}

@@ -17,13 +17,16 @@ metadata:
 spec:
   replicas: {{ .Values.dataset.replicas }}
   selector:
-    matchLabels: {app: dataset-controller}
+    matchLabels: {app: dataset-controller{{ include "fluid.mountRootLabel" . }}}
   template:
     metadata:
-      labels: {app: dataset-controller}
+      labels: {app: dataset-controller{{ include "fluid.mountRootLabel" . }}}
+      annotations: {{ toJson .Values.dataset.podAnnotations }}
     spec:
       serviceAccountName: dataset-controller
-      priorityClassName: fluid-controller
+      priorityClassName: {{ .Values.dataset.priorityClassName | default "fluid-controller" }}
+      nodeSelector: {{ toJson .Values.dataset.nodeSelector }}
+      tolerations: {{ toJson .Values.dataset.tolerations }}
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       containers:
@@ -38,11 +41,11 @@ spec:
             - --csi-driver={{ .Values.csi.driver }}
             - --leader-elect
             - --leader-elect-namespace={{ .Release.Namespace }}
-            - --metrics-addr=0.0.0.0:8080
+            - --metrics-addr=[::]:8080
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: MOUNT_ROOT, value: "{{ .Values.runtime.mountRoot }}"}
+            - {name: MOUNT_ROOT, value: "{{ include "fluid.mountRoot" . }}"}
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "{{ .Values.image }}"}
           ports: [{name: metrics, containerPort: 8080}]
           readinessProbe:
@@ -69,13 +72,16 @@ metadata:
 spec:
   replicas: {{ .Values.goosefsruntime.replicas }}
   selector:
-    matchLabels: {app: goosefsruntime-controller}
+    matchLabels: {app: goosefsruntime-controller{{ include "fluid.mountRootLabel" . }}}
   template:
     metadata:
-      labels: {app: goosefsruntime-controller}
+      labels: {app: goosefsruntime-controller{{ include "fluid.mountRootLabel" . }}}
+      annotations: {{ toJson .Values.goosefsruntime.podAnnotations }}
     spec:
       serviceAccountName: goosefsruntime-controller
-      priorityClassName: fluid-controller
+      priorityClassName: {{ .Values.goosefsruntime.priorityClassName | default "fluid-controller" }}
+      nodeSelector: {{ toJson .Values.goosefsruntime.nodeSelector }}
+      tolerations: {{ toJson .Values.goosefsruntime.tolerations }}
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       containers:
@@ -94,11 +100,11 @@ spec:
             - --csi-driver={{ .Values.csi.driver }}
             - --leader-elect
             - --leader-elect-namespace={{ .Release.Namespace }}
-            - --metrics-addr=0.0.0.0:8080
+            - --metrics-addr=[::]:8080
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: MOUNT_ROOT, value: "{{ .Values.runtime.mountRoot }}"}
+            - {name: MOUNT_ROOT, value: "{{ include "fluid.mountRoot" . }}"}
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "{{ .Values.image }}"}
             - {name: IMAGE_PULL_SECRETS, value: "{{ .Values.runtime.imagePullSecrets }}"}
           ports: [{name: metrics, containerPort: 8080}]
@@ -131,9 +137,12 @@ spec:
   template:
     metadata:
       labels: {app: goosefs-webhook}
+      annotations: {{ toJson .Values.webhook.podAnnotations }}
     spec:
       serviceAccountName: goosefs-webhook
-      priorityClassName: fluid-controller
+      priorityClassName: {{ .Values.webhook.priorityClassName | default "fluid-controller" }}
+      nodeSelector: {{ toJson .Values.webhook.nodeSelector }}
+      tolerations: {{ toJson .Values.webhook.tolerations }}
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       containers:
@@ -143,9 +152,9 @@ spec:
           command:
             - fluid-controller
             - webhook
-            - --listen=0.0.0.0:9443
+            - --listen=[::]:9443
             - --namespace={{ .Release.Namespace }}
-            - --metrics-addr=0.0.0.0:8080
+            - --metrics-addr=[::]:8080
           ports:
             - {name: webhook, containerPort: 9443}
             - {name: metrics, containerPort: 8080}

@@ -1,4 +1,4 @@
-{{- if .Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy" -}}
+{{- if include "fluid.policies" . -}}
 # Needs Kubernetes 1.30. Without these policies all works, and rights are wider.
 #
 # Masters and workers read the Secrets that a Dataset names, and send them to the origin that it names. So
@@ -101,7 +101,7 @@ spec:
         : object.?spec.claimRef.namespace.orValue(request.namespace)
     - name: directories
       expression: >-
-        '{{ .Values.runtime.mountRoot }}/goosefs,{{ .Values.goosefsruntime.allowedHostPaths }}'.split(',')
+        '{{ include "fluid.mountRoot" . }}/goosefs,{{ .Values.goosefsruntime.allowedHostPaths }}'.split(',')
           .map(d, '^' + d.replace('.', '[.]').replace('*', '[^/]*') + '/' + variables.tenant + '/[^/]+(/.*)?$')
     - name: images
       expression: >-
@@ -142,7 +142,8 @@ spec:
   policyName: fluid-goosefsruntime-controller
   validationActions: [Deny]
 ---
-# Of nodes it changes our own labels.
+# Of nodes, the controller changes only labels that begin with "fluid". The node plugin changes only the labels that
+# start clients, and only on the node that its token names.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -153,22 +154,34 @@ spec:
     resourceRules:
       - {apiGroups: [""], apiVersions: ["*"], operations: [UPDATE], resources: [nodes]}
   matchConditions:
-    - name: by-the-controller
+    - name: by-the-controller-or-the-plugin
       expression: >-
-        request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:goosefsruntime-controller'
+        request.userInfo.username in ['system:serviceaccount:{{ .Release.Namespace }}:goosefsruntime-controller',
+         'system:serviceaccount:{{ .Release.Namespace }}:fluid-csi']
   variables:
+    - {name: plugin, expression: "request.userInfo.username.endsWith(':fluid-csi')"}
+    - {name: prefix, expression: "variables.plugin ? 'fluid.io/f-' : 'fluid'"}
+    - {name: nodes, expression: "request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([])"}
     - {name: now, expression: "object.metadata.?labels.orValue({})"}
     - {name: before, expression: "oldObject.metadata.?labels.orValue({})"}
   validations:
+    - expression: "!variables.plugin || size(variables.nodes) > 0"
+      reason: Forbidden
+      message: >-
+        the node plugin's token names no node: enable the feature gate ServiceAccountTokenPodNodeInfo, or set
+        csi.nodeIdentity=kubelet
+    - expression: "!variables.plugin || object.metadata.name in variables.nodes"
+      reason: Forbidden
+      message: the node plugin may label only its own node
     - expression: >-
         object.spec == oldObject.spec &&
         object.metadata.?annotations == oldObject.metadata.?annotations &&
         object.metadata.?finalizers == oldObject.metadata.?finalizers &&
         object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
-        variables.now.all(k, k.startsWith('fluid') || variables.before[?k] == variables.now[?k]) &&
-        variables.before.all(k, k.startsWith('fluid') || k in variables.now)
+        variables.now.all(k, k.startsWith(variables.prefix) || variables.before[?k] == variables.now[?k]) &&
+        variables.before.all(k, k.startsWith(variables.prefix) || k in variables.now)
       reason: Forbidden
-      message: only labels that begin with fluid
+      messageExpression: "'only labels that begin with ' + variables.prefix"
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -177,4 +190,22 @@ metadata:
 spec:
   policyName: fluid-node-labels
   validationActions: [Deny]
+{{- end }}
+{{- if include "fluid.serviceAccount" . }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: goosefs-node-plugin
+rules:
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [get, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: goosefs-node-plugin
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: goosefs-node-plugin}
+subjects: [{kind: ServiceAccount, name: fluid-csi, namespace: {{ .Release.Namespace }}}]
 {{- end }}

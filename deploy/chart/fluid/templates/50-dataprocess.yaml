@@ -1,4 +1,4 @@
-{{- if .Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy" -}}
+{{- if include "fluid.policies" . -}}
 # DataProcess and DataBackup: Jobs. The former are of pods that users describe. Its controller may create Jobs in other namespaces, so it has an account
 # of its own, and is there only with the policies below (Kubernetes 1.30).
 apiVersion: v1
@@ -138,9 +138,12 @@ spec:
   template:
     metadata:
       labels: {app: dataprocess-controller}
+      annotations: {{ toJson .Values.dataprocess.podAnnotations }}
     spec:
       serviceAccountName: dataprocess-controller
-      priorityClassName: fluid-controller
+      priorityClassName: {{ .Values.dataprocess.priorityClassName | default "fluid-controller" }}
+      nodeSelector: {{ toJson .Values.dataprocess.nodeSelector }}
+      tolerations: {{ toJson .Values.dataprocess.tolerations }}
       enableServiceLinks: false
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       containers:
@@ -153,7 +156,7 @@ spec:
             - --controllers=dataprocess
             - --leader-elect
             - --leader-elect-namespace={{ .Release.Namespace }}
-            - --metrics-addr=0.0.0.0:8080
+            - --metrics-addr=[::]:8080
             - "--allowed-host-paths={{ .Values.goosefsruntime.allowedHostPaths }}"
           env:
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "{{ .Values.image }}"}
