@@ -70,10 +70,13 @@ take_down() {
     rmdir --ignore-fail-on-non-empty /runtime-mnt /etc/kubernetes 2>/dev/null || true
 }
 
-# The kubelet's identity where a node made by kubeadm has it.
-give_identity() {
-    k config view --kubeconfig="$LAB_DIR/node$1/kubelet.kubeconfig" --flatten --raw |
-        "$LAB" node "$1" bash -c 'umask 077; cat >/etc/kubernetes/kubelet.conf'
+# Kubelet's kubeconfig where kubeadm puts it, for charts that need it. Otherwise nodes lack it, as on managed clusters.
+give_identities() {
+    local n
+    for n in 1 2 3; do
+        k config view --kubeconfig="$LAB_DIR/node$n/kubelet.kubeconfig" --flatten --raw |
+            "$LAB" node "$n" bash -c 'umask 077; cat >/etc/kubernetes/kubelet.conf' || return 1
+    done
 }
 
 start_origin() {
@@ -95,7 +98,6 @@ import_image() {
 }
 
 bring_up() {
-    local n
     if "$LAB" status >/dev/null 2>&1 && [ -e "$WORK/up" ]; then
         return 0
     fi
@@ -105,9 +107,6 @@ bring_up() {
         tail -n 20 "$WORK/up.log" >&2
         return 1
     fi
-    for n in 1 2 3; do
-        give_identity "$n"
-    done
     import_image
     start_origin
     : >"$WORK/up"

@@ -44,6 +44,7 @@ fluid_ready() {
 
 # The module's registrar has no entry point of its own.
 install_old_fluid() {
+    give_identities
     fluid_values >"$WORK/fluid-values.yaml"
     k create namespace fluid-system --dry-run=client -o yaml | k apply -f -
     helm install fluid "$FLUID_DIR/charts/fluid/fluid" --namespace default -f "$WORK/fluid-values.yaml"
