@@ -121,11 +121,21 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view, u
     return *out != NULL;
 }
 
+/* Only changes that were noted before the view was opened: an older view would lack the new mode. The view comes before the
+ * mutex, as in heartbeats: opening it may wait for the database to grow. */
 void gfsi_master_access_turn(struct gfsi_master_follow *f)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
 
-    for (int i = 0; i < TURN_MAX; i++) {
+    pthread_mutex_lock(&f->mutex);
+    const size_t noted = f->n_access < TURN_MAX ? f->n_access : TURN_MAX;
+
+    pthread_mutex_unlock(&f->mutex);
+    if (noted == 0 || gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
+        return;
+    }
+
+    for (size_t i = 0; i < noted; i++) {
         struct gfsi_master_step *step = NULL;
         uint64_t id;
 
@@ -133,15 +143,6 @@ void gfsi_master_access_turn(struct gfsi_master_follow *f)
         if (f->n_access == 0 || f->n_active >= GFSI_STEPS_ACTIVE_MAX) {
             pthread_mutex_unlock(&f->mutex);
             return;
-        }
-
-        /* The view comes before the mutex, as in heartbeats: opening it may wait for the database to grow. */
-        if (view == NULL) {
-            pthread_mutex_unlock(&f->mutex);
-            if (gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
-                return;
-            }
-            continue;
         }
 
         id = f->access[f->access_at];
