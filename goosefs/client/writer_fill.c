@@ -11,10 +11,25 @@
 #include <gfs/base/log.h>
 
 #define STEP_NS       (5 * GFS_NS_PER_S) /* one writer does not keep the others waiting for longer */
-#define CALLERS_TRIES 100                /* half a millisecond each */
+#define LOCK_MS       100
+#define CALLERS_TRIES 100                   /* half a millisecond each */
 #define PING_NS       (200 * GFS_NS_PER_MS) /* until a worker that was away answers */
 #define LISTED_NS     (1 * GFS_NS_PER_S)    /* until the list has a worker that was named */
 #define SILENT_NS     (1 * GFS_NS_PER_S)    /* after that it is not asked */
+
+/* A caller holds `turn` for minutes while it waits for room. The thread that looks after all writers must not wait that long:
+ * the masters would take them all for dead. NULL: not `patient`, and the mutex was not free within LOCK_MS. */
+static pthread_mutex_t *lock_within(pthread_mutex_t *mutex, bool patient)
+{
+    const int64_t until_ms = gfs_clock_wall_ms() + LOCK_MS;
+    const struct timespec until = {.tv_sec = until_ms / 1000,
+                                   .tv_nsec = until_ms % 1000 * GFS_NS_PER_MS};
+
+    if (patient) {
+        return gfs_lock(mutex);
+    }
+    return pthread_mutex_timedlock(mutex, &until) == 0 ? mutex : NULL;
+}
 
 /* ---- candidates ----------------------------------------------------------------------------- */
 
@@ -72,10 +87,9 @@ static bool take_named(struct gfs_writer *w, struct gfsi_write_candidate *out)
     return c != NULL;
 }
 
-/* It becomes a copy, or waits until it answers again. */
+/* With `turn`. It becomes a copy, or waits until it answers again. */
 static void admit(struct gfs_writer *w, const struct gfsi_write_candidate *greeted, int rc)
 {
-    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     struct gfsi_write_candidate *c = w->candidates;
     while (c < w->candidates + w->n_candidates && c->worker != greeted->worker) {
@@ -99,7 +113,7 @@ static void admit(struct gfs_writer *w, const struct gfsi_write_candidate *greet
     *c = w->candidates[--w->n_candidates];
 }
 
-static bool admit_one(struct gfs_writer *w)
+static bool admit_one(struct gfs_writer *w, bool patient)
 {
     struct gfsi_write_candidate c;
     struct gfs_err err = GFS_ERR_INIT;
@@ -118,9 +132,12 @@ static bool admit_one(struct gfs_writer *w)
     if (workers != NULL) {
         gfsi_client_workers_release(w->client, workers);
     }
-    admit(w, &c, rc);
+    pthread_mutex_t *turn gfs_auto_mutex = lock_within(&w->turn, patient);
+    if (turn != NULL) {
+        admit(w, &c, rc);
+    }
     gfsi_writer_ticket_put(w, c.ticket);
-    return true;
+    return turn != NULL;
 }
 
 /* ---- new workers ---------------------------------------------------------------------------- */
@@ -251,10 +268,19 @@ static void let_callers_go_first(struct gfs_writer *w)
     }
 }
 
-static bool copy_step(struct gfs_writer *w, char *buf)
+static bool has_incomplete(struct gfs_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    return find_incomplete(w) != NULL;
+}
+
+static bool copy_step(struct gfs_writer *w, char *buf, bool patient)
 {
     let_callers_go_first(w);
-    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+    pthread_mutex_t *turn gfs_auto_mutex = lock_within(&w->turn, patient);
+    if (turn == NULL) {
+        return false;
+    }
     pthread_mutex_lock(&w->mutex);
     struct gfsi_write_copy *copy = find_incomplete(w);
     const uint64_t worker = copy != NULL ? copy->worker : 0;
@@ -278,11 +304,12 @@ static bool copy_step(struct gfs_writer *w, char *buf)
     return true;
 }
 
-bool gfsi_writer_fill(struct gfs_writer *w, char *buf)
+bool gfsi_writer_fill(struct gfs_writer *w, char *buf, bool patient)
 {
     /* fsync(2) must not miss the worker that the other thread is just asking the masters for. */
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->filling);
-    return copy_step(w, buf) || admit_one(w) || find_more(w);
+    pthread_mutex_t *guard gfs_auto_mutex = lock_within(&w->filling, patient);
+    return guard != NULL && ((has_incomplete(w) && copy_step(w, buf, patient)) ||
+                             admit_one(w, patient) || find_more(w));
 }
 
 bool gfsi_writer_lacks(struct gfs_writer *w, uint64_t completions)
@@ -322,7 +349,7 @@ void gfsi_writer_fill_all(struct gfs_writer *w)
     const bool whole = w->n_copies >= w->wanted && find_incomplete(w) == NULL;
     pthread_mutex_unlock(&w->mutex);
     char *buf = whole ? NULL : malloc(GFSI_COPY_STEP);
-    while (buf != NULL && !gfsi_client_closed(w->client) && gfsi_writer_fill(w, buf)) {
+    while (buf != NULL && !gfsi_client_closed(w->client) && gfsi_writer_fill(w, buf, true)) {
     }
     free(buf);
     tell_how_many(w);

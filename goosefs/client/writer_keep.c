@@ -45,7 +45,7 @@ static bool look_after(struct gfs_writer *w, char *buf)
     if (lost) {
         return false;
     }
-    const bool more = opened && gfsi_writer_fill(w, buf);
+    const bool more = opened && gfsi_writer_fill(w, buf, false);
 
     pthread_mutex_lock(&w->mutex);
     /* Where room is limited, others have to know soon how much of it is taken. */

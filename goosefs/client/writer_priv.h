@@ -161,8 +161,9 @@ bool gfsi_writer_begin_elsewhere(struct gfs_writer *w, int64_t deadline);
 /* writer_fill.c: finds out which of those that have failed answer again. */
 void gfsi_writer_look_for_former(struct gfs_writer *w);
 /* Without a lock, with a buffer of GFSI_COPY_STEP bytes. */
-/* One step towards as many copies as are wanted. False: there is nothing to do at the moment. */
-bool gfsi_writer_fill(struct gfs_writer *w, char *buf);
+/* One step towards as many copies as are wanted. False: there is nothing to do at the moment, or without `patient`, a
+ * caller keeps the writer busy. */
+bool gfsi_writer_fill(struct gfs_writer *w, char *buf, bool patient);
 /* All steps. Says so in the log when there are fewer workers than are wanted, and when there are enough again. */
 void gfsi_writer_fill_all(struct gfs_writer *w);
 /* Whether a sync has more to do: a worker lacks bytes, another one was named, or a copy has been completed

@@ -183,6 +183,19 @@ TEST_F(WriteTest, WhereThereIsAQuotaTheMastersHearAtOnceHowMuchIsWritten)
     EXPECT_LT(gfs_clock_mono() - begin, 14 * GFS_NS_PER_S) << "that would be any writer";
 }
 
+TEST_F(WriteTest, TheMastersHearOfAWriterWhileItWaitsForRoom)
+{
+    length_max_ = 1000; // reports are due after a second
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0);
+    workers_[0]->write_status = workers_[1]->write_status = GFS_EBUSY;
+    std::thread waits([&] { EXPECT_EQ(Write("def", 3), 0) << err_.text; });
+    EXPECT_TRUE(Eventually([&] { return !Progress().empty(); }, 20));
+    workers_[0]->write_status = workers_[1]->write_status = 0;
+    waits.join();
+    EXPECT_EQ(Read(100, 0), "abcdef");
+}
+
 TEST_F(WriteTest, SyncReachesTheDisksAndThenTheMasters)
 {
     ASSERT_EQ(Open(), 0) << err_.text;
