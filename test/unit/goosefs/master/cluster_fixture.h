@@ -257,6 +257,7 @@ class Cluster
         opts.journal_dir = journal.c_str();
         opts.local_roots = "/";
         opts.metastore_map_bytes = size_t{1} << 30;
+        opts.election_ms = 1000; // a busy machine does not change the leader under a test
         if (tweak) {
             tweak(opts);
         }

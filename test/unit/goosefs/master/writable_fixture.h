@@ -240,6 +240,8 @@ class WritableMount : public testing::Test
         q.read_only = read_only;
         q.writable = !read_only;
         q.for_all = for_all;
+        const std::string id = std::to_string(1000000000000000 + ++mounts); // a retry applies once
+        q.operation_id = Bytes(id);
         const Reply reply = OnLeader("Mount", &q.base);
         ASSERT_EQ(reply.code, 0) << reply.text;
     }
@@ -306,6 +308,7 @@ class WritableMount : public testing::Test
         return {answer->keep_written, answer->keep_written + answer->n_keep_written};
     }
 
+    int64_t mounts = 0;
     Scratch origin;
     Scratch state;
     Cluster cluster;

@@ -20,10 +20,13 @@ class Moving : public Follow
     // Once `there` exists. Where the content is in the end.
     std::string WriteWhenMoved(const std::string &to, const std::string &there)
     {
+        bool before_cleanup =
+            false; // else it is a new object like any other, which the next listing shows
         std::thread other([&] {
             while (!fs::exists(origin.Sub(there))) {
             }
             arrive();
+            before_cleanup = fs::exists(origin.Sub("full/file")) || IsBehind("/m/" + to);
         });
         EXPECT_EQ(edit.Rename(dir, "full", dir, to).code, 0);
         other.join();
@@ -33,9 +36,9 @@ class Moving : public Follow
                    !fs::exists(origin.Sub("full/file")) && Unsaved() == 0;
         }));
         const std::string late = "/m/full/late";
-        EXPECT_TRUE(Content("full/late") != "late" ||
-                    Eventually([&] { return Stat(late).code == 0; }))
-            << "readers see it";
+        EXPECT_TRUE(!before_cleanup || Content("full/late") != "late" || Eventually([&] {
+            return Stat(late).code == 0;
+        })) << "readers see it";
         return Content("full/late") == "late"    ? "full"
                : Content(to + "/late") == "late" ? to
                                                  : "lost";

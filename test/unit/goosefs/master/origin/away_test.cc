@@ -26,6 +26,7 @@ class Origin
         const bool question = request.path.find("goosefs-is-this-there") != std::string::npos;
         std::lock_guard<std::mutex> lock(mutex_);
         named_ += question ? 0 : 1;
+        of_broken_ += broken_ == request.path ? 1 : 0;
         if (trouble_ != "-" && (broken_.empty() || broken_ == request.path)) {
             return trouble_;
         }
@@ -63,6 +64,12 @@ class Origin
         std::lock_guard<std::mutex> lock(mutex_);
         return named_;
     }
+    // Requests for the path that has trouble. The masters' probe of the root is not among them.
+    int OfBroken()
+    {
+        std::lock_guard<std::mutex> lock(mutex_);
+        return of_broken_;
+    }
 
   private:
     static std::string Row(const std::string &name, const std::string &size)
@@ -83,6 +90,7 @@ class Origin
     std::string broken_;
     bool changed_ = false;
     int named_ = 0;
+    int of_broken_ = 0;
 };
 
 class Away : public testing::Test
@@ -205,9 +213,10 @@ TEST_F(Away, OneBrokenDirectoryDoesNotKeepTheOthersFromBeingCompared)
     EXPECT_EQ(master().Names(Dir(3)), Names{"f"});
     origin.Change();
     EXPECT_EQ(master().Names("/x").back(), "new");
-    const int asked = origin.Named();
+    const int asked = origin.OfBroken();
+    EXPECT_GT(asked, 0);
     EXPECT_EQ(master().Names(Dir(3)), Names{"f"});
-    EXPECT_EQ(origin.Named(), asked) << "it has just failed";
+    EXPECT_EQ(origin.OfBroken(), asked) << "it has just failed";
 }
 
 TEST_F(Away, AnOriginThatHasLostItsRootIsNoEmptyOne)
