@@ -4,6 +4,8 @@
 #include <future>
 #include <thread>
 
+#include "support/eventually.h"
+
 namespace raft_test
 {
 namespace
@@ -357,6 +359,7 @@ TEST(RaftNode, TransfersUnderLoadFailNoCall)
     std::atomic<int> refused_without_leader{0};
     std::atomic<int> reads_failed{0};
     std::atomic<int> written{1};
+    std::atomic<int> calls[4] = {};
     std::vector<std::thread> clients;
     for (int i = 0; i < 4; i++) {
         clients.emplace_back([&, i] {
@@ -372,6 +375,7 @@ TEST(RaftNode, TransfersUnderLoadFailNoCall)
                 }
                 written += result.status == RAFT_NODE_OK;
                 unknown += result.status != RAFT_NODE_OK;
+                calls[i]++;
             }
         });
     }
@@ -392,6 +396,10 @@ TEST(RaftNode, TransfersUnderLoadFailNoCall)
         bool unknown_too = false;
         EXPECT_EQ(0, c.Propose("after", &unknown_too).status);
         written++;
+        /* Each client finds the new leader first: during the next transfer, the third node knows of none. */
+        for (const std::atomic<int> &n : calls) {
+            EXPECT_TRUE(Eventually([&, before = n.load()] { return n > before + 1; }));
+        }
     }
     done = true;
     for (auto &t : clients) {

@@ -90,6 +90,7 @@ struct FakeCluster {
     std::map<std::string, uint64_t> names;
     uint64_t journal = 1;
     uint64_t session = 0, recall = 0, done = 0;          // of the only client
+    bool renames = false;                                // no lease is granted meanwhile
     uint32_t wait_ms = 0;                                // of the last question for leases
     std::vector<std::pair<int, gfs_rpc_call *>> waiting; // questions for leases, and their masters
     std::condition_variable heard;

@@ -77,13 +77,15 @@ void FakeMaster::Lease(gfs_rpc_call *call, const ProtobufCMessage *request, void
         }
         response.session = c->session;
         response.recall = c->recall;
+        response.n_recalled = c->recall > c->done ? 1 : 0;
+        response.n_grants = r->n_directories > 0 && !c->renames ? 1 : 0;
         grant.index = c->journal;
     }
     response.lease_ms = 2000;
     grant.directory = 7;
     grant.fresh_ms = -1;
     response.grants = &grants;
-    response.n_grants = r->n_directories > 0 ? 1 : 0;
+    response.recalled = &grant.directory;
     gfs_rpc_reply(call, &response.base);
 }
 
@@ -93,6 +95,7 @@ void FakeMaster::Rename(const std::string &from, const std::string &to)
     {
         std::lock_guard<std::mutex> guard(cluster_->mutex);
         recall = ++cluster_->recall;
+        cluster_->renames = true;
     }
     AnswerLeases();
     std::unique_lock<std::mutex> guard(cluster_->mutex);
@@ -101,4 +104,5 @@ void FakeMaster::Rename(const std::string &from, const std::string &to)
     cluster_->journal++;
     cluster_->names[to] = cluster_->names[from];
     cluster_->names.erase(from);
+    cluster_->renames = false;
 }

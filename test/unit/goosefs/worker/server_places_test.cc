@@ -288,8 +288,9 @@ TEST_F(Places, TheLongestIdleConnectionMakesRoomForANewOne)
     std::vector<std::unique_ptr<DataClient>> clients;
     for (int i = 0; i < 100; i++) {
         clients.push_back(std::make_unique<DataClient>(port_));
-        ASSERT_TRUE(clients[0]->Send(DataClient::Frame(GFS_DATA_PING, 1, "")));
-        ASSERT_TRUE(clients[0]->Receive().ok) << "it is used all the time";
+        // After its first second, a connection needs more than pings to outweigh a new one.
+        ASSERT_TRUE(clients[0]->Request(GFS_DATA_READ, 1, Target(1, 65536, 0, 65536)));
+        ASSERT_EQ(65536u, clients[0]->Receive().body.size()) << "it is used all the time";
         ASSERT_TRUE(clients.back()->Send(DataClient::Frame(GFS_DATA_PING, 1, "")));
         ASSERT_TRUE(clients.back()->Receive().ok) << i;
     }

@@ -176,7 +176,7 @@ TEST(ClientCall, AsyncErrorsAndDeadlinesReachTheCallback)
     }
     EchoServer server;
     Channel channel(server.target());
-    ASSERT_EQ(async.Start(channel.get(), "Hold", In(50 * GFS_NS_PER_MS)), 0);
+    ASSERT_EQ(async.Start(channel.get(), "Hold", In(kSecond)), 0);
     ASSERT_TRUE(async.done.WaitFor(2));
     EXPECT_EQ(async.last_code, GFS_ETIMEOUT);
 }

@@ -306,13 +306,14 @@ TEST(Multiplexed, ADeadlineEndsTheCallOnBothSides)
     Channel channel(server.target(), ChannelOpts());
     RaiseStream(&channel);
 
-    EXPECT_EQ(channel.Say("x", nullptr, In(20 * GFS_NS_PER_MS), "Hold"), GFS_ETIMEOUT);
+    // Long enough for each call to reach the server.
+    EXPECT_EQ(channel.Say("x", nullptr, In(kSecond), "Hold"), GFS_ETIMEOUT);
     EXPECT_EQ(channel.result.grpc_status, 4);
     ASSERT_TRUE(server.cancelled.WaitFor(1));
 
     Calls calls;
-    calls.Start(&channel, "Hold", 10, In(20 * GFS_NS_PER_MS));
-    calls.Start(&channel, "Hold", 1, In(40 * GFS_NS_PER_MS));
+    calls.Start(&channel, "Hold", 10, In(2 * kSecond));
+    calls.Start(&channel, "Hold", 1, In(2 * kSecond + 20 * GFS_NS_PER_MS));
     ASSERT_TRUE(calls.done.WaitFor(11));
     EXPECT_EQ(calls.late, 11);
     ASSERT_TRUE(server.cancelled.WaitFor(12));
