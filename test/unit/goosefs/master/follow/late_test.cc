@@ -123,7 +123,10 @@ TEST_F(Late, what_somebody_else_has_put_into_a_removed_directory_stays)
     ASSERT_NO_FATAL_FAILURE(LoseWorkerBelow());
     Put("d/e/slow", writer);
     origin.Write("d/e/other", "somebody else's");
-    ASSERT_NO_FATAL_FAILURE(RemoveDirectories());
+    ASSERT_EQ(edit.Remove(d, "e", true).code, 0);
+    const int removed = edit.Remove(dir, "d", true).code;
+    EXPECT_TRUE(removed == 0 || removed == GFS_ENOTEMPTY) << "write-back may have brought e back";
+    ASSERT_TRUE(Eventually([&] { return Unsaved() == 0; }));
     EXPECT_EQ(Content("d/e/other"), "somebody else's");
     EXPECT_EQ(Content("d/e/slow"), "-");
 }
