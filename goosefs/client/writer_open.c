@@ -91,15 +91,17 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
     }
 }
 
-/* Holes stay holes: what is not written reads as zeros. The end is set if it is in one. */
-static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *buf,
-                     int64_t deadline, struct gfs_err *err)
+/* Holes stay holes: what is not written reads as zeros. The end is set if it is in one. `step_ns`: for each step, so that no
+ * file is too large. */
+static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *buf, int64_t step_ns,
+                     struct gfs_err *err)
 {
     const uint64_t length = gfs_client_file_length(file);
     struct gfsi_write_request request = {.client = w->client, .data = buf};
     uint64_t offset = 0;
     int rc = 0;
     while (rc == 0 && offset < length) {
+        const int64_t deadline = gfs_clock_mono() + step_ns;
         const ssize_t n = gfs_client_file_pread(file, buf, GFSI_COPY_STEP, offset, deadline, err);
         if (n <= 0) {
             return n < 0 ? (int)n : gfs_err_set(err, GFS_ECHANGED, "the file has become shorter");
@@ -162,7 +164,7 @@ static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, 
 }
 
 /* With `turn`. Copies the file's bytes from where they are now. */
-static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_t deadline,
+static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_t step_ns,
                  struct gfs_err *err)
 {
     struct gfs_client_file *file = NULL;
@@ -172,7 +174,7 @@ static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_
     w->brings = true;
     for (w->anew = rc == 0 && file != NULL; w->anew;) {
         w->anew = false; /* true again, if all workers fail on the way and there are others */
-        rc = bring_all(w, file, buf, deadline, err);
+        rc = bring_all(w, file, buf, step_ns, err);
     }
     w->brings = false;
     gfs_client_file_close(file);
@@ -186,9 +188,10 @@ static int open_existing(struct gfs_writer *w, const Goosefs__V1__FileInfo *info
                          struct gfs_err *err)
 {
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+    const int64_t step_ns = deadline - gfs_clock_mono();
     const bool inherited = inherit(w, grant, deadline);
-    int rc = inherited ? 0 : bring(w, info, deadline, err);
-    rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_OPENS, deadline, err);
+    int rc = inherited ? 0 : bring(w, info, step_ns, err);
+    rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_OPENS, gfs_clock_mono() + step_ns, err);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     w->opened = rc == 0;

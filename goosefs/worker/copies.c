@@ -9,7 +9,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
@@ -91,13 +90,11 @@ static int has_checksum(struct gfsi_worker_copies *copies, struct gfsi_worker_wr
     }
     for (uint64_t at = 0; at < entry->length; at += CHUNK) {
         size_t len = entry->length - at < CHUNK ? (size_t)(entry->length - at) : CHUNK;
-        struct gfsi_worker_piece piece;
 
         if (!pace(copies, begin, at)) {
             return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
         }
-        if (gfsi_worker_written_piece(file, at, len, &piece, NULL) < 0 ||
-            pread(piece.fd, buffer, len, (off_t)piece.offset) != (ssize_t)len) {
+        if (gfsi_worker_written_read(file, at, buffer, len, NULL) < 0) {
             return 0;
         }
         crc = gfs_crc32c(crc, buffer, len);

@@ -10,6 +10,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
@@ -432,6 +433,57 @@ int gfsi_worker_mounts_use(struct gfsi_worker_mounts *mounts, uint32_t mount_id,
         release(mounts, m, GFS_ECANCELLED, ""); /* whether it serves reads is not known by that */
     }
     return rc;
+}
+
+uint32_t gfsi_worker_uri_crc(const struct gfs_ufs *ufs)
+{
+    const char *uri = gfs_ufs_display(ufs);
+
+    return gfs_crc32c(0, uri, strlen(uri)) | 1;
+}
+
+/* 0: no mount that is open has the URI. */
+static uint32_t find_uri(struct gfsi_worker_mounts *mounts, uint32_t preferred, uint32_t uri_crc)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&mounts->mutex);
+    struct mount *m = NULL;
+    uint32_t found = 0;
+
+    SLIST_FOREACH(m, &mounts->table, next)
+    {
+        if (m->ufs == NULL) {
+            open_again(mounts, m);
+        }
+        if (m->ufs != NULL && gfsi_worker_uri_crc(m->ufs) == uri_crc &&
+            (found == 0 || m->id == preferred)) {
+            found = m->id;
+        }
+    }
+    return found;
+}
+
+int gfsi_worker_mounts_use_uri(struct gfsi_worker_mounts *mounts, uint32_t mount_id,
+                               uint32_t uri_crc,
+                               int (*use)(void *arg, struct gfs_ufs *ufs, struct gfs_err *err),
+                               void *arg, struct gfs_err *err)
+{
+    uint32_t id = uri_crc != 0 ? find_uri(mounts, mount_id, uri_crc) : mount_id;
+
+    if (id == 0) { /* the masters' table may not be here yet */
+        struct mount *m = NULL;
+        const int rc = acquire(mounts, mount_id, &m, err);
+
+        if (rc == 0) {
+            release(mounts, m, GFS_ECANCELLED, "");
+        }
+        id = find_uri(mounts, mount_id, uri_crc);
+        if (id == 0) {
+            return rc < 0 && rc != GFS_ECHANGED
+                       ? rc
+                       : gfs_err_set(err, GFS_ESTALE, "its origin is not mounted");
+        }
+    }
+    return gfsi_worker_mounts_use(mounts, id, use, arg, err);
 }
 
 /* ---- greeting ------------------------------------------------------------------------------- */

@@ -50,6 +50,17 @@ int gfsi_worker_mounts_use(struct gfsi_worker_mounts *mounts, uint32_t mount_id,
                            int (*use)(void *arg, struct gfs_ufs *ufs, struct gfs_err *err),
                            void *arg, struct gfs_err *err);
 
+/* The same for the mount whose URI has the CRC-32C `uri_crc`, whatever its id is by now: masters that have lost their journals
+ * number mounts anew. `mount_id` decides among mounts with equal URIs, and alone if `uri_crc` is 0. GFS_ESTALE: no mount has
+ * that URI. */
+int gfsi_worker_mounts_use_uri(struct gfsi_worker_mounts *mounts, uint32_t mount_id,
+                               uint32_t uri_crc,
+                               int (*use)(void *arg, struct gfs_ufs *ufs, struct gfs_err *err),
+                               void *arg, struct gfs_err *err);
+
+/* Never 0. */
+uint32_t gfsi_worker_uri_crc(const struct gfs_ufs *ufs);
+
 /* With the argument of gfsi_worker_mounts_fetch: whether the mount's origin has room for a read ahead of its readers. A quarter
  * of what it is asked at the same time is kept for those that wait. */
 bool gfsi_worker_mounts_room(void *arg, uint32_t mount_id);

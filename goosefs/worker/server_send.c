@@ -118,6 +118,13 @@ static int find_written(struct gfsi_worker_response *r, struct gfs_err *err)
 
     int rc = gfsi_worker_written_piece(r->written, target->offset, target->length, r->pieces, err);
 
+    if (rc == GFS_ENODATA) {
+        r->copy = malloc(target->length);
+        r->pieces[0] = (struct gfsi_worker_piece){.fd = -1, .data = r->copy, .len = target->length};
+        return r->copy == NULL ? gfs_err_set(err, GFS_ENOMEM, "out of memory")
+                               : gfsi_worker_written_read(r->written, target->offset, r->copy,
+                                                          target->length, err);
+    }
     if (rc == GFS_ERANGE && ticket->session == 0 && length != INT64_MAX && target->length > 0 &&
         target->offset < length && target->length <= length - target->offset) {
         rc = gfs_err_set(err, GFS_ESTALE, "this worker lacks bytes of file %" PRIu64,

@@ -53,6 +53,13 @@ static int load_id(struct gfs_worker *w, struct gfs_err *err)
     return gfs_file_write_atomic(path, text.data, text.len, 0644, err);
 }
 
+static int use_origin(void *mounts, uint32_t mount_id, uint32_t uri_crc,
+                      int (*use)(void *arg, struct gfs_ufs *ufs, struct gfs_err *err), void *arg,
+                      struct gfs_err *err)
+{
+    return gfsi_worker_mounts_use_uri(mounts, mount_id, uri_crc, use, arg, err);
+}
+
 static int open_store(struct gfs_worker *w, struct gfs_err *err)
 {
     struct gfsi_worker_store_config config = {
@@ -80,7 +87,12 @@ static int open_store(struct gfs_worker *w, struct gfs_err *err)
         .metrics = w->metrics,
     };
 
-    return gfsi_worker_store_open(&config, &w->store, err);
+    const int rc = gfsi_worker_store_open(&config, &w->store, err);
+
+    if (rc == 0) {
+        gfsi_worker_written_spill_to(gfsi_worker_store_written(w->store), use_origin, w->mounts);
+    }
+    return rc;
 }
 
 static int start_pins(struct gfs_worker *w, struct gfs_err *err)

@@ -43,6 +43,9 @@ void gfsi_worker_written_file_free(struct gfsi_worker_written_file *file)
     if (file == NULL) {
         return;
     }
+    if (gfsi_worker_spill_log_unref(file->spill)) {
+        gfsi_worker_spill_cleanup_add(&file->all->spiller, file->spill);
+    }
     if (file->all != NULL) {
         pthread_mutex_destroy(&file->io);
     }
@@ -198,6 +201,14 @@ void gfsi_worker_written_unlink(const struct gfsi_worker_written_file *file)
 {
     char path[GFSI_STORE_PATH];
 
+    pthread_mutex_lock(&file->all->mutex);
+
+    const bool spilled = file->spill != NULL && file->base == NULL && file->successor == NULL;
+
+    pthread_mutex_unlock(&file->all->mutex);
+    if (spilled) { /* first: a log without its file would stay for ever */
+        gfsi_worker_spill_log_discard(file->spill);
+    }
     gfsi_worker_written_path(file, path);
     if (unlink(path) < 0 && errno != ENOENT) {
         gfs_warn("worker", "cannot unlink a written file, it will be there after a restart",
@@ -272,7 +283,15 @@ int gfsi_worker_written_get(struct gfsi_worker_written *written,
     if (rc != GFS_ESTALE || !create || ticket->session == 0) {
         return rc;
     }
+
+    const uint64_t ended = written->spiller.ended;
+
     rc = make(written, ticket, out, err);
+    if ((rc == GFS_ENOSPC || rc == GFS_EBUSY) &&
+        gfsi_worker_written_spill(written, gfsi_worker_written_choose(written), rc, ended, 0,
+                                  NULL) != rc) {
+        return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
+    }
     return rc == GFS_EEXIST ? gfsi_worker_written_find(written, ticket, out, err) : rc;
 }
 

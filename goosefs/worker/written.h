@@ -62,6 +62,17 @@ struct gfsi_worker_written_file;
 /* That of a store; as long as the store is open. */
 struct gfsi_worker_written *gfsi_worker_store_written(struct gfsi_worker_store *store);
 
+/* Calls `use` with an origin, and returns what it does: as gfsi_worker_mounts_use_uri(). */
+typedef int (*gfsi_worker_use_origin)(void *origins, uint32_t mount_id, uint32_t uri_crc,
+                                      int (*use)(void *arg, struct gfs_ufs *ufs,
+                                                 struct gfs_err *err),
+                                      void *arg, struct gfs_err *err);
+
+/* Lets open files that outgrow their directory spill to their origins (written_spill.c). Call it once, before any file is
+ * used. Calls of `use_origin` must return soon once the store is being closed. */
+void gfsi_worker_written_spill_to(struct gfsi_worker_written *written,
+                                  gfsi_worker_use_origin use_origin, void *origins);
+
 /* The file of a ticket, with a reference. `create`: it is made when there is none. GFS_ESTALE: it is not
  * here, or the base that the ticket names is not. GFS_ENOSPC: no directory has room. */
 int gfsi_worker_written_get(struct gfsi_worker_written *written,
@@ -90,7 +101,7 @@ void gfsi_worker_written_seal(struct gfsi_worker_written_file *file,
  * is for reading. GFS_EIO: the file has failed. */
 
 /* GFS_ENOSPC: the ticket's length, the quota or the disk is full; what was there before is intact. GFS_EBUSY: the quota is
- * full, but uploads are about to free room; clients try again. */
+ * full, but uploads or spills are about to free room; clients try again. */
 int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
                               const struct gfs_write_ticket *ticket, uint64_t offset,
                               const void *data, size_t len, struct gfs_err *err);
@@ -120,9 +131,15 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
                              struct gfsi_worker_written_state *out, struct gfs_err *err);
 
 /* Where the bytes are, as long as the reference is kept. The file may be cut meanwhile: what is missing
- * then counts as zeros. GFS_ERANGE: not within the file. Waits for no writer. */
+ * then counts as zeros. GFS_ERANGE: not within the file. GFS_ENODATA: the range is spilled or may be, so it has to be
+ * read with the next function. Waits for no writer. */
 int gfsi_worker_written_piece(struct gfsi_worker_written_file *file, uint64_t offset, size_t len,
                               struct gfsi_worker_piece *out, struct gfs_err *err);
+
+/* Copies a range that is within the file, from the disk or the origin. GFS_EBUSY: too many reads wait for the origin.
+ * GFS_ECORRUPT: the origin has lost a spilled segment. */
+int gfsi_worker_written_read(struct gfsi_worker_written_file *file, uint64_t offset, char *buffer,
+                             size_t len, struct gfs_err *err);
 
 /* ---- by the masters ---- */
 
@@ -160,7 +177,8 @@ void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t fil
 void gfsi_worker_written_name_version(struct gfsi_worker_written *written, uint64_t file_id,
                                       uint64_t version_id);
 
-/* Sets GFS_LABEL_RELEASED or GFS_LABEL_ORPHAN, and clears the other. Waits for a disk. */
+/* Sets GFS_LABEL_RELEASED or GFS_LABEL_ORPHAN, and clears the other. A spilled file that is released is dropped at once: its
+ * objects take room at the origin. Waits for a disk. */
 void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag);
 
 /* GFS_ESTALE: the file is not here. Does not touch a disk. */

@@ -77,6 +77,23 @@ static uint64_t charge(struct gfsi_worker_written *written, uint32_t number, con
     return bytes;
 }
 
+/* A file without its log would read as zeros where it was spilled. A cut may have ended before its objects were released. */
+static void load_spill_log(struct gfsi_worker_written_file *file)
+{
+    struct gfsi_worker_spill_log *log = NULL;
+    struct gfs_err err = GFS_ERR_INIT;
+    int rc = gfsi_worker_spill_log_open(file->all->store->dirs[file->dir].folder,
+                                        file->record.spill_id, &log, &err);
+    const int fd = rc == 0 ? gfsi_worker_written_fd(file, &err) : rc;
+
+    file->spill = log;
+    if (fd < 0 || gfsi_worker_written_cut_spilled(file, fd, &err) < 0) {
+        gfs_warn("worker", "a written file has failed", "file=%" PRIx64 " error=%s", file->id,
+                 GFS_Q(err.text));
+        atomic_store(&file->failed, true);
+    }
+}
+
 static int enter(struct gfsi_worker_written *written, uint32_t dir,
                  const struct gfsi_worker_written_record *record, const struct stat *st)
 {
@@ -105,6 +122,9 @@ static int enter(struct gfsi_worker_written *written, uint32_t dir,
     file->charged = charge(written, dir, st);
     gfsi_worker_written_show(file);
     gfsi_worker_written_enter(written, file);
+    if (record->spill_id != 0) {
+        load_spill_log(file);
+    }
     if (record->ended && record->sealed && record->boot == written->boot) {
         gfsi_worker_written_serve(file, record->version_id); /* else the disk may have lost some */
     }
@@ -249,6 +269,7 @@ int gfsi_worker_written_open(struct gfsi_worker_store *store, struct gfsi_worker
     written->boot = gfs_hash_text(GFS_HASH_INIT, store->boot_id);
     pthread_mutex_init(&written->mutex, NULL);
     gfs_cond_init(&written->pushes_come);
+    gfsi_worker_spiller_init(&written->spiller, store->config.metrics);
     TAILQ_INIT(&written->idle);
     STAILQ_INIT(&written->dead);
     for (size_t i = 0; i < GFS_WORKER_DIRS_MAX; i++) {
@@ -274,6 +295,7 @@ struct gfsi_worker_written *gfsi_worker_written_close(struct gfsi_worker_written
     if (written == NULL) {
         return NULL;
     }
+    gfsi_worker_spiller_stop(&written->spiller);
     gfsi_worker_written_push_stop(written);
     for_each(written, gfsi_worker_written_disown);
     gfsi_worker_written_reap(written);
@@ -288,6 +310,7 @@ struct gfsi_worker_written *gfsi_worker_written_close(struct gfsi_worker_written
             gfsi_worker_written_file_free(file);
         }
     }
+    gfsi_worker_spiller_fini(&written->spiller);
     pthread_cond_destroy(&written->pushes_come);
     pthread_mutex_destroy(&written->mutex);
     free(written);

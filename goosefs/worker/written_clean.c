@@ -32,7 +32,7 @@ void gfsi_worker_written_serve(struct gfsi_worker_written_file *file, uint64_t v
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
 
     if (version_id == 0 || length <= store->config.small_max || file->served != NULL ||
-        file->retired) {
+        file->retired || file->spill != NULL) {
         return;
     }
 

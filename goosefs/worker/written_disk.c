@@ -122,7 +122,8 @@ static int fail(struct gfsi_worker_written_file *file, int errnum, struct gfs_er
     return gfs_err_set_errno(err, errnum, "%s", path);
 }
 
-static int sync_fd(struct gfsi_worker_written_file *file, int fd, struct gfs_err *err)
+int gfsi_worker_written_sync_data(struct gfsi_worker_written_file *file, int fd,
+                                  struct gfs_err *err)
 {
     return fdatasync(fd) == 0 ? 0 : fail(file, errno, err);
 }
@@ -140,7 +141,9 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
 
     /* The place that is written now has the older record. Until the newer one is on disk, it is all that a
      * power failure may leave. A new file without a name on disk has nothing to lose. */
-    int rc = (file->named || file->found) && !file->recorded ? sync_fd(file, fd, err) : 0;
+    int rc = (file->named || file->found) && !file->recorded
+                 ? gfsi_worker_written_sync_data(file, fd, err)
+                 : 0;
 
     if (rc == 0 && (record->label.flags & GFS_LABEL_ORPHAN) != 0) {
         rc = gfsi_worker_dir_admit_orphans(&file->all->store->dirs[file->dir], err);
@@ -156,7 +159,7 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
         return gfs_err_set_errno(err, errno != 0 ? errno : EIO, "record of file %" PRIx64,
                                  file->id);
     }
-    return durable ? sync_fd(file, fd, err) : 0;
+    return durable ? gfsi_worker_written_sync_data(file, fd, err) : 0;
 }
 
 int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable,
@@ -204,7 +207,7 @@ int gfsi_worker_written_create(struct gfsi_worker_written_file *file, struct gfs
 
     int rc = gfsi_worker_written_reserve(file, -1, 0, GFSI_WRITTEN_PLACE, &reserved, err);
 
-    if (rc < 0) {
+    if (rc < 0 && file->base == NULL) { /* a borrowing file's header goes with its first change */
         return rc;
     }
 
@@ -253,7 +256,7 @@ int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_
 
     pthread_mutex_unlock(&file->io);
 
-    int rc = sync_fd(file, fd, err); /* writers go on meanwhile */
+    int rc = gfsi_worker_written_sync_data(file, fd, err); /* writers go on meanwhile */
 
     rc = rc == 0 && !named ? gfsi_worker_written_sync_name(file, err) : rc;
 

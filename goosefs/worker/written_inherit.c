@@ -74,6 +74,7 @@ static bool lend(struct gfsi_worker_written_file *base, struct gfsi_worker_writt
     base->record.sealed = true;
     file->base = base;
     file->dir = base->dir;
+    file->spill = gfsi_worker_spill_log_ref(base->spill);
     file->record.label.base = base->id;
     file->crc = base->crc;
     file->crc_length = base->crc_length;
@@ -177,6 +178,7 @@ static int rename_base(struct gfsi_worker_written_file *file, struct gfsi_worker
 
     record.label.flags &= ~(uint32_t)GFS_LABEL_INHERITS;
     record.label.base = 0;
+    record.spill_id = base->record.spill_id;
     record.number = base->record.number + 1;
 
     const int rc = gfsi_worker_written_put_record(base, &record, durable, err);

@@ -12,6 +12,7 @@
 #include "written_priv.h"
 
 #define LENGTH_MAX (UINT64_C(1) << 62) /* of any file: an off_t has room for the header, too */
+#define SPILL_NS   (5 * GFS_NS_PER_S)  /* that a write waits for room; then its client repeats it */
 
 /* ---- sessions ------------------------------------------------------------------------------- */
 
@@ -187,9 +188,19 @@ static void changed(struct gfsi_worker_written_file *file, uint64_t offset, cons
     }
 }
 
-int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
-                              const struct gfs_write_ticket *ticket, uint64_t offset,
-                              const void *data, size_t len, struct gfs_err *err)
+/* Whether a change that has failed with *rc is worth another attempt, because a spill has freed room. */
+static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, int64_t deadline,
+                        int *rc, struct gfs_err *err)
+{
+    if (*rc == GFS_ENOSPC || *rc == GFS_EBUSY) {
+        *rc = gfsi_worker_written_spill(file->all, file->dir, *rc, ended, deadline, err);
+        return *rc == 0;
+    }
+    return false;
+}
+
+static int write_once(struct gfsi_worker_written_file *file, const struct gfs_write_ticket *ticket,
+                      uint64_t offset, const void *data, size_t len, struct gfs_err *err)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
     uint64_t at = GFSI_WRITTEN_HEADER + offset;
@@ -200,7 +211,8 @@ int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
 
     int fd = rc == 0 ? gfsi_worker_written_fd(file, err) : rc;
 
-    rc = fd >= 0 ? gfsi_worker_written_reserve(file, fd, at, at + len, &reserved, err) : fd;
+    rc = fd >= 0 ? gfsi_worker_written_unspill(file, fd, offset, offset + len, err) : fd;
+    rc = rc == 0 ? gfsi_worker_written_reserve(file, fd, at, at + len, &reserved, err) : rc;
     if (rc < 0) {
         return rc;
     }
@@ -216,9 +228,29 @@ int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
     return done == len ? 0 : gfs_err_set_errno(err, errnum, "file %" PRIu64, file->id);
 }
 
-int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
-                                 const struct gfs_write_ticket *ticket, uint64_t length,
-                                 struct gfs_err *err)
+int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
+                              const struct gfs_write_ticket *ticket, uint64_t offset,
+                              const void *data, size_t len, struct gfs_err *err)
+{
+    const int64_t deadline = gfs_clock_mono() + SPILL_NS;
+    uint64_t ended = 0;
+    int rc = 0;
+
+    do {
+        ended = file->all->spiller.ended;
+        rc = write_once(file, ticket, offset, data, len, err);
+    } while (has_spilled(file, ended, deadline, &rc, err));
+
+    /* A file that has spilled leaves half of the room to others: its upload will take long. */
+    if (rc == 0 && file->spill != NULL && gfsi_worker_written_is_short(file->all)) {
+        (void)gfsi_worker_written_spill(file->all, file->dir, GFS_EBUSY, ended, deadline, NULL);
+    }
+    return rc;
+}
+
+static int truncate_once(struct gfsi_worker_written_file *file,
+                         const struct gfs_write_ticket *ticket, uint64_t length,
+                         struct gfs_err *err)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 
@@ -233,8 +265,12 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
 
     int fd = rc == 0 ? gfsi_worker_written_fd(file, err) : rc;
 
-    if (fd < 0) {
-        return fd;
+    rc = fd < 0 ? fd
+         : length > atomic_load(&file->length)
+             ? gfsi_worker_written_unspill(file, fd, length, length, err)
+             : 0;
+    if (rc < 0) {
+        return rc;
     }
     gfsi_worker_written_unshare(file, length);
     if (ftruncate(fd, (off_t)(GFSI_WRITTEN_HEADER + length)) < 0) {
@@ -246,7 +282,22 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
     }
     atomic_store(&file->length, length);
     gfsi_worker_written_charge(file, fd, 0);
-    return 0;
+    return gfsi_worker_written_cut_spilled(file, fd, err);
+}
+
+int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
+                                 const struct gfs_write_ticket *ticket, uint64_t length,
+                                 struct gfs_err *err)
+{
+    const int64_t deadline = gfs_clock_mono() + SPILL_NS;
+    uint64_t ended = 0;
+    int rc = 0;
+
+    do {
+        ended = file->all->spiller.ended;
+        rc = truncate_once(file, ticket, length, err);
+    } while (has_spilled(file, ended, deadline, &rc, err));
+    return rc;
 }
 
 int gfsi_worker_written_sync(struct gfsi_worker_written_file *file,
@@ -288,7 +339,8 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
     }
     rc = gfsi_worker_written_note(file, false, err);
     file->record.ended = rc == 0;
-    if (file->record.label.time_ms != 0 && (file->record.label.flags & GFS_LABEL_RELEASED) == 0) {
+    if (file->record.label.time_ms != 0 &&
+        (file->record.label.flags & (GFS_LABEL_KEPT | GFS_LABEL_RELEASED)) == 0) {
         atomic_store(&file->all->closed_ns, gfs_clock_mono());
     }
     return rc;
@@ -312,6 +364,22 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
     return rc;
 }
 
+/* Whether bytes before `end` are holes, or may become some while a descriptor is in use. */
+static bool may_be_spilled(struct gfsi_worker_written_file *file, uint64_t end)
+{
+    /* In this order: a file gets no log after either of the first two. */
+    const bool closed = atomic_load(&file->sealed) || atomic_load(&file->version_id) != 0;
+
+    if (file->all->spiller.use_origin == NULL || (closed && file->spill == NULL) ||
+        end <= gfsi_worker_written_segment_size(file)) {
+        return false;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->all->mutex);
+
+    return (file->shown.label.flags & GFS_LABEL_LOG) == 0;
+}
+
 int gfsi_worker_written_piece(struct gfsi_worker_written_file *file, uint64_t offset, size_t len,
                               struct gfsi_worker_piece *out, struct gfs_err *err)
 {
@@ -327,7 +395,8 @@ int gfsi_worker_written_piece(struct gfsi_worker_written_file *file, uint64_t of
                            length);
     }
 
-    int fd = gfsi_worker_written_bytes_fd(file, err);
+    int fd =
+        may_be_spilled(file, offset + len) ? GFS_ENODATA : gfsi_worker_written_bytes_fd(file, err);
 
     if (fd < 0) {
         return fd;

@@ -119,6 +119,7 @@ void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t fil
 void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag)
 {
     struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+    bool drops = false;
 
     if (file != NULL) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
@@ -128,6 +129,11 @@ void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file
             *flags = (*flags & ~(uint32_t)(GFS_LABEL_RELEASED | GFS_LABEL_ORPHAN)) | flag;
             write_record(file);
         }
+        drops = flag == GFS_LABEL_RELEASED && file->spill != NULL && file->record.ended &&
+                file->successor == NULL;
+    }
+    if (drops) {
+        gfsi_worker_written_drop(written, file_id);
     }
     gfsi_worker_written_unref(file);
 }

@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "spiller.h"
 #include "store_priv.h"
 #include "written.h"
 #include "written_record.h"
@@ -54,6 +55,8 @@ struct gfsi_worker_written_file {
     atomic_bool failed;
     atomic_bool overwritten; /* a successor has changed its bytes */
     atomic_bool sealed;      /* and the record says so */
+    /* A reference, set once; NULL: nothing was spilled. Versions with one disk file share it. */
+    struct gfsi_worker_spill_log *_Atomic spill;
     _Atomic uint64_t length;
     _Atomic uint64_t version_id; /* under which readers know the bytes; 0: not known */
 
@@ -70,6 +73,8 @@ struct gfsi_worker_written_file {
     uint64_t shared;     /* bytes from the start that predecessors still serve */
     uint64_t push_from;  /* of the disk's file: written since the last push */
     uint64_t push_to;
+    uint64_t write_at; /* of the last write: its segment is not spilled */
+    struct gfsi_worker_spill_job *spill_jobs;
 };
 
 /* What the disk is to begin with, and a reference. */
@@ -81,6 +86,7 @@ struct gfsi_worker_written_push {
 struct gfsi_worker_written {
     struct gfsi_worker_store *store;
     uint64_t boot;
+    struct gfsi_worker_spiller spiller;
     _Atomic int64_t active_ns; /* when a file was last created, synced or closed; 0: never */
     atomic_uint uploading;
     _Atomic int64_t uploaded_ns; /* when an upload last succeeded; 0: never */
@@ -131,7 +137,7 @@ void gfsi_worker_written_ref_locked(struct gfsi_worker_written_file *file);
  * borrows its bytes. */
 bool gfsi_worker_written_leave(struct gfsi_worker_written_file *file);
 
-/* Removes its name from the disk. */
+/* Removes its name from the disk, and discards what it has spilled. */
 void gfsi_worker_written_unlink(const struct gfsi_worker_written_file *file);
 
 /* A reference to one that the store's mutex keeps from being retired, and so from being freed. */
@@ -226,6 +232,9 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
 /* Under `io`: writes the record under the next number. `durable`: it is on disk when this returns 0. */
 int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable,
                              struct gfs_err *err);
+/* fdatasync. A failure is for good. */
+int gfsi_worker_written_sync_data(struct gfsi_worker_written_file *file, int fd,
+                                  struct gfs_err *err);
 /* That the directory has its name, or has it no more. */
 int gfsi_worker_written_sync_name(struct gfsi_worker_written_file *file, struct gfs_err *err);
 /* Bytes and record; a failure is for good, because the kernel forgets it. */

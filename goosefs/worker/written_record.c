@@ -1,5 +1,6 @@
 /* Version 2 of the record is version 1 with the flag LABELLED, followed by a trailer that holds the label. A worker that
- * knows only version 1 ignores both, and drops them when it rewrites the record. */
+ * knows only version 1 ignores both, and drops them when it rewrites the record. Version 3 has the flag SPILLED and
+ * a second trailer; it is written only in a directory that earlier releases refuse. */
 #include "written_record.h"
 
 #include <endian.h>
@@ -13,8 +14,10 @@
 #define SEALED   4u
 #define SERVED   8u /* `upload_key` is the version's id */
 #define LABELLED 16u
+#define SPILLED  32u
 
 #define TRAILER_MAGIC UINT32_C(0x32465747) /* "GWF2" */
+#define SPILL_MAGIC   UINT32_C(0x33465747) /* "GWF3" */
 
 /* Little-endian. Behind it: path and upload, each with its NUL. */
 struct fixed {
@@ -41,10 +44,16 @@ struct trailer {
         check; /* fixed.check, continued over the two fields above: a stale trailer does not match */
 } __attribute__((packed));
 
+struct spill_trailer {
+    uint32_t magic;
+    uint64_t id;
+    uint32_t check; /* as above */
+} __attribute__((packed));
+
 #define CHECK_FROM (offsetof(struct fixed, check) + sizeof(uint32_t))
 
 _Static_assert(sizeof(struct fixed) + GFS_TICKET_PATH_MAX + GFS_UFS_UPLOAD_MAX + 1 +
-                       sizeof(struct trailer) <=
+                       sizeof(struct trailer) + sizeof(struct spill_trailer) <=
                    GFSI_WRITTEN_PLACE,
                "a record has to fit");
 
@@ -70,6 +79,30 @@ static int decode_trailer(const struct fixed *fixed, const uint8_t *data, size_t
     return 0;
 }
 
+static struct spill_trailer make_spill_trailer(const struct fixed *fixed, uint64_t id)
+{
+    struct spill_trailer trailer = {.magic = htole32(SPILL_MAGIC), .id = htole64(id)};
+
+    trailer.check =
+        htole32(gfs_crc32c(le32toh(fixed->check), &trailer, offsetof(struct spill_trailer, check)));
+    return trailer;
+}
+
+/* 0: it is damaged. */
+static uint64_t decode_spill_id(const struct fixed *fixed, const uint8_t *data, size_t len)
+{
+    struct spill_trailer found;
+
+    if (len < sizeof(struct trailer) + sizeof(found)) {
+        return 0;
+    }
+    memcpy(&found, data + sizeof(struct trailer), sizeof(found));
+
+    const struct spill_trailer expected = make_spill_trailer(fixed, le64toh(found.id));
+
+    return memcmp(&found, &expected, sizeof(found)) == 0 ? le64toh(found.id) : 0;
+}
+
 size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
                                   uint8_t out[GFSI_WRITTEN_PLACE])
 {
@@ -88,7 +121,8 @@ size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
         .crc = htole32(r->crc),
         .mount_id = htole32(r->mount_id),
         .flags = htole32(LABELLED | (r->ended ? ENDED : 0) | (r->failed ? FAILED : 0) |
-                         (r->sealed ? SEALED : 0) | (r->version_id != 0 ? SERVED : 0)),
+                         (r->sealed ? SEALED : 0) | (r->version_id != 0 ? SERVED : 0) |
+                         (r->spill_id != 0 ? SPILLED : 0)),
         .path_size = htole16((uint16_t)path_size),
         .upload_size = htole16((uint16_t)upload_size),
     };
@@ -104,7 +138,15 @@ size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
     gfs_label_encode(&r->label, trailer.label);
     trailer.check = htole32(trailer_check(&fixed, &trailer));
     memcpy(out + len, &trailer, sizeof(trailer));
-    return len + sizeof(trailer);
+    len += sizeof(trailer);
+    if (r->spill_id == 0) {
+        return len;
+    }
+
+    const struct spill_trailer spill = make_spill_trailer(&fixed, r->spill_id);
+
+    memcpy(out + len, &spill, sizeof(spill));
+    return len + sizeof(spill);
 }
 
 int gfsi_worker_written_decode(const uint8_t *data, size_t len,
@@ -132,8 +174,12 @@ int gfsi_worker_written_decode(const uint8_t *data, size_t len,
 
     uint32_t flags = le32toh(fixed.flags);
     struct gfs_label label = {.timeline = 0};
+    uint64_t spill_id =
+        (flags & SPILLED) != 0 ? decode_spill_id(&fixed, data + whole, len - whole) : 0;
 
-    if ((flags & LABELLED) != 0 && decode_trailer(&fixed, data + whole, len - whole, &label) < 0) {
+    if (((flags & LABELLED) != 0 &&
+         decode_trailer(&fixed, data + whole, len - whole, &label) < 0) ||
+        ((flags & SPILLED) != 0 && spill_id == 0)) {
         return GFS_ECORRUPT;
     }
 
@@ -146,6 +192,7 @@ int gfsi_worker_written_decode(const uint8_t *data, size_t len,
         .crc_length = le64toh(fixed.crc_length),
         .upload_key = (flags & SERVED) != 0 ? 0 : le64toh(fixed.upload_key),
         .version_id = (flags & SERVED) != 0 ? le64toh(fixed.upload_key) : 0,
+        .spill_id = spill_id,
         .crc = le32toh(fixed.crc),
         .mount_id = le32toh(fixed.mount_id),
         .ended = (flags & ENDED) != 0,

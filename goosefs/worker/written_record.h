@@ -23,6 +23,7 @@ struct gfsi_worker_written_record {
     uint64_t upload_key; /* a hash of what `upload` is to become */
     uint64_t
         version_id; /* of an uploaded file, in the place of `upload_key`: under which it is read; else 0 */
+    uint64_t spill_id; /* of its log (spill_log.h); 0: nothing was spilled */
     uint32_t crc;
     uint32_t mount_id;
     bool ended;

@@ -50,6 +50,7 @@ struct part {
     uint64_t length;
     uint64_t checked; /* bytes from the begin that `crc` is of */
     uint32_t crc;
+    struct gfsi_worker_spill_window window;
 };
 
 /* ---- bytes ---------------------------------------------------------------------------------- */
@@ -86,28 +87,36 @@ static int check_wanted(const struct job *job, struct gfs_err *err)
                : gfs_err_set(err, GFS_ECANCELLED, "the masters do not want the upload any more");
 }
 
+static int read_disk(const struct job *job, uint64_t at, char *buffer, size_t len,
+                     struct gfs_err *err)
+{
+    for (size_t done = 0; done < len;) {
+        ssize_t n =
+            pread(job->fd, buffer + done, len - done, (off_t)(GFSI_WRITTEN_HEADER + at + done));
+
+        if (n == 0 || (n < 0 && errno != EINTR)) {
+            return gfs_err_set_errno(err, n == 0 ? EIO : errno, "file %" PRIu64, job->file->id);
+        }
+        done += n > 0 ? (size_t)n : 0;
+    }
+    return 0;
+}
+
 static int read_bytes(void *arg, uint64_t offset, void *buffer, size_t len, struct gfs_err *err)
 {
     struct part *part = arg;
     const struct job *job = part->job;
     uint64_t at = part->base + offset;
-    size_t done = 0;
     int rc = check_wanted(job, err);
 
     if (rc < 0) {
         return rc;
     }
-    while (done < len) {
-        ssize_t n = pread(job->fd, (char *)buffer + done, len - done,
-                          (off_t)(GFSI_WRITTEN_HEADER + at + done));
-
-        if (n == 0 && atomic_load(&job->file->overwritten)) {
-            break;
-        }
-        if (n == 0 || (n < 0 && errno != EINTR)) {
-            return gfs_err_set_errno(err, n == 0 ? EIO : errno, "file %" PRIu64, job->file->id);
-        }
-        done += n > 0 ? (size_t)n : 0;
+    rc = job->file->spill != NULL
+             ? gfsi_worker_written_read_window(job->file, &part->window, at, buffer, len, err)
+             : read_disk(job, at, buffer, len, err);
+    if (rc < 0 && !atomic_load(&job->file->overwritten)) {
+        return rc;
     }
     pthread_mutex_lock(&job->file->io);
 
@@ -126,8 +135,8 @@ static uint64_t next_data(void *arg, uint64_t offset)
     off_t begin = (off_t)(GFSI_WRITTEN_HEADER + part->base);
     off_t at = part->job->has_crc ? -1 : lseek(part->job->fd, begin + (off_t)offset, SEEK_DATA);
 
-    if (atomic_load(&part->job->file->overwritten)) {
-        return offset; /* what a successor has cut off is no hole: the read fails */
+    if (atomic_load(&part->job->file->overwritten) || part->job->file->spill != NULL) {
+        return offset; /* what was cut off or spilled only looks like a hole */
     }
     if (at < 0) {
         return !part->job->has_crc && errno == ENXIO ? part->length : offset;
@@ -238,6 +247,7 @@ static int send_part(struct sending *s, size_t i, struct gfs_err *err)
                                  &s->parts[i], err);
     }
     s->crcs[i] = part.crc;
+    free(part.window.data);
     return rc;
 }
 
@@ -443,7 +453,10 @@ static int check_holes(const struct job *job, const struct gfs_ufs_write_limits 
 {
     const struct gfsi_worker_upload *what = job->what;
     struct stat st;
-    uint64_t there = fstat(job->fd, &st) == 0 ? (uint64_t)st.st_blocks * 512 : what->length;
+    const struct gfsi_worker_spill_info spill = gfsi_worker_spill_log_info(job->file->spill);
+    uint64_t there = fstat(job->fd, &st) == 0
+                         ? (uint64_t)st.st_blocks * 512 + spill.stored * spill.segment_size
+                         : what->length;
     uint64_t holes = there < what->length ? what->length - there : 0;
 
     if (limits->keeps_holes || holes <= HOLLOW) {
@@ -484,7 +497,9 @@ static int upload(struct job *job, char *version, struct gfs_err *err)
     if (job->what->upload != NULL && *job->what->upload != '\0') { /* of more bytes */
         gfs_ufs_upload_abort(job->ufs, job->what->target.path, job->what->upload, NULL);
     }
-    return gfs_ufs_put(job->ufs, &job->what->target, &source, version, err);
+    rc = gfs_ufs_put(job->ufs, &job->what->target, &source, version, err);
+    free(all.window.data);
+    return rc;
 }
 
 int gfsi_worker_written_upload(struct gfsi_worker_written *written,

@@ -4,7 +4,7 @@
 # worker_total METRIC: the sum over all workers, since each was started.
 worker_total() {
     local file host port
-    for file in "$STATE"/node/up/run/*-worker-*.properties; do
+    for file in "$STATE"/node/*/run/*-worker-*.properties; do
         host=$(sed -n 's/^goosefs.worker.web.bind.host=//p' "$file")
         port=$(sed -n 's/^goosefs.worker.web.port=//p' "$file")
         curl -fsS "http://$host:$port/metrics" || echo failed

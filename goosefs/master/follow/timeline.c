@@ -7,6 +7,7 @@
 #include <gfs/base/hash.h>
 #include <gfs/base/str.h>
 
+#include "follow/writers_priv.h"
 #include "quorum/quorum_priv.h"
 
 #define CURRENT  "timeline"             /* "ID TERM" */
@@ -142,7 +143,14 @@ int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
         out->flags |= GFS_LABEL_OWNED;
     }
 
-    if (gfsi_master_view_holders(view, inode->id, &at) != 0 || at.writer != writer) {
+    const bool current = gfsi_master_view_holders(view, inode->id, &at) == 0 && at.writer == writer;
+
+    if (current ? (inode->flags & GFSI_OPEN) != 0 && gfsi_master_keeps_written(m, view, inode, &at)
+                : gfsi_master_keeps(m, view, inode)) {
+        out->flags |= GFS_LABEL_KEPT;
+    }
+
+    if (!current) {
         return 0;
     }
 

@@ -9,6 +9,7 @@
 #include <gfs/base/arena.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
+#include <gfs/ufs/spill.h>
 #include <gfs/ufs/trial.h>
 
 #include "namespace/journal_priv.h"
@@ -146,7 +147,7 @@ bool gfsi_master_child_compared(struct gfsi_master_view *view, uint64_t dir, con
 }
 
 /* A link that leads out of the mount is shown only to those who know it: a client has made it, or moved it or a directory
- * above it. The scratch directory of a write trial is never shown. */
+ * above it. The directories of a write trial and of spilled segments are never shown. */
 static bool is_hidden(struct gfsi_master_view *view, uint64_t dir, const char *name,
                       const struct gfs_ufs_stat *stat, const char *link)
 {
@@ -154,7 +155,7 @@ static bool is_hidden(struct gfsi_master_view *view, uint64_t dir, const char *n
     struct gfsi_master_inode inode;
     struct gfsi_master_str known;
 
-    if (gfs_str_has_prefix(name, GFS_UFS_TRIAL_PREFIX)) {
+    if (gfs_str_has_prefix(name, GFS_UFS_TRIAL_PREFIX) || strcmp(name, GFS_UFS_SPILL_DIR) == 0) {
         return true;
     }
 

@@ -3,6 +3,7 @@
 # shellcheck shell=bash
 
 mkdir "$ORIGIN" "$STATE/mnt"
+touch "$ORIGIN/.goosefs-spill" # a file in the place of that directory: the origin takes no spilled segment
 head -c 60M /dev/urandom >"$ORIGIN/cached"
 cat >"$STATE/dataset.yaml" <<YAML
 apiVersion: data.fluid.io/v1alpha1

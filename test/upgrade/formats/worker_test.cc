@@ -5,6 +5,7 @@
 
 extern "C" {
 #include "tickets.h"
+#include "spill_log.h"
 #include "written.h"
 #include "written_record.h"
 }
@@ -189,6 +190,36 @@ TEST_F(WorkerFormats, WrittenFile)
     // A record is of the version of its last magic number: later versions append to earlier ones.
     ExpectKnown("written-file", records.substr(records.rfind("GWF"), 4),
                 records + Contents("written/"));
+
+    records.clear();
+    record.spill_id = 23;
+    record.label.base = 24;
+    for (const uint32_t flag : {GFS_LABEL_INHERITS, GFS_LABEL_KEPT}) {
+        record.label.flags = flag;
+        encode();
+    }
+    ExpectKnown("written-file", records.substr(records.rfind("GWF"), 4), records);
+}
+
+TEST_F(WorkerFormats, SpillLog)
+{
+    gfsi_worker_spill_log *log = nullptr;
+    uint32_t object = 0;
+
+    ASSERT_EQ(gfsi_worker_spill_log_create(folder_.c_str(), 9, 0x4321, 1 << 20, &log, nullptr), 0);
+    for (const uint32_t segment : {5, 6, 7}) {
+        EXPECT_EQ(gfsi_worker_spill_log_add(log, segment, &object, nullptr), 0);
+        EXPECT_EQ(
+            segment == 5 ? 0 : gfsi_worker_spill_log_store(log, segment, {object, 0x1234}, nullptr),
+            0);
+    }
+    EXPECT_EQ(gfsi_worker_spill_log_release(log, 7, 8, nullptr), 0);
+    gfsi_worker_spill_log_free(log);
+
+    const std::string bytes =
+        ReadFile(std::filesystem::directory_iterator(folder_ + "spills")->path());
+
+    ExpectKnown("spill-log", bytes.substr(0, 4), bytes);
 }
 
 } // namespace

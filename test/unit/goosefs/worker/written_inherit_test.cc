@@ -1,7 +1,6 @@
 // A new version starts with the bytes of the former one: nothing is copied, and neither version is harmed.
 #include <map>
 
-#include "support/eventually.h"
 #include "written_versions.h"
 
 namespace

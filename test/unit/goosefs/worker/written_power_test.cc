@@ -1,9 +1,10 @@
 // A power failure leaves of the written files what was synced, and nothing else. Which that is, the calls of
-// fdatasync and fsync tell, which pass through here.
+// fdatasync and fsync tell, which pass through here. A punched hole is the exception: it may be on the disk at once.
 #include <fstream>
 #include <map>
 #include <random>
 
+#include <fcntl.h>
 #include <sys/syscall.h>
 
 #include "written_versions.h"
@@ -16,6 +17,18 @@ struct Disk {
     std::mutex mutex;
     std::map<ino_t, std::string> bytes; // of a file, when it was last synced
     std::map<std::string, ino_t> names; // that were there when their directory was
+    long events = -1;                   // syncs and holes until the power fails; negative: no limit
+    std::function<void()> on_failure;
+
+    // Under the mutex. Whether the next event reaches the disk.
+    bool Takes()
+    {
+        if (events == 0 && on.exchange(false)) {
+            on_failure();
+        }
+        events -= events > 0 ? 1 : 0;
+        return on;
+    }
 };
 
 Disk g_disk;
@@ -27,17 +40,41 @@ std::string PathOf(int fd)
     return std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd), error).string();
 }
 
+bool IsDirtyData(const std::string &path)
+{
+    return path.find("/written/") != std::string::npos || path.find("/spills") != std::string::npos;
+}
+
+void NoteHole(int fd, size_t offset, size_t len)
+{
+    struct stat st;
+
+    if (!g_disk.on || !IsDirtyData(PathOf(fd)) || fstat(fd, &st) != 0) {
+        return;
+    }
+
+    std::lock_guard<std::mutex> guard(g_disk.mutex);
+    std::string &data = g_disk.bytes[st.st_ino];
+
+    if (g_disk.Takes() && offset < data.size()) {
+        memset(&data[offset], 0, std::min(len, data.size() - offset));
+    }
+}
+
 void NoteSync(int fd)
 {
     std::string path = g_disk.on ? PathOf(fd) : "";
     struct stat st;
 
-    if (path.find("/written/") == std::string::npos || fstat(fd, &st) != 0) {
+    if (!IsDirtyData(path)) {
         return;
     }
 
     std::lock_guard<std::mutex> guard(g_disk.mutex);
 
+    if (!g_disk.Takes() || fstat(fd, &st) != 0) {
+        return;
+    }
     if (S_ISDIR(st.st_mode)) {
         for (const auto &e : std::filesystem::directory_iterator(path)) {
             if (stat(e.path().c_str(), &st) == 0) {
@@ -49,8 +86,22 @@ void NoteSync(int fd)
 
     std::string data(static_cast<size_t>(st.st_size), '\0');
 
-    ASSERT_EQ(st.st_size, pread(fd, &data[0], data.size(), 0));
+    std::ifstream(path).read(&data[0], st.st_size); // `fd` may be open only for writing
     g_disk.bytes[st.st_ino] = data;
+}
+
+void WriteSparse(const std::string &path, const std::string &data)
+{
+    const std::string zeros(4096, '\0');
+    std::ofstream file(path);
+
+    for (size_t at = 0; at < data.size(); at += zeros.size()) {
+        const size_t len = std::min(zeros.size(), data.size() - at);
+
+        if (at + len == data.size() || memcmp(&data[at], zeros.data(), len) != 0) {
+            file.seekp(static_cast<off_t>(at)).write(&data[at], static_cast<ssize_t>(len));
+        }
+    }
 }
 
 class WrittenPower : public WrittenVersions
@@ -61,6 +112,7 @@ class WrittenPower : public WrittenVersions
         Store::SetUp();
         g_disk.bytes.clear();
         g_disk.names.clear();
+        g_disk.events = -1;
         g_disk.on = true;
         tiers_[0].quota = 16 << 20; // names that were synced once come back with each failure
         Open();
@@ -72,13 +124,20 @@ class WrittenPower : public WrittenVersions
         g_disk.on = false;
     }
 
+    void RemoveDirtyData()
+    {
+        Close();
+        for (const auto &path : FilesIn("/")) {
+            if (IsDirtyData(path)) {
+                std::filesystem::remove(path);
+            }
+        }
+    }
+
     // What the machine finds when it has power again.
     void Fail()
     {
-        Close();
-        for (const auto &path : FilesIn("/written/")) {
-            std::filesystem::remove(path);
-        }
+        RemoveDirtyData();
 
         std::map<ino_t, std::string> bytes;
 
@@ -87,14 +146,15 @@ class WrittenPower : public WrittenVersions
             const std::string data = bytes[inode];
             struct stat st;
 
-            std::ofstream(path) << data;
+            WriteSparse(path, data);
             ASSERT_EQ(0, stat(path.c_str(), &st));
             inode = st.st_ino;
             g_disk.bytes[inode] = data;
         }
         boot_ = "boot-" + std::to_string(++boots_);
         config_.boot_id = boot_.c_str();
-        Open();
+        origin_error_ = 0;
+        OpenSpilling();
     }
 
     template <typename F> int With(uint64_t id, uint64_t session, F call)
@@ -231,7 +291,60 @@ TEST_F(WrittenPower, a_replaced_writer_stays_out_after_a_failure)
     EXPECT_EQ(0, Append(1, 3, 0, "TEXT"));
 }
 
+TEST_F(WrittenPower, a_spilled_file_keeps_its_synced_bytes_after_a_failure_at_any_step)
+{
+    constexpr size_t kMiB = 1 << 20;
+    const std::string data = Noise(6 * kMiB);
+    const std::string patch = "patched";
+    const size_t patch_at = kMiB + 5; // in the first segment to be spilled
+    bool cut = true;
+
+    tiers_[0].quota = 4 * kMiB;
+    g_disk.on_failure = [this] { origin_error_ = GFS_EPERM; };
+    for (long events = 0; cut; events++) {
+        size_t synced = 0;
+
+        RemoveDirtyData();
+        std::filesystem::remove_all(dir_ + "/origin/.goosefs-spill");
+        g_disk.bytes.clear();
+        g_disk.names.clear();
+        OpenSpilling();
+        g_disk.events = events;
+        g_disk.on = true;
+        while (synced < data.size() && WriteAll({1}, synced, data.substr(synced, 2 * kMiB)) == 0 &&
+               Sync({1}) == 0 && g_disk.on) {
+            synced += 2 * kMiB;
+        }
+
+        const bool patched = synced == data.size() && WriteAll({1}, patch_at, patch) == 0 &&
+                             Sync({1}) == 0 && g_disk.on;
+
+        Close();
+        cut = !g_disk.on.exchange(false);
+        ASSERT_TRUE(cut || patched) << err_.text;
+        Fail();
+
+        std::string found = WrittenVersions::Content(1);
+
+        if (synced == data.size() && found.size() == synced &&
+            (patched || found.compare(patch_at, patch.size(), patch) == 0)) {
+            ASSERT_EQ(patch, found.substr(patch_at, patch.size())) << "after " << events;
+            found.replace(patch_at, patch.size(), data, patch_at, patch.size());
+        }
+        ASSERT_TRUE(found.compare(0, synced, data, 0, synced) == 0) << "after " << events;
+    }
+    EXPECT_FALSE(FilesIn("/.goosefs-spill/").empty());
+}
+
 } // namespace
+
+extern "C" int fallocate(int fd, int mode, off_t offset, off_t len)
+{
+    if ((mode & FALLOC_FL_PUNCH_HOLE) != 0) {
+        NoteHole(fd, static_cast<size_t>(offset), static_cast<size_t>(len));
+    }
+    return static_cast<int>(syscall(SYS_fallocate, fd, mode, offset, len));
+}
 
 extern "C" int fdatasync(int fd)
 {

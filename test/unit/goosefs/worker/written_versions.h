@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "store_fixture.h"
+#include "support/eventually.h"
 
 extern "C" {
 #include "written.h"
@@ -103,6 +104,9 @@ class WrittenVersions : public Store
             if (got == 0 && !data.empty()) {
                 got = gfsi_worker_written_piece(file, 0, data.size(), &piece, &err_);
             }
+            if (got == GFS_ENODATA) {
+                return gfsi_worker_written_read(file, 0, &data[0], data.size(), &err_);
+            }
             if (got == 0 && !data.empty()) {
                 EXPECT_EQ(static_cast<ssize_t>(data.size()),
                           pread(piece.fd, &data[0], data.size(), static_cast<off_t>(piece.offset)));
@@ -163,22 +167,73 @@ class WrittenVersions : public Store
     {
         std::vector<std::filesystem::path> found;
 
-        for (const auto &e : std::filesystem::recursive_directory_iterator(dir_)) {
-            if (e.is_regular_file() && e.path().string().find(part) != std::string::npos) {
-                found.push_back(e.path());
+        std::error_code error;
+
+        for (std::filesystem::recursive_directory_iterator e(dir_, error), end; !error && e != end;
+             e.increment(error)) {
+            std::error_code gone;
+
+            if (e->is_regular_file(gone) && e->path().string().find(part) != std::string::npos) {
+                found.push_back(e->path());
             }
         }
-        return found;
+        return error ? FilesIn(part) : found; // the store has removed a directory meanwhile
     }
 
     std::string Noise(size_t size)
     {
+        constexpr size_t kPeriod = 65521; // a prime, so bytes at a wrong offset differ
         std::string data(size, '\0');
 
-        for (char &c : data) {
-            c = static_cast<char>(random_());
+        for (size_t i = 0; i < std::min(size, kPeriod); i++) {
+            data[i] = static_cast<char>(random_());
+        }
+        for (size_t at = kPeriod; at < size; at += kPeriod) {
+            memcpy(&data[at], &data[0], std::min(size - at, kPeriod));
         }
         return data;
+    }
+
+    // Opens the store so that it spills to the origin.
+    void OpenSpilling()
+    {
+        Open();
+        Origin();
+        gfsi_worker_written_spill_to(
+            All(),
+            [](void *arg, uint32_t, uint32_t, int (*use)(void *, gfs_ufs *, gfs_err *),
+               void *use_arg, gfs_err *err) {
+                auto *self = static_cast<WrittenVersions *>(arg);
+                const int code = self->origin_error_;
+                const int rc = code != 0 ? gfs_err_set(err, code, "told to fail")
+                                         : use(use_arg, self->ufs_, err);
+
+                if (self->after_origin_) {
+                    self->after_origin_();
+                }
+                return rc;
+            },
+            this);
+    }
+
+    // As a client, which repeats a request while the worker is busy.
+    static int Patiently(const std::function<int()> &request)
+    {
+        int rc = 0;
+
+        Eventually([&] { return (rc = request()) != GFS_EBUSY; });
+        return rc;
+    }
+
+    int WriteAll(const Ticket &t, uint64_t offset, const std::string &data)
+    {
+        constexpr size_t kChunk = 256 << 10;
+        int rc = 0;
+
+        for (size_t at = 0; rc == 0 && at < data.size(); at += kChunk) {
+            rc = Patiently([&] { return Write(t, offset + at, data.substr(at, kChunk), true); });
+        }
+        return rc;
     }
 
     // Nothing is written at the end that a killed process would not have written.
@@ -189,6 +244,8 @@ class WrittenVersions : public Store
     }
 
     gfs_ufs *ufs_ = nullptr;
+    std::atomic<int> origin_error_{0};
+    std::function<void()> after_origin_; // on the thread that has used the origin
     std::mt19937 random_{7};
 };
 

@@ -203,6 +203,13 @@ TEST_F(Retention, holders_that_know_labels_inherit_a_large_file_under_an_unconfi
     EXPECT_EQ(again.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs, 0u);
 }
 
+TEST_F(Retention, the_label_of_an_open_file_says_whether_it_may_be_spilled)
+{
+    EXPECT_EQ(held[WriteAhead("x", false)].label.flags & GFS_LABEL_KEPT, 0u);
+    ASSERT_EQ(edit.SetXattr(dir, "user.goosefs.writetype", "MUST_CACHE").code, 0);
+    EXPECT_EQ(held[WriteAhead("y", false)].label.flags & GFS_LABEL_KEPT, GFS_LABEL_KEPT);
+}
+
 TEST_F(Retention, a_label_follows_the_file_and_its_directory_and_is_sent_once)
 {
     const uint64_t writer = Write(Node("/m/full"), "tmp", "/m/full/tmp");
