@@ -2,7 +2,9 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/cond.h>
 #include <gfs/base/str.h>
+#include <gfs/kube/resources.h>
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -40,7 +42,7 @@ int gfs_kube_client_new(const struct gfs_kube_config *config,
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     pthread_mutex_init(&client->mutex, NULL);
-    pthread_cond_init(&client->cond, NULL);
+    gfs_cond_init(&client->cond);
     if (opts != NULL) {
         client->opts = *opts;
     }
@@ -130,7 +132,13 @@ static int request(struct gfs_kube_client *client, const char *method, const cha
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     struct gfsi_kube_exchange exchange = {
-        .method = method, .path = path, .content_type = content_type, .body = text};
+        .method = method,
+        .path = path,
+        .content_type = content_type,
+        .body = text,
+        .no_retry =
+            resource == &gfs_kube_leases, /* a leader must notice in time that it cannot renew */
+    };
     struct gfsi_kube_answer answer;
     rc = gfsi_kube_exchange(client, &exchange, &answer, err);
     if (rc == GFS_OK) {

@@ -1,7 +1,9 @@
 #include "http_priv.h"
+#include "retry_priv.h"
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/cond.h>
 #include <gfs/base/file.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
@@ -55,7 +57,7 @@ static void give_slot(struct gfs_kube_client *client, struct gfsi_kube_slot *slo
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
     curl_easy_reset(slot->handle);
     slot->busy = false;
-    pthread_cond_signal(&client->cond);
+    pthread_cond_broadcast(&client->cond); /* some waiters sit out a Retry-After */
 }
 
 /* ---- the rate limit: a token bucket, as client-go's flowcontrol ---- */
@@ -156,6 +158,18 @@ static size_t on_body(char *data, size_t size, size_t n, void *user)
     return t->sink_rc == 0 ? len : CURL_WRITEFUNC_ERROR;
 }
 
+static size_t on_header(char *data, size_t size, size_t n, void *user)
+{
+    const struct transfer *t = user;
+    long status = 0;
+    curl_easy_getinfo(t->handle, CURLINFO_RESPONSE_CODE, &status);
+    bool last = n > 0 && (data[0] == '\r' || data[0] == '\n');
+    if (last && t->exchange->accepted != NULL && status >= 200 && status < 300) {
+        t->exchange->accepted(t->exchange->accepted_arg);
+    }
+    return size * n;
+}
+
 static int on_progress(void *user, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
 {
     (void)a;
@@ -219,6 +233,8 @@ static void set_request(struct transfer *t, struct gfsi_kube_slot *slot, const c
     curl_easy_setopt(h, CURLOPT_TCP_KEEPINTVL, 5L);
     curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, on_body);
     curl_easy_setopt(h, CURLOPT_WRITEDATA, t);
+    curl_easy_setopt(h, CURLOPT_HEADERFUNCTION, on_header);
+    curl_easy_setopt(h, CURLOPT_HEADERDATA, t);
     curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(h, CURLOPT_XFERINFODATA, t);
@@ -266,14 +282,18 @@ static int perform(struct transfer *t, struct gfsi_kube_slot *slot, struct gfs_e
     CURLcode code = curl_easy_perform(slot->handle);
     curl_slist_free_all(list);
     curl_easy_getinfo(slot->handle, CURLINFO_RESPONSE_CODE, &t->answer->status);
+    curl_off_t seconds = 0;
+    curl_easy_getinfo(slot->handle, CURLINFO_RETRY_AFTER, &seconds);
+    t->answer->retry_after_s = seconds;
     return code == CURLE_OK ? GFS_OK : transfer_error(t, code, slot->error, err);
 }
 
-int gfsi_kube_exchange(struct gfs_kube_client *client, const struct gfsi_kube_exchange *exchange,
-                       struct gfsi_kube_answer *answer, struct gfs_err *err)
+static int attempt(struct gfs_kube_client *client, const struct gfsi_kube_exchange *exchange,
+                   struct gfsi_kube_answer *answer, struct gfs_err *err)
 {
-    gfs_buf_init(&answer->body, GFS_KUBE_BODY_MAX);
+    gfs_buf_clear(&answer->body);
     answer->status = 0;
+    answer->retry_after_s = 0;
     wait_for_turn(client);
     struct gfsi_kube_slot *slot = take_slot(client);
     if (slot == NULL) {
@@ -296,4 +316,34 @@ int gfsi_kube_exchange(struct gfs_kube_client *client, const struct gfsi_kube_ex
     gfs_debug("kube", "request", "method=%s path=%s status=%ld", exchange->method,
               GFS_Q(exchange->path), answer->status);
     return rc;
+}
+
+static void pause_until(struct gfs_kube_client *client, int64_t due)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
+    while (!atomic_load(&client->cancelled) && gfs_cond_wait(&client->cond, &client->mutex, due)) {
+    }
+}
+
+/* The pause also precedes giving up, so that a caller's own retry does not come early. */
+int gfsi_kube_exchange(struct gfs_kube_client *client, const struct gfsi_kube_exchange *exchange,
+                       struct gfsi_kube_answer *answer, struct gfs_err *err)
+{
+    int64_t deadline = gfs_clock_mono() + client->opts.timeout_ns;
+    gfs_buf_init(&answer->body, GFS_KUBE_BODY_MAX);
+    for (;;) {
+        int rc = attempt(client, exchange, answer, err);
+        int64_t pause = gfsi_kube_retry_after(answer->status, answer->retry_after_s);
+        if (rc < 0 || pause == 0 || exchange->no_retry) {
+            return rc;
+        }
+        gfs_info("kube", "the API server asks for a pause",
+                 "method=%s path=%s status=%ld seconds=%lld", exchange->method,
+                 GFS_Q(exchange->path), answer->status, (long long)(pause / GFS_NS_PER_S));
+        int64_t due = gfs_clock_mono() + pause;
+        pause_until(client, due);
+        if (due >= deadline) {
+            return GFS_OK;
+        }
+    }
 }

@@ -26,7 +26,7 @@ struct gfs_kube_client {
     atomic_bool cancelled;
 
     pthread_mutex_t mutex; /* everything below */
-    pthread_cond_t cond;   /* a slot became free */
+    pthread_cond_t cond;   /* a slot became free, or the client was cancelled */
     struct gfsi_kube_slot slots[GFSI_KUBE_CONNECTIONS_MAX];
     unsigned n_slots;
     double tokens; /* of the rate limit */
@@ -48,15 +48,20 @@ struct gfsi_kube_exchange {
     bool stream;      /* no overall timeout; ends by the server or by cancel */
     int (*sink)(void *arg, const char *data, size_t len); /* negative ends the exchange */
     void *sink_arg;
+    void (*accepted)(void *arg); /* a 2xx status has come, before any body; may be NULL */
+    void *accepted_arg;
+    bool no_retry; /* ignore Retry-After: the caller must not be held up */
 };
 
 struct gfsi_kube_answer {
-    long status;         /* 0: none came */
-    struct gfs_buf body; /* collected, or the body of a failure; the caller's to fini */
+    long status;           /* 0: none came */
+    int64_t retry_after_s; /* the header; 0: none */
+    struct gfs_buf body;   /* collected, or the body of a failure; the caller's to fini */
 };
 
 /* Runs the exchange. Returns 0 for any HTTP status; negative when no whole answer came (text in
- * err), or what the sink returned. */
+ * err), or what the sink returned. After a 429 or 5xx with Retry-After it waits and asks again,
+ * within the client's timeout. */
 int gfsi_kube_exchange(struct gfs_kube_client *client, const struct gfsi_kube_exchange *exchange,
                        struct gfsi_kube_answer *answer, struct gfs_err *err);
 
@@ -81,6 +86,12 @@ void gfsi_kube_events_init(struct gfsi_kube_events *w, gfs_kube_event_fn each, v
                            struct gfs_err *err);
 /* `arg` is a struct gfsi_kube_events. Negative ends the watch. */
 int gfsi_kube_events_feed(void *arg, const char *data, size_t len);
+
+/* gfs_kube_watch, which also calls `accepted` with `arg` once the server has accepted the watch. */
+int gfsi_kube_watch_stream(struct gfs_kube_client *client, const struct gfs_kube_resource *resource,
+                           const struct gfs_kube_selector *selector, const char *version,
+                           void (*accepted)(void *arg), gfs_kube_event_fn each, void *arg,
+                           struct gfs_err *err);
 
 /* base64 as a text of the caller's own; NULL when it is none, or out of memory. */
 char *gfsi_kube_decode(const char *base64);

@@ -1,5 +1,8 @@
 #include <gfs/kube/informer.h>
 
+#include "http_priv.h"
+#include "retry_priv.h"
+
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
@@ -17,12 +20,14 @@
 #define VERSION_MAX 64
 #define RETRY_BASE  (100 * GFS_NS_PER_MS)
 #define RETRY_MAX   (10 * GFS_NS_PER_S)
+#define REPEAT_NS   (60 * GFS_NS_PER_S) /* between log lines about the same failure */
 
 struct gfs_kube_informer {
     struct gfs_kube_client *client;
     const struct gfs_kube_resource *resource;
     const struct gfs_kube_selector *selector;
     gfs_kube_change_fn change;
+    void (*refused)(void *arg); /* may be NULL */
     void *arg;
     const char *const *paths; /* NULL: all */
 
@@ -32,10 +37,17 @@ struct gfs_kube_informer {
     bool synced;
     bool stopping;
     size_t lists;
+    struct gfs_err refusal; /* text "": none */
 
     pthread_t thread;
     bool running;
-    char version[VERSION_MAX]; /* the thread's own: where the next watch begins */
+
+    /* The thread's own. */
+    char version[VERSION_MAX]; /* where the next watch begins */
+    int64_t accepted_at;       /* of the current watch; 0: not yet */
+    bool delivered;            /* the current watch has brought an event */
+    int logged_rc; /* the failure that was logged last; 0: none since a watch was accepted */
+    int64_t logged_at;
 };
 
 static void key_of(const json_t *object, char *out)
@@ -248,6 +260,7 @@ static bool full(struct gfs_kube_informer *inf, const char *key)
 static int on_event(void *arg, const char *type, json_t *object)
 {
     struct gfs_kube_informer *inf = arg;
+    inf->delivered = true;
     gfs_str_copy(inf->version, sizeof inf->version, gfs_kube_version(object));
     if (stopping(inf)) {
         return GFS_ECANCELLED;
@@ -270,22 +283,83 @@ static int on_event(void *arg, const char *type, json_t *object)
     return 0;
 }
 
-/* List, then watch from there again and again; back to the list when the server says so. */
-static int follow(struct gfs_kube_informer *inf, struct gfs_backoff *backoff, struct gfs_err *err)
+static void on_accepted(void *arg)
 {
-    int rc = list(inf, err);
-    while (rc == GFS_OK && !stopping(inf)) {
-        gfs_backoff_reset(backoff);
-        rc = gfs_kube_watch(inf->client, inf->resource, inf->selector, inf->version, on_event, inf,
-                            err);
-        if (rc == GFS_EUNAVAIL || rc == GFS_ETIMEOUT) {
-            /* The connection broke; what we have is still good, so resume, do not list. */
-            rc = GFS_OK;
-            gfs_clock_sleep_until(gfs_clock_mono() + gfs_backoff_next(backoff));
-        }
+    struct gfs_kube_informer *inf = arg;
+    inf->accepted_at = gfs_clock_mono();
+    if (inf->logged_rc != 0) {
+        gfs_info("kube", "watching again", "kind=%s", inf->resource->kind);
+        inf->logged_rc = 0;
     }
-    return rc;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&inf->mutex);
+    inf->refusal.text[0] = '\0';
 }
+
+static struct gfsi_kube_outcome watch(struct gfs_kube_informer *inf, struct gfs_err *err)
+{
+    inf->accepted_at = 0;
+    inf->delivered = false;
+    int rc = gfsi_kube_watch_stream(inf->client, inf->resource, inf->selector, inf->version,
+                                    on_accepted, on_event, inf, err);
+    return (struct gfsi_kube_outcome){
+        .rc = rc,
+        .watch = true,
+        .delivered = inf->delivered,
+        .open_ns = inf->accepted_at != 0 ? gfs_clock_mono() - inf->accepted_at : 0,
+    };
+}
+
+/* ---- failures ---- */
+
+static void log_failure(struct gfs_kube_informer *inf, const struct gfsi_kube_outcome *outcome,
+                        const char *text)
+{
+    int64_t now = gfs_clock_mono();
+    int rc = outcome->rc;
+    bool routine =
+        rc == GFS_ECHANGED || rc == GFS_ECANCELLED || (rc == GFS_EUNAVAIL && outcome->open_ns > 0);
+    /* A kind that the cluster does not have is logged once. */
+    bool known = rc == inf->logged_rc && (rc == GFS_ENOENT || now - inf->logged_at < REPEAT_NS);
+    if (routine || known) {
+        gfs_debug("kube", "list or watch ended", "kind=%s error=%s", inf->resource->kind,
+                  GFS_Q(text));
+        return;
+    }
+    gfs_warn("kube", "list or watch failed", "kind=%s error=%s", inf->resource->kind, GFS_Q(text));
+    inf->logged_rc = rc;
+    inf->logged_at = now;
+}
+
+static void note_refusal(struct gfs_kube_informer *inf, int rc, const char *text)
+{
+    if (rc != GFS_EPERM && rc != GFS_EUNAUTH && rc != GFS_ERANGE) {
+        return;
+    }
+    pthread_mutex_lock(&inf->mutex);
+    bool first = inf->refusal.text[0] == '\0';
+    gfs_err_set(&inf->refusal, rc, "%s", text);
+    pthread_mutex_unlock(&inf->mutex);
+    if (first && inf->refused != NULL) {
+        inf->refused(inf->arg);
+    }
+}
+
+void gfs_kube_informer_on_refusal(struct gfs_kube_informer *inf, void (*refused)(void *arg))
+{
+    inf->refused = refused;
+}
+
+bool gfs_kube_informer_refused(struct gfs_kube_informer *inf, struct gfs_err *out)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&inf->mutex);
+    if (inf->refusal.text[0] == '\0') {
+        return false;
+    }
+    *out = inf->refusal;
+    return true;
+}
+
+/* ---- the thread ---- */
 
 static void pause_for(struct gfs_kube_informer *inf, int64_t ns)
 {
@@ -300,14 +374,17 @@ static void *run(void *arg)
     struct gfs_kube_informer *inf = arg;
     struct gfs_backoff backoff;
     gfs_backoff_init(&backoff, RETRY_BASE, RETRY_MAX, (uint64_t)(uintptr_t)inf);
+    struct gfsi_kube_next next = {.list = true};
     while (!stopping(inf)) {
         struct gfs_err err = GFS_ERR_INIT;
-        int rc = follow(inf, &backoff, &err);
-        if (rc < 0 && !stopping(inf)) {
-            gfs_debug("kube", "list or watch ended", "kind=%s error=%s", inf->resource->kind,
-                      GFS_Q(gfs_err_text(&err, rc)));
-            pause_for(inf, rc == GFS_ECHANGED ? 0 : gfs_backoff_next(&backoff));
+        const struct gfsi_kube_outcome outcome =
+            next.list ? (struct gfsi_kube_outcome){.rc = list(inf, &err)} : watch(inf, &err);
+        if (outcome.rc < 0) {
+            log_failure(inf, &outcome, gfs_err_text(&err, outcome.rc));
+            note_refusal(inf, outcome.rc, gfs_err_text(&err, outcome.rc));
         }
+        next = gfsi_kube_retry_next(&backoff, &outcome);
+        pause_for(inf, next.pause_ns);
     }
     return NULL;
 }

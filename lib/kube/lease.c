@@ -33,6 +33,7 @@ struct gfs_kube_elector {
     struct gfs_kube_lease_view view;
     bool leading;
     int64_t renewed_at;
+    int last_rc; /* of the previous turn */
 };
 
 enum gfs_kube_lease_action gfs_kube_lease_decide(struct gfs_kube_lease_view *view,
@@ -142,10 +143,15 @@ static void turn(struct gfs_kube_elector *e)
         }
     }
     json_decref(lease);
-    if (rc < 0) {
+    bool lost_race = rc == GFS_EABORTED || rc == GFS_EEXIST;
+    if (rc < 0 && rc != e->last_rc && !lost_race) {
+        gfs_warn("lease", "cannot take or renew the lease", "lease=%s/%s error=%s", e->ns, e->name,
+                 GFS_Q(gfs_err_text(&err, rc)));
+    } else if (rc < 0) {
         gfs_debug("lease", "turn failed", "lease=%s/%s error=%s", e->ns, e->name,
                   GFS_Q(gfs_err_text(&err, rc)));
     }
+    e->last_rc = rc;
     if (e->leading && gfs_clock_mono() - e->renewed_at > e->renew_ns) {
         set_leading(e, false);
     }

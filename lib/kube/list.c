@@ -189,6 +189,14 @@ int gfs_kube_watch(struct gfs_kube_client *client, const struct gfs_kube_resourc
                    const struct gfs_kube_selector *selector, const char *version,
                    gfs_kube_event_fn each, void *arg, struct gfs_err *err)
 {
+    return gfsi_kube_watch_stream(client, resource, selector, version, NULL, each, arg, err);
+}
+
+int gfsi_kube_watch_stream(struct gfs_kube_client *client, const struct gfs_kube_resource *resource,
+                           const struct gfs_kube_selector *selector, const char *version,
+                           void (*accepted)(void *arg), gfs_kube_event_fn each, void *arg,
+                           struct gfs_err *err)
+{
     struct gfs_buf path gfs_auto_buf;
     gfs_buf_init(&path, 16384);
     char first[96];
@@ -208,7 +216,9 @@ int gfs_kube_watch(struct gfs_kube_client *client, const struct gfs_kube_resourc
                                           .path = gfs_buf_str(&path),
                                           .stream = true,
                                           .sink = gfsi_kube_events_feed,
-                                          .sink_arg = &w};
+                                          .sink_arg = &w,
+                                          .accepted = accepted,
+                                          .accepted_arg = arg};
     struct gfsi_kube_answer answer;
     rc = gfsi_kube_exchange(client, &exchange, &answer, err);
     if (rc == GFS_OK) {

@@ -206,7 +206,11 @@ bool KubeApi::ServeOne(int fd, std::string *buffer)
     }
     std::string answer = "HTTP/1.1 " + std::to_string(response.status) +
                          " X\r\nContent-Type: application/json\r\nContent-Length: " +
-                         std::to_string(response.body.size()) + "\r\n\r\n";
+                         std::to_string(response.body.size()) + "\r\n";
+    if (response.retry_after != 0) {
+        answer += "Retry-After: " + std::to_string(response.retry_after) + "\r\n";
+    }
+    answer += "\r\n";
     SendAll(fd, answer + response.body.substr(0, response.body.size() / (response.cut ? 2 : 1)));
     return !response.cut;
 }

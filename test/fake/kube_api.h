@@ -28,6 +28,7 @@ struct Response {
     bool cut = false;
     // When set, the answer is a stream of what this returns, until it returns false. It may wait.
     std::function<bool(std::string *)> pull = nullptr;
+    int retry_after = 0; // seconds; 0: no such header
 };
 
 // Serves one HTTP request per accepted connection turn (keep-alive), in threads of its own.

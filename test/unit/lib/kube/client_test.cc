@@ -1,3 +1,4 @@
+#include <gfs/base/clock.h>
 #include <gfs/kube/client.h>
 #include <gfs/kube/event.h>
 #include <gfs/kube/resources.h>
@@ -9,6 +10,7 @@
 #include <cstring>
 #include <fstream>
 #include <gtest/gtest.h>
+#include <thread>
 #include <unistd.h>
 
 namespace
@@ -53,6 +55,51 @@ TEST(KubePath, NamesTheResourceAndRefusesWhatCouldLeaveIt)
             << bad;
     }
     EXPECT_EQ(GFS_EINVAL, gfs_kube_path(&gfs_kube_pods, "../x", "p", nullptr, path, sizeof path));
+}
+
+fake::Response Throttled(int seconds)
+{
+    fake::Response response{429, R"({"kind":"Status","reason":"TooManyRequests"})"};
+    response.retry_after = seconds;
+    return response;
+}
+
+TEST_F(Client, ARequestIsRepeatedNoSoonerThanRetryAfterSays)
+{
+    Make();
+    api.Handle([this](const fake::Request &) {
+        return api.Requests().size() == 1 ? Throttled(1)
+                                          : fake::Response{200, R"({"metadata":{"name":"p"}})"};
+    });
+    const int64_t began = gfs_clock_mono();
+    json_t *pod = nullptr;
+    ASSERT_EQ(GFS_OK, gfs_kube_get(client, &gfs_kube_pods, "ns", "p", &pod, &err)) << err.text;
+    EXPECT_GE(gfs_clock_mono() - began, GFS_NS_PER_S);
+    EXPECT_STREQ("p", gfs_kube_name(pod));
+    EXPECT_EQ(2u, api.Requests().size());
+    json_decref(pod);
+}
+
+TEST_F(Client, CancellingEndsThePauseOfRetryAfter)
+{
+    Make();
+    api.Handle([](const fake::Request &) { return Throttled(20); });
+    std::thread canceller([this] {
+        api.WaitForRequests("/pods/p", 1);
+        gfs_kube_client_cancel(client);
+    });
+    const int rc = gfs_kube_get(client, &gfs_kube_pods, "ns", "p", nullptr, &err);
+    canceller.join();
+    EXPECT_EQ(GFS_ECANCELLED, rc);
+    EXPECT_EQ(1u, api.Requests().size());
+}
+
+TEST_F(Client, ARequestForALeaseDoesNotWaitForRetryAfter)
+{
+    Make();
+    api.Handle([](const fake::Request &) { return Throttled(1); });
+    EXPECT_EQ(GFS_EBUSY, gfs_kube_get(client, &gfs_kube_leases, "ns", "l", nullptr, &err));
+    EXPECT_EQ(1u, api.Requests().size());
 }
 
 TEST_F(Client, TheServersStatusBecomesAnErrorWithItsMessage)

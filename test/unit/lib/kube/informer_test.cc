@@ -46,7 +46,9 @@ class Informer : public ::testing::Test
         ASSERT_EQ(GFS_OK, gfs_kube_client_new(&config, &opts, &client, nullptr));
         api.Handle([this](const fake::Request &r) {
             if (r.query.find("watch=true") != std::string::npos) {
-                return fake::Response{200, "", true};
+                const int status = watch_status;
+                return status == 200 ? fake::Response{200, "", true}
+                                     : fake::Response{status, R"({"message":"no watch"})"};
             }
             std::lock_guard<std::mutex> lock(mutex);
             return fake::Response{200, list, false};
@@ -121,6 +123,7 @@ class Informer : public ::testing::Test
         EXPECT_EQ(expected, story);
     }
 
+    std::atomic<int> watch_status{200};
     fake::KubeApi api;
     struct gfs_kube_client *client = nullptr;
     struct gfs_kube_informer *informer = nullptr;
@@ -187,6 +190,31 @@ TEST_F(Informer, GarbageInAWatchEndsItAndAListRepairs)
     SetList(List(Pod("a", 2), 2));
     api.Send("this is no event\n");
     ExpectStory("+a~a");
+}
+
+TEST_F(Informer, ARefusedWatchIsReportedUntilOneIsAccepted)
+{
+    struct gfs_err why = GFS_ERR_INIT;
+    watch_status = 403;
+    Start();
+    ASSERT_TRUE(api.WaitForRequests("watch=true", 2));
+    ASSERT_TRUE(gfs_kube_informer_refused(informer, &why));
+    EXPECT_NE(nullptr, strstr(why.text, "403 no watch")) << why.text;
+
+    watch_status = 200;
+    api.Send(Event("ADDED", Pod("a", 2)));
+    ExpectStory("+a");
+    EXPECT_FALSE(gfs_kube_informer_refused(informer, &why));
+}
+
+TEST_F(Informer, AThrottledWatchIsResumedWithoutAList)
+{
+    struct gfs_err why = GFS_ERR_INIT;
+    watch_status = 429;
+    Start();
+    ASSERT_TRUE(api.WaitForRequests("watch=true", 2));
+    EXPECT_EQ(1u, gfs_kube_informer_lists(informer));
+    EXPECT_FALSE(gfs_kube_informer_refused(informer, &why));
 }
 
 const char *const MetadataOnly[] = {"metadata", nullptr};

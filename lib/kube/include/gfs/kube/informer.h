@@ -35,6 +35,13 @@ int gfs_kube_informer_new(struct gfs_kube_client *client, const struct gfs_kube_
 /* Keeps of each object only these members ("metadata", "spec.nodeName"), without field managers. The
  * list ends with NULL and outlives the informer. Before start. */
 void gfs_kube_informer_keep(struct gfs_kube_informer *informer, const char *const *paths);
+
+/* Calls `refused` with the handler's argument, on the informer's thread, when a refusal begins: 401,
+ * 403, or too many objects. Before start. */
+void gfs_kube_informer_on_refusal(struct gfs_kube_informer *informer, void (*refused)(void *arg));
+/* Whether a list or watch was refused and no watch has been accepted since; then *out says why. */
+bool gfs_kube_informer_refused(struct gfs_kube_informer *informer, struct gfs_err *out);
+
 int gfs_kube_informer_start(struct gfs_kube_informer *informer, struct gfs_err *err);
 
 /* Whether the first list has been delivered; waits for it until `deadline` (monotonic ns). */
