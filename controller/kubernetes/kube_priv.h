@@ -74,6 +74,13 @@ struct gfsi_kube_return {
         [17]; /* a revision of which a successor did not get its node: none is sent there any more */
 };
 
+/* The last warning about the pod or set that holds up a role (waits.c). */
+struct gfsi_kube_warning {
+    uint64_t about; /* hash of the object's uid; 0: nothing holds the role up */
+    int64_t due;    /* when to list its events next, monotonic ns */
+    char text[GFS_WAITS_MAX];
+};
+
 /* What is kept of a runtime and its data set between rounds, as long as the runtime exists. Small:
  * there may be hundreds. During a round it belongs to the thread that has the key. */
 struct gfsi_kube_kept {
@@ -111,8 +118,7 @@ struct gfsi_kube_kept {
     bool clients_stay;      /* ... on all nodes */
     int64_t alone_since;    /* a round found no Dataset, monotonic ns; 0: none did */
 
-    int64_t asked_at;          /* for the events of a pod, monotonic ns; 0: never */
-    char waits[GFS_WAITS_MAX]; /* what they said */
+    struct gfsi_kube_warning warnings[GFS_ROLES];
 
     /* last_word.c */
     char client_label[GFS_LABEL_KEY_MAX]; /* of nodes that mount it, if it can be written; mutex */
@@ -132,7 +138,7 @@ struct gfsi_kube {
     struct gfs_kube_recorder *recorder;
     struct gfs_kube_informer *informers[GFSI_KUBE_KINDS];
     struct gfsi_kube_source sources[GFSI_KUBE_KINDS];
-    struct gfs_kube_queue *datasets, *runtimes, *loads, *nodes, *operations, *webhook;
+    struct gfs_kube_queue *datasets, *runtimes, *loads, *nodes, *operations, *webhook, *refusals;
     int64_t started; /* to work, monotonic ns */
     pthread_mutex_t mutex;
     pthread_mutex_t beginning; /* held while a Job is created: jobs.c */
@@ -197,8 +203,16 @@ int64_t gfsi_kube_give_way(struct gfsi_kube_round *r);
 /* The copy of the objects of that kind. */
 struct gfs_kube_informer *gfsi_kube_informer(const struct gfsi_kube *k,
                                              const struct gfs_kube_resource *resource);
-/* Starts the informers and waits for their first lists. GFS_ECANCELLED: stopped meanwhile. */
+/* Starts the informers. */
 int gfsi_kube_watch(struct gfsi_kube *k, struct gfs_err *err);
+/* Waits for their first lists. GFS_ECANCELLED: stopped meanwhile. */
+int gfsi_kube_await_lists(struct gfsi_kube *k, struct gfs_err *err);
+
+/* ---- refusals.c ---- */
+/* An informer's handler; `source` is its struct gfsi_kube_source. */
+void gfsi_kube_watch_refused(void *source);
+/* Writes an event at every Dataset while a list or watch is refused. The key is ignored. */
+int64_t gfsi_kube_report_refusals(struct gfsi_kube *k, const char *key, struct gfs_err *err);
 
 /* ---- applied.c ---- */
 /* The plan is about to be carried out: the next status says of what. */
@@ -296,9 +310,8 @@ void gfsi_kube_pod_waits(const json_t *pod, char out[GFS_WAITS_MAX]);
  * error, and `out` stays as it is. */
 int gfsi_kube_last_warning(struct gfsi_kube *k, const char *ns, const char *name, const char *uid,
                            char out[GFS_WAITS_MAX]);
-/* Sets seen->waits when a pod of that role does not start. */
-void gfsi_kube_explain_waits(struct gfsi_kube_round *r, enum gfs_role role,
-                             struct gfs_observation *seen);
+/* Sets seen->waits for each role with a pod that does not start or cannot be created. */
+void gfsi_kube_explain_waits(struct gfsi_kube_round *r, struct gfs_observation *seen);
 
 /* ---- round.c ---- */
 int gfsi_kube_round_open(struct gfsi_kube_round *r);

@@ -166,12 +166,15 @@ static bool count_pod(void *arg, json_t *pod)
     return true;
 }
 
-static size_t fuses_desired(struct gfsi_kube_round *r)
+static void count_clients(struct gfsi_kube_round *r, struct gfs_observation *seen)
 {
     json_auto_t *set = gfsi_kube_own_set(r, GFS_ROLE_FUSE);
     json_int_t n = json_integer_value(gfs_kube_at(set, "status", "desiredNumberScheduled", NULL));
+    size_t nodes = n > 0 ? (size_t)n : 0;
+    size_t pods = seen->current[GFS_ROLE_FUSE];
 
-    return n > 0 ? (size_t)n : 1; /* the nodes are not counted yet */
+    r->plan->desired[GFS_ROLE_FUSE] = nodes > 0 ? nodes : 1; /* the nodes are not counted yet */
+    seen->missing_clients = nodes > pods ? nodes - pods : 0;
 }
 
 /* What pods of the present template are labelled with; "" until the set's controller has seen it. */
@@ -224,27 +227,8 @@ static int roll_all(struct gfsi_kube_round *r, struct count *c)
     return rc < 0 ? rc : roll(r, &c->group[GFS_ROLE_WORKER], 0, !r->kept->saved);
 }
 
-/* The first that is needed and not there; then, who is not complete. */
-static bool find_waiting(const struct gfsi_kube_round *r, const struct gfs_observation *seen,
-                         enum gfs_role *out)
-{
-    int role = seen->has_leader ? GFS_ROLE_WORKER : GFS_ROLE_MASTER;
-
-    if (seen->has_leader && seen->ready[GFS_ROLE_WORKER] > 0) {
-        role = GFS_ROLE_MASTER;
-        while (role < GFS_ROLES && seen->ready[role] >= seen->current[role] &&
-               (role == GFS_ROLE_FUSE || seen->ready[role] >= r->plan->desired[role])) {
-            role++;
-        }
-    }
-
-    *out = (enum gfs_role)role;
-    return role < GFS_ROLES;
-}
-
 int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
 {
-    enum gfs_role role = GFS_ROLE_MASTER;
     struct count *c gfs_auto_free = calloc(1, sizeof(*c));
     json_auto_t *set = gfsi_kube_own_set(r, GFS_ROLE_MASTER);
     json_auto_t *pv = gfsi_kube_own_volume(r);
@@ -259,7 +243,7 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
     c->masters = masters_revision(set);
     seen->now_ms = gfs_clock_wall_ms();
     gfsi_kube_each_own(r, GFSI_KUBE_PODS, count_pod, c);
-    r->plan->desired[GFS_ROLE_FUSE] = fuses_desired(r);
+    count_clients(r, seen);
     seen->volume_ready = pv != NULL && gfsi_kube_is_own(pvc, r->ns, r->name);
     if (seen->current[GFS_ROLE_MASTER] > 0) {
         bool mounted = gfsi_kube_is_mounted(r);
@@ -275,9 +259,7 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
     r->kept->saved = !r->plan->writable || r->ds.phase != GFS_DATASET_BOUND ||
                      (seen->unsaved.known && !seen->unsaved.checking && seen->unsaved.alone == 0 &&
                       r->live_workers <= seen->ready[GFS_ROLE_WORKER]);
-    if (find_waiting(r, seen, &role)) {
-        gfsi_kube_explain_waits(r, role, seen);
-    }
+    gfsi_kube_explain_waits(r, seen);
 
     int rc = gfsi_kube_once(r, seen->crowd);
 

@@ -27,7 +27,7 @@
 #define KEYS_MAX          10000
 #define BACKOFF_NS        (500 * GFS_NS_PER_MS)
 #define BACKOFF_MAX_NS    (30 * GFS_NS_PER_S)
-#define THREADS_MAX       (RUNTIME_WORKERS + OPERATION_WORKERS + GFSI_KUBE_LOADERS + 3)
+#define THREADS_MAX       (RUNTIME_WORKERS + OPERATION_WORKERS + GFSI_KUBE_LOADERS + 4)
 
 typedef int64_t (*reconcile_fn)(struct gfsi_kube *k, const char *key, struct gfs_err *err);
 
@@ -125,6 +125,12 @@ static int start_work(struct runner *r, struct gfs_err *err)
 
     int rc = gfsi_kube_watch(k, err);
 
+    if (rc == 0) {
+        rc = start_workers(r, "refusal", k->refusals, gfsi_kube_report_refusals, 1, err);
+    }
+    if (rc == 0) {
+        rc = gfsi_kube_await_lists(k, err);
+    }
     if (rc == 0) {
         rc = start_workers(r, "dataset", k->datasets, gfsi_kube_reconcile_dataset, 1, err);
     }
@@ -298,6 +304,7 @@ static int make_queues(struct gfsi_kube *k, struct gfs_err *err)
     bool operations =
         (k->opts.controllers & (GFS_CONTROLLER_RUNTIME | GFS_CONTROLLER_PROCESS)) != 0;
 
+    k->refusals = gfs_kube_queue_new(1, BACKOFF_NS, BACKOFF_MAX_NS);
     if (datasets) {
         k->datasets = gfs_kube_queue_new(KEYS_MAX, BACKOFF_NS, BACKOFF_MAX_NS);
     }
@@ -319,7 +326,7 @@ static int make_queues(struct gfsi_kube *k, struct gfs_err *err)
                                                    : datasets ? "Dataset"
                                                               : "DataProcess");
 
-    bool fine = k->recorder != NULL && (!datasets || k->datasets != NULL) &&
+    bool fine = k->recorder != NULL && k->refusals != NULL && (!datasets || k->datasets != NULL) &&
                 (!runtimes || (k->runtimes != NULL && k->loads != NULL && k->nodes != NULL)) &&
                 (!operations || k->operations != NULL);
 
@@ -351,6 +358,7 @@ static void fini(struct runner *r)
     k->loads = gfs_kube_queue_free(k->loads);
     k->nodes = gfs_kube_queue_free(k->nodes);
     k->webhook = gfs_kube_queue_free(k->webhook);
+    k->refusals = gfs_kube_queue_free(k->refusals);
     k->operations = gfs_kube_queue_free(k->operations);
     k->client = gfs_kube_client_free(k->client);
     r->metrics = gfs_metrics_free(r->metrics);

@@ -188,10 +188,6 @@ static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
     for (size_t i = 0; rc == 0 && i < sizeof(steps) / sizeof(steps[0]); i++) {
         rc = steps[i](r);
     }
-    if (rc == GFS_EINVAL) { /* such as another spec.master.journal: claims' templates are fixed */
-        gfsi_kube_event(r->k, r->runtime, true, "ErrorValidateSpecFields",
-                        gfs_err_text(r->err, rc));
-    }
     if (rc == 0) {
         rc = gfsi_kube_observe(r, seen);
     }
@@ -219,10 +215,11 @@ static void explain(const struct gfsi_kube_round *r, const struct gfs_observatio
               GFS_Q(ready != NULL ? ready->message : ""));
 }
 
-/* Another try does not help: somebody has to do something. */
+/* Another try does not help: somebody has to do something. GFS_EINVAL is the API server's verdict on an
+ * object, such as a StatefulSet with another spec.master.journal. */
 static bool is_refusal(int64_t rc)
 {
-    return rc == GFS_EEXIST || rc == GFS_EPERM;
+    return rc == GFS_EEXIST || rc == GFS_EPERM || rc == GFS_EINVAL;
 }
 
 /* Conditions and an event tell the user why, at both objects: either may be the one that is looked at. What
@@ -250,7 +247,8 @@ static int64_t refuse(struct gfsi_kube_round *r, int why)
         return gfsi_kube_leave(r);
     }
 
-    int rc = tell_refusal(r, "ErrorProcessRuntime", why);
+    int rc =
+        tell_refusal(r, why == GFS_EINVAL ? "ErrorValidateSpecFields" : "ErrorProcessRuntime", why);
 
     return rc < 0 ? rc : REST_NS;
 }
@@ -370,6 +368,9 @@ static int64_t live(struct gfsi_kube_round *r)
     rc = gfsi_kube_plan(r);
     if (rc == GFS_EINVAL) {
         return refuse_spec(r, rc);
+    }
+    if (is_refusal(rc)) { /* such as a quota on Secrets */
+        return refuse(r, rc);
     }
     if (rc < 0) {
         return rc;

@@ -1,12 +1,14 @@
-/* Why pods do not start, in the words of Kubernetes: of their status, or of kubelet's events. */
+/* Why pods do not start, in the words of Kubernetes: of their status, of kubelet's events, or of their set's. */
 #include <stdio.h>
 #include <string.h>
 
 #include <gfs/base/clock.h>
+#include <gfs/base/hash.h>
 
 #include "kubernetes/kube_priv.h"
 
-#define ASK_NS (10 * GFS_NS_PER_S) /* between two lists of events about one runtime */
+#define ASK_NS    (10 * GFS_NS_PER_S) /* between two lists of events about one object */
+#define CREATE_NS (2 * GFS_NS_PER_S)  /* for a set to create a missing pod */
 
 struct search {
     enum gfs_role role;
@@ -65,6 +67,15 @@ static bool is_being_created(const json_t *pod)
     return is_in_creation(waiting(pod));
 }
 
+static bool was_oom_killed(const json_t *pod)
+{
+    const json_t *container =
+        json_array_get(gfs_kube_at(pod, "status", "containerStatuses", NULL), 0);
+
+    return strcmp(gfs_kube_text(container, "lastState", "terminated", "reason", NULL),
+                  "OOMKilled") == 0;
+}
+
 void gfsi_kube_pod_waits(const json_t *pod, char out[GFS_WAITS_MAX])
 {
     const char *message = gfs_kube_text(not_scheduled(pod), "message", NULL);
@@ -73,6 +84,9 @@ void gfsi_kube_pod_waits(const json_t *pod, char out[GFS_WAITS_MAX])
     out[0] = '\0';
     if (message[0] != '\0') {
         snprintf(out, GFS_WAITS_MAX, "%s", message);
+    } else if (strcmp(reason, "CrashLoopBackOff") == 0 && was_oom_killed(pod)) {
+        snprintf(out, GFS_WAITS_MAX,
+                 "OOMKilled: raise resources.limits.memory in the GooseFSRuntime");
     } else if (strcmp(reason, "CrashLoopBackOff") == 0) { /* its message has the pause only */
         snprintf(out, GFS_WAITS_MAX, "it ends again and again: see kubectl logs --previous");
     } else if (reason[0] != '\0' && !is_being_created(pod)) {
@@ -140,16 +154,23 @@ int gfsi_kube_last_warning(struct gfsi_kube *k, const char *ns, const char *name
     return rc;
 }
 
-/* Volumes that can't be mounted are in no status. */
-static void ask_for_events(struct gfsi_kube_round *r, const struct search *s)
+/* The object's last warning, as of at most ASK_NS ago. A new object's events are listed after `delay`. */
+static const char *recent_warning(struct gfsi_kube_round *r, enum gfs_role role, const char *name,
+                                  const char *uid, int64_t delay)
 {
-    struct gfsi_kube_kept *kept = r->kept;
+    struct gfsi_kube_warning *w = &r->kept->warnings[role];
+    uint64_t about = gfs_hash_text(GFS_HASH_INIT, uid);
     int64_t now = gfs_clock_mono();
 
-    if (kept->asked_at == 0 || now - kept->asked_at >= ASK_NS) {
-        gfsi_kube_last_warning(r->k, r->ns, s->name, s->uid, kept->waits);
-        kept->asked_at = now;
+    if (w->about != about) {
+        *w = (struct gfsi_kube_warning){.about = about, .due = now + delay};
     }
+    if (now >= w->due) {
+        gfsi_kube_last_warning(r->k, r->ns, name, uid, w->text);
+        w->due = now + ASK_NS;
+    }
+
+    return w->text;
 }
 
 struct neighbour {
@@ -195,25 +216,69 @@ static void explain_neighbour(struct gfsi_kube_round *r, char text[GFS_WAITS_MAX
     }
 }
 
-void gfsi_kube_explain_waits(struct gfsi_kube_round *r, enum gfs_role role,
-                             struct gfs_observation *seen)
+static const char *remedy(const char *refusal)
+{
+    if (strstr(refusal, "violates PodSecurity") != NULL) {
+        return "; label the namespace pod-security.kubernetes.io/enforce=privileged, or use "
+               "dataset://";
+    }
+
+    return strstr(refusal, "must specify") != NULL ? "; set resources in the GooseFSRuntime" : "";
+}
+
+/* Admission refuses a pod before it exists, so only its set has the reason. The start of that message names the
+ * pod, which is another one with each attempt. */
+static void explain_set(struct gfsi_kube_round *r, enum gfs_role role, char out[GFS_WAITS_MAX])
+{
+    static const char forbidden[] = " is forbidden: ";
+    json_auto_t *set = gfsi_kube_own_set(r, role);
+
+    if (set == NULL) {
+        return;
+    }
+
+    const char *text = recent_warning(r, role, gfs_kube_name(set), gfs_kube_uid(set), CREATE_NS);
+    const char *cause = strstr(text, forbidden);
+
+    cause = cause != NULL ? cause + strlen(forbidden) : text;
+    if (cause[0] != '\0') {
+        const char *hint = remedy(cause);
+
+        snprintf(out, GFS_WAITS_MAX, "a %s pod cannot be created: %.*s%s", gfs_role_name(role),
+                 (int)(GFS_WAITS_MAX - 40 - strlen(hint)), cause, hint);
+    }
+}
+
+static void explain_role(struct gfsi_kube_round *r, enum gfs_role role,
+                         struct gfs_observation *seen)
 {
     struct search s = {.role = role};
     const char *text = s.text;
+    bool missing = role == GFS_ROLE_FUSE ? seen->missing_clients > 0
+                                         : seen->current[role] < r->plan->desired[role];
 
-    seen->waits_role = role;
-
-    gfsi_kube_each_own(r, GFSI_KUBE_PODS, look_at_pod, &s);
+    if (missing) {
+        explain_set(r, role, seen->waits[role]);
+        return;
+    }
+    if (seen->ready[role] < seen->current[role]) {
+        gfsi_kube_each_own(r, GFSI_KUBE_PODS, look_at_pod, &s);
+    }
     if (s.name[0] == '\0') {
-        r->kept->asked_at = 0;
-        r->kept->waits[0] = '\0';
-    } else if (s.text[0] == '\0') {
-        ask_for_events(r, &s);
-        text = r->kept->waits;
+        r->kept->warnings[role].about = 0;
+    } else if (s.text[0] == '\0') { /* volumes that can't be mounted are in no status */
+        text = recent_warning(r, role, s.name, s.uid, 0);
     } else if (role == GFS_ROLE_WORKER) {
         explain_neighbour(r, s.text);
     }
     if (text[0] != '\0') {
-        snprintf(seen->waits, sizeof(seen->waits), "pod %.100s: %.210s", s.name, text);
+        snprintf(seen->waits[role], GFS_WAITS_MAX, "pod %.100s: %.210s", s.name, text);
+    }
+}
+
+void gfsi_kube_explain_waits(struct gfsi_kube_round *r, struct gfs_observation *seen)
+{
+    for (int role = 0; role < GFS_ROLES; role++) {
+        explain_role(r, (enum gfs_role)role, seen);
     }
 }

@@ -18,7 +18,7 @@ static const struct gfs_kube_selector OURS = {.labels = "fluid.io/managed-by=flu
 static const struct {
     const struct gfs_kube_resource *resource;
     const struct gfs_kube_selector *selector;
-    const char *keep[6];
+    const char *keep[7];
 } KINDS[GFSI_KUBE_KINDS] = {
     [GFSI_KUBE_DATASETS] = {&gfs_kube_datasets,
                             &ALL,
@@ -29,7 +29,7 @@ static const struct {
     [GFSI_KUBE_PODS] = {&gfs_kube_pods,
                         &OURS,
                         {"metadata", "spec.nodeName", "status.phase", "status.conditions",
-                         "status.containerStatuses"}},
+                         "status.containerStatuses", "status.initContainerStatuses"}},
     [GFSI_KUBE_SERVICES] = {&gfs_kube_services, &OURS, {"metadata"}},
     [GFSI_KUBE_CONFIGMAPS] = {&gfs_kube_configmaps, &OURS, {"metadata"}},
     [GFSI_KUBE_STATEFULSETS] = {&gfs_kube_statefulsets, &OURS, {"metadata", "status"}},
@@ -207,13 +207,20 @@ int gfsi_kube_watch(struct gfsi_kube *k, struct gfs_err *err)
                                    &k->sources[i], &k->informers[i], err);
         if (rc == 0) {
             gfs_kube_informer_keep(k->informers[i], KINDS[i].keep);
+            gfs_kube_informer_on_refusal(k->informers[i], gfsi_kube_watch_refused);
         }
     }
     /* All are there before the first one's handler looks into another. */
     for (size_t i = 0; rc == 0 && i < GFSI_KUBE_KINDS; i++) {
         rc = k->informers[i] != NULL ? gfs_kube_informer_start(k->informers[i], err) : 0;
     }
-    for (size_t i = 0; rc == 0 && i < GFSI_KUBE_NODES; i++) {
+
+    return rc;
+}
+
+int gfsi_kube_await_lists(struct gfsi_kube *k, struct gfs_err *err)
+{
+    for (size_t i = 0; i < GFSI_KUBE_NODES; i++) {
         int seconds = 0;
 
         /* Nothing may be decided on half a view; the API server will come. */
@@ -229,5 +236,5 @@ int gfsi_kube_watch(struct gfsi_kube *k, struct gfs_err *err)
         }
     }
 
-    return rc;
+    return 0;
 }

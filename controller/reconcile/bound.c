@@ -9,6 +9,7 @@
 #define ORIGINS  "OriginsAvailable"
 #define MOUNTED  "OriginsMounted"
 #define ONE_NODE "WantedByOneNode"
+#define PODS     "PodsStarted"
 #define WRITTEN  "WrittenFilesAvailable"
 
 /* Whether it can be read. A failover takes well under the grace, and so does a worker that starts again. */
@@ -38,6 +39,24 @@ static void watch_ready(struct gfsi_plan_round *r)
     if (gfsi_plan_condition_set(&r->ds->conditions, "Ready", false, "DatasetFailed", message,
                                 now)) {
         gfsi_plan_event(r, GFS_KIND_DATASET, true, "RuntimeNotReady", "%s", message);
+    }
+}
+
+/* A pod that the data set as a whole can do without. Clients come first: their node has no mount. */
+static void watch_pods(struct gfsi_plan_round *r)
+{
+    static const enum gfs_role order[GFS_ROLES] = {GFS_ROLE_FUSE, GFS_ROLE_MASTER, GFS_ROLE_WORKER};
+    const char *why = "";
+
+    for (size_t i = 0; i < GFS_ROLES && why[0] == '\0'; i++) {
+        why = r->seen->waits[order[i]];
+    }
+
+    bool stuck = why[0] != '\0';
+
+    if (stuck || gfs_conditions_get(&r->ds->conditions, PODS) != NULL) {
+        gfsi_plan_condition_set(&r->ds->conditions, PODS, !stuck,
+                                stuck ? "PodNotStarted" : "NoPodWaits", why, r->seen->now_ms);
     }
 }
 
@@ -144,6 +163,7 @@ bool gfsi_plan_drive_request(struct gfsi_plan_round *r)
 void gfsi_plan_watch_bound(struct gfsi_plan_round *r)
 {
     watch_ready(r);
+    watch_pods(r);
     watch_origins(r);
     watch_mounts(r);
     gfsi_plan_watch_unsaved(r);

@@ -106,9 +106,9 @@ static void update_role(struct gfsi_plan_round *r, int role)
     size_t desired = r->plan->desired[role];
     size_t current = r->seen->current[role];
 
-    /* On demand, as many clients are wanted as there are. */
+    /* On demand, as many clients are wanted as nodes ask for. */
     if (role == GFS_ROLE_FUSE && !r->plan->fuse_global) {
-        desired = current;
+        desired = current + r->seen->missing_clients;
     }
     if (status->phase != GFS_PHASE_NONE && status->desired != desired) {
         role_scaled(r, role, status->desired, desired);
@@ -257,7 +257,7 @@ bool gfsi_plan_tell_failure(const struct gfsi_plan_round *r, char out[GFS_ERR_TE
 void gfsi_plan_tell_waits(const struct gfsi_plan_round *r, enum gfs_role role, const char *what,
                           char out[GFS_ERR_TEXT_MAX])
 {
-    const char *why = r->seen->waits_role == role ? r->seen->waits : "";
+    const char *why = r->seen->waits[role];
 
     snprintf(out, GFS_ERR_TEXT_MAX, "%s%s%s", what, why[0] != '\0' ? ": " : "", why);
 }

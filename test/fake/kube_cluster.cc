@@ -225,6 +225,10 @@ Response KubeCluster::Handle(const Request &r)
 {
     std::lock_guard<std::recursive_mutex> lock(mutex_);
     Target target = Parse(r.path);
+    if (!forbidden_.empty() &&
+        (r.method + " " + r.path + "?" + r.query).find(forbidden_) != std::string::npos) {
+        return Error(403, "Forbidden");
+    }
     if (r.method == "GET" && r.query.find("watch=true") != std::string::npos) {
         return StartWatch(target, r.query);
     }

@@ -108,6 +108,10 @@ class KubeCluster
     // The namespace is being deleted: nothing new is made there, and its pods go. What else there is, a test
     // deletes, in the order it likes.
     void EndNamespace(const std::string &ns);
+    // Answers 403 to requests whose "METHOD PATH?QUERY" contains `part`; "": to none.
+    void Forbid(const std::string &part);
+    // Sets of that kind create no pods, as if admission refused them; "": all do.
+    void RefusePods(const std::string &kind);
     // Called once, before or after the n-th write from now on is carried out.
     void AtWrite(size_t n, bool after, std::function<void()> then);
 
@@ -178,7 +182,8 @@ class KubeCluster
     std::set<std::string> going_;                       // claims that are deleted and still there
     bool volumes_ = false;                              // any of them may have something to do
     std::string ending_;                                // a namespace
-    std::string choice_;                                // of the scheduler
+    std::string forbidden_, podless_;
+    std::string choice_; // of the scheduler
     size_t scheduled_ = 0;
     size_t evictions_ = 0; // to come
     bool orphans_ = false; // there may be some

@@ -44,6 +44,22 @@ void KubeCluster::EndNamespace(const std::string &ns)
     Settle();
 }
 
+void KubeCluster::Forbid(const std::string &part)
+{
+    std::lock_guard<std::recursive_mutex> lock(mutex_);
+    forbidden_ = part;
+}
+
+void KubeCluster::RefusePods(const std::string &kind)
+{
+    std::lock_guard<std::recursive_mutex> lock(mutex_);
+    podless_ = kind;
+    for (const auto &path : Paths("/apis/apps/")) {
+        dirty_.insert(path);
+    }
+    Settle();
+}
+
 void KubeCluster::AtWrite(size_t n, bool after, std::function<void()> then)
 {
     std::lock_guard<std::recursive_mutex> lock(mutex_);
@@ -262,7 +278,8 @@ void KubeCluster::SyncSet(const std::string &path)
     bool nodes = set.text("kind") == "DaemonSet";
     auto wanted =
         nodes ? size_t{NODES} : static_cast<size_t>(json_integer_value(set.at("spec", "replicas")));
-    for (size_t n = pods.size(); n < wanted && t.ns != ending_; n++) {
+    for (size_t n = pods.size(); n < wanted && t.ns != ending_ && set.text("kind") != podless_;
+         n++) {
         AddPod(set, t.ns, static_cast<int>(n));
     }
     for (size_t n = pods.size(); n > wanted; n--) {

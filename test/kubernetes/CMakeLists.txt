@@ -21,6 +21,7 @@ gfs_test(controller_kubernetes_test
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/loads_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/namespace_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/processes_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/reasons_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/reference_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/run_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/tls_test.cc

@@ -155,8 +155,9 @@ struct gfs_observation {
     int64_t now_ms;
     size_t current[GFS_ROLES];
     size_t ready[GFS_ROLES];
-    bool has_leader;   /* a leader master answers */
-    bool volume_ready; /* PV and PVC exist */
+    size_t missing_clients; /* nodes that should have a client pod and have none */
+    bool has_leader;        /* a leader master answers */
+    bool volume_ready;      /* PV and PVC exist */
     bool sized;
     uint64_t ufs_total, files;
     bool cache_known;
@@ -167,9 +168,8 @@ struct gfs_observation {
         char path[256]; /* of the mount */
         char error[256];
     } failing;
-    /* Why a pod of that role does not start, one that is needed next; "": not known. */
-    char waits[GFS_WAITS_MAX];
-    enum gfs_role waits_role;
+    /* For each role, why a pod does not start or cannot be created; "": not known. */
+    char waits[GFS_ROLES][GFS_WAITS_MAX];
     struct gfs_comparison compared; /* the last one */
     struct gfs_unsaved unsaved;     /* of a data set that can be written */
     char away

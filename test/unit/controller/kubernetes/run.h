@@ -136,6 +136,28 @@ class KubernetesRun : public testing::Test
         return cluster_->Get(path(collection, name)).text("status", field);
     }
 
+    // Of a condition of the Dataset: "STATUS MESSAGE"; "" when it has none of that type.
+    std::string condition(const std::string &name, const std::string &type)
+    {
+        fake::Json dataset = cluster_->Get(path(DATASETS, name));
+        json_t *all = dataset.at("status", "conditions");
+
+        for (size_t i = 0; i < json_array_size(all); i++) {
+            fake::Json item(json_incref(json_array_get(all, i)));
+
+            if (item.text("type") == type) {
+                return item.text("status") + " " + item.text("message");
+            }
+        }
+        return "";
+    }
+
+    bool wait_condition(const std::string &name, const std::string &type, const std::string &part)
+    {
+        return cluster_->WaitFor(
+            [&] { return condition(name, type).find(part) != std::string::npos; });
+    }
+
     bool ready(const std::string &name)
     {
         return status(DATASETS, name, "phase") == "Bound" &&

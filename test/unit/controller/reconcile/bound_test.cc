@@ -23,12 +23,31 @@ gfs_unsaved lacks(uint64_t changes, uint64_t bytes)
     return unsaved;
 }
 
+TEST_F(Bound, AClientThatDoesNotStartIsNamedBeforeAWorkerWhileTheDatasetStaysReady)
+{
+    bind();
+    EXPECT_EQ(nullptr, gfs_conditions_get(&ds.conditions, "PodsStarted"));
+    snprintf(seen.waits[GFS_ROLE_WORKER], GFS_WAITS_MAX, "pod hbase-worker-x: no node has room");
+    snprintf(seen.waits[GFS_ROLE_FUSE], GFS_WAITS_MAX, "pod hbase-fuse-x: Insufficient cpu");
+    round();
+
+    const gfs_condition *started = gfs_conditions_get(&ds.conditions, "PodsStarted");
+
+    ASSERT_NE(nullptr, started);
+    EXPECT_FALSE(started->status);
+    EXPECT_STREQ("pod hbase-fuse-x: Insufficient cpu", started->message);
+    EXPECT_TRUE(ready().status);
+
+    seen.waits[GFS_ROLE_WORKER][0] = seen.waits[GFS_ROLE_FUSE][0] = '\0';
+    round();
+    EXPECT_TRUE(started->status);
+}
+
 TEST_F(Bound, ADatasetWithoutAWorkerIsNotReadyAndSaysWhy)
 {
     bind();
     seen.ready[GFS_ROLE_WORKER] = 0;
-    seen.waits_role = GFS_ROLE_WORKER;
-    snprintf(seen.waits, sizeof(seen.waits), "pod hbase-worker-x: no node has room");
+    snprintf(seen.waits[GFS_ROLE_WORKER], GFS_WAITS_MAX, "pod hbase-worker-x: no node has room");
     seen.now_ms += 1000;
     round();
     EXPECT_TRUE(ready().status) << "it may start again";

@@ -17,7 +17,8 @@ TEST_F(Reconcile, StartsNotBoundAndNotReady)
     EXPECT_STREQ(ready().message, "no leader master yet");
     EXPECT_EQ(count(GFS_EFFECT_MOUNT), 0u);
 
-    std::snprintf(seen.waits, sizeof(seen.waits), "pod hbase-master-0: secret \"a\" not found");
+    std::snprintf(seen.waits[GFS_ROLE_MASTER], GFS_WAITS_MAX,
+                  "pod hbase-master-0: secret \"a\" not found");
     round();
     EXPECT_STREQ(ready().message,
                  "no leader master yet: pod hbase-master-0: secret \"a\" not found");
@@ -129,8 +130,7 @@ TEST_F(Reconcile, ARoleThatIsNotReadySaysWhy)
 {
     all_ready();
     seen.ready[GFS_ROLE_WORKER] = 1;
-    seen.waits_role = GFS_ROLE_WORKER;
-    std::snprintf(seen.waits, sizeof(seen.waits), "pod hbase-worker-x: ErrImagePull");
+    std::snprintf(seen.waits[GFS_ROLE_WORKER], GFS_WAITS_MAX, "pod hbase-worker-x: ErrImagePull");
     round();
 
     const gfs_condition *workers = gfs_conditions_get(&rs.conditions, "WorkersReady");
