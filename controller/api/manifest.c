@@ -72,6 +72,25 @@ static bool read_operation_name(const struct gfsi_plan_node *node, const char *t
     return true;
 }
 
+/* RFC 1123: unlike the name of a Service, it may begin with a digit. */
+static bool read_namespace(const struct gfsi_plan_node *node, const char *text, void *out)
+{
+    size_t len = strlen(text);
+
+    if (len == 0 || len > 63 || strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-") != len ||
+        text[0] == '-' || text[len - 1] == '-') {
+        gfsi_plan_error(
+            node,
+            "%s '%.80s' is not a DNS-1123 label: up to 63 lower case letters, digits and '-', "
+            "with a letter or digit at both ends",
+            node->path, text);
+        return false;
+    }
+
+    *(const char **)out = text;
+    return true;
+}
+
 static bool read_name(const struct gfsi_plan_node *node, void *out)
 {
     const char *text = NULL;
@@ -84,7 +103,10 @@ static bool read_name(const struct gfsi_plan_node *node, void *out)
                         text);
         return false;
     }
-    if (node->ctx->kind >= GFS_KIND_LOAD && strcmp(node->key, "name") == 0) {
+    if (strcmp(node->key, "namespace") == 0) {
+        return read_namespace(node, text, out);
+    }
+    if (node->ctx->kind >= GFS_KIND_LOAD) {
         return read_operation_name(node, text, out);
     }
     if (!gfs_dns1035_valid(text)) {
@@ -94,7 +116,7 @@ static bool read_name(const struct gfsi_plan_node *node, void *out)
                         node->path, text);
         return false;
     }
-    if (strlen(text) > GFS_OBJECT_NAME_MAX && strcmp(node->key, "name") == 0) {
+    if (strlen(text) > GFS_OBJECT_NAME_MAX) {
         gfsi_plan_error(node, "%s '%.80s' is longer than %d: pods are named after it", node->path,
                         text, GFS_OBJECT_NAME_MAX);
         return false;

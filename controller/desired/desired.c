@@ -43,7 +43,9 @@ static const char *pod_name(struct gfsi_plan_build *b, enum gfs_role role, const
 static struct gfs_pod *add_pod(struct gfsi_plan_build *b, enum gfs_role role, int index)
 {
     struct gfs_plan *plan = b->plan;
-    const char *owner = gfsi_plan_textf(b, "%s-%s", plan->name, gfs_role_name(role));
+    const char *owner = role == GFS_ROLE_MASTER
+                            ? plan->masters
+                            : gfsi_plan_textf(b, "%s-%s", plan->name, gfs_role_name(role));
     struct gfs_pod pod = {
         .ns = plan->ns,
         .name = pod_name(b, role, owner, index),
@@ -60,8 +62,8 @@ static const char *address_list(struct gfsi_plan_build *b, int n, uint16_t port)
     const char *list = "";
 
     for (int i = 0; i < n; i++) {
-        list = gfsi_plan_textf(b, "%s%s%s-master-%d:%u", list, i > 0 ? "," : "", b->plan->name, i,
-                               port);
+        list =
+            gfsi_plan_textf(b, "%s%s%s-%d:%u", list, i > 0 ? "," : "", b->plan->masters, i, port);
     }
 
     return list;
@@ -156,6 +158,9 @@ static void build(struct gfsi_plan_build *b)
                                       plan->ns, plan->name);
     plan->conf_path = gfsi_plan_textf(b, "%s/goosefs/%s/%s/conf/goosefs-site.properties",
                                       b->facts->mount_root, plan->ns, plan->name);
+    plan->masters = gfsi_plan_textf(b, "%s-%s", plan->name,
+                                    b->facts->short_masters ? GFS_SHORT_MASTER : "master");
+    plan->socket_dir = gfsi_plan_socket_dir(b);
     allocate(b);
     check_backup(b);
     if (b->error == 0) {
@@ -170,7 +175,7 @@ static void build(struct gfsi_plan_build *b)
 
     b->journal_addresses = address_list(b, masters, b->plan->ports.master_journal);
     b->rpc_addresses = address_list(b, masters, b->plan->ports.master_rpc);
-    plan->hcfs = gfsi_plan_textf(b, "goosefs://%s-master-0.%s:%u", plan->name, plan->ns,
+    plan->hcfs = gfsi_plan_textf(b, "goosefs://%s-0.%s:%u", plan->masters, plan->ns,
                                  b->plan->ports.master_rpc);
     gfsi_plan_properties_client(b, &plan->conf);
     add_pods(b);

@@ -42,6 +42,7 @@ void gfsi_plan_pod_add_dir(struct gfsi_plan_build *b, struct gfs_pod *pod, const
 
 /* properties.c */
 void gfsi_plan_ports_choose(struct gfsi_plan_build *b);
+const char *gfsi_plan_socket_dir(struct gfsi_plan_build *b);
 void gfsi_plan_properties_master(struct gfsi_plan_build *b, struct gfs_pod *pod);
 void gfsi_plan_properties_worker(struct gfsi_plan_build *b, struct gfs_pod *pod);
 void gfsi_plan_properties_client(struct gfsi_plan_build *b, struct gfs_kvs *out);

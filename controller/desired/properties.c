@@ -8,6 +8,7 @@
 #include "desired/desired_priv.h"
 
 #define SOCKET_PATH_MAX 108 /* sun_path, unix(7) */
+#define SOCKET_NAME     "data.sock"
 
 /* The user may set it. Containers, services and addresses are all made from what this returns. */
 static uint16_t port(struct gfsi_plan_build *b, const char *property, uint16_t fallback)
@@ -164,15 +165,21 @@ static void put_tier(struct gfsi_plan_build *b, struct gfs_pod *pod, size_t leve
     }
 }
 
-/* Where clients of the same machine are handed files: in a cluster in the runtime's directory,
- * which worker and client have under one name. A path that is too long for a socket leaves them
- * with the network. */
+/* The node's own path, which clients in the keeper's pod have too, unless that is too long for a socket. */
+const char *gfsi_plan_socket_dir(struct gfsi_plan_build *b)
+{
+    const char *dir = gfsi_plan_textf(b, "%s/goosefs/%s/%s/worker", b->facts->mount_root,
+                                      b->plan->ns, b->plan->name);
+
+    return strlen(dir) + strlen("/" SOCKET_NAME) < SOCKET_PATH_MAX ? dir : "/run/goosefs-worker";
+}
+
+/* Where clients of the same machine are handed files. A path that is too long for a socket leaves them with the network. */
 static void put_local_socket(struct gfsi_plan_build *b, struct gfs_pod *pod)
 {
     const char *path = b->facts->pods_dir[0] != '\0'
-                           ? gfsi_plan_pod_dir(b, pod, "data.sock")
-                           : gfsi_plan_textf(b, "%s/goosefs/%s/%s/worker/data.sock",
-                                             b->facts->mount_root, b->plan->ns, b->plan->name);
+                           ? gfsi_plan_pod_dir(b, pod, SOCKET_NAME)
+                           : gfsi_plan_textf(b, "%s/" SOCKET_NAME, b->plan->socket_dir);
 
     if (strlen(path) < SOCKET_PATH_MAX) {
         gfsi_plan_kvs_put(b, &pod->properties, "goosefs.worker.data.server.domain.socket.address",

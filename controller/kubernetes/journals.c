@@ -9,11 +9,11 @@
 #include "kubernetes/kube_priv.h"
 #include "kubernetes/objects/objects.h"
 
-json_t *gfsi_kube_journal_claim(struct gfsi_kube_round *r, int master)
+static json_t *claim_named(struct gfsi_kube_round *r, const char *role, int master)
 {
     char name[GFS_KUBE_NAME_MAX + 1];
 
-    snprintf(name, sizeof(name), "journal-%.200s-master-%d", r->name, master);
+    snprintf(name, sizeof(name), "journal-%.200s-%s-%d", r->name, role, master);
 
     json_t *claim = gfsi_kube_get(r->k, GFSI_KUBE_CLAIMS, r->ns, name);
 
@@ -25,6 +25,13 @@ json_t *gfsi_kube_journal_claim(struct gfsi_kube_round *r, int master)
 
     json_decref(claim);
     return NULL;
+}
+
+json_t *gfsi_kube_journal_claim(struct gfsi_kube_round *r, int master)
+{
+    json_t *claim = claim_named(r, GFS_SHORT_MASTER, master);
+
+    return claim != NULL ? claim : claim_named(r, "master", master);
 }
 
 /* ---- provisioning ---- */

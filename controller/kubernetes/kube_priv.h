@@ -337,6 +337,8 @@ int gfsi_kube_check_claim(struct gfsi_kube_round *r);
 json_t *gfsi_kube_own_volume(const struct gfsi_kube_round *r);
 /* Decides how the volume is called, once: kept->volume_taken. */
 int gfsi_kube_choose_volume(struct gfsi_kube_round *r);
+/* gfs_facts.short_masters */
+bool gfsi_kube_has_short_masters(struct gfsi_kube_round *r);
 
 /* Who the controller is to the runtime's masters from now on (taken; NULL: plain text). */
 void gfsi_kube_identify(struct gfsi_kube_round *r, struct gfs_rpc_identity *identity);

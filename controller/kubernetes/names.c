@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/str.h>
 
 #include "kubernetes/kube_priv.h"
 
@@ -143,4 +144,23 @@ int gfsi_kube_choose_volume(struct gfsi_kube_round *r)
     r->kept->volume_taken = known[0] != '\0' ? strcmp(known, name) != 0 : taken;
     r->kept->volume_chosen = true;
     return 0;
+}
+
+/* Masters that exist keep their names, to which their journals are bound: earlier releases called all of them NAME-master-i,
+ * which works for a name slightly too long whenever the revision's hash is short. */
+bool gfsi_kube_has_short_masters(struct gfsi_kube_round *r)
+{
+    if (strlen(r->name) <= GFS_MASTER_SET_NAME_MAX) {
+        return false;
+    }
+
+    json_auto_t *set = gfsi_kube_own_set(r, GFS_ROLE_MASTER);
+
+    if (set != NULL) {
+        return gfs_str_has_suffix(gfs_kube_name(set), "-" GFS_SHORT_MASTER);
+    }
+
+    json_auto_t *claim = gfsi_kube_journal_claim(r, 0);
+
+    return !gfs_str_has_suffix(gfs_kube_name(claim), "-master-0") || gfsi_kube_deleting(claim);
 }

@@ -67,15 +67,14 @@ int gfsi_kube_role(const json_t *object)
     return -1;
 }
 
-json_t *gfsi_kube_own_set(const struct gfsi_kube_round *r, enum gfs_role role)
+static json_t *set_named(const struct gfsi_kube_round *r, enum gfsi_kube_kind kind,
+                         const char *suffix)
 {
-    static const enum gfsi_kube_kind kinds[GFS_ROLES] = {
-        GFSI_KUBE_STATEFULSETS, GFSI_KUBE_REPLICASETS, GFSI_KUBE_DAEMONSETS};
     char name[GFS_KUBE_NAME_MAX + 1];
 
-    snprintf(name, sizeof(name), "%.200s-%s", r->name, gfs_role_name(role));
+    snprintf(name, sizeof(name), "%.200s-%s", r->name, suffix);
 
-    json_t *set = gfsi_kube_get(r->k, kinds[role], r->ns, name);
+    json_t *set = gfsi_kube_get(r->k, kind, r->ns, name);
 
     if (gfsi_kube_is_own(set, r->ns, r->name)) {
         return set;
@@ -83,6 +82,15 @@ json_t *gfsi_kube_own_set(const struct gfsi_kube_round *r, enum gfs_role role)
 
     json_decref(set);
     return NULL;
+}
+
+json_t *gfsi_kube_own_set(const struct gfsi_kube_round *r, enum gfs_role role)
+{
+    static const enum gfsi_kube_kind kinds[GFS_ROLES] = {
+        GFSI_KUBE_STATEFULSETS, GFSI_KUBE_REPLICASETS, GFSI_KUBE_DAEMONSETS};
+    json_t *set = role == GFS_ROLE_MASTER ? set_named(r, kinds[role], GFS_SHORT_MASTER) : NULL;
+
+    return set != NULL ? set : set_named(r, kinds[role], gfs_role_name(role));
 }
 
 bool gfsi_kube_pod_is(const json_t *pod, const char *condition)

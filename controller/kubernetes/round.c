@@ -305,6 +305,7 @@ int gfsi_kube_plan(struct gfsi_kube_round *r)
         .volume_taken = r->kept->volume_taken,
         .tls_dir = gfsi_kube_tls_dir(r),
         .csi_driver = r->k->opts.csi_driver,
+        .short_masters = gfsi_kube_has_short_masters(r),
     };
 
     if (rc == 0) {

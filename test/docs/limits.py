@@ -63,8 +63,7 @@ CONSTANTS = {
     "concurrent uploads per worker": ("goosefs/worker/turns.h", "GFSI_TURNS_MAX"),
     "written files per worker": ("goosefs/worker/written.h", "GFSI_WRITTEN_FILES_MAX"),
     "cached extents per worker": ("goosefs/worker/worker.c", "EXTENTS_MAX"),
-    # The StatefulSet's revision label needs 5 characters more than a worker's name.
-    "dataset name": (OBJECT, "GFS_OBJECT_NAME_MAX", -5),
+    "dataset name": (OBJECT, "GFS_OBJECT_NAME_MAX"),
     "mounts per Dataset": (OBJECT, "GFS_DATASET_MAX_MOUNTS"),
     "masters": (OBJECT, "GFS_MASTERS_MAX"),
     "workers": (OBJECT, "GFS_WORKERS_MAX"),

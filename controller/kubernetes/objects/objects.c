@@ -176,6 +176,8 @@ static json_t *common_values(const struct gfsi_kube_build *b)
         gfsi_kube_pull_secrets(b->place), "client_label",
         gfs_kvs_get(&plan->volume.attributes, "mount_pod_node_selector_key"));
 
+    json_object_set_new(values, "masters", json_string(plan->masters));
+    json_object_set_new(values, "socket_dir", json_string(plan->socket_dir));
     json_object_set_new(values, "evictions", json_integer(plan->keeps_workers ? 0 : 1));
     gfs_label_key(GFS_WEBHOOK_CLIENT, plan->ns, plan->name, label);
     json_object_set_new(values, "sidecar_label", json_string(label));

@@ -203,12 +203,10 @@ static void add_worker(const struct gfsi_kube_build *b, json_t *values)
     const char *web = gfs_kvs_get(&pod->properties, "goosefs.worker.web.port");
     json_t *id = json_object_get(values, "dataset_id");
     bool shared = strcmp(gfs_kube_text(b->dataset, "placement", NULL), "Shared") == 0;
-    char expected[4096];
+    const char *dir = b->plan->socket_dir;
 
     /* A socket that the user has put somewhere else is not for other pods. */
-    snprintf(expected, sizeof(expected), "%s/worker", gfs_kube_text(values, "runtime_dir", NULL));
-    gfsi_kube_flag(values, "socket",
-                   socket != NULL && strncmp(socket, expected, strlen(expected)) == 0);
+    gfsi_kube_flag(values, "socket", socket != NULL && gfs_str_has_prefix(socket, dir));
     gfsi_kube_flag(values, "shared", shared);
     gfsi_kube_flag(values, "exclusive", !shared);
     json_object_set_new(values, "placement", json_string(shared ? "Shared" : "Exclusive"));

@@ -184,7 +184,7 @@ master:
   apiVersion: apps/v1
   kind: StatefulSet
   metadata:
-    name: <name>-master
+    name: <masters>
     namespace: <namespace>
     labels: {<<: <labels>, role: goosefs-master}
     annotations: {goosefs.data.fluid.io/tls: <tls_dir>}
@@ -377,7 +377,7 @@ worker:
               - {if: <tls_dir>, name: tls, mountPath: <tls_dir>, readOnly: true}
               - {if: <sdk>, name: sdk, mountPath: /etc/goosefs-sdk, readOnly: true}
               - <tier_mounts>
-              - {if: <socket>, name: socket, mountPath: <runtime_dir>/worker}
+              - {if: <socket>, name: socket, mountPath: <socket_dir>}
         volumes:
           - name: conf
             configMap:
@@ -474,7 +474,7 @@ fuse:
               - {if: <client_tls>, name: client-conf, mountPath: <client_tls>, subPath: tls}
               - {if: <own_pod>, name: client-conf, mountPath: <runtime_dir>/conf, readOnly: true}
               - {if: <own_pod>, name: launch, mountPath: <runtime_dir>/launch, readOnly: true}
-              - {if: <own_pod>, name: worker, mountPath: <runtime_dir>/worker, readOnly: true}
+              - {if: <own_pod>, name: worker, mountPath: <socket_dir>, readOnly: true}
         volumes:
           - name: conf
             configMap:

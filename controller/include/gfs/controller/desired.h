@@ -56,7 +56,13 @@ struct gfs_facts {
     bool volume_taken;      /* the name NS-NAME is another data set's volume: gfs_volume_name */
     const char *tls_dir;    /* where processes find their certificates; "": they speak plain text */
     const char *csi_driver; /* of the volume; NULL: GFS_CSI_DRIVER */
+    bool short_masters;     /* the masters are called NAME-m-0 and so on */
 };
+
+/* The longest name whose StatefulSet can be NAME-master: Kubernetes labels the pods SET-HASH, with a hash of up to 10
+ * characters, and a label has at most 63. */
+#define GFS_MASTER_SET_NAME_MAX 45
+#define GFS_SHORT_MASTER        "m"
 
 enum gfs_role { GFS_ROLE_MASTER, GFS_ROLE_WORKER, GFS_ROLE_FUSE };
 #define GFS_ROLES 3
@@ -96,6 +102,7 @@ struct gfs_plan {
     struct gfs_arena *arena;
     const char *ns;
     const char *name;
+    const char *masters; /* their set, and their names without the number: "NAME-master" */
     const struct gfs_runtime *runtime; /* of the object; a worker's `dirs` are those of its tiers */
     struct gfs_pod *pods;              /* masters, workers, clients; each by index */
     size_t n_pods;
@@ -115,12 +122,13 @@ struct gfs_plan {
     bool sdk;           /* GooseFS's own clients are answered: pods of the namespace */
     bool keeps_workers; /* one of them has files that are nowhere else: none may be evicted */
     const char *home; /* id of a worker whose node the next ones have to go to; NULL: to any node */
-    bool home_is_hostname; /* ... or that node's label kubernetes.io/hostname */
-    const char *fuse_path; /* {mount_root}/goosefs/{ns}/{name}/goosefs-fuse */
-    const char *conf_path; /* {mount_root}/goosefs/{ns}/{name}/conf/goosefs-site.properties */
-    struct gfs_kvs conf;   /* its content: what every client of this runtime reads */
-    const char *tls_dir;   /* where its processes find their certificates; "": plain text */
-    const char *hcfs;      /* "goosefs://NAME-master-0.NS:26000" */
+    bool home_is_hostname;  /* ... or that node's label kubernetes.io/hostname */
+    const char *fuse_path;  /* {mount_root}/goosefs/{ns}/{name}/goosefs-fuse */
+    const char *conf_path;  /* {mount_root}/goosefs/{ns}/{name}/conf/goosefs-site.properties */
+    const char *socket_dir; /* where containers have the directory of the worker's socket */
+    struct gfs_kvs conf;    /* its content: what every client of this runtime reads */
+    const char *tls_dir;    /* where its processes find their certificates; "": plain text */
+    const char *hcfs;       /* "goosefs://NAME-master-0.NS:26000" */
     /* Of each kind the fields without effect in a cluster, for a condition; "": there are none. */
     const char *ignored[GFS_KIND_RUNTIME + 1];
 };

@@ -322,6 +322,11 @@ INSTANTIATE_TEST_SUITE_P(
             "4:8: error: metadata.name 'H_Base' is not a DNS-1035 label: lower case letters, "
             "digits "
             "and '-', starting with a letter and ending with a letter or digit"},
+        Bad{"Namespace",
+            "apiVersion: data.fluid.io/v1alpha1\nkind: GooseFSRuntime\nmetadata:\n name: x\n "
+            "namespace: a.b\n",
+            "5:13: error: metadata.namespace 'a.b' is not a DNS-1123 label: up to 63 lower case "
+            "letters, digits and '-', with a letter or digit at both ends"},
         Bad{"Placeholder",
             "apiVersion: data.fluid.io/v1alpha1\nkind: Dataset\nmetadata:\n name: ${name}\n",
             "4:8: error: metadata.name '${name}' is a guide's placeholder: put a name there"},

@@ -89,6 +89,26 @@ TEST(KubernetesPods, TheWorkersSocketLiesWhereClientsOfTheNodeFindIt)
     }
 }
 
+TEST(KubernetesPods, TheLongestNamesInANamespaceThatBeginsWithADigitStillGetASocket)
+{
+    const std::string ns = "3" + std::string(62, 'd');
+    const std::string name(50, 'n');
+    const std::string metadata = "\nmetadata: {name: " + name + ", namespace: " + ns + "}\n";
+    ClusterOf c("apiVersion: data.fluid.io/v1alpha1\nkind: Dataset" + metadata +
+                    "spec: {mounts: [{mountPoint: 'https://origin/', name: a}]}\n",
+                "apiVersion: data.fluid.io/v1alpha1\nkind: GooseFSRuntime" + metadata +
+                    "spec: {replicas: 1}\n",
+                true);
+    const std::string on_node = "\"path\":\"/runtime-mnt/goosefs/" + ns + "/" + name + "/worker\"";
+
+    EXPECT_TRUE(has(Cluster::Dump(c.objects.items[0].json),
+                    "domain.socket.address=/run/goosefs-worker/data.sock"));
+    for (const char *kind : {"ReplicaSet", "DaemonSet"}) {
+        EXPECT_TRUE(has(c.Text(kind), "\"mountPath\":\"/run/goosefs-worker\"")) << kind;
+        EXPECT_TRUE(has(c.Text(kind), on_node.c_str())) << kind;
+    }
+}
+
 TEST(KubernetesPods, ASocketOfTheUsersOwnNeedsNoDirectoryOfOurs)
 {
     Cluster c("", " properties: {goosefs.worker.data.server.domain.socket.address: /mnt/x.sock}\n");
