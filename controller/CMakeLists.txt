@@ -38,11 +38,11 @@ gfs_component(controller_kubernetes
             kubernetes/cleanup.c kubernetes/databackup.c kubernetes/dataload.c kubernetes/dataprocess.c kubernetes/dataset.c
             kubernetes/delete.c kubernetes/homes.c kubernetes/job_pods.c kubernetes/jobs.c kubernetes/journals.c kubernetes/last_word.c kubernetes/load.c
             kubernetes/masters.c kubernetes/names.c kubernetes/nodes.c kubernetes/observe.c kubernetes/once.c
-            kubernetes/operation_status.c kubernetes/operations.c kubernetes/pack.c kubernetes/reference.c kubernetes/refusals.c
+            kubernetes/operation_status.c kubernetes/operations.c kubernetes/pack.c kubernetes/quotas.c kubernetes/reference.c kubernetes/refusals.c
             kubernetes/round.c kubernetes/run.c kubernetes/runtime.c kubernetes/status.c kubernetes/tls.c
             kubernetes/unsaved.c kubernetes/users.c kubernetes/validate.c kubernetes/waits.c kubernetes/watch.c
             kubernetes/webhook.c kubernetes/objects/allowed.c kubernetes/objects/backup.c kubernetes/objects/cleanup.c kubernetes/objects/journal.c
-            kubernetes/objects/metadata.c kubernetes/objects/nodes.c kubernetes/objects/objects.c
+            kubernetes/objects/bounds.c kubernetes/objects/metadata.c kubernetes/objects/nodes.c kubernetes/objects/objects.c
             kubernetes/objects/own.c kubernetes/objects/pods.c kubernetes/objects/process.c
             kubernetes/objects/resources.c kubernetes/objects/rollout.c kubernetes/objects/template.c
             kubernetes/objects/volume.c
@@ -73,7 +73,7 @@ gfs_test(controller_test
             kubernetes/golden_test.cc kubernetes/guides_test.cc kubernetes/journal_test.cc kubernetes/nodes_test.cc
             kubernetes/objects_test.cc kubernetes/operation_status_test.cc kubernetes/pack_test.cc
             kubernetes/pods_test.cc kubernetes/process_test.cc kubernetes/rollout_test.cc kubernetes/unsaved_test.cc
-            kubernetes/validate_test.cc migrate/plan_test.cc
+            kubernetes/resources_test.cc kubernetes/validate_test.cc migrate/plan_test.cc
     DEPS gfs_controller gfs_controller_kubernetes gfs_controller_migrate)
 gfs_test(controller_webhook_test
     SOURCES webhook/review_test.cc webhook/server_test.cc

@@ -3,8 +3,7 @@
 
 #include "desired/desired_priv.h"
 
-#define ANNOTATION_CAPACITY "pvc.fluid.io/resources.requests.storage"
-#define ANNOTATION_SKIP     "fluid.io/skip-check-mount-ready-target"
+#define ANNOTATION_SKIP "fluid.io/skip-check-mount-ready-target"
 
 static const char *label_key(struct gfsi_plan_build *b, const char *prefix, const char *name)
 {
@@ -27,7 +26,7 @@ void gfsi_plan_volume(struct gfsi_plan_build *b)
 {
     struct gfs_plan *plan = b->plan;
     struct gfs_volume *v = &plan->volume;
-    const char *capacity = gfs_kvs_get(&b->dataset->annotations, ANNOTATION_CAPACITY);
+    const char *capacity = gfs_kvs_get(&b->dataset->annotations, GFS_ANNOTATION_CAPACITY);
     const char *skip = gfs_kvs_get(&b->runtime->annotations, ANNOTATION_SKIP);
     char pv[GFS_VOLUME_NAME_MAX];
 
@@ -37,6 +36,7 @@ void gfsi_plan_volume(struct gfsi_plan_build *b)
     v->pvc = plan->name;
     v->driver = b->facts->csi_driver != NULL ? b->facts->csi_driver : GFS_CSI_DRIVER;
     v->capacity = capacity != NULL ? capacity : "100Pi";
+    v->request = v->capacity;
     v->access_modes = b->dataset->dataset->access_modes;
     v->n_access_modes = b->dataset->dataset->n_access_modes;
 

@@ -120,6 +120,9 @@ struct gfsi_kube_kept {
 
     struct gfsi_kube_warning warnings[GFS_ROLES];
 
+    char *bounds;       /* quotas.c; as JSON, NULL: not read yet */
+    int64_t bounds_due; /* when to read them again, monotonic ns */
+
     /* last_word.c */
     char client_label[GFS_LABEL_KEY_MAX]; /* of nodes that mount it, if it can be written; mutex */
     bool unused;                          /* mutex */
@@ -168,6 +171,7 @@ struct gfsi_kube_round {
     /* Since gfsi_kube_plan: */
     struct gfs_object *dataset_object, *runtime_object;
     struct gfs_plan *plan;
+    json_t *bounds;                     /* gfsi_kube_place.bounds */
     char *applied;                      /* applied.c; NULL: nothing in this round */
     char workers[17];                   /* revision of the workers' template */
     char leader[GFS_KUBE_NAME_MAX + 1]; /* pod of the leading master; "": none answered */

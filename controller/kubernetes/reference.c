@@ -9,6 +9,7 @@
 #include <gfs/base/log.h>
 
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/quotas.h"
 
 #define OF_NAME        "fluid.io/dataset.referring-name" /* Fluid's labels of volume and claim */
 #define OF_NS          "fluid.io/dataset.referring-namespace"
@@ -208,24 +209,31 @@ static int create_volume(struct gfsi_kube_round *r, const struct gfs_reference *
 }
 
 static int create_claim(struct gfsi_kube_round *r, const struct gfs_reference *of,
-                        const json_t *volume, const json_t *capacity)
+                        const json_t *volume, const char *capacity)
 {
+    json_t *size = NULL;
+    int rc = gfsi_kube_claim_request(r, capacity, &size);
+
+    if (rc < 0) {
+        return rc;
+    }
+
     json_auto_t *claim = json_pack(
         "{s:s, s:s, s:{s:s, s:s, s:o, s:o, s:[{s:s, s:s, s:s, s:s}]}, s:{s:s, s:s, s:[s], "
-        "s:{s:O}}}",
+        "s:{s:{s:o}}}}",
         "apiVersion", "v1", "kind", "PersistentVolumeClaim", "metadata", "name", r->name,
         "namespace", r->ns, "labels", labels_of(of), "annotations", annotations_of(of),
         "ownerReferences", "apiVersion", "data.fluid.io/v1alpha1", "kind", "Dataset", "name",
         r->name, "uid", gfs_kube_uid(r->dataset), "spec", "storageClassName", "fluid", "volumeName",
-        gfs_kube_name(volume), "accessModes", "ReadOnlyMany", "resources", "requests", capacity);
+        gfs_kube_name(volume), "accessModes", "ReadOnlyMany", "resources", "requests", "storage",
+        size);
 
     if (claim == NULL) {
         return gfs_err_set(r->err, GFS_ENOMEM, "out of memory");
     }
 
-    int rc =
+    rc =
         gfs_kube_create(r->k->client, &gfs_kube_persistentvolumeclaims, r->ns, claim, NULL, r->err);
-
     return rc == GFS_EEXIST ? gfsi_kube_refuse(r, &gfs_kube_persistentvolumeclaims, r->name) : rc;
 }
 
@@ -247,7 +255,8 @@ static int provide(struct gfsi_kube_round *r, const struct gfs_reference *of)
     }
 
     return rc < 0 ? rc
-                  : create_claim(r, of, volume, gfs_kube_at(original, "spec", "capacity", NULL));
+                  : create_claim(r, of, volume,
+                                 gfs_kube_text(original, "spec", "capacity", "storage", NULL));
 }
 
 /* ---- what the user sees ---- */

@@ -5,6 +5,7 @@
 #include <gfs/base/auto.h>
 
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/quotas.h"
 
 /* More runtimes than these connect to their masters again in each round: a connection costs 100 KiB
  * and more, and a round comes every 15 seconds. */
@@ -22,6 +23,7 @@ static void kept_free(struct gfsi_kube_kept *kept)
     gfs_rpc_identity_unref(kept->identity);
     gfsi_kube_packed_fini(&kept->ds);
     gfsi_kube_packed_fini(&kept->rs);
+    free(kept->bounds);
     free(kept->asked);
     free(kept->lacks);
     free(kept->applied);
@@ -176,6 +178,7 @@ void gfsi_kube_round_close(struct gfsi_kube_round *r)
     gfs_object_free(r->runtime_object);
     gfs_plan_free(r->plan);
     free(r->applied);
+    json_decref(r->bounds);
     json_decref(r->nodes);
     json_decref(r->operations);
     json_decref(r->references);
@@ -322,9 +325,13 @@ int gfsi_kube_plan(struct gfsi_kube_round *r)
         rc = gfs_dataset_add_user(r->dataset_object, r->runtime_object, r->err);
     }
     if (rc == 0) {
+        rc = gfsi_kube_choose_bounds(r);
+    }
+    if (rc == 0) {
         const struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
 
         gfsi_kube_note_ignored(r->runtime_object, &place);
+        gfsi_kube_fit_cache(r->runtime_object, r->bounds);
         keep_masters(r);
         rc = gfs_desired(r->dataset_object, r->runtime_object, &facts, &r->plan, r->err);
     }

@@ -9,6 +9,7 @@
 #include <gfs/controller/masters.h>
 
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/quotas.h"
 #include "kubernetes/objects/objects.h"
 
 #define SETUP_NS (1 * GFS_NS_PER_S)  /* between rounds until all is ready */
@@ -21,8 +22,14 @@
 static int create_volume(struct gfsi_kube_round *r)
 {
     struct gfsi_kube_objects objects;
-    int rc = gfsi_kube_volume_build(r->plan, r->dataset, r->runtime, &objects, r->err);
+    struct gfs_plan plan = *r->plan;
+    json_auto_t *request = NULL;
+    int rc = gfsi_kube_claim_request(r, plan.volume.capacity, &request);
 
+    if (rc == 0) {
+        plan.volume.request = json_string_value(request);
+        rc = gfsi_kube_volume_build(&plan, r->dataset, r->runtime, &objects, r->err);
+    }
     if (rc == 0) {
         rc = gfsi_kube_apply_all(r, &objects);
         gfsi_kube_objects_fini(&objects);
@@ -119,9 +126,10 @@ static void note_revision(struct gfsi_kube_round *r, const struct gfsi_kube_obje
 
 static int apply_objects(struct gfsi_kube_round *r)
 {
-    const struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
+    struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
     struct gfsi_kube_objects objects;
 
+    place.bounds = r->bounds;
     gfsi_kube_keep_workers(r);
     gfsi_kube_applied_note(r);
 

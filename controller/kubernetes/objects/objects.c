@@ -160,6 +160,22 @@ static int build(struct gfsi_kube_build *b)
     return rc;
 }
 
+static int add_configurations(const struct gfs_plan *plan, json_t *values)
+{
+    int rc = 0;
+
+    for (int role = 0; rc == 0 && role < GFS_ROLES; role++) {
+        char *text = gfsi_kube_properties(plan, (enum gfs_role)role);
+        char name[32];
+
+        snprintf(name, sizeof(name), "%s_conf", gfs_role_name((enum gfs_role)role));
+        rc = text != NULL ? json_object_set_new(values, name, json_string(text)) : GFS_ENOMEM;
+        free(text);
+    }
+
+    return rc;
+}
+
 /* What the objects of a runtime have in common, and the parts made of that. */
 static json_t *common_values(const struct gfsi_kube_build *b)
 {
@@ -196,20 +212,18 @@ static json_t *common_values(const struct gfsi_kube_build *b)
             values, "client_tls",
             json_sprintf("%s/conf/tls", gfs_kube_text(values, "runtime_dir", NULL)));
     }
+    if (b->place->bounds != NULL) {
+        char *text = json_dumps(b->place->bounds, JSON_COMPACT | JSON_SORT_KEYS);
+
+        json_object_set_new(values, "bounds", json_string(text));
+        free(text);
+    }
     gfsi_kube_flag(values, "sdk", plan->sdk);
     gfsi_kube_flag(values, "own_pod", b->place->launch_pod);
     gfsi_kube_flag(values, "keepers_pod", !b->place->launch_pod);
-    for (int role = 0; role < GFS_ROLES; role++) {
-        char *text = gfsi_kube_properties(plan, (enum gfs_role)role);
-        char name[32];
-
-        snprintf(name, sizeof(name), "%s_conf", gfs_role_name((enum gfs_role)role));
-        if (text == NULL || json_object_set_new(values, name, json_string(text)) < 0) {
-            free(text);
-            json_decref(values);
-            return NULL;
-        }
-        free(text);
+    if (add_configurations(plan, values) < 0) {
+        json_decref(values);
+        return NULL;
     }
 
     json_t *parts = gfsi_kube_fill(json_object_get(b->template, "parts"), values);

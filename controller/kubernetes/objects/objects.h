@@ -64,6 +64,8 @@ struct gfsi_kube_place {
     const char *allowed_images;
     const char *pull_secrets; /* names, separated by commas; NULL or "": none */
     bool launch_pod;          /* clients run in their own pods; false: in the keeper's */
+    const json_t
+        *bounds; /* of the runtime's namespace, bounds.h; NULL: pods get no default resources */
 };
 
 struct gfsi_kube_object {
@@ -115,6 +117,8 @@ int gfsi_kube_check_path(const char *path, const struct gfsi_kube_place *place,
 bool gfsi_kube_may_use(const char *image, const struct gfsi_kube_place *place);
 /* Adds to gfs_object.ignored what has no effect in this very cluster. */
 void gfsi_kube_note_ignored(struct gfs_object *runtime, const struct gfsi_kube_place *place);
+/* Shrinks the tiers in memory to what a worker within `bounds` can hold, and notes that there. resources.c */
+void gfsi_kube_fit_cache(struct gfs_object *runtime, const json_t *bounds);
 /* Prefix of the label of nodes whose disks may have written files of a runtime. */
 #define GFSI_KUBE_WRITTEN "fluid.io/w-"
 

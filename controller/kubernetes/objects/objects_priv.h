@@ -22,7 +22,7 @@ char *gfsi_kube_properties(const struct gfs_plan *plan, enum gfs_role role);
 /* The set of a role's pods; a new reference, NULL when out of memory. pods.c */
 json_t *gfsi_kube_pods(const struct gfsi_kube_build *b, enum gfs_role role);
 
-/* What containers of a role may use; a new reference, NULL: the runtime does not say. resources.c */
+/* What containers of a role may use; a new reference, NULL: nothing is set. resources.c */
 json_t *gfsi_kube_resources(const struct gfsi_kube_build *b, enum gfs_role role);
 
 #endif

@@ -6,6 +6,7 @@
 #include <gfs/base/str.h>
 
 #include "kubernetes/objects/backup.h"
+#include "kubernetes/objects/bounds.h"
 #include "kubernetes/objects/journal.h"
 #include "kubernetes/objects/nodes.h"
 #include "kubernetes/objects/objects_priv.h"
@@ -109,14 +110,17 @@ static void add_journal(const struct gfsi_kube_build *b, json_t *values)
     bool on_node = strcmp(kind, "hostPath") == 0;
     bool in_pod = strcmp(kind, "emptyDir") == 0;
     json_t *size = json_object_get(journal, "size");
+    int64_t nominal = on_node ? gfsi_kube_nominal_size(b->place->bounds) : 0;
 
     gfsi_kube_flag(values, "on_node", on_node);
     gfsi_kube_flag(values, "elsewhere", !on_node);
     gfsi_kube_flag(values, "in_pod", in_pod);
-    if (!in_pod) {
+    if (!in_pod && json_is_string(size)) {
+        json_object_set(values, "journal_size", size);
+    } else if (!in_pod) {
         json_object_set_new(values, "journal_size",
-                            json_is_string(size) ? json_incref(size)
-                                                 : json_string(GFSI_KUBE_JOURNAL_SIZE));
+                            nominal > 0 ? gfsi_kube_bytes(nominal)
+                                        : json_string(GFSI_KUBE_JOURNAL_SIZE));
     }
     if (on_node) {
         json_object_set_new(values, "journal_class", json_string(GFSI_KUBE_JOURNAL_CLASS));
@@ -227,9 +231,6 @@ static void add_worker(const struct gfsi_kube_build *b, json_t *values)
 
 static void add_fuse(const struct gfsi_kube_build *b, json_t *values)
 {
-    if (!b->place->launch_pod) { /* the client is in another pod: gfsi_kube_note_ignored */
-        json_object_del(values, "resources");
-    }
     json_object_set(values, "command",
                     json_object_get(values, b->place->launch_pod ? "launch" : "idle"));
     json_object_set_new(values, "conf_path", json_string(b->plan->conf_path));

@@ -187,7 +187,7 @@ master:
     name: <masters>
     namespace: <namespace>
     labels: {<<: <labels>, role: goosefs-master}
-    annotations: {goosefs.data.fluid.io/tls: <tls_dir>}
+    annotations: {goosefs.data.fluid.io/tls: <tls_dir>, goosefs.data.fluid.io/bounds: <bounds>}
     ownerReferences: <owners>
   spec:
     replicas: <replicas>

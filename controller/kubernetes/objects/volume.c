@@ -84,11 +84,11 @@ int gfsi_kube_volume_build(const struct gfs_plan *plan, const json_t *dataset,
     json_t *nodes = gfsi_kube_node_selector(
         cache_terms(dataset, runtime), gfs_kube_at(runtime, "spec", "fuse", "nodeSelector", NULL));
     json_t *affinity = nodes != NULL ? json_pack("{s:o}", "required", nodes) : NULL;
-    json_auto_t *values =
-        json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o*}", "namespace", v->ns, "pv", v->pv,
-                  "pvc", v->pvc, "driver", v->driver, "capacity", v->capacity, "modes",
-                  modes_json(v), "labels", kvs_json(&v->labels, GFSI_KUBE_LABEL_MAX), "attributes",
-                  kvs_json(&v->attributes, SIZE_MAX), "affinity", affinity);
+    json_auto_t *values = json_pack(
+        "{s:s, s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:o, s:o*}", "namespace", v->ns, "pv", v->pv,
+        "pvc", v->pvc, "driver", v->driver, "capacity", v->capacity, "request", v->request, "modes",
+        modes_json(v), "labels", kvs_json(&v->labels, GFSI_KUBE_LABEL_MAX), "attributes",
+        kvs_json(&v->attributes, SIZE_MAX), "affinity", affinity);
     json_auto_t *template = gfsi_kube_template(gfsi_kube_volume_yaml);
 
     out->n = 2;

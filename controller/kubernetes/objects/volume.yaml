@@ -34,4 +34,4 @@ pvc:
     storageClassName: fluid
     volumeName: <pv>
     accessModes: <modes>
-    resources: {requests: {storage: <capacity>}}
+    resources: {requests: {storage: <request>}}

@@ -37,6 +37,9 @@ extern "C" {
  * write. */
 #define GFS_SDK_DIR "/etc/goosefs-sdk"
 
+/* Annotation of a Dataset: the size of its volume and claim, which limits nothing. */
+#define GFS_ANNOTATION_CAPACITY "pvc.fluid.io/resources.requests.storage"
+
 /* Annotation of a Dataset that can be written: how much may be in it, "100Gi". */
 #define GFS_ANNOTATION_QUOTA "goosefs.data.fluid.io/quota"
 
@@ -92,6 +95,7 @@ struct gfs_volume {
     const char *pvc;
     const char *driver;
     const char *capacity;
+    const char *request; /* of the claim; at most the capacity */
     const char *const *access_modes;
     size_t n_access_modes;
     struct gfs_kvs labels;

@@ -19,7 +19,8 @@ struct ClusterOf {
     gfs_err err = GFS_ERR_INIT;
 
     ClusterOf(const std::string &dataset_text, const std::string &runtime_text,
-              bool launch_pod = false, const char *pull_secrets = "")
+              bool launch_pod = false, const char *pull_secrets = "",
+              const json_t *bounds = nullptr)
         : dataset(dataset_text), runtime(runtime_text),
           dataset_json(json_loads(dataset.ptr->json, 0, nullptr)),
           runtime_json(json_loads(runtime.ptr->json, 0, nullptr))
@@ -29,6 +30,8 @@ struct ClusterOf {
         machine.facts.tls_dir = "/etc/goosefs-tls";
         json_object_set_new(json_object_get(runtime_json, "metadata"), "uid", json_string("uid-1"));
 
+        gfsi_kube_fit_cache(runtime.ptr, bounds);
+
         Plan plan(dataset, runtime, machine.facts);
         gfsi_kube_place place = {};
 
@@ -37,6 +40,7 @@ struct ClusterOf {
         place.journal_root = "/var/lib/goosefs";
         place.launch_pod = launch_pod;
         place.pull_secrets = pull_secrets;
+        place.bounds = bounds;
         place.system_ns = "fluid-system";
         EXPECT_EQ(0, plan.rc) << plan.err.text;
         EXPECT_EQ(0, gfsi_kube_objects_build(plan.ptr, dataset_json, runtime_json, &place, &objects,

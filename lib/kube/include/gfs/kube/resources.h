@@ -15,6 +15,8 @@ extern "C" {
     X(configmaps, "", "v1", "configmaps", "ConfigMap", true)                                       \
     X(secrets, "", "v1", "secrets", "Secret", true)                                                \
     X(events, "", "v1", "events", "Event", true)                                                   \
+    X(resourcequotas, "", "v1", "resourcequotas", "ResourceQuota", true)                           \
+    X(limitranges, "", "v1", "limitranges", "LimitRange", true)                                    \
     X(nodes, "", "v1", "nodes", "Node", false)                                                     \
     X(persistentvolumes, "", "v1", "persistentvolumes", "PersistentVolume", false)                 \
     X(persistentvolumeclaims, "", "v1", "persistentvolumeclaims", "PersistentVolumeClaim", true)   \
