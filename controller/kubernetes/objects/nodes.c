@@ -52,7 +52,25 @@ static void put_cache(json_t *out, const struct gfsi_kube_node_cache *c)
     }
 }
 
-/* Whether both keys are of one runtime; `ours` begins with OURS. Long names have a hash at the end. */
+/* Whether `key` is the label with `prefix` of the runtime "NS-NAME". Any '-' may be the one between the two. */
+static bool is_key_of(const char *key, const char *prefix, const char *runtime)
+{
+    for (const char *dash = strchr(runtime, '-'); dash != NULL; dash = strchr(dash + 1, '-')) {
+        char ns[GFSI_KUBE_LABEL_MAX + 1];
+        char expected[GFS_LABEL_KEY_MAX];
+
+        snprintf(ns, sizeof(ns), "%.*s", (int)(dash - runtime), runtime);
+        gfs_label_key(prefix, ns, dash + 1, expected);
+        if (strcmp(key, expected) == 0) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+/* Whether both keys are of one runtime; `ours` begins with OURS. Keys that would be too long end in a hash. The
+ * prefixes differ in length, so that may be one of the two keys, or both. */
 static bool same_runtime(const char *key, const char *prefix, const char *ours)
 {
     const char *a = key + strlen(prefix);
@@ -61,7 +79,8 @@ static bool same_runtime(const char *key, const char *prefix, const char *ours)
     size_t lb = strlen(b);
     bool cut = strlen(strchr(ours, '/') + 1) == GFSI_KUBE_LABEL_MAX && la > 17 && lb > 17;
 
-    return strcmp(a, b) == 0 || (cut && strcmp(a + la - 17, b + lb - 17) == 0);
+    return is_key_of(key, prefix, b) || is_key_of(ours, OURS, a) ||
+           (cut && strcmp(a + la - 17, b + lb - 17) == 0) || strcmp(a, b) == 0;
 }
 
 /* `ours` is no longer wanted: removes it and the other labels of its runtime. */
@@ -101,7 +120,7 @@ static void drop_cache(json_t *patch, const json_t *labels, const json_t *wanted
             for (char *c = text; *c != '\0'; c++) {
                 *c = (char)(*c == '_' ? '-' : *c);
             }
-            mine = strcmp(text, ours + sizeof(OURS) - 1) == 0;
+            mine = is_key_of(ours, OURS, text);
         }
         if (mine && json_object_get(wanted, key) == NULL) {
             json_object_set_new(patch, key, json_null());

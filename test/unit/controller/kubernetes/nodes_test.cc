@@ -134,6 +134,20 @@ TEST(NodeLabels, LabelsOfOtherRuntimesOfFluidStay)
     EXPECT_EQ("", patch(others, {}));
 }
 
+// Between 50 and 63 characters, some keys of a runtime end in a hash and others do not.
+TEST(NodeLabels, LabelsOfNamesOfEveryLengthComeAwayAndLeaveANeighbours)
+{
+    for (size_t length = 1; length <= 50; length++) {
+        const std::string name(length, 'r');
+        const std::string other = name + "x";
+        const gfsi_kube_node_cache mine = {"a-long-namespace", name.c_str(), true, kGi, kGi};
+        const gfsi_kube_node_cache neighbour = {"a-long-namespace", other.c_str(), false, kGi, kGi};
+
+        EXPECT_EQ(merged("{}", {neighbour}), merged(merged("{}", {mine, neighbour}), {neighbour}))
+            << length;
+    }
+}
+
 TEST(NodeLabels, LongNamesKeepTheLimitAndComeAway)
 {
     std::string ns(63, 'n');
