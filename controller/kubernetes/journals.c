@@ -151,6 +151,45 @@ json_t *gfsi_kube_journals(const struct gfsi_kube_round *r)
     return s.found;
 }
 
+/* Journals have no owner, and the label app.kubernetes.io/instance, by which Argo CD takes them for objects that an
+ * application of the runtime's name has dropped. A claim template cannot change, so each object is patched. */
+static int protect(struct gfsi_kube_round *r, const struct gfs_kube_resource *resource,
+                   const json_t *object)
+{
+    static const char sync[] = "argocd.argoproj.io/sync-options";
+
+    if (object == NULL || gfsi_kube_deleting(object) ||
+        gfsi_kube_annotation(object, sync)[0] != '\0') {
+        return 0;
+    }
+
+    int rc = gfsi_kube_patch(r->k, resource, object,
+                             json_pack("{s:{s:{s:s, s:s}}}", "metadata", "annotations", sync,
+                                       "Prune=false,Delete=false",
+                                       "argocd.argoproj.io/compare-options", "IgnoreExtraneous"),
+                             r->err);
+
+    return rc == GFS_ENOENT ? 0 : rc;
+}
+
+int gfsi_kube_journals_protect(struct gfsi_kube_round *r)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < r->plan->desired[GFS_ROLE_MASTER]; i++) {
+        json_auto_t *claim = gfsi_kube_journal_claim(r, (int)i);
+        const char *name = gfs_kube_text(claim, "spec", "volumeName", NULL);
+        json_auto_t *volume = gfsi_kube_get(r->k, GFSI_KUBE_VOLUMES, "", name);
+
+        if (name[0] != '\0') { /* before, a write would conflict with the scheduler's */
+            rc = protect(r, &gfs_kube_persistentvolumeclaims, claim);
+            rc = rc < 0 ? rc : protect(r, &gfs_kube_persistentvolumes, volume);
+        }
+    }
+
+    return rc;
+}
+
 /* A runtime that lives gets another claim in place of one that is gone. If it does not, its namespace is being deleted,
  * and the journal may be all that knows of written files. */
 static bool is_needed(const struct gfsi_kube_round *r, const json_t *claim)

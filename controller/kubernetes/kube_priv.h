@@ -252,6 +252,8 @@ int gfsi_kube_rebind(struct gfsi_kube_round *r);
 json_t *gfsi_kube_journal_claim(struct gfsi_kube_round *r, int master);
 /* Creates the volumes that claims of masters' journals wait for. */
 int gfsi_kube_journals_provide(struct gfsi_kube_round *r);
+/* Annotates their claims and volumes so that Argo CD does not prune them. */
+int gfsi_kube_journals_protect(struct gfsi_kube_round *r);
 /* The volumes of the runtime's journals, a new array. */
 json_t *gfsi_kube_journals(const struct gfsi_kube_round *r);
 /* Deletes those whose claim is gone; the runtime may be gone too. */

@@ -187,6 +187,7 @@ static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
         check_allowed,
         apply_objects,
         gfsi_kube_journals_provide,
+        gfsi_kube_journals_protect,
         gfsi_kube_note_nodes,
         gfsi_kube_journals_cleanup,
         gfsi_kube_rebind,

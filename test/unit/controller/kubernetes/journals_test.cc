@@ -94,6 +94,20 @@ TEST_F(KubernetesJournal, ItsVolumeIsForThatClaimOnThatNode)
               0u);
 }
 
+TEST_F(KubernetesJournal, ClaimsAndVolumesTellArgoCdNotToPruneThem)
+{
+    auto kept = [](const fake::Json &object) {
+        return object.text("metadata", "annotations", "argocd.argoproj.io/sync-options") ==
+               "Prune=false,Delete=false";
+    };
+
+    create("hbase");
+    start();
+    for (int i = 0; i < 3; i++) {
+        EXPECT_TRUE(cluster_->WaitFor([&] { return kept(claim(i)) && kept(volume(i)); })) << i;
+    }
+}
+
 // As when a node is lost for good.
 TEST_F(KubernetesJournal, AClaimDeletedWithItsPodGetsANewPlaceAndTheOldVolumeGoes)
 {
