@@ -20,7 +20,7 @@ gfs_program(goosefs-worker
     DEPS gfs_worker gfs_options gfs_rpc_tls)
 
 gfs_test(worker_test
-    SOURCES config_test.cc loads_test.cc packs_server_test.cc packs_test.cc record_test.cc server_adopt_test.cc server_places_test.cc server_test.cc server_written_test.cc
+    SOURCES config_test.cc loads_test.cc packs_server_test.cc packs_test.cc record_test.cc server_adopt_test.cc server_listen_test.cc server_places_test.cc server_test.cc server_written_test.cc
             kept_test.cc space_test.cc store_disk_test.cc store_spare_test.cc store_test.cc
             turns_test.cc uploads_test.cc worker_origin_test.cc worker_test.cc written_clean_test.cc written_inherit_test.cc written_power_test.cc written_spill_test.cc written_test.cc
             written_upload_test.cc

@@ -39,6 +39,27 @@ static int listen_on(int fd, const struct sockaddr *addr, socklen_t len, const c
     return 0;
 }
 
+/* "::" is every address: of both families whatever net.ipv6.bindv6only says, and of IPv4 on a kernel without IPv6. */
+static int open_tcp(struct sockaddr_in6 *address, socklen_t *len)
+{
+    const int type = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+    bool any = address->sin6_family == AF_INET6 && IN6_IS_ADDR_UNSPECIFIED(&address->sin6_addr);
+    int fd = socket(address->sin6_family, type, 0);
+    int off = 0;
+
+    if (any && fd < 0 && errno == EAFNOSUPPORT) {
+        const struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = address->sin6_port};
+
+        memcpy(address, &v4, sizeof(v4));
+        *len = sizeof(v4);
+        return socket(AF_INET, type, 0);
+    }
+    if (any && fd >= 0) {
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
+    }
+    return fd;
+}
+
 int gfsi_worker_server_listen_tcp(struct gfsi_worker_server *server, const char *address,
                                   struct gfs_err *err)
 {
@@ -47,7 +68,7 @@ int gfsi_worker_server_listen_tcp(struct gfsi_worker_server *server, const char 
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST};
     struct addrinfo *info = NULL;
     struct sockaddr_in6 bound = {.sin6_port = 0};
-    socklen_t len = sizeof(bound);
+    socklen_t len = 0;
     int on = 1;
 
     if (gfs_hostport_split(address, host, sizeof(host), &port) < 0) {
@@ -60,12 +81,13 @@ int gfsi_worker_server_listen_tcp(struct gfsi_worker_server *server, const char 
     /* The port is in the same place in both families. */
     memcpy(&bound, info->ai_addr, info->ai_addrlen);
     bound.sin6_port = htons(port);
-    server->tcp = socket(info->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    len = info->ai_addrlen;
+    freeaddrinfo(info);
+    server->tcp = open_tcp(&bound, &len);
     setsockopt(server->tcp, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 
-    int rc = listen_on(server->tcp, (struct sockaddr *)&bound, info->ai_addrlen, address, err);
+    int rc = listen_on(server->tcp, (struct sockaddr *)&bound, len, address, err);
 
-    freeaddrinfo(info);
     if (rc < 0) {
         return rc;
     }

@@ -77,6 +77,23 @@ static const struct gfs_pod *first_pod(const struct gfs_plan *plan, enum gfs_rol
     return &none; /* no workers are wanted: their set is there to be scaled */
 }
 
+/* Pods listen on IPv4 and IPv6, unless the user says where. Another image may be of a release in which "::" fails on a
+ * kernel without IPv6. */
+static void set_listening(const struct gfsi_kube_build *b, const struct gfs_pod *pod,
+                          json_t *values)
+{
+    bool both = strcmp(gfs_kube_text(values, "image", NULL), b->place->image) == 0;
+
+    json_object_set_new(values, "any_host", json_string(both ? "[::]" : "0.0.0.0"));
+    for (size_t i = 0; i < pod->properties.n; i++) {
+        both = both && !gfs_str_has_suffix(pod->properties.items[i].key, ".bind.host");
+    }
+    for (size_t i = 0; i < pod->env.n; i++) {
+        both = both && !gfs_str_has_suffix(pod->env.items[i].key, "_BIND_HOST");
+    }
+    gfsi_kube_flag(values, "dual_stack", both);
+}
+
 static json_t *values_of(const struct gfsi_kube_build *b, enum gfs_role role)
 {
     const struct gfs_pod *pod = first_pod(b->plan, role);
@@ -97,6 +114,7 @@ static json_t *values_of(const struct gfsi_kube_build *b, enum gfs_role role)
 
     set_image(b, json_object_get(b->runtime, role == GFS_ROLE_FUSE ? "fuse" : "goosefsVersion"),
               values);
+    set_listening(b, pod, values);
     json_object_update_missing(values, b->values);
     return values;
 }

@@ -228,6 +228,7 @@ master:
               - {name: GOOSEFS_CONF_DIR, value: /etc/goosefs}
               - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
               - {name: GOOSEFS_MASTER_HOSTNAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+              - {if: <dual_stack>, name: GOOSEFS_MASTER_WEB_BIND_HOST, value: "::"} # gRPC's ports have both families
               - <env>
             ports:
               - {name: rpc, containerPort: <rpc_port>, protocol: TCP}
@@ -355,6 +356,7 @@ worker:
               - {name: GOOSEFS_WORKER_HOSTNAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
               - name: GOOSEFS_WORKER_CONTAINER_HOSTNAME
                 valueFrom: {fieldRef: {fieldPath: status.podIP}}
+              - {if: <dual_stack>, name: GOOSEFS_WORKER_BIND_HOST, value: "::"}
               - <env>
             ports:
               - {name: rpc, containerPort: <rpc_port>, protocol: TCP}
@@ -449,7 +451,7 @@ fuse:
               - <client_tls>
             env:
               - <fuse_env>
-              - {if: <own_pod>, name: WEB_ADDRESS, value: "0.0.0.0:26005"}
+              - {if: <own_pod>, name: WEB_ADDRESS, value: "<any_host>:26005"}
             resources: <resources>
             securityContext: <root>
             terminationMessagePolicy: FallbackToLogsOnError

@@ -109,6 +109,19 @@ TEST(KubernetesPods, TheLongestNamesInANamespaceThatBeginsWithADigitStillGetASoc
     }
 }
 
+TEST(KubernetesPods, PodsListenOnBothFamiliesUnlessTheUserChoosesAnAddressOrAnImage)
+{
+    Cluster plain("", "", true);
+    Cluster bound("", " properties: {goosefs.worker.bind.host: 0.0.0.0}\n", true);
+    Cluster pinned("", " goosefsVersion: {image: goosefs.local/goosefs, imageTag: old}\n", true);
+
+    EXPECT_TRUE(has(plain.Text("StatefulSet"), R"("GOOSEFS_MASTER_WEB_BIND_HOST","value":"::")"));
+    EXPECT_TRUE(has(plain.Text("ReplicaSet"), R"("GOOSEFS_WORKER_BIND_HOST","value":"::")"));
+    EXPECT_TRUE(has(plain.Text("DaemonSet"), "[::]:26005"));
+    EXPECT_FALSE(has(bound.Text("ReplicaSet"), "BIND_HOST"));
+    EXPECT_FALSE(has(pinned.Text("StatefulSet"), "BIND_HOST"));
+}
+
 TEST(KubernetesPods, ASocketOfTheUsersOwnNeedsNoDirectoryOfOurs)
 {
     Cluster c("", " properties: {goosefs.worker.data.server.domain.socket.address: /mnt/x.sock}\n");

@@ -42,7 +42,7 @@ int gfs_webhook_review(const char *question, size_t len, gfs_webhook_find find, 
 struct gfs_webhook_opts {
     const char *kubeconfig;   /* "": the pod's service account */
     const char *ns;           /* of the Secret with the certificate: "fluid-system" */
-    const char *listen;       /* "0.0.0.0:9443" */
+    const char *listen;       /* "[::]:9443" */
     const char *metrics_addr; /* "0.0.0.0:8080" for /metrics, /healthz and /readyz; "": off */
 };
 
