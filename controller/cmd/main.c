@@ -322,6 +322,7 @@ static int run(struct gfs_command *cmd)
         .mount_root = setting("", "MOUNT_ROOT", gfs_cfg_str(cfg, "mount-root")),
         .csi_driver = gfs_cfg_str(cfg, "csi-driver"),
         .pull_secrets = setting("", "IMAGE_PULL_SECRETS", ""),
+        .selinux_type = setting("", "SELINUX_TYPE", ""),
         .launch_pod = mode == 1,
         .metrics_addr = gfs_cfg_str(cfg, "metrics-addr"),
         .webhook = gfs_cfg_bool(cfg, "webhook"),

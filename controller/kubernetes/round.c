@@ -240,6 +240,7 @@ struct gfsi_kube_place gfsi_kube_place_of(const struct gfsi_kube *k)
         .allowed_images = k->opts.allowed_images,
         .mount_root = k->opts.mount_root,
         .journal_root = GFSI_KUBE_JOURNAL_ROOT,
+        .selinux_type = k->opts.selinux_type,
         .pull_secrets = k->opts.pull_secrets,
         .launch_pod = k->opts.launch_pod,
     };

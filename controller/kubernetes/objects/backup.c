@@ -45,6 +45,7 @@ json_t *gfsi_kube_backup_job(const json_t *backup, const json_t *dataset,
         gfsi_kube_pull_secrets(place), "total", figure(dataset, "ufsTotal"), "files",
         figure(dataset, "fileNum"), "volume", volume, "mount", mount);
 
+    gfsi_kube_add_selinux(place, values);
     if (template == NULL || values == NULL) {
         return NULL;
     }

@@ -73,6 +73,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
             seccompProfile: {type: RuntimeDefault}
+            seLinuxOptions: <selinux>
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: conf, mountPath: /etc/goosefs}

@@ -201,5 +201,6 @@ json_t *gfsi_kube_cleaner(const json_t *runtime, const struct gfs_object *parsed
         gfsi_kube_clean_seconds(runtime), "image", place->image, "pull_secrets",
         gfsi_kube_pull_secrets(place), "args", c.args, "mounts", c.mounts, "volumes", c.volumes);
 
+    gfsi_kube_add_selinux(place, values);
     return c.failed ? NULL : gfsi_kube_fill(template, values);
 }

@@ -37,6 +37,7 @@ spec:
         readOnlyRootFilesystem: true
         capabilities: {drop: [ALL]}
         seccompProfile: {type: RuntimeDefault}
+        seLinuxOptions: <selinux>
       terminationMessagePolicy: FallbackToLogsOnError
       volumeMounts: <mounts>
   volumes: <volumes>

@@ -194,6 +194,7 @@ static json_t *common_values(const struct gfsi_kube_build *b)
 
     json_object_set_new(values, "masters", json_string(plan->masters));
     json_object_set_new(values, "socket_dir", json_string(plan->socket_dir));
+    gfsi_kube_add_selinux(b->place, values);
     json_object_set_new(values, "evictions", json_integer(plan->keeps_workers ? 0 : 1));
     gfs_label_key(GFS_WEBHOOK_CLIENT, plan->ns, plan->name, label);
     json_object_set_new(values, "sidecar_label", json_string(label));

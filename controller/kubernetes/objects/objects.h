@@ -62,6 +62,7 @@ struct gfsi_kube_place {
     const char *journal_root;  /* on the nodes; "/var/lib/goosefs" */
     const char *allowed_paths; /* see gfs_kubernetes_opts */
     const char *allowed_images;
+    const char *selinux_type; /* NULL or "": the container runtime's default */
     const char *pull_secrets; /* names, separated by commas; NULL or "": none */
     bool launch_pod;          /* clients run in their own pods; false: in the keeper's */
     const json_t
@@ -131,6 +132,9 @@ int gfsi_kube_check_writes(const struct gfs_plan *plan, const json_t *volume, st
 
 /* The image that `version`, spec.goosefsVersion or spec.fuse, names; NULL: none. */
 json_t *gfsi_kube_named_image(const json_t *version);
+/* Adds <selinux>, the place's seLinuxOptions, to the values of a template. */
+void gfsi_kube_add_selinux(const struct gfsi_kube_place *place, json_t *values);
+
 /* [{"name": NAME}] of the place's pull_secrets. */
 json_t *gfsi_kube_pull_secrets(const struct gfsi_kube_place *place);
 json_t *gfsi_kube_host_volume(const char *name, const char *path);

@@ -41,6 +41,13 @@ static void set_image(const struct gfsi_kube_build *b, const json_t *version, js
                         json_string(policy[0] != '\0' && !other ? policy : "IfNotPresent"));
 }
 
+void gfsi_kube_add_selinux(const struct gfsi_kube_place *place, json_t *values)
+{
+    if (place->selinux_type != NULL && place->selinux_type[0] != '\0') {
+        json_object_set_new(values, "selinux", json_pack("{s:s}", "type", place->selinux_type));
+    }
+}
+
 json_t *gfsi_kube_pull_secrets(const struct gfsi_kube_place *place)
 {
     const char *list = place->pull_secrets;

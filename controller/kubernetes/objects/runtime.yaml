@@ -30,6 +30,7 @@ parts:
     allowPrivilegeEscalation: false
     capabilities: {drop: [ALL]}
     seccompProfile: {type: RuntimeDefault}
+    seLinuxOptions: <selinux>
   fuse_env:
     - {name: GOOSEFS_CONF_DIR, value: /etc/goosefs}
     # For the launcher. Not a flag: an image of a former version would refuse it.

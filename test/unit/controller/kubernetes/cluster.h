@@ -20,7 +20,7 @@ struct ClusterOf {
 
     ClusterOf(const std::string &dataset_text, const std::string &runtime_text,
               bool launch_pod = false, const char *pull_secrets = "",
-              const json_t *bounds = nullptr)
+              const json_t *bounds = nullptr, const char *selinux_type = nullptr)
         : dataset(dataset_text), runtime(runtime_text),
           dataset_json(json_loads(dataset.ptr->json, 0, nullptr)),
           runtime_json(json_loads(runtime.ptr->json, 0, nullptr))
@@ -41,6 +41,7 @@ struct ClusterOf {
         place.launch_pod = launch_pod;
         place.pull_secrets = pull_secrets;
         place.bounds = bounds;
+        place.selinux_type = selinux_type;
         place.system_ns = "fluid-system";
         EXPECT_EQ(0, plan.rc) << plan.err.text;
         EXPECT_EQ(0, gfsi_kube_objects_build(plan.ptr, dataset_json, runtime_json, &place, &objects,

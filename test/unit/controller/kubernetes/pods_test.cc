@@ -122,6 +122,18 @@ TEST(KubernetesPods, PodsListenOnBothFamiliesUnlessTheUserChoosesAnAddressOrAnIm
     EXPECT_FALSE(has(pinned.Text("StatefulSet"), "BIND_HOST"));
 }
 
+TEST(KubernetesPods, ContainersHaveTheAdministratorsSelinuxTypeOrNone)
+{
+    Cluster plain("", "", true);
+    ClusterOf typed(sample("dataset.yaml"), sample("runtime.yaml"), true, "", nullptr, "spc_t");
+
+    for (const char *kind : {"StatefulSet", "ReplicaSet", "DaemonSet"}) {
+        EXPECT_STREQ("spc_t", gfs_kube_text(first(typed.Spec(kind), "containers"),
+                                            "securityContext", "seLinuxOptions", "type", nullptr));
+        EXPECT_FALSE(has(plain.Text(kind), "seLinuxOptions")) << kind;
+    }
+}
+
 TEST(KubernetesPods, ASocketOfTheUsersOwnNeedsNoDirectoryOfOurs)
 {
     Cluster c("", " properties: {goosefs.worker.data.server.domain.socket.address: /mnt/x.sock}\n");
