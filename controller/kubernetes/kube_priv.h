@@ -34,6 +34,7 @@ enum gfsi_kube_kind {
     GFSI_KUBE_STATEFULSETS,
     GFSI_KUBE_REPLICASETS,
     GFSI_KUBE_DAEMONSETS,
+    GFSI_KUBE_PLUGINS, /* the node plugin's DaemonSet */
     GFSI_KUBE_BUDGETS,
     GFSI_KUBE_POLICIES,
     GFSI_KUBE_VOLUMES,
@@ -148,6 +149,7 @@ struct gfsi_kube {
     struct gfsi_kube_kept *kept;
     size_t n_open; /* connections to masters kept between rounds; mutex */
     struct gfs_client *loading[GFSI_KUBE_LOADERS]; /* calls under way; mutex */
+    int64_t plugin_settles_at;                     /* plugin.c, monotonic ns; mutex */
     bool stopping;                                 /* mutex */
 };
 
@@ -211,12 +213,6 @@ struct gfs_kube_informer *gfsi_kube_informer(const struct gfsi_kube *k,
 int gfsi_kube_watch(struct gfsi_kube *k, struct gfs_err *err);
 /* Waits for their first lists. GFS_ECANCELLED: stopped meanwhile. */
 int gfsi_kube_await_lists(struct gfsi_kube *k, struct gfs_err *err);
-
-/* ---- refusals.c ---- */
-/* An informer's handler; `source` is its struct gfsi_kube_source. */
-void gfsi_kube_watch_refused(void *source);
-/* Writes an event at every Dataset while a list or watch is refused. The key is ignored. */
-int64_t gfsi_kube_report_refusals(struct gfsi_kube *k, const char *key, struct gfs_err *err);
 
 /* ---- applied.c ---- */
 /* The plan is about to be carried out: the next status says of what. */

@@ -1,13 +1,9 @@
-/* Reports to users that the API server refuses one of this controller's lists or watches.
- *
- * The report is an event, not a condition: all three controllers may write events, and they can do
- * so before their first round, for which a refused list makes them wait. */
+#include "kubernetes/refusals.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include <gfs/base/clock.h>
-
-#include "kubernetes/kube_priv.h"
 
 #define SETTLE_NS    (2 * GFS_NS_PER_S) /* a restarted API server refuses until it has loaded RBAC */
 #define REPEAT_NS    (60 * GFS_NS_PER_S) /* plus a second for each Dataset */

@@ -21,6 +21,7 @@
 #include <gfs/rpc/rpc.h>
 
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/refusals.h"
 
 #define RUNTIME_WORKERS   4
 #define OPERATION_WORKERS 4

@@ -9,6 +9,7 @@
 #include <gfs/controller/masters.h>
 
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/plugin.h"
 #include "kubernetes/quotas.h"
 #include "kubernetes/objects/objects.h"
 
@@ -130,6 +131,7 @@ static int apply_objects(struct gfsi_kube_round *r)
     struct gfsi_kube_objects objects;
 
     place.bounds = r->bounds;
+    r->plan->holds_clients = gfsi_kube_plugin_rolls(r->k);
     gfsi_kube_keep_workers(r);
     gfsi_kube_applied_note(r);
 

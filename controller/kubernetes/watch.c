@@ -8,11 +8,14 @@
 
 #include "kubernetes/objects/cleanup.h"
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/plugin.h"
+#include "kubernetes/refusals.h"
 
 #define WARN_SECONDS 60 /* without a list */
 
 static const struct gfs_kube_selector ALL = {0};
 static const struct gfs_kube_selector OURS = {.labels = "fluid.io/managed-by=fluid"};
+static const struct gfs_kube_selector PLUGIN = {.labels = "app=" GFSI_KUBE_PLUGIN};
 
 /* Whole objects would take ten times the memory. */
 static const struct {
@@ -40,6 +43,9 @@ static const struct {
     [GFSI_KUBE_DAEMONSETS] = {&gfs_kube_daemonsets,
                               &OURS,
                               {"metadata", "spec.template.spec.nodeSelector", "status"}},
+    [GFSI_KUBE_PLUGINS] = {&gfs_kube_daemonsets,
+                           &PLUGIN,
+                           {"metadata", "spec.updateStrategy", "status"}},
     [GFSI_KUBE_BUDGETS] = {&gfs_kube_poddisruptionbudgets, &OURS, {"metadata"}},
     [GFSI_KUBE_POLICIES] = {&gfs_kube_networkpolicies, &OURS, {"metadata"}},
     [GFSI_KUBE_VOLUMES] = {&gfs_kube_persistentvolumes,
@@ -126,40 +132,16 @@ static void tell(enum gfsi_kube_kind kind, const json_t *before, const json_t *n
               gfs_kube_version(object));
 }
 
-/* An informer's handler. Objects that belong to a runtime have its name in the label `release`. */
-static void on_change(void *arg, json_t *before, json_t *now)
+/* Objects that belong to a runtime have its name in the label `release`. */
+static void wake_owner(struct gfsi_kube *k, enum gfsi_kube_kind kind, const json_t *before,
+                       const json_t *now)
 {
-    const struct gfsi_kube_source *source = arg;
-    struct gfsi_kube *k = source->kube;
     const json_t *object = now != NULL ? now : before;
     const char *ns = gfs_kube_namespace(object);
     const char *name = gfs_kube_name(object);
     const char *runtime = gfsi_kube_label(object, "release");
 
-    if (source->kind == GFSI_KUBE_NODES) {
-        if (now != NULL && !json_equal(gfs_kube_at(before, "metadata", "labels", NULL),
-                                       gfs_kube_at(now, "metadata", "labels", NULL))) {
-            gfsi_kube_note_mounts(k, before, now);
-            gfs_kube_queue_add(k->nodes, name);
-        }
-        return; /* without a word: kubelets write them all the time */
-    }
-
-    tell(source->kind, before, now);
-    if (source->kind == GFSI_KUBE_JOBS) {
-        gfsi_kube_job_changed(k, object);
-        return;
-    }
-    if (source->kind >= GFSI_KUBE_LOADS) {
-        gfsi_kube_operation_changed(k, source->kind, before, now);
-        return;
-    }
-    if (source->kind == GFSI_KUBE_DATASETS) {
-        gfsi_kube_wake_operations(k, ns, name);
-        gfsi_kube_reference_changed(k, before, now);
-    }
-
-    switch (source->kind) {
+    switch (kind) {
     case GFSI_KUBE_DATASETS:
     case GFSI_KUBE_RUNTIMES:
         wake(k->datasets, ns, name);
@@ -183,6 +165,44 @@ static void on_change(void *arg, json_t *before, json_t *now)
     default: break;
     }
     wake(k->runtimes, ns, runtime);
+}
+
+/* An informer's handler. */
+static void on_change(void *arg, json_t *before, json_t *now)
+{
+    const struct gfsi_kube_source *source = arg;
+    struct gfsi_kube *k = source->kube;
+    const json_t *object = now != NULL ? now : before;
+    const char *ns = gfs_kube_namespace(object);
+    const char *name = gfs_kube_name(object);
+
+    if (source->kind == GFSI_KUBE_NODES) {
+        if (now != NULL && !json_equal(gfs_kube_at(before, "metadata", "labels", NULL),
+                                       gfs_kube_at(now, "metadata", "labels", NULL))) {
+            gfsi_kube_note_mounts(k, before, now);
+            gfs_kube_queue_add(k->nodes, name);
+        }
+        return; /* without a word: kubelets write them all the time */
+    }
+
+    tell(source->kind, before, now);
+    if (source->kind == GFSI_KUBE_PLUGINS) {
+        gfsi_kube_plugin_changed(k, before, now);
+        return;
+    }
+    if (source->kind == GFSI_KUBE_JOBS) {
+        gfsi_kube_job_changed(k, object);
+        return;
+    }
+    if (source->kind >= GFSI_KUBE_LOADS) {
+        gfsi_kube_operation_changed(k, source->kind, before, now);
+        return;
+    }
+    if (source->kind == GFSI_KUBE_DATASETS) {
+        gfsi_kube_wake_operations(k, ns, name);
+        gfsi_kube_reference_changed(k, before, now);
+    }
+    wake_owner(k, source->kind, before, now);
 }
 
 /* The signals are blocked, and read by the thread that waits here (run.c). */

@@ -96,7 +96,7 @@ static bool Matches(const Json &labels, const std::string &label, const std::str
     return label.empty() || labels.text(label.c_str()) == value;
 }
 
-static void SplitSelector(const std::string &query, std::string *label, std::string *value)
+void KubeCluster::SplitSelector(const std::string &query, std::string *label, std::string *value)
 {
     std::string selector = Argument(query, "labelSelector");
     size_t equals = selector.find('=');

@@ -135,6 +135,7 @@ class KubeCluster
     static const int NODES = 3;
 
     static Response Error(int code, const char *reason);
+    static void SplitSelector(const std::string &query, std::string *label, std::string *value);
     static Target Parse(const std::string &path);
     Response Handle(const Request &r);
     Response Answer(const Request &r, const Target &target);

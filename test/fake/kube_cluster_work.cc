@@ -109,11 +109,7 @@ Response KubeCluster::StartWatch(const Target &target, const std::string &query)
     watch->ns = target.ns;
     size_t at = query.find("resourceVersion=");
     long from = at != std::string::npos ? std::stol(query.substr(at + 16)) : version_;
-    static const std::string ours = "labelSelector=fluid.io%2Fmanaged-by%3Dfluid";
-    if (query.find(ours) != std::string::npos) {
-        watch->label = "fluid.io/managed-by";
-        watch->value = "fluid";
-    }
+    SplitSelector(query, &watch->label, &watch->value);
     while (watch->next < log_.size() && log_[watch->next].version <= from) {
         watch->next++;
     }

@@ -21,6 +21,7 @@ gfs_test(controller_kubernetes_test
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/loads_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/names_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/namespace_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/plugin_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/processes_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/quotas_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/reasons_test.cc

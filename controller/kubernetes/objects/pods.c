@@ -258,6 +258,8 @@ static void add_fuse(const struct gfsi_kube_build *b, json_t *values)
 {
     json_object_set(values, "command",
                     json_object_get(values, b->place->launch_pod ? "launch" : "idle"));
+    json_object_set_new(values, "client_updates",
+                        json_string(b->plan->holds_clients ? "OnDelete" : "RollingUpdate"));
     json_object_set_new(values, "conf_path", json_string(b->plan->conf_path));
     if (b->plan->once) {
         char label[GFS_LABEL_KEY_MAX];

@@ -409,16 +409,20 @@ fuse:
     labels: {<<: <labels>, role: goosefs-fuse}
     ownerReferences: <owners>
   spec:
+    updateStrategy: {type: <client_updates>} # OnDelete while the node plugin rolls: plugin.h
     selector:
       matchLabels: {app: goosefs, release: <name>, role: goosefs-fuse}
     template:
       metadata:
         labels: {<<: <labels>, role: goosefs-fuse, sidecar.istio.io/inject: "false"}
-        annotations: {<<: <annotations>, sidecar.istio.io/inject: "false"}
+        annotations:
+          <<: <annotations>
+          sidecar.istio.io/inject: "false"
+          cluster-autoscaler.kubernetes.io/enable-ds-eviction: "false" # evicted pods still need their mounts
       spec:
         automountServiceAccountToken: false
         enableServiceLinks: false
-        terminationGracePeriodSeconds: 30
+        terminationGracePeriodSeconds: 120 # the launcher keeps the FUSE device until a keeper has it
         imagePullSecrets: [<pull_secrets>]
         securityContext: {fsGroup: 64532} # may read the key; directories of the node stay as they are
         priorityClassName: fluid-client # applications stand still without it
