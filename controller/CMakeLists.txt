@@ -37,7 +37,8 @@ gfs_component(controller_kubernetes
     SOURCES kubernetes/alone.c kubernetes/applied.c kubernetes/apply.c kubernetes/beside.c kubernetes/bind.c
             kubernetes/cleanup.c kubernetes/databackup.c kubernetes/dataload.c kubernetes/dataprocess.c kubernetes/dataset.c
             kubernetes/delete.c kubernetes/homes.c kubernetes/job_pods.c kubernetes/jobs.c kubernetes/journals.c kubernetes/last_word.c kubernetes/load.c
-            kubernetes/masters.c kubernetes/names.c kubernetes/nodes.c kubernetes/observe.c kubernetes/once.c
+            kubernetes/masters.c kubernetes/names.c kubernetes/node_loss.c kubernetes/nodes.c
+            kubernetes/observe.c kubernetes/once.c
             kubernetes/operation_status.c kubernetes/operations.c kubernetes/pack.c kubernetes/plugin.c
             kubernetes/quotas.c kubernetes/reference.c kubernetes/refusals.c
             kubernetes/round.c kubernetes/run.c kubernetes/runtime.c kubernetes/status.c kubernetes/tls.c

@@ -11,6 +11,7 @@
 #include "kubernetes/kube_priv.h"
 #include "kubernetes/plugin.h"
 #include "kubernetes/quotas.h"
+#include "kubernetes/node_loss.h"
 #include "kubernetes/objects/objects.h"
 
 #define SETUP_NS (1 * GFS_NS_PER_S)  /* between rounds until all is ready */
@@ -201,6 +202,9 @@ static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
     }
     if (rc == 0) {
         rc = gfsi_kube_observe(r, seen);
+    }
+    if (rc == 0) {
+        rc = gfsi_kube_replace_lost_masters(r, seen);
     }
     if (rc == 0) {
         rc = gfsi_kube_find_homes(r, seen);

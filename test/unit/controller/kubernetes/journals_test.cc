@@ -39,6 +39,14 @@ class KubernetesJournal : public KubernetesRun
         return node(0) + " " + node(1) + " " + node(2);
     }
 
+    // Until the master runs on another node, and its former volume is gone.
+    bool wait_moved(int i, const std::string &from)
+    {
+        return cluster_->WaitFor([&] {
+            return !node(i).empty() && node(i) != from && cluster_->Paths(VOLUMES).size() == 3;
+        });
+    }
+
     // Where runtimes' files may be, from the runtime's annotation.
     std::string known()
     {
@@ -140,24 +148,75 @@ TEST_F(KubernetesJournal, AClaimDeletedWithItsPodGetsANewPlaceAndTheOldVolumeGoe
     EXPECT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths().empty(); })) << picture();
 }
 
-TEST_F(KubernetesJournal, AMasterOfALostNodeWaitsForIt)
+TEST_F(KubernetesJournal, TheMasterOfADeletedNodeIsReplacedWhileAQuorumIsReady)
 {
     create("hbase");
     start();
     ASSERT_TRUE(wait_ready("hbase")) << picture();
 
-    std::string before = node(2);
+    const std::string lost = node(2);
+    const std::string others = claim(0).text("metadata", "uid") + claim(1).text("metadata", "uid");
+
+    cluster_->Delete("/api/v1/nodes/" + lost);
+    cluster_->Delete(std::string(CORE) + "/pods/" + master(2));
+    ASSERT_TRUE(wait_moved(2, lost)) << picture();
+    EXPECT_TRUE(cluster_->Told("MasterReplaced", "node " + lost + " was deleted: hbase-master-2"));
+    EXPECT_EQ(others, claim(0).text("metadata", "uid") + claim(1).text("metadata", "uid"));
+}
+
+TEST_F(KubernetesJournal, ANewControllerFinishesAReplacementThatBeganWithTheClaim)
+{
+    create("hbase");
+    start();
+    ASSERT_TRUE(wait_ready("hbase")) << picture();
+    end(SIGKILL);
+
+    const std::string lost = node(2);
+
+    cluster_->Delete("/api/v1/nodes/" + lost);
+    cluster_->Delete(CLAIMS + master(2));
+    start();
+    EXPECT_TRUE(wait_moved(2, lost)) << picture();
+}
+
+// The pods of both nodes still say that they are ready, and a leader still answers.
+TEST_F(KubernetesJournal, WithoutAQuorumNoJournalIsGivenUpAndTheDatasetSaysSo)
+{
+    create("hbase");
+    start();
+    ASSERT_TRUE(wait_ready("hbase")) << picture();
+    end(SIGKILL);
+    cluster_->Delete("/api/v1/nodes/" + node(1));
+    cluster_->Delete("/api/v1/nodes/" + node(2));
+
+    const size_t deletions = cluster_->Tally()["DELETE persistentvolumeclaims"];
+
+    start();
+    ASSERT_TRUE(wait_condition("hbase", "PodsStarted", "may be the last copy")) << picture();
+    EXPECT_EQ(deletions, cluster_->Tally()["DELETE persistentvolumeclaims"]);
+}
+
+TEST_F(KubernetesJournal, ASingleMasterWaitsForItsDeletedNodeToRegisterAgain)
+{
+    create("hbase");
+    cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"master":{"replicas":1}}})");
+    start();
+    ASSERT_TRUE(wait_ready("hbase")) << picture();
+
+    const std::string before = node(0);
+    const std::string journal = claim(0).text("metadata", "uid");
     fake::Json lost = cluster_->Get("/api/v1/nodes/" + before);
 
     cluster_->Delete("/api/v1/nodes/" + before);
-    cluster_->Delete(std::string(CORE) + "/pods/" + master(2));
-    EXPECT_EQ(node(2), "");
-    EXPECT_EQ(cluster_->Paths(VOLUMES).size(), 3u);
+    cluster_->Delete(std::string(CORE) + "/pods/" + master(0));
+    ASSERT_TRUE(wait_condition("hbase", "PodsStarted", "deleted node " + before)) << picture();
+    EXPECT_EQ(node(0), "");
 
     char *text = json_dumps(lost.get(), 0);
     cluster_->Create("/api/v1/nodes", text);
     free(text);
-    EXPECT_EQ(node(2), before);
+    EXPECT_EQ(node(0), before);
+    EXPECT_EQ(journal, claim(0).text("metadata", "uid"));
 }
 
 TEST_F(KubernetesJournal, ANodeThatIsGoneIsChosenAgainAndAnEventTells)
