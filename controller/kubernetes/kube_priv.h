@@ -111,8 +111,9 @@ struct gfsi_kube_kept {
     char home[17];    /* gfs_plan.home of the next round */
     size_t elsewhere; /* ... and how many nodes but that one have a worker */
     struct gfsi_kube_return back;
-    bool volume_chosen; /* gfsi_kube_choose_volume; mutex */
-    bool volume_taken;  /* see gfs_volume_name; mutex */
+    bool master_may_leave; /* a single one may be evicted: node_loss.c */
+    bool volume_chosen;    /* gfsi_kube_choose_volume; mutex */
+    bool volume_taken;     /* see gfs_volume_name; mutex */
 
     int64_t users_asked_at; /* for pods in the way of the deletion, monotonic ns; 0: never */
     int64_t placed_at;      /* gfsi_kube_place_clients; 0: never */

@@ -77,9 +77,12 @@ void gfsi_kube_note_mounts(struct gfsi_kube *k, const json_t *before, const json
         if (label[0] == '\0') {
             continue;
         }
-        if (gfs_kube_at(now, "metadata", "labels", label, NULL) != NULL) {
-            kept->unused = false;
-        } else if (gfs_kube_at(before, "metadata", "labels", label, NULL) != NULL) {
+
+        bool has = gfs_kube_at(now, "metadata", "labels", label, NULL) != NULL;
+        bool had = gfs_kube_at(before, "metadata", "labels", label, NULL) != NULL;
+
+        kept->unused = kept->unused && !has;
+        if (has != had) {
             gfs_kube_queue_add(k->runtimes, kept->key); /* the masters are asked again */
         }
     }

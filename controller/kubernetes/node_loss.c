@@ -8,13 +8,10 @@
 
 #include "kubernetes/objects/journal.h"
 
-/* ---- a deleted node ---- */
-
-/* A journal whose node is not in our copy of the nodes. */
-struct loss {
-    const char *master, *node;
-    const json_t *volume, *claim, *pod; /* the last two may be NULL */
-};
+static bool knows_nodes(const struct gfsi_kube_round *r)
+{
+    return gfs_kube_informer_wait_synced(r->k->informers[GFSI_KUBE_NODES], gfs_clock_mono());
+}
 
 static json_t *node_of(struct gfsi_kube *k, const json_t *pod)
 {
@@ -32,6 +29,14 @@ static json_t *master_pod(const struct gfsi_kube_round *r, size_t index)
     json_decref(pod);
     return NULL;
 }
+
+/* ---- a deleted node ---- */
+
+/* A journal whose node is not in our copy of the nodes. */
+struct loss {
+    const char *master, *node;
+    const json_t *volume, *claim, *pod; /* the last two may be NULL */
+};
 
 /* A ready master is a voter with its journal, so a majority of them has every committed entry. The pod of a deleted
  * node goes on saying that it is ready, and does not count. */
@@ -129,7 +134,7 @@ static int look_at_master(struct gfsi_kube_round *r, size_t index, const json_t 
 
 int gfsi_kube_replace_lost_masters(struct gfsi_kube_round *r, struct gfs_observation *seen)
 {
-    if (!gfs_kube_informer_wait_synced(r->k->informers[GFSI_KUBE_NODES], gfs_clock_mono())) {
+    if (!knows_nodes(r)) {
         return 0;
     }
 
@@ -141,4 +146,32 @@ int gfsi_kube_replace_lost_masters(struct gfsi_kube_round *r, struct gfs_observa
     }
 
     return rc;
+}
+
+/* ---- a drained node ---- */
+
+bool gfsi_kube_is_mounted_at_master(const struct gfsi_kube_round *r)
+{
+    enum gfs_clean_policy policy = r->plan->runtime->clean_policy;
+    /* Before the node is looked up. A controller that the same drain has evicted starts without nodes. */
+    bool unknown = !knows_nodes(r);
+    const char *label = gfs_kvs_get(&r->plan->volume.attributes, "mount_pod_node_selector_key");
+    json_auto_t *pod = master_pod(r, 0);
+    json_auto_t *node = node_of(r->k, pod);
+
+    /* Under the other policies the label stays when the last pod has gone, and the drain would never end. */
+    return (policy == GFS_CLEAN_UNSAID || policy == GFS_CLEAN_ON_DEMAND) &&
+           (unknown || gfsi_kube_label(node, label)[0] != '\0');
+}
+
+void gfsi_kube_guard_single_master(struct gfsi_kube_round *r, const struct gfs_observation *seen,
+                                   bool mounted)
+{
+    bool serves =
+        r->kept->writes && r->ds.phase == GFS_DATASET_BOUND && seen->ready[GFS_ROLE_MASTER] > 0;
+    bool dirty = !seen->unsaved.known || seen->unsaved.changes > seen->unsaved.orphans;
+    bool may_leave = r->plan->desired[GFS_ROLE_MASTER] > 1 || !serves || (!mounted && !dirty);
+
+    r->unsettled = r->unsettled || may_leave != r->kept->master_may_leave;
+    r->kept->master_may_leave = may_leave;
 }

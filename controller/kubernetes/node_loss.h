@@ -9,4 +9,11 @@
  * why the master stays away. After gfsi_kube_observe. */
 int gfsi_kube_replace_lost_masters(struct gfsi_kube_round *r, struct gfs_observation *seen);
 
+/* Whether the node of a single master has the data set mounted. Ask before the masters are asked for dirty data: in the
+ * other order, a pod could write and end unnoticed in between. */
+bool gfsi_kube_is_mounted_at_master(const struct gfsi_kube_round *r);
+/* Decides whether a single master may be evicted, for the next round's disruption budget. */
+void gfsi_kube_guard_single_master(struct gfsi_kube_round *r, const struct gfs_observation *seen,
+                                   bool mounted);
+
 #endif

@@ -133,6 +133,7 @@ static int apply_objects(struct gfsi_kube_round *r)
 
     place.bounds = r->bounds;
     r->plan->holds_clients = gfsi_kube_plugin_rolls(r->k);
+    r->plan->keeps_master = !r->kept->master_may_leave;
     gfsi_kube_keep_workers(r);
     gfsi_kube_applied_note(r);
 
@@ -195,6 +196,7 @@ static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
         gfsi_kube_journals_cleanup,
         gfsi_kube_rebind,
     };
+    bool mounted_at_master = gfsi_kube_is_mounted_at_master(r);
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < sizeof(steps) / sizeof(steps[0]); i++) {
@@ -204,6 +206,7 @@ static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
         rc = gfsi_kube_observe(r, seen);
     }
     if (rc == 0) {
+        gfsi_kube_guard_single_master(r, seen, mounted_at_master);
         rc = gfsi_kube_replace_lost_masters(r, seen);
     }
     if (rc == 0) {

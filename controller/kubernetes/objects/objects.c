@@ -8,6 +8,7 @@
 #include <gfs/base/hash.h>
 #include <gfs/controller/webhook.h>
 
+#include "kubernetes/objects/journal.h"
 #include "kubernetes/objects/objects_priv.h"
 
 #define PROPERTIES_MAX_BYTES (1u << 20)
@@ -123,6 +124,13 @@ static int add_service(struct gfsi_kube_build *b, json_t *service, json_t *pod)
     return add(b, &gfs_kube_services, fill(b, "service"));
 }
 
+/* A single master whose journal cannot follow it to another node, and knows of written files: node_loss.h. */
+static bool has_guarded_master(const struct gfsi_kube_build *b)
+{
+    return b->plan->desired[GFS_ROLE_MASTER] == 1 && b->plan->writable &&
+           strcmp(gfsi_kube_journal_kind(b->runtime), "pvc") != 0;
+}
+
 static int build(struct gfsi_kube_build *b)
 {
     const struct gfs_plan *plan = b->plan;
@@ -135,7 +143,7 @@ static int build(struct gfsi_kube_build *b)
     if (rc == 0) {
         rc = add_service(b, json_sprintf("%s-master", plan->name), NULL);
     }
-    if (rc == 0 && masters > 1) {
+    if (rc == 0 && (masters > 1 || has_guarded_master(b))) {
         rc = add(b, &gfs_kube_poddisruptionbudgets, fill(b, "master_budget"));
     }
     if (rc == 0) {
@@ -218,6 +226,9 @@ static json_t *common_values(const struct gfsi_kube_build *b)
 
         json_object_set_new(values, "bounds", json_string(text));
         free(text);
+    }
+    if (has_guarded_master(b) && !plan->keeps_master) {
+        json_object_set_new(values, "no_pod", json_string("none"));
     }
     gfsi_kube_flag(values, "sdk", plan->sdk);
     gfsi_kube_flag(values, "own_pod", b->place->launch_pod);

@@ -4,7 +4,7 @@
  *   headless Service NAME-master-i      names of the masters; also while they are not ready
  *   ConfigMap NAME-config               goosefs-site.properties of masters, workers and clients
  *   StatefulSet NAME-master             journals on claims: journal.h; NAME-m for a long name
- *   PodDisruptionBudget NAME-master     a majority keeps running
+ *   PodDisruptionBudget NAME-master     a majority keeps running; a single master while it is needed
  *   PodDisruptionBudget NAME-worker     one at a time
  *   NetworkPolicy NAME-master, NAME-worker
  *   ReplicaSet NAME-worker              pods NAME-worker-xxxxx, one per node

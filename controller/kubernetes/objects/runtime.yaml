@@ -124,8 +124,9 @@ master_budget:
     ownerReferences: <owners>
   spec:
     minAvailable: <majority>
+    # A single master that may leave is not selected: minAvailable 0 would still protect a pod that is not ready.
     selector:
-      matchLabels: {app: goosefs, release: <name>, role: goosefs-master}
+      matchLabels: {app: goosefs, release: <name>, role: goosefs-master, statefulset.kubernetes.io/pod-name: <no_pod>}
 
 worker_budget:
   apiVersion: policy/v1

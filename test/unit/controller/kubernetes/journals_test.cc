@@ -219,6 +219,48 @@ TEST_F(KubernetesJournal, ASingleMasterWaitsForItsDeletedNodeToRegisterAgain)
     EXPECT_EQ(journal, claim(0).text("metadata", "uid"));
 }
 
+TEST_F(KubernetesJournal, ASingleMasterIsNotEvictedWhileItsNodeHasAMountOrTheOriginLacksData)
+{
+    const std::string changes = dir_ + "/unsaved";
+    auto set_changes = [&](const char *n) {
+        std::ofstream(changes + ".new") << n;
+        std::filesystem::rename(changes + ".new", changes);
+    };
+    auto set_mount = [&](const std::string &value) {
+        cluster_->Edit("/api/v1/nodes/" + node(0),
+                       R"({"metadata":{"labels":{"fluid.io/f-default-hbase":)" + value + "}}}");
+    };
+    auto is_protected = [&] {
+        fake::Json budget =
+            cluster_->Get("/apis/policy/v1/namespaces/default/poddisruptionbudgets/hbase-master");
+
+        return budget.get() != nullptr &&
+               budget.at("spec", "selector", "matchLabels", "statefulset.kubernetes.io/pod-name") ==
+                   nullptr;
+    };
+
+    set_changes("0");
+    create("hbase", 3, "ReadWriteMany");
+    cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"master":{"replicas":1}}})");
+    setenv("GFS_UNSAVED", changes.c_str(), 1);
+    start();
+    unsetenv("GFS_UNSAVED");
+    ASSERT_TRUE(wait_ready("hbase")) << picture();
+    ASSERT_TRUE(cluster_->WaitFor([&] { return !is_protected(); }));
+
+    set_mount(R"("true")");
+    ASSERT_TRUE(cluster_->WaitFor(is_protected));
+
+    set_changes("1");
+    set_mount("null");
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    EXPECT_TRUE(is_protected());
+
+    set_changes("0");
+    cluster_->Edit(path(RUNTIMES, "hbase"), R"({"metadata":{"annotations":{"round":"now"}}})");
+    EXPECT_TRUE(cluster_->WaitFor([&] { return !is_protected(); }));
+}
+
 TEST_F(KubernetesJournal, ANodeThatIsGoneIsChosenAgainAndAnEventTells)
 {
     cluster_->ChooseNext("node9");
