@@ -22,8 +22,8 @@ twice=$(sed -nE 's/^([a-z0-9_]+)\(\).*/\1/p' test/kubernetes/*.sh test/kubernete
 # A group runs on a cluster of its own, in this order: the readers of one case go on through the next ones.
 declare -A CASE_GROUPS=(
     [first]="document certificates writes manual"
-    [faults]="policies faults reboot upgrade evictions apiserver node lost objects chart"
-    [features]="scaling affinity toleration sharing root clients demand tenants bucket claims sdk loads samples references webhook backup"
+    [faults]="policies faults reboot upgrade evictions apiserver node lost drain objects chart"
+    [features]="scaling affinity toleration sharing root clients demand tenants quotas bucket single claims sdk loads samples references webhook backup"
     [migrate]="migrate"
 )
 read -ra CASES <<<"${CASE_GROUPS[first]} ${CASE_GROUPS[faults]} ${CASE_GROUPS[features]} ${CASE_GROUPS[migrate]}"

@@ -133,15 +133,10 @@ master_on() {
     k get pods -l role=goosefs-master --field-selector "spec.nodeName=$1" -o 'jsonpath={.items[0].metadata.name}'
 }
 
-# docs/administration.md says so to who has to do it.
 forget_node() {
-    local master
-    master=$(master_on node3)
-    [ -n "$master" ] || { echo "no master is on node3"; return 1; }
+    [ -n "$(master_on node3)" ] || { echo "no master is on node3"; return 1; }
     "$LAB" crash 3
     k delete node node3
-    k delete pvc "journal-$master" --wait=false
-    k delete pod "$master" --wait=false --ignore-not-found
     eventually 240 quorum_complete || { k get pods,pvc -o wide; return 1; }
     two_rounds 1 2 || return 1
     no_errors 1 2

@@ -1,0 +1,76 @@
+# Default objects in a namespace with Pod Security, a ResourceQuota and a LimitRange, under awkward names.
+# shellcheck shell=bash
+
+BOUNDED_NS=3d-team
+BOUNDED_NAME=a-name-of-fifty-characters-is-the-longest-allowed0
+
+bounded() {
+    k -n $BOUNDED_NS "$@"
+}
+
+bounded_objects() {
+    k create namespace $BOUNDED_NS
+    k label namespace $BOUNDED_NS pod-security.kubernetes.io/enforce=baseline
+    bounded apply -f - <<YAML
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: quota}
+spec:
+  hard: {requests.cpu: 2, requests.memory: 2Gi, limits.cpu: 8, limits.memory: 2Gi, requests.storage: 5Gi}
+---
+apiVersion: v1
+kind: LimitRange
+metadata: {name: range}
+spec:
+  limits: [{type: Container, default: {memory: 128Mi}, max: {memory: 256Mi}}]
+---
+apiVersion: data.fluid.io/v1alpha1
+kind: Dataset
+metadata: {name: $BOUNDED_NAME}
+spec:
+  mounts: [{mountPoint: "$ORIGIN/bounded/", name: data}]
+---
+apiVersion: data.fluid.io/v1alpha1
+kind: GooseFSRuntime
+metadata: {name: $BOUNDED_NAME}
+spec: {replicas: 1}
+YAML
+}
+
+# bounded_says CONDITION TEXT [KIND]
+bounded_says() {
+    bounded get "${3:-dataset}" $BOUNDED_NAME -o "jsonpath={.status.conditions[?(@.type=='$1')].message}" | grep -F -- "$2"
+}
+
+# A set waits longer after each refused pod. Deleting it starts anew.
+allow_host_paths() {
+    k label --overwrite namespace $BOUNDED_NS pod-security.kubernetes.io/enforce=privileged
+    bounded delete replicaset $BOUNDED_NAME-worker
+    bounded wait --for=jsonpath='{.status.phase}'=Bound dataset/$BOUNDED_NAME --timeout=180s
+}
+
+bounded_reads() {
+    reader_yaml reader "$(bounded get pod -l role=goosefs-worker -o 'jsonpath={.items[0].spec.nodeName}')" $BOUNDED_NAME |
+        sed 's/^      imagePullPolicy: Never/&\n      resources: {limits: {cpu: 500m}}/' | bounded apply -f -
+    bounded wait --for=condition=Ready pod/reader --timeout=120s || return 1
+    [ "$(bounded exec reader -- bash -c 'sha256sum </data/data/large')" = "$(sha256sum <"$WORK/www/bounded/large")" ]
+}
+
+bounded_restarts() {
+    bounded get pods -l app=goosefs -o 'jsonpath={.items[*].status.containerStatuses[*].restartCount}'
+}
+
+case_quotas() {
+    clean_slate
+    mkdir -p "$WORK/www/bounded"
+    noise 31 $((300 << 20)) >"$WORK/www/bounded/large"
+    check "quotas: the objects are accepted" bounded_objects
+    check "quotas: the Dataset says that Pod Security refuses its worker" eventually 120 bounded_says Ready 'violates PodSecurity "baseline'
+    check "quotas: in a privileged namespace it is Bound" allow_host_paths
+    check "quotas: the runtime says that its cache was shrunk" bounded_says FieldsIgnored "leaves 128 MiB" goosefsruntime
+    check "quotas: a pod reads more than the worker's memory limit" bounded_reads
+    check "quotas: no container was killed" same "0 0 0" "$(bounded_restarts)"
+    check "quotas: nothing is left" clean_slate
+    k delete namespace $BOUNDED_NS --wait=false >/dev/null
+    rm -r "$WORK/www/bounded"
+}
