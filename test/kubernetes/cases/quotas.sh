@@ -16,7 +16,7 @@ apiVersion: v1
 kind: ResourceQuota
 metadata: {name: quota}
 spec:
-  hard: {requests.cpu: 2, requests.memory: 2Gi, limits.cpu: 8, limits.memory: 2Gi, requests.storage: 5Gi}
+  hard: {requests.cpu: 2, requests.memory: 2Gi, limits.cpu: 8, limits.memory: 3Gi, requests.storage: 5Gi}
 ---
 apiVersion: v1
 kind: LimitRange
@@ -26,7 +26,7 @@ spec:
 ---
 apiVersion: data.fluid.io/v1alpha1
 kind: Dataset
-metadata: {name: $BOUNDED_NAME}
+metadata: {name: $BOUNDED_NAME, annotations: {goosefs.data.fluid.io/shared-with: restricted}}
 spec:
   mounts: [{mountPoint: "$ORIGIN/bounded/", name: data}]
 ---
@@ -56,6 +56,36 @@ bounded_reads() {
     [ "$(bounded exec reader -- bash -c 'sha256sum </data/data/large')" = "$(sha256sum <"$WORK/www/bounded/large")" ]
 }
 
+restricted_tenant_reads() {
+    k create namespace restricted
+    k label namespace restricted pod-security.kubernetes.io/enforce=restricted
+    k -n restricted create quota quota --hard=requests.storage=5Gi
+    eventually 60 k -n restricted get serviceaccount default || return 1
+    k -n restricted apply -f - <<YAML
+apiVersion: data.fluid.io/v1alpha1
+kind: Dataset
+metadata: {name: view}
+spec:
+  mounts: [{mountPoint: "dataset://$BOUNDED_NS/$BOUNDED_NAME"}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: reader, labels: {test: reader}}
+spec:
+  restartPolicy: Never
+  securityContext: {runAsNonRoot: true, runAsUser: 1000, seccompProfile: {type: RuntimeDefault}}
+  containers:
+    - name: reader
+      image: goosefs.local/goosefs:latest
+      imagePullPolicy: Never
+      command: [bash, -c, '[ "\$(cat /data/data/small)" = small ]']
+      securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+      volumeMounts: [{name: data, mountPath: /data}]
+  volumes: [{name: data, persistentVolumeClaim: {claimName: view}}]
+YAML
+    k -n restricted wait --for=jsonpath='{.status.phase}'=Succeeded pod/reader --timeout=180s
+}
+
 bounded_restarts() {
     bounded get pods -l app=goosefs -o 'jsonpath={.items[*].status.containerStatuses[*].restartCount}'
 }
@@ -64,13 +94,15 @@ case_quotas() {
     clean_slate
     mkdir -p "$WORK/www/bounded"
     noise 31 $((300 << 20)) >"$WORK/www/bounded/large"
+    echo small >"$WORK/www/bounded/small"
     check "quotas: the objects are accepted" bounded_objects
     check "quotas: the Dataset says that Pod Security refuses its worker" eventually 120 bounded_says Ready 'violates PodSecurity "baseline'
     check "quotas: in a privileged namespace it is Bound" allow_host_paths
     check "quotas: the runtime says that its cache was shrunk" bounded_says FieldsIgnored "leaves 128 MiB" goosefsruntime
     check "quotas: a pod reads more than the worker's memory limit" bounded_reads
     check "quotas: no container was killed" same "0 0 0" "$(bounded_restarts)"
+    check "quotas: a pod of a restricted namespace reads it through a reference" restricted_tenant_reads
     check "quotas: nothing is left" clean_slate
-    k delete namespace $BOUNDED_NS --wait=false >/dev/null
+    k delete namespace $BOUNDED_NS restricted --wait=false >/dev/null
     rm -r "$WORK/www/bounded"
 }

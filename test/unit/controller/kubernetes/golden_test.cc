@@ -33,11 +33,13 @@ class Pair
         place_.pull_secrets = "pull-one,pull-two";
         place_.allowed_images = "registry.example/*";
         place_.launch_pod = launch_pod;
+        place_.bounds = bounds_;
         json_object_set_new(json_object_get(runtime_json_, "metadata"), "uid",
                             json_string("11111111-2222-3333-4444-555555555555"));
     }
     ~Pair()
     {
+        json_decref(bounds_);
         json_decref(list_);
         json_decref(dataset_json_);
         json_decref(runtime_json_);
@@ -157,6 +159,7 @@ class Pair
     Object dataset_, runtime_;
     Machine machine_;
     gfsi_kube_place place_ = {};
+    json_t *bounds_ = json_object(); // a namespace without quotas
     json_t *list_, *dataset_json_, *runtime_json_;
 };
 
