@@ -84,7 +84,8 @@ TEST_F(KubernetesLoads, ALoadIsGivenToTheMastersAndSaysHowFarItIs)
     ASSERT_TRUE(becomes("warm", "Complete"));
     EXPECT_EQ(message("warm"), "Complete: all 42 files are cached: 52.00MiB");
     EXPECT_TRUE(cluster_->WaitFor([&] { return running().empty(); }));
-    EXPECT_TRUE(cluster_->Told("DataOperationSucceed", "all 42 files"));
+    EXPECT_TRUE(
+        cluster_->WaitFor([&] { return cluster_->Told("DataOperationSucceed", "all 42 files"); }));
 
     cluster_->Delete(path(DATASETS, "hbase"));
     EXPECT_TRUE(wait_gone()) << picture();

@@ -198,12 +198,14 @@ TEST_F(KubernetesReference, IsNamedByTheOtherOneWhichStaysWithItsRuntimeAsLong)
     ASSERT_TRUE(cluster_->WaitFor([&] { return references() == "other/models"; })) << picture();
 
     cluster_->Delete(path(DATASETS, "hbase"));
-    cluster_->Delete(path(RUNTIMES, "hbase"));
+    // The two kinds have a watch each, and a runtime that is deleted alone may go.
     ASSERT_TRUE(cluster_->WaitFor([&] {
         return cluster_->Told("ErrorDeleteDataset", "refer to it (status.datasetRef), e.g. "
-                                                    "other/models. Delete them first") &&
-               cluster_->Told("ErrorProcessRuntime", "e.g. other/models");
+                                                    "other/models. Delete them first");
     }));
+    cluster_->Delete(path(RUNTIMES, "hbase"));
+    ASSERT_TRUE(cluster_->WaitFor(
+        [&] { return cluster_->Told("ErrorProcessRuntime", "e.g. other/models"); }));
     EXPECT_EQ(references(), "other/models");
     EXPECT_TRUE(bound()) << why();
     EXPECT_FALSE(cluster_->Get(path(RUNTIMES, "hbase")).get() == nullptr);
