@@ -118,8 +118,8 @@ int gfsi_kube_check_path(const char *path, const struct gfsi_kube_place *place,
 bool gfsi_kube_may_use(const char *image, const struct gfsi_kube_place *place);
 /* Adds to gfs_object.ignored what has no effect in this very cluster. */
 void gfsi_kube_note_ignored(struct gfs_object *runtime, const struct gfsi_kube_place *place);
-/* Shrinks the tiers in memory to what a worker within `bounds` can hold, and notes that there. resources.c */
-void gfsi_kube_fit_cache(struct gfs_object *runtime, const json_t *bounds);
+/* Shrinks the tiers in memory of a runtime to what a worker within `bounds` can hold, and notes that in the object. resources.c */
+void gfsi_kube_fit_cache(struct gfs_object *object, const json_t *bounds);
 /* Prefix of the label of nodes whose disks may have written files of a runtime. */
 #define GFSI_KUBE_WRITTEN "fluid.io/w-"
 

@@ -30,7 +30,8 @@ class DataClient
         addr.sin_port = htons(port);
         addr.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
         fd_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        bind(fd_, reinterpret_cast<sockaddr *>(&own), sizeof(own));
+        [[maybe_unused]] const int bound =
+            bind(fd_, reinterpret_cast<sockaddr *>(&own), sizeof(own));
         Connect(reinterpret_cast<sockaddr *>(&addr), sizeof(addr));
     }
 
