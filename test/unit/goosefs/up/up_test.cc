@@ -97,7 +97,7 @@ struct Up : testing::Test {
     gfs_plan *plan()
     {
         std::string pods = dir + "/pods";
-        gfs_facts facts = {dir.c_str(), "", pods.c_str(), false, "", nullptr};
+        gfs_facts facts = {dir.c_str(), "", pods.c_str(), false, "", nullptr, false};
         gfs_plan *made = nullptr;
 
         EXPECT_EQ(gfs_desired(objects.dataset, objects.runtime, &facts, &made, &err), 0)
