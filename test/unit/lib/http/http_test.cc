@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <fstream>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -492,6 +493,20 @@ TEST_F(Http, AProcessMayHaveSeveral)
     EXPECT_EQ("a / -", Get("/").body);
     gfs_http_free(first);
     EXPECT_EQ("a / -", Get("/").body);
+}
+
+TEST_F(Http, EveryAddressIncludesIPv4WhereSocketsAreIPv6OnlyByDefault)
+{
+    OwnNetwork network;
+    if (!network.Works()) {
+        GTEST_SKIP() << "needs root and ip(8)";
+    }
+    std::ofstream("/proc/sys/net/ipv6/bindv6only") << 1; // of this network namespace
+    char text[] = "served";
+    ASSERT_EQ(GFS_OK, gfs_http_route(http, "/", Echo, text));
+    Start("[::]:8080");
+    EXPECT_NE(HttpGet(8080, "/", OwnNetwork::kAddress).find("served"), std::string::npos);
+    gfs_http_stop(http);
 }
 
 TEST_F(Http, EveryAddressMeansIPv4OnAKernelWithoutIPv6)
