@@ -108,6 +108,7 @@ spec:
             - {name: MOUNT_ROOT, value: "/runtime-mnt"}
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "goosefs.local/goosefs:latest"}
             - {name: IMAGE_PULL_SECRETS, value: ""}
+            - {name: SELINUX_TYPE, value: ""}
           ports: [{name: metrics, containerPort: 8080}]
           readinessProbe:
             httpGet: {path: /healthz, port: 8080}

@@ -161,6 +161,7 @@ spec:
           env:
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "goosefs.local/goosefs:latest"}
             - {name: IMAGE_PULL_SECRETS, value: ""}
+            - {name: SELINUX_TYPE, value: ""}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
           ports: [{name: metrics, containerPort: 8080}]

@@ -137,6 +137,12 @@ class Chart(unittest.TestCase):
                 )
                 self.assertEqual(metadata["annotations"]["of"], key)
 
+    def test_controllers_that_create_pods_get_the_selinux_type(self):
+        objects = template("--set=runtime.seLinuxType=spc_t")
+        for key in ("goosefsruntime", "dataprocess"):
+            (container,) = pod(objects, WORKLOADS[key])["spec"]["containers"]
+            self.assertIn({"name": "SELINUX_TYPE", "value": "spc_t"}, container["env"])
+
     def test_the_values_of_the_last_release_are_enough(self):
         """`helm upgrade --reuse-values` renders with those in place of values.yaml."""
         with tempfile.TemporaryDirectory() as directory:

@@ -13,6 +13,9 @@ runtime:
   mountRoot: ""
   # Secrets with which nodes pull the images of runtimes: names, separated by commas.
   imagePullSecrets: ""
+  # The SELinux type of masters, workers, clients and their helper pods. Where SELinux is enforced, the default type
+  # may not write directories of nodes; spc_t may.
+  seLinuxType: ""
 
 # Where FUSE clients run: in pods NAME-fuse ("pod") or in the keeper's ("process"). With "process" a new pod of
 # the node plugin ends the mounts of its node, so csi.updateStrategy has to be OnDelete then.

@@ -107,6 +107,7 @@ spec:
             - {name: MOUNT_ROOT, value: "{{ include "fluid.mountRoot" . }}"}
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "{{ .Values.image }}"}
             - {name: IMAGE_PULL_SECRETS, value: "{{ .Values.runtime.imagePullSecrets }}"}
+            - {name: SELINUX_TYPE, value: "{{ .Values.runtime.seLinuxType }}"}
           ports: [{name: metrics, containerPort: 8080}]
           readinessProbe:
             httpGet: {path: /healthz, port: 8080}

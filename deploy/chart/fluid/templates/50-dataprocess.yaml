@@ -161,6 +161,7 @@ spec:
           env:
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "{{ .Values.image }}"}
             - {name: IMAGE_PULL_SECRETS, value: "{{ .Values.runtime.imagePullSecrets }}"}
+            - {name: SELINUX_TYPE, value: "{{ .Values.runtime.seLinuxType }}"}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
           ports: [{name: metrics, containerPort: 8080}]
