@@ -367,8 +367,11 @@ static void start_jobs(struct gfsi_worker_written *written, uint32_t dir, bool u
         gfsi_worker_written_ref_served(file);
         job->file = file;
         job->joinable = gfs_thread_start(&job->thread, "spill", job_main, job) == 0;
-        job->file = job->joinable ? file : gfsi_worker_written_unref(file);
-        s->running += job->joinable ? 1 : 0;
+        if (job->joinable) {
+            s->running++;
+        } else {
+            job->file = gfsi_worker_written_unref(file);
+        }
     }
     gfsi_worker_written_unref(file);
 }
