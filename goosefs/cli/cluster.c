@@ -32,6 +32,18 @@ static void ask_master(void *arg, size_t i)
     m->ahead_ms = m->info->time_ms != 0 ? m->info->time_ms - (begin + gfs_clock_wall_ms()) / 2 : 0;
 }
 
+/* A first connection can fail although its master is well: when several start together, gRPC may begin a handshake before it
+ * has handed the certificates to that connection. */
+static void ask_master_again(void *arg, size_t i)
+{
+    const struct gfsi_cli_master *m = &((struct gfsi_cli_cluster *)arg)->masters[i];
+
+    if (m->info == NULL && m->err.code == GFS_EUNAVAIL) {
+        gfs_clock_sleep_until(gfs_clock_mono() + PAUSE_NS);
+        ask_master(arg, i);
+    }
+}
+
 static void forget_masters(struct gfsi_cli_cluster *c)
 {
     for (size_t i = 0; i < c->n_masters; i++) {
@@ -61,6 +73,7 @@ static void look_at_masters(struct gfsi_cli_cluster *c)
     }
     for (;;) {
         gfsi_cli_parallel(c->n_masters, c->n_masters, ask_master, c);
+        gfsi_cli_parallel(c->n_masters, c->n_masters, ask_master_again, c);
         find_leader(c);
         if (c->led || gfs_clock_mono() > until) {
             return;

@@ -95,6 +95,18 @@ TEST_F(Doctor, FindsMastersThatOnlyTheLeaderMisses)
     EXPECT_EQ(Find(), Names{"master-away"});
 }
 
+TEST_F(Doctor, AsksAMasterAgainBeforeItCallsItUnreachable)
+{
+    const std::string address = "127.0.0.1:" + std::to_string(fs_.port());
+
+    fs_.refuses_next_info = true;
+    const Result r =
+        Goosefs({"fsadmin", "doctor"}, {{"GOOSEFS_MASTER_RPC_ADDRESSES", address + "," + address}});
+    EXPECT_EQ(r.out.find("unreachable"), std::string::npos) << r.out;
+    EXPECT_EQ(r.code, 0) << r.out << r.err;
+    EXPECT_FALSE(fs_.refuses_next_info);
+}
+
 TEST_F(Doctor, FindsMastersWithoutALeader)
 {
     fs_.leader = std::string();

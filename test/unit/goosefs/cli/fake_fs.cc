@@ -329,6 +329,10 @@ void ListMounts(gfs_rpc_call *call, const ProtobufCMessage *, void *user)
 
 void GetMasterInfo(gfs_rpc_call *call, const ProtobufCMessage *, void *user)
 {
+    if (Fs(user)->refuses_next_info.exchange(false)) {
+        gfs_rpc_fail(call, GFS_EUNAVAIL, "not this time");
+        return;
+    }
     Goosefs__V1__MasterAddress masters[3];
     Goosefs__V1__MasterAddress *pointers[3];
     std::string rpc[3], raft[3];

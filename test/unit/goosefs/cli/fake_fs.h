@@ -79,6 +79,7 @@ class FakeFs
         changes = all;
     }
     // What a test changes in answers before it runs the command.
+    std::atomic<bool> refuses_next_info{false};
     std::function<void(Goosefs__V1__GetMasterInfoResponse *)> edit_master;
     std::function<void(Goosefs__V1__GetQuorumInfoResponse *)> edit_quorum;
     std::function<void(Goosefs__V1__GetUnsavedResponse *)> edit_unsaved;
