@@ -120,7 +120,7 @@ class WrittenPower : public WrittenVersions
 
     void TearDown() override
     {
-        Store::TearDown();
+        WrittenVersions::TearDown();
         g_disk.on = false;
     }
 
