@@ -1,5 +1,6 @@
 /* Where a value comes from, and what it must look like. */
 #include "cfg_priv.h"
+#include "props_priv.h"
 
 #include <stdarg.h>
 #include <ctype.h>
@@ -12,6 +13,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/terminal.h>
 
 union value {
     int64_t i;
@@ -45,25 +47,37 @@ static const char *from_environment(const struct gfs_cfg *cfg, const char *prope
     return value != NULL && (ours || value[0] != '\0') ? value : NULL;
 }
 
-static const char *property_value(const struct gfs_cfg *cfg, const char *property, bool in_table)
+/* From -D or the environment. */
+static const char *outside_value(const struct gfs_cfg *cfg, const char *property, bool in_table)
 {
     const char *defined = gfs_props_get(cfg->defines, property);
     const char *value = defined != NULL && cfg->program->define_first
                             ? defined
                             : from_environment(cfg, property, in_table);
-    value = value != NULL ? value : defined;
+    return value != NULL ? value : defined;
+}
+
+static const char *property_value(const struct gfs_cfg *cfg, const char *property, bool in_table)
+{
+    const char *value = outside_value(cfg, property, in_table);
     return value != NULL ? value : gfs_props_get(cfg->file, property);
 }
 
-/* NULL when only the default is left. */
-static const char *set_value(const struct gfs_cfg *cfg, const struct gfs_cfg_option *o)
+static const char *flag_value(const struct gfs_cfg *cfg, const struct gfs_cfg_option *o)
 {
     for (size_t i = cfg->n_given; i > 0; i--) {
         if (cfg->given[i - 1].option == o) {
             return cfg->given[i - 1].value;
         }
     }
-    return o->property != NULL ? property_value(cfg, o->property, true) : NULL;
+    return NULL;
+}
+
+/* NULL when only the default is left. */
+static const char *set_value(const struct gfs_cfg *cfg, const struct gfs_cfg_option *o)
+{
+    const char *value = flag_value(cfg, o);
+    return value != NULL || o->property == NULL ? value : property_value(cfg, o->property, true);
 }
 
 static const char *text_of(const struct gfs_cfg *cfg, const struct gfs_cfg_option *o)
@@ -133,6 +147,64 @@ int gfs_cfg_check(const struct gfs_cfg_option *o, const char *name, const char *
     return gfs_err_set(err, rc, "%s: '%.100s' is not %s", name, text, expected[o->type]);
 }
 
+/* ---- the file ---- */
+
+static const struct gfs_cfg_option *find_option(const struct gfs_cfg *cfg, const char *name);
+
+static const char *override_of(const void *cfg, const char *property)
+{
+    const struct gfs_cfg_option *o = find_option(cfg, property);
+    const char *value = o != NULL ? flag_value(cfg, o) : NULL;
+    return value != NULL ? value : outside_value(cfg, property, o != NULL);
+}
+
+static const char *default_of(const void *cfg, const char *property)
+{
+    const struct gfs_cfg_option *o = find_option(cfg, property);
+    return o != NULL ? o->default_value : NULL;
+}
+
+/* The file's entry for a property, if that is the one that counts. */
+static const struct gfsi_prop *entry_of(const struct gfs_cfg *cfg, const char *property)
+{
+    return property != NULL && override_of(cfg, property) == NULL
+               ? gfsi_props_find(cfg->file, property)
+               : NULL;
+}
+
+int gfs_cfg_check_references(const struct gfs_cfg *cfg, const char *property, struct gfs_err *err)
+{
+    const struct gfsi_prop *entry = entry_of(cfg, property);
+    return entry != NULL && entry->problem != NULL
+               ? gfs_err_set(err, GFS_EINVAL, "%s:%zu: %s: %s", cfg->file->file, entry->line,
+                             property, entry->problem)
+               : GFS_OK;
+}
+
+int gfs_cfg_load_file(struct gfs_cfg *cfg, const char *file, struct gfs_err *err)
+{
+    struct gfsi_props_reading reading = {.name = file,
+                                         .override = override_of,
+                                         .fallback = default_of,
+                                         .arg = cfg,
+                                         .warnings = gfsi_cfg_err(cfg)};
+    const struct gfs_cfg_option *o;
+    int rc = gfsi_props_load(cfg->file, &reading, err);
+
+    for (size_t i = 0; rc == GFS_OK && (o = gfsi_cfg_option(cfg, i)) != NULL; i++) {
+        const struct gfsi_prop *entry = entry_of(cfg, o->property);
+
+        rc = gfs_cfg_check_references(cfg, o->property, err);
+        if (rc == GFS_OK && entry != NULL) {
+            rc = gfs_cfg_check(o, o->property, entry->value, err);
+            rc = rc < 0 ? gfs_err_wrap(err, rc, "%s:%zu", file, entry->line) : rc;
+        }
+    }
+    return rc;
+}
+
+/* ---- parsing ---- */
+
 static int check_option(const struct gfs_cfg *cfg, const struct gfs_cfg_option *o,
                         struct gfs_err *err)
 {
@@ -190,7 +262,7 @@ int gfs_cfg_parse(const struct gfs_cfg_program *program, int argc, char *const *
     }
     int rc = gfsi_cfg_read_args(cfg, argc, err);
     if (rc == GFS_OK && gfs_cfg_is_set(cfg, "properties")) {
-        rc = gfs_props_load(cfg->file, gfs_cfg_str(cfg, "properties"), err);
+        rc = gfs_cfg_load_file(cfg, gfs_cfg_str(cfg, "properties"), err);
     }
     if (rc == GFS_OK) {
         rc = check_options(cfg, err);
@@ -209,7 +281,7 @@ struct gfs_cfg *gfs_cfg_parse_or_exit(const struct gfs_cfg_program *program, int
     struct gfs_cfg *cfg = NULL;
     int rc = gfs_cfg_parse(program, argc, argv, &cfg, &err);
     if (rc < 0) {
-        fprintf(stderr, "%s: %s\n", program->name, gfs_err_text(&err, rc));
+        fprintf(stderr, "%s: %s\n", program->name, GFS_LINE(gfs_err_text(&err, rc)));
     }
     if (rc != 0) {
         exit(rc < 0 ? 2 : EXIT_SUCCESS);

@@ -4,6 +4,9 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#elif defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
 #endif
 
 #define POLYNOMIAL UINT32_C(0x82F63B78) /* reflected */
@@ -73,6 +76,32 @@ uint32_t gfs_crc32c(uint32_t crc, const void *data, size_t len)
 {
     return __builtin_cpu_supports("sse4.2") ? crc32c_sse42(crc, data, len)
                                             : gfs_crc32c_portable(crc, data, len);
+}
+
+#elif defined(__aarch64__)
+
+__attribute__((target("+crc"))) static uint32_t crc32c_armv8(uint32_t crc, const void *data,
+                                                             size_t len)
+{
+    const unsigned char *p = data;
+
+    crc = ~crc;
+    for (; len >= 8; len -= 8, p += 8) {
+        uint64_t word;
+
+        memcpy(&word, p, sizeof(word));
+        crc = __crc32cd(crc, word);
+    }
+    for (; len > 0; len--, p++) {
+        crc = __crc32cb(crc, *p);
+    }
+    return ~crc;
+}
+
+uint32_t gfs_crc32c(uint32_t crc, const void *data, size_t len)
+{
+    return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0 ? crc32c_armv8(crc, data, len)
+                                                    : gfs_crc32c_portable(crc, data, len);
 }
 
 #else

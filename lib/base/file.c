@@ -57,6 +57,12 @@ int gfs_write_all(int fd, const void *data, size_t len)
     return GFS_OK;
 }
 
+int gfs_sync_directory(const char *path)
+{
+    int fd gfs_auto_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 && fsync(fd) == 0 ? GFS_OK : gfs_err_from_errno(errno);
+}
+
 static int sync_directory_of(const char *path)
 {
     char dir[PATH_MAX];
@@ -69,12 +75,7 @@ static int sync_directory_of(const char *path)
         dir[len] = '\0';
     }
 
-    int fd gfs_auto_fd =
-        open(len == 0 && slash != NULL ? "/" : dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || fsync(fd) != 0) {
-        return gfs_err_from_errno(errno);
-    }
-    return GFS_OK;
+    return gfs_sync_directory(len == 0 && slash != NULL ? "/" : dir);
 }
 
 int gfs_file_write_atomic(const char *path, const void *data, size_t len, mode_t mode,

@@ -2,8 +2,8 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
-#include <gfs/base/file.h>
 #include <gfs/base/str.h>
+#include <gfs/base/text.h>
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -91,7 +91,7 @@ int gfs_hosts_load(const char *file, struct gfs_hosts **out, struct gfs_err *err
 
     struct gfs_buf text gfs_auto_buf;
     gfs_buf_init(&text, FILE_MAX_BYTES);
-    int rc = gfs_file_read(file, &text, err);
+    int rc = gfs_text_read(file, &text, err);
     char *rest = text.data;
     size_t number = 0;
     while (rc == GFS_OK && rest != NULL) {
@@ -156,6 +156,13 @@ int gfs_hostport_split(const char *address, char *host, size_t host_size, uint16
     return GFS_OK;
 }
 
+int gfs_hostport_join(char *out, size_t size, const char *host, uint16_t port)
+{
+    const bool bare_ipv6 = host[0] != '[' && strchr(host, ':') != strrchr(host, ':');
+    const int n = snprintf(out, size, bare_ipv6 ? "[%s]:%u" : "%s:%u", host, port);
+    return n < 0 || (size_t)n >= size ? GFS_ERANGE : GFS_OK;
+}
+
 int gfs_hosts_target(const struct gfs_hosts *hosts, const char *address, char *out, size_t size)
 {
     char host[GFS_HOST_NAME_MAX + 1];
@@ -168,7 +175,5 @@ int gfs_hosts_target(const struct gfs_hosts *hosts, const char *address, char *o
     if (found == NULL) {
         return gfs_str_copy(out, size, address);
     }
-    bool v6 = strchr(found, ':') != NULL;
-    int k = snprintf(out, size, v6 ? "[%s]:%u" : "%s:%u", found, port);
-    return k < 0 || (size_t)k >= size ? GFS_ERANGE : GFS_OK;
+    return gfs_hostport_join(out, size, found, port);
 }

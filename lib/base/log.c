@@ -4,6 +4,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/err.h>
 #include <gfs/base/hash.h>
+#include <gfs/base/text.h>
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -302,6 +303,8 @@ const char *gfs_log_quote(char *buf, size_t size, const char *s)
     buf[at++] = '"';
     for (size_t i = 0; i < len; i++) {
         unsigned char c = (unsigned char)s[i];
+        uint32_t code = 0;
+        const size_t n = gfs_utf8_next(s + i, len - i, &code);
         if (at + 9 > size) {
             memcpy(buf + at, "...", 3);
             at += 3;
@@ -310,10 +313,12 @@ const char *gfs_log_quote(char *buf, size_t size, const char *s)
         if (c == '"' || c == '\\') {
             buf[at++] = '\\';
             buf[at++] = (char)c;
-        } else if (c < 0x20 || c == 0x7f) {
+        } else if (n == 0 || code < 0x20 || (code >= 0x7f && code < 0xa0)) {
             at += (size_t)snprintf(buf + at, size - at, "\\x%02x", c);
         } else {
-            buf[at++] = (char)c;
+            memcpy(buf + at, s + i, n);
+            at += n;
+            i += n - 1;
         }
     }
     buf[at++] = '"';

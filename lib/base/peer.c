@@ -16,7 +16,7 @@ bool gfs_peer_of(int fd, struct gfs_peer *out)
     if (address.ss_family == AF_INET6) {
         const struct in6_addr *v6 = &((const struct sockaddr_in6 *)&address)->sin6_addr;
 
-        memcpy(peer.bytes, v6, IN6_IS_ADDR_V4MAPPED(v6) ? 16 : 8);
+        memcpy(peer.bytes, v6, sizeof(*v6));
     } else if (address.ss_family == AF_INET) {
         memcpy(peer.bytes, &((const struct sockaddr_in *)&address)->sin_addr, 4);
     } else {

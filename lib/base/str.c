@@ -9,6 +9,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include <gfs/base/text.h>
+
 int gfs_str_copy(char *dst, size_t size, const char *src)
 {
     size_t len = strlen(src);
@@ -132,35 +134,60 @@ int gfs_parse_ratio(const char *s, double *out)
     return GFS_OK;
 }
 
+static const char *skip_space(const char *s)
+{
+    for (size_t n = 0; (n = gfs_text_space(s)) > 0;) {
+        s += n;
+    }
+    return s;
+}
+
+/* The length of the word at `s`: letters, also those beyond ASCII. */
+static size_t word_length(const char *s)
+{
+    size_t len = 0;
+    while ((isalpha((unsigned char)s[len]) || (unsigned char)s[len] >= 0x80) &&
+           gfs_text_space(s + len) == 0) {
+        len++;
+    }
+    return len;
+}
+
+/* Whether `words`, which are separated by blanks, have this one in any case. */
+static bool is_among(const char *words, const char *word, size_t len)
+{
+    for (size_t n = 0; (n = strcspn(words, " ")) > 0; words += n + (words[n] == ' ')) {
+        if (n == len && strncasecmp(words, word, len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int gfs_parse_size(const char *s, uint64_t *out_bytes)
 {
-    const char *end = NULL;
+    static const char *const units[] = {"b byte bytes", "k kb ki kib", "m mb mi mib", "g gb gi gib",
+                                        "t tb ti tib",  "p pb pi pib", "e eb ei eib"};
+    const char *unit = NULL;
     double v = 0;
-    int rc = parse_decimal(s, &end, &v);
+    int rc = parse_decimal(skip_space(s), &unit, &v);
     if (rc < 0) {
         return rc;
     }
-    while (*end == ' ') {
-        end++;
-    }
+    unit = skip_space(unit);
 
-    static const char units[] = "KMGTPE";
-    int shift = 0;
-    if (*end != '\0' && toupper((unsigned char)*end) != 'B') {
-        const char *unit = strchr(units, toupper((unsigned char)*end));
-        if (unit == NULL) {
+    const size_t len = word_length(unit);
+    size_t power = 0;
+    while (len > 0 && !is_among(units[power], unit, len)) {
+        if (++power == sizeof units / sizeof units[0]) {
             return GFS_EINVAL;
         }
-        shift = 10 * (int)(unit - units + 1);
-        end++;
-        end += *end == 'i';
     }
-    end += toupper((unsigned char)*end) == 'B';
-    if (*end != '\0') {
+    if (*skip_space(unit + len) != '\0') {
         return GFS_EINVAL;
     }
 
-    double bytes = ldexp(v, shift);
+    double bytes = ldexp(v, 10 * (int)power);
     if (bytes > (double)INT64_MAX) {
         return GFS_ERANGE;
     }
@@ -168,37 +195,62 @@ int gfs_parse_size(const char *s, uint64_t *out_bytes)
     return GFS_OK;
 }
 
-int gfs_parse_duration(const char *s, int64_t *out_ns)
+/* Nanoseconds; 0: it is no unit of time. */
+static double time_unit(const char *word, size_t len)
 {
-    if (strcmp(s, "-1") == 0) {
-        *out_ns = -1;
-        return GFS_OK;
-    }
-
-    const char *end = NULL;
-    double v = 0;
-    int rc = parse_decimal(s, &end, &v);
-    if (rc < 0) {
-        return rc;
-    }
-
     static const struct {
-        const char *suffix;
+        const char *words;
         double ns;
-    } units[] = {{"", 1e6},        {"ms", 1e6},    {"us", 1e3},     {"s", 1e9},       {"sec", 1e9},
-                 {"second", 1e9},  {"m", 6e10},    {"min", 6e10},   {"minute", 6e10}, {"h", 3.6e12},
-                 {"hour", 3.6e12}, {"d", 8.64e13}, {"day", 8.64e13}};
+    } units[] = {
+        {"ns nanosecond nanoseconds", 1},
+        {"us \u00b5s \u03bcs microsecond microseconds", 1e3},
+        {"ms msec millis millisecond milliseconds", 1e6},
+        {"s sec secs second seconds", 1e9},
+        {"m min mins minute minutes", 6e10},
+        {"h hr hrs hour hours", 3.6e12},
+        {"d day days", 8.64e13},
+        {"w week weeks", 6.048e14},
+    };
     for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
-        if (strcasecmp(end, units[i].suffix) == 0) {
-            double ns = v * units[i].ns;
-            if (ns > (double)INT64_MAX / 2) {
-                return GFS_ERANGE;
-            }
-            *out_ns = (int64_t)ns;
-            return GFS_OK;
+        if (is_among(units[i].words, word, len)) {
+            return units[i].ns;
         }
     }
-    return GFS_EINVAL;
+    return 0;
+}
+
+int gfs_parse_duration(const char *s, int64_t *out_ns)
+{
+    s = skip_space(s);
+
+    const bool never = s[0] == '-' && s[1] == '1' && !isdigit((unsigned char)s[2]) && s[2] != '.';
+    double larger = INFINITY; /* the parts of "1h30m" have falling units */
+    double ns = 0;
+
+    s += never;
+    do {
+        double v = 0;
+        int rc = parse_decimal(s, &s, &v);
+        if (rc < 0) {
+            return rc;
+        }
+        s = skip_space(s);
+
+        const size_t len = word_length(s);
+        const double unit = len == 0 && isinf(larger) ? 1e6 : time_unit(s, len);
+        s = skip_space(s + len);
+        if (unit <= 0 || unit >= larger || (*s != '\0' && (len == 0 || never))) {
+            return GFS_EINVAL;
+        }
+        ns += v * unit;
+        larger = unit;
+    } while (*s != '\0');
+
+    if (ns > (double)INT64_MAX / 2) {
+        return GFS_ERANGE;
+    }
+    *out_ns = never ? -1 : llround(ns);
+    return GFS_OK;
 }
 
 const char *gfs_format_size(uint64_t bytes, char *buf, size_t size)
@@ -220,29 +272,12 @@ const char *gfs_format_size(uint64_t bytes, char *buf, size_t size)
 
 bool gfs_utf8_valid(const char *s, size_t len)
 {
-    const unsigned char *p = (const unsigned char *)s;
-    const unsigned char *end = p + len;
-    while (p < end) {
-        unsigned char c = *p;
-        size_t n = c < 0x80                ? 1
-                   : c >= 0xc2 && c < 0xe0 ? 2
-                   : (c & 0xf0) == 0xe0    ? 3
-                   : c >= 0xf0 && c < 0xf5 ? 4
-                                           : 0;
-        if (n == 0 || (size_t)(end - p) < n || c < 0x20 || c == 0x7f) {
+    for (size_t at = 0, n = 0; at < len; at += n) {
+        uint32_t code = (unsigned char)s[at];
+        n = code < 0x80 ? 1 : gfs_utf8_next(s + at, len - at, &code);
+        if (n == 0 || code < ' ' || code == 0x7f) {
             return false;
         }
-        for (size_t i = 1; i < n; i++) {
-            if ((p[i] & 0xc0) != 0x80) {
-                return false;
-            }
-        }
-        /* Overlong forms, UTF-16 surrogates, beyond U+10FFFF: RFC 3629 section 4. */
-        if ((c == 0xe0 && p[1] < 0xa0) || (c == 0xed && p[1] > 0x9f) ||
-            (c == 0xf0 && p[1] < 0x90) || (c == 0xf4 && p[1] > 0x8f)) {
-            return false;
-        }
-        p += n;
     }
     return true;
 }

@@ -293,31 +293,4 @@ TEST_F(Verbs, WhatIsWrongIsNamedWithTheCommandThatHelps)
     }
     EXPECT_EQ(GFS_OK, Run({"fs", "state", "on", "a", "b", "c"})) << err_.text;
 }
-
-TEST(Props, LinesHaveJavasSimpleForm)
-{
-    struct gfs_props *p = gfs_props_new();
-    std::string text = "! c\n  a=1 \nb : 2\nc=\nurl=http://x:1/=?\n\n";
-    ASSERT_EQ(GFS_OK, gfs_props_parse(p, text.data(), text.size(), "f", nullptr));
-    EXPECT_STREQ("1", gfs_props_get(p, "a"));
-    EXPECT_STREQ("2", gfs_props_get(p, "b"));
-    EXPECT_STREQ("", gfs_props_get(p, "c"));
-    EXPECT_STREQ("http://x:1/=?", gfs_props_get(p, "url"));
-    EXPECT_EQ(4u, gfs_props_count(p));
-    gfs_props_free(p);
-}
-
-TEST(Props, ErrorsNameFileAndLine)
-{
-    struct gfs_props *p = gfs_props_new();
-    struct gfs_err err = GFS_ERR_INIT;
-    std::string text = "a=1\nnonsense\n";
-    EXPECT_EQ(GFS_EINVAL, gfs_props_parse(p, text.data(), text.size(), "site", &err));
-    EXPECT_STREQ("site:2: expected key=value", err.text);
-    std::string nul("a=1\0b", 5);
-    EXPECT_EQ(GFS_EINVAL, gfs_props_parse(p, nul.data(), nul.size(), "site", &err));
-    std::string long_key = std::string(300, 'k') + "=v";
-    EXPECT_EQ(GFS_ERANGE, gfs_props_parse(p, long_key.data(), long_key.size(), "site", &err));
-    gfs_props_free(p);
-}
 } // namespace

@@ -71,4 +71,17 @@ TEST(Hosts, AddressesSplitIntoHostAndPort)
     }
     EXPECT_EQ(GFS_ENAMETOOLONG, gfs_hostport_split("0123456789abcdef:1", host, sizeof host, &port));
 }
+
+TEST(Hosts, OnlyABareIpv6AddressGetsBrackets)
+{
+    char address[12];
+    for (const auto &[host, joined] : {std::pair{"name", "name:80"},
+                                       {"10.0.0.1", "10.0.0.1:80"},
+                                       {"::", "[::]:80"},
+                                       {"[::1]", "[::1]:80"}}) {
+        EXPECT_EQ(GFS_OK, gfs_hostport_join(address, sizeof address, host, 80));
+        EXPECT_STREQ(joined, address);
+    }
+    EXPECT_EQ(GFS_ERANGE, gfs_hostport_join(address, sizeof address, "fe80::1", 80));
+}
 } // namespace

@@ -109,6 +109,7 @@ TEST(LogQuote, HostileValuesAreEscapedAndCut)
     EXPECT_STREQ("\"\"", gfs_log_quote(buf, sizeof buf, ""));
     EXPECT_STREQ("\"a b\\x0a\\\"\"", gfs_log_quote(buf, sizeof buf, "a b\n\""));
     std::string lots(100, ' ');
+    EXPECT_STREQ("\"é\\xc2\\x9b\"", gfs_log_quote(buf, sizeof buf, "é\u009b"));
     std::string cut = gfs_log_quote(buf, sizeof buf, lots.c_str());
     EXPECT_LT(cut.size(), sizeof buf);
     EXPECT_EQ("...\"", cut.substr(cut.size() - 4));

@@ -37,6 +37,24 @@ TEST(Peer, IsTheHostAndNotThePort)
     EXPECT_NE(memcmp(&one, &other, sizeof(one)), 0);
 }
 
+// The pods of a whole cluster may share the first half.
+TEST(Peer, HasAllOfAnIPv6Address)
+{
+    sockaddr_in6 to = {};
+    to.sin6_family = AF_INET6;
+    to.sin6_port = htons(9);
+    to.sin6_addr = in6addr_loopback;
+    const int fd = socket(AF_INET6, SOCK_DGRAM, 0);
+    if (connect(fd, reinterpret_cast<sockaddr *>(&to), sizeof(to)) != 0) {
+        close(fd);
+        GTEST_SKIP() << "this machine has no IPv6";
+    }
+    gfs_peer peer = {};
+    EXPECT_TRUE(gfs_peer_of(fd, &peer));
+    EXPECT_EQ(memcmp(peer.bytes, &in6addr_loopback, sizeof(peer.bytes)), 0);
+    close(fd);
+}
+
 TEST(Peer, OfASocketWithoutAnAddressIsUnknown)
 {
     int pair[2];

@@ -3,6 +3,8 @@
 #include <climits>
 #include <cstring>
 #include <gtest/gtest.h>
+#include <random>
+#include <vector>
 #include <string>
 
 TEST(Str, CopyFitsOrLeavesTheTargetAlone)
@@ -46,12 +48,15 @@ TEST(Str, SizesAreBinaryAsGooseFSReadsThem)
                  {"1.5k", 1536},
                  {"10TiB", 10ull << 40},
                  {"7B", 7},
-                 {"2 G", 2ull << 30}};
+                 {"2 G", 2ull << 30},
+                 {" 2\u00a0GIB\t", 2ull << 30},
+                 {"512 bytes", 512}};
     for (auto &c : cases) {
         EXPECT_EQ(GFS_OK, gfs_parse_size(c.text, &v)) << c.text;
         EXPECT_EQ(c.bytes, v) << c.text;
     }
-    for (const char *bad : {"", "G", "-1G", "2X", "2GG", "1e9", ".", "2G ", "lots", "2iB"}) {
+    for (const char *bad :
+         {"", "G", "-1G", "2X", "2GG", "1e9", ".", "1,5G", "5 000", "2G 1M", "lots", "2iB"}) {
         EXPECT_EQ(GFS_EINVAL, gfs_parse_size(bad, &v)) << bad;
     }
     EXPECT_EQ(GFS_ERANGE, gfs_parse_size("9000000E", &v));
@@ -80,15 +85,60 @@ TEST(Str, DurationsHaveGooseFSUnits)
                  {"2day", 172800000000000},
                  {"300sec", 300000000000},
                  {"5", 5000000},
+                 {"1h30m", 5400000000000},
+                 {"30 min", 1800000000000},
+                 {"1hr", 3600000000000},
+                 {"7days", 604800000000000},
+                 {" 1 Minute 1.5 seconds ", 61500000000},
+                 {"0.29s", 290000000},
+                 {"5\u00b5s", 5000},
+                 {"-1ms", -1},
                  {"-1", -1}};
     for (auto &c : cases) {
         EXPECT_EQ(GFS_OK, gfs_parse_duration(c.text, &v)) << c.text;
         EXPECT_EQ(c.ns, v) << c.text;
     }
-    for (const char *bad : {"", "s", "-2s", "1y", "10 s", "1h30m"}) {
+    for (const char *bad : {"", "s", "-2s", "1y", "1h30", "30m1h", "1s1s", "5 000", "1,5s", "1:30",
+                            "-10", "-1h5m", "1.2.3s", "1month"}) {
         EXPECT_EQ(GFS_EINVAL, gfs_parse_duration(bad, &v)) << bad;
     }
     EXPECT_EQ(GFS_ERANGE, gfs_parse_duration("99999999999day", &v));
+}
+
+TEST(Str, EverySpellingOfAnAmountGivesItsValue)
+{
+    const std::vector<std::pair<int64_t, std::vector<std::string>>> times = {
+        {86400000, {"d", "day", "Days"}}, {3600000, {"h", "hr", "hours"}},
+        {60000, {"m", "min", "MINUTES"}}, {1000, {"s", "sec", "seconds"}},
+        {1, {"ms", "millisecond"}},
+    };
+    for (unsigned seed = 1; seed <= 1000; seed++) {
+        std::mt19937 random(seed);
+        const auto pick = [&](const std::vector<std::string> &all) {
+            return all[random() % all.size()];
+        };
+        const auto blank = [&] { return pick({"", "", " ", "\t", "\u00a0"}); };
+        std::string text = blank();
+        int64_t ms = 0;
+        for (const auto &[unit, words] : times) {
+            const auto n = static_cast<int64_t>(random() % 90);
+            if (n % 2 == 1 || unit == 1) {
+                text += std::to_string(n) + blank() + pick(words) + blank();
+                ms += n * unit;
+            }
+        }
+        int64_t ns = 0;
+        ASSERT_EQ(GFS_OK, gfs_parse_duration(text.c_str(), &ns)) << text;
+        ASSERT_EQ(ms * 1000000, ns) << text;
+
+        const uint64_t n = random() % 4096;
+        const size_t power = random() % 5;
+        uint64_t bytes = 0;
+        text = blank() + std::to_string(n) + ".5" + blank() + pick({"KMGTP", "kmgtp"})[power] +
+               pick({"", "B", "b", "i", "iB", "IB"}) + blank();
+        ASSERT_EQ(GFS_OK, gfs_parse_size(text.c_str(), &bytes)) << text;
+        ASSERT_EQ((2 * n + 1) << (10 * power + 9), bytes) << text;
+    }
 }
 
 TEST(Str, RatiosLieBetweenZeroAndOne)

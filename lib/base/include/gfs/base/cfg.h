@@ -3,8 +3,8 @@
  *
  * Precedence, highest first: flag (--rpc-port 26000), environment (GOOSEFS_MASTER_RPC_PORT, from
  * the property name), "-Dgoosefs.master.rpc.port=26000", the file given with --properties, the
- * default. A properties file has Java's simple form: "key=value" or "key: value" lines, '#' or '!'
- * comments. Keys in the file that the table does not have are kept (gfs_cfg_property) and are no
+ * default. A properties file is read as Java reads it, and ${name} in a value is another property
+ * (props.h). Keys in the file that the table does not have are kept (gfs_cfg_property) and are no
  * error: one goosefs-site.properties serves all processes.
  *
  * A program may have commands ("goosefs fs ls"), each a row of its own table: a word, or a group
@@ -137,7 +137,7 @@ const char *gfs_cfg_repeated(const struct gfs_cfg *cfg, const char *flag, size_t
  * ("goosefs.worker.tieredstore.level0.alias"); NULL when unset. Borrowed. */
 const char *gfs_cfg_property(const struct gfs_cfg *cfg, const char *property);
 
-/* The properties of the file, for a program that looks for one itself and loads it here. */
+/* The properties of the file, also of one that gfs_cfg_load_file has read. */
 struct gfs_props *gfs_cfg_file(const struct gfs_cfg *cfg);
 
 /* Operands (what is not an option), in order. Borrowed. */

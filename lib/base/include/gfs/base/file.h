@@ -20,6 +20,9 @@ int gfs_file_read(const char *path, struct gfs_buf *out, struct gfs_err *err);
 int gfs_file_write_atomic(const char *path, const void *data, size_t len, mode_t mode,
                           struct gfs_err *err);
 
+/* fsync of a directory: the names in it survive a power failure. A failure also sets errno. */
+int gfs_sync_directory(const char *path);
+
 /* mkdir -p. Existing directories are fine. */
 int gfs_mkdirs(const char *path, mode_t mode, struct gfs_err *err);
 

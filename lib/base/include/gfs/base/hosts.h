@@ -32,6 +32,9 @@ const char *gfs_hosts_find(const struct gfs_hosts *hosts, const char *name);
 /* Splits "host:port" or "[v6]:port" into parts. */
 int gfs_hostport_split(const char *address, char *host, size_t host_size, uint16_t *out_port);
 
+/* "host:port", with brackets around an IPv6 address that has none. GFS_ERANGE: it does not fit. */
+int gfs_hostport_join(char *out, size_t size, const char *host, uint16_t port);
+
 /* "name:port" -> "127.1.0.1:port" when the table has the name, else a copy of the input: what a
  * client connects to. */
 int gfs_hosts_target(const struct gfs_hosts *hosts, const char *address, char *out, size_t size);

@@ -9,8 +9,8 @@
 extern "C" {
 #endif
 
-/* Two are equal if their bytes are. Of an IPv6 address only the first half is here, because a machine
- * has all of the rest. */
+/* Two are equal if their bytes are. An IPv6 address counts whole: on EKS all pods of a subnet share
+ * one /64. */
 struct gfs_peer {
     unsigned char bytes[16];
 };

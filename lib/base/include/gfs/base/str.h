@@ -33,7 +33,7 @@ int gfs_parse_ratio(const char *s, double *out); /* 0..1, decimal point only */
  * binary, as GooseFS prints and reads them (1G = 2^30). */
 int gfs_parse_size(const char *s, uint64_t *out_bytes);
 
-/* GooseFS durations: "20s", "100ms", "2min", "1h", "2day", plain number = ms, "-1" = -1 (never). */
+/* GooseFS durations: "20s", "30 min", "7days", "1h30m", plain number = ms, "-1" = -1 (never). */
 int gfs_parse_duration(const char *s, int64_t *out_ns);
 
 /* As goosefs prints sizes: "512B", "19.07MB", units step up above 5120 of the smaller one.
