@@ -15,12 +15,26 @@
 
 static int copy_config(const struct gfs_kube_config *from, struct gfs_kube_config *to)
 {
-    const char *const texts[] = {
-        from->server,     from->ca_pem, from->client_cert_pem, from->client_key_pem, from->token,
-        from->token_file, from->ns};
-    char **const copies[] = {
-        &to->server,     &to->ca_pem, &to->client_cert_pem, &to->client_key_pem, &to->token,
-        &to->token_file, &to->ns};
+    const char *const texts[] = {from->server,
+                                 from->ca_pem,
+                                 from->client_cert_pem,
+                                 from->client_key_pem,
+                                 from->token,
+                                 from->token_file,
+                                 from->ns,
+                                 from->proxy_url,
+                                 from->tls_server_name,
+                                 from->impersonation};
+    char **const copies[] = {&to->server,
+                             &to->ca_pem,
+                             &to->client_cert_pem,
+                             &to->client_key_pem,
+                             &to->token,
+                             &to->token_file,
+                             &to->ns,
+                             &to->proxy_url,
+                             &to->tls_server_name,
+                             &to->impersonation};
     to->insecure = from->insecure;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         if (texts[i] != NULL && (*copies[i] = strdup(texts[i])) == NULL) {

@@ -1,10 +1,10 @@
+#include "config_priv.h"
 #include "http_priv.h"
 #include "retry_priv.h"
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
-#include <gfs/base/file.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TOKEN_FILE_MAX     65536
 #define TOKEN_FILE_LIFE_NS (60 * GFS_NS_PER_S)
 #define CONNECT_TIMEOUT_S  10L
 
@@ -92,18 +91,15 @@ static char *bearer(struct gfs_kube_client *client)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
     int64_t now = gfs_clock_mono();
     if (client->file_token == NULL || now - client->file_token_at > TOKEN_FILE_LIFE_NS) {
-        struct gfs_buf text gfs_auto_buf;
-        gfs_buf_init(&text, TOKEN_FILE_MAX);
-        if (gfs_file_read(client->config.token_file, &text, NULL) == GFS_OK) {
-            free(client->file_token);
-            client->file_token = gfs_buf_take(&text);
+        char *token = NULL;
+        if (gfsi_kube_read_token(client->config.token_file, &token, NULL) == GFS_OK) {
+            gfsi_kube_wipe(&client->file_token);
+            client->file_token = token;
             client->file_token_at = now;
         }
-        if (client->file_token != NULL) {
-            client->file_token[strcspn(client->file_token, "\r\n")] = '\0';
-        }
     }
-    return client->file_token == NULL ? NULL : strdup(client->file_token);
+    const char *token = client->file_token != NULL ? client->file_token : client->config.token;
+    return token == NULL ? NULL : strdup(token);
 }
 
 static struct curl_blob blob(const char *pem)
@@ -132,6 +128,40 @@ static void set_tls(struct gfs_kube_client *client, CURL *h)
         curl_easy_setopt(h, CURLOPT_SSL_VERIFYPEER, 0L);
         curl_easy_setopt(h, CURLOPT_SSL_VERIFYHOST, 0L);
     }
+}
+
+/* Only a kubeconfig's proxy is used, none from the environment. Go's socks5 lets the proxy resolve names. */
+static void set_proxy(const struct gfs_kube_config *c, CURL *h)
+{
+    bool socks = c->proxy_url != NULL && strncasecmp(c->proxy_url, "socks5://", 9) == 0;
+    curl_easy_setopt(h, CURLOPT_NOPROXY, c->proxy_url != NULL ? "" : "*");
+    curl_easy_setopt(h, CURLOPT_PROXY, socks ? c->proxy_url + 9 : c->proxy_url);
+    if (socks) {
+        curl_easy_setopt(h, CURLOPT_PROXYTYPE, (long)CURLPROXY_SOCKS5_HOSTNAME);
+    }
+}
+
+/* curl verifies the host of the URL. With tls-server-name that host is replaced, and *connect_to leads back to the server. */
+static char *make_url(const struct gfs_kube_config *c, const char *path,
+                      struct curl_slist **connect_to)
+{
+    bool renamed = c->tls_server_name != NULL && strncasecmp(c->server, "https://", 8) == 0;
+    char *url = NULL;
+    if (!renamed) {
+        return asprintf(&url, "%s%s", c->server, path) < 0 ? NULL : url;
+    }
+
+    const char *host = c->server + 8;
+    size_t len = host[0] == '[' ? strcspn(host, "]") : 0;
+    len += strcspn(host + len, ":/");
+    char rule[300];
+    snprintf(rule, sizeof rule, "::%.*s:", (int)len, host);
+    *connect_to = curl_slist_append(NULL, rule);
+    bool v6 = strchr(c->tls_server_name, ':') != NULL;
+    return *connect_to == NULL || asprintf(&url, "https://%s%s%s%s%s", v6 ? "[" : "",
+                                           c->tls_server_name, v6 ? "]" : "", host + len, path) < 0
+               ? NULL
+               : url;
 }
 
 /* ---- one exchange ---- */
@@ -190,6 +220,22 @@ static void add_header(struct curl_slist **list, const char *name, const char *v
     }
 }
 
+/* False when out of memory: without these headers a request would have the user's own rights. */
+static bool add_impersonation(struct curl_slist **list, const char *lines)
+{
+    while (lines != NULL && *lines != '\0') {
+        size_t len = strcspn(lines, "\n");
+        char *line gfs_auto_free = strndup(lines, len);
+        struct curl_slist *longer = line != NULL ? curl_slist_append(*list, line) : NULL;
+        if (longer == NULL) {
+            return false;
+        }
+        *list = longer;
+        lines += len + (lines[len] == '\n');
+    }
+    return true;
+}
+
 static struct curl_slist *headers(struct gfs_kube_client *client,
                                   const struct gfsi_kube_exchange *exchange)
 {
@@ -222,7 +268,6 @@ static void set_request(struct transfer *t, struct gfsi_kube_slot *slot, const c
     curl_easy_setopt(h, CURLOPT_URL, url);
     curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, e->method);
     curl_easy_setopt(h, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(h, CURLOPT_NOPROXY, "*");
     curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(h, CURLOPT_ERRORBUFFER, slot->error);
     curl_easy_setopt(h, CURLOPT_USERAGENT, t->client->user_agent);
@@ -246,6 +291,7 @@ static void set_request(struct transfer *t, struct gfsi_kube_slot *slot, const c
         curl_easy_setopt(h, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)strlen(e->body));
     }
     set_tls(t->client, h);
+    set_proxy(&t->client->config, h);
 }
 
 static int transfer_error(const struct transfer *t, CURLcode code, const char *detail,
@@ -271,16 +317,20 @@ static int transfer_error(const struct transfer *t, CURLcode code, const char *d
 
 static int perform(struct transfer *t, struct gfsi_kube_slot *slot, struct gfs_err *err)
 {
-    char *url gfs_auto_free = NULL;
-    if (asprintf(&url, "%s%s", t->client->config.server, t->exchange->path) < 0) {
-        url = NULL;
+    struct curl_slist *connect_to = NULL;
+    char *url gfs_auto_free = make_url(&t->client->config, t->exchange->path, &connect_to);
+    struct curl_slist *list = headers(t->client, t->exchange);
+    if (url == NULL || !add_impersonation(&list, t->client->config.impersonation)) {
+        curl_slist_free_all(list);
+        curl_slist_free_all(connect_to);
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
-    struct curl_slist *list = headers(t->client, t->exchange);
     t->handle = slot->handle;
     set_request(t, slot, url, list);
+    curl_easy_setopt(slot->handle, CURLOPT_CONNECT_TO, connect_to);
     CURLcode code = curl_easy_perform(slot->handle);
     curl_slist_free_all(list);
+    curl_slist_free_all(connect_to);
     curl_easy_getinfo(slot->handle, CURLINFO_RESPONSE_CODE, &t->answer->status);
     curl_off_t seconds = 0;
     curl_easy_getinfo(slot->handle, CURLINFO_RETRY_AFTER, &seconds);

@@ -52,6 +52,7 @@ users:
   user:
     token: t
     client-certificate: cert.pem
+    client-key: cert.pem
 )";
 
 TEST_F(KubeConfig, TheCurrentContextIsUsed)
@@ -92,11 +93,11 @@ TEST_F(KubeConfig, WhatIsWrongIsSaidWithTheFilesName)
         int code;
         const char *part;
     } cases[] = {
-        {"", GFS_EINVAL, "is not a kubeconfig"},
+        {"", GFS_EINVAL, "current-context is not set"},
         {"- a\n", GFS_EINVAL, "is not a kubeconfig"},
-        {"{ unbalanced", GFS_EINVAL, "is not a kubeconfig"},
-        {"kind: Config\n", GFS_EINVAL, "context '' or its cluster is missing"},
-        {"current-context: x\n", GFS_EINVAL, "context 'x' or its cluster is missing"},
+        {"{ unbalanced", GFS_EINVAL, "config:"},
+        {"kind: Config\n", GFS_EINVAL, "current-context is not set"},
+        {"current-context: x\n", GFS_EINVAL, "context x does not exist"},
         {"current-context: a\ncontexts: [{name: a, context: {cluster: c}}]\n"
          "clusters: [{name: c, cluster: {server: 'ftp://x'}}]\n",
          GFS_EINVAL, "no http(s) server"},

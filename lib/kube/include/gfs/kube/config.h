@@ -25,8 +25,11 @@ struct gfs_kube_config {
     char *client_key_pem;
     char *token;
     char *token_file;
-    char *ns;      /* default namespace, "default" when nothing says otherwise */
-    bool insecure; /* certificate not verified: only when the kubeconfig says so */
+    char *ns;              /* default namespace, "default" when nothing says otherwise */
+    bool insecure;         /* certificate not verified: only when the kubeconfig says so */
+    char *proxy_url;       /* http, https or socks5; may hold a password */
+    char *tls_server_name; /* the name in the server's certificate, if not its host */
+    char *impersonation;   /* Impersonate-* headers, each ended by '\n' */
 };
 
 /* The service account of this pod. GFS_ENOENT when this is no pod. */
@@ -37,7 +40,8 @@ int gfs_kube_config_in_cluster(struct gfs_kube_config *out, struct gfs_err *err)
 int gfs_kube_config_load(const char *path, const char *context, struct gfs_kube_config *out,
                          struct gfs_err *err);
 
-/* `kubeconfig` when not empty, else in-cluster, else ~/.kube/config. */
+/* `kubeconfig` when not empty, else the files of $KUBECONFIG, else in-cluster, else ~/.kube/config. Of the files of
+ * $KUBECONFIG, missing ones are skipped, and the first to define a name or the current context wins. */
 int gfs_kube_config_default(const char *kubeconfig, struct gfs_kube_config *out,
                             struct gfs_err *err);
 

@@ -17,6 +17,7 @@ extern "C" {
     X(events, "", "v1", "events", "Event", true)                                                   \
     X(resourcequotas, "", "v1", "resourcequotas", "ResourceQuota", true)                           \
     X(limitranges, "", "v1", "limitranges", "LimitRange", true)                                    \
+    X(namespaces, "", "v1", "namespaces", "Namespace", false)                                      \
     X(nodes, "", "v1", "nodes", "Node", false)                                                     \
     X(persistentvolumes, "", "v1", "persistentvolumes", "PersistentVolume", false)                 \
     X(persistentvolumeclaims, "", "v1", "persistentvolumeclaims", "PersistentVolumeClaim", true)   \
