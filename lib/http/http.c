@@ -2,7 +2,7 @@
 
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
-#include <gfs/base/hosts.h>
+#include <gfs/base/listen.h>
 #include <gfs/base/thread.h>
 
 #include <arpa/inet.h>
@@ -121,82 +121,18 @@ const char *gfs_http_query(const struct gfs_http_request *request, const char *n
 
 /* ---- the thread ---- */
 
-static int parse_address(const char *address, struct sockaddr_storage *out, socklen_t *out_len,
-                         struct gfs_err *err)
-{
-    char host[GFS_HOST_NAME_MAX + 1];
-    uint16_t port = 0;
-    struct sockaddr_in *v4 = (struct sockaddr_in *)out;
-    struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)out;
-    memset(out, 0, sizeof *out);
-    if (gfs_hostport_split(address, host, sizeof host, &port) < 0) {
-        return gfs_err_set(err, GFS_EINVAL, "'%s' is not of the form ADDRESS:PORT", address);
-    }
-    if (inet_pton(AF_INET, host, &v4->sin_addr) == 1) {
-        v4->sin_family = AF_INET;
-        v4->sin_port = htons(port);
-        *out_len = sizeof *v4;
-        return GFS_OK;
-    }
-    if (inet_pton(AF_INET6, host, &v6->sin6_addr) == 1) {
-        v6->sin6_family = AF_INET6;
-        v6->sin6_port = htons(port);
-        *out_len = sizeof *v6;
-        return GFS_OK;
-    }
-    return gfs_err_set(err, GFS_EINVAL, "'%s' is not an IP address", host);
-}
-
-/* [::] stands for every address: of both families whatever net.ipv6.bindv6only says, and of IPv4
- * alone on a kernel without IPv6, for which `sa` and `len` are rewritten. */
-static int open_socket(struct sockaddr_storage *sa, socklen_t *len)
-{
-    const int type = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
-    const struct sockaddr_in6 v6 = *(struct sockaddr_in6 *)sa;
-    int fd = socket(sa->ss_family, type, 0);
-    int off = 0;
-
-    if (sa->ss_family != AF_INET6 || !IN6_IS_ADDR_UNSPECIFIED(&v6.sin6_addr)) {
-        return fd;
-    }
-    if (fd >= 0) {
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
-        return fd;
-    }
-    if (errno != EAFNOSUPPORT) {
-        return -1;
-    }
-    *(struct sockaddr_in *)sa =
-        (struct sockaddr_in){.sin_family = AF_INET, .sin_port = v6.sin6_port};
-    *len = sizeof(struct sockaddr_in);
-    return socket(AF_INET, type, 0);
-}
-
 int gfs_http_listen(const char *address, uint16_t *out_port, struct gfs_err *err)
 {
-    struct sockaddr_storage sa;
-    socklen_t len = 0;
-    int rc = parse_address(address, &sa, &len, err);
-    if (rc < 0) {
-        return rc;
+    struct sockaddr_in6 bound = {.sin6_port = 0};
+    int fd = gfs_listen_tcp(address, BACKLOG, &bound, err);
+    if (fd == GFS_EBUSY) {
+        return gfs_err_set_errno(err, EADDRINUSE,
+                                 "can't listen on %s (another process has the port)", address);
     }
-
-    int fd gfs_auto_fd = open_socket(&sa, &len);
-    int one = 1;
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 ||
-        bind(fd, (struct sockaddr *)&sa, len) != 0 || listen(fd, BACKLOG) != 0) {
-        int errnum = errno;
-        return gfs_err_set_errno(err, errnum, "can't listen on %s%s", address,
-                                 errnum == EADDRINUSE ? " (another process has the port)" : "");
+    if (fd >= 0) {
+        *out_port = ntohs(bound.sin6_port);
     }
-
-    len = sizeof sa;
-    if (getsockname(fd, (struct sockaddr *)&sa, &len) != 0) {
-        return gfs_err_set_errno(err, errno, "can't read the address of a socket");
-    }
-    *out_port = ntohs(sa.ss_family == AF_INET6 ? ((struct sockaddr_in6 *)&sa)->sin6_port
-                                               : ((struct sockaddr_in *)&sa)->sin_port);
-    return GFS_TAKE_FD(fd);
+    return fd;
 }
 
 int gfs_http_start(struct gfs_http *http, const char *address, struct gfs_err *err)

@@ -143,7 +143,8 @@ static int resolve_tcp(const char *address, const struct gfs_hosts *hosts, char 
     const struct addrinfo hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV,
                                    .ai_socktype = SOCK_STREAM};
     struct addrinfo *list = NULL;
-    const int rc = getaddrinfo(host, service, &hints, &list);
+    /* gRPC takes either wildcard for both families, but try_bind needs one that every kernel has. */
+    const int rc = getaddrinfo(strcmp(host, "::") == 0 ? "0.0.0.0" : host, service, &hints, &list);
     if (rc != 0) {
         return gfs_err_set(err, GFS_EINVAL, "cannot listen on %s: %s", address, gai_strerror(rc));
     }
@@ -154,8 +155,7 @@ static int resolve_tcp(const char *address, const struct gfs_hosts *hosts, char 
                      ? try_bind(address, list, port, err)
                      : gfs_err_set(err, GFS_EINVAL, "cannot listen on %s", address);
     if (result == 0) {
-        const bool v6 = list->ai_family == AF_INET6;
-        snprintf(out, size, "%s%s%s:%u", v6 ? "[" : "", number, v6 ? "]" : "", port);
+        gfs_hostport_join(out, size, number, port);
     }
     freeaddrinfo(list);
     return result;

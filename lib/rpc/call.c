@@ -101,9 +101,17 @@ void gfsi_rpc_call_close(struct gfs_rpc_call *call)
 
 /* ---- the reply ---- */
 
+static bool is_failure(const struct gfs_rpc_call *call, int code)
+{
+    const struct gfs_rpc_server *server = call->server;
+
+    return code < 0 &&
+           (server->is_ordinary == NULL || !server->is_ordinary(call->method->path, code));
+}
+
 /* Ends the handler's hold on the call. Without a carrier nothing of gRPC is touched: the library
  * may be shut down already. */
-static void finish(struct gfs_rpc_call *call, const struct gfsi_rpc_reply *reply)
+static void finish(struct gfs_rpc_call *call, const struct gfsi_rpc_reply *reply, int code)
 {
     pthread_mutex_lock(&call->mutex);
     GFS_ASSERT(!call->replied);
@@ -111,7 +119,7 @@ static void finish(struct gfs_rpc_call *call, const struct gfsi_rpc_reply *reply
     ProtobufCMessage *request = GFS_TAKE_PTR(call->request);
     if (!call->closed) {
         gfs_metric_observe(call->method->seconds, gfs_clock_mono() - call->started);
-        if (reply->grpc_status != 0) {
+        if (is_failure(call, code)) {
             gfs_metric_add(call->method->errors, 1);
         }
         call->carrier->reply(call, reply);
@@ -137,7 +145,7 @@ void gfs_rpc_reply(struct gfs_rpc_call *call, const ProtobufCMessage *response)
         return;
     }
     const struct gfsi_rpc_reply reply = {.response = response, .response_size = size, .text = ""};
-    finish(call, &reply);
+    finish(call, &reply, 0);
 }
 
 void gfs_rpc_fail(struct gfs_rpc_call *call, int code, const char *text)
@@ -148,7 +156,7 @@ void gfs_rpc_fail(struct gfs_rpc_call *call, int code, const char *text)
         .text = text != NULL ? text : gfs_err_string(code),
         .error_name = gfs_err_name(code),
     };
-    finish(call, &reply);
+    finish(call, &reply, code);
 }
 
 void gfs_rpc_fail_err(struct gfs_rpc_call *call, int code, const struct gfs_err *err)
@@ -163,7 +171,7 @@ void gfs_rpc_fail_status(struct gfs_rpc_call *call, int grpc_status, const char 
         .grpc_status = grpc_status,
         .text = text != NULL ? text : gfs_rpc_status_name(grpc_status),
     };
-    finish(call, &reply);
+    finish(call, &reply, gfs_err_from_grpc(grpc_status));
 }
 
 /* ---- accessors ---- */

@@ -59,6 +59,7 @@ int gfs_rpc_server_new(const struct gfs_rpc_server_opts *opts, struct gfs_rpc_se
     server->max_calls = opts->max_calls != 0 ? opts->max_calls : 4096;
     server->multiplex = opts->multiplex;
     server->strict_text = opts->strict_text;
+    server->is_ordinary = opts->is_ordinary;
     server->metrics = opts->metrics;
     server->identity = gfs_rpc_identity_ref(opts->identity);
     server->rights = opts->rights;

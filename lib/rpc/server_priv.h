@@ -66,6 +66,7 @@ struct gfs_rpc_server {
     unsigned max_calls;
     bool multiplex;
     bool strict_text;
+    bool (*is_ordinary)(const char *method, int code);
     struct gfs_metrics *metrics;
     struct gfs_rpc_identity *identity; /* a reference, or NULL */
     const struct gfs_rpc_right *rights;

@@ -2,6 +2,11 @@
 
 #include <string.h>
 
+#if defined(__aarch64__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#endif
+
 #define CRC32C_POLY 0x82f63b78u /* 0x1edc6f41 reflected */
 
 /* One byte at a time from a nibble table: 64 bytes of constants, used only where the processor has
@@ -51,6 +56,32 @@ uint32_t rafti_crc32c(uint32_t crc, const void *data, size_t len)
         return crc32c_sse42(crc, data, len);
     }
     return rafti_crc32c_portable(crc, data, len);
+}
+
+#elif defined(__aarch64__)
+
+__attribute__((target("+crc"))) static uint32_t crc32c_armv8(uint32_t crc, const void *data,
+                                                             size_t len)
+{
+    const uint8_t *p = data;
+
+    crc = ~crc;
+    for (; len >= 8; len -= 8, p += 8) {
+        uint64_t word;
+
+        memcpy(&word, p, sizeof(word));
+        crc = __crc32cd(crc, word);
+    }
+    for (; len > 0; len--, p++) {
+        crc = __crc32cb(crc, *p);
+    }
+    return ~crc;
+}
+
+uint32_t rafti_crc32c(uint32_t crc, const void *data, size_t len)
+{
+    return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0 ? crc32c_armv8(crc, data, len)
+                                                    : rafti_crc32c_portable(crc, data, len);
 }
 
 #else

@@ -86,6 +86,7 @@ TEST(Connection, EachClientOfABusyServerConnectsOnceAndGetsThrough)
     std::atomic<int> unavailable{0};
     for (int i = 0; i < kClients; i++) {
         channels.push_back(std::make_unique<Channel>(busy.target()));
+        channels.back()->outlasts_slow_connect = false;
         callers.emplace_back([&, channel = channels.back().get()] {
             // The second one fails at once: else it would take another attempt's time.
             unavailable += channel->Say("x") == GFS_EUNAVAIL;
@@ -112,6 +113,7 @@ TEST(Connection, WhoWaitsForReadyWaitsForABusyServer)
     patient.wait_for_ready = true;
     Channel waits(busy.target(), patient);
     Channel leaves(busy.target());
+    leaves.outlasts_slow_connect = false;
     std::thread caller([&] { EXPECT_EQ(waits.Say("x"), 0) << waits.err.text; });
     EXPECT_EQ(leaves.Say("x"), GFS_EUNAVAIL);
     EXPECT_TRUE(Eventually([&] { return busy.Serve(server.target()) > 0; }));

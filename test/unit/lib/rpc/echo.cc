@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 
 #include <grpc/grpc.h>
@@ -170,9 +171,16 @@ int Channel::Say(const std::string &payload, std::string *out, int64_t deadline,
     request.payload.len = payload.size();
     request.response_bytes = response_bytes;
     ProtobufCMessage *message = nullptr;
-    err = GFS_ERR_INIT;
-    const int rc = gfs_rpc_call_sync_result(channel_, &goosefs__test__echo__descriptor, method,
-                                            &request.base, &message, deadline, &result, &err);
+    int rc;
+    for (;;) {
+        err = GFS_ERR_INIT;
+        rc = gfs_rpc_call_sync_result(channel_, &goosefs__test__echo__descriptor, method,
+                                      &request.base, &message, deadline, &result, &err);
+        if (!outlasts_slow_connect || strstr(err.text, "no connection yet") == nullptr) {
+            break;
+        }
+        gfs_clock_sleep_until(In(10 * GFS_NS_PER_MS));
+    }
     EXPECT_EQ(rc, result.code);
     if (rc == 0) {
         auto *response = reinterpret_cast<Goosefs__Test__SayResponse *>(message);

@@ -119,6 +119,9 @@ class Channel
 
     gfs_rpc_result result = {};
     gfs_err err = GFS_ERR_INIT;
+    // A call fails when its connection takes 2 s, as it can on a loaded machine. Say then calls again, unless
+    // the case is about that limit.
+    bool outlasts_slow_connect = true;
 
   private:
     gfs_rpc_channel *channel_ = nullptr;

@@ -1,6 +1,7 @@
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 #include <thread>
 
 #include "support/net.h"
+#include "support/syscalls.h"
 #include "unit/lib/rpc/echo.h"
 
 namespace
@@ -102,6 +104,17 @@ TEST(Server, BadAddressesAreRefusedWithTheReason)
     }
     EXPECT_LT(Listen("192.0.2.1:1", &err), 0);
     EXPECT_NE(std::string(err.text).find("192.0.2.1:1"), std::string::npos) << err.text;
+}
+
+TEST(Server, TheIpv6WildcardWorksOnAKernelWithoutIpv6)
+{
+    EchoServer other; // gRPC's threads start here, and so do not inherit the filter
+
+    std::thread([] {
+        gfs_err err;
+        ASSERT_TRUE(FailSyscall(SYS_socket, EAFNOSUPPORT, AF_INET6));
+        EXPECT_EQ(Listen("[::]:0", &err), 0) << err.text;
+    }).join();
 }
 
 TEST(Server, NamesComeFromTheHostsTable)
@@ -218,13 +231,18 @@ TEST(Server, StopCancelsWhatDoesNotFinish)
 {
     EchoServer server;
     std::vector<std::thread> callers;
+    std::atomic<bool> stops{false};
+    gfs_rpc_channel_opts patient = {};
+    patient.wait_for_ready = true;
     for (int i = 0; i < 10; i++) {
         callers.emplace_back([&] {
-            Channel channel(server.target());
+            Channel channel(server.target(), patient);
             EXPECT_LT(channel.Say("x", nullptr, In(kLong), "Hold"), 0);
+            EXPECT_TRUE(stops) << channel.err.text;
         });
     }
-    ASSERT_TRUE(server.held.WaitFor(10));
+    EXPECT_TRUE(server.held.WaitFor(10));
+    stops = true;
     server.Stop(In(20 * GFS_NS_PER_MS));
     EXPECT_EQ(server.cancelled.value(), 10);
     for (auto &caller : callers) {

@@ -232,10 +232,14 @@ TEST(UnaryCall, MetricsCountCallsAndErrors)
     {
         gfs_rpc_server_opts opts = {};
         opts.metrics = metrics;
+        opts.is_ordinary = [](const char *method, int code) {
+            return std::string(method) == "/goosefs.test.Echo/Fail" && code == GFS_ENOTEMPTY;
+        };
         EchoServer server(opts);
         Channel channel(server.target());
         ASSERT_EQ(channel.Say("x"), 0);
         ASSERT_EQ(channel.Say("x"), 0);
+        ASSERT_EQ(channel.Fail(GFS_ENOTEMPTY, 0, "", ""), GFS_ENOTEMPTY);
         ASSERT_LT(channel.Fail(GFS_EIO, 0, "", ""), 0);
     }
     const auto value = [&](gfs_metric_type type, const char *name, const char *labels) {

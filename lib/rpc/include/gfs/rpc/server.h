@@ -68,6 +68,8 @@ struct gfs_rpc_server_opts {
                                     that lives as long as the server; NULL: none */
     struct gfs_metrics *metrics; /* borrowed for the server's life; NULL: none. Per method:
                                     goosefs_rpc_server_seconds, goosefs_rpc_server_errors_total */
+    /* Whether an error of a method ("/package.Service/Method") is an expected answer, which is not counted. NULL: none is. */
+    bool (*is_ordinary)(const char *method, int code);
 };
 
 /* `opts` may be NULL. *out is freed with gfs_rpc_server_free. GFS_EINVAL for a bad option. */
