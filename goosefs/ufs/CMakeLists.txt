@@ -1,6 +1,6 @@
 # Where the data comes from: web servers, buckets and local directories behind one interface.
 gfs_component(ufs
-    SOURCES abilities.c copy.c listing.c prop_table.c props.c secret.c trial.c ufs.c write.c xml.c
+    SOURCES abilities.c copy.c listing.c parallel.c prop_table.c props.c secret.c trial.c ufs.c write.c xml.c
             hdfs/ask.c hdfs/data.c hdfs/hdfs.c hdfs/names.c hdfs/nodes.c hdfs/read.c hdfs/redirect.c hdfs/status.c hdfs/write.c
             http/address.c http/answer.c http/body.c http/client.c http/error.c http/host.c http/pace.c
             http/repeat.c http/transfer.c http/url.c
@@ -8,7 +8,7 @@ gfs_component(ufs
             s3/credentials.c s3/encryption.c s3/error.c s3/identity.c s3/list.c s3/machine.c s3/order.c
             s3/page.c s3/parts.c s3/place.c s3/request.c s3/s3.c s3/sign.c s3/upload.c s3/web_identity.c s3/write.c
             s3/attributes.c s3/condition.c s3/content_type.c s3/copy.c s3/directory.c s3/object.c s3/proof.c
-            s3/delete.c s3/delete_xml.c s3/tags.c s3/trial.c s3/xml_tree.c
+            s3/posix.c s3/posix_list.c s3/posix_write.c s3/delete.c s3/delete_xml.c s3/tags.c s3/trial.c s3/xml_tree.c
             web/index.c web/json.c web/link.c web/list.c web/row.c web/version.c web/web.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_dep_crypto gfs_dep_curl gfs_dep_json gfs_dep_xml)
@@ -27,7 +27,7 @@ gfs_test(ufs_test
 # Against the strict S3 mock, test/stores/mock, and a model of WebHDFS: the quirks of stores, and every
 # bad answer to every request of a write.
 gfs_test(ufs_faults_test
-    SOURCES trial_test.cc hdfs/faults_test.cc s3/attributes_test.cc s3/delete_test.cc s3/faults_test.cc s3/quirks_test.cc
+    SOURCES trial_test.cc hdfs/faults_test.cc s3/attributes_test.cc s3/posix_test.cc s3/delete_test.cc s3/faults_test.cc s3/quirks_test.cc
     DEPS gfs_ufs gfs_dep_json)
 
 # Servers as they are installed, and behind a proxy that breaks their answers.

@@ -27,8 +27,13 @@ struct gfsi_ufs_writes {
     int (*maker)(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
                  char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 
-    int (*set_access)(void *mount, const char *path, const struct gfs_ufs_access *access,
-                      struct gfs_err *err);
+    int (*set_access)(void *mount, const struct gfs_ufs_target *target,
+                      char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+    int (*directory_access)(void *mount, const char *path, struct gfs_ufs_access *out,
+                            struct gfs_err *err);
+    /* NULL: make_directory, then set_access. */
+    int (*make_directory_with)(void *mount, const char *path, const struct gfs_ufs_access *access,
+                               struct gfs_err *err);
 
     int (*upload_begin)(void *mount, const struct gfs_ufs_target *target,
                         char upload[GFS_UFS_UPLOAD_MAX + 1], struct gfs_err *err);
@@ -116,8 +121,9 @@ struct gfs_ufs_listing {
     bool with_temps; /* also those that begin with GFSI_UFS_TEMP_PREFIX */
     size_t temps;    /* of these were left out, of all pages */
     struct gfs_arena names;
-    size_t given;               /* entries that have gone to pages.page */
-    struct gfs_ufs_pages pages; /* drivers with exact versions need not ask its `doubt` */
+    size_t given;                 /* entries that have gone to pages.page */
+    struct gfs_ufs_pages pages;   /* drivers with exact versions need not ask its `doubt` */
+    struct gfs_ufs_access access; /* of the directory itself */
 };
 
 struct gfs_ufs_listing *gfsi_ufs_listing_new(void); /* NULL when out of memory */
@@ -140,6 +146,12 @@ int gfsi_ufs_listing_add_link(struct gfs_ufs_listing *listing, size_t max, const
 /* Orders by name and keeps one entry of each name: a directory, or all below it would be out of
  * reach; else the entry that tells the most. */
 void gfsi_ufs_listing_finish(struct gfs_ufs_listing *listing);
+
+/* parallel.c: calls `each` for 0 to count - 1, on up to `threads` threads, the caller's among them. The first error ends
+ * that, and is the result. */
+int gfsi_ufs_in_parallel(size_t count, size_t threads,
+                         int (*each)(void *arg, size_t i, struct gfs_err *err), void *arg,
+                         struct gfs_err *err);
 
 /* "path/name", or "name" in the mount's root. False when that is too long. */
 bool gfsi_ufs_join(char out[GFS_UFS_PATH_MAX], const char *path, const char *name);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include <gfs/base/name.h>
+#include <gfs/base/str.h>
 
 #include "driver.h"
 
@@ -45,6 +46,11 @@ size_t gfs_ufs_listing_count(const struct gfs_ufs_listing *listing)
 size_t gfs_ufs_listing_unfinished(const struct gfs_ufs_listing *listing)
 {
     return listing->temps;
+}
+
+const struct gfs_ufs_access *gfs_ufs_listing_access(const struct gfs_ufs_listing *listing)
+{
+    return &listing->access;
 }
 
 const struct gfs_ufs_entry *gfs_ufs_listing_at(const struct gfs_ufs_listing *listing, size_t i)
@@ -103,6 +109,11 @@ int gfsi_ufs_listing_add_link(struct gfs_ufs_listing *listing, size_t max, const
     return rc;
 }
 
+static bool is_rclone_link(const struct gfs_ufs_entry *entry)
+{
+    return gfs_str_has_prefix(entry->stat.version, GFS_UFS_RCLONE_VERSION);
+}
+
 /* Byte order of names; of the same name, the one to keep comes first. */
 static int compare_entries(const void *a, const void *b)
 {
@@ -119,6 +130,9 @@ static int compare_entries(const void *a, const void *b)
 
     if (x_directory != y_directory) {
         return x_directory ? -1 : 1;
+    }
+    if (is_rclone_link(x) != is_rclone_link(y)) {
+        return is_rclone_link(x) ? 1 : -1;
     }
     if (x->stat.size_known != y->stat.size_known) {
         return x->stat.size_known ? -1 : 1;

@@ -25,6 +25,17 @@ const struct gfsi_ufs_prop gfsi_ufs_props[] = {
      .help = "where somebody else has changed what was written here, the written file gets another "
              "name, or replaces it, or waits for an operator"},
 
+    /* Masters check and apply these: goosefs/master/origin/default_access.c. */
+    {"", "goosefs.underfs.s3.default.mode goosefs.underfs.default.mode", GFSI_PROP_TEXT,
+     .help = "octal mode of files whose origin stores none; default: 0444, on a writable dataset "
+             "0666, or 0644 with a default uid"},
+    {"", "goosefs.underfs.default.directory.mode", GFSI_PROP_TEXT,
+     .help = "the same for directories; default: the mode of files, with x wherever it has r"},
+    {"", "goosefs.underfs.default.uid", GFSI_PROP_NUMBER, NULL, 0, UINT32_MAX - 1,
+     .help = "owner of files whose origin stores none; default: `goosefs.fuse.uid`"},
+    {"", "goosefs.underfs.default.gid", GFSI_PROP_NUMBER, NULL, 0, UINT32_MAX - 1,
+     .help = "their group; default: `goosefs.fuse.gid`"},
+
     /* ---- web servers ---- */
     {"web", "goosefs.underfs.web.user", GFSI_PROP_SECRET,
      .help = "user name, instead of the one in the URL"},
@@ -97,6 +108,10 @@ const struct gfsi_ufs_prop gfsi_ufs_props[] = {
      "fs.s3a.endpoint.region fs.cos.region fs.cosn.userinfo.region fs.cosn.bucket.region "
      "fs.oss.region",
      GFSI_PROP_TEXT, .help = "region of the bucket; S3 tells it where it is not set"},
+    {"s3", "goosefs.underfs.s3.read.attributes", GFSI_PROP_CHOICE, "auto",
+     .choices = "auto always never",
+     .help = "which listed objects get a HEAD for their link target, mode, owner and time; auto: a "
+             "sample of each directory, and all if the sample has such metadata"},
     {"s3", "goosefs.underfs.s3.disable.dns.buckets fs.s3a.path.style.access", GFSI_PROP_BOOL,
      .help = "true: the bucket is in the path, false: in the host name; default: in the host name "
              "at AWS, COS and OSS"},

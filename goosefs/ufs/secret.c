@@ -14,8 +14,9 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
+#include <gfs/base/text.h>
 
-#include "driver.h"
+#include "secret.h"
 
 #define PREFIX    "${file:"
 #define DIRECTORY "/etc/fluid/secrets"
@@ -85,35 +86,52 @@ static int open_secret(const char *path, struct gfs_err *err)
     return fd >= 0 ? fd : unreadable(path, -fd, err);
 }
 
-/* Its text, without the line end that editors add. */
-static int read_secret(const char *path, char out[GFSI_SECRET_MAX + 1], struct gfs_err *err)
+static int read_file(const char *path, struct gfs_buf *text, struct gfs_err *err)
 {
     int fd gfs_auto_fd = open_secret(path, err);
-    size_t len = 0;
+    char *bytes = gfs_buf_reserve(text, text->max);
     ssize_t n = 1;
 
-    if (fd < 0) {
-        return fd;
+    if (fd < 0 || bytes == NULL) {
+        return fd < 0 ? fd : GFS_ENOMEM;
     }
-    while (n > 0 && len <= GFSI_SECRET_MAX) {
-        n = read(fd, out + len, GFSI_SECRET_MAX + 1 - len);
-        len += n > 0 ? (size_t)n : 0;
+    while (n > 0 && text->len < text->max) {
+        n = read(fd, bytes + text->len, text->max - text->len);
+        gfs_buf_commit(text, n > 0 ? (size_t)n : 0);
     }
     if (n < 0) {
         return unreadable(path, errno, err);
     }
-    if (len > GFSI_SECRET_MAX || memchr(out, '\0', len) != NULL) {
-        return gfs_err_set(err, GFS_EINVAL, "secret %s is no text of at most %d bytes", path,
-                           GFSI_SECRET_MAX);
-    }
-    while (len > 0 && (out[len - 1] == '\n' || out[len - 1] == '\r')) {
-        len--;
-    }
-    out[len] = '\0';
-    return 0;
+    return n > 0 ? GFS_ERANGE : gfs_text_decode(text, path, err);
 }
 
-int gfsi_ufs_secret_text(const char *value, char out[GFSI_SECRET_MAX + 1], struct gfs_err *err)
+/* Its text, without what editors and shells add. */
+static int read_secret(const char *path, bool keep_blanks, char out[GFSI_SECRET_MAX + 1],
+                       struct gfs_err *err)
+{
+    struct gfs_buf text gfs_auto_buf;
+
+    gfs_buf_init(&text, 4 * GFSI_SECRET_MAX); /* room for UTF-16 and white space */
+
+    int rc = read_file(path, &text, err);
+
+    if (!keep_blanks) {
+        gfs_text_trim(&text);
+    }
+    while (text.len > 0 && (text.data[text.len - 1] == '\n' || text.data[text.len - 1] == '\r')) {
+        text.data[--text.len] = '\0';
+    }
+    rc = rc < 0 ? rc : gfs_str_copy(out, GFSI_SECRET_MAX + 1, gfs_buf_str(&text));
+    if (text.data != NULL) {
+        explicit_bzero(text.data, text.cap);
+    }
+    return rc == GFS_ERANGE ? gfs_err_set(err, GFS_EINVAL, "secret %s is longer than %d bytes",
+                                          path, GFSI_SECRET_MAX)
+                            : rc;
+}
+
+static int resolve(const char *value, bool keep_blanks, char out[GFSI_SECRET_MAX + 1],
+                   struct gfs_err *err)
 {
     char path[GFS_UFS_PATH_MAX];
 
@@ -127,5 +145,15 @@ int gfsi_ufs_secret_text(const char *value, char out[GFSI_SECRET_MAX + 1], struc
                  value + sizeof(PREFIX) - 1) >= (int)sizeof(path)) {
         return gfs_err_set(err, GFS_EINVAL, "the path of a secret is too long");
     }
-    return read_secret(path, out, err);
+    return read_secret(path, keep_blanks, out, err);
+}
+
+int gfsi_ufs_secret_text(const char *value, char out[GFSI_SECRET_MAX + 1], struct gfs_err *err)
+{
+    return resolve(value, false, out, err);
+}
+
+int gfsi_ufs_password_text(const char *value, char out[GFSI_SECRET_MAX + 1], struct gfs_err *err)
+{
+    return resolve(value, true, out, err);
 }

@@ -69,6 +69,10 @@ int gfs_ufs_open(const char *uri, const struct gfs_props *props,
         return gfs_err_set(err, GFS_EINVAL, "URI of the under file system is longer than %d bytes",
                            GFS_UFS_URI_MAX - 1);
     }
+    if (sep == NULL && uri[0] == '/') {
+        return gfs_err_set(err, GFS_EINVAL, "'%.200s' is not a URI: a directory is file://%.200s",
+                           uri, uri);
+    }
     if (sep == NULL || sep == uri) {
         return gfs_err_set(err, GFS_EINVAL, "'%s' is not a URI: its scheme must be one of " SCHEMES,
                            uri);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/log.h>
@@ -231,8 +232,16 @@ int gfs_ufs_put_link(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, c
     rc = rc < 0                     ? rc
          : writes->put_link != NULL ? writes->put_link(ufs->mount, &checked, text, version_out, err)
                                     : GFS_EUNSUPPORTED;
-    return rc == GFS_EUNSUPPORTED ? gfs_ufs_put(ufs, &checked, &source, version_out, err)
-                                  : done(ufs, "link", target->path, version_out, rc, err);
+    if (rc != GFS_EUNSUPPORTED) {
+        return done(ufs, "link", target->path, version_out, rc, err);
+    }
+
+    struct gfs_ufs_access access = {.type = 0};
+
+    access = target->access != NULL ? *target->access : access;
+    access.type = S_IFLNK;
+    checked.access = &access;
+    return gfs_ufs_put(ufs, &checked, &source, version_out, err);
 }
 
 int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
@@ -259,20 +268,40 @@ int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *ver
     return rc;
 }
 
-int gfs_ufs_set_access(struct gfs_ufs *ufs, const char *path, const struct gfs_ufs_access *access,
+int gfs_ufs_set_access(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, char *version_out,
                        struct gfs_err *err)
 {
     const struct gfsi_ufs_writes *writes = writes_of(ufs);
+    const bool has_markers = writes->directory_access != NULL;
+    char version[GFS_UFS_VERSION_MAX + 1] = "";
 
-    if (writes->set_access == NULL) {
-        return unsupported(ufs, "keep owners and modes", err);
+    if (writes->set_access == NULL || (target->path[0] == '\0' && !has_markers)) {
+        return unsupported(ufs, "keep this owner and mode", err);
     }
 
-    int rc = check_name(path, err);
+    int rc = target->path[0] == '\0' ? 0 : check_name(target->path, err);
 
-    return rc < 0 ? rc
-                  : done(ufs, "set_access", path, "",
-                         writes->set_access(ufs->mount, path, access, err), err);
+    rc = rc < 0 ? rc : check_version(target->replaces, err);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = writes->set_access(ufs->mount, target, version, err);
+    if (rc == 0 && version_out != NULL) {
+        memcpy(version_out, version, sizeof(version));
+    }
+    return done(ufs, "set_access", target->path, version, rc, err);
+}
+
+int gfs_ufs_directory_access(struct gfs_ufs *ufs, const char *path, struct gfs_ufs_access *out,
+                             struct gfs_err *err)
+{
+    const struct gfsi_ufs_writes *writes = writes_of(ufs);
+    const int rc = gfsi_ufs_check_path(path, err);
+
+    *out = (struct gfs_ufs_access){.type = S_IFDIR};
+    return rc < 0 || writes->directory_access == NULL
+               ? rc
+               : writes->directory_access(ufs->mount, path, out, err);
 }
 
 /* ---- uploads in parts ----------------------------------------------------------------------- */
@@ -517,6 +546,21 @@ int gfs_ufs_make_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err
     return rc < 0 ? rc
                   : done(ufs, "make_directory", path, "",
                          writes->make_directory(ufs->mount, path, err), err);
+}
+
+int gfs_ufs_make_directory_with(struct gfs_ufs *ufs, const char *path,
+                                const struct gfs_ufs_access *access, struct gfs_err *err)
+{
+    const struct gfsi_ufs_writes *writes = writes_of(ufs);
+    const struct gfs_ufs_target target = {.path = path, .access = access};
+    int rc = check_name(path, err);
+
+    if (rc == 0 && writes->make_directory_with != NULL) {
+        return done(ufs, "make_directory", path, "",
+                    writes->make_directory_with(ufs->mount, path, access, err), err);
+    }
+    rc = rc < 0 ? rc : gfs_ufs_make_directory(ufs, path, err);
+    return rc < 0 || writes->set_access == NULL ? rc : gfs_ufs_set_access(ufs, &target, NULL, err);
 }
 
 int gfs_ufs_remove_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err *err)

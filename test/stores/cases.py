@@ -121,7 +121,9 @@ def expect_no_directory(origin, name):
 def expect_attributes(origin, name):
     found = origin.head(name)
     metadata = {k.lower(): v for k, v in found["Metadata"].items()}
-    found["Metadata"] = {k: v for k, v in metadata.items() if "goosefs" not in k}
+    found["Metadata"] = {
+        k: v for k, v in metadata.items() if "goosefs" not in k and k != "mtime"
+    }
     same({key: found.get(key) for key in ATTRIBUTES}, ATTRIBUTES, f"headers of {name}")
 
 

@@ -17,6 +17,7 @@ FEATURES = {
     "versions": "versioning",
     "sts": "AssumeRole",
     "reuse": "file replaces directory",
+    "tree": "links, modes, times",
 }
 
 
@@ -32,7 +33,7 @@ class Store:
     rewrites: str = ""  # characters that the store itself does not keep in names
 
 
-NOT_IN_HDFS = dict.fromkeys(["attributes", "tags", "versions", "sts"], "none")
+NOT_IN_HDFS = dict.fromkeys(["attributes", "tags", "versions", "sts", "tree"], "none")
 
 STORES = {
     "minio": Store("MinIO", "real, 2025-01-20"),
@@ -40,14 +41,15 @@ STORES = {
     "seaweedfs": Store(
         "SeaweedFS",
         "real, 4.18",
-        lacks={"sts": "not set up", "reuse": "**loses it**"},
+        lacks={"sts": "not set up", "reuse": "**loses it**", "tree": "files only"},
         rewrites="\\",
     ),
     "versitygw": Store("versitygw", "real, 1.8.0", lacks={"sts": "none"}),
     "rclone": Store(
         "`rclone serve s3`",
         "real, 1.73.3",
-        lacks=dict.fromkeys(["tags", "prefix", "versions", "sts"], "none"),
+        lacks=dict.fromkeys(["tags", "prefix", "versions", "sts"], "none")
+        | {"tree": "as uploaded"},
         conditions="none",
         rewrites="\u0301",  # it normalizes Unicode
     ),

@@ -7,6 +7,7 @@ import sys
 import time
 import traceback
 
+import tree_cases  # noqa: F401  (adds to CASES)
 from cases import CASES
 from catalog import STORES
 from clients import Bucket, Hdfs, MockBucket

@@ -15,4 +15,4 @@ declare -F "serve_${store%%-*}" >/dev/null || fail "there is no store '$store' i
 ip link set lo up
 mkdir "$STATE/server"
 "serve_${store%%-*}" "$STATE/server" "${store#*-}"
-"$PYTHON" test/stores/conformance.py "$1"
+RCLONE_PROGRAM=$TOOLS/$RCLONE/bin/rclone "$PYTHON" test/stores/conformance.py "$1"

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/file.h>
 #include <gfs/base/str.h>
+#include <gfs/base/text.h>
 
 const char *gfsi_aws_variable(const char *name)
 {
@@ -69,7 +69,7 @@ static int load_file(const char *variable, const char *usual, char path[GFS_UFS_
         return gfs_err_set(err, GFS_EINVAL, "%s or HOME is too long", variable);
     }
 
-    int rc = gfs_file_read(path, &text, &why);
+    int rc = gfs_text_read(path, &text, &why);
 
     if (rc == GFS_ENOENT || rc == GFS_ENOTDIR) {
         return 0;

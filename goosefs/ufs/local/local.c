@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/list.h>
 #include <gfs/base/str.h>
 
 #include "local/local.h"
@@ -175,6 +176,24 @@ static int add_entry(const struct gfsi_local *local, struct gfs_ufs_listing *out
                     : gfsi_ufs_listing_add(out, local->max_entries, name, st);
 }
 
+/* An entry whose path is too long to open is listed all the same, so that walks fail there and do not miss it. A link's
+ * target cannot be checked without the path. */
+static int look_within(const struct gfsi_local *local, const char *path, const char *name,
+                       struct gfs_ufs_stat *out, struct gfs_err *err)
+{
+    int dir gfs_auto_fd = gfsi_local_open(local, path, O_PATH | O_DIRECTORY, err);
+
+    if (dir < 0) {
+        return dir;
+    }
+
+    int fd gfs_auto_fd = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    int rc = fd >= 0 ? gfsi_local_stat_fd(local, path, fd, out, err)
+                     : gfs_err_set_errno(err, errno, "file://%s/%s", local->root, path);
+
+    return rc == 0 && out->link ? GFS_ENAMETOOLONG : rc;
+}
+
 /* Looking at each entry takes far longer than reading the names. So these are sorted first: who wants pages
  * knows with each how far it is. */
 static int list_names(const struct gfsi_local *local, const char *path, const struct names *names,
@@ -187,7 +206,7 @@ static int list_names(const struct gfsi_local *local, const char *path, const st
         struct gfs_ufs_stat st;
         int rc = gfsi_ufs_join(full, path, names->at[i])
                      ? gfsi_local_look(local, full, &st, link, &why)
-                     : GFS_ENAMETOOLONG;
+                     : look_within(local, path, names->at[i], &st, &why);
 
         if (rc < 0 && !is_left_out(rc)) {
             return gfs_err_set(err, rc, "%s", gfs_err_text(&why, rc));
@@ -312,18 +331,18 @@ static void local_close(void *mount)
 /* The directory of the list below which `path` lies, or NULL. */
 static char *find_allowed(const char *list, const char *path)
 {
-    while (*list != '\0') {
-        size_t n = strcspn(list, ",");
-        size_t len = n;
+    char dir[GFS_UFS_URI_MAX];
+    int rc = 0;
 
-        while (len > 1 && list[len - 1] == '/') {
-            len--;
+    for (size_t i = 0; (rc = gfs_list_item(list, i, dir, sizeof(dir))) != GFS_ENOENT; i++) {
+        size_t len = strlen(dir);
+
+        while (len > 1 && dir[len - 1] == '/') {
+            dir[--len] = '\0';
         }
-        if (list[0] == '/' && strncmp(path, list, len) == 0 &&
-            (len == 1 || path[len] == '/' || path[len] == '\0')) {
-            return strndup(list, len);
+        if (rc == 0 && dir[0] == '/' && gfs_path_is_within(path, dir)) {
+            return strdup(dir);
         }
-        list += n + (list[n] == ',' ? 1 : 0);
     }
     return NULL;
 }

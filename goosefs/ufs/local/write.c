@@ -140,11 +140,23 @@ static int finish(struct gfsi_local *local, const struct gfs_ufs_target *target,
     return rc;
 }
 
+#define LINK_MODE 0644 /* of the file that stands in for a link which the origin can't have */
+
+static bool has_mode(const struct gfs_ufs_access *access)
+{
+    return access != NULL && access->has_mode;
+}
+
+static bool has_owner(const struct gfs_ufs_access *access)
+{
+    return access != NULL && access->has_uid && access->has_gid;
+}
+
 /* What stays this process's own it has to read again. */
 static int set_access(int fd, bool directory, const struct gfs_ufs_access *access)
 {
-    mode_t mode = access->mode & (directory ? 03777 : 0777);
-    bool refused = access->owned && fchown(fd, access->uid, access->gid) != 0;
+    mode_t mode = access->type == S_IFLNK ? LINK_MODE : access->mode & (directory ? 03777 : 0777);
+    bool refused = has_owner(access) && fchown(fd, access->uid, access->gid) != 0;
 
     if (refused && errno != EPERM && errno != EINVAL) { /* INVAL: nobody in this user namespace */
         return -1;
@@ -158,16 +170,24 @@ static int set_access(int fd, bool directory, const struct gfs_ufs_access *acces
 /* A symbolic link has an owner, and no mode. -1 with errno. */
 static int own_link(int dir, const char *name, const struct gfs_ufs_access *access)
 {
-    return access == NULL || !access->owned ||
+    return !has_owner(access) ||
                    fchownat(dir, name, access->uid, access->gid, AT_SYMLINK_NOFOLLOW) == 0 ||
                    errno == EPERM || errno == EINVAL
                ? 0
                : -1;
 }
 
-static int local_set_access(void *mount, const char *path, const struct gfs_ufs_access *access,
-                            struct gfs_err *err)
+static int local_set_access(void *mount, const struct gfs_ufs_target *target,
+                            char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
+    const struct gfs_ufs_access *access = target->access;
+    const char *path = target->path;
+
+    version[0] = '\0';
+    if (!has_mode(access)) {
+        return 0;
+    }
+
     const char *name = NULL;
     int dir gfs_auto_fd = gfsi_local_parent(mount, path, false, &name, NULL);
     struct gfs_ufs_stat stat;
@@ -193,7 +213,7 @@ static int keep_access(int dir, const char *name, int fd, const struct gfs_ufs_a
 {
     struct stat st;
 
-    if (access != NULL) {
+    if (has_mode(access)) {
         return set_access(fd, false, access);
     }
     if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode)) {
@@ -318,7 +338,7 @@ static int local_put(void *mount, const struct gfs_ufs_target *target,
     gfsi_ufs_temp_name(temp);
 
     int fd gfs_auto_fd = openat(dir, temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                                target->access != NULL ? 0600 : 0666);
+                                has_mode(target->access) ? 0600 : 0666);
 
     if (fd < 0) {
         return fail(local, target->path, errno, err);

@@ -14,8 +14,6 @@
 #include "s3/page.h"
 #include "s3/write.h"
 
-#define META_PREFIX  "x-amz-meta-"
-#define META_MAX     2048 /* bytes of names and values: "Working with object metadata" of S3 */
 #define TAGS_XML_MAX ((size_t)64 * 1024)
 
 /* ---- lists of headers ----------------------------------------------------------------------- */
@@ -109,7 +107,7 @@ static void take_header(void *arg, const char *given, const char *value)
         {"x-amz-tagging-count", &a->tag_count},
         {"x-amz-missing-meta", &a->missing_metadata},
     };
-    char name[META_MAX + sizeof(META_PREFIX)];
+    char name[GFSI_S3_META_MAX + sizeof(GFSI_S3_META_PREFIX)];
 
     snprintf(name, sizeof(name), "%s", given);
     for (char *p = name; *p != '\0'; p++) {
@@ -126,9 +124,9 @@ static void take_header(void *arg, const char *given, const char *value)
             keep_line(&a->metadata, name, value);
         }
     }
-    if (gfs_str_has_prefix(name, META_PREFIX) && strcmp(name, GFSI_S3_ID_HEADER) != 0 &&
+    if (gfs_str_has_prefix(name, GFSI_S3_META_PREFIX) && strcmp(name, GFSI_S3_ID_HEADER) != 0 &&
         strcmp(name, GFSI_S3_BINDING_HEADER) != 0) {
-        a->metadata_bytes += strlen(name) - strlen(META_PREFIX) + strlen(value);
+        a->metadata_bytes += strlen(name) - strlen(GFSI_S3_META_PREFIX) + strlen(value);
         keep_line(&a->metadata, name, value);
     }
 }
@@ -248,7 +246,7 @@ static void add_id(const struct gfsi_s3 *s3, const struct gfsi_s3_creation *c,
                    strlen(binding) + c->attributes->metadata_bytes;
 
     /* The user's metadata matter more. Stores differ in whether the prefix counts. */
-    if (bytes + c->attributes->metadata.count * strlen(META_PREFIX) <= META_MAX) {
+    if (bytes + c->attributes->metadata.count * strlen(GFSI_S3_META_PREFIX) <= GFSI_S3_META_MAX) {
         add_if_set(headers, GFSI_S3_ID_HEADER, c->id);
         add_if_set(headers, GFSI_S3_BINDING_HEADER, binding);
     }

@@ -4,6 +4,8 @@
 
 #include "s3/s3.h"
 
+#define GFSI_S3_META_PREFIX      "x-amz-meta-"
+#define GFSI_S3_META_MAX         2048 /* bytes of names and values: "Working with object metadata" of S3 */
 #define GFSI_S3_HEADER_BYTES_MAX ((size_t)64 * 1024) /* of one list of headers */
 
 /* Lines as struct gfsi_s3_request takes them. The first error stays. */
@@ -54,6 +56,13 @@ void gfsi_s3_attributes_fini(struct gfsi_s3_attributes *attributes);
 /* From the answer to a HEAD. */
 void gfsi_s3_attributes_take(struct gfsi_s3_attributes *attributes,
                              const struct gfsi_http_answer *answer);
+
+/* ---- posix_write.c ---- */
+
+/* Replaces the metadata that say the same as `access`, in whichever tool's form. With `new_bytes`, also drops those that were
+ * about the old bytes; `access` may then be NULL. False: S3's limit of metadata leaves no room, and nothing was added. */
+bool gfsi_s3_attributes_set(struct gfsi_s3_attributes *attributes,
+                            const struct gfs_ufs_access *access, bool new_bytes);
 
 /* ---- content_type.c ---- */
 

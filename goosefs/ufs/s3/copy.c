@@ -23,6 +23,7 @@ struct copy {
     struct gfsi_s3_attributes attributes;
     struct gfsi_s3_change change; /* without action and request */
     struct gfsi_s3_reply reply;
+    bool onto_itself;
     bool refused; /* the way that was tried last, as such */
 };
 
@@ -79,7 +80,7 @@ static struct gfsi_s3_creation creation_of(const struct copy *c)
 {
     return (struct gfsi_s3_creation){
         .key = gfs_buf_str(&c->to_key),
-        .id = c->change.id,
+        .id = c->onto_itself && c->source.bound ? c->source.id : c->change.id,
         .size = c->source.size,
         .attributes = &c->attributes,
     };
@@ -120,11 +121,11 @@ static int check_source(const struct copy *c, struct gfs_err *err)
 
 /* ---- with one request ----------------------------------------------------------------------- */
 
-/* Metadata are replaced only to bind an id to the new key. Else the store copies them, which also keeps
+/* A copy to another key replaces metadata only to bind an id to that key. Else the store copies them, which also keeps
  * those that no header can carry. */
 static bool replaces_metadata(const struct copy *c)
 {
-    return c->change.id != NULL && c->attributes.missing_metadata == NULL &&
+    return (c->change.id != NULL || c->onto_itself) && c->attributes.missing_metadata == NULL &&
            c->attributes.metadata.error == 0;
 }
 
@@ -361,6 +362,30 @@ int gfsi_s3_copy(void *mount, const char *from, const char *version,
     c.change.checked = checked;
     rc = rc < 0 ? rc : copy(&c, err);
     if (rc == 0) {
+        memcpy(version_out, c.reply.version, sizeof(c.reply.version));
+    }
+    return rc;
+}
+
+int gfsi_s3_copy_onto_itself(struct gfsi_s3 *s3, const struct gfs_ufs_target *target,
+                             char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
+{
+    struct copy c auto_copy;
+    int rc = copy_init(&c, s3, target->path, target->replaces, target, err);
+
+    c.onto_itself = true;
+    c.change.id = NULL; /* the object has it before the copy, so it proves nothing */
+    c.change.replaces = c.source.version;
+    c.change.checked = true;
+    if (rc == 0 &&
+        (!replaces_metadata(&c) || !gfsi_s3_attributes_set(&c.attributes, target->access, false))) {
+        return gfs_err_set(err, GFS_ERANGE, "%s: its metadata can't be extended", target->path);
+    }
+    rc = rc < 0 ? rc : copy(&c, err);
+    if (rc < 0 && c.reply.unproven) {
+        return gfs_err_wrap(err, GFS_EPROTO, "the copy is not confirmed");
+    }
+    if (rc == 0 && strcmp(c.reply.version, c.source.version) != 0) {
         memcpy(version_out, c.reply.version, sizeof(c.reply.version));
     }
     return rc;

@@ -2,37 +2,60 @@
  * slash. Stores that are file systems underneath differ: some make a file of a marker, and some go on
  * listing a directory that has no objects. */
 #include <string.h>
+#include <sys/stat.h>
 
 #include <gfs/base/auto.h>
 
 #include "s3/write.h"
 
-/* Keeps a directory where markers don't. Listings hide it, also those of earlier releases. */
-#define PLACEHOLDER GFSI_UFS_TEMP_PREFIX "directory"
-
 #define DEPTH_MAX 32   /* of directories without objects that are removed with their parent */
 #define PEEK_KEYS 1000 /* likewise, in one directory */
 
-/* Writes or deletes the empty object with the key of `path` and `end`. An answer without proof is
- * checked with a HEAD. */
-static int tell_empty(struct gfsi_s3 *s3, enum gfsi_http_method method, const char *path,
-                      const char *end, struct gfsi_s3_reply *reply, struct gfs_err *err)
+/* The key of a directory's marker ("/") or placeholder ("/" and its name), also in the mount's root. */
+static int key_of(const struct gfsi_s3 *s3, const char *path, const char *end, struct gfs_buf *out,
+                  struct gfs_err *err)
 {
-    bool puts = method == GFSI_HTTP_PUT;
-    /* A bucket with a default retention wants a checksum with every PUT. */
-    const char *lines[GFSI_S3_HEADERS_MAX + 2] = {GFSI_S3_EMPTY_MD5_LINE};
+    return gfsi_s3_key(s3, path[0] != '\0' ? path : end + 1, path[0] != '\0' ? end : "", out, err);
+}
+
+/* A bucket with a default retention wants a checksum with every PUT. */
+static void put_headers(const struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attributes,
+                        struct gfsi_s3_headers *out)
+{
+    gfsi_s3_headers_add(out, GFSI_S3_EMPTY_MD5_LINE);
+    for (const char *const *line = s3->create_headers; *line != NULL; line++) {
+        gfsi_s3_headers_add(out, "%s", *line);
+    }
+    if (attributes->type != NULL) {
+        gfsi_s3_headers_add(out, "content-type: %s", attributes->type);
+    }
+    for (size_t i = 0; i < attributes->metadata.count; i++) {
+        gfsi_s3_headers_add(out, "%s", attributes->metadata.lines[i]);
+    }
+}
+
+/* Writes the empty object with the key of `path` and `end`, or deletes it if `attributes` is NULL. An answer
+ * without proof is checked with a HEAD. */
+static int tell_empty(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attributes,
+                      const char *path, const char *end, struct gfsi_s3_reply *reply,
+                      struct gfs_err *err)
+{
+    const bool puts = attributes != NULL;
+    struct gfsi_s3_headers headers gfsi_s3_auto_headers = GFSI_S3_HEADERS_INIT;
     struct gfsi_s3_now now;
     struct gfs_buf key gfs_auto_buf;
 
     gfs_buf_init(&key, GFSI_URL_MAX);
-    memcpy(lines + 1, s3->create_headers, sizeof(s3->create_headers));
+    if (puts) {
+        put_headers(s3, attributes, &headers);
+    }
     *reply = (struct gfsi_s3_reply){.unproven = false};
 
-    int rc = gfsi_s3_key(s3, path, end, &key, err);
+    int rc = headers.error < 0 ? headers.error : key_of(s3, path, end, &key, err);
     const struct gfsi_s3_request request = {
-        .method = method,
+        .method = puts ? GFSI_HTTP_PUT : GFSI_HTTP_DELETE,
         .key = gfs_buf_str(&key),
-        .headers = puts ? lines : NULL,
+        .headers = puts ? headers.lines : NULL,
         .timeout_ns = s3->limits.metadata_timeout_ns,
     };
 
@@ -67,14 +90,15 @@ static int check_marker(struct gfsi_s3 *s3, const char *path, const char *key, s
 }
 
 /* Returns what check_marker does. A store has to fail twice before it counts as one without markers. */
-static int put_marker(struct gfsi_s3 *s3, const char *path, const char *key, struct gfs_err *err)
+static int put_marker(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attributes,
+                      const char *path, const char *key, struct gfs_err *err)
 {
     bool known = gfsi_ufs_ability(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES) == GFS_UFS_ABILITY_YES;
     int marked = 0;
 
     for (int i = 0; marked == 0 && i < 2; i++) {
         struct gfsi_s3_reply reply;
-        int rc = tell_empty(s3, GFSI_HTTP_PUT, path, "/", &reply, err);
+        int rc = tell_empty(s3, attributes, path, "/", &reply, err);
 
         if (known) {
             return rc < 0 ? rc : 1;
@@ -88,9 +112,19 @@ static int put_marker(struct gfsi_s3 *s3, const char *path, const char *key, str
     return marked;
 }
 
-int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err)
+/* For a directory that has objects, in a store that may know no markers. */
+static int mark_in_passing(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attributes,
+                           const char *path, struct gfs_err *err)
 {
-    struct gfsi_s3 *s3 = mount;
+    struct gfsi_s3_reply reply;
+    const int rc = tell_empty(s3, attributes, path, "/", &reply, err);
+
+    return rc == GFS_EPERM || rc == GFS_EUNAUTH || rc == GFS_ECANCELLED ? rc : 0;
+}
+
+static int make(struct gfsi_s3 *s3, const char *path, const struct gfsi_s3_attributes *attributes,
+                struct gfs_err *err)
+{
     enum gfs_ufs_ability_state state = gfsi_ufs_ability(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES);
     struct gfsi_s3_reply reply;
     struct gfsi_s3_now now;
@@ -112,21 +146,106 @@ int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err)
     int below = state == GFS_UFS_ABILITY_UNKNOWN ? gfsi_s3_look_below(s3, path, err) : GFS_ENOENT;
 
     if (below == 0) {
-        rc = tell_empty(s3, GFSI_HTTP_PUT, path, "/", &reply, err);
-        return rc == GFS_EPERM || rc == GFS_EUNAUTH || rc == GFS_ECANCELLED ? rc : 0;
+        return mark_in_passing(s3, attributes, path, err);
     }
     if (below != GFS_ENOENT) {
         return below;
     }
 
-    int marked = state == GFS_UFS_ABILITY_NO ? 0 : put_marker(s3, path, gfs_buf_str(&key), err);
+    int marked =
+        state == GFS_UFS_ABILITY_NO ? 0 : put_marker(s3, attributes, path, gfs_buf_str(&key), err);
 
-    rc = marked == 0 ? tell_empty(s3, GFSI_HTTP_PUT, path, "/" PLACEHOLDER, &reply, err) : marked;
+    rc = marked == 0 ? tell_empty(s3, attributes, path, "/" GFSI_S3_PLACEHOLDER, &reply, err)
+                     : marked;
     if (rc >= 0) {
         gfsi_ufs_learn(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES,
                        marked > 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
     }
     return rc < 0 ? rc : 0;
+}
+
+int gfsi_s3_make_directory_with(void *mount, const char *path, const struct gfs_ufs_access *access,
+                                struct gfs_err *err)
+{
+    struct gfsi_s3_attributes attributes gfsi_s3_auto_attributes = GFSI_S3_ATTRIBUTES_INIT;
+
+    gfsi_s3_attributes_set(&attributes, access, true);
+    return make(mount, path, &attributes, err);
+}
+
+int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err)
+{
+    return gfsi_s3_make_directory_with(mount, path, NULL, err);
+}
+
+/* ---- attributes ----------------------------------------------------------------------------- */
+
+/* The end of the key that has a directory's attributes. A bucket's root can have no marker. */
+static const char *carrier_of(const struct gfsi_s3 *s3, const char *path)
+{
+    return (path[0] == '\0' && s3->place.prefix[0] == '\0') ||
+                   gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES)
+               ? "/" GFSI_S3_PLACEHOLDER
+               : "/";
+}
+
+static int look_at(struct gfsi_s3 *s3, const char *path, const char *end, struct gfsi_s3_now *now,
+                   struct gfsi_s3_attributes *attributes, struct gfs_err *err)
+{
+    struct gfs_buf key gfs_auto_buf;
+
+    gfs_buf_init(&key, GFSI_URL_MAX);
+
+    int rc = key_of(s3, path, end, &key, err);
+
+    rc = rc < 0 ? rc : gfsi_s3_look(s3, gfs_buf_str(&key), now, attributes, err);
+    return rc == GFS_EPROTO ? 0 : rc; /* not every store describes a marker */
+}
+
+int gfsi_s3_marker_access(struct gfsi_s3 *s3, const char *path, const char *end,
+                          struct gfs_ufs_access *out, struct gfs_err *err)
+{
+    struct gfsi_s3_now now = {.exists = false};
+    const int rc = look_at(s3, path, end, &now, NULL, err);
+
+    *out = now.stored;
+    out->type = S_IFDIR;
+    return gfs_err_retryable(rc) || rc == GFS_ECANCELLED ? rc : 0;
+}
+
+int gfsi_s3_directory_access(void *mount, const char *path, struct gfs_ufs_access *out,
+                             struct gfs_err *err)
+{
+    return gfsi_s3_marker_access(mount, path, carrier_of(mount, path), out, err);
+}
+
+int gfsi_s3_set_directory_access(struct gfsi_s3 *s3, const char *path,
+                                 const struct gfs_ufs_access *access, struct gfs_err *err)
+{
+    struct gfsi_s3_attributes attributes gfsi_s3_auto_attributes = GFSI_S3_ATTRIBUTES_INIT;
+    const char *end = carrier_of(s3, path);
+    struct gfsi_s3_now now = {.exists = false};
+    struct gfsi_s3_reply reply;
+
+    /* An object in the bucket's root that nobody has asked for is not worth a time. */
+    if (path[0] == '\0' && end[1] != '\0' && !access->has_mode) {
+        return 0;
+    }
+
+    const int rc = look_at(s3, path, end, &now, &attributes, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (now.exists && now.size != 0 && now.size != GFS_UFS_SIZE_ANY) {
+        return gfs_err_set(err, GFS_EUNSUPPORTED, "%s: its marker has content", path);
+    }
+    gfsi_s3_attributes_set(&attributes, access, false);
+    if (end[1] != '\0' || (now.exists && now.version[0] == '"')) {
+        return tell_empty(s3, &attributes, path, end, &reply, err);
+    }
+    return path[0] == '\0' ? mark_in_passing(s3, &attributes, path, err)
+                           : make(s3, path, &attributes, err);
 }
 
 /* ---- removing ------------------------------------------------------------------------------- */
@@ -137,7 +256,7 @@ static int drop_listed(struct gfsi_s3 *s3, const char *path, struct gfs_err *err
     struct gfsi_s3_reply reply;
 
     gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
-    return tell_empty(s3, GFSI_HTTP_DELETE, path, "/", &reply, err);
+    return tell_empty(s3, NULL, path, "/", &reply, err);
 }
 
 static int drop_if_listed(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
@@ -177,8 +296,8 @@ static int remove_entries(struct gfsi_s3 *s3, const char *path,
         const struct gfs_ufs_entry *entry = &listing->entries[i];
 
         if (entry->stat.type == GFS_UFS_FILE) {
-            placeholder =
-                depth == 0 && strcmp(entry->name, PLACEHOLDER) == 0 && entry->stat.size == 0;
+            placeholder = depth == 0 && strcmp(entry->name, GFSI_S3_PLACEHOLDER) == 0 &&
+                          entry->stat.size == 0;
             if (!placeholder) {
                 return not_empty(path, err);
             }
@@ -191,9 +310,8 @@ static int remove_entries(struct gfsi_s3 *s3, const char *path,
                      : not_empty(path, err);
         }
     }
-    return rc == 0 && placeholder
-               ? tell_empty(s3, GFSI_HTTP_DELETE, path, "/" PLACEHOLDER, &reply, err)
-               : rc;
+    return rc == 0 && placeholder ? tell_empty(s3, NULL, path, "/" GFSI_S3_PLACEHOLDER, &reply, err)
+                                  : rc;
 }
 
 static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs_err *err)
@@ -217,7 +335,7 @@ static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs
         return rc;
     }
     if (marked) {
-        return tell_empty(s3, GFSI_HTTP_DELETE, path, "/", &reply, err);
+        return tell_empty(s3, NULL, path, "/", &reply, err);
     }
     return depth > 0 ? drop_listed(s3, path, err) : drop_if_listed(s3, path, err);
 }

@@ -6,8 +6,8 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/file.h>
 #include <gfs/base/log.h>
+#include <gfs/base/text.h>
 
 #include "s3/identity_priv.h"
 
@@ -35,12 +35,10 @@ int gfsi_s3_identity_read_token(const char *path, struct gfs_buf *out, struct gf
     struct gfs_err why = GFS_ERR_INIT;
 
     /* Not GFS_ENOENT, which would say that the object being read is gone. */
-    if (gfs_file_read(path, out, &why) < 0) {
+    if (gfs_text_read(path, out, &why) < 0) {
         return gfs_err_set(err, GFS_EUNAUTH, "the identity's token: %s", why.text);
     }
-    while (out->len > 0 && (out->data[out->len - 1] == '\n' || out->data[out->len - 1] == '\r')) {
-        out->data[--out->len] = '\0';
-    }
+    gfs_text_trim(out);
     return 0;
 }
 

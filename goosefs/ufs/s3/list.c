@@ -7,7 +7,7 @@
 
 #include "s3/order.h"
 #include "s3/page.h"
-#include "s3/s3.h"
+#include "s3/write.h"
 
 #define ALL_KEYS        SIZE_MAX
 #define OBJECT_KEYS     3    /* an object comes first among the keys that begin with its own */
@@ -31,7 +31,10 @@ struct fetch {
     const char *start;  /* of the keys that are asked for; NULL: `prefix` */
     struct gfs_ufs_listing *out;
     struct gfsi_s3_page *page;
-    uint64_t bytes; /* of the page */
+    uint64_t bytes;  /* of the page */
+    bool attributes; /* are wanted ... */
+    bool metadata;   /* ... and the listing is asked for them */
+    bool refused;    /* the last request, perhaps for a parameter */
 };
 
 static int page_error(const struct fetch *f, int rc, struct gfs_err *err)
@@ -108,6 +111,9 @@ static int make_query(const struct fetch *f, const struct gfsi_s3_next *from, si
     if (enough != ALL_KEYS) {
         gfs_buf_printf(query, "&max-keys=%zu", enough);
     }
+    if (f->metadata && !old) {
+        add_param(query, "metadata", "true");
+    }
     add_param(query, "prefix", f->start != NULL ? f->start : f->prefix);
     return query->error < 0 ? page_error(f, GFS_ENAMETOOLONG, err) : 0;
 }
@@ -146,6 +152,29 @@ static int fetch_page(struct fetch *f, size_t enough, struct gfsi_s3_next *next,
         rc = page_error(f, GFS_EPROTO, err); /* a proxy's 404 does not say that nothing is there */
     }
     on_restart(f);
+    f->refused = rc < 0 && gfsi_s3_may_be_unknown(&refusal);
+    return rc;
+}
+
+/* "metadata=true" is an extension of MinIO, which other stores ignore or refuse. */
+static int fetch_page_with_metadata(struct fetch *f, struct gfsi_s3_next *next, size_t *keys,
+                                    struct gfs_err *err)
+{
+    struct gfsi_ufs_abilities *abilities = &f->s3->abilities;
+    const bool known = gfsi_ufs_ability(abilities, GFSI_CAN_LIST_METADATA) == GFS_UFS_ABILITY_YES;
+
+    f->metadata = !gfsi_ufs_lacks(abilities, GFSI_CAN_LIST_METADATA);
+
+    int rc = fetch_page(f, ALL_KEYS, next, keys, err);
+
+    if (f->metadata && f->refused && !known) {
+        f->metadata = false;
+        rc = fetch_page(f, ALL_KEYS, next, keys, err);
+    }
+    if (rc == 0 && next->objects > 0 && !known) {
+        gfsi_ufs_learn(abilities, GFSI_CAN_LIST_METADATA,
+                       next->with_metadata > 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
+    }
     return rc;
 }
 
@@ -182,13 +211,20 @@ static int fetch_pages(struct fetch *f, const char *path, size_t enough, size_t 
 {
     struct gfsi_s3_next *next gfs_auto_free = calloc(1, sizeof(*next));
     struct gfsi_s3_order order = {.none = false};
+    struct gfsi_s3_sample sample = {.found = false};
     size_t empty = 0;
     int rc = next == NULL ? gfs_err_set(err, GFS_ENOMEM, "out of memory") : 0;
 
     while (rc == 0) {
         size_t keys = 0;
 
-        rc = fetch_page(f, enough, next, &keys, err);
+        sample.done = f->out->count;
+        rc = f->attributes ? fetch_page_with_metadata(f, next, &keys, err)
+                           : fetch_page(f, enough, next, &keys, err);
+        if (rc == 0 && f->attributes) {
+            sample.marker = next->marker_name;
+            rc = gfsi_s3_read_attributes(f->s3, path, &sample, f->out, err);
+        }
         *total += keys;
         empty = keys > 0 ? 0 : empty + 1;
         if (rc < 0 || !next->more || *total >= enough) {
@@ -212,6 +248,7 @@ static int walk(struct gfsi_s3 *s3, const char *path, size_t enough, struct gfs_
     int rc = gfsi_s3_key(s3, path, "/", &prefix, err);
     struct fetch f = {.s3 = s3, .prefix = gfs_buf_str(&prefix), .out = out};
 
+    f.attributes = out->pages.lacks_metadata != NULL && gfsi_s3_reads_attributes(s3);
     *total = 0;
     rc = rc < 0 ? rc : fetch_pages(&f, path, enough, total, err);
     if (rc == 0 && *total == 0 && prefix.len > 0) {

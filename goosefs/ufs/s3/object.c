@@ -2,12 +2,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <gfs/base/hash.h>
 #include <gfs/base/str.h>
 
 #include "s3/attributes.h"
 #include "s3/page.h"
+#include "s3/posix.h"
 #include "s3/s3.h"
 
 struct look {
@@ -15,6 +17,7 @@ struct look {
     const char *key;
     struct gfsi_s3_now now;
     struct gfsi_s3_attributes *attributes;
+    char *link;
     bool recoded;
     bool like_marker;
 };
@@ -54,6 +57,11 @@ bool gfsi_s3_is_recoded(const struct gfsi_http_answer *answer)
             gfs_str_has_prefix(gfsi_http_answer_header(answer, "ETag"), "W/"));
 }
 
+static void take_posix(void *arg, const char *name, const char *value)
+{
+    gfsi_s3_posix_take(arg, name, value);
+}
+
 static int take_now(void *arg, const struct gfsi_http_answer *answer, struct gfs_err *err)
 {
     struct look *look = arg;
@@ -72,12 +80,38 @@ static int take_now(void *arg, const struct gfsi_http_answer *answer, struct gfs
     gfsi_s3_version(gfsi_http_answer_header(answer, "ETag"), answer->last_modified_ms, answer->size,
                     now->version);
     take_id(look, answer);
+
+    struct gfsi_s3_posix posix = {.directory = gfs_str_has_suffix(look->key, "/") ||
+                                               gfs_str_has_suffix(look->key, GFSI_S3_PLACEHOLDER),
+                                  .link = look->link};
+
+    gfsi_http_answer_headers(answer, take_posix, &posix);
+    now->stored = posix.access;
     look->like_marker = answer->size == 0 && strstr(answer->content_type, "-directory") != NULL;
     look->recoded = gfsi_s3_is_recoded(answer);
     if (look->attributes != NULL) {
         gfsi_s3_attributes_take(look->attributes, answer);
     }
     return 0;
+}
+
+void gfsi_s3_stat_of(const struct gfsi_s3 *s3, const struct gfsi_s3_now *now,
+                     struct gfs_ufs_stat *out)
+{
+    *out = (struct gfs_ufs_stat){
+        .type = GFS_UFS_FILE,
+        .size_known = true,
+        .version_exact = true,
+        .mode = 0444,
+        .size = now->size,
+        .mtime_ms = now->mtime_ms,
+        .mtime_granularity_ms = now->mtime_ms != 0 ? 1000 : 0,
+        .archived = now->archived,
+        .metadata_read = gfsi_s3_reads_attributes(s3),
+        .stored = now->stored,
+    };
+    out->link = out->metadata_read && now->stored.type == S_IFLNK;
+    memcpy(out->version, now->version, sizeof(now->version));
 }
 
 int gfsi_s3_missing_or_refused(struct gfsi_s3 *s3, const char *key, struct gfs_err *err)
@@ -96,10 +130,9 @@ int gfsi_s3_missing_or_refused(struct gfsi_s3 *s3, const char *key, struct gfs_e
     return gfs_err_set(err, GFS_ENOENT, "%s: there is no such object", key);
 }
 
-int gfsi_s3_look(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out,
-                 struct gfsi_s3_attributes *attributes, struct gfs_err *err)
+static int head(struct gfsi_s3 *s3, struct look look, struct gfsi_s3_now *out, struct gfs_err *err)
 {
-    struct look look = {.s3 = s3, .key = key, .attributes = attributes};
+    const char *key = look.key;
     struct gfsi_s3_refusal refusal = {.status = 0};
     struct gfsi_s3_request request = {
         .method = GFSI_HTTP_HEAD,
@@ -135,4 +168,16 @@ int gfsi_s3_look(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out,
         *out = rc == 0 ? look.now : (struct gfsi_s3_now){.exists = false};
     }
     return rc == GFS_ENOENT ? 0 : rc;
+}
+
+int gfsi_s3_look(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out,
+                 struct gfsi_s3_attributes *attributes, struct gfs_err *err)
+{
+    return head(s3, (struct look){.s3 = s3, .key = key, .attributes = attributes}, out, err);
+}
+
+int gfsi_s3_look_for_link(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out,
+                          char link[GFS_UFS_PATH_MAX], struct gfs_err *err)
+{
+    return head(s3, (struct look){.s3 = s3, .key = key, .link = link}, out, err);
 }

@@ -12,11 +12,15 @@
 #include <gfs/base/buf.h>
 #include <gfs/base/str.h>
 
+#include "s3/posix.h"
+#include "s3/s3.h"
+
 enum part { PART_NONE, PART_OBJECT, PART_DIRECTORY };
 
 /* An object or directory as the page has it. Stores that encode keys may say so at its very end. */
 struct entry {
     char *key;
+    const char *link; /* a target that the metadata have */
     struct gfs_ufs_stat stat;
 };
 
@@ -37,7 +41,10 @@ struct gfsi_s3_page {
     size_t count;
     size_t cap;
 
-    char key[GFSI_S3_TEXT_MAX + 1]; /* these three: of what is open */
+    char key[GFSI_S3_TEXT_MAX + 1]; /* these: of what is open */
+    bool in_metadata;
+    char link[GFS_UFS_PATH_MAX];
+    struct gfsi_s3_posix posix;
     char etag[GFS_UFS_VERSION_MAX + 1];
     struct gfs_ufs_stat stat;
 };
@@ -125,12 +132,19 @@ static int keep_entry(struct gfsi_s3_page *page)
         struct gfs_ufs_stat *stat = &page->stat;
 
         stat->version_exact = stat->size_known;
+        stat->stored = page->posix.access;
         gfsi_s3_version(page->etag, stat->mtime_ms, stat->size, stat->version);
+        page->next.objects++;
+        page->next.with_metadata += stat->metadata_read;
     }
 
-    struct entry entry = {gfs_arena_strdup(&page->keys, page->key), page->stat};
+    const struct entry entry = {
+        .key = gfs_arena_strdup(&page->keys, page->key),
+        .link = page->link[0] != '\0' ? gfs_arena_strdup(&page->keys, page->link) : "",
+        .stat = page->stat,
+    };
 
-    if (entry.key == NULL) {
+    if (entry.key == NULL || entry.link == NULL) {
         return GFS_ENOMEM;
     }
     page->entries[page->count++] = entry;
@@ -155,9 +169,14 @@ static int add_entry(struct gfsi_s3_page *page, struct entry *entry)
     if (entry->stat.type == GFS_UFS_DIRECTORY) {
         name[len - (len > 0 && name[len - 1] == '/' ? 1 : 0)] = '\0';
     } else if (len == 0) {
-        return 0; /* the marker of the directory itself */
+        page->next.marker_name = "/";
+        return 0;
+    } else if (strcmp(name, GFSI_S3_PLACEHOLDER) == 0) {
+        page->next.marker_name = "/" GFSI_S3_PLACEHOLDER;
     }
-    return gfsi_ufs_listing_add(page->out, page->max, name, &entry->stat);
+    return entry->link[0] != '\0'
+               ? gfsi_ufs_listing_add_link(page->out, page->max, name, &entry->stat, entry->link)
+               : gfsi_ufs_listing_add(page->out, page->max, name, &entry->stat);
 }
 
 static void take_object_part(struct gfsi_s3_page *page, const char *name, const char *text)
@@ -223,6 +242,11 @@ static void on_start(void *arg, const xmlChar *name, const xmlChar *prefix, cons
         page->stat = (struct gfs_ufs_stat){.type = GFS_UFS_FILE, .mode = 0444};
         page->key[0] = '\0';
         page->etag[0] = '\0';
+        page->link[0] = '\0';
+        page->posix = (struct gfsi_s3_posix){.link = page->link};
+    }
+    if (page->depth == 3) {
+        page->in_metadata = page->part == PART_OBJECT && strcmp(tag, "UserMetadata") == 0;
     }
 }
 
@@ -253,7 +277,11 @@ static void on_end(void *arg, const xmlChar *name, const xmlChar *prefix, const 
 
     (void)prefix;
     (void)uri;
-    if (page->error == 0 && page->depth == 3 && page->part == PART_OBJECT) {
+    if (page->error == 0 && page->depth == 4 && page->in_metadata) {
+        /* MinIO names each element after its header. Other forms are not understood, so they do not count. */
+        page->stat.metadata_read |= strchr(tag, '-') != NULL;
+        gfsi_s3_posix_take(&page->posix, tag, text);
+    } else if (page->error == 0 && page->depth == 3 && page->part == PART_OBJECT) {
         take_object_part(page, tag, text);
     } else if (page->error == 0 && page->depth == 3 && page->part == PART_DIRECTORY &&
                strcmp(tag, "Prefix") == 0) {

@@ -5,11 +5,13 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/hosts.h>
 #include <gfs/base/str.h>
 
 #include "props.h"
 #include "s3/page.h"
 #include "s3/s3.h"
+#include "secret.h"
 
 /* ---- stat ----------------------------------------------------------------------------------- */
 
@@ -37,17 +39,7 @@ static int s3_stat(void *mount, const char *path, struct gfs_ufs_stat *out, stru
     if (now.size == GFS_UFS_SIZE_ANY) {
         return gfs_err_set(err, GFS_EPROTO, "%s: the store does not tell the size", path);
     }
-    *out = (struct gfs_ufs_stat){
-        .type = GFS_UFS_FILE,
-        .size_known = true,
-        .version_exact = true,
-        .mode = 0444,
-        .size = now.size,
-        .mtime_ms = now.mtime_ms,
-        .mtime_granularity_ms = now.mtime_ms != 0 ? 1000 : 0,
-        .archived = now.archived,
-    };
-    memcpy(out->version, now.version, sizeof(now.version));
+    gfsi_s3_stat_of(s3, &now, out);
     return 0;
 }
 
@@ -192,8 +184,8 @@ static int take_proxy(struct gfsi_s3 *s3, struct gfs_err *err)
 
     gfs_buf_init(&url, sizeof(s3->proxy) - 1);
 
-    int rc = gfsi_ufs_secret_text(gfsi_ufs_prop_text(props, "goosefs.underfs.s3.proxy.password"),
-                                  password, err);
+    int rc = gfsi_ufs_password_text(gfsi_ufs_prop_text(props, "goosefs.underfs.s3.proxy.password"),
+                                    password, err);
 
     if (rc < 0 || host[0] == '\0') {
         return rc;
@@ -205,10 +197,15 @@ static int take_proxy(struct gfsi_s3 *s3, struct gfs_err *err)
         gfsi_url_encode_value(&url, password);
         gfs_buf_puts(&url, "@");
     }
-    gfs_buf_printf(&url, "%s:%" PRId64, host,
-                   gfsi_ufs_prop_number(props, "goosefs.underfs.s3.proxy.port", 0));
+
+    char address[sizeof(s3->proxy)];
+    const int64_t port = gfsi_ufs_prop_number(props, "goosefs.underfs.s3.proxy.port", 0);
+
+    rc = gfs_hostport_join(address, sizeof(address), host, (uint16_t)port);
+    gfs_buf_puts(&url, address);
     explicit_bzero(password, sizeof(password));
-    return url.error == 0 && gfs_str_copy(s3->proxy, sizeof(s3->proxy), gfs_buf_str(&url)) == 0
+    return rc == 0 && url.error == 0 &&
+                   gfs_str_copy(s3->proxy, sizeof(s3->proxy), gfs_buf_str(&url)) == 0
                ? 0
                : gfs_err_set(err, GFS_EINVAL, "the proxy's host, user or password is too long");
 }
@@ -292,6 +289,7 @@ static void s3_close(void *mount)
     gfsi_http_client_free(s3->client);
     gfsi_s3_identity_free(s3->identity);
     pthread_mutex_destroy(&s3->mutex);
+    pthread_mutex_destroy(&s3->probe_mutex);
     explicit_bzero(s3, sizeof(*s3));
     free(s3);
 }
@@ -307,6 +305,7 @@ static int s3_open(const char *uri, const struct gfs_props *props,
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     pthread_mutex_init(&s3->mutex, NULL);
+    pthread_mutex_init(&s3->probe_mutex, NULL);
 
     s3->props = props;
     take_limits(s3, limits);
@@ -329,6 +328,7 @@ const struct gfsi_ufs_driver gfsi_ufs_s3 = {
     .open = s3_open,
     .stat = s3_stat,
     .list = gfsi_s3_list,
+    .link = gfsi_s3_link,
     .read = s3_read,
     .parallel = s3_parallel,
     .abilities = s3_abilities,

@@ -46,11 +46,13 @@ struct gfsi_s3 {
     char kms_key[GFSI_SECRET_MAX + 64];
     const char *unknown_encryption; /* that the mount wants; NULL: none */
     struct gfsi_ufs_abilities abilities;
-    uint64_t small_puts; /* of new objects, while If-None-Match was only accepted; atomic */
+    pthread_mutex_t probe_mutex; /* held while GFSI_CAN_COPY_ONTO_ITSELF is tried */
+    uint64_t small_puts;         /* of new objects, while If-None-Match was only accepted; atomic */
 
     pthread_mutex_t mutex;
     char region[GFSI_S3_REGION_MAX]; /* the store may name another one than was set */
     struct gfsi_s3_keys accepted;    /* that the store took last */
+    size_t sampled;                  /* posix_list.c: credit spent, in listed objects */
     int64_t warned;                  /* that it refuses those which came after; 0: never */
 };
 
@@ -157,6 +159,7 @@ struct gfsi_s3_now {
     char version[GFS_UFS_VERSION_MAX + 1];
     char id[GFS_UFS_WRITE_ID_MAX + 1]; /* "": made or copied by others */
     bool bound;                        /* the id was written for this key */
+    struct gfs_ufs_access stored;
 };
 
 struct gfsi_s3_attributes;
@@ -164,6 +167,14 @@ struct gfsi_s3_attributes;
 /* 0 also when there is none. `attributes` may be NULL. */
 int gfsi_s3_look(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out,
                  struct gfsi_s3_attributes *attributes, struct gfs_err *err);
+
+/* The same; `link` gets the target of a symbolic link if the metadata have it. */
+int gfsi_s3_look_for_link(struct gfsi_s3 *s3, const char *key, struct gfsi_s3_now *out,
+                          char link[GFS_UFS_PATH_MAX], struct gfs_err *err);
+
+/* The file that an existing object is. */
+void gfsi_s3_stat_of(const struct gfsi_s3 *s3, const struct gfsi_s3_now *now,
+                     struct gfs_ufs_stat *out);
 
 /* What a refusal of a request for `key` means: some stores answer 403 for a missing key if the right to
  * list depends on the prefix. Returns GFS_ENOENT if a listing shows that, else an error. */
@@ -180,6 +191,31 @@ bool gfsi_s3_is_recoded(const struct gfsi_http_answer *answer);
 /* `size` may be GFS_UFS_SIZE_ANY. */
 void gfsi_s3_binding(const struct gfsi_s3 *s3, const char *key, uint64_t size,
                      char out[GFSI_S3_BINDING_MAX]);
+
+/* ---- posix_list.c ---- */
+
+/* Keeps a directory where markers don't, and has the attributes of a bucket's root. Listings hide it, also those of earlier
+ * releases. */
+#define GFSI_S3_PLACEHOLDER GFSI_UFS_TEMP_PREFIX "directory"
+
+/* Whether the mount reads POSIX attributes at all. */
+bool gfsi_s3_reads_attributes(const struct gfsi_s3 *s3);
+
+/* Of one listing. */
+struct gfsi_s3_sample {
+    const char *
+        marker; /* what follows the directory's path in the key of its marker or placeholder; NULL: the page has neither */
+    size_t done;   /* entries of the listing that earlier pages had */
+    bool marked;   /* the directory's marker has attributes */
+    bool found;    /* the directory has POSIX attributes */
+    size_t misses; /* since then, less the hits */
+};
+
+/* Adds links, modes, owners and times to the entries of the last page. */
+int gfsi_s3_read_attributes(struct gfsi_s3 *s3, const char *path, struct gfsi_s3_sample *sample,
+                            struct gfs_ufs_listing *listing, struct gfs_err *err);
+
+int gfsi_s3_link(void *mount, const char *path, char out[GFS_UFS_PATH_MAX], struct gfs_err *err);
 
 /* ---- write.c ---- */
 

@@ -181,6 +181,7 @@ int gfsi_s3_put(void *mount, const struct gfs_ufs_target *target,
         rc = gfsi_s3_inherit(s3, creation.key, &attributes, err);
         rc = rc < 0 ? rc : check_coding(&attributes, source, err);
     }
+    gfsi_s3_attributes_set(&attributes, target->access, true);
     rc = rc < 0 ? rc : gfsi_s3_create(s3, &creation, &reply, err);
     if (rc == 0) {
         memcpy(version, reply.version, sizeof(reply.version));
@@ -211,6 +212,9 @@ const struct gfsi_ufs_writes gfsi_s3_writes = {
     .limits = gfsi_s3_limits,
     .put = gfsi_s3_put,
     .maker = s3_maker,
+    .set_access = gfsi_s3_set_access,
+    .directory_access = gfsi_s3_directory_access,
+    .make_directory_with = gfsi_s3_make_directory_with,
     .upload_begin = gfsi_s3_upload_begin,
     .upload_part = gfsi_s3_upload_part,
     .upload_parts = gfsi_s3_upload_parts,

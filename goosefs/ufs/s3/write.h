@@ -154,6 +154,11 @@ int gfsi_s3_copy(void *mount, const char *from, const char *version,
 int gfsi_s3_rename(void *mount, const char *from, const char *version, const char *to,
                    struct gfs_err *err);
 
+/* Copies an object onto itself with target->access in its metadata. A store that takes the request for a put would empty the
+ * object: the caller has to know that this store does not. GFS_EPROTO: success without a result. */
+int gfsi_s3_copy_onto_itself(struct gfsi_s3 *s3, const struct gfs_ufs_target *target,
+                             char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+
 /* For trials: one copy in parts if `ability` is GFSI_CAN_COPY_PARTS, else a whole one with `only`. */
 int gfsi_s3_try_copy(struct gfsi_s3 *s3, enum gfsi_ufs_ability ability, const char *from,
                      const struct gfs_ufs_target *to, struct gfsi_s3_reply *reply,
@@ -166,7 +171,21 @@ int gfsi_s3_remove_many(void *mount, const struct gfs_ufs_deletions *list, struc
 /* ---- directory.c ---- */
 
 int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err);
+int gfsi_s3_make_directory_with(void *mount, const char *path, const struct gfs_ufs_access *access,
+                                struct gfs_err *err);
 int gfsi_s3_remove_directory(void *mount, const char *path, struct gfs_err *err);
+int gfsi_s3_directory_access(void *mount, const char *path, struct gfs_ufs_access *out,
+                             struct gfs_err *err);
+/* The same from the key that ends with `end`: "/", or "/" and the placeholder's name. */
+int gfsi_s3_marker_access(struct gfsi_s3 *s3, const char *path, const char *end,
+                          struct gfs_ufs_access *out, struct gfs_err *err);
+int gfsi_s3_set_directory_access(struct gfsi_s3 *s3, const char *path,
+                                 const struct gfs_ufs_access *access, struct gfs_err *err);
+
+/* ---- posix_write.c ---- */
+
+int gfsi_s3_set_access(void *mount, const struct gfs_ufs_target *target,
+                       char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 
 /* ---- trial.c ---- */
 

@@ -17,10 +17,6 @@
 
 #define TEXT_MAX 512 /* of a title, a link or a row; the rest is ignored */
 
-/* libxml2 searches its stack of open elements for every end tag: bounds the work of a hostile page
- * and is far beyond any index. */
-#define DEPTH_MAX 512
-
 /* Bytes kept back until a '>' comes. */
 #define PENDING_MAX (64 * 1024)
 
@@ -121,6 +117,10 @@ static void emit_row(struct gfsi_ufs_web_index *index)
     struct gfsi_ufs_web_row row;
 
     gfsi_ufs_web_row_parse(index->row_text.bytes, &row);
+    if (index->row_text.len == TEXT_MAX - 1) { /* cut, perhaps within the size */
+        row.size_known = false;
+        row.size = 0;
+    }
     if (row.mtime_ms == 0) {
         row.mtime_ms = index->row_data.mtime_ms;
         row.mtime_granularity_ms = index->row_data.mtime_granularity_ms;
@@ -238,7 +238,7 @@ static void on_start(void *arg, const xmlChar *element, const xmlChar **atts)
     if (index->error != 0) {
         return;
     }
-    if (++index->depth > DEPTH_MAX) {
+    if (++index->depth > GFSI_UFS_WEB_DEPTH_MAX) {
         fail(index, GFS_EPROTO);
         return;
     }

@@ -10,6 +10,10 @@
 
 #include "web/link.h"
 
+/* libxml2 searches its stack of open elements for every end tag: bounds the work of a hostile page
+ * and is far beyond any index. */
+#define GFSI_UFS_WEB_DEPTH_MAX 512
+
 struct gfs_ufs_listing;
 struct gfsi_ufs_web_index;
 

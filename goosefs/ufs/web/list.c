@@ -1,7 +1,6 @@
 /* Directories of the web UFS: one GET of the index, HTML or JSON, then HEADs, some at a time, for the files
  * whose row did not tell the exact size, or is doubted. */
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,9 +9,6 @@
 
 #include "web/json.h"
 #include "web/web.h"
-
-#define HEAD_STACK_SIZE (512 * 1024)
-#define HEADS_MAX       64 /* threads of one listing, whatever the limits say */
 
 /* Servers that know both send JSON, which has exact sizes; most know one kind of page. */
 static const char *const accept_all[] = {"Accept: application/json, text/html;q=0.9, */*;q=0.8",
@@ -36,6 +32,9 @@ static int index_error(const struct fetch *f, int rc, struct gfs_err *err)
         return gfs_err_set(err, rc, "%s has more than %" PRIu32 " entries", f->url,
                            f->web->limits.entries);
     case GFS_ENOTDIR: return gfs_err_set(err, rc, "%s is not a directory index", f->url);
+    case GFS_EPROTO:
+        return gfs_err_set(err, rc, "%s: elements of the index page are nested more than %d deep",
+                           f->url, GFSI_UFS_WEB_DEPTH_MAX);
     default:
         return gfs_err_set(err, rc, "%s: cannot parse the index page: %s", f->url,
                            gfs_err_string(rc));
@@ -145,18 +144,15 @@ struct heads {
     struct gfsi_ufs_web *web;
     const char *path;
     struct gfs_ufs_listing *listing;
-    bool *wanted;     /* for each entry */
-    uint32_t request; /* that the threads work for */
-    pthread_mutex_t mutex;
-    size_t next;
-    int rc; /* the first error that makes the listing useless */
-    struct gfs_err *err;
+    size_t *wanted; /* entries */
 };
 
 /* An error of one file leaves it as its row showed it, or drops it when it is gone; one of the server ends
  * the listing. */
-static int head_entry(const struct heads *h, struct gfs_ufs_entry *entry, struct gfs_err *err)
+static int head_entry(void *arg, size_t i, struct gfs_err *err)
 {
+    const struct heads *h = arg;
+    struct gfs_ufs_entry *entry = &h->listing->entries[h->wanted[i]];
     struct gfs_ufs_stat st;
     char path[GFS_UFS_PATH_MAX];
 
@@ -185,61 +181,10 @@ static bool needs_head(const struct gfs_ufs_listing *listing, const struct gfs_u
              listing->pages.doubt(listing->pages.arg, entry->name, &entry->stat)));
 }
 
-static void *head_thread(void *arg)
-{
-    struct heads *h = arg;
-    uint32_t before = gfs_log_set_request(h->request);
-
-    pthread_mutex_lock(&h->mutex);
-    while (h->rc == 0 && h->next < h->listing->count) {
-        struct gfs_ufs_entry *entry = &h->listing->entries[h->next];
-        struct gfs_err err = GFS_ERR_INIT;
-
-        if (!h->wanted[h->next++]) {
-            continue;
-        }
-        pthread_mutex_unlock(&h->mutex);
-
-        int rc = head_entry(h, entry, &err);
-
-        pthread_mutex_lock(&h->mutex);
-        if (rc < 0 && h->rc == 0) {
-            h->rc = gfs_err_set(h->err, rc, "%s", err.text);
-        }
-    }
-    pthread_mutex_unlock(&h->mutex);
-    gfs_log_set_request(before);
-    return NULL;
-}
-
-/* The calling thread works too, so that a thread that cannot be made costs time only. */
-static int run_heads(struct heads *h, size_t n_wanted)
-{
-    pthread_t threads[HEADS_MAX];
-    pthread_attr_t attr;
-    size_t n = 0;
-
-    pthread_mutex_init(&h->mutex, NULL);
-    pthread_attr_init(&attr);
-    pthread_attr_setstacksize(&attr, HEAD_STACK_SIZE);
-    while (n + 1 < h->web->limits.parallel_heads && n + 1 < n_wanted && n < HEADS_MAX &&
-           pthread_create(&threads[n], &attr, head_thread, h) == 0) {
-        n++;
-    }
-    pthread_attr_destroy(&attr);
-    head_thread(h);
-    for (size_t i = 0; i < n; i++) {
-        pthread_join(threads[i], NULL);
-    }
-    pthread_mutex_destroy(&h->mutex);
-    return h->rc;
-}
-
 int gfsi_ufs_web_list(void *mount, const char *path, struct gfs_ufs_listing *out,
                       struct gfs_err *err)
 {
-    struct heads h = {
-        .web = mount, .path = path, .listing = out, .request = gfs_log_request(), .err = err};
+    struct heads h = {.web = mount, .path = path, .listing = out};
     size_t n_wanted = 0;
     int rc = gfsi_ufs_web_fetch_index(h.web, path, out, err);
 
@@ -248,7 +193,7 @@ int gfsi_ufs_web_list(void *mount, const char *path, struct gfs_ufs_listing *out
     }
     gfsi_ufs_listing_finish(out); /* duplicates must not cost a HEAD each */
 
-    bool *wanted gfs_auto_free = calloc(out->count + 1, sizeof(*wanted));
+    size_t *wanted gfs_auto_free = calloc(out->count + 1, sizeof(*wanted));
 
     if (wanted == NULL) {
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
@@ -258,8 +203,9 @@ int gfsi_ufs_web_list(void *mount, const char *path, struct gfs_ufs_listing *out
         if (out->entries[i].stat.type == GFS_UFS_FILE) {
             gfsi_ufs_web_version_row(&out->entries[i].stat);
         }
-        wanted[i] = needs_head(out, &out->entries[i]);
-        n_wanted += wanted[i] ? 1 : 0;
+        if (needs_head(out, &out->entries[i])) {
+            wanted[n_wanted++] = i;
+        }
     }
-    return n_wanted > 0 ? run_heads(&h, n_wanted) : 0;
+    return gfsi_ufs_in_parallel(n_wanted, h.web->limits.parallel_heads, head_entry, &h, err);
 }

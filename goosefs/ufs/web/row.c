@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include <gfs/base/str.h>
+#include <gfs/base/text.h>
 
 #include "web/row.h"
 
@@ -105,39 +106,29 @@ int gfsi_ufs_web_date_parse(const char *s, int64_t *out_ms, uint32_t *out_granul
     return (int)(p - s);
 }
 
-/* The word behind the date: digits, then the end or white space (U+00A0 too, which Apache's table
- * and lighttpd put there). */
+/* Apache's table and lighttpd also put U+00A0 between words. */
+static const char *skip_space(const char *s)
+{
+    for (size_t n = 0; (n = gfs_text_space(s)) > 0;) {
+        s += n;
+    }
+    return s;
+}
+
+/* The word behind the date. It is exact only if no unit ("12 KiB") and no more digits ("5 000") can follow; for other
+ * rows the file itself is asked. */
 static void parse_size(const char *s, struct gfsi_ufs_web_row *out)
 {
     char word[24];
-    size_t n = 0;
 
-    for (;;) {
-        if ((unsigned char)s[0] == 0xC2 && (unsigned char)s[1] == 0xA0) {
-            s += 2;
-        } else if (isspace((unsigned char)*s)) {
-            s++;
-        } else {
-            break;
-        }
-    }
-    while (isdigit((unsigned char)s[n]) && n + 1 < sizeof(word)) {
-        word[n] = s[n];
-        n++;
-    }
-    word[n] = '\0';
+    s = skip_space(s);
 
-    bool ends = s[n] == '\0' || isspace((unsigned char)s[n]) || (unsigned char)s[n] == 0xC2;
+    const size_t n = strspn(s, "0123456789");
+    const char *next = skip_space(s + n);
 
-    /* "12 KiB": a unit of its own word makes the number rounded. */
-    const char *next = s + n;
-
-    while (isspace((unsigned char)*next)) {
-        next++;
-    }
-    if (n > 0 && ends && !isalpha((unsigned char)*next) &&
-        gfs_parse_u64(word, INT64_MAX, &out->size) == 0) {
-        out->size_known = true;
+    if (n < sizeof(word) && (*next == '\0' || (next > s + n && strchr("-[(|", *next) != NULL))) {
+        snprintf(word, sizeof(word), "%.*s", (int)n, s);
+        out->size_known = gfs_parse_u64(word, INT64_MAX, &out->size) == 0;
     }
 }
 

@@ -9,6 +9,7 @@
 #include <gfs/base/str.h>
 
 #include "props.h"
+#include "secret.h"
 #include "web/web.h"
 
 int gfsi_ufs_web_url(const struct gfsi_ufs_web *web, const char *path, bool directory, char **out,
@@ -331,7 +332,7 @@ static int take_user(struct gfsi_ufs_web *web, const struct gfs_props *props, st
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < sizeof(parts) / sizeof(parts[0]); i++) {
-        rc = gfsi_ufs_secret_text(gfsi_ufs_prop_text(props, parts[i].name), text, err);
+        rc = gfsi_ufs_password_text(gfsi_ufs_prop_text(props, parts[i].name), text, err);
         if (rc == 0 && text[0] != '\0' && gfs_str_copy(parts[i].out, parts[i].size, text) < 0) {
             rc = gfs_err_set(err, GFS_EINVAL, "%s is longer than %zu bytes", parts[i].name,
                              parts[i].size - 1);

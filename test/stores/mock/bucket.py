@@ -359,6 +359,8 @@ class Bucket:
     def copy_object(self, request):
         if not self.switches.copy:
             raise not_implemented("CopyObject")
+        if self.switches.copy_source_ignored:
+            return self.put_object(request)
         source = self.source_of(request)
         if 0 < self.switches.copy_max < source.content.size:
             raise Refusal(

@@ -23,6 +23,7 @@ class Switches:
     unquoted_if_match: bool = False  # a PUT compares If-Match with the bare ETag
     upper_case_etags: bool = False
     copy: bool = True
+    copy_source_ignored: bool = False  # a CopyObject is a PutObject without bytes
     copy_max: int = 5 * GIB  # bytes of one CopyObject; 0: any
     part_copy: str = "yes"  # "refuse"; "empty": the source is ignored
     part_min: int = 5 << 20

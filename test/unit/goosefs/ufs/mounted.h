@@ -70,6 +70,26 @@ class Mounted : public testing::Test
                       : gfs_ufs_upload_complete(ufs_, &target, upload, &part, 1, version_, &err_);
     }
 
+    // Without an owner if `uid` is 0.
+    static gfs_ufs_access ModeAndOwner(uint32_t mode, uint32_t uid = 0, uint32_t gid = 0)
+    {
+        gfs_ufs_access access = {};
+
+        access.has_mode = true;
+        access.has_uid = access.has_gid = uid != 0;
+        access.mode = mode;
+        access.uid = uid;
+        access.gid = gid;
+        return access;
+    }
+
+    int SetAccess(const char *path, const gfs_ufs_access &access, const char *version = nullptr)
+    {
+        gfs_ufs_target target = {path, version, nullptr, &access};
+
+        return gfs_ufs_set_access(ufs_, &target, version_, &err_);
+    }
+
     int Copy(const char *from, const char *to, const char *replaces)
     {
         gfs_ufs_target target = {to, replaces, nullptr, nullptr};

@@ -13,6 +13,10 @@
 #include "fake_server.h"
 #include "support/temp_dir.h"
 
+extern "C" {
+#include "secret.h"
+}
+
 namespace
 {
 
@@ -93,6 +97,27 @@ TEST_F(Secrets, OtherFilesOfTheMachineAreRefused)
         EXPECT_EQ(nullptr, strstr(err_.text, "key of the machine")) << err_.text;
         EXPECT_EQ(nullptr, ufs_);
     }
+}
+
+TEST_F(Secrets, LoseWhatEditorsAddButPasswordsKeepTheirBlanks)
+{
+    const std::string file = root_ + "/web/..1/password";
+    const std::string reference = "${file:" + file + "}";
+    char text[GFSI_SECRET_MAX + 1];
+
+    for (const std::string &bytes : {std::string("\ufeffa b \r\n"), std::string("a b \n\n"),
+                                     std::string("\xff\xfe\x61\0 \0b\0 \0\r\0\n\0", 14)}) {
+        Write(file, bytes);
+        ASSERT_EQ(0, gfsi_ufs_secret_text(reference.c_str(), text, &err_)) << err_.text;
+        EXPECT_STREQ("a b", text);
+        ASSERT_EQ(0, gfsi_ufs_password_text(reference.c_str(), text, &err_)) << err_.text;
+        EXPECT_STREQ("a b ", text);
+    }
+    Write(file, "\u00a0\t" + std::string(4096, 'x') + "\u200b\n");
+    ASSERT_EQ(0, gfsi_ufs_secret_text(reference.c_str(), text, &err_)) << err_.text;
+    EXPECT_EQ(std::string(4096, 'x'), text);
+    Write(file, std::string(100000, ' '));
+    EXPECT_EQ(GFS_EINVAL, gfsi_ufs_secret_text(reference.c_str(), text, &err_));
 }
 
 TEST_F(Secrets, HaveALimit)

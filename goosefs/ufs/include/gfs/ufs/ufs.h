@@ -32,12 +32,36 @@ extern "C" {
 #define GFS_UFS_VERSION_MAX 128        /* bytes of a version text, without NUL */
 #define GFS_UFS_SIZE_ANY    UINT64_MAX /* gfs_ufs_range.object_size: not checked */
 
-/* A symbolic link is a file with `link`, and its size is that of the text that says where it leads. What is done to it is
- * done to the link itself; only gfs_ufs_read follows it. */
+/* A symbolic link is a file with `link`, and its size is that of the text that says where it leads; in a bucket, that
+ * of the object. What is done to it is done to the link itself; only gfs_ufs_read follows it, and not in a bucket. */
 enum gfs_ufs_type { GFS_UFS_FILE = 1, GFS_UFS_DIRECTORY = 2 };
 
 /* Versions of symbolic links begin so; 16 digits follow. */
 #define GFS_UFS_LINK_VERSION "link-"
+
+/* POSIX attributes of a file, directory or symbolic link. Each may be missing. */
+struct gfs_ufs_access {
+    uint32_t type; /* S_IFDIR or S_IFLNK; else 0 */
+    bool has_mode;
+    bool has_uid;
+    bool has_gid;
+    bool has_mtime;
+    uint32_t mode; /* as in st_mode, without the type */
+    uint32_t uid;
+    uint32_t gid;
+    uint32_t mtime_ns; /* behind mtime_ms, less than a million */
+    int64_t mtime_ms;
+};
+
+static inline bool gfs_ufs_access_is_empty(const struct gfs_ufs_access *access)
+{
+    return !access->has_mode && !access->has_uid && !access->has_gid && !access->has_mtime;
+}
+
+/* A link that rclone has stored under its name and this suffix is listed under the name alone. Its version is the
+ * object's, behind the prefix. All other operations take the object's own path and version. */
+#define GFS_UFS_RCLONE_SUFFIX  ".rclonelink"
+#define GFS_UFS_RCLONE_VERSION "rclonelink:"
 
 struct gfs_ufs_stat {
     enum gfs_ufs_type type;
@@ -54,6 +78,8 @@ struct gfs_ufs_stat {
     /* Its storage class is one that may need a restore before a read or a copy. A hint: the object
      * may have been restored, and not every store names the class. */
     bool archived;
+    bool metadata_read;           /* of an object in a bucket; else the next field says nothing */
+    struct gfs_ufs_access stored; /* what its metadata say */
 };
 
 struct gfs_ufs_entry {
@@ -156,6 +182,9 @@ struct gfs_ufs_pages {
     /* Asked for each file that only its row tells of. True: the row does not say enough, so the file itself
      * is asked. */
     bool (*doubt)(void *arg, const char *name, const struct gfs_ufs_stat *row);
+    /* Asked for each entry of a bucket. True: its metadata may be requested, for links, modes, owners and times
+     * (docs/decisions/053-posix-attributes-in-buckets.md). NULL: all objects are listed as plain files. */
+    bool (*lacks_metadata)(void *arg, const char *name, const struct gfs_ufs_stat *row);
     void *arg;
 };
 /* As gfs_ufs_list; *out is the last part, or all when `page` got none. */
@@ -170,6 +199,8 @@ size_t gfs_ufs_listing_count(const struct gfs_ufs_listing *listing);
 /* How many files it left out, pages before the last one included, that are being written or were given up:
  * gfs_ufs_clean removes the latter. */
 size_t gfs_ufs_listing_unfinished(const struct gfs_ufs_listing *listing);
+/* What a bucket stores for the listed directory itself, if metadata were requested. */
+const struct gfs_ufs_access *gfs_ufs_listing_access(const struct gfs_ufs_listing *listing);
 const struct gfs_ufs_entry *gfs_ufs_listing_at(const struct gfs_ufs_listing *listing, size_t i);
 struct gfs_ufs_listing *gfs_ufs_listing_free(struct gfs_ufs_listing *listing);
 

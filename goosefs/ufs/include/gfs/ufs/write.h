@@ -37,16 +37,6 @@ struct gfs_ufs_source {
     uint64_t (*next_data)(void *arg, uint64_t offset);
 };
 
-/* Who may do what with a file or directory. Set-user-ID and set-group-ID of files are left out: the origin's machine
- * does not trust those who write to a mount. */
-struct gfs_ufs_access {
-    uint32_t mode; /* as in st_mode, without the type */
-    bool
-        owned; /* the next two are known. This process may lack the right to set them: that is no error */
-    uint32_t uid;
-    uint32_t gid;
-};
-
 struct gfs_ufs_target {
     const char *path;
     /* The version that the object must have: GFS_ECHANGED when it has another, or is gone.
@@ -58,8 +48,8 @@ struct gfs_ufs_target {
      * finds its own object and succeeds. Buckets keep it, and file systems that have extended attributes.
      * NULL: the write is not repeated by others. */
     const char *id;
-    /* Of the new file, where the origin has such a thing. NULL: that of the file which is replaced, or what files of this
-     * process have. */
+    /* Of the new file, as far as gfs_ufs_set_access says. A missing mode or owner is that of the file which is replaced, or
+     * what files of this process have. May be NULL. */
     const struct gfs_ufs_access *access;
 };
 
@@ -71,9 +61,9 @@ struct gfs_ufs_target {
 int gfs_ufs_put(struct gfs_ufs *ufs, const struct gfs_ufs_target *target,
                 const struct gfs_ufs_source *source, char *version_out, struct gfs_err *err);
 
-/* The same for a symbolic link that leads to `text`, shorter than GFS_UFS_PATH_MAX. An origin without links gets a file with
- * the text, and so does any if the link would lead out of the mount. The id of a link is not kept: a repeat knows it by its
- * text. */
+/* The same for a symbolic link that leads to `text`, shorter than GFS_UFS_PATH_MAX. A bucket gets an object with the
+ * text, and metadata that mark it. HDFS gets a plain file, and so does a directory if the link would lead out of the mount.
+ * In a directory the id of a link is not kept: a repeat knows it by its text. */
 int gfs_ufs_put_link(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, const char *text,
                      char *version_out, struct gfs_err *err);
 
@@ -83,9 +73,18 @@ int gfs_ufs_put_link(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, c
 int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *version_out,
                   struct gfs_err *err);
 
-/* The same for a file or directory that is there. GFS_EUNSUPPORTED: the origin has no such thing. */
-int gfs_ufs_set_access(struct gfs_ufs *ufs, const char *path, const struct gfs_ufs_access *access,
+/* Gives target->access to what is at target->path. GFS_EUNSUPPORTED: the origin keeps none of it.
+ *
+ * A local directory keeps no time, no set-ID bits of files (its machine does not trust those who write to a mount), and an
+ * owner only if this process may set it. A bucket keeps everything: an object is copied onto itself, if it has the version
+ * target->replaces, and may get another one; a directory gets a marker, also the mount's root. `version_out` (may be NULL)
+ * gets the new version, or "" if it has stayed. */
+int gfs_ufs_set_access(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, char *version_out,
                        struct gfs_err *err);
+
+/* What a bucket stores for a directory; empty for other origins. */
+int gfs_ufs_directory_access(struct gfs_ufs *ufs, const char *path, struct gfs_ufs_access *out,
+                             struct gfs_err *err);
 
 /* ---- uploads in parts ----------------------------------------------------------------------- */
 
@@ -163,6 +162,9 @@ int gfs_ufs_delete(struct gfs_ufs *ufs, const char *path, const char *version, s
 
 /* Makes a directory, and those above it. One that is there is a success; a file there is GFS_EEXIST. */
 int gfs_ufs_make_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err *err);
+/* The same, and gfs_ufs_set_access where the origin can; in a bucket with the same request. */
+int gfs_ufs_make_directory_with(struct gfs_ufs *ufs, const char *path,
+                                const struct gfs_ufs_access *access, struct gfs_err *err);
 
 /* Removes an empty directory, else GFS_ENOTEMPTY. One that is gone is a success. Call it also when
  * gfs_ufs_stat_path finds nothing: some buckets go on listing a directory that has lost its last object. */

@@ -18,6 +18,7 @@
 #include <gfs/ufs/write.h>
 
 #include "support/temp_dir.h"
+#include "unit/goosefs/ufs/mounted.h"
 
 namespace
 {
@@ -68,6 +69,13 @@ class LocalUfs : public testing::Test
     gfs_ufs_limits limits_;
     gfs_ufs *ufs_ = nullptr;
     gfs_err err_ = GFS_ERR_INIT;
+
+    int SetAccess(const char *path, const gfs_ufs_access &access)
+    {
+        const gfs_ufs_target target = {path, nullptr, nullptr, &access};
+
+        return gfs_ufs_set_access(ufs_, &target, nullptr, &err_);
+    }
 };
 
 TEST_F(LocalUfs, TheLogSaysOnceThatADirectoryHasNamesThatCanNotBeShown)
@@ -237,7 +245,7 @@ TEST_F(LocalUfs, AListingThatFailsOnTheWayIsNoShorterOne)
         gfs_ufs_cancel(static_cast<gfs_ufs *>(arg));
         return 0;
     };
-    gfs_ufs_pages pages = {cancel, nullptr, ufs_};
+    gfs_ufs_pages pages = {cancel, nullptr, nullptr, ufs_};
     gfs_ufs_listing *rest = nullptr;
 
     EXPECT_EQ(GFS_ECANCELLED, gfs_ufs_list_pages(ufs_, "sub", &pages, &rest, &err_));
@@ -359,7 +367,7 @@ TEST_F(LocalUfs, WritesNothingOutsideItsRoot)
 // Whoever owns a directory may put a link in its place after the masters have looked. This process may do more than he.
 TEST_F(LocalUfs, NothingIsReadOrWrittenThroughALink)
 {
-    const gfs_ufs_access access = {.mode = 0777, .owned = false, .uid = 0, .gid = 0};
+    const gfs_ufs_access access = Mounted::ModeAndOwner(0777);
     gfs_ufs_listing *listing = nullptr;
     gfs_ufs_source source = {};
     gfs_ufs_target target = {};
@@ -373,8 +381,8 @@ TEST_F(LocalUfs, NothingIsReadOrWrittenThroughALink)
     Read("alias/deep", nullptr, 0, 4, GFS_ENOENT);
     EXPECT_EQ(GFS_ENOENT, gfs_ufs_stat_path(ufs_, "alias/deep", &st, &err_));
     EXPECT_EQ(GFS_ENOENT, gfs_ufs_list(ufs_, "alias", &listing, &err_));
-    EXPECT_EQ(GFS_ENOENT, gfs_ufs_set_access(ufs_, "alias/deep", &access, &err_));
-    EXPECT_EQ(0, gfs_ufs_set_access(ufs_, "inside", &access, &err_)) << "of the link itself";
+    EXPECT_EQ(GFS_ENOENT, SetAccess("alias/deep", access));
+    EXPECT_EQ(0, SetAccess("inside", access)) << "of the link itself";
     EXPECT_EQ(GFS_ENOTDIR, gfs_ufs_put(ufs_, &target, &source, nullptr, &err_));
     EXPECT_EQ(GFS_ENOTDIR, gfs_ufs_make_directory(ufs_, "alias/new", &err_));
     EXPECT_FALSE(std::filesystem::exists(root_ + "/sub/new"));
@@ -518,7 +526,7 @@ TEST_F(LocalUfs, AFileThatIsReplacedKeepsItsPermissions)
 TEST_F(LocalUfs, FilesAndDirectoriesGetTheAccessThatClientsHaveSet)
 {
     const gfs_ufs_source nothing = {0, nullptr, nullptr, nullptr};
-    gfs_ufs_access access = {04640, true, 12345, 54321};
+    gfs_ufs_access access = Mounted::ModeAndOwner(04640, 12345, 54321);
     const gfs_ufs_target target = {"f", nullptr, nullptr, &access};
     struct stat st = {};
 
@@ -526,13 +534,13 @@ TEST_F(LocalUfs, FilesAndDirectoriesGetTheAccessThatClientsHaveSet)
     ASSERT_EQ(0, stat((root_ + "/f").c_str(), &st));
     EXPECT_EQ(st.st_mode & 07777, 0640u) << "without set-user-ID";
     EXPECT_EQ(st.st_uid, geteuid() == 0 ? 12345u : geteuid()) << "as far as this process may";
-    access = {0600, false, 0, 0};
+    access = Mounted::ModeAndOwner(0600);
     ASSERT_EQ(0, gfs_ufs_put(ufs_, &target, &nothing, nullptr, &err_)) << err_.text;
     ASSERT_EQ(0, stat((root_ + "/f").c_str(), &st));
     EXPECT_EQ(st.st_mode & 07777, 0600u);
 
     access.mode = 0700;
-    ASSERT_EQ(0, gfs_ufs_set_access(ufs_, "sub", &access, &err_)) << err_.text;
+    ASSERT_EQ(0, SetAccess("sub", access)) << err_.text;
     ASSERT_EQ(0, stat((root_ + "/sub").c_str(), &st));
     EXPECT_EQ(st.st_mode & 07777, 0700u);
 }

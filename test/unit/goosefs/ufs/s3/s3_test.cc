@@ -286,6 +286,8 @@ TEST_F(S3, ListingAndLookTellTheSame)
     EXPECT_EQ(7u, listed.size);
     EXPECT_EQ(1716114731000, listed.mtime_ms);
     EXPECT_TRUE(listed.version_exact);
+    EXPECT_TRUE(stat_.metadata_read);
+    stat_.metadata_read = false;
     EXPECT_EQ(0, memcmp(&listed, &stat_, sizeof(stat_)));
     gfs_ufs_listing_free(listing);
     EXPECT_EQ(0, Stat("dir"));
@@ -483,6 +485,23 @@ TEST_F(S3, RequestsGoThroughTheProxyOfTheMount)
     EXPECT_EQ("", List()) << err_.text;
     EXPECT_EQ(0u, seen.path.find("http://127.0.0.1:1/b/?")) << seen.path;
     EXPECT_NE(std::string::npos, seen.head.find("Proxy-Authorization: Basic dXNlcjpwQHNz"));
+    unsetenv("no_proxy");
+}
+
+TEST_F(S3, TheProxysHostMayBeAnIpv6AddressWithOrWithoutBrackets)
+{
+    FakeServer proxy([](const FakeRequest &) {
+        return FakeServer::Answer("200 OK", "", "<ListBucketResult></ListBucketResult>");
+    });
+
+    setenv("no_proxy", "", 1); // of the machine
+    Set("goosefs.underfs.s3.endpoint", "http://127.0.0.1:1");
+    Set("fs.s3a.proxy.port", std::to_string(proxy.port()));
+    for (const char *host : {"::ffff:127.0.0.1", "[::ffff:127.0.0.1]"}) {
+        Set("fs.s3a.proxy.host", host);
+        Open();
+        EXPECT_EQ("", List()) << host << ": " << err_.text;
+    }
     unsetenv("no_proxy");
 }
 

@@ -43,6 +43,17 @@ TEST(WebRow, RoundedSizesAreNotKnown)
     EXPECT_FALSE(Parse(" 2024-05-19 10:32").size_known);
 }
 
+TEST(WebRow, ThePartOfANumberBeforeABlankIsNoSize)
+{
+    for (const char *blank : {" ", "\u00a0", "\u202f", "\u2009", "'", ",", "."}) {
+        for (const char *rest : {"000", "000 000", "KB", "\u041a\u0411"}) {
+            const std::string row = std::string(" 2024-05-19 10:32  5") + blank + rest;
+            EXPECT_FALSE(Parse(row.c_str()).size_known) << row;
+        }
+    }
+    EXPECT_EQ(5000u, Parse(" 2024-05-19 10:32  5000  -").size);
+}
+
 TEST(WebRow, NumberWithoutDateIsNoSize)
 {
     gfsi_ufs_web_row row = Parse(" 1234 ");

@@ -1,0 +1,10 @@
+/* Passwords in files. driver.h has the function for keys and tokens, which blanks are never part of. */
+#ifndef GFSI_UFS_SECRET_H
+#define GFSI_UFS_SECRET_H
+
+#include "driver.h"
+
+/* As gfsi_ufs_secret_text, but a file's text loses only its line end. */
+int gfsi_ufs_password_text(const char *value, char out[GFSI_SECRET_MAX + 1], struct gfs_err *err);
+
+#endif
