@@ -5,13 +5,23 @@ add_library(gfs_data_proto INTERFACE)
 target_include_directories(gfs_data_proto INTERFACE ${CMAKE_SOURCE_DIR}/goosefs/client/include)
 
 gfs_component(worker
-    SOURCES config.c copies.c figures.c holder.c index.c labels.c log_tails.c upload_results.c link.c loads.c loads_rate.c mounts.c packs.c packs_disk.c peers.c pins.c record.c server.c server_conn.c
-            server_listen.c server_places.c server_receive.c server_request.c server_send.c server_ticket.c space.c store.c
-            kept.c store_boot.c store_cleanup.c
-            store_disk.c store_extent.c store_fetch.c store_origin.c store_queue.c store_read.c store_spare.c store_tables.c
-            tickets.c turns.c uploads.c uploads_report.c uploads_seal.c worker.c
-            written.c written_boot.c written_clean.c written_disk.c written_inherit.c written_io.c written_label.c written_peer.c written_push.c written_record.c
-            written_space.c written_spill.c written_spilled.c spill_cleanup.c spill_log.c written_upload.c
+    SOURCES config.c mounts.c worker.c
+            fetch/buffers.c fetch/exact_version.c fetch/fetch.c fetch/origin.c fetch/peer_client.c
+            fetch/peers.c fetch/queue.c
+            heartbeat/figures.c heartbeat/link.c heartbeat/request.c heartbeat/written_report.c
+            server/conn.c server/listen.c server/places.c server/port_owner.c server/receive.c
+            server/request.c server/send.c server/server.c server/ticket.c server/ticket_keys.c
+            spill/cleanup.c spill/log.c spill/read_back.c spill/spill.c
+            store/changes.c store/cleanup.c store/directory.c store/eviction_age.c store/extent.c
+            store/index.c store/object.c store/pack_record.c store/packs.c store/packs_disk.c
+            store/pin.c store/read.c store/record.c store/recover.c store/recover_extents.c
+            store/recover_packs.c store/recover_written.c store/space.c store/store.c
+            store/version.c store/written.c store/written_disk.c store/written_inherit.c
+            store/written_io.c store/written_label.c store/written_list.c store/written_open.c
+            store/written_push.c store/written_record.c store/written_space.c
+            tasks/copies.c tasks/labels.c tasks/loads.c tasks/loads_rate.c tasks/log_tails.c
+            tasks/seal.c tasks/upload_file.c tasks/upload_queue.c tasks/upload_results.c
+            tasks/upload_source.c tasks/uploads.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_data_proto gfs_http gfs_proto_goosefs gfs_rpc_tls gfs_sdk_worker gfs_ticket gfs_ufs gfs_dep_lmdb)
 
@@ -20,10 +30,16 @@ gfs_program(goosefs-worker
     DEPS gfs_worker gfs_options gfs_rpc_tls)
 
 gfs_test(worker_test
-    SOURCES config_test.cc loads_test.cc packs_server_test.cc packs_test.cc record_test.cc server_adopt_test.cc server_listen_test.cc server_places_test.cc server_test.cc server_written_test.cc
-            kept_test.cc space_test.cc store_disk_test.cc store_spare_test.cc store_test.cc
-            turns_test.cc uploads_test.cc worker_origin_test.cc worker_test.cc written_clean_test.cc written_inherit_test.cc written_power_test.cc written_spill_test.cc written_test.cc
-            written_upload_test.cc
+    SOURCES config_test.cc worker_origin_test.cc worker_test.cc
+            heartbeat/written_report_test.cc
+            server/adopt_test.cc server/listen_test.cc server/packs_test.cc server/places_test.cc
+            server/server_test.cc server/written_test.cc
+            spill/spill_test.cc
+            store/disk_test.cc store/eviction_age_test.cc store/packs_test.cc store/pin_test.cc
+            store/record_test.cc store/space_test.cc store/store_test.cc store/written_clean_test.cc
+            store/written_inherit_test.cc store/written_power_test.cc store/written_test.cc
+            tasks/loads_test.cc tasks/upload_file_test.cc tasks/upload_queue_test.cc
+            tasks/uploads_test.cc
     DEPS gfs_worker gfs_options gfs_data_proto gfs_proto_goosefs gfs_rpc_tls gfs_pki gfs_ticket gfs_ufs)
 
 gfs_fuzzer(spill_log_fuzz DEPS gfs_worker)

@@ -5,6 +5,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include <gfs/base/list.h>
 #include <gfs/base/str.h>
 #include <gfs/rpc/identity.h>
 #include <gfs/ufs/ufs.h>
@@ -14,31 +15,10 @@
 
 /* ---- tiers ---------------------------------------------------------------------------------- */
 
-/* The i-th word of a comma-separated list, trimmed; false when there is none. */
+/* The i-th item of a list, cut if it is too long; false when there is none. */
 static bool word(const char *list, size_t i, char *out, size_t size)
 {
-    const char *p = list;
-
-    for (; i > 0; i--) {
-        p = strchr(p, ',');
-        if (p == NULL) {
-            return false;
-        }
-        p++;
-    }
-    p += strspn(p, " \t");
-
-    size_t len = strcspn(p, ",");
-
-    while (len > 0 && (p[len - 1] == ' ' || p[len - 1] == '\t')) {
-        len--;
-    }
-    if (len >= size) {
-        len = size - 1;
-    }
-    memcpy(out, p, len);
-    out[len] = '\0';
-    return true;
+    return gfs_list_item(list, i, out, size) != GFS_ENOENT;
 }
 
 struct level {
@@ -119,7 +99,11 @@ static int read_dir(const struct level *level, size_t i, struct gfs_worker_tier 
     char medium[16];
     char quota[64];
 
-    if (!word(level->paths, i, out->path, sizeof(out->path)) || out->path[0] != '/') {
+    if (gfs_list_item(level->paths, i, out->path, sizeof(out->path)) == GFS_ERANGE) {
+        return gfs_err_set(err, GFS_EINVAL, TIER ": a path is longer than %zu bytes", level->number,
+                           "dirs.path", sizeof(out->path) - 1);
+    }
+    if (out->path[0] != '/') {
         return gfs_err_set(err, GFS_EINVAL, TIER ": '%s' is not an absolute path", level->number,
                            "dirs.path", out->path);
     }

@@ -15,10 +15,10 @@
 #include <gfs/base/version.h>
 #include <gfs/rpc/identity.h>
 
-#include "figures.h"
-#include "link.h"
+#include "heartbeat/figures.h"
+#include "heartbeat/link.h"
 #include "worker_priv.h"
-#include "written.h"
+#include "store/written.h"
 
 #define QUEUE_MAX   8192                /* fetches waiting for a thread */
 #define OPEN_FILES  1024                /* descriptors of idle extents */
@@ -89,10 +89,9 @@ static int open_store(struct gfs_worker *w, struct gfs_err *err)
 
     const int rc = gfsi_worker_store_open(&config, &w->store, err);
 
-    if (rc == 0) {
-        gfsi_worker_written_spill_to(gfsi_worker_store_written(w->store), use_origin, w->mounts);
-    }
-    return rc;
+    return rc < 0 ? rc
+                  : gfsi_worker_written_spill_to(gfsi_worker_store_written(w->store), use_origin,
+                                                 w->mounts, err);
 }
 
 static int start_pins(struct gfs_worker *w, struct gfs_err *err)
@@ -142,8 +141,8 @@ static void choose_socket(struct gfs_worker *w)
 
 static const char *address(const char *host, unsigned port, char *out, size_t size)
 {
-    host = host[0] != '\0' ? host : "0.0.0.0";
-    snprintf(out, size, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host, port);
+    host = host[0] != '\0' ? host : "::"; /* IPv4 and IPv6 */
+    gfs_hostport_join(out, size, host, (uint16_t)port);
     return out;
 }
 
@@ -151,7 +150,7 @@ static const char *address(const char *host, unsigned port, char *out, size_t si
 static void raise_descriptors(const struct gfs_worker *w)
 {
     rlim_t connections =
-        2 * (rlim_t)w->config.connections_max; /* some have ended, see server_places.c */
+        2 * (rlim_t)w->config.connections_max; /* some have ended, see server/places.c */
     rlim_t wanted = connections + OPEN_FILES + GFSI_WRITTEN_OPEN_MAX + GFSI_HELD_MAX + SPARE_FILES;
     struct rlimit limit;
 

@@ -1,4 +1,4 @@
-/* A worker: what worker.c puts together and link.c tells the masters of. */
+/* A worker: what worker.c puts together and heartbeat/link.c tells the masters of. */
 #ifndef GFSI_WORKER_PRIV_H
 #define GFSI_WORKER_PRIV_H
 
@@ -6,16 +6,16 @@
 #include <gfs/sdk/worker.h>
 #include <gfs/worker/worker.h>
 
-#include "copies.h"
-#include "labels.h"
-#include "loads.h"
+#include "tasks/copies.h"
+#include "tasks/labels.h"
+#include "tasks/loads.h"
 #include "mounts.h"
-#include "peers.h"
-#include "pins.h"
-#include "server.h"
-#include "store.h"
-#include "tickets.h"
-#include "uploads.h"
+#include "fetch/peers.h"
+#include "fetch/exact_version.h"
+#include "server/server.h"
+#include "store/store.h"
+#include "server/ticket_keys.h"
+#include "tasks/uploads.h"
 
 struct gfs_worker {
     struct gfs_worker_config config;

@@ -10,7 +10,7 @@
 #include <gfs/base/clock.h>
 
 extern "C" {
-#include "server.h"
+#include "server/server.h"
 }
 
 #include "data_client.h"

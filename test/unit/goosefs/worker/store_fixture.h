@@ -15,8 +15,8 @@
 #include <gtest/gtest.h>
 
 extern "C" {
-#include "record.h"
-#include "store.h"
+#include "store/record.h"
+#include "store/store.h"
 }
 
 #include "fake_origin.h"

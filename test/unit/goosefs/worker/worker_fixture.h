@@ -268,8 +268,8 @@ class Worker : public testing::Test
         gfs_err err = GFS_ERR_INIT;
 
         snprintf(c.hostname, sizeof(c.hostname), "%s", name.c_str());
-        snprintf(c.bind_host, sizeof(c.bind_host), "127.0.0.1");
-        snprintf(c.web_bind_host, sizeof(c.web_bind_host), "127.0.0.1");
+        snprintf(c.bind_host, sizeof(c.bind_host), "%s", bind_host_.c_str());
+        snprintf(c.web_bind_host, sizeof(c.web_bind_host), "%s", bind_host_.c_str());
         for (const std::string &m : masters) {
             snprintf(c.masters[c.n_masters], sizeof(c.masters[0]), "%s", m.c_str());
             c.n_masters++;
@@ -337,6 +337,7 @@ class Worker : public testing::Test
     std::string dir_ = temp_.path();
     std::string content_;
     std::string tls_dir_;
+    std::string bind_host_ = "127.0.0.1";
     gfs_metrics *metrics_ = nullptr;
     std::vector<gfs_worker *> workers_;
 };

@@ -1,6 +1,8 @@
 // A worker and its masters: what it tells them, and what it does without them.
 #include "worker_fixture.h"
 
+#include "support/ipv6.h"
+
 namespace
 {
 
@@ -175,6 +177,21 @@ TEST_F(Worker, ServesWhatItHasAfterARestartWithoutMasters)
 
     EXPECT_EQ(content_.substr(0, 1000),
               DataClient(gfs_worker_data_port(w)).Call(GFS_DATA_READ, 1, Target(0, 1000)).body);
+}
+
+TEST_F(Worker, AcceptsIpv4AndIpv6ByDefault)
+{
+    OwnNetwork network;
+
+    if (!network.Works()) {
+        GTEST_SKIP() << "needs root and ip(8)";
+    }
+    bind_host_ = "";
+
+    gfs_worker *w = Start("w0", {"127.0.0.1:1"});
+
+    EXPECT_TRUE(AcceptsIpv4AndIpv6(gfs_worker_data_port(w)));
+    EXPECT_TRUE(AcceptsIpv4AndIpv6(gfs_worker_web_port(w)));
 }
 
 TEST_F(Worker, MastersThatAreDownDoNotKeepItFromServingAndAreFoundLater)

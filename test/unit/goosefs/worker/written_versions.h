@@ -11,7 +11,7 @@
 #include "support/eventually.h"
 
 extern "C" {
-#include "written.h"
+#include "store/written.h"
 }
 
 class WrittenVersions : public Store
@@ -199,7 +199,7 @@ class WrittenVersions : public Store
     {
         Open();
         Origin();
-        gfsi_worker_written_spill_to(
+        const int started = gfsi_worker_written_spill_to(
             All(),
             [](void *arg, uint32_t, uint32_t, int (*use)(void *, gfs_ufs *, gfs_err *),
                void *use_arg, gfs_err *err) {
@@ -213,7 +213,9 @@ class WrittenVersions : public Store
                 }
                 return rc;
             },
-            this);
+            this, nullptr);
+
+        ASSERT_EQ(started, 0);
     }
 
     // As a client, which repeats a request while the worker is busy.

@@ -19,6 +19,7 @@ extern "C" {
 #define GFS_CHANGE_LOG_HEAD     8
 #define GFS_CHANGE_LOG_TAIL_MAX (256u << 10) /* bytes that the journal may lack, and of a batch */
 #define GFS_DELEGATION_DIRS_MAX 4096         /* directories of one delegation */
+#define GFS_DELEGATION_MORE_MAX 256          /* ... that one request may add beside the first */
 
 /* Longest time for which a client answers for a delegated directory that it has no lease on. The leader waits longer than
  * that before it ends the delegation of a client that may be alive. */

@@ -1,0 +1,43 @@
+/* Reads a file of another worker, over the data protocol: one connection, one request at a time. */
+#ifndef GFSI_WORKER_WRITTEN_PEER_H
+#define GFSI_WORKER_WRITTEN_PEER_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include <gfs/base/err.h>
+#include <gfs/base/hosts.h>
+#include <gfs/client/data_proto.h>
+#include <gfs/ufs/ufs.h>
+
+#include "server/ticket_keys.h"
+
+struct gfsi_worker_peer {
+    const char *address;           /* "host:port" of its data port */
+    const struct gfs_hosts *hosts; /* may be NULL */
+    const uint8_t *ticket;         /* for reading the file */
+    size_t ticket_len;
+    uint64_t worker; /* that has to prove who it is; 0: an older one, which can't */
+    struct gfsi_worker_tickets *tickets; /* to know it by */
+    int64_t timeout_ns; /* for each step: to connect, to send, to receive anything */
+    int64_t until;      /* monotonic: no answer has longer; 0: as long as each step is in time */
+    int fd;             /* -1 before gfsi_worker_peer_open */
+};
+
+/* GFS_EUNAVAIL: there is no answer, or it is that of a stranger. */
+int gfsi_worker_peer_open(struct gfsi_worker_peer *peer, struct gfs_err *err);
+void gfsi_worker_peer_close(struct gfsi_worker_peer *peer);
+
+int gfsi_worker_peer_stat(struct gfsi_worker_peer *peer, struct gfs_data_written *out,
+                          struct gfs_err *err);
+
+/* Exactly these bytes; GFS_ERANGE when the file has become shorter. */
+int gfsi_worker_peer_read(struct gfsi_worker_peer *peer, uint64_t offset, void *buffer,
+                          uint32_t len, struct gfs_err *err);
+
+/* Of a cached file, as gfs_ufs_read: the range's `arrived` is told of bytes while they come. GFS_EPRECONDITION: the other
+ * worker has not all of it. */
+int gfsi_worker_peer_fetch(const struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
+                           void *buffer, struct gfs_err *err);
+
+#endif

@@ -1,0 +1,139 @@
+/* Which file and version a request is about: only what a ticket of the masters says counts. A
+ * connection remembers the last tickets that were right, so that small reads of a file don't pay for
+ * the signature again. */
+#include <endian.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/server_priv.h"
+
+void gfsi_worker_conn_forget_tickets(struct gfsi_worker_conn *conn)
+{
+    for (size_t i = 0; i < GFSI_CHECKED_MAX; i++) {
+        free(conn->checked[i].data);
+        conn->checked[i] = (struct gfsi_worker_checked){.data = NULL};
+    }
+}
+
+static bool was_checked(const struct gfsi_worker_conn *conn, const uint8_t *ticket, size_t len)
+{
+    for (size_t i = 0; i < GFSI_CHECKED_MAX; i++) {
+        const struct gfsi_worker_checked *checked = &conn->checked[i];
+
+        if (checked->data != NULL && checked->len == len &&
+            memcmp(checked->data, ticket, len) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void remember(struct gfsi_worker_conn *conn, const uint8_t *ticket, size_t len)
+{
+    struct gfsi_worker_checked *checked = &conn->checked[conn->next_checked++ % GFSI_CHECKED_MAX];
+
+    free(checked->data);
+    checked->data = malloc(len); /* without memory it is checked again the next time */
+    checked->len = len;
+    if (checked->data != NULL) {
+        memcpy(checked->data, ticket, len);
+    }
+}
+
+/* Whether the masters signed it. */
+static int check(struct gfsi_worker_conn *conn, const uint8_t *ticket, size_t len,
+                 struct gfs_err *err)
+{
+    struct gfsi_worker_tickets *tickets = conn->server->tickets;
+    unsigned generation = gfsi_worker_tickets_generation(tickets);
+
+    if (generation == conn->generation && was_checked(conn, ticket, len)) {
+        return 0;
+    }
+
+    int rc = gfsi_worker_tickets_check(tickets, ticket, len, &generation, err);
+
+    if (generation != conn->generation) {
+        gfsi_worker_conn_forget_tickets(conn);
+        conn->generation = generation;
+    }
+    if (rc == 0) {
+        remember(conn, ticket, len);
+    }
+    return rc;
+}
+
+int gfsi_worker_response_prove(struct gfsi_worker_response *r, struct gfs_err *err)
+{
+    const struct gfsi_worker_server *server = r->conn->server;
+    struct gfs_data_challenge challenge;
+    struct gfs_proof proof = {.key = 0};
+
+    _Static_assert(sizeof(challenge.salt) == GFS_PROOF_SALT_SIZE &&
+                       sizeof(challenge.nonce) == GFS_PROOF_NONCE_SIZE &&
+                       GFS_DATA_PROOF_SIZE == GFS_PROOF_ANSWER_SIZE,
+                   "data_proto.h has the sizes of proof.h");
+    memcpy(&challenge, r->ticket, sizeof(challenge));
+    proof.key = le64toh(challenge.key);
+    memcpy(proof.salt, challenge.salt, sizeof(proof.salt));
+
+    int rc = gfsi_worker_tickets_prove(server->tickets, &proof, err);
+
+    if (rc == 0) {
+        gfs_proof_answer(&proof, challenge.nonce, server->worker_id,
+                         (uint8_t *)r->head + sizeof(r->header));
+        r->header.body_len = GFS_DATA_PROOF_SIZE;
+    }
+    return rc;
+}
+
+int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, const char *body,
+                               size_t len, struct gfsi_worker_subject *out, uint8_t *ticket,
+                               struct gfs_err *err)
+{
+    uint16_t known = type == GFS_DATA_WRITE || type == GFS_DATA_TRUNCATE ? GFS_DATA_CREATE
+                     : type != GFS_DATA_READ                             ? 0
+                     : conn->local ? GFS_DATA_BY_FILE | GFS_DATA_HERE
+                                   : GFS_DATA_HERE;
+    struct gfs_data_target wire;
+    struct gfs_ticket t;
+
+    if (len < sizeof(wire)) {
+        return GFS_EPROTO;
+    }
+    memcpy(&wire, body, sizeof(wire));
+
+    size_t ticket_len = le16toh(wire.ticket_len);
+    uint16_t flags = le16toh(wire.flags);
+
+    if (len != sizeof(wire) + ticket_len || (flags & ~known) != 0) {
+        return GFS_EPROTO;
+    }
+    memcpy(ticket, body + sizeof(wire), ticket_len);
+
+    int rc = check(conn, ticket, ticket_len, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    *out = (struct gfsi_worker_subject){
+        .target = {.offset = le64toh(wire.offset), .length = le32toh(wire.length)},
+        .create = (flags & GFS_DATA_CREATE) != 0,
+        .by_file = (flags & GFS_DATA_BY_FILE) != 0,
+    };
+    if (gfs_ticket_read(ticket, ticket_len, &t) < 0) {
+        out->is_written = true;
+        return gfs_write_ticket_read(ticket, ticket_len, &out->write);
+    }
+    out->target.inode_id = t.inode_id;
+    out->target.version_id = t.version_id;
+    out->target.file_length = t.length;
+    out->target.mount_id = t.mount_id;
+    out->target.exact = t.exact;
+    out->target.settled = t.settled;
+    out->target.warm = t.warm;
+    out->target.here = (flags & GFS_DATA_HERE) != 0;
+    out->target.path = t.path;
+    out->target.version = t.version;
+    return 0;
+}

@@ -1,0 +1,107 @@
+/* The threads that move segments of written files to the origin, and the one that deletes their objects.
+ *
+ * The spiller's mutex is taken under no other lock but a file's `io`. */
+#ifndef GFSI_WORKER_SPILLER_H
+#define GFSI_WORKER_SPILLER_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#include <gfs/base/pool.h>
+#include <gfs/base/ticker.h>
+
+#include "spill/log.h"
+#include "store/object.h"
+#include "store/written.h"
+
+#define GFSI_SPILLS_MAX 4 /* segments that are on their way at a time */
+
+struct gfsi_worker_spill_job {
+    /* Under the spiller's mutex. */
+    struct gfsi_worker_written_file *file; /* with a pin; NULL: the job does not run */
+
+    /* Under the file's `io`. */
+    struct gfsi_worker_spill_job *next; /* of the same file */
+    uint64_t size;
+    uint32_t segment;
+    struct gfsi_worker_spill_object object;
+    atomic_bool changed; /* the segment has, so the object is of no use */
+};
+
+struct gfsi_worker_spiller {
+    gfsi_worker_use_origin use_origin; /* NULL: nothing is spilled */
+    void *origins;
+    struct gfs_metric *m_bytes;
+    atomic_uint readers;
+    _Atomic uint64_t
+        ended; /* jobs that have freed room, or whose segment has changed; rises under the mutex */
+
+    pthread_mutex_t mutex; /* the next five */
+    pthread_cond_t changed;
+    struct gfsi_worker_spill_job jobs[GFSI_SPILLS_MAX];
+    unsigned running;
+    struct gfs_err err; /* of the last job, if it has failed */
+    int64_t not_before; /* no job starts earlier; monotonic ns */
+
+    struct gfs_pool *pool;
+    struct gfs_ticker *cleaner;
+    pthread_mutex_t garbage_mutex; /* taken under any lock */
+    STAILQ_HEAD(, gfsi_worker_spill_garbage) garbage;
+};
+
+/* ---- spill/spill.c ---- */
+
+void gfsi_worker_spiller_init(struct gfsi_worker_spiller *s, struct gfs_metrics *metrics);
+/* Waits for all threads. No write may be in progress. */
+void gfsi_worker_spiller_stop(struct gfsi_worker_spiller *s);
+void gfsi_worker_spiller_fini(struct gfsi_worker_spiller *s);
+
+/* Calls `use` with the origin that has the log's objects. */
+int gfsi_worker_spill_use_origin(const struct gfsi_worker_spiller *s,
+                                 struct gfsi_worker_spill_log *log,
+                                 int (*use)(void *arg, struct gfs_ufs *ufs, struct gfs_err *err),
+                                 void *arg, struct gfs_err *err);
+/* Of its log, or what a log would have. */
+uint64_t gfsi_worker_written_segment_size(const struct gfsi_worker_written_file *file);
+/* Under no lock, after a change has failed with `full` for lack of room in `dir`. `ended` is the spiller's from before that
+ * change. 0: try again now. GFS_EBUSY: a segment is about to go. Else `full`. */
+int gfsi_worker_written_spill(struct gfsi_worker_written *written,
+                              const struct gfsi_worker_dir *dir, int full, uint64_t ended,
+                              int64_t deadline, struct gfs_err *err);
+/* Under `io`: bytes [from, to) change. */
+void gfsi_worker_written_spoil_jobs(struct gfsi_worker_written_file *file, uint64_t from,
+                                    uint64_t to);
+
+/* ---- spill/read_back.c ---- */
+
+/* One segment in memory. All zero at first; the caller frees `data`. */
+struct gfsi_worker_spill_window {
+    char *data;
+    uint64_t offset;
+    bool valid;
+};
+
+/* As gfsi_worker_written_read, for an upload: it reads small pieces, and each segment costs the origin one request. */
+int gfsi_worker_written_read_window(struct gfsi_worker_written_file *file,
+                                    struct gfsi_worker_spill_window *window, uint64_t offset,
+                                    char *buffer, size_t len, struct gfs_err *err);
+/* Under `io`, before bytes [from, to) change: their segments are on the disk. So is the last one, if the file grows. */
+int gfsi_worker_written_unspill(struct gfsi_worker_written_file *file, int fd, uint64_t from,
+                                uint64_t to, struct gfs_err *err);
+/* Under `io`, after the file was cut: releases the objects behind its end. */
+int gfsi_worker_written_cut_spilled(struct gfsi_worker_written_file *file, int fd,
+                                    struct gfs_err *err);
+
+/* ---- spill/cleanup.c ---- */
+
+/* Takes a log that nothing refers to any more. If it was discarded, its objects are deleted. */
+void gfsi_worker_spill_cleanup_add(void *spiller, struct gfsi_worker_spill_log *log);
+gfs_tick_fn gfsi_worker_spill_cleanup_tick;
+/* Frees the logs that wait: the next start finds them again. */
+void gfsi_worker_spill_cleanup_fini(struct gfsi_worker_spiller *s);
+/* One attempt, for an object that was released. What fails goes with the rest of the log. */
+void gfsi_worker_spill_delete_object(struct gfsi_worker_spiller *s,
+                                     struct gfsi_worker_spill_log *log, uint32_t object);
+
+#endif

@@ -1,0 +1,99 @@
+/* What heartbeats tell of the cache. Every change has a number, and each master has heard of all up to some number. */
+#include <stdlib.h>
+
+#include <gfs/base/auto.h>
+
+#include "store/store_priv.h"
+
+static uint64_t cached_bytes(const struct gfsi_worker_store *store,
+                             const struct gfsi_worker_version *version)
+{
+    const struct gfsi_worker_extent *e = NULL;
+    uint64_t bytes = 0;
+
+    LIST_FOREACH(e, &version->extents, in_version)
+    {
+        const uint32_t last = e->n_blocks - 1;
+
+        bytes += (uint64_t)e->n_valid * store->config.block_size;
+        if (e->blocks[last] == GFSI_BLOCK_VALID) {
+            bytes -= store->config.block_size - gfsi_worker_block_length(e, last);
+        }
+    }
+    return version->written != NULL ? version->length : bytes;
+}
+
+static size_t changed_versions(const struct gfsi_worker_store *store, uint64_t since,
+                               struct gfsi_worker_changed *out, size_t max)
+{
+    const struct gfsi_worker_version *v = NULL;
+    size_t n = 0;
+
+    for (const struct gfsi_worker_version *older = TAILQ_LAST(&store->changes, gfsi_worker_changes);
+         older != NULL && older->change > since;
+         older = TAILQ_PREV(older, gfsi_worker_changes, in_changes)) {
+        v = older;
+    }
+    for (; v != NULL && n < max; v = TAILQ_NEXT(v, in_changes)) {
+        const uint64_t bytes = cached_bytes(store, v);
+
+        if (bytes > 0 || since > 0) {
+            out[n++] = (struct gfsi_worker_changed){v->change, {v->inode_id, v->version_id, bytes}};
+        }
+    }
+    return n;
+}
+
+static size_t gone_versions(const struct gfsi_worker_store *store, uint64_t since,
+                            struct gfsi_worker_changed *out, size_t max)
+{
+    const uint64_t oldest = store->n_gone > GFSI_GONE_MAX ? store->n_gone - GFSI_GONE_MAX : 0;
+    uint64_t at = store->n_gone;
+    size_t n = 0;
+
+    while (at > oldest && store->gone[(at - 1) % GFSI_GONE_MAX].change > since) {
+        at--;
+    }
+    for (; at < store->n_gone && n < max; at++) {
+        out[n++] = store->gone[at % GFSI_GONE_MAX];
+    }
+    return n;
+}
+
+static int by_change(const void *a, const void *b)
+{
+    const struct gfsi_worker_changed *x = a;
+    const struct gfsi_worker_changed *y = b;
+
+    return (x->change > y->change) - (x->change < y->change);
+}
+
+size_t gfsi_worker_store_changes(struct gfsi_worker_store *store, uint64_t since,
+                                 struct gfsi_worker_cached *out, size_t max, uint64_t *next,
+                                 bool *complete)
+{
+    size_t found = 0;
+    size_t n = 0;
+
+    pthread_mutex_lock(&store->mutex);
+    max = store->change - since < max ? (size_t)(store->change - since) : max;
+
+    struct gfsi_worker_changed *all gfs_auto_free = max > 0 ? calloc(3 * max, sizeof(*all)) : NULL;
+
+    *next = since;
+    *complete = since == 0 || since >= store->forgotten;
+    if (all != NULL) { /* else they are told the next time */
+        found = changed_versions(store, since, all, max);
+        found += since > 0 ? gone_versions(store, since, all + found, max) : 0;
+        found += gfsi_worker_packs_changes(store, since, all + found, max);
+    }
+    pthread_mutex_unlock(&store->mutex);
+    if (found > 0) {
+        qsort(all, found, sizeof(*all), by_change);
+    }
+    for (; n < found && n < max; n++) {
+        *next = all[n].change;
+        out[n] = all[n].cached;
+    }
+    return n;
+}

@@ -1,0 +1,468 @@
+/* Reads: pins the extents, waits (without a thread) for the blocks that are missing, says where the
+ * bytes are. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/log.h>
+
+#include "store/store_priv.h"
+#include "store/written_priv.h"
+
+static int check_target(const struct gfsi_worker_store *store, const struct gfsi_worker_target *t,
+                        struct gfs_err *err)
+{
+    if (t->path[0] == '\0' || strlen(t->path) >= GFS_UFS_PATH_MAX ||
+        strlen(t->version) > GFS_UFS_VERSION_MAX) {
+        return gfs_err_set(err, GFS_EINVAL, "path or version of the request is not usable");
+    }
+    if (t->file_length > INT64_MAX || t->file_length / store->config.extent_size >= UINT32_MAX) {
+        return gfs_err_set(err, GFS_EINVAL, "file length is not usable");
+    }
+    if (t->length == 0 || t->offset >= t->file_length || t->length > t->file_length - t->offset) {
+        return gfs_err_set(err, GFS_ERANGE,
+                           "range %" PRIu64 "+%" PRIu64 " is not within the file's %" PRIu64,
+                           t->offset, t->length, t->file_length);
+    }
+    return 0;
+}
+
+/* The block at `at`, and where it ends: both of the file. */
+static uint64_t block_end(const struct gfsi_worker_store *store, uint64_t at, uint64_t end,
+                          uint32_t *extent, uint32_t *block)
+{
+    uint64_t in_extent = at % store->config.extent_size;
+    uint64_t next = at - at % store->config.block_size + store->config.block_size;
+
+    *extent = (uint32_t)(at / store->config.extent_size);
+    *block = (uint32_t)(in_extent / store->config.block_size);
+    return next < end ? next : end;
+}
+
+static size_t count_blocks(const struct gfsi_worker_store *store, uint64_t offset, uint64_t length)
+{
+    uint64_t first = offset / store->config.block_size;
+    uint64_t last = (offset + length - 1) / store->config.block_size;
+
+    return (size_t)(last - first + 1);
+}
+
+/* Fetches one block ahead of a first read, and twice as many with each read in order. Nothing is
+ * fetched ahead of a random read. */
+static void read_ahead(struct gfsi_worker_store *store, struct gfsi_worker_extent *extent,
+                       uint32_t first, uint32_t last)
+{
+    bool sequential = first == 0 || first == extent->last_block || first == extent->last_block + 1;
+
+    extent->last_block = last;
+    if (!sequential || store->config.readahead_blocks == 0) {
+        extent->ahead_window = 0;
+        extent->ahead_next = 0;
+        return;
+    }
+    extent->ahead_window = extent->ahead_window == 0 ? 1 : extent->ahead_window * 2;
+    if (extent->ahead_window > store->config.readahead_blocks) {
+        extent->ahead_window = store->config.readahead_blocks;
+    }
+
+    uint32_t from = extent->ahead_next > last + 1 ? extent->ahead_next : last + 1;
+    uint64_t to = (uint64_t)last + 1 + extent->ahead_window;
+
+    if (to > extent->n_blocks) {
+        to = extent->n_blocks;
+    }
+    if (from < to && extent->n_valid < extent->n_blocks &&
+        gfsi_worker_range_enqueue(store, extent, from, (uint32_t)to) == 0) {
+        extent->ahead_next = (uint32_t)to;
+    }
+}
+
+/* Locked. NULL also if the request has another length for it. */
+static struct gfsi_worker_version *find_version(struct gfsi_worker_store *store,
+                                                const struct gfsi_worker_target *t)
+{
+    struct gfsi_worker_version *version =
+        gfsi_worker_version_find(store, t->inode_id, t->version_id);
+
+    return version != NULL && version->length == t->file_length ? version : NULL;
+}
+
+/* What loads find says nothing of how good the cache is for readers. */
+static void count(const struct gfsi_worker_target *t, struct gfs_metric *metric, uint64_t bytes)
+{
+    gfs_metric_add(metric, t->loads ? 0 : (int64_t)bytes);
+}
+
+/* Pins the extents and waits for the blocks that are missing. Locked. */
+static int begin(struct gfsi_worker_store *store, const struct gfsi_worker_target *t,
+                 struct gfsi_worker_read *read, struct gfs_err *err)
+{
+    struct gfsi_worker_version *version = NULL;
+    struct gfsi_worker_extent *extent = NULL;
+    uint64_t end = t->offset + t->length;
+    uint32_t first_block = 0;
+    uint32_t last_block = 0;
+
+    if (gfsi_worker_packs_find(store, t, !t->loads, &read->place)) {
+        count(t, store->metrics.hit_bytes, t->length);
+        return 0;
+    }
+
+    read->written = gfsi_worker_written_of(find_version(store, t));
+    if (read->written != NULL) {
+        count(t, store->metrics.hit_bytes, t->length);
+        return 0;
+    }
+    if (t->here && !gfsi_worker_extents_have(store, t)) {
+        return gfs_err_set(err, GFS_EPRECONDITION, "it is not cached here");
+    }
+
+    int rc = gfsi_worker_extent_room(store, 2, err);
+
+    if (rc == 0) {
+        rc = gfsi_worker_version_get(store, t, &version, err);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+    for (uint64_t at = t->offset; at < end && rc == 0;) {
+        uint32_t number = 0;
+        uint32_t block = 0;
+        uint64_t next = block_end(store, at, end, &number, &block);
+        struct gfsi_worker_wait *wait = &read->waits[read->n_waits++];
+
+        wait->read = read;
+        if (extent == NULL || extent->number != number) {
+            rc = read->n_extents < 2 ? gfsi_worker_extent_get(store, version, number, &extent, err)
+                                     : gfs_err_set(err, GFS_EINVAL, "range has too many extents");
+            if (rc < 0) {
+                break;
+            }
+            read->extents[read->n_extents++] = extent;
+            extent->object.read = extent->object.read || !t->loads;
+            extent->loaded = extent->loaded || t->loads;
+            first_block = block;
+        }
+        last_block = block;
+        if (extent->blocks[block] == GFSI_BLOCK_VALID) {
+            count(t, store->metrics.hit_bytes, next - at);
+        } else {
+            count(t, store->metrics.miss_bytes, next - at);
+            wait->uncached = t->loads ? NULL : gfsi_worker_recent_find(extent, block);
+            if (wait->uncached == NULL) {
+                rc = gfsi_worker_fetch_wait(store, extent, block, wait, err);
+            }
+        }
+        at = next;
+    }
+    if (rc == 0 && !t->loads) {
+        read_ahead(store, extent, first_block, last_block);
+    }
+    return rc;
+}
+
+/* Locked, so that the line comes before those of the fetch. */
+static void log_read(const struct gfsi_worker_target *t, const struct gfsi_worker_read *read)
+{
+    const char *tier = read->n_extents > 0     ? read->extents[0]->object.dir->tier.alias
+                       : read->written != NULL ? "written"
+                                               : "pack";
+
+    if (read->pending == 0) {
+        gfs_debug("worker", "read is cached",
+                  "inode=%" PRIu64 " version=%" PRIu64 " range=%" PRIu64 "+%" PRIu64 " tier=%s",
+                  t->inode_id, t->version_id, t->offset, t->length, tier);
+        return;
+    }
+    gfs_debug("worker", "read waits for a fetch",
+              "inode=%" PRIu64 " version=%" PRIu64 " range=%" PRIu64 "+%" PRIu64
+              " tier=%s blocks=%zu missing=%u fetched_for_request=%08" PRIx32,
+              t->inode_id, t->version_id, t->offset, t->length, tier, read->n_waits, read->pending,
+              read->waits_for);
+}
+
+int gfsi_worker_store_read(struct gfsi_worker_store *store, const struct gfsi_worker_target *target,
+                           gfsi_worker_read_done done, void *arg, struct gfsi_worker_read **out,
+                           struct gfs_err *err)
+{
+    struct gfs_err local = GFS_ERR_INIT;
+    int rc = check_target(store, target, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    size_t n = count_blocks(store, target->offset, target->length);
+
+    if (n > GFSI_PIECES_MAX) {
+        return gfs_err_set(err, GFS_ERANGE, "range has too many blocks");
+    }
+
+    struct gfsi_worker_read *read = calloc(1, sizeof(*read) + n * sizeof(read->waits[0]));
+
+    if (read == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    read->store = store;
+    read->client = target->loads ? GFSI_LOAD_SLOT : target->client % GFSI_CLIENT_SLOTS;
+    read->done = done;
+    read->arg = arg;
+    read->offset = target->offset;
+    read->length = target->length;
+    pthread_mutex_lock(&store->mutex);
+    rc = begin(store, target, read, &local);
+
+    unsigned pending = read->pending;
+
+    if (rc < 0 && pending > 0) {
+        /* Some blocks are on their way: the read ends, with this error, when they have come. */
+        read->error = rc;
+        snprintf(read->text, sizeof(read->text), "%s", gfs_err_text(&local, rc));
+        rc = 0;
+    }
+    if (rc == 0) {
+        log_read(target, read);
+        *out = read; /* before the mutex goes: `done` may run at once then, and free it all */
+    }
+    pthread_mutex_unlock(&store->mutex);
+    if (rc < 0) {
+        gfsi_worker_read_free(read);
+        return gfs_err_set(err, rc, "%s", local.text);
+    }
+    return pending == 0 ? 1 : 0;
+}
+
+struct gfsi_worker_read *gfsi_worker_read_free(struct gfsi_worker_read *read)
+{
+    if (read == NULL) {
+        return NULL;
+    }
+
+    struct gfsi_worker_store *store = read->store;
+
+    pthread_mutex_lock(&store->mutex);
+    if (read->written != NULL) {
+        gfsi_worker_object_unpin(&read->written->object);
+    }
+    if (read->place.pack != NULL) {
+        gfsi_worker_object_unpin(&read->place.pack->object);
+    }
+    for (size_t i = 0; i < read->n_waits; i++) {
+        gfsi_worker_uncached_unref(store, read->waits[i].uncached);
+    }
+    for (size_t i = 0; i < read->n_extents; i++) {
+        gfsi_worker_object_unpin(&read->extents[i]->object);
+    }
+    pthread_mutex_unlock(&store->mutex);
+    free(read);
+    return NULL;
+}
+
+bool gfsi_worker_store_memory_is_short(struct gfsi_worker_store *store)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+
+    return gfsi_worker_uncached_is_short(store, 0);
+}
+
+void gfsi_worker_read_broken(struct gfsi_worker_read *read)
+{
+    struct gfsi_worker_store *store = read->store;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+
+    gfsi_worker_place_drop(&read->place);
+    if (read->written != NULL) {
+        gfsi_worker_written_hide(read->written);
+    }
+    for (size_t i = 0; i < read->n_extents; i++) {
+        gfsi_worker_object_leave(&read->extents[i]->object);
+    }
+}
+
+int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
+                            struct gfsi_worker_piece pieces[GFSI_PIECES_MAX], struct gfs_err *err)
+{
+    struct gfsi_worker_store *store = read->store;
+    uint64_t end = read->offset + read->length;
+    uint64_t at = read->offset;
+    int n = 0;
+
+    if (read->error < 0) {
+        return gfs_err_set(err, read->error, "%s", read->text);
+    }
+    if (read->place.pack != NULL) {
+        return gfsi_worker_place_piece(&read->place, read->offset, (size_t)read->length, &pieces[0],
+                                       err);
+    }
+    if (read->written != NULL) {
+        if (gfsi_worker_written_piece(read->written, read->offset, (size_t)read->length, &pieces[0],
+                                      err) == 0) {
+            return 1;
+        }
+        gfsi_worker_read_broken(read); /* the client asks again, and the origin is read */
+        return GFS_EABORTED;
+    }
+    for (size_t i = 0; i < read->n_waits; i++) {
+        uint32_t number = 0;
+        uint32_t block = 0;
+        uint64_t next = block_end(store, at, end, &number, &block);
+        const struct gfsi_worker_uncached *uncached = read->waits[i].uncached;
+        struct gfsi_worker_piece piece = {.fd = -1, .len = (size_t)(next - at)};
+        struct gfsi_worker_piece *last = n > 0 ? &pieces[n - 1] : NULL;
+
+        if (uncached != NULL) {
+            piece.data = uncached->data + at % store->config.block_size;
+        } else {
+            piece.fd = gfsi_worker_object_open(
+                &read->extents[number != read->extents[0]->number]->object, 0, err);
+            piece.offset = at % store->config.extent_size;
+            if (piece.fd < 0) {
+                /* The file of a cached extent is gone: forget it, and let the client ask again. */
+                gfsi_worker_read_broken(read);
+                return GFS_EABORTED;
+            }
+        }
+        if (last != NULL && last->fd >= 0 && last->fd == piece.fd &&
+            last->offset + last->len == piece.offset) {
+            last->len += piece.len;
+        } else {
+            pieces[n++] = piece;
+        }
+        at = next;
+    }
+    return n;
+}
+
+bool gfsi_worker_read_now(const struct gfsi_worker_read *read, char *out)
+{
+    return read->place.pack != NULL &&
+           gfsi_worker_place_copy(&read->place, read->offset, read->length, out);
+}
+
+int gfsi_worker_read_hand_out(struct gfsi_worker_read *read, int *out_fd)
+{
+    if (read->place.pack != NULL) {
+        return GFS_EUNSUPPORTED; /* its file has other files' bytes */
+    }
+    return gfsi_worker_object_hand_out(
+        read->written != NULL ? &read->written->object : &read->extents[0]->object, out_fd, NULL);
+}
+
+/* Locked. Lets the part of one extent from `at` to `end` be fetched. */
+static int load_extent(struct gfsi_worker_store *store, const struct gfsi_worker_target *target,
+                       uint64_t at, uint64_t end, struct gfs_err *err)
+{
+    struct gfsi_worker_version *version = find_version(store, target);
+    struct gfsi_worker_extent *extent = NULL;
+    uint64_t start = at - at % store->config.extent_size;
+    uint32_t first = (uint32_t)((at - start) / store->config.block_size);
+    uint32_t last = (uint32_t)((end - 1 - start) / store->config.block_size);
+    struct gfsi_worker_place place;
+
+    if (gfsi_worker_packs_find(store, target, false, &place)) {
+        gfsi_worker_object_unpin(&place.pack->object);
+        return 0;
+    }
+    if (!target->opens && version != NULL && version->written != NULL) {
+        return 0;
+    }
+
+    int rc = gfsi_worker_version_get(store, target, &version, err);
+
+    rc = rc < 0 ? rc
+                : gfsi_worker_extent_get(store, version, (uint32_t)(at / store->config.extent_size),
+                                         &extent, err);
+    if (rc < 0) {
+        return rc;
+    }
+    if (extent->n_valid < extent->n_blocks) {
+        rc = gfsi_worker_range_enqueue(store, extent, first, last + 1);
+        extent->loaded = true;
+    }
+    gfsi_worker_object_unpin(&extent->object); /* without a range and without bytes it leaves */
+    return rc < 0 ? gfs_err_set(err, rc, "too many loads are waiting already") : 0;
+}
+
+int gfsi_worker_store_load(struct gfsi_worker_store *store, const struct gfsi_worker_target *target,
+                           struct gfs_err *err)
+{
+    uint64_t size = store->config.extent_size;
+    uint64_t end = target->offset + target->length;
+    int rc = check_target(store, target, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+
+    rc =
+        gfsi_worker_extent_room(store, (size_t)((end - 1) / size - target->offset / size + 1), err);
+    for (uint64_t at = target->offset; at < end && rc == 0;) {
+        uint64_t next = at - at % size + size;
+
+        next = next < end ? next : end;
+        rc = load_extent(store, target, at, next, err);
+        at = next;
+    }
+    return rc;
+}
+
+/* Takes the caller's pin. */
+static int hand_out(struct gfsi_worker_object *object, int *out_fd, struct gfs_err *err)
+{
+    const int rc = gfsi_worker_object_hand_out(object, out_fd, err);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&object->store->mutex);
+
+    if (rc < 0 && rc != GFS_EBUSY) {
+        gfsi_worker_object_leave(object); /* its file was removed: fetch it again */
+    }
+    gfsi_worker_object_unpin(object);
+    return rc;
+}
+
+int gfsi_worker_store_open_extent(struct gfsi_worker_store *store,
+                                  const struct gfsi_worker_target *target, int *out_fd,
+                                  struct gfs_data_opened *opened, struct gfs_err *err)
+{
+    struct gfsi_worker_target whole = *target;
+    uint32_t number = (uint32_t)(target->offset / store->config.extent_size);
+
+    whole.length = 1;
+    whole.opens = true;
+
+    int rc = check_target(store, &whole, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    whole.offset = number * store->config.extent_size;
+    whole.length = gfsi_worker_extent_length(store, target->file_length, number);
+    pthread_mutex_lock(&store->mutex);
+
+    struct gfsi_worker_extent *extent =
+        gfsi_worker_extent_find(find_version(store, target), number);
+    const bool complete =
+        extent != NULL && extent->object.state == GFSI_STATE_CLEAN && store->n_held < GFSI_HELD_MAX;
+
+    if (complete) {
+        gfsi_worker_object_use(&extent->object);
+        extent->object.read = true;
+    }
+    pthread_mutex_unlock(&store->mutex);
+    gfs_debug("worker", complete ? "extent is handed out" : "extent is not complete",
+              "inode=%" PRIu64 " version=%" PRIu64 " extent=%" PRIu32, target->inode_id,
+              target->version_id, number);
+    if (complete) {
+        *opened =
+            (struct gfs_data_opened){.extent_offset = whole.offset, .extent_length = whole.length};
+        return hand_out(&extent->object, out_fd, err);
+    }
+    if (target->length == 0) {
+        gfsi_worker_store_load(store, &whole,
+                               NULL); /* when the queue is full, the client asks again */
+    }
+    return gfs_err_set(err, GFS_EPRECONDITION, "extent is not complete yet");
+}

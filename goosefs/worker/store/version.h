@@ -1,0 +1,58 @@
+/* The table that reads look up: what is here of each version of a file, in extents or in a written file. Small versions are in
+ * the slot table instead (packs.h). All functions are locked. */
+#ifndef GFSI_WORKER_VERSION_H
+#define GFSI_WORKER_VERSION_H
+
+#include <sys/queue.h>
+
+#include <gfs/base/map.h>
+
+#include "store/store.h"
+
+struct gfsi_worker_version {
+    struct gfs_map_node in_table;                /* by inode */
+    TAILQ_ENTRY(gfsi_worker_version) in_changes; /* while change > 0 */
+    LIST_HEAD(, gfsi_worker_extent) extents;     /* those that are not leaving */
+    struct gfsi_worker_written_file *written;    /* has all of it; or NULL */
+    unsigned refs;                               /* the table's, and one per extent */
+    uint64_t inode_id;
+    uint64_t version_id;
+    uint64_t length;
+    uint64_t change; /* number of the last change of its bytes; 0: none yet */
+
+    /* For fetches, from the newest request. */
+    uint32_t mount_id;
+    char *path;                          /* NULL until the first request after a restart */
+    char *wanted;                        /* the origin's version; may be inexact */
+    char exact[GFS_UFS_VERSION_MAX + 1]; /* of its cached bytes; "" while there are none */
+    bool settled; /* the index row is days old: the masters are told of `exact`, not asked */
+    bool pinned;  /* the masters have recorded `exact`. Blocks are not valid before */
+    bool warm;    /* other workers may have it: they are asked before the origin */
+};
+
+/* NULL: nothing is known of it. */
+struct gfsi_worker_version *gfsi_worker_version_find(struct gfsi_worker_store *store,
+                                                     uint64_t inode_id, uint64_t version_id);
+/* Makes it when there is none. NULL: out of memory. */
+struct gfsi_worker_version *gfsi_worker_version_add(struct gfsi_worker_store *store,
+                                                    uint64_t inode_id, uint64_t version_id,
+                                                    uint64_t length);
+/* The same for a request, whose path and origin version it takes. */
+int gfsi_worker_version_get(struct gfsi_worker_store *store,
+                            const struct gfsi_worker_target *target,
+                            struct gfsi_worker_version **out, struct gfs_err *err);
+/* The masters have to hear how many of its bytes are cached. */
+void gfsi_worker_version_changed(struct gfsi_worker_store *store,
+                                 struct gfsi_worker_version *version);
+/* Takes it out of the table, if no object holds bytes of it. */
+void gfsi_worker_version_release(struct gfsi_worker_store *store,
+                                 struct gfsi_worker_version *version);
+void gfsi_worker_version_unref(struct gfsi_worker_version *version);
+/* Lets the extents of an inode leave; version_id 0: of all its versions. */
+void gfsi_worker_version_drop(struct gfsi_worker_store *store, uint64_t inode_id,
+                              uint64_t version_id);
+/* The masters have to hear that nothing of a version, of any size, is cached any more. */
+void gfsi_worker_version_note_gone(struct gfsi_worker_store *store, uint64_t inode_id,
+                                   uint64_t version_id);
+
+#endif

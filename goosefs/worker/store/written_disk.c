@@ -1,0 +1,243 @@
+/* Written files on the disk: descriptors, and the records at their begin. store/written.h has the order in
+ * which all of it becomes durable. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/file.h>
+#include <gfs/base/log.h>
+
+#include "store/written_priv.h"
+
+/* ---- descriptors ---------------------------------------------------------------------------- */
+
+/* Whether the disk took all that was written. What it did not take is told once, to a descriptor that was open
+ * then. This makes nothing durable, so it is much cheaper than fdatasync. */
+static bool is_taken(int fd)
+{
+    if (sync_file_range(fd, 0, 0,
+                        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
+                            SYNC_FILE_RANGE_WAIT_AFTER) == 0) {
+        return true;
+    }
+
+    bool unsupported = errno == EINVAL || errno == ENOSYS || errno == ESPIPE;
+
+    return unsupported && fdatasync(fd) == 0;
+}
+
+bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigned keep)
+{
+    struct gfsi_worker_store *store = written->store;
+
+    pthread_mutex_lock(&store->mutex);
+    if (store->n_open[GFSI_KIND_WRITTEN] < keep || store->idle_files.n == 0) {
+        pthread_mutex_unlock(&store->mutex);
+        return false;
+    }
+
+    struct gfsi_worker_object *object = gfsi_worker_object_queue_take(&store->idle_files);
+    struct gfsi_worker_written_file *file = (struct gfsi_worker_written_file *)object;
+    const int fd = gfsi_worker_object_take_fd(object);
+
+    gfsi_worker_object_pin(object);
+    pthread_mutex_unlock(&store->mutex);
+    if (!is_taken(fd)) {
+        gfs_warn("worker", "a written file has failed", "file=%" PRIx64 " errno=%d", file->id,
+                 errno);
+        atomic_store(&file->failed, true);
+    }
+    close(fd);
+    gfsi_worker_written_unref(file);
+    return true;
+}
+
+static int open_file(struct gfsi_worker_written_file *file, int create, struct gfs_err *err)
+{
+    while (gfsi_worker_written_close_idle(file->all, GFSI_WRITTEN_OPEN_MAX)) {
+    }
+
+    const int fd = gfsi_worker_object_open(&file->object, create, err);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
+
+    if (file->object.store->n_open[GFSI_KIND_WRITTEN] >= GFSI_WRITTEN_OPEN_MAX * 3 / 4) {
+        gfs_ticker_wake(file->all->pusher);
+    }
+    return fd;
+}
+
+int gfsi_worker_written_fd(struct gfsi_worker_written_file *file, struct gfs_err *err)
+{
+    struct gfsi_worker_written *written = file->all;
+
+    pthread_mutex_lock(&written->store->mutex);
+    while (file->successor != NULL) {
+        file = file->successor;
+    }
+
+    int fd = file->object.fd;
+
+    pthread_mutex_unlock(&written->store->mutex);
+    return fd >= 0 ? fd : open_file(file, 0, err);
+}
+
+/* ---- records -------------------------------------------------------------------------------- */
+
+static int fail(struct gfsi_worker_written_file *file, int errnum, struct gfs_err *err)
+{
+    char path[GFSI_STORE_PATH];
+
+    file->object.type->path(&file->object, path);
+    if (!atomic_exchange(&file->failed, true)) {
+        gfs_warn("worker", "a written file has failed", "path=%s inode=%" PRIu64 " errno=%d",
+                 GFS_Q(path), file->inode_id, errnum);
+    }
+    return gfs_err_set_errno(err, errnum, "%s", path);
+}
+
+int gfsi_worker_written_sync_data(struct gfsi_worker_written_file *file, int fd,
+                                  struct gfs_err *err)
+{
+    return fdatasync(fd) == 0 ? 0 : fail(file, errno, err);
+}
+
+int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
+                                   const struct gfsi_worker_written_record *record, bool durable,
+                                   struct gfs_err *err)
+{
+    uint8_t place[GFSI_WRITTEN_PLACE];
+    int fd = gfsi_worker_written_fd(file, err);
+
+    if (fd < 0) {
+        return fd;
+    }
+
+    /* The place that is written now has the older record. Until the newer one is on disk, it is all that a
+     * power failure may leave. A new file without a name on disk has nothing to lose. */
+    int rc = (file->named || file->found) && !file->recorded
+                 ? gfsi_worker_written_sync_data(file, fd, err)
+                 : 0;
+
+    if (rc == 0 && (record->label.flags & GFS_LABEL_ORPHAN) != 0) {
+        rc = gfsi_worker_dir_admit_orphans(file->object.dir, err);
+    }
+    if (rc < 0) {
+        return rc;
+    }
+
+    size_t len = gfsi_worker_written_encode(record, place);
+    off_t at = (off_t)(record->number % 2 * GFSI_WRITTEN_PLACE);
+
+    if (pwrite(fd, place, len, at) != (ssize_t)len) {
+        return gfs_err_set_errno(err, errno != 0 ? errno : EIO, "record of file %" PRIx64,
+                                 file->id);
+    }
+    return durable ? gfsi_worker_written_sync_data(file, fd, err) : 0;
+}
+
+int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable,
+                             struct gfs_err *err)
+{
+    struct gfsi_worker_written_record record = file->record;
+
+    record.number++;
+    record.failed = atomic_load(&file->failed);
+
+    /* A superseded file has no header any more. */
+    int rc =
+        file->successor == NULL ? gfsi_worker_written_put_record(file, &record, durable, err) : 0;
+
+    if (rc == 0) {
+        file->record = record;
+        file->recorded = durable;
+        gfsi_worker_written_show(file);
+    }
+    return rc;
+}
+
+/* *fd: -1, or the descriptor from an earlier attempt. */
+static int create_header(struct gfsi_worker_written_file *file, int *fd, struct gfs_err *err)
+{
+    *fd = *fd >= 0 ? *fd : open_file(file, O_CREAT | O_EXCL, err);
+
+    int rc = *fd < 0 ? *fd : gfsi_worker_written_note(file, false, err);
+
+    if (rc == 0 && fallocate(*fd, FALLOC_FL_KEEP_SIZE, 0, GFSI_SPACE_UNIT) < 0 && errno == ENOSPC) {
+        rc = gfs_err_set_errno(err, ENOSPC, "file %" PRIx64,
+                               file->id); /* no CLOSE may fail for it */
+    }
+    return rc;
+}
+
+int gfsi_worker_written_create(struct gfsi_worker_written_file *file, struct gfs_err *err)
+{
+    if (file->object.dir->in_memory && !atomic_exchange(&file->all->warned, true)) {
+        gfs_warn("worker", "written files are kept in memory: no tier is on a disk", "dir=%s",
+                 GFS_Q(file->object.dir->folder));
+    }
+
+    int rc = gfsi_worker_written_reserve(file, -1, 0, GFSI_WRITTEN_PLACE, err);
+
+    if (rc < 0 && file->base == NULL) { /* a borrowing file's header goes with its first change */
+        return rc;
+    }
+
+    int fd = -1;
+
+    rc = create_header(file, &fd, err);
+    if (rc == GFS_ENOSPC) {
+        gfsi_worker_written_make_room(file, GFSI_WRITTEN_HEADER);
+        rc = create_header(file, &fd, err);
+    }
+    gfsi_worker_written_trim(file, fd);
+    if (fd >= 0 && rc < 0) {
+        char path[GFSI_STORE_PATH];
+
+        file->object.type->path(&file->object, path);
+        unlink(path);
+    }
+    return rc;
+}
+
+/* The directories above were synced at the start. */
+int gfsi_worker_written_sync_name(struct gfsi_worker_written_file *file, struct gfs_err *err)
+{
+    char path[GFSI_STORE_PATH];
+
+    file->object.type->path(&file->object, path);
+    *strrchr(path, '/') = '\0';
+    return gfs_sync_directory(path) == 0 ? 0 : fail(file, errno, err);
+}
+
+int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_err *err)
+{
+    int fd = gfsi_worker_written_fd(file, err);
+    uint64_t number = 0;
+
+    if (fd < 0) {
+        return fd;
+    }
+    pthread_mutex_lock(&file->io);
+    number = file->record.number;
+
+    bool named = file->named;
+
+    pthread_mutex_unlock(&file->io);
+
+    int rc = gfsi_worker_written_sync_data(file, fd, err); /* writers go on meanwhile */
+
+    rc = rc == 0 && !named ? gfsi_worker_written_sync_name(file, err) : rc;
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    if (rc < 0) {
+        gfsi_worker_written_note(file, false, NULL); /* the next process has to know, too */
+        return rc;
+    }
+    file->named = true;
+    file->recorded = file->recorded || file->record.number == number;
+    return 0;
+}

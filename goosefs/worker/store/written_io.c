@@ -1,0 +1,374 @@
+/* What is done to a written file: by its writer, and by readers. */
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/types.h>
+#include <unistd.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
+#include <gfs/base/log.h>
+
+#include "store/written_priv.h"
+
+#define LENGTH_MAX (UINT64_C(1) << 62) /* of any file: an off_t has room for the header, too */
+#define SPILL_NS   (5 * GFS_NS_PER_S)  /* that a write waits for room; then its client repeats it */
+
+/* ---- sessions ------------------------------------------------------------------------------- */
+
+static int check_state(const struct gfsi_worker_written_file *file, struct gfs_err *err)
+{
+    return atomic_load(&file->failed)
+               ? gfs_err_set(err, GFS_EIO, "a disk lost bytes of file %" PRIu64, file->id)
+               : 0;
+}
+
+/* Under `io`. The first request of a higher session locks the former writer out for good. */
+static int begin_session(struct gfsi_worker_written_file *file, uint64_t session,
+                         struct gfs_err *err)
+{
+    struct gfsi_worker_written_record before = file->record;
+
+    file->record.session = session;
+    file->record.boot = file->all->boot;
+    file->record.ended = false;
+    file->record.crc_length = 0; /* from now on it may be wrong */
+
+    int rc = gfsi_worker_written_note(file, true, err);
+
+    if (rc < 0) {
+        before.number = file->record.number;
+        file->record = before;
+        return rc;
+    }
+    gfs_debug("worker", "a written file has another writer", "file=%" PRIx64 " session=%" PRIu64,
+              file->id, session);
+    return 0;
+}
+
+void gfsi_worker_written_seal(struct gfsi_worker_written_file *file,
+                              const struct gfs_write_ticket *ticket)
+{
+    if (ticket->session != 0 || ticket->length_max == INT64_MAX || atomic_load(&file->sealed)) {
+        return;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    /* Nobody but the masters should know of a copy before it is complete. */
+    if (file->record.ended || file->record.session != GFSI_WRITTEN_COPY) {
+        file->record.sealed = true;
+        (void)gfsi_worker_written_note(file, false, NULL); /* it is so in this process anyway */
+        atomic_store(&file->sealed, true);
+    }
+}
+
+/* Under `io`. */
+static int check_session(struct gfsi_worker_written_file *file,
+                         const struct gfs_write_ticket *ticket, struct gfs_err *err)
+{
+    const struct gfsi_worker_written_record *r = &file->record;
+    int rc = check_state(file, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (ticket->session == 0) {
+        return gfs_err_set(err, GFS_EPERM, "the ticket is for reading");
+    }
+    if (r->sealed && ticket->session != GFSI_WRITTEN_MASTERS) {
+        return gfs_err_set(err, GFS_EPRECONDITION, "file %" PRIu64 " is closed for good", file->id);
+    }
+    if (ticket->session > r->session) {
+        return begin_session(file, ticket->session, err);
+    }
+    if (ticket->session < r->session) {
+        return gfs_err_set(err, GFS_EPRECONDITION,
+                           "session %" PRIu64 " was replaced by session %" PRIu64, ticket->session,
+                           r->session);
+    }
+    if (r->ended) {
+        return gfs_err_set(err, GFS_EPRECONDITION, "session %" PRIu64 " has ended", r->session);
+    }
+    if (r->boot != file->all->boot) {
+        return gfs_err_set(err, GFS_EUNKNOWN,
+                           "the worker's machine was booted since: what session %" PRIu64
+                           " wrote and did not sync may be lost",
+                           r->session);
+    }
+    return 0;
+}
+
+/* Under `io`: whether the ticket's writer may change the file. A file that borrows its bytes takes them over first, and that
+ * ends the former version. So it needs a ticket from after the journal's switch, or the leader's label. */
+static int check_writer(struct gfsi_worker_written_file *file,
+                        const struct gfs_write_ticket *ticket, struct gfs_err *err)
+{
+    const uint32_t flags = gfsi_worker_written_label_of(ticket).flags;
+
+    if (file->successor != NULL || (flags & GFS_LABEL_INHERITS) != 0) {
+        return gfs_err_set(err, GFS_EPRECONDITION, "the ticket can't change file %" PRIu64,
+                           file->id);
+    }
+
+    const int rc = check_session(file, ticket, err);
+
+    if (rc < 0 || file->base == NULL) {
+        return rc;
+    }
+    return (flags & GFS_LABEL_CURRENT) != 0 || ticket->session == GFSI_WRITTEN_MASTERS
+               ? gfsi_worker_written_succeed(file, err)
+               : gfs_err_set(err, GFS_EBUSY, "the masters have yet to confirm file %" PRIu64,
+                             file->id);
+}
+
+static int check_length(const struct gfs_write_ticket *ticket, uint64_t from, uint64_t len,
+                        struct gfs_err *err)
+{
+    if (from > LENGTH_MAX || len > LENGTH_MAX - from) {
+        return gfs_err_set(err, GFS_EFBIG, "no file is that long");
+    }
+    return from + len <= ticket->length_max
+               ? 0
+               : gfs_err_set(err, GFS_ENOSPC, "the file may have %" PRIu64 " bytes",
+                             ticket->length_max);
+}
+
+/* ---- writing -------------------------------------------------------------------------------- */
+
+/* Under `io`: bytes [offset, offset + len) have changed. */
+static void changed(struct gfsi_worker_written_file *file, uint64_t offset, const void *data,
+                    size_t len)
+{
+    uint64_t end = offset + len;
+
+    if (len == 0) {
+        return;
+    }
+    if (offset == file->crc_length) {
+        file->crc = gfs_crc32c(file->crc, data, len);
+        file->crc_length = end;
+    } else {
+        file->crc_length = UINT64_MAX;
+    }
+    if (end > atomic_load(&file->length)) {
+        atomic_store(&file->length, end);
+    }
+}
+
+/* Whether a change that has failed with *rc is worth another attempt, because a spill has freed room. */
+static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, int64_t deadline,
+                        int *rc, struct gfs_err *err)
+{
+    if (*rc == GFS_ENOSPC || *rc == GFS_EBUSY) {
+        *rc = gfsi_worker_written_spill(file->all, file->object.dir, *rc, ended, deadline, err);
+        return *rc == 0;
+    }
+    return false;
+}
+
+static int write_once(struct gfsi_worker_written_file *file, const struct gfs_write_ticket *ticket,
+                      uint64_t offset, const void *data, size_t len, struct gfs_err *err)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+    uint64_t at = GFSI_WRITTEN_HEADER + offset;
+    int rc = check_writer(file, ticket, err);
+
+    rc = rc == 0 ? check_length(ticket, offset, len, err) : rc;
+
+    int fd = rc == 0 ? gfsi_worker_written_fd(file, err) : rc;
+
+    rc = fd >= 0 ? gfsi_worker_written_unspill(file, fd, offset, offset + len, err) : fd;
+    rc = rc == 0 ? gfsi_worker_written_reserve(file, fd, at, at + len, err) : rc;
+    if (rc < 0) {
+        return rc;
+    }
+
+    gfsi_worker_written_unshare(file, offset);
+
+    size_t done = gfsi_worker_written_put_bytes(file, fd, data, len, at);
+    int errnum = errno;
+
+    changed(file, offset, data, done);
+    gfsi_worker_written_push(file, at, at + done);
+    gfsi_worker_written_trim(file, fd);
+    return done == len ? 0 : gfs_err_set_errno(err, errnum, "file %" PRIu64, file->id);
+}
+
+int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
+                              const struct gfs_write_ticket *ticket, uint64_t offset,
+                              const void *data, size_t len, struct gfs_err *err)
+{
+    const int64_t deadline = gfs_clock_mono() + SPILL_NS;
+    uint64_t ended = 0;
+    int rc = 0;
+
+    do {
+        ended = file->all->spiller.ended;
+        rc = write_once(file, ticket, offset, data, len, err);
+    } while (has_spilled(file, ended, deadline, &rc, err));
+
+    /* A file that has spilled leaves half of the room to others: its upload will take long. */
+    if (rc == 0 && file->spill != NULL && gfsi_worker_written_is_short(file->all)) {
+        (void)gfsi_worker_written_spill(file->all, file->object.dir, GFS_EBUSY, ended, deadline,
+                                        NULL);
+    }
+    return rc;
+}
+
+static int truncate_once(struct gfsi_worker_written_file *file,
+                         const struct gfs_write_ticket *ticket, uint64_t length,
+                         struct gfs_err *err)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    if (file->base != NULL &&
+        (gfsi_worker_written_label_of(ticket).flags & GFS_LABEL_INHERITS) != 0) {
+        return gfsi_worker_written_confirm_borrow(file, err);
+    }
+
+    int rc = check_writer(file, ticket, err);
+
+    rc = rc == 0 ? check_length(ticket, 0, length, err) : rc;
+
+    int fd = rc == 0 ? gfsi_worker_written_fd(file, err) : rc;
+
+    rc = fd < 0 ? fd
+         : length > atomic_load(&file->length)
+             ? gfsi_worker_written_unspill(file, fd, length, length, err)
+             : 0;
+    if (rc < 0) {
+        return rc;
+    }
+    gfsi_worker_written_unshare(file, length);
+    if (ftruncate(fd, (off_t)(GFSI_WRITTEN_HEADER + length)) < 0) {
+        return gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
+    }
+    if (file->crc_length > length && file->crc_length != UINT64_MAX) {
+        file->crc_length = length == 0 ? 0 : UINT64_MAX;
+        file->crc = 0;
+    }
+    atomic_store(&file->length, length);
+    gfsi_worker_written_trim(file, fd);
+    return gfsi_worker_written_cut_spilled(file, fd, err);
+}
+
+int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
+                                 const struct gfs_write_ticket *ticket, uint64_t length,
+                                 struct gfs_err *err)
+{
+    const int64_t deadline = gfs_clock_mono() + SPILL_NS;
+    uint64_t ended = 0;
+    int rc = 0;
+
+    do {
+        ended = file->all->spiller.ended;
+        rc = truncate_once(file, ticket, length, err);
+    } while (has_spilled(file, ended, deadline, &rc, err));
+    return rc;
+}
+
+int gfsi_worker_written_sync(struct gfsi_worker_written_file *file,
+                             const struct gfs_write_ticket *ticket, struct gfs_err *err)
+{
+    pthread_mutex_lock(&file->io);
+
+    int rc = check_writer(file, ticket, err);
+
+    if (rc == 0 && gfsi_worker_written_take_label(file, ticket)) {
+        rc = gfsi_worker_written_note(file, false, err);
+    }
+    pthread_mutex_unlock(&file->io);
+    return rc == 0 ? gfsi_worker_written_flush(file, err) : rc;
+}
+
+int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
+                            const struct gfs_write_ticket *ticket, struct gfs_err *err)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    const bool over =
+        file->record.ended || (file->record.sealed && ticket->session != GFSI_WRITTEN_MASTERS);
+
+    if (over && ticket->session != 0 && ticket->session == file->record.session) {
+        return 0;
+    }
+
+    int rc = check_writer(file, ticket, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    file->record.ended = true;
+    gfsi_worker_written_take_label(file, ticket);
+    if (file->crc_length == atomic_load(&file->length)) {
+        file->record.crc = file->crc;
+        file->record.crc_length = file->crc_length;
+    }
+    rc = gfsi_worker_written_note(file, false, err);
+    file->record.ended = rc == 0;
+    if (file->record.label.time_ms != 0 &&
+        (file->record.label.flags & (GFS_LABEL_KEPT | GFS_LABEL_RELEASED)) == 0) {
+        atomic_store(&file->all->closed_ns, gfs_clock_mono());
+    }
+    return rc;
+}
+
+/* ---- reading -------------------------------------------------------------------------------- */
+
+int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
+                             struct gfsi_worker_written_state *out, struct gfs_err *err)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+    int rc = check_state(file, err);
+
+    if (rc == 0) {
+        *out = (struct gfsi_worker_written_state){
+            .length = atomic_load(&file->length),
+            .session = file->record.session,
+            .ended = file->record.ended || file->record.boot != file->all->boot,
+        };
+    }
+    return rc;
+}
+
+/* Whether bytes before `end` are holes, or may become some while a descriptor is in use. */
+static bool may_be_spilled(struct gfsi_worker_written_file *file, uint64_t end)
+{
+    /* In this order: a file gets no log after either of the first two. */
+    const bool closed = atomic_load(&file->sealed) || atomic_load(&file->version_id) != 0;
+
+    if (file->all->spiller.use_origin == NULL || (closed && file->spill == NULL) ||
+        end <= gfsi_worker_written_segment_size(file)) {
+        return false;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
+
+    return (file->shown.label.flags & GFS_LABEL_LOG) == 0;
+}
+
+int gfsi_worker_written_piece(struct gfsi_worker_written_file *file, uint64_t offset, size_t len,
+                              struct gfsi_worker_piece *out, struct gfs_err *err)
+{
+    uint64_t length = atomic_load(&file->length);
+    int rc = check_state(file, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (len == 0 || offset > length || len > length - offset) {
+        return gfs_err_set(err, GFS_ERANGE,
+                           "bytes %" PRIu64 "+%zu are not within the file's %" PRIu64, offset, len,
+                           length);
+    }
+
+    int fd =
+        may_be_spilled(file, offset + len) ? GFS_ENODATA : gfsi_worker_written_bytes_fd(file, err);
+
+    if (fd < 0) {
+        return fd;
+    }
+    *out = (struct gfsi_worker_piece){.fd = fd, .offset = GFSI_WRITTEN_HEADER + offset, .len = len};
+    return 0;
+}

@@ -1,0 +1,113 @@
+/* What heartbeats can tell of written files without waiting for a file's `io`. */
+#include <stdlib.h>
+#include <string.h>
+
+#include <gfs/base/auto.h>
+
+#include "store/written_priv.h"
+
+bool gfsi_worker_written_relist(struct gfsi_worker_written_file *file,
+                                struct gfsi_worker_written_array *array)
+{
+    struct gfsi_worker_written_array *former = file->array;
+
+    if (array != NULL && array->n == array->capacity) {
+        void *files = reallocarray((void *)array->files, 2 * array->capacity + 1, sizeof(void *));
+
+        if (files == NULL) {
+            return false;
+        }
+        array->files = (struct gfsi_worker_written_file **)files;
+        array->capacity = 2 * array->capacity + 1;
+    }
+    if (former != NULL) {
+        former->files[file->position] = former->files[--former->n];
+        former->files[file->position]->position = file->position;
+    }
+    file->array = array;
+    if (array != NULL) {
+        file->position = array->n++;
+        array->files[file->position] = file;
+    }
+    return true;
+}
+
+void gfsi_worker_written_show(struct gfsi_worker_written_file *file)
+{
+    const struct gfsi_worker_written_record *r = &file->record;
+    const bool released = (r->label.flags & GFS_LABEL_RELEASED) != 0;
+    struct gfsi_worker_written_array *array =
+        released ? &file->all->released : &file->all->unreleased;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
+
+    if (file->array != NULL && file->array != array) {
+        file->shown.released_ns = released && !file->found ? gfs_clock_mono() : 0;
+        gfsi_worker_written_relist(file, array);
+    }
+    file->shown.session = r->session;
+    file->shown.crc_length = r->crc_length;
+    file->shown.crc = r->crc;
+    file->shown.ended = r->ended;
+    file->shown.label = r->label;
+    atomic_fetch_add(&file->all->changes, 1);
+}
+
+uint64_t gfsi_worker_written_changes(struct gfsi_worker_written *written)
+{
+    return atomic_load(&written->changes);
+}
+
+/* Locked. */
+static struct gfsi_worker_written_entry entry_of(const struct gfsi_worker_written_file *file)
+{
+    struct gfsi_worker_written_entry entry = file->shown;
+
+    entry.file_id = file->id;
+    entry.inode_id = file->inode_id;
+    entry.length = atomic_load(&file->length);
+    entry.version_id = atomic_load(&file->version_id);
+    entry.failed = atomic_load(&file->failed);
+    entry.clean = file->object.state == GFSI_STATE_CLEAN;
+    entry.path = "";
+    return entry;
+}
+
+int gfsi_worker_written_describe(struct gfsi_worker_written *written, uint64_t file_id,
+                                 struct gfsi_worker_written_entry *out)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
+    const struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, file_id);
+
+    if (file == NULL) {
+        return GFS_ESTALE;
+    }
+    *out = entry_of(file);
+    return 0;
+}
+
+/* From the end of the array, so that a removal moves no file out of the part that is still to come. */
+size_t gfsi_worker_written_list(struct gfsi_worker_written *written,
+                                struct gfsi_worker_written_page *page)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
+    const struct gfsi_worker_written_array *array =
+        page->released ? &written->released : &written->unreleased;
+    size_t used = 0;
+    size_t n = 0;
+
+    page->at = page->at == 0 || page->at > array->n ? array->n : page->at;
+    for (; page->at > 0 && n < page->max &&
+           (page->paths == NULL || page->paths_size - used >= GFS_TICKET_PATH_MAX);
+         n++) {
+        const struct gfsi_worker_written_file *file = array->files[--page->at];
+
+        page->entries[n] = entry_of(file);
+        if (page->paths != NULL && (file->shown.label.flags & GFS_LABEL_ORPHAN) != 0) {
+            const size_t len = strlen(file->path) + 1;
+
+            page->entries[n].path = memcpy(page->paths + used, file->path, len);
+            used += len;
+        }
+    }
+    return n;
+}

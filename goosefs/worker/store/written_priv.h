@@ -1,0 +1,220 @@
+/* Structures of written files.
+ *
+ * Locks: a file's `io` is held while its bytes or its record change, so as long as a disk takes. Under it the store's mutex
+ * may be taken, or the `io` of the file's base. Readers take the store's mutex only. */
+#ifndef GFSI_WORKER_WRITTEN_PRIV_H
+#define GFSI_WORKER_WRITTEN_PRIV_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#include "spill/spiller.h"
+#include "store/store_priv.h"
+#include "store/written.h"
+#include "store/written_record.h"
+
+#define GFSI_WRITTEN_PUSHES_MAX 64
+
+struct gfsi_worker_written_file {
+    struct gfsi_worker_object object;
+    struct gfsi_worker_written *all;
+    uint64_t id;
+    uint64_t inode_id;
+
+    /* Under the store's mutex. */
+    struct gfs_map_node in_table;
+    struct gfsi_worker_written_array *array; /* that has it ... */
+    size_t position;                         /* ... at this index */
+    struct gfsi_worker_written_entry
+        shown;                          /* the record, for readers that must not wait for `io` */
+    struct gfsi_worker_version *served; /* its version, if reads of that come here */
+    bool withdrawn;                     /* it will never be served again */
+
+    /* Under the store's mutex: written_inherit.c. The first two change under `io`, too. */
+    struct gfsi_worker_written_file *base;      /* whose bytes it borrows; with a pin */
+    struct gfsi_worker_written_file *successor; /* that has taken its disk file over; with a link */
+    struct gfsi_worker_written_file *predecessor; /* whose successor it is */
+    unsigned borrowers;
+
+    atomic_bool failed;
+    atomic_bool overwritten; /* a successor has changed its bytes */
+    atomic_bool sealed;      /* and the record says so */
+    /* A reference, set once; NULL: nothing was spilled. Versions with one disk file share it. */
+    struct gfsi_worker_spill_log *_Atomic spill;
+    _Atomic uint64_t length;
+    _Atomic uint64_t version_id; /* under which readers know the bytes; 0: not known */
+
+    pthread_mutex_t io;
+    struct gfsi_worker_written_record record;
+    char *path; /* these two are the record's texts; the path changes under both mutexes */
+    char *upload;
+    bool found;          /* by the start of this process: it has things to lose */
+    bool named;          /* the directory has it on disk */
+    bool recorded;       /* the newest record is on disk */
+    uint32_t crc;        /* of the first crc_length bytes, as long as they are written in order */
+    uint64_t crc_length; /* UINT64_MAX: not known */
+    uint64_t shared;     /* bytes from the start that predecessors still serve */
+    uint64_t push_from;  /* of the disk's file: written since the last push */
+    uint64_t push_to;
+    uint64_t write_at; /* of the last write: its segment is not spilled */
+    struct gfsi_worker_spill_job *spill_jobs;
+};
+
+/* What the disk is to begin with, and a pin. */
+struct gfsi_worker_written_push {
+    struct gfsi_worker_written_file *file;
+    uint64_t from, to;
+};
+
+struct gfsi_worker_written_array {
+    struct gfsi_worker_written_file **files;
+    size_t n;
+    size_t capacity;
+};
+
+struct gfsi_worker_written {
+    struct gfsi_worker_store *store;
+    uint64_t boot;
+    struct gfsi_worker_spiller spiller;
+    _Atomic int64_t active_ns; /* when a file was last created, synced or closed; 0: never */
+    atomic_uint uploading;
+    _Atomic int64_t uploaded_ns; /* when an upload last succeeded; 0: never */
+    _Atomic int64_t closed_ns;   /* when a file that is to be uploaded was last closed; 0: never */
+    void (*_Atomic wake)(void *arg);
+    void *wake_arg;
+    atomic_bool warned; /* that all directories are in memory */
+    struct gfs_ticker *pusher;
+
+    _Atomic uint64_t changes;
+
+    /* Under the store's mutex. The files that are not leaving: by id, and in one of two arrays for heartbeats. */
+    struct gfs_map by_id;
+    struct gfsi_worker_written_array unreleased;
+    struct gfsi_worker_written_array released;
+    struct gfsi_worker_written_push pushes[GFSI_WRITTEN_PUSHES_MAX]; /* a ring */
+    unsigned first_push;
+    unsigned n_pushes;
+};
+
+/* ---- written_open.c ---- */
+
+/* Sets store->written, which has no files yet. */
+int gfsi_worker_written_open(struct gfsi_worker_store *store, struct gfs_err *err);
+/* Ends the threads. Accepts NULL. */
+void gfsi_worker_written_stop(struct gfsi_worker_written *written);
+/* After all files were freed. Accepts NULL. */
+void gfsi_worker_written_close(struct gfsi_worker_written *written);
+
+/* ---- written.c ---- */
+
+/* In the state NEW. NULL: out of memory. */
+struct gfsi_worker_written_file *gfsi_worker_written_file_new(struct gfsi_worker_dir *dir,
+                                                              uint64_t file_id, uint64_t inode_id,
+                                                              const char *path, const char *upload);
+/* The file with a pin, or NULL. */
+struct gfsi_worker_written_file *gfsi_worker_written_ref(struct gfsi_worker_written *written,
+                                                         uint64_t file_id);
+/* From now on reads of the version are answered from the file, which has ended. */
+void gfsi_worker_written_serve(struct gfsi_worker_written_file *file, uint64_t version_id);
+
+/* The others are locked. */
+
+struct gfsi_worker_written_file *gfsi_worker_written_lookup(struct gfsi_worker_written *written,
+                                                            uint64_t file_id);
+/* Makes a new file dirty. GFS_EEXIST: there is one with its id. */
+int gfsi_worker_written_enter(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* The file that has all of a version, with a pin; or NULL. Accepts NULL. */
+struct gfsi_worker_written_file *gfsi_worker_written_of(const struct gfsi_worker_version *version);
+/* No new read of its version comes to the file. */
+void gfsi_worker_written_hide(struct gfsi_worker_written_file *file);
+/* The same for good; a clean file is dirty again. */
+void gfsi_worker_written_withdraw(struct gfsi_worker_written_file *file);
+/* Lets it leave and removes its name, unless another file borrows its bytes. The mutex is free meanwhile. */
+void gfsi_worker_written_delete(struct gfsi_worker_written_file *file);
+/* `overwritten`: reads and uploads that have them fail from now on. */
+void gfsi_worker_written_drop_predecessors(struct gfsi_worker_written_file *file, bool overwritten);
+/* Releases its base and its successor. Nothing may use the file any more. */
+void gfsi_worker_written_disown(struct gfsi_worker_written_file *file);
+
+/* ---- written_list.c ---- */
+
+/* Locked. Moves the file to an array; NULL: out of its one. False: out of memory, and it stays where it was. */
+bool gfsi_worker_written_relist(struct gfsi_worker_written_file *file,
+                                struct gfsi_worker_written_array *array);
+/* Under `io`. Copies the record to `shown`. */
+void gfsi_worker_written_show(struct gfsi_worker_written_file *file);
+
+/* ---- written_inherit.c ---- */
+
+/* Lets a file that is not in use yet borrow the bytes of the base that its label names, which has `length` of them.
+ * GFS_ESTALE: this worker does not hold them. */
+int gfsi_worker_written_borrow(struct gfsi_worker_written_file *file, uint64_t length,
+                               struct gfs_err *err);
+/* The same at a start, for any length. A file whose base is gone has failed. */
+void gfsi_worker_written_borrow_again(struct gfsi_worker_written_file *file);
+/* Under `io`. The answer to a request with an inherit ticket. */
+int gfsi_worker_written_confirm_borrow(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Under `io`, once the journal names the file: it takes the disk file of its base over, if it has one. */
+int gfsi_worker_written_succeed(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Under `io`, before bytes from `offset` on change. */
+void gfsi_worker_written_unshare(struct gfsi_worker_written_file *file, uint64_t offset);
+/* The descriptor for reading the file's bytes, as gfsi_worker_written_fd. GFS_ESTALE: they were overwritten. */
+int gfsi_worker_written_bytes_fd(struct gfsi_worker_written_file *file, struct gfs_err *err);
+
+/* ---- written_label.c: under `io` ---- */
+
+/* All zero if the ticket has none. */
+struct gfs_label gfsi_worker_written_label_of(const struct gfs_write_ticket *ticket);
+
+/* Takes the label of a writer's ticket if that is newer. True: it describes the file differently, so the record has to be
+ * written. */
+bool gfsi_worker_written_take_label(struct gfsi_worker_written_file *file,
+                                    const struct gfs_write_ticket *ticket);
+
+/* ---- written_disk.c ---- */
+
+/* The descriptor of a file with a pin, good as long as that. Of a superseded file it is its last successor's. */
+int gfsi_worker_written_fd(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Closes the descriptor that was not used for the longest time, after the disk has taken its bytes. False: there is none, or
+ * fewer than `keep` are open. */
+bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigned keep);
+/* Under `io`: makes the file in its directory, and writes the first record. */
+int gfsi_worker_written_create(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Under `io`: writes `record` to the place in the file's header that its number says. */
+int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
+                                   const struct gfsi_worker_written_record *record, bool durable,
+                                   struct gfs_err *err);
+/* Under `io`: writes the record under the next number. `durable`: it is on disk when this returns 0. */
+int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable,
+                             struct gfs_err *err);
+/* fdatasync. A failure is for good. */
+int gfsi_worker_written_sync_data(struct gfsi_worker_written_file *file, int fd,
+                                  struct gfs_err *err);
+/* That the directory has its name, or has it no more. */
+int gfsi_worker_written_sync_name(struct gfsi_worker_written_file *file, struct gfs_err *err);
+/* Bytes and record; a failure is for good, because the kernel forgets it. */
+int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_err *err);
+
+/* ---- written_push.c ---- */
+
+/* Under `io`: [from, to) of the disk's file was written. */
+void gfsi_worker_written_push(struct gfsi_worker_written_file *file, uint64_t from, uint64_t to);
+gfs_tick_fn gfsi_worker_written_push_tick;
+
+/* ---- written_space.c: under `io` ---- */
+
+/* Takes room for [from, to) of the disk's file, as if all of it were new. */
+int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, uint64_t from,
+                                uint64_t to, struct gfs_err *err);
+/* Gives back the room that the disk's file does not take. */
+void gfsi_worker_written_trim(struct gfsi_worker_written_file *file, int fd);
+/* The disk is full before the quota is: the cache gives way. */
+void gfsi_worker_written_make_room(struct gfsi_worker_written_file *file, uint64_t bytes);
+/* With room: writes to the disk's file. Returns how much; less than `len`, with errno, when it takes no more. */
+size_t gfsi_worker_written_put_bytes(struct gfsi_worker_written_file *file, int fd,
+                                     const char *data, size_t len, uint64_t at);
+/* Under no lock. The directory with the most room; one that survives a boot, if there is any. */
+struct gfsi_worker_dir *gfsi_worker_written_choose(struct gfsi_worker_written *written);
+
+#endif

@@ -1,0 +1,280 @@
+/* Copies a closed file from another worker when the leader asks for it, because a worker that had it is lost.
+ *
+ * The file does not change any more, so a copy that breaks off is begun anew. It counts when the leader has heard of
+ * its end. One at a time, and not as fast as the network can: clients come first. */
+#include "tasks/copies.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
+#include <gfs/base/log.h>
+#include <gfs/base/ticker.h>
+#include <gfs/base/zeros.h>
+
+#include "heartbeat/link.h"
+#include "tasks/uploads.h"
+#include "worker_priv.h"
+#include "store/written.h"
+#include "fetch/peer_client.h"
+
+#define CHUNK   (UINT32_C(1) << 20)
+#define PER_S   (UINT64_C(64) << 20) /* bytes */
+#define TIMEOUT (5 * GFS_NS_PER_S)
+#define MAX     64
+
+struct gfsi_worker_copies {
+    const struct gfs_worker *worker;
+    pthread_mutex_t mutex;
+    Goosefs__V1__CopyTask *tasks[MAX]; /* owned; the first one runs */
+    size_t n;
+    struct gfs_ticker *ticker;
+};
+
+/* Waits until `bytes` may have been copied since `begin`. False: the worker stops. */
+static bool pace(struct gfsi_worker_copies *copies, int64_t begin, uint64_t bytes)
+{
+    const int64_t left =
+        begin + (int64_t)(bytes / (PER_S / 1000)) * GFS_NS_PER_MS - gfs_clock_mono();
+
+    return gfs_ticker_sleep(copies->ticker, left > 0 ? left : 0);
+}
+
+static int copy_bytes(struct gfsi_worker_copies *copies, struct gfsi_worker_written_file *file,
+                      const struct gfs_write_ticket *ticket, struct gfsi_worker_peer *peer,
+                      struct gfs_err *err)
+{
+    char *buffer gfs_auto_free = malloc(CHUNK);
+    int64_t begin = gfs_clock_mono();
+    int rc = buffer != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+
+    for (uint64_t at = 0; rc == 0 && at < ticket->length_max; at += CHUNK) {
+        uint64_t left = ticket->length_max - at;
+        uint32_t len = left < CHUNK ? (uint32_t)left : CHUNK;
+
+        if (!pace(copies, begin, at)) {
+            return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
+        }
+        rc = gfsi_worker_peer_read(peer, at, buffer, len, err);
+        rc = rc < 0 || gfs_is_zeros(buffer, len) /* a hole stays one */
+                 ? rc
+                 : gfsi_worker_written_write(file, ticket, at, buffer, len, err);
+    }
+    return rc;
+}
+
+/* 1: the bytes on the disk have the record's checksum. 0: they don't, or there is none. */
+static int has_checksum(struct gfsi_worker_copies *copies, struct gfsi_worker_written_file *file,
+                        const struct gfsi_worker_written_entry *entry, struct gfs_err *err)
+{
+    char *buffer gfs_auto_free = malloc(CHUNK);
+    int64_t begin = gfs_clock_mono();
+    uint32_t crc = 0;
+
+    if (buffer == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    if (entry->crc_length != entry->length) {
+        return 0;
+    }
+    for (uint64_t at = 0; at < entry->length; at += CHUNK) {
+        size_t len = entry->length - at < CHUNK ? (size_t)(entry->length - at) : CHUNK;
+
+        if (!pace(copies, begin, at)) {
+            return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
+        }
+        if (gfsi_worker_written_read(file, at, buffer, len, NULL) < 0) {
+            return 0;
+        }
+        crc = gfs_crc32c(crc, buffer, len);
+    }
+    return crc == entry->crc;
+}
+
+/* Whether this worker has the whole file already, 1 or 0. A copy that the leader has not heard of was synced before its record
+ * said that it has ended. A writer's file, from before this worker was taken for lost, may never have been synced. */
+static int is_there(struct gfsi_worker_copies *copies, const struct gfs_write_ticket *ticket,
+                    struct gfs_err *err)
+{
+    struct gfsi_worker_written *written = gfsi_worker_store_written(copies->worker->store);
+    struct gfsi_worker_written_file *file = NULL;
+    struct gfsi_worker_written_entry entry;
+    int there = gfsi_worker_written_describe(written, ticket->file_id, &entry) == 0 &&
+                entry.ended && !entry.failed && entry.length == ticket->length_max &&
+                gfsi_worker_written_find(written, ticket, &file, NULL) == 0;
+
+    if (there && entry.session != GFSI_WRITTEN_COPY) {
+        there = (entry.label.flags & GFS_LABEL_CLOSED) != 0
+                    ? has_checksum(copies, file, &entry, err)
+                    : 0;
+    }
+    gfsi_worker_written_unref(file);
+    return there;
+}
+
+static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *task,
+                struct gfs_err *err)
+{
+    struct gfsi_worker_written *written = gfsi_worker_store_written(copies->worker->store);
+    struct gfsi_worker_written_file *file = NULL;
+    const struct gfs_write_ticket ticket = {.inode_id = task->inode_id,
+                                            .file_id = task->writer,
+                                            .session = GFSI_WRITTEN_COPY,
+                                            .length_max = task->length,
+                                            .mount_id = task->mount_id,
+                                            .path = task->path};
+    struct gfsi_worker_peer peer = {.address = task->address,
+                                    .hosts = copies->worker->hosts,
+                                    .ticket = task->ticket.data,
+                                    .ticket_len = task->ticket.len,
+                                    .worker = task->worker,
+                                    .tickets = copies->worker->tickets,
+                                    .timeout_ns = TIMEOUT,
+                                    .fd = -1};
+
+    const int there = is_there(copies, &ticket, err);
+
+    if (there != 0) {
+        return there < 0 ? there : 0;
+    }
+
+    char last = 0;
+    int rc = gfsi_worker_peer_open(&peer, err);
+
+    /* What is here from before goes only once the source has shown that it has the file to its end. */
+    rc = rc < 0 || task->length == 0
+             ? rc
+             : gfsi_worker_peer_read(&peer, task->length - 1, &last, 1, err);
+    rc = rc < 0 ? rc : gfsi_worker_uploads_may_cut(written, task->writer, task->length, true, err);
+    if (rc < 0) {
+        gfsi_worker_peer_close(&peer);
+        return rc;
+    }
+    gfsi_worker_written_drop(written, task->writer);
+    rc = gfsi_worker_written_get(written, &ticket, true, &file, err);
+    rc = rc < 0 ? rc : copy_bytes(copies, file, &ticket, &peer, err);
+    rc = rc < 0 ? rc : gfsi_worker_written_truncate(file, &ticket, task->length, err);
+    rc = rc < 0 ? rc : gfsi_worker_written_sync(file, &ticket, err);
+    rc = rc < 0 ? rc : gfsi_worker_written_end(file, &ticket, err);
+    gfsi_worker_peer_close(&peer);
+    gfsi_worker_written_unref(file);
+    if (rc < 0) {
+        gfsi_worker_written_drop(written, task->writer);
+    }
+    return rc;
+}
+
+static void run(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *task)
+{
+    Goosefs__V1__ReportUploadRequest request = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
+    ProtobufCMessage *answer = NULL;
+    struct gfs_err err = GFS_ERR_INIT;
+    int rc = copy(copies, task, &err);
+
+    gfs_info("worker", "a file that had lost a worker is copied",
+             "file=%" PRIx64 " from=%s bytes=%" PRIu64 " error=%s", task->writer,
+             GFS_Q(task->address), task->length, GFS_Q(rc < 0 ? gfs_err_text(&err, rc) : ""));
+    request.inode_id = task->inode_id;
+    request.copied = task->writer;
+    request.error = rc;
+    request.text = err.text;
+    if (rc != GFS_ECANCELLED &&
+        gfsi_worker_link_ask(copies->worker->link, "ReportUpload", &request.base,
+                             GFSI_LINK_PATIENCE, &answer, NULL) == 0) {
+        protobuf_c_message_free_unpacked(answer, NULL);
+    }
+}
+
+static int64_t tick(void *arg)
+{
+    struct gfsi_worker_copies *copies = arg;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&copies->mutex);
+
+    if (copies->n == 0) {
+        return GFS_TICKER_IDLE;
+    }
+
+    Goosefs__V1__CopyTask *task = copies->tasks[0]; /* only this thread removes tasks */
+
+    pthread_mutex_unlock(guard);
+    run(copies, task);
+    pthread_mutex_lock(guard);
+    goosefs__v1__copy_task__free_unpacked(task, NULL);
+    memmove(copies->tasks, copies->tasks + 1, --copies->n * sizeof(copies->tasks[0]));
+    return 0;
+}
+
+static Goosefs__V1__CopyTask *dup_task(const Goosefs__V1__CopyTask *task)
+{
+    size_t len = goosefs__v1__copy_task__get_packed_size(task);
+    uint8_t *bytes gfs_auto_free = malloc(len + 1);
+
+    if (bytes == NULL) {
+        return NULL;
+    }
+    goosefs__v1__copy_task__pack(task, bytes);
+    return goosefs__v1__copy_task__unpack(NULL, len, bytes);
+}
+
+/* Under the mutex. */
+static bool has(const struct gfsi_worker_copies *copies, uint64_t writer)
+{
+    for (size_t i = 0; i < copies->n; i++) {
+        if (copies->tasks[i]->writer == writer) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void gfsi_worker_copies_take(struct gfsi_worker_copies *copies,
+                             const Goosefs__V1__WorkerHeartbeatResponse *response)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&copies->mutex);
+
+    for (size_t i = 0; i < response->n_copies && copies->n < MAX; i++) {
+        Goosefs__V1__CopyTask *task =
+            has(copies, response->copies[i]->writer) ? NULL : dup_task(response->copies[i]);
+
+        if (task != NULL) {
+            copies->tasks[copies->n++] = task;
+            gfs_ticker_wake(copies->ticker);
+        }
+    }
+}
+
+int gfsi_worker_copies_start(const struct gfs_worker *worker, struct gfsi_worker_copies **out,
+                             struct gfs_err *err)
+{
+    struct gfsi_worker_copies *copies = calloc(1, sizeof(*copies));
+
+    if (copies == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    copies->worker = worker;
+    pthread_mutex_init(&copies->mutex, NULL);
+    if (gfs_ticker_start("replication", tick, copies, &copies->ticker, err) < 0) {
+        gfsi_worker_copies_stop(copies);
+        return GFS_ENOMEM;
+    }
+    *out = copies;
+    return 0;
+}
+
+struct gfsi_worker_copies *gfsi_worker_copies_stop(struct gfsi_worker_copies *copies)
+{
+    if (copies == NULL) {
+        return NULL;
+    }
+    gfs_ticker_free(copies->ticker);
+    for (size_t i = 0; i < copies->n; i++) {
+        goosefs__v1__copy_task__free_unpacked(copies->tasks[i], NULL);
+    }
+    pthread_mutex_destroy(&copies->mutex);
+    free(copies);
+    return NULL;
+}

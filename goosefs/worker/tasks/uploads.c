@@ -1,0 +1,536 @@
+#include "tasks/uploads.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/cond.h>
+#include <gfs/base/log.h>
+#include <gfs/base/thread.h>
+
+#include "heartbeat/link.h"
+#include "tasks/upload_queue.h"
+#include "worker_priv.h"
+#include "store/written.h"
+#include "tasks/upload_results.h"
+
+#define THREADS GFSI_TURNS_MAX /* each with 1 MiB at most; an upload in parts has 4 more */
+/* So long after the last word of the leader an upload ends: this process may have been halted, and another worker
+ * has the task by then. */
+#define SURE (8 * GFS_NS_PER_S)
+/* After the last upload, the leader records the results before it begins more. */
+#define LINGER (500 * GFS_NS_PER_MS)
+
+struct job {
+    struct gfsi_worker_turn turn; /* the first member; under the mutex */
+    uint64_t inode_id;
+    uint64_t writer;
+    uint64_t mark; /* that the masters know it by now; under the mutex */
+    uint64_t length;
+    uint64_t version_id;
+    uint32_t mount_id;
+    atomic_bool stopped;
+    _Atomic int64_t told_ns; /* when the leader was asked that told of it last */
+    char *path;              /* "": the file is only cut */
+    char *expected;
+    char *upload;
+    char *id;
+    bool needs_label; /* for a cut. Older leaders send none, and a cut order is proof by itself */
+    struct gfs_ufs_access access;
+};
+
+struct gfsi_worker_uploads {
+    const struct gfs_worker *worker;
+    pthread_mutex_t mutex;
+    pthread_cond_t changed;
+    bool stopping;
+    bool leaving;
+    struct gfsi_worker_turns jobs;
+    struct gfsi_worker_upload_results *results;
+    size_t n;
+    int64_t busy_ns; /* of the last heartbeat that found jobs */
+    pthread_t threads[THREADS];
+    size_t n_threads;
+    struct gfs_metric *m_done;
+    struct gfs_metric *m_failed;
+};
+
+static struct job *job_of(struct gfsi_worker_turn *turn)
+{
+    return (struct job *)turn;
+}
+
+static void free_job(struct job *job)
+{
+    free(job->path);
+    free(job->expected);
+    free(job->upload);
+    free(job->id);
+    free(job);
+}
+
+/* ---- one upload ----------------------------------------------------------------------------- */
+
+static struct gfs_write_ticket ticket_of(const struct job *job)
+{
+    return (struct gfs_write_ticket){.inode_id = job->inode_id,
+                                     .file_id = job->writer,
+                                     .session = GFSI_WRITTEN_MASTERS,
+                                     .length_max = job->length,
+                                     .mount_id = job->mount_id,
+                                     .path = job->path};
+}
+
+struct attempt {
+    struct gfsi_worker_uploads *uploads;
+    const struct gfs_worker *worker;
+    struct job *job;
+    bool waits; /* for another turn */
+    char version[GFS_UFS_VERSION_MAX + 1];
+};
+
+static void report(const struct gfsi_worker_uploads *uploads, const struct job *job, uint64_t mark,
+                   const struct attempt *a, int rc, const struct gfs_err *why, bool more_follow)
+{
+    Goosefs__V1__ReportUploadRequest request = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
+
+    request.inode_id = job->inode_id;
+    request.mark = mark;
+    request.error = rc;
+    request.version = (char *)(uintptr_t)a->version;
+    request.text = (char *)(uintptr_t)gfs_err_text(why, rc);
+    gfsi_worker_upload_results_add(uploads->results, &request, more_follow);
+}
+
+/* If this worker is lost, another one goes on with the upload. */
+static void tell_begun(void *arg, const char *upload)
+{
+    const struct attempt *a = arg;
+    Goosefs__V1__ReportUploadRequest request = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
+
+    pthread_mutex_lock(&a->uploads->mutex);
+    request.mark = a->job->mark;
+    pthread_mutex_unlock(&a->uploads->mutex);
+    request.inode_id = a->job->inode_id;
+    request.upload = (char *)(uintptr_t)upload;
+    gfsi_worker_upload_report(a->worker, &request);
+}
+
+static bool is_wanted(void *arg)
+{
+    const struct job *job = ((const struct attempt *)arg)->job;
+
+    return !atomic_load(&job->stopped) && gfs_clock_mono() - atomic_load(&job->told_ns) < SURE;
+}
+
+static bool may_be_hollow(void *arg)
+{
+    struct attempt *a = arg;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&a->uploads->mutex);
+
+    a->waits = !gfsi_worker_turns_is_hollow(&a->uploads->jobs, &a->job->turn);
+    return !a->waits;
+}
+
+static int upload(void *arg, struct gfs_ufs *ufs, struct gfs_err *err)
+{
+    struct attempt *a = arg;
+    const struct gfsi_worker_upload what = {
+        .file_id = a->job->writer,
+        .length = a->job->length,
+        .version_id = a->job->version_id,
+        .target = {.path = a->job->path,
+                   .replaces = a->job->expected,
+                   .id = a->job->id,
+                   .access = &a->job->access},
+        .upload = a->job->upload,
+        .begun = tell_begun,
+        .is_wanted = is_wanted,
+        .may_be_hollow = may_be_hollow,
+        .arg = a,
+    };
+    struct gfsi_worker_written *written = gfsi_worker_store_written(a->worker->store);
+    const struct gfs_write_ticket closed = ticket_of(a->job);
+
+    gfsi_worker_uploads_seal(written, &closed);
+
+    int rc = gfsi_worker_written_upload(written, &what, ufs, a->version, err);
+
+    if (rc == GFS_EPRECONDITION) {
+        rc = gfsi_worker_uploads_end_writer(written, &closed, a->job->needs_label, err);
+        rc = rc < 0 ? rc : gfsi_worker_written_upload(written, &what, ufs, a->version, err);
+    }
+    return rc;
+}
+
+static void cut(const struct gfs_worker *worker, const struct job *job)
+{
+    struct gfsi_worker_written *written = gfsi_worker_store_written(worker->store);
+    const struct gfs_write_ticket closed = ticket_of(job);
+    struct gfs_err err = GFS_ERR_INIT;
+
+    gfsi_worker_uploads_seal(written, &closed);
+
+    int rc = gfsi_worker_uploads_end_writer(written, &closed, job->needs_label, &err);
+
+    gfs_debug("worker", "a closed file is cut to its length",
+              "inode=%" PRIu64 " bytes=%" PRIu64 " error=%s", job->inode_id, job->length,
+              GFS_Q(rc < 0 ? gfs_err_text(&err, rc) : ""));
+}
+
+/* False: it has to wait for another turn. */
+static bool run(struct gfsi_worker_uploads *uploads, struct job *job)
+{
+    if (*job->path == '\0') {
+        cut(uploads->worker, job);
+        return true;
+    }
+
+    struct attempt a = {.uploads = uploads, .worker = uploads->worker, .job = job};
+    struct gfs_err err = GFS_ERR_INIT;
+    int rc = gfsi_worker_mounts_use(uploads->worker->mounts, job->mount_id, upload, &a, &err);
+
+    if (a.waits) {
+        return false;
+    }
+
+    pthread_mutex_lock(&uploads->mutex);
+
+    uint64_t mark = job->mark;
+    bool stopping = uploads->stopping;
+    bool more_follow = uploads->n > 1;
+
+    pthread_mutex_unlock(&uploads->mutex);
+    gfs_debug("worker", "upload ended", "inode=%" PRIu64 " bytes=%" PRIu64 " error=%s",
+              job->inode_id, job->length, GFS_Q(rc < 0 ? gfs_err_text(&err, rc) : ""));
+    gfs_metric_add(rc < 0 ? uploads->m_failed : uploads->m_done, 1);
+    if (!stopping) {
+        report(uploads, job, mark, &a, rc, &err, more_follow);
+    }
+    if (rc == 0) {
+        gfsi_worker_written_remember(gfsi_worker_store_written(uploads->worker->store),
+                                     job->writer);
+    }
+    return true;
+}
+
+/* Under the mutex. The thread that is woken wakes the next one in its turn. */
+static void wake_next(struct gfsi_worker_uploads *uploads)
+{
+    if (gfsi_worker_turns_next(&uploads->jobs) != NULL) {
+        pthread_cond_signal(&uploads->changed);
+    }
+}
+
+static void *uploads_main(void *arg)
+{
+    struct gfsi_worker_uploads *uploads = arg;
+    bool more_may_run = true; /* the end of a small upload makes room for just one */
+
+    pthread_mutex_lock(&uploads->mutex);
+    while (!uploads->stopping) {
+        struct gfsi_worker_turn *turn =
+            uploads->leaving ? NULL : gfsi_worker_turns_take(&uploads->jobs);
+
+        if (turn == NULL) {
+            pthread_cond_wait(&uploads->changed, &uploads->mutex);
+            more_may_run = true;
+            continue;
+        }
+        if (more_may_run) {
+            wake_next(uploads);
+        }
+        pthread_mutex_unlock(&uploads->mutex);
+
+        bool ended = run(uploads, job_of(turn));
+
+        pthread_mutex_lock(&uploads->mutex);
+        turn->runs = false;
+        more_may_run = turn->size != GFSI_TURN_SMALL;
+        if (ended) {
+            TAILQ_REMOVE(&uploads->jobs, turn, next);
+            uploads->n--;
+            free_job(job_of(turn));
+        } else if (atomic_load(&job_of(turn)->stopped)) {
+            gfsi_worker_turns_hurry(&uploads->jobs, turn);
+        }
+        if (uploads->leaving) {
+            pthread_cond_broadcast(&uploads->changed); /* somebody waits for the last one */
+        }
+    }
+    pthread_mutex_unlock(&uploads->mutex);
+    return NULL;
+}
+
+/* ---- what the masters say -------------------------------------------------------------------- */
+
+/* Under the mutex. */
+static struct job *find(const struct gfsi_worker_uploads *uploads, uint64_t writer)
+{
+    struct gfsi_worker_turn *turn;
+
+    TAILQ_FOREACH(turn, &uploads->jobs, next)
+    {
+        if (job_of(turn)->writer == writer) {
+            return job_of(turn);
+        }
+    }
+    return NULL;
+}
+
+/* Under the mutex. The masters hear of the end at once, also if it has not begun. */
+static void stop(struct gfsi_worker_uploads *uploads, struct job *job)
+{
+    if (!atomic_exchange(&job->stopped, true) && !job->turn.runs) {
+        gfsi_worker_turns_hurry(&uploads->jobs, &job->turn);
+        pthread_cond_signal(&uploads->changed);
+    }
+}
+
+/* Under the mutex. What waits here, and nobody has asked for any more, takes the place of others. */
+static void stop_forgotten(struct gfsi_worker_uploads *uploads)
+{
+    int64_t now = gfs_clock_mono();
+    struct gfsi_worker_turn *turn = TAILQ_FIRST(&uploads->jobs);
+
+    while (turn != NULL) {
+        struct gfsi_worker_turn *next = TAILQ_NEXT(turn, next);
+
+        if (!turn->runs && now - atomic_load(&job_of(turn)->told_ns) > SURE) {
+            stop(uploads, job_of(turn));
+        }
+        turn = next;
+    }
+}
+
+/* The caller frees it. NULL: out of memory. */
+static char *write_id(const Goosefs__V1__UploadTask *task)
+{
+    char number[17]; /* older masters tell no id */
+
+    snprintf(number, sizeof(number), "%016" PRIx64, task->writer);
+    return strdup(*task->id != '\0' ? task->id : number);
+}
+
+static struct gfs_ufs_access access_of(const Goosefs__V1__UploadTask *task)
+{
+    return (struct gfs_ufs_access){
+        .has_mode = task->has_mode,
+        .has_uid = task->has_uid || task->has_owner,
+        .has_gid = task->has_gid || task->has_owner,
+        .has_mtime = task->has_mtime,
+        .mode = task->mode,
+        .uid = task->uid,
+        .gid = task->gid,
+        .mtime_ms = task->mtime_ms,
+        .mtime_ns = task->mtime_ns,
+    };
+}
+
+/* Under the mutex. */
+static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
+                      const Goosefs__V1__UploadTask *task, bool needs_label)
+{
+    struct job *job = find(uploads, task->writer);
+
+    if (job != NULL && strcmp(job->path, task->path) == 0 &&
+        (*task->id == '\0' || strcmp(job->id, task->id) == 0)) {
+        job->mark = task->mark; /* perhaps another leader's */
+        atomic_store(&job->told_ns, asked_ns);
+        return;
+    }
+    if (job != NULL) { /* under a name of before: the new one is told again */
+        stop(uploads, job);
+        return;
+    }
+    if (*task->path != '\0' && gfsi_worker_upload_results_has(uploads->results, task)) {
+        return;
+    }
+    job = uploads->n < GFSI_UPLOADS_MAX && !uploads->leaving ? calloc(1, sizeof(*job)) : NULL;
+    if (job == NULL) {
+        return;
+    }
+    job->inode_id = task->inode_id;
+    job->writer = task->writer;
+    job->mark = task->mark;
+    job->length = task->length;
+    job->version_id = task->version_id;
+    job->turn.share = gfsi_worker_share(task->writer, task->has_owner, task->uid);
+    job->turn.size = task->length > GFSI_LARGE ? GFSI_TURN_LARGE : GFSI_TURN_SMALL;
+    atomic_init(&job->told_ns, asked_ns);
+    job->mount_id = task->mount_id;
+    job->path = strdup(task->path);
+    job->expected = strdup(task->expected);
+    job->upload = strdup(task->upload);
+    job->id = write_id(task);
+    job->needs_label = needs_label;
+    job->access = access_of(task);
+    if (job->path == NULL || job->expected == NULL || job->upload == NULL || job->id == NULL) {
+        free_job(job);
+        return;
+    }
+    TAILQ_INSERT_TAIL(&uploads->jobs, &job->turn, next);
+    uploads->n++;
+}
+
+/* Under the mutex. To cut a long file may take a disk longer than a heartbeat may. An upload cuts by itself. */
+static void take_cut(struct gfsi_worker_uploads *uploads, const Goosefs__V1__WrittenFile *file)
+{
+    Goosefs__V1__UploadTask task = GOOSEFS__V1__UPLOAD_TASK__INIT;
+
+    task.inode_id = file->inode_id;
+    task.writer = file->writer;
+    task.length = file->length;
+    if (find(uploads, file->writer) == NULL) {
+        take_task(uploads, 0, &task, false);
+    }
+}
+
+/* Masters before 0.3.0 order the drop of every file that their journal does not know. They are believed only for inodes
+ * that their own group has numbered. */
+static bool is_proven(struct gfsi_worker_written *written,
+                      const Goosefs__V1__WorkerHeartbeatResponse *response, uint64_t file_id)
+{
+    struct gfsi_worker_written_entry entry;
+
+    if (response->proves_drops || gfsi_worker_written_describe(written, file_id, &entry) < 0) {
+        return true;
+    }
+    return (entry.label.flags & GFS_LABEL_RELEASED) != 0 ||
+           ((entry.label.flags & GFS_LABEL_ORPHAN) == 0 &&
+            entry.inode_id >= gfs_label_first_inode(response->mounts_epoch));
+}
+
+bool gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
+                              const Goosefs__V1__WorkerHeartbeatResponse *response)
+{
+    struct gfsi_worker_written *written = gfsi_worker_store_written(uploads->worker->store);
+
+    for (size_t i = 0; i < response->n_drop_written; i++) {
+        if (is_proven(written, response, response->drop_written[i])) {
+            gfsi_worker_written_drop(written, response->drop_written[i]);
+        }
+    }
+    for (size_t i = 0; i < response->n_keep_written; i++) {
+        gfsi_worker_written_keep(written, response->keep_written[i]);
+    }
+    gfsi_worker_upload_results_beat(uploads->results, asked_ns, response);
+    pthread_mutex_lock(&uploads->mutex);
+    for (size_t i = 0; i < response->n_stop_uploads; i++) {
+        struct job *job = find(uploads, response->stop_uploads[i]);
+
+        if (job != NULL) {
+            stop(uploads, job);
+        }
+    }
+    for (size_t i = 0; i < response->n_uploads; i++) {
+        take_task(uploads, asked_ns, response->uploads[i], response->proves_drops);
+    }
+    for (size_t i = 0; i < response->n_cuts; i++) {
+        take_cut(uploads, response->cuts[i]);
+    }
+    stop_forgotten(uploads);
+    wake_next(uploads);
+    uploads->busy_ns = uploads->n > 0 ? asked_ns : uploads->busy_ns;
+
+    const bool busy = uploads->busy_ns != 0 && asked_ns - uploads->busy_ns < LINGER;
+
+    pthread_mutex_unlock(&uploads->mutex);
+    return busy;
+}
+
+/* ---- start and stop ------------------------------------------------------------------------- */
+
+int gfsi_worker_uploads_start(const struct gfs_worker *worker, struct gfsi_worker_uploads **out,
+                              struct gfs_err *err)
+{
+    struct gfsi_worker_uploads *uploads = calloc(1, sizeof(*uploads));
+
+    if (uploads == NULL || (uploads->results = gfsi_worker_upload_results_new(worker)) == NULL) {
+        free(uploads);
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    uploads->worker = worker;
+    TAILQ_INIT(&uploads->jobs);
+    pthread_mutex_init(&uploads->mutex, NULL);
+    gfs_cond_init(&uploads->changed);
+    uploads->m_done = gfs_metrics_get(worker->metrics, GFS_METRIC_COUNTER,
+                                      "goosefs_worker_uploads_total", "", "Files put to origins");
+    uploads->m_failed =
+        gfs_metrics_get(worker->metrics, GFS_METRIC_COUNTER, "goosefs_worker_upload_failures_total",
+                        "", "Tries to put a file to its origin that failed");
+    for (; uploads->n_threads < THREADS; uploads->n_threads++) {
+        if (gfs_thread_start(&uploads->threads[uploads->n_threads], "upload", uploads_main,
+                             uploads) != 0) {
+            gfsi_worker_uploads_stop(uploads);
+            return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
+        }
+    }
+    *out = uploads;
+    return 0;
+}
+
+/* Under the mutex. */
+static bool any_runs(const struct gfsi_worker_uploads *uploads)
+{
+    const struct gfsi_worker_turn *turn;
+
+    TAILQ_FOREACH(turn, &uploads->jobs, next)
+    {
+        if (turn->runs) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void gfsi_worker_uploads_leave(struct gfsi_worker_uploads *uploads, int64_t deadline)
+{
+    int64_t now = gfs_clock_mono();
+    int64_t patient = now + (deadline - now) / 2;
+    struct gfsi_worker_turn *turn;
+
+    pthread_mutex_lock(&uploads->mutex);
+    uploads->leaving = true;
+    while (any_runs(uploads) && gfs_cond_wait(&uploads->changed, &uploads->mutex, patient)) {
+    }
+    TAILQ_FOREACH(turn, &uploads->jobs, next)
+    {
+        atomic_store(&job_of(turn)->stopped, true);
+    }
+    while (any_runs(uploads) && gfs_cond_wait(&uploads->changed, &uploads->mutex, deadline)) {
+    }
+    pthread_mutex_unlock(&uploads->mutex);
+    gfsi_worker_upload_results_drain(uploads->results, deadline);
+}
+
+struct gfsi_worker_uploads *gfsi_worker_uploads_stop(struct gfsi_worker_uploads *uploads)
+{
+    struct gfsi_worker_turn *turn;
+
+    if (uploads == NULL) {
+        return NULL;
+    }
+    pthread_mutex_lock(&uploads->mutex);
+    uploads->stopping = true;
+    pthread_cond_broadcast(&uploads->changed);
+    pthread_mutex_unlock(&uploads->mutex);
+    for (size_t i = 0; i < uploads->n_threads; i++) {
+        pthread_join(uploads->threads[i], NULL);
+    }
+    while ((turn = TAILQ_FIRST(&uploads->jobs)) != NULL) {
+        TAILQ_REMOVE(&uploads->jobs, turn, next);
+        free_job(job_of(turn));
+    }
+    gfsi_worker_upload_results_free(uploads->results);
+    pthread_cond_destroy(&uploads->changed);
+    pthread_mutex_destroy(&uploads->mutex);
+    free(uploads);
+    return NULL;
+}

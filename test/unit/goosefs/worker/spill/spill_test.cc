@@ -1,0 +1,235 @@
+// A file that outgrows the cache: its segments go to the origin and come back, and no byte is lost on the way.
+#include "../written_versions.h"
+
+namespace
+{
+
+constexpr size_t kMiB = 1 << 20; // of a segment
+constexpr size_t kQuota = 6 * kMiB;
+
+class WrittenSpill : public WrittenVersions
+{
+  protected:
+    void SetUp() override
+    {
+        WrittenVersions::SetUp();
+        tiers_[0].quota = kQuota;
+        OpenSpilling();
+        data_ = Noise(16 * kMiB + 5);
+    }
+
+    void Reopen()
+    {
+        Close();
+        OpenSpilling();
+    }
+
+    std::vector<std::filesystem::path> Objects()
+    {
+        return FilesIn("/.goosefs-spill/");
+    }
+
+    bool IsCleanedUp()
+    {
+        return FilesIn("/spills/").empty() &&
+               !std::filesystem::exists(dir_ + "/origin/.goosefs-spill");
+    }
+
+    std::string data_;
+};
+
+TEST_F(WrittenSpill, a_file_larger_than_the_quota_is_written_read_and_uploaded)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_)) << err_.text;
+    EXPECT_TRUE(Content(1) == data_);
+    ASSERT_EQ(0, End({1}));
+    Reopen();
+
+    struct stat st;
+
+    ASSERT_EQ(0, stat(FilesIn("/written/").at(0).c_str(), &st));
+    EXPECT_LE(static_cast<uint64_t>(st.st_blocks) * 512, kQuota);
+    EXPECT_NE(std::string::npos,
+              (std::stringstream() << std::ifstream(FilesIn("FORMAT").at(0)).rdbuf())
+                  .str()
+                  .find("data 2"));
+    ASSERT_EQ(0, Upload(1, data_.size(), 55)) << err_.text;
+    EXPECT_TRUE(Uploaded() == data_);
+
+    gfsi_worker_target version = Target(kInode, data_.size(), 2 * kMiB, 3);
+
+    version.version_id = 55;
+    version.here = true;
+    EXPECT_EQ(gfs_err_name(GFS_EPRECONDITION), Read(version)) << "its holes are no cache";
+    EXPECT_FALSE(Objects().empty()) << "only the leader's word frees them";
+    gfsi_worker_written_flag(All(), 1, GFS_LABEL_RELEASED);
+    EXPECT_TRUE(Eventually([&] { return IsCleanedUp(); }));
+}
+
+TEST_F(WrittenSpill, a_spilled_file_leaves_room_for_others)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_));
+    ASSERT_EQ(0, End({1}));
+    EXPECT_EQ(0, WriteAll({2, GFS_LABEL_KEPT}, 0, data_.substr(0, 3 * kMiB / 2))) << err_.text;
+}
+
+TEST_F(WrittenSpill, a_file_that_fits_is_not_spilled)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_.substr(0, kQuota - kMiB / 2)));
+    EXPECT_TRUE(IsCleanedUp());
+}
+
+TEST_F(WrittenSpill, a_file_that_has_to_stay_with_the_workers_is_not_spilled)
+{
+    EXPECT_EQ(GFS_ENOSPC, WriteAll({1, GFS_LABEL_CURRENT | GFS_LABEL_KEPT}, 0, data_));
+    ASSERT_EQ(0, End({1}));
+    EXPECT_EQ(GFS_ENOSPC, Write({2, GFS_LABEL_KEPT}, 0, data_.substr(0, kMiB), true));
+    EXPECT_TRUE(IsCleanedUp());
+}
+
+TEST_F(WrittenSpill, closed_files_that_fill_the_cache_are_left_to_their_uploads)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_.substr(0, 9 * kMiB / 2)));
+    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, WriteAll({2}, 0, data_.substr(0, kMiB)));
+    EXPECT_EQ(GFS_EBUSY, Write({2}, kMiB, data_.substr(0, kMiB))) << "no upload has begun yet";
+    EXPECT_TRUE(IsCleanedUp());
+}
+
+TEST_F(WrittenSpill, closed_files_that_are_never_uploaded_do_not_keep_a_file_from_spilling)
+{
+    const Ticket kept = {1, GFS_LABEL_CURRENT | GFS_LABEL_KEPT};
+
+    tiers_[0].quota = 2 * kQuota;
+    Reopen();
+    ASSERT_EQ(0, WriteAll(kept, 0, data_.substr(0, 17 * kMiB / 2)));
+    ASSERT_EQ(0, End(kept));
+    ASSERT_EQ(0, WriteAll({2}, 0, data_)) << err_.text;
+    EXPECT_TRUE(Content(2) == data_);
+}
+
+TEST_F(WrittenSpill, an_origin_that_refuses_frees_nothing_and_is_named)
+{
+    origin_error_ = GFS_EPERM;
+    EXPECT_EQ(GFS_ENOSPC, WriteAll({1}, 0, data_));
+    EXPECT_NE(nullptr, strstr(err_.text, "told to fail")) << err_.text;
+
+    const std::string kept = Content(1);
+
+    EXPECT_GE(kept.size(), kQuota - kMiB);
+    EXPECT_TRUE(kept == data_.substr(0, kept.size()));
+}
+
+TEST_F(WrittenSpill, a_segment_that_changes_on_its_way_stays)
+{
+    std::atomic<bool> changed{false};
+
+    after_origin_ = [&] {
+        gfsi_worker_written_file *file = nullptr;
+        const gfs_write_ticket ticket = {kInode, 1, 1, INT64_MAX, 1, "f", nullptr};
+
+        if (!std::filesystem::exists(dir_ + "/origin/.goosefs-spill") || changed.exchange(true)) {
+            return;
+        }
+        ASSERT_EQ(0, gfsi_worker_written_find(All(), &ticket, &file, nullptr));
+        for (size_t segment = 1; segment <= 4; segment++) {
+            EXPECT_EQ(0, Patiently([&] {
+                          return gfsi_worker_written_write(file, &ticket, segment * kMiB, "new", 3,
+                                                           nullptr);
+                      }));
+        }
+        gfsi_worker_written_unref(file);
+    };
+    ASSERT_EQ(0, WriteAll({1}, 0, data_)) << err_.text;
+    Reopen();
+    for (size_t segment = 1; segment <= 4; segment++) {
+        data_.replace(segment * kMiB, 3, "new");
+    }
+    EXPECT_TRUE(Content(1) == data_);
+}
+
+TEST_F(WrittenSpill, a_lost_object_or_log_is_an_error_and_no_zeros)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_));
+    ASSERT_EQ(0, End({1}));
+    Reopen();
+    std::filesystem::remove_all(dir_ + "/origin/.goosefs-spill");
+    EXPECT_EQ(gfs_err_name(GFS_ECORRUPT), Content(1));
+    EXPECT_EQ(GFS_ECORRUPT, Upload(1, data_.size()));
+    EXPECT_FALSE(std::filesystem::exists(dir_ + "/origin/f"));
+
+    const auto log = FilesIn("/spills/").at(0);
+
+    std::fstream(log).seekp(36) << "damage";
+    Reopen();
+    EXPECT_EQ(gfs_err_name(GFS_EIO), Content(1));
+    std::filesystem::remove(log);
+    Reopen();
+    EXPECT_EQ(gfs_err_name(GFS_EIO), Content(1));
+}
+
+TEST_F(WrittenSpill, an_object_with_other_bytes_is_neither_uploaded_nor_brought_back)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_));
+    ASSERT_EQ(0, Write({1}, 0, "no checksum of the whole file"));
+    Reopen();
+    for (const auto &object : Objects()) {
+        std::fstream(object).seekp(kMiB / 2) << "other bytes";
+    }
+    EXPECT_EQ(GFS_ECORRUPT, Patiently([&] { return Write({1}, kMiB, "x"); }));
+    ASSERT_EQ(0, End({1}));
+    EXPECT_EQ(GFS_ECORRUPT, Upload(1, data_.size()));
+    EXPECT_NE(nullptr, strstr(err_.text, "checksum differs")) << err_.text;
+    EXPECT_FALSE(std::filesystem::exists(dir_ + "/origin/f"));
+}
+
+TEST_F(WrittenSpill, objects_of_a_dropped_file_are_deleted_after_a_restart)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_));
+    Reopen();
+    origin_error_ = GFS_EUNAVAIL;
+    gfsi_worker_written_drop(All(), 1);
+    Close();
+    EXPECT_FALSE(Objects().empty());
+    origin_error_ = 0;
+    OpenSpilling();
+    EXPECT_TRUE(Eventually([&] { return IsCleanedUp(); }));
+}
+
+TEST_F(WrittenSpill, any_changes_versions_and_restarts_leave_the_models_bytes)
+{
+    uint64_t id = 1;
+
+    ASSERT_EQ(0, WriteAll({id}, 0, data_));
+    for (int step = 0; step < 40; step++) {
+        const unsigned what = random_() % 10;
+        const size_t at = 8 * kMiB + random_() % (8 * kMiB);
+
+        if (what < 4) {
+            const std::string more = data_.substr(random_() % kMiB, random_() % (2 * kMiB) + 1);
+            const size_t to = what == 0 ? at - 8 * kMiB : at;
+
+            ASSERT_EQ(0, WriteAll({id}, to, more)) << step << err_.text;
+            data_.resize(std::max(data_.size(), to + more.size()));
+            data_.replace(to, more.size(), more);
+        } else if (what < 7) {
+            ASSERT_EQ(0, Patiently([&] { return Truncate({id}, at); })) << step << err_.text;
+            data_.resize(at);
+        } else if (what < 9) {
+            ASSERT_EQ(0, End({id}));
+            ASSERT_EQ(0, Inherit(id + 1, id, data_.size())) << step << err_.text;
+            ASSERT_EQ(0, Sync({++id})) << err_.text;
+            gfsi_worker_written_drop(All(), id - 1);
+        } else {
+            Reopen();
+        }
+        ASSERT_TRUE(Content(id) == data_) << step;
+    }
+    ASSERT_EQ(0, End({id}));
+    ASSERT_EQ(0, Upload(id, data_.size())) << err_.text;
+    EXPECT_TRUE(Uploaded() == data_);
+    gfsi_worker_written_drop(All(), id);
+    EXPECT_TRUE(Eventually([&] { return IsCleanedUp(); }));
+}
+
+} // namespace

@@ -1,0 +1,359 @@
+// A power failure leaves of the written files what was synced, and nothing else. Which that is, the calls of
+// fdatasync and fsync tell, which pass through here. A punched hole is the exception: it may be on the disk at once.
+#include <fstream>
+#include <map>
+#include <random>
+
+#include <fcntl.h>
+#include <sys/syscall.h>
+
+#include "../written_versions.h"
+
+namespace
+{
+
+struct Disk {
+    std::atomic<bool> on{false}; // only for the tests here, which have one writer
+    std::mutex mutex;
+    std::map<ino_t, std::string> bytes; // of a file, when it was last synced
+    std::map<std::string, ino_t> names; // that were there when their directory was
+    long events = -1;                   // syncs and holes until the power fails; negative: no limit
+    std::function<void()> on_failure;
+
+    // Under the mutex. Whether the next event reaches the disk.
+    bool Takes()
+    {
+        if (events == 0 && on.exchange(false)) {
+            on_failure();
+        }
+        events -= events > 0 ? 1 : 0;
+        return on;
+    }
+};
+
+Disk g_disk;
+
+std::string PathOf(int fd)
+{
+    std::error_code error;
+
+    return std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd), error).string();
+}
+
+bool IsDirtyData(const std::string &path)
+{
+    return path.find("/written/") != std::string::npos || path.find("/spills") != std::string::npos;
+}
+
+void NoteHole(int fd, size_t offset, size_t len)
+{
+    struct stat st;
+
+    if (!g_disk.on || !IsDirtyData(PathOf(fd)) || fstat(fd, &st) != 0) {
+        return;
+    }
+
+    std::lock_guard<std::mutex> guard(g_disk.mutex);
+    std::string &data = g_disk.bytes[st.st_ino];
+
+    if (g_disk.Takes() && offset < data.size()) {
+        memset(&data[offset], 0, std::min(len, data.size() - offset));
+    }
+}
+
+void NoteSync(int fd)
+{
+    std::string path = g_disk.on ? PathOf(fd) : "";
+    struct stat st;
+
+    if (!IsDirtyData(path)) {
+        return;
+    }
+
+    std::lock_guard<std::mutex> guard(g_disk.mutex);
+
+    if (!g_disk.Takes() || fstat(fd, &st) != 0) {
+        return;
+    }
+    if (S_ISDIR(st.st_mode)) {
+        for (const auto &e : std::filesystem::directory_iterator(path)) {
+            if (stat(e.path().c_str(), &st) == 0) {
+                g_disk.names[e.path()] = st.st_ino;
+            }
+        }
+        return;
+    }
+
+    std::string data(static_cast<size_t>(st.st_size), '\0');
+
+    std::ifstream(path).read(&data[0], st.st_size); // `fd` may be open only for writing
+    g_disk.bytes[st.st_ino] = data;
+}
+
+void WriteSparse(const std::string &path, const std::string &data)
+{
+    const std::string zeros(4096, '\0');
+    std::ofstream file(path);
+
+    for (size_t at = 0; at < data.size(); at += zeros.size()) {
+        const size_t len = std::min(zeros.size(), data.size() - at);
+
+        if (at + len == data.size() || memcmp(&data[at], zeros.data(), len) != 0) {
+            file.seekp(static_cast<off_t>(at)).write(&data[at], static_cast<ssize_t>(len));
+        }
+    }
+}
+
+class WrittenPower : public WrittenVersions
+{
+  protected:
+    void SetUp() override
+    {
+        Store::SetUp();
+        g_disk.bytes.clear();
+        g_disk.names.clear();
+        g_disk.events = -1;
+        g_disk.on = true;
+        tiers_[0].quota = 16 << 20; // names that were synced once come back with each failure
+        Open();
+    }
+
+    void TearDown() override
+    {
+        WrittenVersions::TearDown();
+        g_disk.on = false;
+    }
+
+    void RemoveDirtyData()
+    {
+        Close();
+        for (const auto &path : FilesIn("/")) {
+            if (IsDirtyData(path)) {
+                std::filesystem::remove(path);
+            }
+        }
+    }
+
+    // What the machine finds when it has power again.
+    void Fail()
+    {
+        RemoveDirtyData();
+
+        std::map<ino_t, std::string> bytes;
+
+        bytes.swap(g_disk.bytes);
+        for (auto &[path, inode] : g_disk.names) {
+            const std::string data = bytes[inode];
+            struct stat st;
+
+            WriteSparse(path, data);
+            ASSERT_EQ(0, stat(path.c_str(), &st));
+            inode = st.st_ino;
+            g_disk.bytes[inode] = data;
+        }
+        boot_ = "boot-" + std::to_string(++boots_);
+        config_.boot_id = boot_.c_str();
+        origin_error_ = 0;
+        OpenSpilling();
+    }
+
+    template <typename F> int With(uint64_t id, uint64_t session, F call)
+    {
+        gfsi_worker_written_file *file = nullptr;
+        gfs_write_ticket ticket = {id, id, session, 1 << 30, 1, "f", nullptr};
+        int rc =
+            gfsi_worker_written_get(gfsi_worker_store_written(store_), &ticket, true, &file, &err_);
+
+        rc = rc == 0 ? call(file, &ticket) : rc;
+        gfsi_worker_written_unref(file);
+        return rc;
+    }
+
+    int Append(uint64_t id, uint64_t session, uint64_t at, const std::string &data)
+    {
+        return With(id, session, [&](auto *file, auto *ticket) {
+            return gfsi_worker_written_write(file, ticket, at, data.data(), data.size(), &err_);
+        });
+    }
+
+    std::string Content(uint64_t id)
+    {
+        std::string data;
+
+        With(id, 0, [&](auto *file, auto *) {
+            gfsi_worker_written_state state = {};
+            gfsi_worker_piece piece = {};
+
+            EXPECT_EQ(0, gfsi_worker_written_stat(file, &state, &err_));
+            data.resize(state.length);
+            return state.length == 0 ||
+                           (gfsi_worker_written_piece(file, 0, data.size(), &piece, &err_) == 0 &&
+                            pread(piece.fd, &data[0], data.size(),
+                                  static_cast<off_t>(piece.offset)) > 0)
+                       ? 0
+                       : -1;
+        });
+        return data;
+    }
+
+    std::string boot_;
+    int boots_ = 1;
+};
+
+TEST_F(WrittenPower, synced_bytes_survive_a_failure_at_each_step_of_later_appends)
+{
+    const std::string synced = Noise(5000);
+    uint64_t current = 1, length = synced.size();
+
+    ASSERT_EQ(0, Write({1}, 0, synced, true));
+    ASSERT_EQ(0, Sync({1}));
+    for (uint64_t id = 2; id < 40; id++) {
+        const unsigned steps = random_() % 4;
+
+        ASSERT_EQ(0, Inherit(id, current, length)) << err_.text;
+        current = steps >= 1 ? id : current; // the journal names it
+        if (steps >= 2) {
+            ASSERT_EQ(0, Write({id}, length++, "x")) << err_.text;
+        }
+        if (steps >= 3) {
+            ASSERT_EQ(0, End({id}));
+        }
+        if (random_() % 2 == 0) {
+            Fail();
+
+            const std::string found = WrittenVersions::Content(current);
+
+            ASSERT_TRUE(found.substr(0, synced.size()) == synced) << id << " after " << steps;
+            length = found.size();
+        }
+    }
+}
+
+TEST_F(WrittenPower, what_sync_answered_is_there_after_each_failure)
+{
+    struct Known {
+        std::string data;
+        size_t synced = 0;
+        uint64_t session = 1;
+    };
+    std::mt19937 random(5);
+    std::map<uint64_t, Known> files;
+
+    for (int step = 0; step < 600; step++) {
+        uint64_t id = random() % 5 + 1;
+        Known &f = files[id];
+        unsigned what = random() % 100;
+
+        if (what < 60) {
+            std::string data(random() % 3000 + 1, static_cast<char>('a' + step % 26));
+
+            ASSERT_EQ(0, Append(id, f.session, f.data.size(), data)) << err_.text;
+            f.data += data;
+        } else if (what < 80) {
+            if (With(id, f.session, [&](auto *file, auto *ticket) {
+                    return gfsi_worker_written_sync(file, ticket, &err_);
+                }) == 0) {
+                f.synced = f.data.size();
+            }
+        } else if (what < 90) { // ends the session; the next one is another writer's
+            With(id, f.session, [&](auto *file, auto *ticket) {
+                return gfsi_worker_written_end(file, ticket, &err_);
+            });
+            f.session++;
+        } else if (what < 95) {
+            Close(); // the process only
+            Open();
+        } else {
+            Fail();
+            for (auto &known : files) {
+                Known &k = known.second;
+                std::string now = Content(known.first);
+
+                ASSERT_GE(now.size(), k.synced) << "step " << step << " file " << known.first;
+                ASSERT_EQ(k.data.substr(0, now.size()), now);
+                k.data = now;
+                k.session++;
+            }
+        }
+    }
+}
+
+// Its first byte was never synced, but it has taken the file.
+TEST_F(WrittenPower, a_replaced_writer_stays_out_after_a_failure)
+{
+    ASSERT_EQ(0, Append(1, 1, 0, "text"));
+    ASSERT_EQ(0, With(1, 1, [&](auto *file, auto *ticket) {
+                  return gfsi_worker_written_sync(file, ticket, &err_);
+              }));
+    ASSERT_EQ(0, Append(1, 2, 4, "more"));
+    Fail();
+    EXPECT_EQ(GFS_EPRECONDITION, Append(1, 1, 0, "ghost"));
+    EXPECT_EQ(0, Append(1, 3, 0, "TEXT"));
+}
+
+TEST_F(WrittenPower, a_spilled_file_keeps_its_synced_bytes_after_a_failure_at_any_step)
+{
+    constexpr size_t kMiB = 1 << 20;
+    const std::string data = Noise(6 * kMiB);
+    const std::string patch = "patched";
+    const size_t patch_at = kMiB + 5; // in the first segment to be spilled
+    bool cut = true;
+
+    tiers_[0].quota = 4 * kMiB;
+    g_disk.on_failure = [this] { origin_error_ = GFS_EPERM; };
+    for (long events = 0; cut; events++) {
+        size_t synced = 0;
+
+        RemoveDirtyData();
+        std::filesystem::remove_all(dir_ + "/origin/.goosefs-spill");
+        g_disk.bytes.clear();
+        g_disk.names.clear();
+        OpenSpilling();
+        g_disk.events = events;
+        g_disk.on = true;
+        while (synced < data.size() && WriteAll({1}, synced, data.substr(synced, 2 * kMiB)) == 0 &&
+               Sync({1}) == 0 && g_disk.on) {
+            synced += 2 * kMiB;
+        }
+
+        const bool patched = synced == data.size() && WriteAll({1}, patch_at, patch) == 0 &&
+                             Sync({1}) == 0 && g_disk.on;
+
+        Close();
+        cut = !g_disk.on.exchange(false);
+        ASSERT_TRUE(cut || patched) << err_.text;
+        Fail();
+
+        std::string found = WrittenVersions::Content(1);
+
+        if (synced == data.size() && found.size() == synced &&
+            (patched || found.compare(patch_at, patch.size(), patch) == 0)) {
+            ASSERT_EQ(patch, found.substr(patch_at, patch.size())) << "after " << events;
+            found.replace(patch_at, patch.size(), data, patch_at, patch.size());
+        }
+        ASSERT_TRUE(found.compare(0, synced, data, 0, synced) == 0) << "after " << events;
+    }
+    EXPECT_FALSE(FilesIn("/.goosefs-spill/").empty());
+}
+
+} // namespace
+
+extern "C" int fallocate(int fd, int mode, off_t offset, off_t len)
+{
+    if ((mode & FALLOC_FL_PUNCH_HOLE) != 0) {
+        NoteHole(fd, static_cast<size_t>(offset), static_cast<size_t>(len));
+    }
+    return static_cast<int>(syscall(SYS_fallocate, fd, mode, offset, len));
+}
+
+extern "C" int fdatasync(int fildes)
+{
+    NoteSync(fildes);
+    return static_cast<int>(syscall(SYS_fdatasync, fildes));
+}
+
+extern "C" int fsync(int fd)
+{
+    NoteSync(fd);
+    return static_cast<int>(syscall(SYS_fsync, fd));
+}

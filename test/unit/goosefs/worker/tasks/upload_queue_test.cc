@@ -1,0 +1,130 @@
+// Whose upload a worker begins next.
+#include <deque>
+
+#include <gtest/gtest.h>
+
+extern "C" {
+#include "tasks/upload_queue.h"
+}
+
+namespace
+{
+
+class Turns : public testing::Test
+{
+  protected:
+    Turns()
+    {
+        TAILQ_INIT(&list_);
+    }
+    gfsi_worker_turn *Add(uint64_t share, gfsi_worker_turn_size size = GFSI_TURN_SMALL)
+    {
+        all_.push_back({{}, share, size, false});
+        TAILQ_INSERT_TAIL(&list_, &all_.back(), next);
+        return &all_.back();
+    }
+    void AddMany(int n, uint64_t share, gfsi_worker_turn_size size = GFSI_TURN_SMALL)
+    {
+        for (int i = 0; i < n; i++) {
+            Add(share, size);
+        }
+    }
+    gfsi_worker_turn *Take()
+    {
+        return gfsi_worker_turns_take(&list_);
+    }
+    int TakeAll()
+    {
+        int n = 0;
+        for (; Take() != nullptr; n++) {
+        }
+        return n;
+    }
+    void End(gfsi_worker_turn *turn)
+    {
+        TAILQ_REMOVE(&list_, turn, next);
+    }
+
+    gfsi_worker_turns list_;
+    std::deque<gfsi_worker_turn> all_;
+};
+
+TEST_F(Turns, LargeFilesLeaveThreadsForSmallOnes)
+{
+    for (uint64_t share = 1; share <= 9; share++) {
+        AddMany(100, share, GFSI_TURN_LARGE);
+    }
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_LARGE);
+    Add(1);
+    gfsi_worker_turn *small = Take();
+    ASSERT_NE(small, nullptr);
+    EXPECT_EQ(small->size, GFSI_TURN_SMALL);
+}
+
+TEST_F(Turns, LargeFilesOfOneLeaveThreadsForThoseOfOthers)
+{
+    AddMany(100, 1, GFSI_TURN_LARGE);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_OF_ONE);
+    AddMany(100, 2, GFSI_TURN_LARGE);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_OF_ONE);
+}
+
+TEST_F(Turns, SmallFilesOfOneLeaveThreadsForThoseOfOthers)
+{
+    AddMany(100, 1);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_SHARE);
+    gfsi_worker_turn *other = Add(2);
+    EXPECT_EQ(Take(), other);
+}
+
+TEST_F(Turns, ThoseWhoHaveFewerOnTheirWayComeFirst)
+{
+    AddMany(3, 1);
+    ASSERT_NE(Take(), nullptr);
+    gfsi_worker_turn *other = Add(2);
+    EXPECT_EQ(Take(), other);
+}
+
+TEST_F(Turns, FilesWithLargeHolesGoOneByOneAndTheirOwnersTakeTurns)
+{
+    AddMany(3, 1, GFSI_TURN_HOLLOW);
+    gfsi_worker_turn *other = Add(2, GFSI_TURN_HOLLOW);
+    gfsi_worker_turn *first = Take();
+    ASSERT_NE(first, nullptr);
+    EXPECT_EQ(Take(), nullptr);
+    End(first);
+    EXPECT_EQ(Take(), other);
+}
+
+TEST_F(Turns, AFileThatTurnsOutToHaveLargeHolesWaitsForTheOneBefore)
+{
+    gfsi_worker_turn *a = Add(1, GFSI_TURN_LARGE);
+    gfsi_worker_turn *b = Add(2, GFSI_TURN_LARGE);
+    ASSERT_EQ(TakeAll(), 2);
+    EXPECT_TRUE(gfsi_worker_turns_is_hollow(&list_, a));
+    EXPECT_FALSE(gfsi_worker_turns_is_hollow(&list_, b));
+    b->runs = false;
+    EXPECT_EQ(Take(), nullptr);
+    End(a);
+    EXPECT_EQ(Take(), b);
+}
+
+TEST_F(Turns, WhatIsNotWantedAnyMoreEndsBeforeOthersBegin)
+{
+    AddMany(3, 1, GFSI_TURN_LARGE);
+    gfsi_worker_turn *stopped = Add(1, GFSI_TURN_LARGE);
+    gfsi_worker_turns_hurry(&list_, stopped);
+    EXPECT_EQ(Take(), stopped);
+}
+
+TEST(Share, IsOfAUserOnAClient)
+{
+    const uint64_t client = UINT64_C(7) << 32;
+    const uint64_t one = gfsi_worker_share(client | 1, true, 1000);
+    EXPECT_EQ(gfsi_worker_share(client | 2, true, 1000), one);
+    EXPECT_NE(gfsi_worker_share(client | 1, true, 1001), one);
+    EXPECT_NE(gfsi_worker_share((UINT64_C(8) << 32) | 1, true, 1000), one);
+    EXPECT_NE(gfsi_worker_share(client | 1, false, 0), gfsi_worker_share(client | 1, true, 0));
+}
+
+} // namespace

@@ -1,0 +1,288 @@
+// A whole worker that a master asks to put written files to their origin, and to drop them.
+#include "../uploads_fixture.h"
+
+namespace
+{
+
+TEST_F(Uploads, AClosedFileIsPutToItsOrigin)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Ask({1007, 7, 100, 5, "dir/x", ""});
+    const End end = master_.Wait(100);
+    EXPECT_EQ(end.error, 0) << end.text;
+    EXPECT_NE(end.version, "");
+    EXPECT_EQ(Content("dir/x"), "hello");
+}
+
+TEST_F(Uploads, WhatAWriterThatIsGoneDidNotReportIsCutOff)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    const End end = master_.Wait(100);
+    EXPECT_EQ(end.error, 0) << end.text;
+    EXPECT_EQ(Content("x"), "hello");
+    EXPECT_EQ(Call(GFS_DATA_WRITE, 7, "again"), GFS_EPRECONDITION);
+}
+
+TEST_F(Uploads, AFileThatIsShorterThanItsWriterSaidIsLostThere)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Ask({1007, 7, 100, 9, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_ESTALE);
+    EXPECT_FALSE(std::filesystem::exists(dir_ + "/origin/x"));
+}
+
+TEST_F(Uploads, TheMastersHearWhyOneFails)
+{
+    std::ofstream(dir_ + "/origin/x") << "somebody else's";
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_EEXIST);
+    EXPECT_EQ(Content("x"), "somebody else's");
+    master_.Ask({1008, 8, 101, 5, "y", ""});
+    EXPECT_EQ(master_.Wait(101).error, GFS_ESTALE) << "there is no such file";
+}
+
+TEST_F(Uploads, TheMastersHearOfWrittenFilesUntilTheySayThatOneMayGo)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 8, "hello"), 0);
+    EXPECT_TRUE(Eventually([&] { return master_.Has(7) && master_.Has(8); }));
+    master_.Drop(7);
+    EXPECT_TRUE(Eventually([&] { return !master_.Has(7); }));
+    EXPECT_TRUE(master_.Has(8));
+}
+
+TEST_F(Uploads, MostHeartbeatsLeaveAReleasedFileOut)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 8, "hello"), 0);
+    EXPECT_TRUE(Eventually([&] { return master_.Has(7) && master_.Has(8); }));
+    master_.Release(7);
+    EXPECT_TRUE(Eventually([&] { return !master_.Has(7); }));
+    EXPECT_TRUE(master_.Has(8));
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+TEST_F(Uploads, AnOlderMasterCanNotDropAFileOfAnEarlierGroup)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    master_.BeginAnew();
+    master_.Drop(7);
+    master_.Keep(99); // returns after two heartbeats
+    EXPECT_TRUE(master_.Has(7));
+}
+
+TEST_F(Uploads, AnOrphanIsNotCutAndAnOlderMasterCanNotDropIt)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    master_.Orphan(7);
+    ASSERT_TRUE(Eventually([&] { return master_.IsOrphan(7); }));
+    master_.Drop(7);
+    master_.Ask({1007, 7, 100, 2, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_EPRECONDITION);
+    master_.Keep(99); // returns after two heartbeats
+    EXPECT_EQ(master_.Length(7), 5u);
+}
+
+TEST_F(Uploads, NoLeaderCutsAFileBelowTheLengthInItsLabel)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    master_.Label("w", 7, GFS_LABEL_CLOSED, 5);
+    master_.Ask({1007, 7, 100, 2, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_EPRECONDITION);
+    master_.Downgrade();
+    master_.Ask({1007, 7, 101, 2, "x", ""});
+    EXPECT_EQ(master_.Wait(101).error, GFS_EPRECONDITION);
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+TEST_F(Uploads, AnUploadCutsALabelledFileOnceItsLabelSaysClosed)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
+    master_.Label("w", 7, 0);
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_EPRECONDITION);
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 15).body, "hello, and more");
+    master_.Label("w", 7, GFS_LABEL_CLOSED, 5);
+    master_.Ask({1007, 7, 101, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(101).error, 0);
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(Uploads, AnOlderLeaderGetsTheLabelledFileOfADeadWriterUploaded)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
+    master_.Label("w", 7, 0);
+    master_.Downgrade();
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, 0);
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(Uploads, WhatAClosedFileHasBeyondItsLengthGoes)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 8, "hello"), 0);
+    EXPECT_TRUE(Eventually([&] { return master_.Length(7) == 15; }));
+    master_.Cut(7, 5);
+    EXPECT_TRUE(Eventually([&] { return master_.Length(7) == 5; }));
+    EXPECT_EQ(Call(GFS_DATA_WRITE, 7, "again"), GFS_EPRECONDITION) << "its writer is gone for good";
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
+    EXPECT_EQ(master_.Length(8), 5u);
+}
+
+// A bucket that answers a PUT when it is told to.
+class SlowBucket : public Uploads
+{
+  protected:
+    SlowBucket() : Uploads("s3://b/d/")
+    {
+    }
+    void SetUp() override
+    {
+        master_.endpoint = server_.Url("");
+        Uploads::SetUp();
+    }
+    std::string Answer(const FakeRequest &r)
+    {
+        if (r.method != "PUT") {
+            return FakeServer::Answer("404 Not Found", "", "");
+        }
+        puts_++;
+        EXPECT_TRUE(Eventually([&] { return answers_.load(); }));
+        return FakeServer::Answer("200 OK", "ETag: \"v\"\r\n", "");
+    }
+    std::atomic<int> puts_{0};
+    std::atomic<bool> answers_{false};
+    FakeServer server_{[this](const FakeRequest &r) { return Answer(r); }};
+};
+
+TEST_F(SlowBucket, AWorkerLeavesWhenItsUploadsHaveEnded)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    ASSERT_TRUE(Eventually([&] { return puts_ == 1; }));
+    std::thread stop([this] { gfs_worker_stop(worker_); });
+    answers_ = true;
+    stop.join();
+    worker_ = nullptr;
+    EXPECT_EQ(master_.Wait(100).error, 0);
+    EXPECT_EQ(master_.OpenWhenLeft(), 0);
+}
+
+TEST_F(SlowBucket, ManySmallFilesAreOnTheirWayAtTheSameTime)
+{
+    for (uint64_t i = 1; i <= 12; i++) {
+        ASSERT_EQ(Call(GFS_DATA_WRITE, i, "hello"), 0);
+        ASSERT_EQ(Call(GFS_DATA_CLOSE, i), 0);
+        master_.Ask({1000 + i, i, 100 + i, 5, "x" + std::to_string(i), ""});
+    }
+    EXPECT_TRUE(Eventually([&] { return puts_ == 12; })) << puts_;
+    answers_ = true;
+    for (uint64_t i = 1; i <= 12; i++) {
+        EXPECT_EQ(master_.Wait(100 + i).error, 0);
+    }
+}
+
+// ---- copies ----
+
+using Copies = TwoWorkers;
+
+TEST_F(Copies, AWorkerTakesAClosedFileOver)
+{
+    const std::string data = "begin" + std::string(3 << 20, '\0') + "end";
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, data), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Copy(7, data.size(), Address());
+    ASSERT_EQ(master_.WaitForCopy(), 0);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", static_cast<uint32_t>(data.size())).body, data);
+}
+
+TEST_F(Copies, NothingIsTakenFromAStrangerAtAWorkersAddress)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "false"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.NameAnother();
+    master_.Copy(7, 5, Address());
+    EXPECT_EQ(master_.WaitForCopy(), GFS_EUNAVAIL);
+}
+
+TEST_F(Copies, WhatIsThereFromBeforeIsReplaced)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "new"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "old").header.status, 0);
+    ASSERT_EQ(Ask(other_, GFS_DATA_CLOSE, 7, "").header.status, 0);
+    master_.Copy(7, 3, Address());
+    ASSERT_EQ(master_.WaitForCopy(), 0);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 3).body, "new");
+}
+
+TEST_F(Copies, WhatIsThereFromBeforeStaysIfTheSourceLacksTheFile)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 8, "other"), 0); // so the source has the key of the tickets
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "old").header.status, 0);
+    master_.Copy(7, 3, Address());
+    ASSERT_EQ(master_.WaitForCopy(), GFS_ESTALE);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 3).body, "old");
+}
+
+// "w2" has a longer copy than the journal knows, with these flags in its label.
+class LongerCopy : public TwoWorkers, public testing::WithParamInterface<uint32_t>
+{
+};
+
+TEST_P(LongerCopy, IsNotReplaced)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "he"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+    master_.Label("w2", 7, GetParam(), 5);
+    master_.Copy(7, 2, Address());
+    EXPECT_EQ(master_.WaitForCopy(), GFS_EPRECONDITION);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+INSTANTIATE_TEST_SUITE_P(Copies, LongerCopy,
+                         testing::Values(0u, uint32_t{GFS_LABEL_CLOSED},
+                                         uint32_t{GFS_LABEL_ORPHAN}));
+
+TEST_F(Copies, AWritersClosedFileCountsWithoutASource)
+{
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+    ASSERT_EQ(Ask(other_, GFS_DATA_CLOSE, 7, "").header.status, 0);
+    master_.Label("w2", 7, GFS_LABEL_CLOSED, 5);
+    master_.Copy(7, 5, Address());
+    EXPECT_EQ(master_.WaitForCopy(), 0);
+}
+
+TEST_F(Copies, AWritersClosedFileThatHasLostPagesIsReplaced)
+{
+    for (gfs_worker *worker : {worker_, other_}) {
+        ASSERT_EQ(Ask(worker, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+        ASSERT_EQ(Ask(worker, GFS_DATA_CLOSE, 7, "").header.status, 0);
+    }
+    master_.Label("w2", 7, GFS_LABEL_CLOSED, 5);
+    for (const auto &entry : std::filesystem::recursive_directory_iterator(dir_ + "/cache-w2")) {
+        if (entry.path().filename() == "7-3ef") { // file id and inode id
+            std::fstream(entry.path()).seekp(-5, std::ios::end).write("\0\0\0\0\0", 5);
+        }
+    }
+    ASSERT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, std::string(5, '\0'));
+    master_.Copy(7, 5, Address());
+    ASSERT_EQ(master_.WaitForCopy(), 0);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+TEST_F(Copies, TheMastersHearWhenOneFails)
+{
+    master_.Copy(7, 3, Address());
+    EXPECT_EQ(master_.WaitForCopy(), GFS_ESTALE) << "nobody has the file";
+}
+
+} // namespace
