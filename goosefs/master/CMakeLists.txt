@@ -5,7 +5,7 @@ gfs_component(master_ns
             namespace/ns_mount.c namespace/ns_numbers.c namespace/ns_persist.c namespace/ns_quota.c
             namespace/ns_record.c namespace/ns_settled.c namespace/ns_step.c namespace/ns_sync.c namespace/ns_tx.c
             namespace/ns_version.c namespace/ns_view.c namespace/ns_walk.c namespace/ns_work.c
-            namespace/ns_depth.c
+            namespace/ns_depth.c namespace/ns_holes.c namespace/ns_dates.c namespace/ns_differs.c namespace/ns_metadata.c
             namespace/ns_removed.c namespace/ns_batch.c namespace/ns_delegation.c namespace/ns_entry_dirs.c
     DEPS gfs_base gfs_proto_goosefs
     PRIVATE_DEPS gfs_ticket gfs_dep_lmdb gfs_dep_zlib)
@@ -23,26 +23,28 @@ endforeach()
 file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/web_page.c CONTENT "${texts}" @ONLY)
 
 gfs_component(master
-    SOURCES counters.c master.c pool.c rights.c
+    SOURCES counters.c master.c rights.c
             web/events.c web/files.c web/forward.c web/health.c web/history.c web/overview.c web/questions.c
             web/routes.c web/series.c web/totals.c ${CMAKE_CURRENT_BINARY_DIR}/web_page.c
-            follow/access.c follow/barrier.c follow/conflict.c follow/copies.c follow/deletes.c follow/follow.c follow/follow_step.c follow/late.c
-            follow/late_dirs.c follow/lockers.c follow/quota.c follow/rest.c follow/silent.c follow/step_make.c follow/step_tree.c
-            follow/steps.c follow/uploads.c follow/write_id.c follow/writers.c follow/look.c follow/pauses.c
-            follow/copied.c follow/moved.c follow/waits.c follow/abandoned.c follow/decommission.c
-            follow/retention.c follow/step_copy.c follow/timeline.c follow/orphans.c service/orphans_service.c
+            writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copies.c writeback/deletes.c writeback/follow.c writeback/follow_step.c writeback/late.c
+            writeback/late_dirs.c registry/lockers.c writeback/quota.c writeback/rest.c writeback/silent.c writeback/step_make.c writeback/step_tree.c
+            writeback/steps.c writeback/uploads.c writeback/write_id.c writeback/writers.c writeback/look.c writeback/pauses.c
+            writeback/copied.c writeback/moved.c writeback/waits.c writeback/abandoned.c writeback/decommission.c
+            writeback/metadata.c writeback/step_metadata.c writeback/rclone_links.c origin/stored_access.c
+            writeback/retention.c writeback/step_copy.c writeback/timeline.c writeback/orphans.c service/orphans_service.c
             service/decommission_service.c service/mount_amend.c
-            origin/ahead.c origin/away.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
+            origin/ahead.c origin/away.c origin/default_access.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
+            origin/comparison.c origin/refresh.c origin/refresh_jobs.c service/appear.c
             quorum/callbacks.c quorum/founding.c quorum/identity.c quorum/journal.c quorum/link.c
             quorum/members.c quorum/propose.c quorum/rejoin.c quorum/space.c quorum/ticket_key.c
             quorum/transport.c
             registry/cachemap.c registry/lease_calls.c registry/lease_table.c registry/leases.c registry/placement.c
             registry/registry.c registry/load.c registry/load_parts.c
             service/backup_service.c service/restore.c service/change_service.c service/count_service.c service/crowd.c service/find.c service/fs_service.c service/info.c service/block_service.c
-            service/delegation_recall.c service/delegation_recovery.c service/delegation_service.c
-            service/lease_changes.c service/lease_service.c service/lease_thread.c
-            service/load_job.c service/load_list.c service/load_record.c service/load_service.c service/load_thread.c
-            service/load_walk.c service/load_work.c service/load_pinned.c service/policy.c service/ttl.c service/ttl_end.c
+            service/leases/delegation_recall.c service/leases/delegation_recovery.c service/leases/delegation_service.c
+            service/leases/lease_changes.c service/leases/lease_service.c service/leases/lease_thread.c
+            service/loads/load_job.c service/loads/load_list.c service/loads/load_record.c service/loads/load_service.c service/loads/load_thread.c
+            service/loads/load_walk.c service/loads/load_work.c service/loads/load_pinned.c service/policy.c service/ttl.c service/ttl_end.c
             service/list_service.c service/lock_service.c service/meta_service.c service/mount_service.c
             service/permit.c service/persist_service.c service/pins.c service/progress_service.c
             service/quorum_service.c service/removed.c service/request.c service/worker_service.c
@@ -51,16 +53,17 @@ gfs_component(master
     PRIVATE_DEPS gfs_master_ns gfs_data_proto gfs_sdk_master gfs_sdk_model gfs_sdk_sessions gfs_ticket gfs_raft_node gfs_rpc_tls gfs_http gfs_ufs gfs_proto_goosefs
                  gfs_dep_json)
 
-gfs_program(goosefs-master SOURCES main.c DEPS gfs_master gfs_options gfs_ufs gfs_rpc_tls gfs_base)
+gfs_program(goosefs-master SOURCES main.c move_guard.c DEPS gfs_master gfs_options gfs_ufs gfs_rpc_tls gfs_base)
 
 gfs_test(master_ns_test
     SOURCES namespace/inside_ns.c namespace/journal_codec_test.cc namespace/locks_test.cc namespace/ns_change_test.cc
-            namespace/ns_deep_test.cc namespace/ns_expected_test.cc namespace/ns_link_test.cc
+            namespace/ns_deep_test.cc namespace/ns_expected_test.cc namespace/ns_link_test.cc namespace/ns_metadata_test.cc
             namespace/ns_lock_test.cc namespace/ns_mount_test.cc namespace/ns_persist_test.cc
             namespace/ns_sync_test.cc namespace/ns_test.cc namespace/ns_version_test.cc
             namespace/ns_walk_test.cc namespace/ns_work_test.cc
             namespace/ns_batch_test.cc namespace/ns_depth_test.cc
-            namespace/ns_removed_test.cc
+            namespace/ns_holes_test.cc namespace/ns_removed_test.cc
+            namespace/ns_dates_test.cc
     DEPS gfs_master_ns gfs_ticket gfs_dep_lmdb)
 target_link_options(master_ns_test PRIVATE -Wl,--wrap=calloc)
 
@@ -68,16 +71,16 @@ gfs_fuzzer(journal_entry_fuzz DEPS gfs_master_ns)
 gfs_fuzzer(backup_record_fuzz DEPS gfs_master_ns)
 
 gfs_test(master_test
-    SOURCES cluster_test.cc follow/conflict_test.cc follow/follow_test.cc
-            follow/late_test.cc follow/moved_test.cc follow/long_paths_test.cc follow/persist_test.cc follow/worker_test.cc
-            follow/writers_test.cc inside.c pool_test.cc origin/long_directory_test.cc follow/fair_test.cc
-            follow/inside_follow.c
-            follow/abandoned_test.cc follow/overdue_test.cc follow/retention_test.cc
-            origin/away_test.cc origin/web_origin_test.cc quorum/apply_test.cc
+    SOURCES cluster_test.cc writeback/conflict_test.cc writeback/follow_test.cc
+            writeback/late_test.cc writeback/moved_test.cc writeback/long_paths_test.cc writeback/persist_test.cc writeback/worker_test.cc
+            writeback/writers_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
+            writeback/inside_follow.c
+            writeback/abandoned_test.cc writeback/overdue_test.cc writeback/retention_test.cc
+            origin/away_test.cc origin/default_access_test.cc origin/comparison_test.cc origin/refresh_test.cc origin/web_origin_test.cc quorum/apply_test.cc
             quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
             registry/cachemap_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc
             service/change_service_test.cc service/crowd_test.cc service/fs_service_test.cc service/permit_test.cc
-            service/load_service_test.cc service/load_pinned_test.cc service/ttl_test.cc
+            service/loads/load_service_test.cc service/loads/load_pinned_test.cc service/ttl_test.cc
             service/decommission_service_test.cc service/mount_amend_test.cc
             service/worker_service_test.cc service/write_service_test.cc rights_test.cc
     DEPS gfs_master gfs_master_ns gfs_worker gfs_data_proto gfs_sdk_model gfs_ticket gfs_raft_node gfs_rpc_tls gfs_pki gfs_http
@@ -96,14 +99,14 @@ gfs_test(master_backup_test
     TIMEOUT 300)
 
 gfs_test(master_lock_test
-    SOURCES follow/lockers_test.cc inside.c service/lock_service_test.cc
+    SOURCES registry/lockers_test.cc inside.c service/lock_service_test.cc
     DEPS gfs_master gfs_master_ns gfs_ticket gfs_raft_node gfs_rpc_tls gfs_http gfs_proto_goosefs
     TIMEOUT 300)
 target_link_options(master_lock_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms
                     -Wl,--wrap=gfsi_master_now_ms)
 
 gfs_test(master_lease_test
-    SOURCES inside.c registry/leases_test.cc service/lease_service_test.cc
+    SOURCES inside.c registry/leases_test.cc service/leases/lease_service_test.cc
     DEPS gfs_master gfs_master_ns gfs_ticket gfs_raft_node gfs_rpc_tls gfs_http gfs_proto_goosefs
     TIMEOUT 300)
 target_link_options(master_lease_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms

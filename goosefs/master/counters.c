@@ -3,12 +3,12 @@
 
 #include <inttypes.h>
 
-#include "follow/decommission_priv.h"
-#include "follow/follow_priv.h"
+#include "writeback/decommission_priv.h"
+#include "writeback/follow_priv.h"
 #include "namespace/ns_priv.h"
-#include "follow/orphans_priv.h"
+#include "writeback/orphans_priv.h"
 #include "registry/registry_priv.h"
-#include "service/lease_priv.h"
+#include "service/leases/lease_priv.h"
 #include "web/health_priv.h"
 
 void gfsi_master_counters_init(struct gfsi_master_counters *count, struct gfs_metrics *metrics)

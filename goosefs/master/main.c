@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/cfg.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
@@ -15,6 +16,8 @@
 #include <gfs/rpc/identity.h>
 #include <gfs/rpc/rpc.h>
 #include <gfs/ufs/ufs.h>
+
+#include "move_guard.h"
 
 #define LOG "master"
 
@@ -73,8 +76,9 @@ static void fill_opts(const struct gfs_cfg *cfg, const char *hostname,
         .tls_dir = gfs_cfg_str(cfg, GFS_RPC_TLS_DIR),
         .local_roots = gfs_cfg_str(cfg, GFS_UFS_LOCAL_ROOTS),
         .hosts = hosts,
-        .has_sync_interval = true,
+        .has_sync_interval = gfs_cfg_is_set(cfg, "goosefs.user.file.metadata.sync.interval"),
         .sync_interval_ms = ms(cfg, "goosefs.user.file.metadata.sync.interval"),
+        .refresh_ms = ms(cfg, "goosefs.master.metadata.refresh.interval"),
         .worker_timeout_ms = ms(cfg, "goosefs.master.worker.timeout"),
         .removed_timeout_ms = ms(cfg, "goosefs.user.file.removed.timeout"),
         .ufs_threads = threads > 64 ? 64 : (uint32_t)threads,
@@ -94,14 +98,19 @@ static void fill_opts(const struct gfs_cfg *cfg, const char *hostname,
     };
 }
 
-/* Runs until SIGTERM or SIGINT. */
+/* Runs until SIGTERM or SIGINT, or until the journal is to be moved. */
 static int serve(const struct gfs_cfg *cfg, const struct gfs_master_opts *opts,
                  const sigset_t *signals)
 {
     struct gfs_err err = GFS_ERR_INIT;
     struct gfs_master *m = NULL;
     int64_t timeout = ms(cfg, "goosefs.master.shutdown.timeout");
-    int signal_number = 0;
+    int guard gfs_auto_fd = -1;
+
+    if (!gfsi_master_move_guard_enter(opts->journal_dir, signals, &guard)) {
+        return 0;
+    }
+
     int rc = opts->election_ms > opts->heartbeat_ms
                  ? gfs_master_new(opts, &m, &err)
                  : gfs_err_set(&err, GFS_EINVAL,
@@ -120,8 +129,13 @@ static int serve(const struct gfs_cfg *cfg, const struct gfs_master_opts *opts,
         return EXIT_CANNOT;
     }
 
-    sigwait(signals, &signal_number);
-    gfs_info(LOG, "stopping", "signal=%s", signal_number == SIGTERM ? "TERM" : "INT");
+    int signal_number = gfsi_master_move_guard_wait(guard, signals);
+
+    if (signal_number == 0) {
+        gfs_info(LOG, "stopping", "why=%s", GFS_Q("the journal is being moved"));
+    } else {
+        gfs_info(LOG, "stopping", "signal=%s", signal_number == SIGTERM ? "TERM" : "INT");
+    }
     gfs_master_stop(m, timeout < 1 ? 1 : (uint32_t)timeout);
     gfs_master_free(m);
     return 0;

@@ -8,30 +8,32 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
+#include <gfs/base/ordinary.h>
+#include <gfs/base/pool.h>
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
 #include <gfs/http/http.h>
 #include <gfs/sdk/master.h>
 #include <gfs/sdk/sessions.h>
 
-#include "follow/follow_priv.h"
-#include "follow/lockers_priv.h"
-#include "follow/writers_priv.h"
+#include "writeback/follow_priv.h"
+#include "registry/lockers_priv.h"
+#include "writeback/writers_priv.h"
 #include "namespace/locks_priv.h"
 #include "origin/loader_priv.h"
 #include "origin/origin_priv.h"
-#include "pool_priv.h"
+#include "origin/refresh_priv.h"
 #include "quorum/quorum_priv.h"
-#include "follow/orphans_priv.h"
+#include "writeback/orphans_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 #include "rights.h"
 #include "service/backup_priv.h"
-#include "service/lease_priv.h"
-#include "service/load_priv.h"
+#include "service/leases/lease_priv.h"
+#include "service/loads/load_priv.h"
 #include "service/policy_priv.h"
 #include "service/request_priv.h"
-#include "service/delegation_priv.h"
+#include "service/leases/delegation_priv.h"
 
 #define POOL_THREADS   4
 #define POOL_QUEUE     16384
@@ -212,20 +214,21 @@ static void *expirer_main(void *arg)
 
 static int make_parts(struct gfs_master *m, struct gfs_err *err)
 {
-    const struct gfsi_master_pool_opts reads = {
+    const struct gfs_pool_opts reads = {
         .name = "ns-read", .threads = POOL_THREADS, .max_queue = POOL_QUEUE, .is_quick = true};
-    const struct gfsi_master_pool_opts ufs = {
+    const struct gfs_pool_opts ufs = {
         .name = "ufs", .threads = m->opts.ufs_threads, .max_queue = UFS_QUEUE, .shares = true};
-    const struct gfsi_master_pool_opts walks = {
+    const struct gfs_pool_opts walks = {
         .name = "walk", .threads = WALK_THREADS, .max_queue = UFS_QUEUE, .shares = true};
-    int rc = gfsi_master_pool_new(&reads, &m->pool);
+    int rc = gfs_pool_new(&reads, &m->pool);
 
-    rc = rc != 0 ? rc : gfsi_master_pool_new(&ufs, &m->ufs_pool);
-    rc = rc != 0 ? rc : gfsi_master_pool_new(&walks, &m->walk_pool);
+    rc = rc != 0 ? rc : gfs_pool_new(&ufs, &m->ufs_pool);
+    rc = rc != 0 ? rc : gfs_pool_new(&walks, &m->walk_pool);
     rc = rc != 0 ? rc : gfsi_master_walks_new(m, &m->walks);
     rc = rc != 0 ? rc : gfsi_master_origins_new(m->opts.local_roots, m->metrics, &m->origins);
     rc = rc != 0 ? rc : gfsi_master_away_new(m, &m->away);
     rc = rc != 0 ? rc : gfsi_master_loader_new(m, &m->loader);
+    rc = rc != 0 ? rc : gfsi_master_refresh_new(m, &m->refresh);
     rc = rc != 0 ? rc : gfsi_master_registry_new(m->opts.worker_timeout_ms, &m->registry);
     rc = rc != 0 ? rc : gfsi_master_placement_new(m->opts.worker_timeout_ms, &m->placement);
     rc = rc != 0 ? rc : gfsi_master_writers_new(GFSI_WRITERS_MAX, &m->writers);
@@ -261,6 +264,15 @@ static int serve_sdk(struct gfs_master *m, struct gfs_err *err)
     return m->opts.sdk ? gfs_sdk_master_new(&opts, &m->sdk, err) : 0;
 }
 
+static bool is_ordinary(const char *method, int code)
+{
+    const char *name = strrchr(method, '/') + 1;
+
+    return gfs_err_is_ordinary(code, strcmp(name, "Remove") == 0 || strcmp(name, "Rename") == 0 ||
+                                         strcmp(name, "Link") == 0 ||
+                                         strcmp(name, "SetXattr") == 0);
+}
+
 /* The client port is bound before Raft starts: a master that cannot serve must not vote either, or
  * a misconfigured one could lead. It answers when everything behind it is there. */
 static int make_rpc(struct gfs_master *m, struct gfs_err *err)
@@ -275,6 +287,7 @@ static int make_rpc(struct gfs_master *m, struct gfs_err *err)
         .guests = m->opts.sdk,
         .session_key = GFS_SDK_SESSION_KEY,
         .metrics = m->metrics,
+        .is_ordinary = is_ordinary,
     };
     char listen[GFS_HOST_NAME_MAX + 8];
     int rc = gfsi_master_bind_address(&m->opts, m->opts.rpc_bind_host, m->opts.rpc_port, listen,
@@ -384,6 +397,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
         gfsi_master_origins_cancel(m->origins);
     }
     gfsi_master_away_stop(m->away);
+    gfsi_master_refresh_stop(m->refresh);
 
     gfsi_master_delegations_stop(m->delegations);
     gfsi_master_follow_stop(m->follow);
@@ -404,11 +418,11 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_web_stop(m->web);
     /* A load that ends submits its requests to `walk_pool` and `pool`, a walk others to `pool`. What a walk asks of
      * `ufs_pool` by now is refused. */
-    gfsi_master_pool_stop(m->ufs_pool);
-    gfsi_master_pool_free(m->walk_pool);
-    gfsi_master_pool_free(m->ufs_pool);
+    gfs_pool_stop(m->ufs_pool);
+    gfs_pool_free(m->walk_pool);
+    gfs_pool_free(m->ufs_pool);
     gfsi_master_follow_free(m->follow);
-    gfsi_master_pool_free(m->pool);
+    gfs_pool_free(m->pool);
     m->rpc = gfs_rpc_server_free(m->rpc);
     gfs_sdk_master_free(m->sdk);
     m->sdk = NULL;
@@ -416,6 +430,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_walks_free(m->walks);
     gfsi_master_loads_free(m->loads);
     gfsi_master_ttls_free(m->ttls);
+    gfsi_master_refresh_free(GFS_TAKE_PTR(m->refresh));
     gfsi_master_loader_free(m->loader);
     gfsi_master_away_free(m->away);
     gfsi_master_origins_free(m->origins);

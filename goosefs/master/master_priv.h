@@ -97,12 +97,13 @@ struct gfs_master {
     struct raft_node *node;
     struct gfsi_master_transport *transport;
 
-    struct gfsi_master_pool *pool;      /* reads the namespace */
-    struct gfsi_master_pool *ufs_pool;  /* lists origins, waits for the journal */
-    struct gfsi_master_pool *walk_pool; /* reads whole subtrees */
+    struct gfs_pool *pool;      /* reads the namespace */
+    struct gfs_pool *ufs_pool;  /* lists origins, waits for the journal */
+    struct gfs_pool *walk_pool; /* reads whole subtrees */
     struct gfsi_master_origins *origins;
     struct gfsi_master_loader *loader;
-    struct gfsi_master_away *away; /* origins that do not answer */
+    struct gfsi_master_away *away;       /* origins that do not answer */
+    struct gfsi_master_refresh *refresh; /* looks for changes at origins */
     struct gfsi_master_registry *registry;
     struct gfsi_master_placement *placement;
     struct gfsi_master_writers *writers;
@@ -165,7 +166,7 @@ static inline int64_t gfsi_master_us_since(int64_t begin)
 /* Monotonic milliseconds: how long workers, writers and steps at origins take. Tests let it jump. */
 int64_t gfsi_master_now_ms(void);
 
-/* ---- service/lease_thread.c, lease_changes.c: what the journal tells them. These do not block ---- */
+/* ---- service/leases/lease_thread.c, lease_changes.c: what the journal tells them. These do not block ---- */
 
 struct gfsi_lease_change;
 struct Goosefs__V1__JournalEntry;
@@ -180,7 +181,7 @@ struct gfsi_lease_change *gfsi_master_leases_touch(struct gfs_master *m,
 void gfsi_master_leases_touched(struct gfs_master *m, struct gfsi_lease_change *dirs,
                                 int64_t result);
 
-/* ---- service/delegation_recall.c ------------------------------------------------------------- */
+/* ---- service/leases/delegation_recall.c ------------------------------------------------------------- */
 
 /* Before the master itself proposes an entry: recalls the delegations that are in its way, and waits a few seconds for their
  * end. No view may be open. */

@@ -43,8 +43,14 @@ static const struct gfs_cfg_option OPTIONS[] = {
      "directories below which file:// origins are allowed; default: none"},
     {"hosts-file", "goosefs.network.hosts.file", GFS_CFG_STR, "", 0, 0, "FILE",
      "file in the format of /etc/hosts, consulted before the resolver"},
-    {"sync-interval", "goosefs.user.file.metadata.sync.interval", GFS_CFG_DURATION, "-1", 0, 0,
-     "TIME", "revalidate older metadata against the origin on access; -1 never, 0 always"},
+    {"sync-interval", "goosefs.user.file.metadata.sync.interval", GFS_CFG_DURATION, NULL, 0, 0,
+     "TIME",
+     "revalidate older metadata against the origin on access; -1 never, 0 always; default: look up "
+     "missing names, and compare in the background"},
+    {"refresh-interval", "goosefs.master.metadata.refresh.interval", GFS_CFG_DURATION, "30s",
+     GFS_NS_PER_S, 86400 * GFS_NS_PER_S * 365, "TIME",
+     "without a sync interval, compare a directory in use with the origin after this time for each "
+     "1,000 names"},
     {"worker-timeout", "goosefs.master.worker.timeout", GFS_CFG_DURATION, "10s", 0, 0, "TIME",
      "time without a heartbeat after which a worker is lost"},
     {"ufs-threads", "goosefs.master.metadata.sync.ufs.prefetch.pool.size", GFS_CFG_INT, "16", 1,

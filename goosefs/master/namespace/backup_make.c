@@ -152,6 +152,7 @@ static int add_child(struct make *mk, const struct gfsi_master_inode *inode)
     child->length_unknown = (inode->flags & GFSI_LENGTH_UNKNOWN) != 0;
     child->version_exact = (inode->flags & GFSI_VERSION_EXACT) != 0;
     child->mode = inode->mode;
+    child->stored = (inode->flags & GFSI_STORED) != 0;
     child->mtime_ms = inode->mtime_ms;
     child->mtime_ns = inode->mtime_ns;
     child->mtime_granularity_ms = inode->mtime_granularity_ms;

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 
 #include <gfs/base/str.h>
+#include <gfs/ticket/change_log.h>
+#include <gfs/ticket/holes.h>
 
 #include "namespace/locks_priv.h"
 #include "namespace/ns_priv.h"
@@ -53,6 +55,7 @@ static int check_listing(const Goosefs__V1__SyncDirectoryEntry *sync, struct gfs
         return gfs_err_set(err, GFS_EINVAL, "a listing without an id, or of too many entries");
     }
 
+    rc = sync->itself != NULL ? check_child(sync->itself, err) : 0;
     for (size_t i = 0; i < sync->n_children && rc == 0; i++) {
         rc = check_child(sync->children[i], err);
     }
@@ -125,6 +128,14 @@ static int check_pins(const Goosefs__V1__PinVersionsEntry *entry, struct gfs_err
         }
     }
 
+    const Goosefs__V1__MetadataSaved *saved = entry->saved;
+
+    if (saved != NULL &&
+        (strlen(saved->version) > GFSI_VERSION_MAX || saved->name.len > GFSI_NAME_MAX ||
+         (saved->link && !gfs_name_valid((const char *)saved->name.data, saved->name.len)))) {
+        return gfs_err_set(err, GFS_EINVAL, "saved metadata with a bad name or version");
+    }
+
     return entry->n_pins <= GFSI_BATCH_MAX ? 0 : gfs_err_set(err, GFS_EINVAL, "too many versions");
 }
 
@@ -189,6 +200,11 @@ static int check_rename(const Goosefs__V1__RenameEntry *rename, struct gfs_err *
 
 static int check_write(const Goosefs__V1__WriteEntry *write, struct gfs_err *err)
 {
+    if (!gfs_holes_are_valid(write->holes, write->n_holes, write->length)) {
+        return gfs_err_set(err, GFS_EINVAL,
+                           "holes that overlap, lie behind the end, or are too many");
+    }
+
     return write->writer != 0 && write->n_workers <= GFSI_HOLDERS_MAX && write->length <= INT64_MAX
                ? 0
                : gfs_err_set(err, GFS_EINVAL, "no writer, too many workers, or too long");
@@ -229,6 +245,10 @@ static int check_lock(const Goosefs__V1__LockEntry *lock, struct gfs_err *err)
 
 static int check_delegate(const Goosefs__V1__DelegateEntry *e, struct gfs_err *err)
 {
+    if (e->n_more > GFS_DELEGATION_MORE_MAX) {
+        return gfs_err_set(err, GFS_EINVAL, "a delegation of too many directories at once");
+    }
+
     return e->delegation != 0 || (e->count >= 2 && e->count <= GFSI_DELEGATION_IDS &&
                                   e->n_workers > 0 && e->n_workers <= GFSI_HOLDERS_MAX)
                ? 0

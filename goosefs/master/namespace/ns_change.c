@@ -7,6 +7,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "namespace/holes_priv.h"
+#include "namespace/dates_priv.h"
+
 /* An inode that outlives changes of the database. */
 struct node {
     struct gfsi_master_inode inode;
@@ -113,7 +116,8 @@ int gfsi_master_tx_touch(struct gfsi_master_view *tx, uint64_t dir, int64_t adde
     inode.mtime_ms = time_ms;
     inode.mtime_ns = 0;
     inode.ctime_ms = time_ms;
-    return gfsi_master_tx_put_inode(tx, &inode);
+    rc = gfsi_master_tx_put_inode(tx, &inode);
+    return rc != 0 ? rc : gfsi_master_tx_note_attributes(tx, &inode, false);
 }
 
 static struct gfsi_master_str number_text(uint32_t number, char text[16])
@@ -406,6 +410,21 @@ int64_t gfsi_master_apply_rename(struct gfsi_master_view *tx, const Goosefs__V1_
 
 /* ---- attributes and content ----------------------------------------------------------------- */
 
+/* The marker of its directory tells later listings to look for the first mode or owner that an object of others gets. */
+static int note_attributes(struct gfsi_master_view *tx, const struct gfsi_master_inode *inode,
+                           bool access, bool first_access)
+{
+    struct gfsi_master_inode dir;
+    int rc = gfsi_master_tx_note_attributes(tx, inode, access);
+
+    if (rc != 0 || !first_access || (inode->flags & GFSI_MOUNT_POINT) != 0) {
+        return rc;
+    }
+
+    rc = gfsi_master_view_inode(tx, inode->parent_id, &dir);
+    return rc != 0 ? rc : gfsi_master_tx_note_attributes(tx, &dir, false);
+}
+
 int64_t gfsi_master_apply_set_attributes(struct gfsi_master_view *tx,
                                          const Goosefs__V1__SetAttributesEntry *entry)
 {
@@ -420,8 +439,12 @@ int64_t gfsi_master_apply_set_attributes(struct gfsi_master_view *tx,
         return rc;
     }
 
-    inode->flags |= GFSI_OWN;
-    inode->flags |= entry->set_mode || entry->set_uid || entry->set_gid ? GFSI_ACCESS : 0;
+    gfsi_master_tx_fix_date(tx, inode);
+
+    const bool access = entry->set_mode || entry->set_uid || entry->set_gid;
+    const bool first_access = access && (inode->flags & GFSI_ACCESS) == 0;
+
+    inode->flags |= GFSI_OWN | (access ? GFSI_ACCESS : 0);
     inode->mode = entry->set_mode ? entry->mode & 07777 : inode->mode;
     inode->owner = entry->set_uid ? number_text(entry->uid, uid) : inode->owner;
     inode->group = entry->set_gid ? number_text(entry->gid, gid) : inode->group;
@@ -431,6 +454,10 @@ int64_t gfsi_master_apply_set_attributes(struct gfsi_master_view *tx,
     inode->atime_ns = entry->set_atime ? entry->atime_ns : inode->atime_ns;
     inode->ctime_ms = entry->time_ms;
     rc = gfsi_master_tx_put_inode(tx, inode);
+    if (rc == 0 && (access || entry->set_mtime) && !entry->restored) {
+        rc = note_attributes(tx, inode, access, first_access);
+    }
+
     return rc != 0 ? rc : (int64_t)inode->id;
 }
 
@@ -511,5 +538,6 @@ int64_t gfsi_master_apply_write(struct gfsi_master_view *tx, const Goosefs__V1__
 
     rc = gfsi_master_tx_mark(tx, inode->id, &mark);
     rc = rc != 0 ? rc : gfsi_master_tx_put_inode(tx, inode);
+    rc = rc != 0 ? rc : gfsi_master_tx_set_holes(tx, inode, entry);
     return rc != 0 ? rc : (int64_t)inode->node;
 }

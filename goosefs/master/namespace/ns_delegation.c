@@ -335,11 +335,34 @@ static int begin(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *e
     return gfsi_master_tx_put(tx, GFSI_T_META, EVER, strlen(EVER), "", 0);
 }
 
+static bool is_listed_directory(const struct gfsi_master_inode *inode)
+{
+    const uint32_t needed = GFSI_DIRECTORY | GFSI_LOADED;
+
+    return (inode->flags & needed) == needed;
+}
+
+static int add_if_free(struct gfsi_master_view *tx, struct gfsi_master_delegation *d, uint64_t id)
+{
+    struct gfsi_master_delegation other;
+    struct gfsi_master_inode dir;
+    int rc = gfsi_master_view_delegated(tx, id, &other);
+
+    if (rc != GFS_ENOENT || d->n_dirs >= GFS_DELEGATION_DIRS_MAX) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    rc = gfsi_master_view_inode(tx, id, &dir);
+    if (rc != 0 || !is_listed_directory(&dir) || dir.mount_id != d->mount_id) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+    return gfsi_master_tx_delegate(tx, d, id);
+}
+
 int64_t gfsi_master_apply_delegate(struct gfsi_master_view *tx,
                                    const Goosefs__V1__JournalEntry *entry)
 {
     const Goosefs__V1__DelegateEntry *e = entry->delegate;
-    const uint32_t needed = GFSI_DIRECTORY | GFSI_LOADED;
     struct gfsi_master_delegation d = {.id = 0};
     struct gfsi_master_mount mount = {.writable = false};
     struct gfsi_master_inode dir;
@@ -355,7 +378,7 @@ int64_t gfsi_master_apply_delegate(struct gfsi_master_view *tx,
     if (rc != 0) {
         return rc == GFS_ENOENT ? GFS_EPRECONDITION : rc;
     }
-    if ((dir.flags & needed) != needed || !mount.writable || tx->state.quota != 0 ||
+    if (!is_listed_directory(&dir) || !mount.writable || tx->state.quota != 0 ||
         (e->delegation != 0 && (d.mount_id != dir.mount_id || d.session != entry->session_id ||
                                 d.n_dirs >= GFS_DELEGATION_DIRS_MAX))) {
         return GFS_EPRECONDITION;
@@ -363,6 +386,10 @@ int64_t gfsi_master_apply_delegate(struct gfsi_master_view *tx,
 
     rc = e->delegation == 0 ? begin(tx, entry, dir.mount_id, &d) : 0;
     rc = rc != 0 ? rc : gfsi_master_tx_delegate(tx, &d, e->directory_id);
-    rc = rc != 0 ? rc : put(tx, LIVE, &d);
+    rc = rc != 0 ? rc : put(tx, LIVE, &d); /* add_if_free() finds the directories by it */
+    for (size_t i = 0; rc == 0 && i < e->n_more; i++) {
+        rc = add_if_free(tx, &d, e->more[i]);
+    }
+    rc = rc != 0 || e->n_more == 0 ? rc : put(tx, LIVE, &d);
     return rc != 0 ? rc : (int64_t)d.id;
 }

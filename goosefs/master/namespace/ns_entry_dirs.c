@@ -120,7 +120,12 @@ int gfsi_master_view_entry_dirs(struct gfsi_master_view *view,
         return gfsi_master_view_inode_dirs(view, entry->set_attributes->inode_id, out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE:
         return gfsi_master_view_inode_dirs(view, entry->write->inode_id, out);
-    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_DELEGATE: return add(out, entry->delegate->directory_id);
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_DELEGATE:
+        rc = add(out, entry->delegate->directory_id);
+        for (size_t i = 0; rc == 0 && i < entry->delegate->n_more; i++) {
+            rc = add(out, entry->delegate->more[i]);
+        }
+        return rc;
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_ORIGIN_STEPS:
         return dirs_of_steps(view, entry->origin_steps, out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_MOUNT:

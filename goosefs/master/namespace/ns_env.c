@@ -136,8 +136,8 @@ int gfsi_master_env_hold(struct gfsi_master_env *env)
     return errno == ENOSPC || errno == EDQUOT ? GFS_ENOSPC : 0;
 }
 
-int gfsi_master_env_open(const char *dir, size_t map_bytes, struct gfsi_master_env **out,
-                         struct gfs_err *err)
+static int open_mapped(const char *dir, size_t map_bytes, struct gfsi_master_env **out,
+                       struct gfs_err *err)
 {
     struct gfsi_master_env *env;
     pthread_rwlockattr_t attr;
@@ -189,6 +189,21 @@ int gfsi_master_env_open(const char *dir, size_t map_bytes, struct gfsi_master_e
 
     *out = env;
     return 0;
+}
+
+/* RLIMIT_AS and qemu-user refuse a large map. A smaller one grows on demand. */
+int gfsi_master_env_open(const char *dir, size_t map_bytes, struct gfsi_master_env **out,
+                         struct gfs_err *err)
+{
+    const size_t small = (size_t)1 << 30;
+    struct gfs_err why = GFS_ERR_INIT;
+    int rc = open_mapped(dir, map_bytes, out, &why);
+
+    if (rc == GFS_ENOMEM && map_bytes > small) {
+        return open_mapped(dir, small, out, err);
+    }
+
+    return rc == 0 ? 0 : gfs_err_set(err, rc, "%s", gfs_err_text(&why, rc));
 }
 
 struct gfsi_master_env *gfsi_master_env_ref(struct gfsi_master_env *env)

@@ -2,12 +2,17 @@
  *
  * A file has one first name, whose edge holds its record and under which the origin has its object. An edge
  * of a further name holds the file's id alone. `link` has these names by file, so that another one can take
- * the place of the first when that goes. The origin then follows as after a rename. */
+ * the place of the first when that goes. The origin then follows as after a rename. Under each further name
+ * the origin gets a copy (metadata_priv.h). */
 #include "namespace/ns_store_priv.h"
 
 #include <string.h>
 
 #include <gfs/base/assert.h>
+#include <gfs/base/hash.h>
+#include <gfs/base/str.h>
+
+#include "namespace/metadata_priv.h"
 
 #define FILE_BYTES 8 /* of the id that an edge of a further name holds */
 
@@ -58,7 +63,7 @@ int gfsi_master_view_next_link_parent(struct gfsi_master_view *view, uint64_t id
 /* ---- one name ------------------------------------------------------------------------------- */
 
 struct link_key {
-    uint8_t bytes[8 + GFSI_EDGE_KEY_MAX];
+    uint8_t bytes[8 + GFSI_EDGE_KEY_MAX + 1];
     size_t len;
 };
 
@@ -79,7 +84,8 @@ int gfsi_master_tx_put_link(struct gfsi_master_view *tx, uint64_t id,
     link_key(&key, id, name);
     gfsi_master_be64(file, id);
     rc = gfsi_master_tx_put(tx, GFSI_T_EDGE, name->bytes, name->len, file, sizeof(file));
-    return rc != 0 ? rc : gfsi_master_tx_put(tx, GFSI_T_LINK, key.bytes, key.len, "", 0);
+    rc = rc != 0 ? rc : gfsi_master_tx_put(tx, GFSI_T_LINK, key.bytes, key.len, "", 0);
+    return rc != 0 ? rc : gfsi_master_tx_note_link(tx, id, name);
 }
 
 int gfsi_master_tx_del_link(struct gfsi_master_view *tx, uint64_t id,
@@ -91,27 +97,40 @@ int gfsi_master_tx_del_link(struct gfsi_master_view *tx, uint64_t id,
     link_key(&key, id, name);
     rc = gfsi_master_tx_del(tx, GFSI_T_EDGE, name->bytes, name->len);
     rc = rc != 0 ? rc : gfsi_master_tx_del(tx, GFSI_T_LINK, key.bytes, key.len);
+    rc = rc != 0 ? rc : gfsi_master_tx_forget_metadata(tx, id, name);
     return rc == GFS_ENOENT ? gfsi_master_view_failed(tx, MDB_CORRUPTED) : rc;
+}
+
+int gfsi_master_view_next_link(struct gfsi_master_view *view, uint64_t id,
+                               struct gfsi_master_edge_key *name)
+{
+    struct link_key after;
+    MDB_val key;
+    MDB_val rec;
+
+    link_key(&after, id, name);
+    after.bytes[after.len] = 0;
+
+    const int rc = gfsi_master_view_seek(view, GFSI_T_LINK, after.bytes, after.len + 1, &key, &rec);
+
+    if (rc != 1 || key.mv_size < 8 || memcmp(key.mv_data, after.bytes, 8) != 0) {
+        return rc < 0 ? rc : 0;
+    }
+
+    if (key.mv_size < 16 || key.mv_size > 8 + GFSI_EDGE_KEY_MAX) {
+        return gfsi_master_view_failed(view, MDB_CORRUPTED);
+    }
+
+    name->len = key.mv_size - 8;
+    memcpy(name->bytes, (const uint8_t *)key.mv_data + 8, name->len);
+    return 1;
 }
 
 /* A further name of a file, the first in the order of their keys. 1, or 0 if there is none. */
 static int find_link(struct gfsi_master_view *tx, uint64_t id, struct gfsi_master_edge_key *out)
 {
-    MDB_val key;
-    MDB_val rec;
-    int rc = gfsi_master_view_first_of(tx, GFSI_T_LINK, id, &key, &rec);
-
-    if (rc != 1) {
-        return rc;
-    }
-
-    if (key.mv_size < 16 || key.mv_size > 8 + GFSI_EDGE_KEY_MAX) {
-        return gfsi_master_view_failed(tx, MDB_CORRUPTED);
-    }
-
-    out->len = key.mv_size - 8;
-    memcpy(out->bytes, (const uint8_t *)key.mv_data + 8, out->len);
-    return 1;
+    out->len = 0;
+    return gfsi_master_view_next_link(tx, id, out);
 }
 
 int gfsi_master_tx_count_links(struct gfsi_master_view *tx, uint64_t id, int delta, int64_t time_ms)
@@ -126,6 +145,137 @@ int gfsi_master_tx_count_links(struct gfsi_master_view *tx, uint64_t id, int del
     inode.links = (uint32_t)((int64_t)inode.links + delta);
     inode.ctime_ms = time_ms != 0 ? time_ms : inode.ctime_ms;
     return gfsi_master_tx_put_inode(tx, &inode);
+}
+
+/* ---- its object at the origin --------------------------------------------------------------- */
+
+/* NODATA: the name has none. NOENT: there is no such name. */
+static int get_object(struct gfsi_master_view *view, uint64_t id,
+                      const struct gfsi_master_edge_key *name, struct gfsi_master_link_object *out)
+{
+    struct link_key key;
+    MDB_val rec;
+
+    link_key(&key, id, name);
+
+    const int rc = gfsi_master_view_get(view, GFSI_T_LINK, key.bytes, key.len, &rec);
+
+    if (rc != 0 || rec.mv_size == 0) {
+        return rc != 0 ? rc : GFS_ENODATA;
+    }
+
+    if (rec.mv_size < 8 || rec.mv_size > 8 + GFSI_VERSION_MAX) {
+        return gfsi_master_view_failed(view, MDB_CORRUPTED);
+    }
+
+    *out = (struct gfsi_master_link_object){.version_id = gfsi_master_from_be64(rec.mv_data)};
+    memcpy(out->version, (const uint8_t *)rec.mv_data + 8, rec.mv_size - 8);
+    return 0;
+}
+
+/* Returns 1. */
+static int put_object(struct gfsi_master_view *tx, uint64_t id,
+                      const struct gfsi_master_edge_key *name, uint64_t version_id,
+                      const char *version)
+{
+    uint8_t rec[8 + GFSI_VERSION_MAX + 1];
+    struct link_key key;
+
+    link_key(&key, id, name);
+    gfsi_master_be64(rec, version_id);
+    memcpy(rec + 8, version, strlen(version) + 1);
+
+    const int rc =
+        gfsi_master_tx_put(tx, GFSI_T_LINK, key.bytes, key.len, rec, 8 + strlen(version));
+
+    return rc != 0 ? rc : 1;
+}
+
+int gfsi_master_view_link_object(struct gfsi_master_view *view,
+                                 const struct gfsi_master_inode *link,
+                                 struct gfsi_master_link_object *out)
+{
+    struct gfsi_master_edge_key name;
+
+    gfsi_master_edge_key(&name, link->parent_id, link->name.s, link->name.len);
+
+    const int rc = get_object(view, link->id, &name, out);
+
+    return rc == GFS_ENODATA ? GFS_ENOENT : rc;
+}
+
+int gfsi_master_tx_link_copied(struct gfsi_master_view *tx, const struct gfsi_master_edge_key *name,
+                               const Goosefs__V1__MetadataSaved *saved)
+{
+    struct gfsi_master_link_object object;
+    uint64_t hidden;
+    int rc = get_object(tx, saved->inode_id, name, &object);
+
+    /* A name that was removed and made again since the step began has to wait for the delete. */
+    if (rc == GFS_ENODATA && saved->begins) {
+        rc = gfsi_master_view_hidden(tx, name, &hidden);
+        rc = rc == GFS_ENOENT ? 0 : rc == 0 ? GFS_ENODATA : rc;
+    }
+
+    if (rc != 0) {
+        return rc == GFS_ENOENT || rc == GFS_ENODATA ? 0 : rc;
+    }
+
+    return put_object(tx, saved->inode_id, name, saved->version_id,
+                      saved->begins ? "" : saved->version);
+}
+
+int gfsi_master_tx_link_moved(struct gfsi_master_view *tx, const struct gfsi_master_inode *link,
+                              const char *former, const char *version)
+{
+    struct gfsi_master_link_object object;
+    struct gfsi_master_edge_key name;
+
+    gfsi_master_edge_key(&name, link->parent_id, link->name.s, link->name.len);
+
+    const int rc = gfsi_master_view_link_object(tx, link, &object);
+
+    if (rc != 0 || strcmp(object.version, former) != 0) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    return put_object(tx, link->id, &name, object.version_id, version);
+}
+
+/* Its id is none of the counter's, which has to be the same on masters that know nothing of the object. */
+static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mount_id,
+                          const struct gfsi_master_edge_key *name)
+{
+    struct gfsi_master_mark mark = {.mount_id = mount_id, .at = *name};
+    struct gfsi_master_link_object object;
+    uint64_t hash = gfs_hash_bytes(GFS_HASH_INIT, name->bytes, name->len);
+    uint8_t index[8];
+    const int rc = get_object(tx, id, name, &object);
+
+    if (rc != 0) {
+        return rc == GFS_ENOENT || rc == GFS_ENODATA ? 0 : rc;
+    }
+
+    /* After a downgrade the name may have been left and taken again. */
+    const int hidden = gfsi_master_view_hidden(tx, name, &id);
+
+    if (hidden != GFS_ENOENT) {
+        return hidden;
+    }
+
+    gfsi_master_be64(index, tx->index);
+    hash = gfs_hash_bytes(hash, index, sizeof(index));
+    mark.expected.known = *object.version != '\0';
+    gfs_str_copy(mark.expected.version, sizeof(mark.expected.version), object.version);
+    return gfsi_master_tx_hide(tx, GFSI_LINK_OBJECT_IDS + hash % GFSI_LINK_OBJECT_IDS, &mark);
+}
+
+int gfsi_master_tx_leave_link(struct gfsi_master_view *tx, const struct gfsi_master_inode *link)
+{
+    struct gfsi_master_edge_key name;
+
+    gfsi_master_edge_key(&name, link->parent_id, link->name.s, link->name.len);
+    return discard_object(tx, link->id, link->mount_id, &name);
 }
 
 /* ---- names that go -------------------------------------------------------------------------- */
@@ -158,6 +308,7 @@ static int hand_over(struct gfsi_master_view *tx, struct gfsi_master_inode *inod
 
     rc = gfsi_master_tx_leave(tx, inode, false);
     rc = rc != 0 ? rc : gfsi_master_tx_cut(tx, inode);
+    rc = rc != 0 ? rc : discard_object(tx, inode->id, inode->mount_id, &name);
     rc = rc != 0 ? rc : gfsi_master_tx_del_link(tx, inode->id, &name);
     if (rc != 0) {
         return rc;
@@ -179,7 +330,8 @@ int gfsi_master_tx_remove_name(struct gfsi_master_view *tx, struct gfsi_master_i
     int rc;
 
     if ((inode->flags & GFSI_LINK) != 0) {
-        rc = gfsi_master_tx_cut(tx, inode);
+        rc = gfsi_master_tx_leave_link(tx, inode);
+        rc = rc != 0 ? rc : gfsi_master_tx_cut(tx, inode);
         return rc != 0 ? rc : gfsi_master_tx_count_links(tx, inode->id, -1, time_ms);
     }
 

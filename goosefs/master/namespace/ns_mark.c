@@ -26,7 +26,8 @@
  *   what the origin renames at this moment: ABORTED, since nobody knows under which name it is
  *   what is discarded is *removed* under an id of its own
  *
- * A further name of a file, and a FIFO, socket or device have no marks: the origin has nothing of them. */
+ * A FIFO, socket or device has no marks: the origin has nothing of them. Nor has a further name of a file: its object is
+ * a copy (metadata_priv.h), which is discarded when the name is left. */
 #include "namespace/ns_store_priv.h"
 
 #include <string.h>
@@ -340,7 +341,7 @@ int gfsi_master_tx_leave(struct gfsi_master_view *tx, struct gfsi_master_inode *
     int rc = marked ? gfsi_master_view_mark(tx, inode->id, &mark) : 0;
 
     if (is_unknown_to_origin(inode)) {
-        return 0;
+        return (inode->flags & GFSI_LINK) != 0 ? gfsi_master_tx_leave_link(tx, inode) : 0;
     }
 
     if (rc == 0 && (mark.flags & GFSI_MARK_RENAMING) != 0) {

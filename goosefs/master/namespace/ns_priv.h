@@ -3,7 +3,7 @@
  *   meta     "state"                  -> counters, applied index, epoch (struct gfsi_master_state)
  *            "ticket-keys"            -> the keys that sign read tickets, newest first
  *            "group"                  -> the Raft group whose numbers are given out
- *            others                   -> delegations (delegation_priv.h)
+ *            others                   -> delegations (delegation_priv.h), metadata_priv.h
  *   edge     parent id be64, name     -> inode record: a listing is one cursor walk. Of a further
  *                                        name: the file's id be64
  *   inode    id be64                  -> key of its edge; also for the node of a changed file
@@ -17,7 +17,7 @@
  *   settled  parent id be64, name     -> index at which the origin was changed there ...
  *   settledlog  index be64, that key  -> ... and the order in which `settled` forgets
  *   attr     id be64, name            -> an extended attribute; without a name: target of a link
- *   link     id be64, parent id be64, name -> nothing: a further name of a file (ns_link.c)
+ *   link     id be64, parent id be64, name -> a further name of a file (ns_link.c), and its object
  *
  * One writer (the apply thread), any number of readers, each on its own MVCC snapshot. The journal
  * is the truth: the database is not synced, and thrown away when it may have lost writes. */
@@ -84,6 +84,7 @@ enum gfsi_master_inode_flags {
     /* A client has said who may do what: the origin gets that, too, if it keeps modes. */
     GFSI_ACCESS = 1u << 14,
     GFSI_COUNTED = 1u << 15, /* `links` of a directory is right: below writable mounts */
+    GFSI_STORED = 1u << 16,  /* mode, owner or group are from the object's metadata */
 };
 #define GFSI_MARKS (GFSI_OPEN | GFSI_WRITTEN | GFSI_MOVED)
 
@@ -457,6 +458,9 @@ void gfsi_master_cursor_close(struct gfsi_master_cursor *c); /* NULL is fine */
 
 /* Whether the inode's name is a hidden one. It is that client's: nobody else finds the file by it. */
 bool gfsi_master_is_removed(const struct gfsi_master_inode *inode);
+/* Whether O_TMPFILE has created the inode, and nobody has linked it yet. Its hidden name was chosen before its id, and so
+ * has another number. The origin never gets such a file. */
+bool gfsi_master_is_unnamed(const struct gfsi_master_inode *inode);
 
 struct gfsi_master_removed_at {
     uint8_t key[8 + GFSI_NAME_MAX + 1];

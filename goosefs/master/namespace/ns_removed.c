@@ -41,6 +41,12 @@ static bool is_own(const struct gfsi_master_inode *inode)
            memcmp(inode->name.s, name, inode->name.len) == 0;
 }
 
+bool gfsi_master_is_unnamed(const struct gfsi_master_inode *inode)
+{
+    return gfsi_master_is_removed(inode) && (inode->flags & GFSI_WRITTEN) != 0 &&
+           inode->name.len < GFS_NAME_HIDDEN_SIZE && !is_own(inode);
+}
+
 int gfsi_master_view_next_removed(struct gfsi_master_view *view, struct gfsi_master_removed_at *at,
                                   size_t *looks, struct gfsi_master_inode *out)
 {
@@ -78,7 +84,7 @@ int gfsi_master_view_next_removed(struct gfsi_master_view *view, struct gfsi_mas
             return gfsi_master_view_failed(view, MDB_CORRUPTED);
         }
 
-        if (is_own(out)) {
+        if (is_own(out) || gfsi_master_is_unnamed(out)) {
             return 1;
         }
     }

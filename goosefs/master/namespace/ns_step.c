@@ -171,6 +171,10 @@ static int finish(struct gfsi_master_view *tx, const Goosefs__V1__OriginStepsEnt
     gfsi_master_edge_key(&name, inode->id, "", 0);
     rc = rc != 0 || !directory ? rc : gfsi_master_tx_settle(tx, &name);
 
+    if (rc == 0 && !directory && inode->links > 0 && (inode->flags & GFSI_WRITTEN) != 0) {
+        rc = gfsi_master_tx_note_links(tx, inode->id);
+    }
+
     inode->flags &= ~(uint32_t)GFSI_MARKS;
     take_version(inode, step);
     rc = rc != 0 ? rc : gfsi_master_tx_put_inode(tx, inode);

@@ -74,11 +74,13 @@ struct gfsi_master_view {
     struct gfsi_master_env *env;
     MDB_txn *txn;
     struct gfsi_master_state state;
-    uint64_t index;  /* of the entry that is applied */
-    int failure;     /* LMDB's code behind a GFS_EIO */
-    uint64_t writes; /* within the transaction */
-    uint64_t reads;  /* records that were looked up: tests compare what questions cost */
-    bool careful;    /* each entry has a transaction of its own within the batch's */
+    uint64_t index;       /* of the entry that is applied */
+    int64_t time_ms;      /* ... its time ... */
+    bool tracks_metadata; /* ... and its field of this name */
+    int failure;          /* LMDB's code behind a GFS_EIO */
+    uint64_t writes;      /* within the transaction */
+    uint64_t reads;       /* records that were looked up: tests compare what questions cost */
+    bool careful;         /* each entry has a transaction of its own within the batch's */
     const Goosefs__V1__JournalEntry *batch; /* whose records are being applied, or NULL */
     bool torn;                              /* an entry has failed halfway: again, carefully */
 };
@@ -350,6 +352,34 @@ int gfsi_master_tx_drop_link(struct gfsi_master_view *tx, const struct gfsi_mast
  * parent's record. Strings of `inode` must not point into the database; its name is gone after it. */
 int gfsi_master_tx_remove_name(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
                                int64_t time_ms);
+
+/* Replaces *name by the next further name of a file; begin with an empty one. 1, 0 at the end, or IO. */
+int gfsi_master_view_next_link(struct gfsi_master_view *view, uint64_t id,
+                               struct gfsi_master_edge_key *name);
+/* A further name is left: its object at the origin, if it has one, is of no use any more. */
+int gfsi_master_tx_leave_link(struct gfsi_master_view *tx, const struct gfsi_master_inode *link);
+/* Records the object of a further name, or that a copy begins. 1, or 0 if the name is gone. */
+int gfsi_master_tx_link_copied(struct gfsi_master_view *tx, const struct gfsi_master_edge_key *name,
+                               const Goosefs__V1__MetadataSaved *saved);
+/* Its object has been copied with its directory. 1, or 0 if it had another version than `former`. */
+int gfsi_master_tx_link_moved(struct gfsi_master_view *tx, const struct gfsi_master_inode *link,
+                              const char *former, const char *version);
+
+/* ---- metadata that the origin lacks (ns_metadata.c) -------------------------------------------- */
+
+/* The time of an inode has changed, or with `access` its mode or owner. */
+int gfsi_master_tx_note_attributes(struct gfsi_master_view *tx,
+                                   const struct gfsi_master_inode *inode, bool access);
+/* One further name of a file needs an object, or all do. */
+int gfsi_master_tx_note_link(struct gfsi_master_view *tx, uint64_t id,
+                             const struct gfsi_master_edge_key *name);
+int gfsi_master_tx_note_links(struct gfsi_master_view *tx, uint64_t id);
+/* Of an inode that goes, or of its further name `link`. */
+int gfsi_master_tx_forget_metadata(struct gfsi_master_view *tx, uint64_t id,
+                                   const struct gfsi_master_edge_key *link);
+/* 1 if it has had an effect. */
+int gfsi_master_tx_metadata_saved(struct gfsi_master_view *tx,
+                                  const Goosefs__V1__MetadataSaved *saved);
 
 /* ns_attr.c: the target of a symbolic link is the attribute without a name. */
 int gfsi_master_tx_set_link(struct gfsi_master_view *tx, uint64_t id,

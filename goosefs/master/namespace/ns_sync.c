@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "namespace/dates_priv.h"
+
 struct sync {
     struct gfsi_master_view *tx;
     struct gfsi_master_inode dir;
@@ -41,6 +43,7 @@ static void take(struct gfsi_master_inode *inode, struct sync *s,
         inode->mode = child->mode & 07777;
         inode->owner = text(child->owner);
         inode->group = text(child->group);
+        inode->flags = (inode->flags & ~(uint32_t)GFSI_STORED) | (child->stored ? GFSI_STORED : 0);
     }
 
     inode->listed_min = child->listed_min != 0 ? child->listed_min : inode->listed_min;
@@ -268,7 +271,10 @@ static int sync_one(struct sync *s, const Goosefs__V1__InodeEntry *child)
         }
 
         take(&inode, s, child);
-        take_version(&inode, child);
+        if (!gfsi_master_tx_keeps_date(s->tx, &inode, child)) {
+            take_version(&inode, child);
+        }
+
         return gfsi_master_tx_put_inode(s->tx, &inode);
     }
 
@@ -354,6 +360,26 @@ static int begin(struct sync *s, struct gfsi_master_view *tx, uint64_t dir)
                                 : gfsi_master_tx_can_list(tx, &s->dir, s->since);
 }
 
+/* For a directory whose marker the listing of its parent has not asked for, and for the root of a mount. */
+static void take_marker(struct gfsi_master_inode *dir, const Goosefs__V1__InodeEntry *marker)
+{
+    if (marker == NULL || (dir->flags & (GFSI_OWN | GFSI_LOADED)) != 0) {
+        return;
+    }
+
+    if (marker->stored) {
+        dir->flags |= GFSI_STORED;
+        dir->mode = marker->mode & 07777;
+        dir->owner = text(marker->owner);
+        dir->group = text(marker->group);
+    }
+
+    if (marker->mtime_ms > 0) {
+        dir->mtime_ms = marker->mtime_ms;
+        dir->mtime_ns = marker->mtime_ns;
+    }
+}
+
 int64_t gfsi_master_apply_sync_directory(struct gfsi_master_view *tx,
                                          const Goosefs__V1__SyncDirectoryEntry *entry)
 {
@@ -381,12 +407,15 @@ int64_t gfsi_master_apply_sync_directory(struct gfsi_master_view *tx,
         rc = remove_unseen(&s);
     }
 
+    rc = rc != 0 ? rc
+                 : gfsi_master_tx_date_directory(tx, s.dir.id, s.added + s.removed > 0, s.time_ms);
     /* Read again: its strings may have moved. */
     rc = rc != 0 ? rc : gfsi_master_view_inode(tx, entry->directory_id, &s.dir);
     if (rc != 0) {
         return rc;
     }
 
+    take_marker(&s.dir, entry->itself);
     s.dir.child_count = (uint64_t)((int64_t)s.dir.child_count + s.added - s.removed);
     s.dir.links += (s.dir.flags & GFSI_COUNTED) != 0 ? (uint32_t)s.directories : 0;
     s.dir.listing_id = entry->last ? 0 : entry->listing_id;
@@ -437,6 +466,8 @@ int64_t gfsi_master_apply_sync_child(struct gfsi_master_view *tx,
         rc = gfsi_master_tx_count(tx, entry->directory_id, s.added - s.removed);
     }
     rc = rc != 0 ? rc : gfsi_master_tx_count_directories(tx, entry->directory_id, s.directories);
+    rc = rc != 0 ? rc
+                 : gfsi_master_tx_date_directory(tx, s.dir.id, s.added + s.removed > 0, s.time_ms);
 
     return rc != 0 ? rc : result_of(&s);
 }

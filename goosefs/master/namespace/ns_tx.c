@@ -183,6 +183,7 @@ int gfsi_master_tx_remove(struct gfsi_master_view *tx, const struct gfsi_master_
         rc = gfsi_master_tx_forget_attrs(tx, inode->id);
     }
 
+    rc = rc != 0 ? rc : gfsi_master_tx_forget_metadata(tx, inode->id, NULL);
     rc = rc != 0 ? rc : gfsi_master_tx_forget_locks(tx, inode->id);
     rc = rc != 0 ? rc : forget_node(tx, inode);
     rc = rc != 0 ? rc : gfsi_master_tx_del(tx, GFSI_T_INODE, key, sizeof(key));

@@ -67,10 +67,18 @@ static int expect_copy(struct gfsi_master_view *tx, uint64_t id,
 static int pin_copy(struct gfsi_master_view *tx, const Goosefs__V1__PinVersionsEntry__Pin *pin)
 {
     struct gfsi_master_inode inode;
+    const char *name = (const char *)pin->name.data;
     uint64_t id;
-    int rc = gfsi_master_view_at_origin(tx, pin->directory_id, (const char *)pin->name.data,
-                                        pin->name.len, &id);
+    int rc = tx->tracks_metadata
+                 ? gfsi_master_view_child(tx, pin->directory_id, name, pin->name.len, &inode)
+                 : GFS_ENOENT;
 
+    if (rc == 0 && (inode.flags & GFSI_LINK) != 0 &&
+        gfsi_master_view_hides(tx, pin->directory_id, name, pin->name.len) == 0) {
+        return gfsi_master_tx_link_moved(tx, &inode, pin->former, pin->version);
+    }
+
+    rc = gfsi_master_view_at_origin(tx, pin->directory_id, name, pin->name.len, &id);
     if (rc != 0) {
         return rc == GFS_ENOENT ? 0 : rc;
     }
@@ -108,7 +116,9 @@ int64_t gfsi_master_apply_pin_versions(struct gfsi_master_view *tx,
         n += rc;
     }
 
-    return n;
+    const int saved = entry->saved != NULL ? gfsi_master_tx_metadata_saved(tx, entry->saved) : 0;
+
+    return saved < 0 ? saved : n + saved;
 }
 
 /* ---- ticket keys ---------------------------------------------------------------------------- */

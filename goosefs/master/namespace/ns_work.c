@@ -300,7 +300,7 @@ int gfsi_master_view_work(struct gfsi_master_view *view, uint64_t id, struct gfs
 
     work->length = inode.length;
     work->share = share_of(&inode, mark.writer);
-    rc = waits_for_parent(view, &inode);
+    rc = gfsi_master_is_unnamed(&inode) ? 1 : waits_for_parent(view, &inode);
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }

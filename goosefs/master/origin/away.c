@@ -19,11 +19,11 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/pool.h>
 #include <gfs/base/str.h>
 
 #include "master_priv.h"
 #include "origin/origin_priv.h"
-#include "pool_priv.h"
 
 #define ORIGINS_MAX                                                                                \
     256 /* that are looked after; with more, readers wait for the errors of the others */
@@ -55,7 +55,7 @@ struct rest {
 struct gfsi_master_away {
     struct gfs_master *m;
     struct gfsi_master_origins *origins; /* for questions: they wait for no other request */
-    struct gfsi_master_pool *pool;
+    struct gfs_pool *pool;
     pthread_mutex_t mutex; /* what follows */
     size_t n_silent;
     struct suspect suspects[ORIGINS_MAX];
@@ -64,7 +64,7 @@ struct gfsi_master_away {
 
 int gfsi_master_away_new(struct gfs_master *m, struct gfsi_master_away **out)
 {
-    const struct gfsi_master_pool_opts opts = {
+    const struct gfs_pool_opts opts = {
         .name = "away", .threads = THREADS, .max_queue = ORIGINS_MAX};
     struct gfsi_master_away *away = calloc(1, sizeof(*away));
     int rc = away == NULL ? GFS_ENOMEM : 0;
@@ -76,7 +76,7 @@ int gfsi_master_away_new(struct gfs_master *m, struct gfsi_master_away **out)
     away->m = m;
     pthread_mutex_init(&away->mutex, NULL);
     rc = gfsi_master_origins_new(m->opts.local_roots, NULL, &away->origins);
-    rc = rc != 0 ? rc : gfsi_master_pool_new(&opts, &away->pool);
+    rc = rc != 0 ? rc : gfs_pool_new(&opts, &away->pool);
     if (rc != 0) {
         gfsi_master_away_free(away);
         return rc;
@@ -91,14 +91,14 @@ void gfsi_master_away_stop(struct gfsi_master_away *away)
 {
     if (away != NULL) {
         gfsi_master_origins_cancel(away->origins);
-        gfsi_master_pool_stop(away->pool);
+        gfs_pool_stop(away->pool);
     }
 }
 
 void gfsi_master_away_free(struct gfsi_master_away *away)
 {
     if (away != NULL) {
-        gfsi_master_pool_free(away->pool);
+        gfs_pool_free(away->pool);
         gfsi_master_origins_free(away->origins);
         pthread_mutex_destroy(&away->mutex);
         free(away);
@@ -332,7 +332,7 @@ static void suspect(struct suspect *s)
     const int64_t now = gfsi_master_now_ms();
 
     if (s != NULL && !s->asked && (s->asked_ms == 0 || now - s->asked_ms >= PAUSE_MS)) {
-        s->asked = gfsi_master_pool_submit(s->away->pool, 0, ask_task, s) == 0;
+        s->asked = gfs_pool_submit(s->away->pool, 0, ask_task, s) == 0;
         s->asked_ms = now;
     }
 }

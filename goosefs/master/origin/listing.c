@@ -2,6 +2,7 @@
  * the rest of a long one is still on its way. */
 #include "origin/loader_priv.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -12,9 +13,14 @@
 #include <gfs/ufs/spill.h>
 #include <gfs/ufs/trial.h>
 
+#include "namespace/dates_priv.h"
 #include "namespace/journal_priv.h"
 #include "namespace/ns_priv.h"
+#include "origin/comparison_priv.h"
+#include "origin/default_access_priv.h"
+#include "origin/stored_access_priv.h"
 #include "quorum/quorum_priv.h"
+#include "quorum/transport_priv.h"
 
 #define MAX_INFLIGHT 4 /* batches of one listing proposed and not yet applied */
 #define DAY_MS       (INT64_C(24) * 3600 * 1000)
@@ -24,10 +30,16 @@
 /* Of one batch, beyond which it takes no more: names and versions have room beside them in an entry of the journal. */
 #define LINK_BYTES_MAX ((size_t)256 << 10)
 
+/* What a child's entry borrows. */
+struct kept {
+    struct gfs_ufs_stat stat;
+    struct gfsi_master_owners owners;
+};
+
 struct batch {
     Goosefs__V1__InodeEntry children[GFSI_BATCH_MAX];
     Goosefs__V1__InodeEntry *list[GFSI_BATCH_MAX];
-    struct gfs_ufs_stat kept[GFSI_BATCH_MAX];
+    struct kept kept[GFSI_BATCH_MAX];
 };
 
 struct gfsi_master_record {
@@ -35,9 +47,12 @@ struct gfsi_master_record {
     int64_t before_ms;
     struct gfsi_master_flight flight;
     Goosefs__V1__SyncDirectoryEntry sync;
+    Goosefs__V1__InodeEntry itself;
+    struct gfsi_master_owners owners; /* of `itself` */
     struct batch batch;
     size_t link_bytes; /* of the batch */
-    bool for_all;      /* gfsi_master_is_for_all */
+    struct gfsi_master_default_access defaults;
+    struct gfsi_master_comparison *comparison; /* NULL: all children are recorded */
     /* Files that wait for the end. A bucket may have "a" and "a/b", and the page with the directory may be a
      * later one: recorded at once, the file would end the directory and all that is known below it. */
     struct gfs_ufs_entry doubles[MAX_DOUBLES];
@@ -72,6 +87,7 @@ static void stat_from_inode(const struct gfsi_master_inode *inode, struct gfs_uf
         .mode = inode->mode,
         .size = inode->length,
         .mtime_ms = inode->mtime_ms,
+        .mtime_ns = inode->mtime_ns,
         .mtime_granularity_ms = inode->mtime_granularity_ms,
     };
     memcpy(out->version, inode->version.s, inode->version.len);
@@ -96,6 +112,15 @@ bool gfsi_master_record_doubts(const struct gfsi_master_record *r, const char *n
     return (inode.flags & GFSI_VERSION_EXACT) != 0 && gfs_ufs_row_may_hide(row, inode.synced_ms);
 }
 
+bool gfsi_master_record_lacks_metadata(const struct gfsi_master_record *r, const char *name,
+                                       const struct gfs_ufs_stat *row)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+
+    return gfsi_master_view_open(r->m->ns, &view, NULL) != 0 ||
+           gfsi_master_stored_wanted(view, r->sync.directory_id, name, row);
+}
+
 /* Date in an index row, in minutes; 0 for what is not from a row, or has no date. */
 static uint32_t row_date(const struct gfs_ufs_stat *st)
 {
@@ -104,31 +129,37 @@ static uint32_t row_date(const struct gfs_ufs_stat *st)
                : 0;
 }
 
-bool gfsi_master_is_for_all(struct gfsi_master_view *view, uint64_t dir)
+static void find_defaults(struct gfsi_master_view *view, uint64_t dir,
+                          struct gfsi_master_default_access *out)
 {
-    struct gfsi_master_inode inode;
-    struct gfsi_master_mount mount;
+    struct gfsi_master_inode inode = {.mount_id = 0};
 
-    return gfsi_master_view_inode(view, dir, &inode) == 0 &&
-           gfsi_master_view_mount(view, inode.mount_id, &mount) == 0 && mount.for_all;
+    (void)gfsi_master_view_inode(view, dir, &inode); /* if it is gone, the entry fails */
+    gfsi_master_default_access_of(view, inode.mount_id, out);
 }
 
-bool gfsi_master_child_compared(struct gfsi_master_view *view, uint64_t dir, const char *name,
-                                const struct gfs_ufs_stat *now, int64_t time_ms, bool for_all,
-                                struct gfs_ufs_stat *kept, Goosefs__V1__InodeEntry *out)
+/* What the origin says of one child, for a journal entry, compared with what is known of it. `out` borrows the name, the
+ * defaults, and a version from `now` or `kept`. True when it is a file, and a directory has its name so far. */
+static bool compare_child(struct gfsi_master_view *view, uint64_t dir, const char *name,
+                          const struct gfs_ufs_stat *now, int64_t time_ms,
+                          const struct gfsi_master_default_access *defaults, struct kept *storage,
+                          Goosefs__V1__InodeEntry *out)
 {
+    const struct gfs_ufs_stat *listed = now;
+    struct gfs_ufs_stat *kept = &storage->stat;
     uint32_t listed_min = row_date(now);
     struct gfsi_master_inode inode;
-    bool known = now->type == GFS_UFS_FILE &&
-                 gfsi_master_view_child(view, dir, name, strlen(name), &inode) == 0;
+    const bool found = gfsi_master_view_child(view, dir, name, strlen(name), &inode) == 0;
+    bool known = now->type == GFS_UFS_FILE && found;
     bool same = false;
 
     if (known && (inode.flags & (GFSI_DIRECTORY | GFSI_LENGTH_UNKNOWN)) == 0) {
         stat_from_inode(&inode, kept);
         /* A row has no time zone, so against the object's own date it may be off by hours. Against the
          * row before it is exact, and shows also a file that is written each hour. */
-        same = gfs_ufs_stat_same(kept, now) &&
-               (listed_min == 0 || inode.listed_min == 0 || listed_min == inode.listed_min);
+        same =
+            (gfs_ufs_stat_same(kept, now) || gfsi_master_stored_is_changing(view, &inode, now)) &&
+            (listed_min == 0 || inode.listed_min == 0 || listed_min == inode.listed_min);
     }
 
     /* A row of an index tells less than the object's own answer, and that must not look like a new
@@ -139,7 +170,14 @@ bool gfsi_master_child_compared(struct gfsi_master_view *view, uint64_t dir, con
     }
 
     child_entry(name, now, time_ms, out);
-    out->mode |= for_all ? (out->mode & 0444) >> 1 : 0;
+    gfsi_master_default_access_apply(defaults, out);
+    if (listed->metadata_read) {
+        gfsi_master_stored_apply(&listed->stored, &storage->owners, out);
+    } else if (same || (found && out->directory && (inode.flags & GFSI_DIRECTORY) != 0)) {
+        gfsi_master_stored_keep(&inode, &storage->owners, out);
+    }
+
+    out->mode = listed->link || (same && (inode.flags & GFSI_SYMLINK) != 0) ? 0777 : out->mode;
     out->mode = known && gfsi_master_is_removed(&inode) ? inode.mode : out->mode; /* access.c */
     out->same_as = same ? inode.version_id : 0;
     out->listed_min = listed_min;
@@ -169,6 +207,8 @@ static void take_link(const char *link, Goosefs__V1__InodeEntry *out)
 {
     out->link.data = (uint8_t *)(uintptr_t)link;
     out->link.len = link != NULL ? strlen(link) : 0;
+    out->length =
+        out->link.len > 0 ? out->link.len : out->length; /* some objects of links are empty */
 }
 
 /* Keeps a file for the end of the listing. False: there is no room. */
@@ -196,9 +236,9 @@ static bool add_child(struct gfsi_master_record *r, struct gfsi_master_view *vie
 {
     struct batch *batch = &r->batch;
     size_t i = r->sync.n_children++;
-    bool doubled = gfsi_master_child_compared(view, r->sync.directory_id, entry->name, &entry->stat,
-                                              r->sync.synced_ms, r->for_all, &batch->kept[i],
-                                              &batch->children[i]);
+    bool doubled =
+        compare_child(view, r->sync.directory_id, entry->name, &entry->stat, r->sync.synced_ms,
+                      &r->defaults, &batch->kept[i], &batch->children[i]);
 
     batch->list[i] = &batch->children[i];
     take_link(entry->link, &batch->children[i]);
@@ -209,6 +249,18 @@ static bool add_child(struct gfsi_master_record *r, struct gfsi_master_view *vie
 static bool has_room(const struct gfsi_master_record *r)
 {
     return r->sync.n_children < GFSI_BATCH_MAX && r->link_bytes < LINK_BYTES_MAX;
+}
+
+static void take_marker(struct gfsi_master_record *r, const struct gfs_ufs_access *marker)
+{
+    static const struct gfs_ufs_stat directory = {.type = GFS_UFS_DIRECTORY, .mode = 0555};
+
+    if (!gfs_ufs_access_is_empty(marker)) {
+        child_entry("itself", &directory, r->sync.synced_ms, &r->itself);
+        gfsi_master_default_access_apply(&r->defaults, &r->itself);
+        gfsi_master_stored_apply(marker, &r->owners, &r->itself);
+        r->sync.itself = &r->itself;
+    }
 }
 
 /* Takes entries from *at on until the batch is full. */
@@ -223,14 +275,28 @@ static int fill_batch(struct gfsi_master_record *r, const struct gfs_ufs_listing
         return rc;
     }
 
-    r->for_all = gfsi_master_is_for_all(view, r->sync.directory_id);
+    find_defaults(view, r->sync.directory_id, &r->defaults);
+    take_marker(r, gfs_ufs_listing_access(part));
     r->sync.n_children = 0;
     r->link_bytes = 0;
     for (; *at < count && has_room(r); ++*at) {
         const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(part, *at);
 
-        if (!is_hidden(view, r->sync.directory_id, entry->name, &entry->stat, entry->link) &&
-            add_child(r, view, entry) && !last && set_aside(r, entry)) {
+        if (is_hidden(view, r->sync.directory_id, entry->name, &entry->stat, entry->link)) {
+            continue;
+        }
+
+        const bool doubled = add_child(r, view, entry);
+        const int wanted = r->comparison != NULL
+                               ? gfsi_master_comparison_note(r->comparison, view,
+                                                             r->batch.list[r->sync.n_children - 1])
+                               : !(doubled && !last && set_aside(r, entry));
+
+        if (wanted < 0) {
+            return wanted;
+        }
+
+        if (wanted == 0) {
             r->link_bytes -= r->batch.children[--r->sync.n_children].link.len;
         }
     }
@@ -242,6 +308,19 @@ static int fill_batch(struct gfsi_master_record *r, const struct gfs_ufs_listing
     return 0;
 }
 
+/* While a master of an earlier release is in the group, it would store other dates. If this fails, the next listing tries again. */
+static void begin_dates(struct gfs_master *m)
+{
+    struct gfsi_master_view *view = NULL;
+    const bool lacks =
+        gfsi_master_view_open(m->ns, &view, NULL) == 0 && !gfsi_master_view_dates_directories(view);
+
+    gfsi_master_view_close(view);
+    if (lacks && gfsi_master_transport_all_keep_metadata(m->transport)) {
+        (void)gfsi_master_propose_setting(m, GFSI_DIRECTORY_DATES, "1", NULL, NULL);
+    }
+}
+
 int gfsi_master_record_new(struct gfs_master *m, uint64_t dir, int64_t before_ms, int64_t time_ms,
                            uint64_t since, struct gfsi_master_record **out, struct gfs_err *err)
 {
@@ -251,6 +330,7 @@ int gfsi_master_record_new(struct gfs_master *m, uint64_t dir, int64_t before_ms
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
+    begin_dates(m);
     r->m = m;
     r->before_ms = before_ms;
     r->flight = (struct gfsi_master_flight)GFSI_FLIGHT_INIT;
@@ -273,6 +353,11 @@ int gfsi_master_record_new(struct gfs_master *m, uint64_t dir, int64_t before_ms
     return 0;
 }
 
+void gfsi_master_record_differences(struct gfsi_master_record *r, struct gfsi_master_comparison *c)
+{
+    r->comparison = c;
+}
+
 int gfsi_master_record_part(struct gfsi_master_record *r, const struct gfs_ufs_listing *part,
                             bool last, struct gfs_err *err)
 {
@@ -290,7 +375,7 @@ int gfsi_master_record_part(struct gfsi_master_record *r, const struct gfs_ufs_l
         }
 
         if (r->sync.n_children == 0 && !last) {
-            break; /* all of them wait for the end */
+            break; /* all of them wait for the end, or are unchanged */
         }
 
         r->sync.last = last && at == count && r->n_doubles == 0;
@@ -343,7 +428,34 @@ int gfsi_master_find_at_origin(struct gfs_ufs *ufs, const char *path, struct gfs
     int rc = gfs_ufs_stat_path(ufs, path, &out->stat, err);
 
     out->link[0] = '\0';
-    return rc != 0 || !out->stat.link ? rc : gfs_ufs_link(ufs, path, out->link, err);
+    if (rc != 0 || !out->stat.link) {
+        return rc;
+    }
+
+    rc = gfs_ufs_link(ufs, path, out->link, err);
+    out->stat.link = rc == 0;
+    return rc == GFS_EINVAL && out->stat.metadata_read ? 0 : rc; /* its body is no target */
+}
+
+int gfsi_master_find_rclone_link(struct gfs_ufs *ufs, const char *path,
+                                 struct gfsi_master_found *out, struct gfs_err *err)
+{
+    char object[GFSI_PATH_MAX + sizeof(GFS_UFS_RCLONE_SUFFIX)];
+    char version[GFS_UFS_VERSION_MAX + sizeof(GFS_UFS_RCLONE_VERSION)];
+
+    snprintf(object, sizeof(object), "%s" GFS_UFS_RCLONE_SUFFIX, path);
+
+    int rc = gfs_ufs_stat_path(ufs, object, &out->stat, err);
+
+    rc = rc != 0 ? rc : gfs_ufs_link(ufs, object, out->link, err);
+    if (rc != 0) {
+        return rc == GFS_EINVAL ? GFS_ENOENT : rc;
+    }
+
+    snprintf(version, sizeof(version), GFS_UFS_RCLONE_VERSION "%s", out->stat.version);
+    gfs_str_copy(out->stat.version, sizeof(out->stat.version), version);
+    out->stat.link = true;
+    return 0;
 }
 
 int gfsi_master_record_child(struct gfs_master *m, uint64_t dir, const char *name, uint64_t since,
@@ -351,21 +463,26 @@ int gfsi_master_record_child(struct gfs_master *m, uint64_t dir, const char *nam
                              struct gfs_err *err)
 {
     static const struct gfs_ufs_stat gone;
-    struct gfs_ufs_stat kept;
+    struct gfsi_master_default_access defaults;
+    struct kept kept;
     Goosefs__V1__InodeEntry child;
     Goosefs__V1__SyncChildEntry sync = GOOSEFS__V1__SYNC_CHILD_ENTRY__INIT;
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     struct gfsi_master_view *view = NULL;
     bool hidden;
+
+    begin_dates(m);
+
     int rc = gfsi_master_view_open(m->ns, &view, err);
 
     if (rc != 0) {
         return rc;
     }
 
+    find_defaults(view, dir, &defaults);
     hidden = found != NULL && is_hidden(view, dir, name, &found->stat, found->link);
-    gfsi_master_child_compared(view, dir, name, found == NULL ? &gone : &found->stat, time_ms,
-                               gfsi_master_is_for_all(view, dir), &kept, &child);
+    compare_child(view, dir, name, found == NULL ? &gone : &found->stat, time_ms, &defaults, &kept,
+                  &child);
     gfsi_master_view_close(view); /* nothing of `child` is in the database */
     if (hidden) {
         return gfs_err_set(err, GFS_ENOENT, "it is a link that leads out of the mount");

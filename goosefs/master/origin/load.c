@@ -2,6 +2,7 @@
 #include "origin/loader_priv.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,6 +10,7 @@
 #include <gfs/base/str.h>
 #include <gfs/ufs/write.h>
 
+#include "origin/comparison_priv.h"
 #include "origin/origin_priv.h"
 #include "quorum/quorum_priv.h"
 
@@ -22,8 +24,11 @@ struct target {
     bool directory;
     bool mount_point;
     bool writable;
+    bool rclone_link;
+    bool local; /* the origin is a directory of this machine */
     int64_t synced_ms;
     uint64_t since; /* what the masters changed at the origin later is not believed */
+    uint64_t next_id;
     char name[GFSI_NAME_MAX + 1];
     char path[GFSI_PATH_MAX]; /* below the mount's URI */
     char mount_path[GFSI_PATH_MAX];
@@ -35,6 +40,7 @@ static int find_target(struct gfs_master *m, uint64_t id, struct target *out, st
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_mount mount;
     struct gfsi_master_inode inode;
+    struct gfsi_master_state state;
     int rc;
 
     out->since = gfsi_master_ns_applied(m->ns);
@@ -54,6 +60,8 @@ static int find_target(struct gfs_master *m, uint64_t id, struct target *out, st
         return gfs_err_set(err, rc, "%s", gfs_err_string(rc));
     }
 
+    gfsi_master_view_state(view, &state);
+    out->next_id = state.next_id;
     out->id = inode.id;
     out->parent_id = inode.parent_id;
     out->mount_id = inode.mount_id;
@@ -61,6 +69,10 @@ static int find_target(struct gfs_master *m, uint64_t id, struct target *out, st
     out->synced_ms = inode.synced_ms;
     out->mount_point = (inode.flags & GFSI_MOUNT_POINT) != 0;
     out->writable = mount.writable;
+    out->rclone_link =
+        inode.version.len > strlen(GFS_UFS_RCLONE_VERSION) &&
+        memcmp(inode.version.s, GFS_UFS_RCLONE_VERSION, strlen(GFS_UFS_RCLONE_VERSION)) == 0;
+    out->local = gfsi_master_origin_is_local(mount.uri);
     memcpy(out->name, inode.name.s, inode.name.len);
     out->name[inode.name.len] = '\0';
     gfs_str_copy(out->mount_path, sizeof(out->mount_path), mount.path);
@@ -68,7 +80,7 @@ static int find_target(struct gfs_master *m, uint64_t id, struct target *out, st
 }
 
 struct directory {
-    const struct gfsi_master_parts *parts;
+    const struct gfsi_master_parts *parts; /* NULL: nobody waits for parts */
     struct gfsi_master_record *record;
     bool begun; /* readers have the first page */
 };
@@ -81,7 +93,8 @@ static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *be
 
     /* Waiting costs time. So it is done for readers, and once for those who come while the second page is on
      * its way, which may take long. */
-    if (rc == 0 && (!dir->begun || dir->parts->awaited(dir->parts->arg, below))) {
+    if (rc == 0 && dir->parts != NULL &&
+        (!dir->begun || dir->parts->awaited(dir->parts->arg, below))) {
         dir->begun = true;
         rc = gfsi_master_record_wait(dir->record, err);
         if (rc == 0) {
@@ -99,12 +112,22 @@ static bool on_doubt(void *arg, const char *name, const struct gfs_ufs_stat *row
     return gfsi_master_record_doubts(dir->record, name, row);
 }
 
+static bool lacks_metadata(void *arg, const char *name, const struct gfs_ufs_stat *row)
+{
+    const struct directory *dir = arg;
+
+    return gfsi_master_record_lacks_metadata(dir->record, name, row);
+}
+
+/* With a comparison, only new and changed children are recorded. */
 static int load_directory(struct gfs_master *m, const struct gfsi_master_parts *parts,
-                          const struct target *target, struct gfs_err *err)
+                          const struct target *target, struct gfsi_master_comparison *comparison,
+                          struct gfs_err *err)
 {
     struct gfs_ufs_listing *last = NULL;
     struct directory dir = {.parts = parts};
-    const struct gfs_ufs_pages pages = {.page = on_page, .doubt = on_doubt, .arg = &dir};
+    const struct gfs_ufs_pages pages = {
+        .page = on_page, .doubt = on_doubt, .lacks_metadata = lacks_metadata, .arg = &dir};
     int64_t begin = gfsi_master_debug_clock();
     int rc = gfsi_master_record_new(m, target->id, target->synced_ms, gfs_clock_wall_ms(),
                                     target->since, &dir.record, err);
@@ -113,6 +136,7 @@ static int load_directory(struct gfs_master *m, const struct gfsi_master_parts *
         return rc;
     }
 
+    gfsi_master_record_differences(dir.record, comparison);
     rc = gfs_ufs_list_pages(gfsi_master_origin_ufs(target->origin), target->path, &pages, &last,
                             err);
     if (rc != 0) {
@@ -120,7 +144,7 @@ static int load_directory(struct gfs_master *m, const struct gfsi_master_parts *
     } else {
         gfs_debug(GFSI_LOG, "origin listed", "inode=%" PRIu64 " path=%s us=%" PRId64, target->id,
                   GFS_Q(target->path), gfsi_master_us_since(begin));
-        rc = gfsi_master_record_part(dir.record, last, true, err);
+        rc = gfsi_master_record_part(dir.record, last, comparison == NULL, err);
         rc = rc != 0 ? rc : gfsi_master_record_wait(dir.record, err);
     }
 
@@ -142,6 +166,11 @@ static int load_file(struct gfs_master *m, const struct target *target, struct g
     int64_t begin = gfsi_master_debug_clock();
     int rc = gfsi_master_find_at_origin(gfsi_master_origin_ufs(target->origin), target->path,
                                         &found, err);
+
+    if (rc == GFS_ENOENT && target->rclone_link) {
+        rc = gfsi_master_find_rclone_link(gfsi_master_origin_ufs(target->origin), target->path,
+                                          &found, err);
+    }
 
     if (rc != 0) {
         return gfs_err_wrap(err, rc, "mount %s", target->mount_path);
@@ -202,7 +231,8 @@ static int load_once(struct gfs_master *m, uint64_t inode, const struct gfsi_mas
         return rc;
     }
 
-    rc = target->directory ? load_directory(m, parts, target, err) : load_file(m, target, err);
+    rc =
+        target->directory ? load_directory(m, parts, target, NULL, err) : load_file(m, target, err);
     /* A bucket may have an object where the directory was: "a" is there when "a/b" is gone. */
     if (rc == GFS_ENOENT && !target->mount_point &&
         (!target->directory || load_file(m, target, NULL) == GFS_ENOENT)) {
@@ -242,4 +272,59 @@ int gfsi_master_load(struct gfs_master *m, uint64_t inode, const struct gfsi_mas
     }
 
     return rc;
+}
+
+/* ---- changes at the origin ------------------------------------------------------------------ */
+
+int gfsi_master_compare(struct gfs_master *m, uint64_t dir, struct gfs_err *err)
+{
+    struct target *target gfs_auto_free = calloc(1, sizeof(*target));
+    int rc = target == NULL ? GFS_ENOMEM : find_target(m, dir, target, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+
+    struct gfsi_master_comparison comparison = {
+        .m = m,
+        .ufs = gfsi_master_origin_ufs(target->origin),
+        .path = target->path,
+        .dir = dir,
+        .since = target->since,
+        .next_id = target->next_id,
+        .time_ms = gfs_clock_wall_ms(),
+        .is_local_root = target->local && target->mount_point,
+    };
+
+    /* A directory that is gone is left to the comparison of its parent: the whole origin may be missing. */
+    rc = load_directory(m, NULL, target, &comparison, err);
+    rc = rc != 0 ? rc : gfsi_master_comparison_prune(&comparison, err);
+    gfsi_master_comparison_fini(&comparison);
+    gfsi_master_origin_put(m->origins, target->origin);
+    return rc == GFS_ENOTDIR && !target->mount_point ? GFS_ENOENT : verdict(target, rc);
+}
+
+int gfsi_master_probe(struct gfs_master *m, uint64_t dir, const char *name, bool records,
+                      struct gfs_err *err)
+{
+    struct target *target gfs_auto_free = calloc(1, sizeof(*target));
+    struct gfsi_master_found found;
+    int rc = target == NULL ? GFS_ENOMEM : find_target(m, dir, target, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+
+    const int64_t time_ms = gfs_clock_wall_ms();
+    const size_t len = strlen(target->path);
+    const size_t room = sizeof(target->path) - len;
+
+    rc = (size_t)snprintf(target->path + len, room, "%s%s", len > 0 ? "/" : "", name) < room
+             ? gfsi_master_find_at_origin(gfsi_master_origin_ufs(target->origin), target->path,
+                                          &found, err)
+             : GFS_ENOENT;
+    gfsi_master_origin_put(m->origins, target->origin);
+    return rc != 0 || !records
+               ? rc
+               : gfsi_master_record_child(m, dir, name, target->since, time_ms, &found, err);
 }

@@ -6,13 +6,12 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/hash.h>
+#include <gfs/base/map.h>
+#include <gfs/base/pool.h>
 #include <gfs/base/str.h>
 
 #include "master_priv.h"
-#include "pool_priv.h"
 
-#define BUCKETS   1024
 #define MAX_LOADS 4096 /* in progress or queued */
 
 struct load {
@@ -25,15 +24,13 @@ struct load {
     int64_t since_ms;              /* monotonic */
     bool reader;                   /* a request waits for it, not only a tree */
     char below[GFSI_NAME_MAX + 1]; /* all names before this one are recorded; "": perhaps none */
-    struct load *next;
+    struct gfs_map_node link;
 };
 
 struct gfsi_master_loader {
     struct gfs_master *m;
     pthread_mutex_t mutex;
-    struct gfs_hash_secret secret;
-    struct load *buckets[BUCKETS];
-    size_t n_loads;
+    struct gfs_map loads;
     struct gfsi_master_ahead *ahead;
 };
 
@@ -48,9 +45,7 @@ int gfsi_master_loader_new(struct gfs_master *m, struct gfsi_master_loader **out
     loader->m = m;
     pthread_mutex_init(&loader->mutex, NULL);
 
-    int rc = gfs_hash_secret_init(&loader->secret);
-
-    rc = rc != 0 ? rc : gfsi_master_ahead_new(m, &loader->ahead);
+    const int rc = gfsi_master_ahead_new(m, &loader->ahead);
     if (rc != 0) {
         gfsi_master_loader_free(loader);
         return rc;
@@ -64,6 +59,7 @@ void gfsi_master_loader_free(struct gfsi_master_loader *loader)
 {
     if (loader != NULL) {
         gfsi_master_ahead_free(loader->ahead);
+        gfs_map_fini(&loader->loads);
         pthread_mutex_destroy(&loader->mutex);
         free(loader);
     }
@@ -146,17 +142,6 @@ static void release_part(void *arg, const char *below)
 
 /* ---- single flight -------------------------------------------------------------------------- */
 
-static struct load **find_load(struct gfsi_master_loader *loader, uint64_t inode)
-{
-    struct load **at = &loader->buckets[gfs_hash_number(&loader->secret, inode) % BUCKETS];
-
-    while (*at != NULL && (*at)->inode != inode) {
-        at = &(*at)->next;
-    }
-
-    return at;
-}
-
 /* Under the lock. */
 static void leave_load(struct load *load)
 {
@@ -198,8 +183,7 @@ static void load_task(void *arg)
     rc = gfsi_master_load(loader->m, inode, &parts, &err);
     pthread_mutex_lock(&loader->mutex);
     reader = load->reader;
-    *find_load(loader, load->inode) = load->next;
-    loader->n_loads--;
+    gfs_map_remove(&loader->loads, &load->link);
     waiter = load->waiters;
     leave_load(load);
     pthread_mutex_unlock(&loader->mutex);
@@ -213,7 +197,7 @@ static void load_task(void *arg)
 /* Under the lock, as the two below. */
 static int add_task(struct load *load, uint64_t caller)
 {
-    int rc = gfsi_master_pool_submit(load->loader->m->ufs_pool, caller, load_task, load);
+    int rc = gfs_pool_submit(load->loader->m->ufs_pool, caller, load_task, load);
 
     if (rc == 0) {
         load->tasks++;
@@ -230,7 +214,7 @@ static int add_load(struct gfsi_master_loader *loader, uint64_t inode, uint64_t 
     struct load *load;
     int rc;
 
-    if (loader->n_loads == MAX_LOADS) {
+    if (loader->loads.n == MAX_LOADS) {
         return GFS_EBUSY;
     }
 
@@ -248,9 +232,7 @@ static int add_load(struct gfsi_master_loader *loader, uint64_t inode, uint64_t 
         return rc;
     }
 
-    load->next = NULL;
-    *find_load(loader, inode) = load;
-    loader->n_loads++;
+    gfs_map_insert(&loader->loads, &load->link, inode);
     *out = load;
     return 0;
 }
@@ -273,7 +255,7 @@ int gfsi_master_loader_load(struct gfsi_master_loader *loader, uint64_t inode,
     int rc = 0;
 
     pthread_mutex_lock(&loader->mutex);
-    load = *find_load(loader, inode);
+    load = GFS_MAP_FIND(&loader->loads, inode, struct load, link);
     if (load != NULL && will_do(waiter, load->below)) {
         memcpy(below, load->below, sizeof(below));
     } else if (load != NULL) {
@@ -334,10 +316,8 @@ void gfsi_master_loader_dismiss(struct gfsi_master_loader *loader, uint32_t moun
     struct gfsi_master_waiter *dismissed = NULL;
 
     pthread_mutex_lock(&loader->mutex);
-    for (size_t i = 0; i < BUCKETS && loader->n_loads > 0; i++) {
-        for (struct load *load = loader->buckets[i]; load != NULL; load = load->next) {
-            take_out(load, is_of_mount, &mount_id, &dismissed);
-        }
+    GFS_MAP_EACH (load, &loader->loads, struct load, link) {
+        take_out(load, is_of_mount, &mount_id, &dismissed);
     }
 
     pthread_mutex_unlock(&loader->mutex);
@@ -350,17 +330,15 @@ size_t gfsi_master_loader_overdue(struct gfsi_master_loader *loader, int64_t sin
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&loader->mutex);
     size_t n = 0;
 
-    for (size_t i = 0; i < BUCKETS && loader->n_loads > 0; i++) {
-        for (const struct load *load = loader->buckets[i]; load != NULL; load = load->next) {
-            const struct gfsi_master_waiter *w = load->since_ms <= since_ms ? load->waiters : NULL;
+    GFS_MAP_EACH (load, &loader->loads, struct load, link) {
+        const struct gfsi_master_waiter *w = load->since_ms <= since_ms ? load->waiters : NULL;
 
-            while (w != NULL && w->mount_id == 0) {
-                w = w->next;
-            }
+        while (w != NULL && w->mount_id == 0) {
+            w = w->next;
+        }
 
-            if (w != NULL && n < max && (n == 0 || mounts[n - 1] != w->mount_id)) {
-                mounts[n++] = w->mount_id;
-            }
+        if (w != NULL && n < max && (n == 0 || mounts[n - 1] != w->mount_id)) {
+            mounts[n++] = w->mount_id;
         }
     }
 

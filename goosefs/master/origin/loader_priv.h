@@ -27,13 +27,14 @@ typedef void (*gfsi_master_loaded)(void *arg, int rc, const struct gfs_err *err)
 struct gfsi_master_waiter {
     gfsi_master_loaded done;
     void *arg;
-    uint64_t caller; /* as in pool_priv.h */
+    uint64_t caller; /* as in gfs/base/pool.h */
     bool reader;     /* asks for one directory after the other */
     /* NULL, or GFSI_NAME_MAX + 1 bytes with a name: a part of the directory will do that has more than the
      * names before it. `done` finds the name before which all are recorded; "": the directory is. */
     char *below;
     /* Not 0: if the origin of this mount does not answer, it waits no longer: what the namespace has will do, or the error. */
     uint32_t mount_id;
+    uint64_t refresh_job; /* not 0: it waits for this instead of a load (refresh_priv.h) */
     struct gfsi_master_waiter *next; /* the loader's */
 };
 
@@ -91,6 +92,9 @@ int gfsi_master_record_wait(struct gfsi_master_record *record, struct gfs_err *e
 /* Whether a row that looks as before may hide a change, as gfs_ufs_pages.doubt. Opens a view for a moment. */
 bool gfsi_master_record_doubts(const struct gfsi_master_record *record, const char *name,
                                const struct gfs_ufs_stat *row);
+/* For gfs_ufs_pages.lacks_metadata. */
+bool gfsi_master_record_lacks_metadata(const struct gfsi_master_record *r, const char *name,
+                                       const struct gfs_ufs_stat *row);
 
 /* All of this for a listing that is there as a whole. */
 int gfsi_master_apply_listing(struct gfs_master *m, uint64_t dir, int64_t time_ms, uint64_t since,
@@ -103,22 +107,15 @@ struct gfsi_master_found {
 };
 int gfsi_master_find_at_origin(struct gfs_ufs *ufs, const char *path, struct gfsi_master_found *out,
                                struct gfs_err *err);
+/* The same for a link that rclone has stored under `path` and its suffix. */
+int gfsi_master_find_rclone_link(struct gfs_ufs *ufs, const char *path,
+                                 struct gfsi_master_found *out, struct gfs_err *err);
 
 /* Records what the origin says of one name in a directory; `found` NULL: that there is nothing. `since` and `time_ms` as
  * above. Blocks; no view may be open. NOENT: it has a link that nobody is to see. */
 int gfsi_master_record_child(struct gfs_master *m, uint64_t dir, const char *name, uint64_t since,
                              int64_t time_ms, const struct gfsi_master_found *found,
                              struct gfs_err *err);
-
-/* Whether the directory is of a mount where who may read a file of the origin may write it, too. */
-bool gfsi_master_is_for_all(struct gfsi_master_view *view, uint64_t dir);
-
-/* What the origin says of one child, for a journal entry, compared with what is known of it. `out`
- * borrows the name, and a version from `now` or `kept`. True when it is a file, and a directory has its name so
- * far. */
-bool gfsi_master_child_compared(struct gfsi_master_view *view, uint64_t dir, const char *name,
-                                const struct gfs_ufs_stat *now, int64_t time_ms, bool for_all,
-                                struct gfs_ufs_stat *kept, Goosefs__V1__InodeEntry *out);
 
 /* ---- ahead.c -------------------------------------------------------------------------------- */
 
@@ -162,7 +159,7 @@ bool gfsi_master_away_excuses(int rc);
  * keep the others from being loaded; the first failure is what `done` gets. */
 struct gfsi_master_tree_opts {
     uint64_t root;
-    uint64_t caller;        /* as in pool_priv.h */
+    uint64_t caller;        /* as in gfs/base/pool.h */
     int64_t fresh_after_ms; /* 0: what is loaded is good */
     bool known_will_do;     /* if the origin can't tell what is new in a directory */
     bool (*cancelled)(void *arg);

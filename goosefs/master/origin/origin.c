@@ -3,6 +3,7 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/hash.h>
@@ -74,6 +75,11 @@ void gfsi_master_origins_free(struct gfsi_master_origins *origins)
     gfs_ufs_hosts_free(origins->limits.hosts);
     pthread_mutex_destroy(&origins->mutex);
     free(origins);
+}
+
+bool gfsi_master_origin_is_local(const char *uri)
+{
+    return strncasecmp(uri, "file:", 5) == 0 || strncasecmp(uri, "local:", 6) == 0;
 }
 
 int gfsi_master_origin_prop(struct gfs_props *props, const char *key, const char *value,

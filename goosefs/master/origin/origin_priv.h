@@ -30,6 +30,9 @@ int gfsi_master_origins_open(struct gfsi_master_origins *origins, const char *ur
                              const struct gfs_props *props, struct gfsi_master_origin **out,
                              struct gfs_err *err);
 
+/* Whether a mount's URI names a directory of this machine. */
+bool gfsi_master_origin_is_local(const char *uri);
+
 /* Adds a property of a mount; the error names it. */
 int gfsi_master_origin_prop(struct gfs_props *props, const char *key, const char *value,
                             struct gfs_err *err);

@@ -4,12 +4,14 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <gfs/base/auto.h>
 
 #include "master_priv.h"
-#include "namespace/ns_priv.h"
+#include "origin/tree_priv.h"
 
 #define MAX_INFLIGHT 16
 #define MAX_STACK    ((size_t)16 << 20) /* directories known and not yet looked at */
@@ -35,9 +37,39 @@ struct branch {
     struct gfsi_master_waiter waiter;
 };
 
+int gfsi_master_tree_too_long(struct gfsi_master_view *view, const struct gfsi_master_inode *inode,
+                              struct gfs_err *err)
+{
+    struct gfsi_master_inode above = *inode;
+    char start[160] = "";
+
+    while (gfsi_master_view_inode(view, above.parent_id, &above) == 0 && above.id != GFSI_ROOT_ID) {
+        char longer[GFSI_NAME_MAX + sizeof(start) + 1];
+
+        snprintf(longer, sizeof(longer), "/%.*s%s", (int)above.name.len, above.name.s, start);
+        snprintf(start, sizeof(start), "%.*s", (int)sizeof(start) - 1, longer);
+    }
+
+    return gfs_err_set(
+        err, GFS_ENAMETOOLONG,
+        "the path is too long (more than %d bytes, or the origin's limit): %s.../%.*s",
+        GFSI_PATH_MAX - 1, start, (int)inode->name.len, inode->name.s);
+}
+
+static int name_too_long(struct tree *t, uint64_t dir, struct gfs_err *err)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_inode inode;
+    int rc = gfsi_master_view_open(t->m->ns, &view, err);
+
+    rc = rc != 0 ? rc : gfsi_master_view_inode(view, dir, &inode);
+    return rc != 0 ? rc : gfsi_master_tree_too_long(view, &inode, err);
+}
+
+/* Estimates pass over a path that is too long, so that failure must not hide another. */
 static void fail(struct tree *t, int rc, const struct gfs_err *err)
 {
-    if (t->rc == 0) {
+    if (t->rc == 0 || (t->rc == GFS_ENAMETOOLONG && rc != t->rc)) {
         t->rc = rc;
         if (err != NULL && err->code != 0) {
             t->err = *err;
@@ -116,10 +148,13 @@ static void branch_loaded(void *arg, int rc, const struct gfs_err *err)
     if (rc == 0 || (branch->known != 0 && gfsi_master_away_excuses(rc))) {
         rc = look_through(t, branch->dir, true, &ignored, &known, &local);
         err = &local;
+    } else if (rc == GFS_ENAMETOOLONG) {
+        rc = name_too_long(t, branch->dir, &local);
+        err = &local;
     }
 
-    /* Gone meanwhile, or renamed into a path that is too long: the others count. */
-    if (rc != 0 && ((rc != GFS_ENOENT && rc != GFS_ENAMETOOLONG) || branch->dir == t->opts.root)) {
+    /* Gone meanwhile: the others count. */
+    if (rc != 0 && (rc != GFS_ENOENT || branch->dir == t->opts.root)) {
         fail(t, rc, err);
     }
 

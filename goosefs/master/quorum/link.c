@@ -24,6 +24,7 @@ struct link {
     bool incoming;
     bool up;
     bool applies_batches;
+    bool keeps_metadata;
 };
 
 /* ---- hello ---------------------------------------------------------------------------------- */
@@ -39,6 +40,7 @@ static int send_hello(struct gfsi_master_transport *t, struct gfs_rpc_stream *st
     hello.to = to;
     hello.protocol = PROTOCOL;
     hello.applies_batches = true;
+    hello.keeps_metadata = true;
     if (t->opts.home != NULL) {
         t->opts.home(t->opts.arg, &home);
         hello.group = home.group;
@@ -110,6 +112,7 @@ static bool check_hello(struct link *link, const void *data, size_t len)
     if (fits) {
         link->peer = hello->from;
         link->applies_batches = hello->applies_batches;
+        link->keeps_metadata = hello->keeps_metadata;
         fits = check_home(t, hello);
     } else {
         log_refused(t, hello, len);
@@ -137,6 +140,7 @@ static void link_up(struct link *link, struct gfs_rpc_stream *stream)
         old = *slot;
         *slot = gfs_rpc_stream_ref(stream);
         p->applies_batches = link->applies_batches;
+        p->keeps_metadata = link->keeps_metadata;
         gfs_backoff_reset(&p->backoff);
     }
 

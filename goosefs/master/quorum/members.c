@@ -50,12 +50,9 @@ static int default_rpc_address(struct gfsi_master_member *member, uint16_t port,
 {
     char host[GFS_HOST_NAME_MAX + 1];
     uint16_t ignored;
-    int n;
 
     gfs_hostport_split(member->raft, host, sizeof(host), &ignored);
-    n = snprintf(member->rpc, sizeof(member->rpc), strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u",
-                 host, port);
-    return n > 0 && (size_t)n < sizeof(member->rpc)
+    return gfs_hostport_join(member->rpc, sizeof(member->rpc), host, port) == 0
                ? 0
                : gfs_err_set(err, GFS_EINVAL, "%s: '%s' is too long", JOURNAL_PROPERTY,
                              member->raft);
@@ -130,8 +127,7 @@ int gfsi_master_members_parse(const struct gfs_master_opts *opts, struct gfsi_ma
     char self[GFS_HOST_NAME_MAX + 8];
     int rc;
 
-    snprintf(self, sizeof(self), strchr(opts->hostname, ':') != NULL ? "[%s]:%u" : "%s:%u",
-             opts->hostname, opts->journal_port);
+    gfs_hostport_join(self, sizeof(self), opts->hostname, opts->journal_port);
     if (*opts->journal_addresses == '\0') {
         struct gfs_master_opts alone = *opts;
 
@@ -242,10 +238,9 @@ int gfsi_master_bind_address(const struct gfs_master_opts *opts, const char *hos
 {
     const char *own = gfs_hosts_find(opts->hosts, opts->hostname);
     char address[GFS_HOST_NAME_MAX + 1];
-    int n;
 
     if (*host == '\0') {
-        host = own != NULL ? own : "0.0.0.0";
+        host = own != NULL ? own : "::"; /* IPv4 and IPv6 */
     }
 
     if (resolve(opts->hosts, host, address, sizeof(address)) != 0) {
@@ -255,6 +250,7 @@ int gfsi_master_bind_address(const struct gfs_master_opts *opts, const char *hos
                            host);
     }
 
-    n = snprintf(out, size, strchr(address, ':') != NULL ? "[%s]:%u" : "%s:%u", address, port);
-    return n > 0 && (size_t)n < size ? 0 : gfs_err_set(err, GFS_EINVAL, "'%s' is too long", host);
+    return gfs_hostport_join(out, size, address, port) == 0
+               ? 0
+               : gfs_err_set(err, GFS_EINVAL, "'%s' is too long", host);
 }

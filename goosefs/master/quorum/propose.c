@@ -102,6 +102,7 @@ int gfsi_master_entry_encode(struct gfs_master *m, const Goosefs__V1__JournalEnt
 
     stamped.group = raft_node_group(m->node);
     stamped.time_ms = gfs_clock_wall_ms();
+    stamped.tracks_metadata = true;
     rc = gfsi_master_journal_encode(&stamped, out);
     rc = rc != 0 ? rc : gfsi_master_journal_decode(out->data, out->len, &decoded, &err);
     gfsi_master_journal_free(decoded);

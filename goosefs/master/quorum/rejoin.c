@@ -20,8 +20,9 @@
 
 #include "goosefs_master.pb-c.h"
 
-#define ASK_NS      (300 * GFS_NS_PER_MS) /* for one master to answer */
-#define STEP_NS     (2 * GFS_NS_PER_S)    /* for one step; the leader finishes it anyway */
+#define ASK_NS      (300 * GFS_NS_PER_MS) /* for one master to answer, at first */
+#define ASK_MAX_NS  (16 * ASK_NS)
+#define STEP_NS     (2 * GFS_NS_PER_S) /* for one step; the leader finishes it anyway */
 #define PAUSE_NS    (200 * GFS_NS_PER_MS)
 #define REST_NS     (5 * GFS_NS_PER_S) /* between questions when only an operator can help */
 #define INCARNATION 16
@@ -76,7 +77,8 @@ int gfsi_master_call_other(struct gfs_master *m, const char *target, const char 
 
 /* Asks the other masters of the list; one that does not answer soon is left out. Blocks for a moment
  * for each that is silent. */
-static enum gfsi_master_known ask_others(struct gfs_master *m, const uint8_t *incarnation)
+static enum gfsi_master_known ask_others(struct gfs_master *m, const uint8_t *incarnation,
+                                         int64_t patience)
 {
     const Goosefs__V1__GetMasterInfoRequest request = GOOSEFS__V1__GET_MASTER_INFO_REQUEST__INIT;
     enum gfsi_master_known known = GFSI_KNOWN_NO_JOURNAL;
@@ -85,7 +87,7 @@ static enum gfsi_master_known ask_others(struct gfs_master *m, const uint8_t *in
         ProtobufCMessage *message = NULL;
 
         if (i + 1 == m->members.self ||
-            gfsi_master_call_other(m, m->members.v[i].rpc, "GetMasterInfo", &request.base, ASK_NS,
+            gfsi_master_call_other(m, m->members.v[i].rpc, "GetMasterInfo", &request.base, patience,
                                    &message) != 0) {
             continue;
         }
@@ -151,7 +153,7 @@ struct told {
 };
 
 /* Takes the next step. Returns the pause before the one after it, 0 when this master is a voter. */
-static int64_t step(struct gfs_master *m, struct told *told)
+static int64_t step(struct gfs_master *m, struct told *told, int64_t *patience)
 {
     const struct raft_node_peer_status *own;
     enum gfsi_master_known known;
@@ -161,7 +163,14 @@ static int64_t step(struct gfs_master *m, struct told *told)
 
     raft_node_status(m->node, &info);
     own = own_entry(&info);
-    known = ask_others(m, info.incarnation);
+    known = ask_others(m, info.incarnation, *patience);
+    /* There is a leader, but nobody has answered: a starved machine takes seconds for a TLS handshake. */
+    if (known == GFSI_KNOWN_NO_JOURNAL && info.leader_id != 0 && info.leader_id != info.id &&
+        *patience < ASK_MAX_NS) {
+        *patience *= 2;
+        gfs_info(GFSI_LOG, "no master has confirmed this journal yet", "next_timeout_ms=%" PRId64,
+                 *patience / GFS_NS_PER_MS);
+    }
     if (own != NULL && own->voter) {
         if (known == GFSI_KNOWN_THIS_JOURNAL || info.role == RAFT_NODE_LEADER) {
             if (rejoining) {
@@ -207,6 +216,7 @@ static void *rejoin_main(void *arg)
 {
     struct gfs_master *m = arg;
     struct told told = {.stranger = false};
+    int64_t patience = ASK_NS;
 
     pthread_mutex_lock(&m->mutex);
     while (!m->stopped) {
@@ -214,7 +224,7 @@ static void *rejoin_main(void *arg)
         int64_t next;
 
         pthread_mutex_unlock(&m->mutex);
-        pause = step(m, &told);
+        pause = step(m, &told, &patience);
         next = gfs_clock_mono() + pause;
         pthread_mutex_lock(&m->mutex);
         if (pause == 0) {

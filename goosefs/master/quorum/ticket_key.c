@@ -6,9 +6,9 @@
 #include <sys/random.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/pool.h>
 
 #include "namespace/ns_priv.h"
-#include "pool_priv.h"
 
 #define DAY_MS (INT64_C(24) * 3600 * 1000)
 
@@ -83,7 +83,7 @@ static void on_barrier(void *arg, int status, uint64_t read_index)
     struct gfs_master *m = arg;
 
     (void)read_index;
-    if (status != RAFT_NODE_OK || gfsi_master_pool_submit(m->ufs_pool, 0, ensure_task, m) != 0) {
+    if (status != RAFT_NODE_OK || gfs_pool_submit(m->ufs_pool, 0, ensure_task, m) != 0) {
         atomic_store(&m->making_key, false);
     }
 }

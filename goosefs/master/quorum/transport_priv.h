@@ -49,6 +49,8 @@ void gfsi_master_transport_peers(struct gfsi_master_transport *t, const uint64_t
 
 /* Whether all peers have said that they know the entries of delegations. Any thread. */
 bool gfsi_master_transport_all_apply_batches(struct gfsi_master_transport *t);
+/* The same for the dates of directories (namespace/dates_priv.h), and the objects of hard links. */
+bool gfsi_master_transport_all_keep_metadata(struct gfsi_master_transport *t);
 /* One frame, copied. UNAVAIL: no link; BUSY: its queue is full. Never blocks. Any thread. */
 int gfsi_master_transport_send(struct gfsi_master_transport *t, uint64_t peer,
                                const struct iovec *iov, int iovcnt);

@@ -194,7 +194,7 @@ static bool give(struct gfsi_leases *l, struct gfsi_lease_session *s, uint64_t i
     }
 
     given = is_quiet_for(dir, s->id, now_ms) && gfsi_lease_hold_add(l, s, dir);
-    gfsi_lease_dir_tidy(dir);
+    gfsi_lease_dir_tidy(l, dir);
     return given;
 }
 

@@ -4,26 +4,11 @@
 
 #include <gfs/base/err.h>
 
-/* Clients choose the numbers of their sessions. */
-static size_t bucket_of(const struct gfsi_leases *l, uint64_t id)
-{
-    return gfs_hash_number(&l->secret, id) % GFSI_LEASE_BUCKETS;
-}
-
 /* ---- sessions ------------------------------------------------------------------------------- */
 
 struct gfsi_lease_session *gfsi_lease_session_find(const struct gfsi_leases *l, uint64_t id)
 {
-    struct gfsi_lease_session *s;
-
-    LIST_FOREACH(s, &l->by_id[bucket_of(l, id)], in_bucket)
-    {
-        if (s->id == id) {
-            return s;
-        }
-    }
-
-    return NULL;
+    return GFS_MAP_FIND(&l->by_id, id, struct gfsi_lease_session, link);
 }
 
 int gfsi_lease_session_add(struct gfsi_leases *l, uint64_t id, struct gfsi_lease_session **out)
@@ -38,7 +23,7 @@ int gfsi_lease_session_add(struct gfsi_leases *l, uint64_t id, struct gfsi_lease
     s->slot = -1;
     TAILQ_INIT(&s->held);
     TAILQ_INIT(&s->recalled);
-    LIST_INSERT_HEAD(&l->by_id[bucket_of(l, id)], s, in_bucket);
+    gfs_map_insert(&l->by_id, &s->link, id);
     TAILQ_INSERT_TAIL(&l->sessions, s, by_heard);
     l->stats.sessions++;
     *out = s;
@@ -84,7 +69,7 @@ void gfsi_lease_session_remove(struct gfsi_leases *l, struct gfsi_lease_session 
 
     l->hosts[s->host % GFSI_LEASE_HOSTS].sessions -= s->host != 0 ? 1 : 0;
     l->stats.sessions--;
-    LIST_REMOVE(s, in_bucket);
+    gfs_map_remove(&l->by_id, &s->link);
     TAILQ_REMOVE(&l->sessions, s, by_heard);
     gfsi_lease_session_leave(l, s);
     if (s->call != NULL) {
@@ -98,16 +83,7 @@ void gfsi_lease_session_remove(struct gfsi_leases *l, struct gfsi_lease_session 
 
 struct gfsi_lease_dir *gfsi_lease_dir_find(const struct gfsi_leases *l, uint64_t id)
 {
-    struct gfsi_lease_dir *dir;
-
-    LIST_FOREACH(dir, &l->dirs[bucket_of(l, id)], in_bucket)
-    {
-        if (dir->id == id) {
-            return dir;
-        }
-    }
-
-    return NULL;
+    return GFS_MAP_FIND(&l->dirs, id, struct gfsi_lease_dir, link);
 }
 
 struct gfsi_lease_dir *gfsi_lease_dir_get(struct gfsi_leases *l, uint64_t id)
@@ -117,16 +93,16 @@ struct gfsi_lease_dir *gfsi_lease_dir_get(struct gfsi_leases *l, uint64_t id)
     if (dir == NULL && (dir = calloc(1, sizeof(*dir))) != NULL) {
         dir->id = id;
         LIST_INIT(&dir->holds);
-        LIST_INSERT_HEAD(&l->dirs[bucket_of(l, id)], dir, in_bucket);
+        gfs_map_insert(&l->dirs, &dir->link, id);
     }
 
     return dir;
 }
 
-void gfsi_lease_dir_tidy(struct gfsi_lease_dir *dir)
+void gfsi_lease_dir_tidy(struct gfsi_leases *l, struct gfsi_lease_dir *dir)
 {
     if (dir->changing == 0 && dir->n_holds == 0 && !dir->is_hot) {
-        LIST_REMOVE(dir, in_bucket);
+        gfs_map_remove(&l->dirs, &dir->link);
         free(dir);
     }
 }
@@ -144,19 +120,16 @@ void gfsi_lease_dir_heat(struct gfsi_leases *l, struct gfsi_lease_dir *dir, int6
 
 /* ---- who holds which ------------------------------------------------------------------------ */
 
-static size_t bucket_of_hold(const struct gfsi_leases *l, const struct gfsi_lease_session *s,
-                             uint64_t dir)
+static uint64_t key_of_hold(const struct gfsi_leases *l, const struct gfsi_lease_session *s,
+                            uint64_t dir)
 {
-    return bucket_of(l, gfs_hash_number(&l->secret, s->id) ^ dir);
+    return gfs_hash_number(&l->secret, s->id) ^ dir;
 }
 
 struct gfsi_lease_hold *gfsi_lease_hold_find(const struct gfsi_leases *l,
                                              const struct gfsi_lease_session *s, uint64_t dir)
 {
-    struct gfsi_lease_hold *hold;
-
-    LIST_FOREACH(hold, &l->holds[bucket_of_hold(l, s, dir)], in_bucket)
-    {
+    GFS_MAP_EACH_OF (hold, &l->holds, key_of_hold(l, s, dir), struct gfsi_lease_hold, link) {
         if (hold->session == s && hold->dir->id == dir) {
             return hold;
         }
@@ -176,7 +149,7 @@ bool gfsi_lease_hold_add(struct gfsi_leases *l, struct gfsi_lease_session *s,
 
     hold->dir = dir;
     hold->session = s;
-    LIST_INSERT_HEAD(&l->holds[bucket_of_hold(l, s, dir->id)], hold, in_bucket);
+    gfs_map_insert(&l->holds, &hold->link, key_of_hold(l, s, dir->id));
     LIST_INSERT_HEAD(&dir->holds, hold, in_dir);
     TAILQ_INSERT_TAIL(&s->held, hold, in_session);
     dir->n_holds++;
@@ -191,7 +164,7 @@ void gfsi_lease_hold_release(struct gfsi_leases *l, struct gfsi_lease_hold *hold
     struct gfsi_lease_session *s = hold->session;
     struct gfsi_lease_dir *dir = hold->dir;
 
-    LIST_REMOVE(hold, in_bucket);
+    gfs_map_remove(&l->holds, &hold->link);
     LIST_REMOVE(hold, in_dir);
     TAILQ_REMOVE(hold->recall != 0 ? &s->recalled : &s->held, hold, in_session);
     if (hold->recall != 0 && --s->n_recalled == 0) {
@@ -205,5 +178,5 @@ void gfsi_lease_hold_release(struct gfsi_leases *l, struct gfsi_lease_hold *hold
     dir->n_holds--;
     /* One that is left may be that of the session that wants to change it. */
     l->look = l->look || (dir->changing > 0 && dir->n_holds <= 1);
-    gfsi_lease_dir_tidy(dir);
+    gfsi_lease_dir_tidy(l, dir);
 }

@@ -5,15 +5,15 @@
 #include <sys/queue.h>
 
 #include <gfs/base/hash.h>
+#include <gfs/base/map.h>
 
 #include "registry/leases_priv.h"
 
-#define GFSI_LEASE_BUCKETS 65536
-#define GFSI_LEASE_HOSTS   4096
-#define GFSI_LEASE_SLOTS   512 /* ticks: more than a call may wait */
+#define GFSI_LEASE_HOSTS 4096
+#define GFSI_LEASE_SLOTS 512 /* ticks: more than a call may wait */
 
 struct gfsi_lease_dir {
-    LIST_ENTRY(gfsi_lease_dir) in_bucket;
+    struct gfs_map_node link;
     TAILQ_ENTRY(gfsi_lease_dir) in_hot;
     LIST_HEAD(, gfsi_lease_hold) holds;
     uint64_t id;
@@ -26,7 +26,7 @@ struct gfsi_lease_dir {
 
 /* A session answers for a directory, or has not yet said that it no longer does. */
 struct gfsi_lease_hold {
-    LIST_ENTRY(gfsi_lease_hold) in_bucket;
+    struct gfs_map_node link;
     LIST_ENTRY(gfsi_lease_hold) in_dir;
     TAILQ_ENTRY(gfsi_lease_hold) in_session;
     struct gfsi_lease_dir *dir;
@@ -37,7 +37,7 @@ struct gfsi_lease_hold {
 TAILQ_HEAD(gfsi_lease_holds, gfsi_lease_hold);
 
 struct gfsi_lease_session {
-    LIST_ENTRY(gfsi_lease_session) in_bucket;
+    struct gfs_map_node link;
     TAILQ_ENTRY(gfsi_lease_session) by_heard;
     TAILQ_ENTRY(gfsi_lease_session) in_calls; /* a slot, `ready`, or `dropped` */
     TAILQ_ENTRY(gfsi_lease_session) in_owing;
@@ -91,9 +91,9 @@ struct gfsi_leases {
         int64_t late_until;        /* ... until this time */
     } hosts[GFSI_LEASE_HOSTS];     /* by hash: some share a row */
     struct gfs_hash_secret secret; /* says where a row is kept, and nothing else */
-    LIST_HEAD(, gfsi_lease_session) by_id[GFSI_LEASE_BUCKETS];
-    LIST_HEAD(, gfsi_lease_dir) dirs[GFSI_LEASE_BUCKETS];
-    LIST_HEAD(, gfsi_lease_hold) holds[GFSI_LEASE_BUCKETS];
+    struct gfs_map by_id;
+    struct gfs_map dirs;
+    struct gfs_map holds;
 };
 
 struct gfsi_lease_session *gfsi_lease_session_find(const struct gfsi_leases *l, uint64_t id);
@@ -110,7 +110,7 @@ struct gfsi_lease_dir *gfsi_lease_dir_find(const struct gfsi_leases *l, uint64_t
 /* Makes it if there is none; NULL: no memory. */
 struct gfsi_lease_dir *gfsi_lease_dir_get(struct gfsi_leases *l, uint64_t id);
 /* Forgets it if nothing is to be known of it. */
-void gfsi_lease_dir_tidy(struct gfsi_lease_dir *dir);
+void gfsi_lease_dir_tidy(struct gfsi_leases *l, struct gfsi_lease_dir *dir);
 void gfsi_lease_dir_heat(struct gfsi_leases *l, struct gfsi_lease_dir *dir, int64_t now_ms);
 
 /* It answers for nothing any more. */

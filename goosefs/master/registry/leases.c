@@ -126,15 +126,16 @@ void gfsi_lease_recall_session(struct gfsi_leases *l, struct gfsi_lease_session 
     }
 }
 
-/* Half of `out` is kept for the last bucket, which has 16 directories on average when the table is full. */
-size_t gfsi_leases_next_dirs(const struct gfsi_leases *l, size_t *at, uint64_t out[GFSI_LEASE_LOOK])
+/* Half of `out` is kept for the last bucket. */
+size_t gfsi_leases_next_dirs(const struct gfsi_leases *l, uint64_t *at,
+                             uint64_t out[GFSI_LEASE_LOOK])
 {
     size_t n = 0;
 
-    for (; *at < GFSI_LEASE_BUCKETS && n < GFSI_LEASE_LOOK / 2; ++*at) {
-        for (const struct gfsi_lease_dir *dir = LIST_FIRST(&l->dirs[*at]);
-             dir != NULL && n < GFSI_LEASE_LOOK; dir = LIST_NEXT(dir, in_bucket)) {
-            out[n++] = dir->id;
+    while (*at < GFS_MAP_SCAN_END && n < GFSI_LEASE_LOOK / 2) {
+        for (const struct gfs_map_node *dir = gfs_map_scan(&l->dirs, at);
+             dir != NULL && n < GFSI_LEASE_LOOK; dir = dir->next) {
+            out[n++] = dir->key;
         }
     }
 
@@ -237,7 +238,7 @@ static int count(struct gfsi_leases *l, int64_t now_ms, struct gfsi_lease_change
             while (i > 0) {
                 dir = gfsi_lease_dir_find(l, dirs[--i]);
                 dir->changing--;
-                gfsi_lease_dir_tidy(dir);
+                gfsi_lease_dir_tidy(l, dir);
             }
 
             return GFS_ENOMEM;
@@ -320,7 +321,6 @@ void gfsi_leases_leave(struct gfsi_leases *l)
 {
     struct gfsi_lease_session *s;
     struct gfsi_lease_change *change;
-    struct gfsi_lease_dir *dir;
 
     while ((s = TAILQ_FIRST(&l->sessions)) != NULL) {
         gfsi_lease_session_remove(l, s);
@@ -332,14 +332,13 @@ void gfsi_leases_leave(struct gfsi_leases *l)
         change->rc = GFS_ENOTLEADER;
     }
 
-    for (size_t i = 0; i < GFSI_LEASE_BUCKETS; i++) {
-        while ((dir = LIST_FIRST(&l->dirs[i])) !=
-               NULL) { /* changes that go on are of another term */
-            LIST_REMOVE(dir, in_bucket);
-            free(dir);
-        }
+    GFS_MAP_EACH (dir, &l->dirs, struct gfsi_lease_dir, link) {
+        free(dir); /* changes that go on are of another term */
     }
 
+    gfs_map_fini(&l->dirs);
+    gfs_map_fini(&l->holds);
+    gfs_map_fini(&l->by_id);
     TAILQ_INIT(&l->hot);
     l->term = 0;
     l->n_awaited = 0;
@@ -418,7 +417,7 @@ static void cool(struct gfsi_leases *l, int64_t now_ms)
     while ((dir = TAILQ_FIRST(&l->hot)) != NULL && dir->hot_until <= now_ms) {
         TAILQ_REMOVE(&l->hot, dir, in_hot);
         dir->is_hot = false;
-        gfsi_lease_dir_tidy(dir);
+        gfsi_lease_dir_tidy(l, dir);
     }
 }
 

@@ -140,7 +140,7 @@ bool gfsi_leases_has_news(const struct gfsi_leases *l);
 
 /* The directories of the table, some at a time. *at begins as 0. Returns how many `out` has; 0: that was all. */
 #define GFSI_LEASE_LOOK 1024
-size_t gfsi_leases_next_dirs(const struct gfsi_leases *l, size_t *at,
+size_t gfsi_leases_next_dirs(const struct gfsi_leases *l, uint64_t *at,
                              uint64_t out[GFSI_LEASE_LOOK]);
 
 /* Something has changed already: recalls the directory, and nobody waits. 0: all directories. */

@@ -1,5 +1,5 @@
 /* The rules of a load: when its files are listed, given to workers and looked at again, and when it has ended. Without
- * clock, lock, network or namespace: service/load_thread.c carries out what gfsi_load_next says.
+ * clock, lock, network or namespace: service/loads/load_thread.c carries out what gfsi_load_next says.
  *
  *   LISTS ──> COUNTS ──> LOADS ──(a round in which all was there)──> COMPLETE
  *     │         │         │  ▲

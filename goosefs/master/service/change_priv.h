@@ -68,13 +68,21 @@ int gfsi_master_removed_make_way(struct gfsi_master_request *r, uint64_t parent,
                                  struct gfs_err *err);
 /* At the beginning of such a request, which may run again. The error of what it did before, if that matters. */
 int gfsi_master_removed_again(struct gfsi_master_request *r);
-/* Where such a file is now, if `name` is one; else `parent`. */
-uint64_t gfsi_master_removed_parent(struct gfsi_master_request *r, uint64_t parent,
-                                    const char *name);
+
+/* Where a name of a request really is. */
+struct gfsi_master_whereabouts {
+    uint64_t parent;
+    const char *name;
+    bool unnamed; /* gfsi_master_is_unnamed */
+};
+
+/* Clients call such a file by the hidden name of its id, in the directory where they saw it last. Other names stay as they are. */
+struct gfsi_master_whereabouts gfsi_master_removed_find(struct gfsi_master_request *r,
+                                                        uint64_t parent, const char *name);
 
 /* ---- write_service.c ------------------------------------------------------------------------ */
 
-struct gfsi_master_writer; /* follow/writers_priv.h */
+struct gfsi_master_writer; /* writeback/writers_priv.h */
 
 /* A number for a writer of this client, and workers for it. `proof`: as it came. UNAVAIL: there are none. */
 int gfsi_master_write_place(struct gfsi_master_request *r, const struct gfsi_master_inode *at,

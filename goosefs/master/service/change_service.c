@@ -6,8 +6,8 @@
 
 #include <gfs/base/name.h>
 
-#include "follow/follow_priv.h"
-#include "follow/writers_priv.h"
+#include "writeback/follow_priv.h"
+#include "writeback/writers_priv.h"
 
 int gfsi_master_edit_begin(struct gfsi_master_request *r, const ProtobufCBinaryData *operation_id,
                            struct gfs_err *err)
@@ -173,6 +173,17 @@ static int reply_create(struct gfsi_master_request *r, struct gfs_err *err)
     return rc;
 }
 
+static int check_new_name(const Goosefs__V1__CreateRequest *q, struct gfs_err *err)
+{
+    if (!q->unnamed) {
+        return gfs_name_check(q->name, err);
+    }
+
+    return q->client != 0 && q->exclusive
+               ? 0
+               : gfs_err_set(err, GFS_EINVAL, "an unnamed file is exclusive, and has a writer");
+}
+
 int gfsi_master_run_create(struct gfsi_master_request *r, struct gfs_err *err)
 {
     const Goosefs__V1__CreateRequest *q = (const Goosefs__V1__CreateRequest *)r->message;
@@ -180,13 +191,14 @@ int gfsi_master_run_create(struct gfsi_master_request *r, struct gfs_err *err)
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     struct gfsi_master_holders at = {.writer = 0};
     struct gfsi_master_inode dir;
+    char hidden[GFS_NAME_HIDDEN_SIZE];
     int rc = gfsi_master_edit_begin(r, &q->operation_id, err);
 
     if (rc != 0 || r->edited) {
         return rc != 0 ? rc : reply_create(r, err);
     }
 
-    rc = gfs_name_check(q->name, err);
+    rc = check_new_name(q, err);
     rc = rc != 0 ? rc : gfsi_master_permit_ids(q->uid, q->gid, err);
     rc = rc != 0 ? rc : find_directory(r, q->parent_id, q->rights, &dir, err);
     rc = rc != 0 || q->special != 0 ? rc : gfsi_master_permit_path(r, &dir, q->name, err);
@@ -198,8 +210,9 @@ int gfsi_master_run_create(struct gfsi_master_request *r, struct gfs_err *err)
         return rc;
     }
 
+    gfs_name_hidden(at.writer, hidden); /* the inode has no id yet */
     create.parent_id = dir.id;
-    create.name = gfsi_master_bytes(q->name);
+    create.name = gfsi_master_bytes(q->unnamed ? hidden : q->name);
     create.directory = q->directory;
     create.link = gfsi_master_bytes(q->link);
     create.exclusive = q->exclusive;
@@ -231,7 +244,6 @@ int gfsi_master_run_remove(struct gfsi_master_request *r, struct gfs_err *err)
     Goosefs__V1__RemoveEntry removal = GOOSEFS__V1__REMOVE_ENTRY__INIT;
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     struct gfsi_master_inode dir;
-    uint64_t parent;
     int rc = gfsi_master_removed_again(r);
 
     rc = rc != 0 ? rc : gfsi_master_edit_begin(r, &q->operation_id, err);
@@ -244,9 +256,11 @@ int gfsi_master_run_remove(struct gfsi_master_request *r, struct gfs_err *err)
         return rc;
     }
 
-    parent = gfsi_master_removed_parent(r, q->parent_id, q->name);
-    rc =
-        rc != 0 ? rc : find_directory(r, parent, parent == q->parent_id ? q->rights : 0, &dir, err);
+    const struct gfsi_master_whereabouts at = gfsi_master_removed_find(r, q->parent_id, q->name);
+
+    rc = rc != 0
+             ? rc
+             : find_directory(r, at.parent, at.parent == q->parent_id ? q->rights : 0, &dir, err);
     rc = rc != 0 || !q->directory ? rc : need_child(r, dir.id, q->name);
     rc = rc != 0 || !q->directory ? rc : gfsi_master_removed_make_way(r, dir.id, q->name, err);
     if (rc != 0) {
@@ -254,7 +268,7 @@ int gfsi_master_run_remove(struct gfsi_master_request *r, struct gfs_err *err)
     }
 
     removal.parent_id = dir.id;
-    removal.name = gfsi_master_bytes(q->name);
+    removal.name = gfsi_master_bytes(at.name);
     removal.directory = q->directory;
     removal.time_ms = gfs_clock_wall_ms();
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOVE;
@@ -304,9 +318,14 @@ int gfsi_master_run_rename(struct gfsi_master_request *r, struct gfs_err *err)
         return rc;
     }
 
-    rc = rc != 0 ? rc : find_directory(r, q->parent_id, q->rights, &from, err);
+    const struct gfsi_master_whereabouts at = gfsi_master_removed_find(r, q->parent_id, q->name);
+    const bool links = at.unnamed && q->no_replace; /* linkat(2) of a file of O_TMPFILE */
+
+    rc = rc != 0 ? rc : find_directory(r, at.parent, links ? 0 : q->rights, &from, err);
     rc = rc != 0 ? rc : find_directory(r, q->to_parent_id, q->to_rights, &to, err);
-    rc = rc != 0 ? rc : gfsi_master_permit_rename(r, q, err);
+    rc = rc != 0 ? rc
+         : links ? gfs_name_check(q->to_name, err)
+                 : gfsi_master_permit_rename(r, q, err);
     rc = rc != 0 ? rc : gfsi_master_permit_move(r, &from, &to, q, err);
     rc = rc != 0 || q->exchange ? rc : need_child(r, to.id, q->to_name);
     rc = rc != 0 || q->exchange || q->no_replace
@@ -317,7 +336,7 @@ int gfsi_master_run_rename(struct gfsi_master_request *r, struct gfs_err *err)
     }
 
     renaming.parent_id = from.id;
-    renaming.name = gfsi_master_bytes(q->name);
+    renaming.name = gfsi_master_bytes(at.name);
     renaming.to_parent_id = to.id;
     renaming.to_name = gfsi_master_bytes(q->to_name);
     renaming.no_replace = q->no_replace;
@@ -400,10 +419,6 @@ int gfsi_master_run_set_attributes(struct gfsi_master_request *r, struct gfs_err
     int rc = gfsi_master_edit_begin(r, &q->operation_id, err);
 
     if (rc == 0 && r->edited) {
-        if (q->set_mode || q->set_uid || q->set_gid) {
-            gfsi_master_follow_access(r->m->follow, (uint64_t)r->result);
-        }
-
         rc = reply_inode(r, &response.info, err);
         if (rc == 0) {
             response.index = gfsi_master_view_index(r->view);

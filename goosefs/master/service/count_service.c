@@ -70,8 +70,10 @@ int gfsi_master_run_count(struct gfsi_master_request *r, struct gfs_err *err)
     const Goosefs__V1__CountRequest *q = (const Goosefs__V1__CountRequest *)r->message;
     Goosefs__V1__CountResponse response = GOOSEFS__V1__COUNT_RESPONSE__INIT;
     struct gfsi_master_totals totals = {0, 0, 0, 0};
-    int rc = run_totals(r, q->path, &totals, err);
+    int rc;
 
+    r->estimate = q->estimate;
+    rc = run_totals(r, q->path, &totals, err);
     if (rc == 0) {
         response.files = totals.files;
         response.directories = totals.directories;

@@ -6,7 +6,7 @@
 #include <gfs/base/str.h>
 #include <gfs/rpc/rpc.h>
 
-#include "service/lease_state_priv.h"
+#include "service/leases/lease_state_priv.h"
 
 #define NOTE "CROWD"
 #define MANY 500 /* clients; lib/rpc/rpc.c says why */

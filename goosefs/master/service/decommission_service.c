@@ -1,5 +1,5 @@
 /* Decommission: records that workers are on their way out, or take part again, and tells what still needs them.
- * follow/copies.c moves the files. */
+ * writeback/copies.c moves the files. */
 #include "service/change_priv.h"
 
 #include <inttypes.h>
@@ -8,10 +8,10 @@
 
 #include <gfs/base/auto.h>
 
-#include "follow/decommission_priv.h"
-#include "follow/follow_priv.h"
-#include "follow/writers_priv.h"
-#include "follow/orphans_priv.h"
+#include "writeback/decommission_priv.h"
+#include "writeback/follow_priv.h"
+#include "writeback/writers_priv.h"
+#include "writeback/orphans_priv.h"
 #include "registry/placement_priv.h"
 
 #define SETTLE_MS 6000 /* clients ask for the list of workers each 5 s */

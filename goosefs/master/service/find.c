@@ -8,9 +8,11 @@
 #include <gfs/base/str.h>
 #include <gfs/ufs/ufs.h>
 
-#include "service/delegation_priv.h"
+#include "origin/default_access_priv.h"
+#include "service/appear_priv.h"
+#include "service/leases/delegation_priv.h"
 
-#define INTERVAL_OF_MOUNT ".user.file.metadata.sync.interval"
+#define NEED_MODES (1u << 8) /* beside GFSI_NEED_*: the modes of a directory's children */
 
 static int64_t fresh_after(const struct gfsi_master_request *r, int64_t interval_ms)
 {
@@ -39,7 +41,7 @@ int64_t gfsi_master_fresh_after(const struct gfsi_master_request *r, uint32_t mo
         return r->fresh_after_ms;
     }
 
-    value = gfsi_master_mount_option(&mount, INTERVAL_OF_MOUNT);
+    value = gfsi_master_mount_option(&mount, GFSI_INTERVAL_OF_MOUNT);
     return value != NULL && gfs_parse_duration(value, &ns) == 0
                ? fresh_after(r, ns < 0 ? -1 : ns / GFS_NS_PER_MS)
                : r->fresh_after_ms;
@@ -62,8 +64,28 @@ static bool is_mistaken_link(const struct gfsi_master_inode *inode)
            memcmp(inode->version.s, GFS_UFS_LINK_VERSION, len) == 0;
 }
 
-int gfsi_master_need(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
-                     unsigned needs)
+/* Whether the sync interval has passed, or the mount's default modes have changed since the last comparison. */
+static bool is_outdated(const struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                        unsigned needs)
+{
+    if ((needs & GFSI_NEED_FRESH) != 0 &&
+        gfsi_master_is_old(inode, gfsi_master_fresh_after(r, inode->mount_id))) {
+        return true;
+    }
+
+    /* A directory's own listing has the modes of its children. */
+    const bool has_listed_modes = (inode->flags & GFSI_DIRECTORY) != 0
+                                      ? (needs & GFSI_NEED_CHILDREN) != 0
+                                      : (inode->flags & GFSI_OWN) == 0;
+    const int64_t since_ms = has_listed_modes && (needs & (GFSI_NEED_FRESH | NEED_MODES)) != 0
+                                 ? gfsi_master_default_access_since(r->view, inode->mount_id)
+                                 : 0;
+
+    return since_ms != 0 && inode->synced_ms <= since_ms;
+}
+
+static int need_inode(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                      unsigned needs)
 {
     const char *why = NULL;
     uint32_t known = 0;
@@ -84,9 +106,7 @@ int gfsi_master_need(struct gfsi_master_request *r, const struct gfsi_master_ino
         why = "length unknown";
     } else if (is_mistaken_link(inode)) {
         why = "a link that was taken for a file";
-    } else if ((needs & GFSI_NEED_FRESH) != 0 &&
-               gfsi_master_is_old(inode, gfsi_master_fresh_after(r, inode->mount_id)) &&
-               can_be_asked(r, inode)) {
+    } else if (is_outdated(r, inode, needs) && can_be_asked(r, inode)) {
         known = r->own_interval ? 0 : inode->mount_id;
         if (known != 0 && gfsi_master_away_spares(r->m->away, inode)) {
             return 0;
@@ -106,6 +126,23 @@ int gfsi_master_need(struct gfsi_master_request *r, const struct gfsi_master_ino
     r->mount_id = compares ? inode->mount_id : 0;
     r->known_root = (inode->flags & GFSI_MOUNT_POINT) != 0;
     return GFSI_RUN_LOAD;
+}
+
+int gfsi_master_need(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                     unsigned needs)
+{
+    struct gfsi_master_inode parent;
+
+    /* A directory gets its mode from the listing of its parent. Only a request's first load may be that one: two
+     * listings that fail must not take turns. */
+    if ((inode->flags & (GFSI_DIRECTORY | GFSI_OWN | GFSI_MOUNT_POINT)) == GFSI_DIRECTORY &&
+        r->loads == 0 && gfsi_master_default_access_since(r->view, inode->mount_id) != 0 &&
+        gfsi_master_view_inode(r->view, inode->parent_id, &parent) == 0 &&
+        need_inode(r, &parent, GFSI_NEED_CHILDREN | NEED_MODES) != 0) {
+        return GFSI_RUN_LOAD;
+    }
+
+    return need_inode(r, inode, needs);
 }
 
 #define LINKS_MAX 40 /* followed for one path, as Linux does */
@@ -137,9 +174,10 @@ static const char *replace_link(struct gfsi_master_request *r, uint64_t link, co
                                                                                          : NULL;
 }
 
-/* As gfsi_master_view_resolve, through symbolic links. The inode's name may be a part of the last path. */
+/* As gfsi_master_view_resolve, through symbolic links. The inode's name may be a part of the last path, and so is
+ * *missing, the first name that a directory lacks. */
 static int resolve(struct gfsi_master_request *r, const char *path, bool follow,
-                   struct gfsi_master_inode *out)
+                   struct gfsi_master_inode *out, struct gfsi_master_str *missing)
 {
     const char *rest = NULL;
     int rc = gfsi_master_view_resolve(r->view, path, out, &rest);
@@ -165,22 +203,31 @@ static int resolve(struct gfsi_master_request *r, const char *path, bool follow,
         return GFS_EBUSY;
     }
 
+    if (rc == GFS_ENOENT) {
+        *missing = (struct gfsi_master_str){rest, strcspn(rest, "/")};
+    }
+
     return rc == 0 && gfsi_master_is_removed(out) ? GFS_ENOENT : rc;
 }
 
 int gfsi_master_find_path(struct gfsi_master_request *r, const char *text, bool follow, char *path,
                           struct gfsi_master_inode *out, struct gfs_err *err)
 {
+    struct gfsi_master_str missing = {"", 0};
     int rc = gfs_path_normalize(text, path, GFSI_PATH_MAX);
 
     if (rc != 0) {
         return gfs_err_set(err, rc, "'%s' is not an absolute path", text);
     }
 
-    rc = resolve(r, path, follow || text[strlen(text) - 1] == '/', out);
-    if (rc == GFS_ENOENT &&
-        gfsi_master_need(r, out, GFSI_NEED_CHILDREN | GFSI_NEED_FRESH) == GFSI_RUN_LOAD) {
-        return GFSI_RUN_LOAD;
+    rc = resolve(r, path, follow || text[strlen(text) - 1] == '/', out, &missing);
+    if (rc == GFS_ENOENT) {
+        int next = gfsi_master_need(r, out, GFSI_NEED_CHILDREN | GFSI_NEED_FRESH);
+
+        next = next != 0 ? next : gfsi_master_appear_missed(r, out, missing, false);
+        if (next != 0) {
+            return next;
+        }
     }
 
     return rc == GFS_ENOENT || rc == GFS_ENOTDIR

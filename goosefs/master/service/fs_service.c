@@ -8,10 +8,12 @@
 
 #include <gfs/base/name.h>
 
-#include "follow/follow_priv.h"
+#include "namespace/holes_priv.h"
+#include "writeback/follow_priv.h"
 #include "registry/registry_priv.h"
-#include "service/lease_priv.h"
-#include "service/delegation_priv.h"
+#include "service/appear_priv.h"
+#include "service/leases/lease_priv.h"
+#include "service/leases/delegation_priv.h"
 
 /* ---- GetStatus, Lookup ---------------------------------------------------------------------- */
 
@@ -83,6 +85,10 @@ static int run_get_status(struct gfsi_master_request *r, struct gfs_err *err)
         }
     }
 
+    if (rc == 0 && q->sdk) { /* these clients hold no leases, and look up no names */
+        gfsi_master_appear_used_file(r, &inode);
+    }
+
     rc = rc != 0 ? rc : gfsi_master_info_ufs_path(r, &inode, &ufs_path);
     rc = rc != 0 ? rc : gfsi_master_info_file(r, &inode, path, ufs_path, &info);
     rc = rc != 0 ? rc : gfsi_master_info_sign(r, &inode, &info, err);
@@ -111,6 +117,11 @@ static int run_get_status(struct gfsi_master_request *r, struct gfs_err *err)
     if (rc == 0 && q->caches && !info.written) {
         rc = gfsi_master_registry_caches(r->m->registry, inode.id, inode.version_id,
                                          gfsi_master_now_ms(), &r->arena, &response);
+    }
+
+    if (rc == 0 && q->next_hole) {
+        gfsi_master_view_next_hole(r->view, &inode, q->hole_offset, &response.hole_start,
+                                   &response.hole_end);
     }
 
     if (rc == 0) {
@@ -163,10 +174,14 @@ static int run_lookup(struct gfsi_master_request *r, struct gfs_err *err)
     rc = gfsi_master_view_child(r->view, dir.id, q->name, strlen(q->name), &inode);
     if (rc == GFS_ENOENT) {
         rc = gfsi_master_need(r, &dir, GFSI_NEED_CHILDREN | GFSI_NEED_FRESH);
+        rc = rc != 0 ? rc
+                     : gfsi_master_appear_missed(
+                           r, &dir, (struct gfsi_master_str){q->name, strlen(q->name)}, q->again);
         return rc != 0 ? rc : reply_absent(r, err);
     }
 
     if (rc == 0) {
+        (void)gfsi_master_appear_used(r, &dir);
         rc = gfsi_master_need(r, &inode, (inode.flags & GFSI_DIRECTORY) == 0 ? GFSI_NEED_FRESH : 0);
     }
 

@@ -5,7 +5,10 @@
 
 #include <gfs/base/str.h>
 
-#include "follow/timeline_priv.h"
+#include "namespace/holes_priv.h"
+#include "writeback/timeline_priv.h"
+#include "namespace/dates_priv.h"
+#include "origin/default_access_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 
@@ -130,7 +133,13 @@ static bool is_writable(struct gfsi_master_request *r, uint32_t mount_id)
 int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                           const char *path, const char *ufs_path, Goosefs__V1__FileInfo *out)
 {
+    struct gfsi_master_default_access defaults;
+    struct gfsi_master_inode shown = *inode;
     int rc;
+
+    if ((inode->flags & GFSI_MOUNT_POINT) != 0) {
+        gfsi_master_default_access_root(r->view, &shown, &defaults);
+    }
 
     goosefs__v1__file_info__init(out);
     out->id = inode->id;
@@ -140,10 +149,11 @@ int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_maste
     out->path = borrow(path);
     out->directory = (inode->flags & GFSI_DIRECTORY) != 0;
     out->length = inode->length;
-    out->mode = inode->mode;
-    out->owner = owner(&r->arena, inode->owner);
-    out->group = owner(&r->arena, inode->group);
-    out->mtime_ms = inode->mtime_ms;
+    out->mode = shown.mode;
+    out->owner = owner(&r->arena, shown.owner);
+    out->group = owner(&r->arena, shown.group);
+    out->hole_bytes = gfsi_master_view_hole_bytes(r->view, inode);
+    out->mtime_ms = gfsi_master_shown_mtime(inode);
     out->ctime_ms = inode->ctime_ms;
     out->atime_ms = inode->atime_ms;
     out->mtime_ns = inode->mtime_ns;

@@ -5,12 +5,16 @@
 
 #include <gfs/base/str.h>
 
+#include "origin/tree_priv.h"
+#include "service/appear_priv.h"
+
 #define LIST_DEFAULT 1000
 #define LIST_MAX     10000
 #define PAGE_BYTES   ((size_t)2 << 20) /* of one listing: half of what a message may have */
 
 struct page {
     struct gfsi_master_request *r;
+    struct gfs_err *err;
     Goosefs__V1__FileInfo **entries;
     size_t n;
     size_t limit;
@@ -110,12 +114,14 @@ static int list_recursive(struct page *page, const struct gfsi_master_inode *dir
         struct gfsi_master_str rest = {below, strlen(below)};
         const char *ufs_path;
 
-        /* Nobody could ask for it by its path. Who lists directory by directory finds it. */
+        /* The entries before it are delivered first; the next page fails. */
         if (rest.len == 0 || strlen(page->path) + 1 + rest.len >= GFSI_PATH_MAX) {
-            rc = 0;
-            continue;
+            page->more = true;
+            rc = page->n > 0 ? 1 : gfsi_master_tree_too_long(page->r->view, &inode, page->err);
+            break;
         }
 
+        (void)gfsi_master_appear_used(page->r, &inode);
         rc = gfsi_master_info_ufs_path(page->r, &inode, &ufs_path);
         rc = rc != 0 ? rc
                      : page_add(page, &inode,
@@ -206,7 +212,7 @@ int gfsi_master_run_list_status(struct gfsi_master_request *r, struct gfs_err *e
     const Goosefs__V1__ListStatusRequest *q = (const Goosefs__V1__ListStatusRequest *)r->message;
     struct gfsi_master_inode inode;
     char path[GFSI_PATH_MAX];
-    struct page page = {.r = r, .path = path, .tickets = q->tickets, .below = ""};
+    struct page page = {.r = r, .err = err, .path = path, .tickets = q->tickets, .below = ""};
     bool first_page = *q->after == '\0' && !r->tree_loaded;
     int rc;
 
@@ -216,6 +222,12 @@ int gfsi_master_run_list_status(struct gfsi_master_request *r, struct gfs_err *e
         return rc;
     }
 
+    /* The leader hears of a client with a session by its leases. */
+    if (first_page && q->session == 0 && gfsi_master_appear_needs_leader(r, &inode)) {
+        return GFS_ENOTLEADER;
+    }
+
+    (void)gfsi_master_appear_used(r, &inode);
     if (q->recursive && first_page && (inode.flags & GFSI_DIRECTORY) != 0) {
         r->load = inode.id;
         r->fresh_after_ms = gfsi_master_fresh_after(r, inode.mount_id);

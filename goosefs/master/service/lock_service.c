@@ -6,7 +6,7 @@
 
 #include <gfs/base/log.h>
 
-#include "follow/lockers_priv.h"
+#include "registry/lockers_priv.h"
 #include "namespace/locks_priv.h"
 
 static void note_heard(struct gfsi_master_request *r, uint32_t client, uint64_t proof,

@@ -10,6 +10,7 @@
 
 #include "quorum/quorum_priv.h"
 #include "registry/registry_priv.h"
+#include "writeback/writers_priv.h"
 
 void gfsi_master_info_master(const struct gfs_master *m, const struct raft_node_peer_status *peer,
                              Goosefs__V1__MasterAddress *out)
@@ -38,15 +39,24 @@ static void fill_from_list(const struct gfs_master *m, struct raft_node_info *in
     info->n_peers = info->n_peers == 0 ? m->members.n : info->n_peers;
 }
 
-static void fill_quota(struct gfs_master *m, Goosefs__V1__GetMasterInfoResponse *out)
+static void fill_room(struct gfs_master *m, Goosefs__V1__GetMasterInfoResponse *out)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_mount mount = {.id = 0};
     struct gfsi_master_state state;
 
-    if (gfsi_master_view_open(m->ns, &view, NULL) == 0) {
-        gfsi_master_view_state(view, &state);
-        out->quota = state.quota;
-        out->quota_used = gfsi_master_quota_used(&state);
+    if (gfsi_master_view_open(m->ns, &view, NULL) != 0) {
+        return;
+    }
+
+    gfsi_master_view_state(view, &state);
+    out->quota = state.quota;
+    out->quota_used = gfsi_master_quota_used(&state);
+    out->write_copies = 1;
+    while (gfsi_master_view_next_mount(view, &mount) == 1) {
+        const size_t copies = mount.writable ? gfsi_master_copies_of(m, view, mount.id) : 1;
+
+        out->write_copies = copies > out->write_copies ? (uint32_t)copies : out->write_copies;
     }
 }
 
@@ -83,7 +93,7 @@ static void on_master_info(struct gfs_rpc_call *call, const ProtobufCMessage *re
     response.disk_full = atomic_load(&m->full);
     response.time_ms = gfs_clock_wall_ms();
     response.names_listed = (uint64_t)gfs_metric_value(m->count.loaded_entries);
-    fill_quota(m, &response);
+    fill_room(m, &response);
     response.safe_mode =
         gfsi_master_registry_count(m->registry, gfs_clock_mono() / GFS_NS_PER_MS, &live) == 0;
     gfs_rpc_reply(call, &response.base);

@@ -6,8 +6,9 @@
 
 #include <gfs/base/auto.h>
 
-#include "follow/writers_priv.h"
+#include "writeback/writers_priv.h"
 #include "namespace/journal_priv.h"
+#include "origin/default_access_priv.h"
 #include "quorum/quorum_priv.h"
 
 typedef Goosefs__V1__MountEntry__PropertiesEntry property;
@@ -189,7 +190,7 @@ static int put(struct gfs_master *m, Goosefs__V1__MountEntry *mount, struct gfs_
 
     int rc = gfsi_master_journal_check(&entry, err);
 
-    return rc != 0 ? rc : gfsi_master_propose(m, &entry, NULL, err);
+    return rc != 0 ? rc : gfsi_master_propose_mount(m, &entry, NULL, err);
 }
 
 /* A repeated request gives the same options again, so it needs no operation id. */

@@ -8,9 +8,11 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/name.h>
 #include <gfs/base/str.h>
+#include <gfs/base/terminal.h>
 
-#include "follow/follow_priv.h"
+#include "writeback/metadata_priv.h"
 #include "namespace/journal_priv.h"
+#include "origin/default_access_priv.h"
 #include "origin/origin_priv.h"
 #include "quorum/quorum_priv.h"
 #include "service/backup_priv.h"
@@ -37,6 +39,23 @@ static int check_free(struct gfsi_master_view *view, const char *path, struct gf
     return rc == 0 && inode.id != GFSI_ROOT_ID
                ? gfs_err_set(err, GFS_EEXIST, "%s exists already", path)
                : 0;
+}
+
+/* Other users see these on their terminals. A mount that an earlier version has accepted can still be updated. */
+static int check_shown(const Goosefs__V1__MountEntry *mount, struct gfs_err *err)
+{
+    const char *what = !gfs_terminal_is_plain(mount->path)      ? "the path"
+                       : !gfs_terminal_is_plain(mount->ufs_uri) ? "the origin"
+                                                                : NULL;
+
+    for (size_t i = 0; what == NULL && i < mount->n_properties; i++) {
+        what = gfs_terminal_is_plain(mount->properties[i]->key) ? NULL : "an option's name";
+    }
+
+    return what == NULL ? 0
+                        : gfs_err_set(err, GFS_EINVAL,
+                                      "mount %.256s: %s has a control character, or is not UTF-8",
+                                      GFS_LINE(mount->path), what);
 }
 
 static bool has_options(const struct gfsi_master_mount *mount, const Goosefs__V1__MountEntry *entry)
@@ -125,6 +144,14 @@ static int on_first_page(void *arg, const struct gfs_ufs_listing *part, const ch
     return GFS_ECANCELLED;
 }
 
+static bool lacks_metadata(void *arg, const char *name, const struct gfs_ufs_stat *row)
+{
+    (void)arg;
+    (void)name;
+    (void)row;
+    return true;
+}
+
 /* *out is NULL when the directory is a long one. */
 static int list_origin(struct gfs_master *m, const Goosefs__V1__MountEntry *mount,
                        struct gfs_ufs_listing **out, struct gfs_err *err)
@@ -132,7 +159,8 @@ static int list_origin(struct gfs_master *m, const Goosefs__V1__MountEntry *moun
     struct gfsi_master_origin *origin = NULL;
     struct gfs_props *props = gfs_props_new();
     bool long_directory = false;
-    const struct gfs_ufs_pages pages = {.page = on_first_page, .arg = &long_directory};
+    const struct gfs_ufs_pages pages = {
+        .page = on_first_page, .lacks_metadata = lacks_metadata, .arg = &long_directory};
     int rc = props == NULL ? GFS_ENOMEM : 0;
 
     for (size_t i = 0; i < mount->n_properties && rc == 0; i++) {
@@ -209,7 +237,8 @@ static int mount_origin(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
         entry->body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOUNT;
         entry->remount = mount;
     } else {
-        rc = check_free(r->view, mount->path, err);
+        rc = check_shown(mount, err);
+        rc = rc != 0 ? rc : check_free(r->view, mount->path, err);
     }
 
     gfsi_master_request_end_view(r);
@@ -220,7 +249,7 @@ static int mount_origin(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
 
     rc = gfsi_master_ticket_keys_ensure(r->m, err); /* so that the first file can be read at once */
     gfsi_master_quota_record(r->m); /* ... and so that the mount has its size at once */
-    rc = rc != 0 ? rc : gfsi_master_propose(r->m, entry, &result, err);
+    rc = rc != 0 ? rc : gfsi_master_propose_mount(r->m, entry, &result, err);
     if (rc == 0) {
         const char *what = known != 0 ? "mounted with other options" : "mounted";
 
@@ -323,6 +352,7 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
     entry.unmount = &unmount;
     entry.operation_id = q->operation_id;
     rc = gfsi_master_journal_check(&entry, err);
+    rc = rc != 0 ? rc : gfsi_master_metadata_flush(r->m->follow, path, err);
     if (rc != 0) {
         return rc;
     }

@@ -6,7 +6,7 @@
 
 #include <gfs/base/name.h>
 
-#include "follow/follow_priv.h"
+#include "writeback/follow_priv.h"
 
 #include <gfs/ticket/change_log.h>
 
@@ -156,7 +156,7 @@ int gfsi_master_permit_path(struct gfsi_master_request *r, const struct gfsi_mas
 }
 
 /* What `name` in `from` is gets the name `to_name` in `to`, and all below it a new path. What is only found by a long search
- * may pass: then the origin keeps it where it is (follow/follow_step.c). */
+ * may pass: then the origin keeps it where it is (writeback/follow_step.c). */
 static int permit_tree(struct gfsi_master_request *r, const struct gfsi_master_inode *from,
                        const char *name, const struct gfsi_master_inode *to, const char *to_name,
                        struct gfs_err *err)

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "follow/follow_priv.h"
-#include "service/delegation_priv.h"
+#include "writeback/metadata_priv.h"
+#include "service/leases/delegation_priv.h"
 
 /* Whether a path is `dir`, or lies below it. */
 static bool is_within(const char *path, const char *dir)
@@ -36,11 +36,39 @@ static bool find_removed(struct gfsi_master_view *view, const struct gfsi_master
     return true;
 }
 
+/* The first name at or below `path` whose attributes or object the origin has lacked since `index_to`. 1 or 0. */
+static int find_metadata(struct gfsi_master_view *view, uint64_t id, const char *path,
+                         uint64_t index_to, char out[2 * GFSI_PATH_MAX])
+{
+    struct gfsi_master_metadata at = {.inode_id = 0};
+    int rc = 0;
+
+    while (rc == 0 && (rc = gfsi_master_view_next_metadata(view, &at)) == 1) {
+        struct gfsi_master_inode inode;
+        struct gfsi_master_work work;
+
+        /* The writer of an open file decides when that arrives. */
+        rc = (index_to == 0 || at.first_index <= index_to) &&
+             gfsi_master_metadata_plan(view, &at, &inode, &work) != GFS_ENOENT &&
+             (inode.flags & GFSI_OPEN) == 0 &&
+             gfsi_master_view_path(view, at.parent_id != 0 ? at.parent_id : at.inode_id, out,
+                                   GFSI_PATH_MAX) == 0;
+        if (rc == 1 && at.parent_id != 0) {
+            snprintf(out + (out[1] == '\0' ? 0 : strlen(out)), GFSI_PATH_MAX, "/%s", at.name);
+        }
+
+        rc = rc == 1 && (at.inode_id == id || is_within(out, path));
+    }
+
+    return rc;
+}
+
 /* Names the first delete below a directory that its origin lacks. Ids are never used again, so with `ids_below` a caller waits
  * for a finite set, however busy the directory is. */
 static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
-                        uint64_t ids_below, struct gfs_err *err)
+                        const Goosefs__V1__PersistRequest *q, struct gfs_err *err)
 {
+    const uint64_t ids_below = q->ids_below;
     Goosefs__V1__PersistResponse response = GOOSEFS__V1__PERSIST_RESPONSE__INIT;
     struct gfsi_master_todo at = {0, 0, 0};
     struct gfsi_master_state state;
@@ -52,8 +80,8 @@ static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_
 
     rc = rc != 0 ? rc : gfsi_master_info_entry(r, dir, &info, err);
     while (rc == 0 && (rc = gfsi_master_view_next_todo(r->view, &at)) == 1) {
-        rc = (ids_below == 0 || at.inode_id < ids_below) && find_removed(r->view, &at, removed) &&
-             is_within(removed, path);
+        rc = (ids_below == 0 || at.inode_id < ids_below || at.inode_id >= GFSI_LINK_OBJECT_IDS) &&
+             find_removed(r->view, &at, removed) && is_within(removed, path);
     }
 
     if (rc < 0) {
@@ -64,6 +92,10 @@ static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_
         response.deleting = removed;
         (void)gfsi_master_follow_wanted(r->m->follow, at.inode_id);
         gfsi_master_follow_trouble(r->m->follow, at.inode_id, trouble);
+    } else if (find_metadata(r->view, dir->id, path, q->index_to, removed) == 1) {
+        response.updating = removed;
+        gfsi_master_metadata_wanted(r->m->follow);
+        gfsi_master_metadata_trouble(r->m->follow, trouble);
     }
 
     if (ids_below == 0) {
@@ -74,6 +106,7 @@ static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_
     gfsi_master_view_state(r->view, &state);
     response.info = &info;
     response.next_id = state.next_id;
+    response.index = state.applied_index;
     response.delete_error = trouble;
     gfs_rpc_reply(r->call, &response.base);
     return 0;
@@ -99,7 +132,7 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
     }
 
     if (q->below) {
-        return answer_below(r, &inode, q->ids_below, err);
+        return answer_below(r, &inode, q, err);
     }
 
     if ((inode.flags & GFSI_MARKS) != 0) {

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "follow/writers_priv.h"
+#include "writeback/writers_priv.h"
 #include "registry/placement_priv.h"
 
 /* Adds workers to those that have all bytes, as many as are missing. */
@@ -99,6 +99,8 @@ static int propose_progress(struct gfsi_master_request *r, const struct gfsi_mas
     write.closes = q->closes;
     write.keep = q->closes && gfsi_master_keeps_written(r->m, r->view, inode, at);
     write.length = q->length;
+    write.holes = q->holes;
+    write.n_holes = q->n_holes;
     write.mtime_ms =
         q->mtime_ms != 0 || q->dated ? gfsi_master_permit_date(q->mtime_ms) : gfs_clock_wall_ms();
     write.mtime_ns = q->mtime_ns % GFS_NS_PER_MS;

@@ -74,8 +74,8 @@ int gfsi_master_removed_again(struct gfsi_master_request *r)
     return rc;
 }
 
-uint64_t gfsi_master_removed_parent(struct gfsi_master_request *r, uint64_t parent,
-                                    const char *name)
+struct gfsi_master_whereabouts gfsi_master_removed_find(struct gfsi_master_request *r,
+                                                        uint64_t parent, const char *name)
 {
     const char *number = strrchr(name, '-');
     uint64_t id = number != NULL ? strtoull(number + 1, NULL, 16) : 0;
@@ -83,8 +83,15 @@ uint64_t gfsi_master_removed_parent(struct gfsi_master_request *r, uint64_t pare
     struct gfsi_master_inode inode;
 
     gfs_name_hidden(id, expected);
-    return strcmp(name, expected) == 0 && gfsi_master_view_inode(r->view, id, &inode) == 0 &&
-                   gfsi_master_is_removed(&inode)
-               ? inode.parent_id
-               : parent;
+    if (strcmp(name, expected) != 0 || gfsi_master_view_inode(r->view, id, &inode) != 0 ||
+        !gfsi_master_is_removed(&inode)) {
+        return (struct gfsi_master_whereabouts){parent, name, false};
+    }
+
+    const char *unnamed = gfsi_master_is_unnamed(&inode)
+                              ? gfs_arena_dup(&r->arena, inode.name.s, inode.name.len)
+                              : NULL;
+
+    return (struct gfsi_master_whereabouts){inode.parent_id, unnamed != NULL ? unnamed : name,
+                                            unnamed != NULL};
 }

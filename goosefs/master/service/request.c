@@ -11,12 +11,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "follow/follow_priv.h"
+#include <gfs/base/pool.h>
+
+#include "writeback/follow_priv.h"
 #include "namespace/journal_priv.h"
-#include "pool_priv.h"
+#include "origin/refresh_priv.h"
 #include "quorum/quorum_priv.h"
-#include "service/lease_priv.h"
-#include "service/delegation_priv.h"
+#include "service/leases/lease_priv.h"
+#include "service/leases/delegation_priv.h"
 
 #define MAX_LOADS 4096 /* of one request: more than a path has components */
 
@@ -98,14 +100,12 @@ static void run_task(void *arg);
 static int submit(struct gfsi_master_request *r)
 {
     if (r->kind == GFSI_READ || r->kind == GFSI_EDIT || r->counted) {
-        return gfsi_master_pool_submit(r->m->pool, r->run == gfsi_master_run_list_status, run_task,
-                                       r);
+        return gfs_pool_submit(r->m->pool, r->run == gfsi_master_run_list_status, run_task, r);
     }
 
     return r->kind == GFSI_WALK
-               ? gfsi_master_pool_submit(r->m->walk_pool, 1 + gfs_rpc_call_host(r->call) / 2,
-                                         run_task, r)
-               : gfsi_master_pool_submit(r->m->ufs_pool, r->caller, run_task, r);
+               ? gfs_pool_submit(r->m->walk_pool, 1 + gfs_rpc_call_host(r->call) / 2, run_task, r)
+               : gfs_pool_submit(r->m->ufs_pool, r->caller, run_task, r);
 }
 
 void gfsi_master_request_resume(struct gfsi_master_request *r, int rc, const struct gfs_err *err)
@@ -139,7 +139,7 @@ static void on_tree_loaded(void *arg, int rc, const struct gfs_err *err)
     struct gfsi_master_request *r = arg;
 
     r->tree_loaded = true;
-    on_loaded(arg, rc, err);
+    on_loaded(arg, rc == GFS_ENAMETOOLONG && r->estimate ? 0 : rc, err);
 }
 
 static bool is_cancelled(void *arg)
@@ -163,6 +163,14 @@ static int load(struct gfsi_master_request *r, bool tree)
 
     if (++r->loads > MAX_LOADS) {
         return GFS_EABORTED;
+    }
+
+    if (r->waiter.refresh_job != 0) {
+        const uint64_t job = r->waiter.refresh_job;
+
+        r->waiter = (struct gfsi_master_waiter){.done = on_loaded, .arg = r};
+        gfsi_master_refresh_wait(r->m->refresh, job, &r->waiter);
+        return 0;
     }
 
     if (tree || r->part) {

@@ -80,6 +80,7 @@ struct gfsi_master_request {
     bool known_root; /* ... and it is the mount's root, which does not go by itself */
     bool tree_loaded;
     bool tree_force;
+    bool estimate; /* of a subtree: paths that are too long to list are passed over */
     struct gfsi_master_walk_turn *turn; /* it walks now, also for others (walks.c) */
     STAILQ_ENTRY(gfsi_master_request) in_turn;
     struct gfsi_master_totals totals; /* if `counted` */

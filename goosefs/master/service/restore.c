@@ -19,7 +19,7 @@
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
 
-#include "follow/follow_priv.h"
+#include "writeback/follow_priv.h"
 #include "namespace/backup_priv.h"
 #include "quorum/quorum_priv.h"
 
@@ -131,6 +131,7 @@ static int restore_entry(struct run *run, const char *path, Goosefs__V1__Journal
         entry->set_xattr->inode_id = id;
     } else {
         entry->set_attributes->inode_id = id;
+        entry->set_attributes->restored = true;
     }
 
     return land(run, gfsi_master_flight_propose(run->m, &run->flight, entry, FLIGHT));

@@ -7,10 +7,9 @@
 #include <stdlib.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/cond.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/ticker.h>
 
-#include "follow/follow_priv.h"
+#include "writeback/follow_priv.h"
 #include "quorum/quorum_priv.h"
 
 #define LOOK_NS   GFS_NS_PER_S
@@ -19,8 +18,7 @@
 
 struct gfsi_master_ttls {
     struct gfs_master *m;
-    pthread_t thread;
-    bool runs;
+    struct gfs_ticker *ticker;
     pthread_mutex_t records; /* held while one of the settings is changed */
 };
 
@@ -123,25 +121,9 @@ static bool take_turn(struct gfsi_master_ttls *ttls)
     return more;
 }
 
-static void *ttls_main(void *arg)
+static int64_t tick(void *arg)
 {
-    struct gfsi_master_ttls *ttls = arg;
-    struct gfs_master *m = ttls->m;
-    bool more = false;
-
-    pthread_mutex_lock(&m->mutex);
-    while (!m->stopped) {
-        if (!more) {
-            gfs_cond_wait(&m->changed, &m->mutex, gfs_clock_mono() + LOOK_NS);
-        }
-
-        pthread_mutex_unlock(&m->mutex);
-        more = take_turn(ttls);
-        pthread_mutex_lock(&m->mutex);
-    }
-
-    pthread_mutex_unlock(&m->mutex);
-    return NULL;
+    return take_turn(arg) ? 0 : LOOK_NS;
 }
 
 int gfsi_master_ttls_new(struct gfs_master *m, struct gfsi_master_ttls **out)
@@ -160,14 +142,13 @@ int gfsi_master_ttls_new(struct gfs_master *m, struct gfsi_master_ttls **out)
 
 int gfsi_master_ttls_start(struct gfsi_master_ttls *ttls, struct gfs_err *err)
 {
-    ttls->runs = gfs_thread_start(&ttls->thread, "ttl", ttls_main, ttls) == 0;
-    return ttls->runs ? 0 : gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
+    return gfs_ticker_start("ttl", tick, ttls, &ttls->ticker, err);
 }
 
 void gfsi_master_ttls_join(struct gfsi_master_ttls *ttls)
 {
-    if (ttls != NULL && ttls->runs) {
-        pthread_join(ttls->thread, NULL);
+    if (ttls != NULL) {
+        ttls->ticker = gfs_ticker_free(ttls->ticker);
     }
 }
 

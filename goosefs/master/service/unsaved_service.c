@@ -3,11 +3,11 @@
 
 #include <gfs/base/str.h>
 
-#include "follow/follow_priv.h"
-#include "follow/writers_priv.h"
-#include "follow/orphans_priv.h"
+#include "writeback/metadata_priv.h"
+#include "writeback/writers_priv.h"
+#include "writeback/orphans_priv.h"
 #include "registry/placement_priv.h"
-#include "service/delegation_priv.h"
+#include "service/leases/delegation_priv.h"
 
 #define CHANGES_MAX 100000
 #define WORKERS_MAX 4096
@@ -92,6 +92,10 @@ static int count_one(struct count *c, uint64_t id)
     struct gfsi_master_inode inode;
     int rc = gfsi_master_view_inode(c->r->view, id, &inode);
 
+    if (rc == 0 && gfsi_master_is_unnamed(&inode) && (inode.flags & GFSI_OPEN) == 0) {
+        return 0; /* no origin will get it, and its client may be gone */
+    }
+
     c->response.changes++;
     if (c->error[0] == '\0') {
         gfsi_master_follow_trouble(c->r->m->follow, id, c->error);
@@ -113,6 +117,32 @@ static int count_one(struct count *c, uint64_t id)
     c->response.bytes += inode.length;
     count_holders(c, &at);
     return 0;
+}
+
+/* The caller may be waiting for the origin, so directories rest no longer. Each new file changes the time of its directory:
+ * times count only when nothing else is left. */
+static int count_metadata(struct count *c)
+{
+    struct gfsi_master_metadata at = {.inode_id = 0};
+    uint64_t times = 0;
+    uint64_t n = 0;
+    int rc = 0;
+
+    while (n < CHANGES_MAX && (rc = gfsi_master_view_next_metadata(c->r->view, &at)) == 1) {
+        times += !at.access;
+        n++;
+    }
+
+    if (n > 0) {
+        gfsi_master_metadata_wanted(c->r->m->follow);
+    }
+
+    if (n > 0 && c->error[0] == '\0') {
+        gfsi_master_metadata_trouble(c->r->m->follow, c->error);
+    }
+
+    c->response.changes += c->response.changes == 0 && times == n ? times : n - times;
+    return rc < 0 ? rc : 0;
 }
 
 /* Of those that were not recalled, the journal may lack changes. */
@@ -205,6 +235,9 @@ int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *e
     rc = rc != 0 ? rc : count_delegations(&c);
     if (rc == 0) {
         count_orphans(&c);
+        rc = count_metadata(&c);
+    }
+    if (rc == 0) {
         answer(&c);
     }
 

@@ -19,7 +19,7 @@
 struct gfsi_master_walk_turn {
     LIST_ENTRY(gfsi_master_walk_turn) in_list;
     uint64_t inode_id;
-    bool force;
+    bool force, estimate;
     struct gfsi_master_requests same; /* get the answer of the one that walks */
     struct gfsi_master_requests next; /* came since it has begun */
     int64_t fresh_after_ms;           /* what the latest of them want */
@@ -61,7 +61,8 @@ static struct gfsi_master_walk_turn *find(struct gfsi_master_walks *w,
 
     LIST_FOREACH(turn, &w->turns, in_list)
     {
-        if (turn->inode_id == r->load && turn->force == r->tree_force) {
+        if (turn->inode_id == r->load && turn->force == r->tree_force &&
+            turn->estimate == r->estimate) {
             break;
         }
     }
@@ -101,6 +102,7 @@ int gfsi_master_walks_join(struct gfsi_master_request *r)
 
         r->turn->inode_id = r->load;
         r->turn->force = r->tree_force;
+        r->turn->estimate = r->estimate;
         STAILQ_INIT(&r->turn->same);
         STAILQ_INIT(&r->turn->next);
         LIST_INSERT_HEAD(&w->turns, r->turn, in_list);

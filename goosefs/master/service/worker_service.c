@@ -4,14 +4,14 @@
 #include <gfs/base/auto.h>
 #include <gfs/ticket/proof.h>
 
-#include "follow/decommission_priv.h"
-#include "follow/follow_priv.h"
+#include "writeback/decommission_priv.h"
+#include "writeback/follow_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 #include "service/change_priv.h"
-#include "service/load_priv.h"
+#include "service/loads/load_priv.h"
 #include "service/policy_priv.h"
-#include "service/delegation_priv.h"
+#include "service/leases/delegation_priv.h"
 
 static int64_t mono_ms(void)
 {

@@ -16,14 +16,15 @@
 
 #include <gfs/sdk/model.h>
 
-#include "follow/decommission_priv.h"
-#include "follow/follow_priv.h"
-#include "follow/orphans_priv.h"
-#include "follow/timeline_priv.h"
+#include "namespace/holes_priv.h"
+#include "writeback/decommission_priv.h"
+#include "writeback/follow_priv.h"
+#include "writeback/orphans_priv.h"
+#include "writeback/timeline_priv.h"
 #include "registry/placement_priv.h"
-#include "follow/writers_priv.h"
+#include "writeback/writers_priv.h"
 #include "registry/registry_priv.h"
-#include "service/lease_priv.h"
+#include "service/leases/lease_priv.h"
 
 #define COPIED_MAX (UINT64_C(64) << 10) /* bytes: a file up to this size is always copied */
 
@@ -341,6 +342,8 @@ static int reply_open(struct gfsi_master_request *r, const struct gfsi_master_in
         grant.begins = r->writer != 0 && grant.writer == r->writer;
     }
 
+    rc = rc != 0 ? rc
+                 : gfsi_master_view_holes(r->view, inode, &r->arena, &grant.holes, &grant.n_holes);
     rc = rc != 0 || writer == NULL ? rc : offer_inheritance(r, inode, writer, &grant, err);
     if (rc == 0) {
         response.info = &info;

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/pool.h>
 #include <gfs/rpc/server.h>
 
-#include "pool_priv.h"
 #include "quorum/quorum_priv.h"
 
 #define LEADER_NS (2 * GFS_NS_PER_S)
@@ -98,7 +98,7 @@ void gfsi_master_on_get_page(struct gfs_rpc_call *call, const ProtobufCMessage *
         page->web = m->web;
         page->call = call;
         (void)snprintf(page->path, sizeof(page->path), "%s", q->path);
-        rc = gfsi_master_pool_submit(m->walk_pool, 0, make_page, page);
+        rc = gfs_pool_submit(m->walk_pool, 0, make_page, page);
     }
     if (rc != 0) {
         free(page);

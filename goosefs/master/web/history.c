@@ -24,7 +24,7 @@ struct party {
     int64_t seen_ms;
     struct gfsi_series series;
     uint64_t told[GFSI_N_FIGURES]; /* a client's last counters */
-    char *host, *mountpoint;
+    char *host, *mountpoint, *kernel_without_resend;
 };
 LIST_HEAD(bucket, party);
 
@@ -76,6 +76,7 @@ static void party_free(struct parties *all, struct party *p)
     gfsi_series_fini(&p->series);
     free(p->host);
     free(p->mountpoint);
+    free(p->kernel_without_resend);
     free(p);
 }
 
@@ -246,6 +247,7 @@ void gfsi_history_client(struct gfsi_history *h, int64_t now_ms, uint64_t sessio
     }
     set_text(&p->host, figures->host);
     set_text(&p->mountpoint, figures->mountpoint);
+    set_text(&p->kernel_without_resend, figures->kernel_without_resend);
     for (uint32_t i = 0; i < GFSI_N_FIGURES; i++) {
         /* Of one that is new here, nobody knows when it was. One that counts from zero has begun anew. */
         if (!is_new) {
@@ -354,6 +356,27 @@ size_t gfsi_history_clients(struct gfsi_history *h, int64_t now_ms, struct gfsi_
         gfs_str_copy(out[i].mountpoint, sizeof(out[i].mountpoint),
                      p->mountpoint != NULL ? p->mountpoint : "");
         rates(&p->series, now_ms, out[i].rates.of);
+    }
+    return n;
+}
+
+size_t gfsi_history_without_resend(struct gfsi_history *h,
+                                   void (*each)(void *arg, const char *host, const char *kernel),
+                                   void *arg)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&h->mutex);
+    size_t n = 0;
+
+    for (size_t i = 0; i < BUCKETS; i++) {
+        const struct party *p;
+
+        LIST_FOREACH(p, &h->clients.buckets[i], next)
+        {
+            if (p->kernel_without_resend != NULL && p->kernel_without_resend[0] != '\0') {
+                each(arg, p->host != NULL ? p->host : "", p->kernel_without_resend);
+                n++;
+            }
+        }
     }
     return n;
 }

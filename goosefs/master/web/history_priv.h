@@ -77,6 +77,10 @@ struct gfsi_busy_client {
 /* The busiest first; returns how many, at most `max`. *all: how many there are. */
 size_t gfsi_history_clients(struct gfsi_history *h, int64_t now_ms, struct gfsi_busy_client *out,
                             size_t max, size_t *all);
+/* Calls `each`, with the lock held, for the clients whose kill can fail writes. Returns their number. */
+size_t gfsi_history_without_resend(struct gfsi_history *h,
+                                   void (*each)(void *arg, const char *host, const char *kernel),
+                                   void *arg);
 
 /* {"stepMs": 15000, "endMs": WALL, "cachedBytes": [...], ..., "mounts": [{"id": 1, "bytes": [...], ...}]}: sums of each
  * step, the oldest first. `wall_ms` is the time of `now_ms`. */

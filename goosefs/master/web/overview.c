@@ -9,7 +9,7 @@
 #include <gfs/base/str.h>
 #include <gfs/base/version.h>
 
-#include "follow/decommission_priv.h"
+#include "writeback/decommission_priv.h"
 #include "namespace/ns_priv.h"
 #include "origin/loader_priv.h"
 #include "quorum/quorum_priv.h"
@@ -131,6 +131,22 @@ static json_t *workers(struct gfsi_master_web *web, struct gfsi_master_view *vie
 }
 
 /* {"all": 12, "busiest": [...]} */
+static void add_kernel(void *list, const char *host, const char *kernel)
+{
+    if (json_array_size(list) < CLIENTS_MAX) {
+        json_array_append_new(list,
+                              json_pack("{s:o,s:o}", "host", text(host), "kernel", text(kernel)));
+    }
+}
+
+static json_t *without_resend(struct gfsi_master_web *web)
+{
+    json_t *list = json_array();
+    const size_t all = gfsi_history_without_resend(web->history, add_kernel, list);
+
+    return json_pack("{s:I,s:o}", "all", (json_int_t)all, "some", list);
+}
+
 static json_t *clients(struct gfsi_master_web *web)
 {
     struct gfsi_busy_client *rows gfs_auto_free = calloc(CLIENTS_MAX, sizeof(*rows));
@@ -146,7 +162,8 @@ static json_t *clients(struct gfsi_master_web *web)
                                               rates(&rows[i].rates)));
     }
 
-    return json_pack("{s:I,s:o}", "all", (json_int_t)all, "busiest", list);
+    return json_pack("{s:I,s:o,s:o}", "all", (json_int_t)all, "busiest", list, "withoutResend",
+                     without_resend(web));
 }
 
 /* ---- mounts --------------------------------------------------------------------------------- */

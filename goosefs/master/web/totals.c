@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/pool.h>
 #include <gfs/base/str.h>
 
 #include "namespace/ns_priv.h"
-#include "pool_priv.h"
 #include "service/request_priv.h"
 
 #define ENTRIES 50000 /* of one task */
@@ -102,7 +102,7 @@ static void task(void *arg)
         rc = count_some(t, view);
         gfsi_master_view_close(view);
     }
-    if (rc == 1 && gfsi_master_pool_submit(t->all->m->walk_pool, 0, task, t) == 0) {
+    if (rc == 1 && gfs_pool_submit(t->all->m->walk_pool, 0, task, t) == 0) {
         return;
     }
 
@@ -127,7 +127,7 @@ static void begin(struct total *t, int64_t now_ms)
     t->sum = (struct gfsi_total){0};
     t->after[0] = '\0';
     t->begin_ms = now_ms;
-    t->counting = gfsi_master_pool_submit(t->all->m->walk_pool, 0, task, t) == 0;
+    t->counting = gfs_pool_submit(t->all->m->walk_pool, 0, task, t) == 0;
 }
 
 bool gfsi_totals_get(struct gfsi_totals *all, uint32_t mount_id, struct gfsi_total *out)

@@ -1,5 +1,7 @@
 #include "unit/goosefs/master/cluster_fixture.h"
 
+#include "support/ipv6.h"
+
 using namespace gfs_test;
 using Names = std::vector<std::string>;
 
@@ -210,6 +212,18 @@ TEST(MasterWeb, tells_other_hosts_figures_and_no_names)
     std::string metrics = ::HttpGet(kWeb, "/metrics", OwnNetwork::kAddress);
     EXPECT_NE(metrics.find("\ngoosefs_master_is_leader 1\n"), std::string::npos) << metrics;
     EXPECT_EQ(metrics.find(Host(1)), std::string::npos) << metrics;
+}
+
+TEST(MasterWeb, accepts_ipv4_and_ipv6_by_default)
+{
+    OwnNetwork network;
+    if (!network.Works()) {
+        GTEST_SKIP() << "needs root and ip(8)";
+    }
+    Scratch state;
+    Cluster one(1, state.path);
+    ASSERT_EQ(one.Start(1, [](gfs_master_opts &o) { o.web_bind_host = ""; }), 0) << one.error;
+    EXPECT_TRUE(AcceptsIpv4AndIpv6(kWeb));
 }
 
 TEST(MasterWeb, gives_fluids_dashboard_the_names_it_asks_for)

@@ -4,7 +4,7 @@
 
 #include <gfs/base/auto.h>
 
-#include "follow/lockers_priv.h"
+#include "registry/lockers_priv.h"
 #include "master_priv.h"
 #include "namespace/ns_priv.h"
 #include "quorum/link_priv.h"

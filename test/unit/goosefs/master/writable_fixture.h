@@ -41,6 +41,14 @@ class Editor
         q.proof = proof;
         return Call("Create", q);
     }
+    Reply CreateUnnamed(uint64_t parent, uint32_t client)
+    {
+        Goosefs__V1__CreateRequest q = GOOSEFS__V1__CREATE_REQUEST__INIT;
+        q.parent_id = parent;
+        q.client = client;
+        q.unnamed = q.exclusive = 1;
+        return Call("Create", q);
+    }
     Reply MakeDirectory(uint64_t parent, const std::string &name)
     {
         Goosefs__V1__CreateRequest q = GOOSEFS__V1__CREATE_REQUEST__INIT;

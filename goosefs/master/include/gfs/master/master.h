@@ -38,7 +38,7 @@ struct gfs_master_opts {
     const char *rpc_addresses;
 
     /* What to bind, apart from what is advertised; NULL or "": the address `hostname` has in
-     * `hosts`, or every one ("0.0.0.0") when it is not there. */
+     * `hosts`, or every one ("::") when it is not there. */
     const char *rpc_bind_host;
     const char *journal_bind_host;
     const char *web_bind_host;
@@ -61,7 +61,9 @@ struct gfs_master_opts {
     const struct gfs_hosts *hosts; /* names to addresses before the resolver; may be NULL */
 
     bool has_sync_interval;
-    int64_t sync_interval_ms;  /* goosefs.user.file.metadata.sync.interval; unset = -1, never */
+    int64_t sync_interval_ms; /* goosefs.user.file.metadata.sync.interval; -1: never */
+    int64_t
+        refresh_ms; /* without that interval: period of background comparisons; 0: none, and no lookups of missing names */
     int64_t worker_timeout_ms; /* 10,000: a worker silent for so long is lost */
     uint32_t ufs_threads;      /* 16: directories listed at the origin at the same time */
     uint32_t rpc_calls;        /* 32,768 at the same time, most of them waiting; more: BUSY */

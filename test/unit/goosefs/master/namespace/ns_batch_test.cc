@@ -28,12 +28,15 @@ template <typename Change> std::string With(const std::string &bytes, Change cha
     return out;
 }
 
-std::string Delegate(uint64_t dir)
+std::string Delegate(uint64_t dir, uint64_t to = 0, std::vector<uint64_t> more = {})
 {
     static uint64_t workers[] = {5, 6};
     GFS_TEST_ENTRY(delegate, DELEGATE, Delegate, {
         entry.session_id = SESSION;
         delegate.directory_id = dir;
+        delegate.delegation = to;
+        delegate.more = more.data();
+        delegate.n_more = more.size();
         delegate.first_writer = FIRST_WRITER;
         delegate.proof = 1234;
         delegate.count = COUNT;
@@ -119,6 +122,24 @@ TEST_F(Batch, makes_many_changes_with_the_clients_ids)
     EXPECT_EQ(ns.Id("/m/d/file"), first + 1);
     EXPECT_EQ(ns.Path("/m/d/file").length, 500u);
     EXPECT_EQ(ns.Path("/m/d/file").flags & GFSI_OPEN, 0u);
+}
+
+TEST_F(Batch, one_entry_adds_the_directories_that_can_be_delegated)
+{
+    ns.Apply(SyncEntry(other, {Dir("listed"), Dir("unlisted"), File("y", 1, "v1")}));
+    const uint64_t listed = ns.Id("/m/other/listed");
+    const uint64_t unlisted = ns.Id("/m/other/unlisted");
+    ns.Apply(SyncEntry(listed, {File("z", 1, "v1")}));
+    const std::vector<uint64_t> more = {d,         listed, listed, unlisted, ns.Id("/m/other/y"),
+                                        UINT64_MAX};
+
+    EXPECT_EQ(ns.Apply(Delegate(other, id, more)), static_cast<int64_t>(id));
+
+    EXPECT_EQ(
+        Send(Log({Remove(listed, "z"), Remove(other, "y"), Make(unlisted, "no", 0)}), 0, true), 1);
+    EXPECT_EQ(ns.List("/m/other/listed"), Names{});
+    EXPECT_EQ(ns.List("/m/other"), (Names{"listed", "unlisted"}));
+    EXPECT_GT(ns.Apply(Delegate(listed)), static_cast<int64_t>(id)) << "the end has freed them all";
 }
 
 TEST_F(Batch, applies_each_record_once_whoever_sends_it)

@@ -96,6 +96,17 @@ TEST_F(Removed, files_of_another_cluster_at_the_same_origin_are_not_found)
     EXPECT_TRUE(Find().empty());
 }
 
+TEST_F(Removed, an_unnamed_file_is_found_and_is_uploaded_only_once_it_has_a_name)
+{
+    const uint64_t id = Make(m, Hidden(WRITER));
+    ASSERT_GT(ns.Apply(Write(id, 5, false, true)), 0);
+    EXPECT_EQ(Find(), std::vector<uint64_t>{id});
+    EXPECT_EQ(Plan(ns.ns), std::vector<std::string>{"wait"});
+    ASSERT_GT(ns.Apply(Rename(m, Hidden(WRITER), m, "named", NO_REPLACE)), 0);
+    EXPECT_TRUE(Find().empty());
+    EXPECT_EQ(Plan(ns.ns), std::vector<std::string>{"upload to=named"});
+}
+
 TEST_F(Removed, a_search_costs_two_looks_at_a_directory_at_most)
 {
     for (int i = 0; i < 50; i++) {

@@ -1,7 +1,7 @@
 // Workers on their way out. The tests play the workers.
 #include <numeric>
 
-#include "unit/goosefs/master/follow/follow_fixture.h"
+#include "unit/goosefs/master/writeback/follow_fixture.h"
 
 using namespace gfs_test;
 

@@ -1,5 +1,5 @@
 // A mount gets some other options, and keeps the rest.
-#include "unit/goosefs/master/follow/follow_fixture.h"
+#include "unit/goosefs/master/writeback/follow_fixture.h"
 
 using namespace gfs_test;
 

@@ -78,7 +78,7 @@ class SdkMaster : public testing::Test
         const Reply reply = admin.Fs("Mount", &q.base);
         ASSERT_EQ(reply.code, 0) << reply.text;
     }
-    void Beat(uint64_t id, bool leaving = false)
+    void Beat(uint64_t id, bool leaving = false, const char *address = "127.0.0.9:9203")
     {
         Goosefs__V1__WorkerHeartbeatRequest q = GOOSEFS__V1__WORKER_HEARTBEAT_REQUEST__INIT;
         Goosefs__V1__WorkerInfo w = GOOSEFS__V1__WORKER_INFO__INIT;
@@ -87,7 +87,7 @@ class SdkMaster : public testing::Test
         tier.capacity = uint64_t{1} << 40;
         w.id = id;
         w.host = Text("worker");
-        w.data_address = Text("127.0.0.9:9203");
+        w.data_address = Text(address);
         w.sdk_port = 9203;
         w.leaving = leaving;
         w.tiers = tiers;
@@ -300,6 +300,17 @@ TEST_F(SdkMaster, workersThatAreAwayAreListedOnlyIfAllAre)
     EXPECT_EQ(WorkersFor(anybody), std::vector<int64_t>{7});
     Beat(8);
     EXPECT_EQ(WorkersFor(anybody), std::vector<int64_t>{8});
+}
+
+TEST_F(SdkMaster, aWorkersIpv6AddressIsListedInBrackets)
+{
+    Beat(7, false, "[fd00::9]:9203");
+    Sdk__GetWorkerInfoListRequest q = SDK__GET_WORKER_INFO_LIST_REQUEST__INIT;
+    const Reply list = anybody.Call(kWorkers, "GetWorkerInfoList", &q.base);
+    ASSERT_EQ(list.code, 0) << list.text;
+    const auto *workers = list.As<Sdk__GetWorkerInfoListResponse>();
+    ASSERT_EQ(workers->n_workers, 1u);
+    EXPECT_STREQ(workers->workers[0]->address->host, "[fd00::9]");
 }
 
 TEST_F(SdkMaster, aFileOfTheOriginHasItsBlocksAndWhoHasThem)

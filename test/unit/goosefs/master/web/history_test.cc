@@ -144,6 +144,22 @@ TEST_F(HistoryTest, TheBusiestClientsComeFirst)
     EXPECT_STREQ(out[2].host, "pod-18");
 }
 
+TEST_F(HistoryTest, OnlyClientsThatReportAKernelWithoutResendAreListed)
+{
+    Goosefs__V1__ClientFigures old = GOOSEFS__V1__CLIENT_FIGURES__INIT;
+    old.host = const_cast<char *>("old");
+    old.kernel_without_resend = const_cast<char *>("6.1.0");
+    gfsi_history_client(h_, kStart, 1, &old);
+    Client(kStart, 2, 0);
+
+    std::string listed;
+    const auto list = [](void *to, const char *host, const char *kernel) {
+        *static_cast<std::string *>(to) += std::string(host) + " " + kernel;
+    };
+    EXPECT_EQ(gfsi_history_without_resend(h_, list, &listed), 1u);
+    EXPECT_EQ(listed, "old 6.1.0");
+}
+
 TEST_F(HistoryTest, ClientsAreForgottenAndNeverTooMany)
 {
     gfsi_busy_client out[1];

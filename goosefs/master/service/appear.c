@@ -1,0 +1,86 @@
+/* Which requests make the leader look for changes at the origin. */
+#include "service/appear_priv.h"
+
+#include <gfs/base/name.h>
+
+#include "namespace/delegation_priv.h"
+#include "origin/refresh_priv.h"
+
+/* An interval of the request, the mount or the masters takes the place of all this, also if it is -1. */
+static bool find_mount(struct gfsi_master_request *r, uint32_t id, struct gfsi_master_mount *out)
+{
+    return r->m->opts.refresh_ms > 0 && !r->m->opts.has_sync_interval && !r->own_interval &&
+           gfsi_master_view_mount(r->view, id, out) == 0 &&
+           gfsi_master_mount_option(out, GFSI_INTERVAL_OF_MOUNT) == NULL;
+}
+
+static bool can_be_compared(const struct gfsi_master_inode *dir)
+{
+    return (dir->flags & (GFSI_DIRECTORY | GFSI_LOADED | GFSI_MARKS)) ==
+           (GFSI_DIRECTORY | GFSI_LOADED);
+}
+
+bool gfsi_master_appear_is_on(struct gfsi_master_request *r, uint32_t mount_id)
+{
+    struct gfsi_master_mount mount;
+
+    return find_mount(r, mount_id, &mount);
+}
+
+int64_t gfsi_master_appear_used(struct gfsi_master_request *r, const struct gfsi_master_inode *dir)
+{
+    struct gfsi_master_mount mount;
+
+    return can_be_compared(dir) && find_mount(r, dir->mount_id, &mount) &&
+                   raft_node_is_leader(r->m->node)
+               ? gfsi_master_refresh_used(r->m->refresh, &mount, dir)
+               : INT64_MAX;
+}
+
+void gfsi_master_appear_used_file(struct gfsi_master_request *r,
+                                  const struct gfsi_master_inode *file)
+{
+    struct gfsi_master_inode dir;
+
+    if ((file->flags & GFSI_DIRECTORY) == 0 &&
+        gfsi_master_view_inode(r->view, file->parent_id, &dir) == 0) {
+        (void)gfsi_master_appear_used(r, &dir);
+    }
+}
+
+bool gfsi_master_appear_needs_leader(struct gfsi_master_request *r,
+                                     const struct gfsi_master_inode *dir)
+{
+    return can_be_compared(dir) && gfsi_master_is_old(dir, r->asked_ms - r->m->opts.refresh_ms) &&
+           gfsi_master_appear_is_on(r, dir->mount_id) && !raft_node_is_leader(r->m->node);
+}
+
+int gfsi_master_appear_missed(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
+                              struct gfsi_master_str name, bool again)
+{
+    struct gfsi_master_delegation delegation;
+    struct gfsi_master_mount mount;
+    char text[GFSI_NAME_MAX + 1];
+
+    /* Loads resolve paths without a call, and an edit runs again behind the barrier. */
+    if (r->call == NULL || !r->sure || r->loads > 0 || name.len > GFSI_NAME_MAX ||
+        !can_be_compared(dir) || !find_mount(r, dir->mount_id, &mount)) {
+        return 0;
+    }
+
+    memcpy(text, name.s, name.len);
+    text[name.len] = '\0';
+    /* The holder of a delegation misses each name that it creates. A hidden name is about to be deleted at the origin. */
+    if (gfs_name_check(text, NULL) != 0 ||
+        (!again && gfsi_master_view_delegated(r->view, dir->id, &delegation) == 0) ||
+        gfsi_master_view_hides(r->view, dir->id, name.s, name.len) != 0) {
+        return 0;
+    }
+
+    if (!raft_node_is_leader(r->m->node)) {
+        return GFS_ENOTLEADER;
+    }
+
+    r->waiter.refresh_job = gfsi_master_refresh_missed(r->m->refresh, &mount, dir, text, again);
+    return r->waiter.refresh_job != 0 ? GFSI_RUN_LOAD : 0;
+}

@@ -1,0 +1,226 @@
+/* Ends a delegation whose holder does not. Its workers fence the log, and send the tail with a heartbeat. A client acknowledges
+ * a change only when all of its workers have the record, so the tail of any one worker has every acknowledged change. The others
+ * are waited for a moment, because a worker whose machine was rebooted may have less. */
+#include "service/leases/delegation_state_priv.h"
+
+#include <inttypes.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/ticket/change_log.h>
+
+#include "quorum/quorum_priv.h"
+#include "writeback/follow_priv.h"
+
+#define HOLDER_MS  1000 /* that a holder has to end a recalled delegation */
+#define FENCED_MS  (GFS_DELEGATION_TRUST_MS + 100)
+#define GIVE_UP_MS 60000 /* that requests wait without a tail */
+
+/* ---- heartbeats ----------------------------------------------------------------------------- */
+
+static uint64_t *find_keeper(struct gfsi_master_delegations *all, uint64_t worker)
+{
+    for (size_t i = 0; i < all->n_log_keepers && i < GFSI_WORKERS_MAX; i++) {
+        if (all->log_keepers[i] == worker) {
+            return &all->log_keepers[i];
+        }
+    }
+    return NULL;
+}
+
+static void note_keeper(struct gfsi_master_delegations *all,
+                        const Goosefs__V1__WorkerHeartbeatRequest *beat)
+{
+    uint64_t *known = find_keeper(all, beat->worker->id);
+
+    if (known == NULL && beat->keeps_logs) {
+        all->log_keepers[all->n_log_keepers++ % GFSI_WORKERS_MAX] = beat->worker->id;
+    } else if (known != NULL && !beat->keeps_logs) {
+        *known = 0; /* it was downgraded */
+    }
+}
+
+bool gfsi_master_delegations_can_log(struct gfsi_master_delegations *all, const uint64_t *workers,
+                                     size_t n)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+
+    for (size_t i = 0; i < n; i++) {
+        if (find_keeper(all, workers[i]) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The worker's bit in w->reported; 0: it has no log of this delegation. */
+static unsigned bit_of(const struct gfsi_master_watch *w, uint64_t worker)
+{
+    for (size_t i = 0; i < w->delegation.n_workers; i++) {
+        if (w->delegation.workers[i] == worker) {
+            return 1u << i;
+        }
+    }
+    return 0;
+}
+
+static bool is_fencing(const struct gfsi_master_watch *w, int64_t now_ms)
+{
+    return w->abandoned || (w->recalled_ms != 0 && now_ms - w->recalled_ms >= HOLDER_MS);
+}
+
+static void take_tail(struct gfsi_master_delegations *all, uint64_t worker,
+                      const Goosefs__V1__LogTail *tail)
+{
+    struct gfsi_master_watch *w = gfsi_master_watch_find(all, tail->delegation, NULL);
+    const int64_t now_ms = gfsi_master_now_ms();
+
+    if (w == NULL || !is_fencing(w, now_ms) || bit_of(w, worker) == 0 ||
+        tail->offset > w->delegation.applied || tail->records.len > GFS_CHANGE_LOG_TAIL_MAX) {
+        return;
+    }
+
+    /* Batches have come since the fence was ordered, and more of the log fits now: the worker is asked again. */
+    if (tail->offset < w->delegation.applied && tail->offset + tail->records.len < tail->length) {
+        return;
+    }
+
+    if (w->reported == 0 || tail->length > w->log_length) {
+        gfs_buf_fini(&w->tail);
+        gfs_buf_init(&w->tail, GFS_CHANGE_LOG_TAIL_MAX + 1);
+        if (tail->records.len > 0 &&
+            gfs_buf_append(&w->tail, tail->records.data, tail->records.len) != 0) {
+            w->reported = 0; /* all workers are asked again */
+            w->fenced_ms = 0;
+            return;
+        }
+        w->tail_offset = tail->offset;
+        w->log_length = tail->length;
+    }
+
+    w->reported |= bit_of(w, worker);
+    w->fenced_ms = w->fenced_ms != 0 ? w->fenced_ms : now_ms;
+    gfs_ticker_wake(all->ticker);
+}
+
+static int add_fence(const struct gfsi_master_delegations *all, const struct gfsi_master_watch *w,
+                     struct gfs_arena *arena, Goosefs__V1__WorkerHeartbeatResponse *response)
+{
+    Goosefs__V1__LogTail *fence = gfs_arena_alloc(arena, sizeof(*fence));
+
+    if (response->fence_logs == NULL) {
+        response->fence_logs =
+            (Goosefs__V1__LogTail **)gfs_arena_alloc(arena, all->watches.n * sizeof(void *));
+    }
+    if (fence == NULL || response->fence_logs == NULL) {
+        return GFS_ENOMEM;
+    }
+
+    goosefs__v1__log_tail__init(fence);
+    fence->delegation = w->delegation.id;
+    fence->writer = gfsi_master_delegation_writer(&w->delegation, w->delegation.id);
+    fence->offset = w->delegation.applied;
+    response->fence_logs[response->n_fence_logs++] = fence;
+    return 0;
+}
+
+int gfsi_master_delegations_beat(struct gfsi_master_delegations *all,
+                                 const Goosefs__V1__WorkerHeartbeatRequest *beat,
+                                 struct gfs_arena *arena,
+                                 Goosefs__V1__WorkerHeartbeatResponse *response)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    const int64_t now_ms = gfsi_master_now_ms();
+    int rc = 0;
+
+    note_keeper(all, beat);
+    for (size_t i = 0; i < beat->n_log_tails; i++) {
+        take_tail(all, beat->worker->id, beat->log_tails[i]);
+    }
+
+    GFS_MAP_EACH (w, &all->watches, struct gfsi_master_watch, link) {
+        const unsigned bit = bit_of(w, beat->worker->id);
+
+        response->delegates |= bit != 0;
+        if (rc == 0 && (bit & ~w->reported) != 0 && is_fencing(w, now_ms)) {
+            rc = add_fence(all, w, arena, response);
+        }
+    }
+    return rc;
+}
+
+/* ---- the last batch ------------------------------------------------------------------------- */
+
+static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms)
+{
+    if (w->fenced_ms == 0) {
+        return w->needed_ms != 0 && now_ms - w->needed_ms >= GIVE_UP_MS;
+    }
+    return now_ms - w->fenced_ms >= FENCED_MS ||
+           (w->abandoned && w->reported + 1 == 1u << w->delegation.n_workers);
+}
+
+/* A watch with a tail stays until this thread removes it, but another heartbeat may replace the tail. */
+static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntry *batch,
+                     struct gfs_buf *tail)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    const int64_t now_ms = gfsi_master_now_ms();
+
+    GFS_MAP_EACH (w, &all->watches, struct gfsi_master_watch, link) {
+        if (!is_due(w, now_ms) || w->retry_ms > now_ms ||
+            (w->tail.len > 0 && gfs_buf_append(tail, w->tail.data, w->tail.len) != 0)) {
+            continue;
+        }
+
+        const uint32_t client = (uint32_t)(w->delegation.first_writer >> 32);
+        if (w->fenced_ms == 0) {
+            all->given_up[client % GFSI_GIVEN_UP_PLACES] = client;
+        }
+
+        w->retry_ms = now_ms + HOLDER_MS;
+        batch->delegation = w->delegation.id;
+        batch->offset = w->tail_offset;
+        batch->records = (ProtobufCBinaryData){tail->len, (uint8_t *)tail->data};
+        batch->ends = true;
+        /* A fence makes an empty log where a worker has none. */
+        batch->incomplete = w->log_length == 0 || w->log_length < w->delegation.applied;
+        return true;
+    }
+    return false;
+}
+
+bool gfsi_master_delegations_take_loss(struct gfsi_master_delegations *all, uint32_t client)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    uint32_t *place = &all->given_up[client % GFSI_GIVEN_UP_PLACES];
+    const bool lost = client != 0 && *place == client;
+
+    *place = lost ? 0 : *place;
+    return lost;
+}
+
+bool gfsi_master_delegations_recover(struct gfsi_master_delegations *all)
+{
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    Goosefs__V1__BatchEntry batch = GOOSEFS__V1__BATCH_ENTRY__INIT;
+    struct gfs_buf tail gfs_auto_buf;
+    int64_t failed = 0;
+
+    gfs_buf_init(&tail, GFS_CHANGE_LOG_TAIL_MAX + 1);
+    if (!take_due(all, &batch, &tail)) {
+        return false;
+    }
+
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_BATCH;
+    entry.batch = &batch;
+    if (gfsi_master_propose(all->m, &entry, &failed, NULL) == 0) {
+        GFS_LOG_(batch.incomplete ? GFS_LOG_WARN : GFS_LOG_INFO, GFSI_LOG,
+                 "applied the log of a delegation whose client did not end it",
+                 "delegation=%" PRIu64 " bytes=%zu failed=%" PRId64 " log_found=%d",
+                 batch.delegation, tail.len, failed, !batch.incomplete);
+        gfs_metric_add(all->m->count.recoveries, 1);
+        gfsi_master_delegations_applied(all, &batch.records, false);
+        gfsi_master_follow_changed(all->m->follow);
+    }
+    return true;
+}

@@ -1,0 +1,61 @@
+/* The inside of struct gfsi_master_delegations. Only delegation_recall.c and delegation_recovery.c include it. */
+#ifndef GFSI_DELEGATION_STATE_PRIV_H
+#define GFSI_DELEGATION_STATE_PRIV_H
+
+#include <pthread.h>
+#include <sys/queue.h>
+
+#include <gfs/base/map.h>
+#include <gfs/base/ticker.h>
+
+#include "registry/registry_priv.h"
+#include "service/leases/delegation_priv.h"
+
+#define GFSI_GIVEN_UP_PLACES 251
+#define GFSI_SHARED_DIRS     4093
+
+/* What the leader knows of one delegation. Times are monotonic ms. */
+struct gfsi_master_watch {
+    struct gfs_map_node link;
+    struct gfsi_master_delegation delegation; /* as the journal had it last */
+    int64_t heard_ms;
+    int64_t recalled_ms; /* 0: it is not */
+    int64_t needed_ms;   /* when a request first waited for its end; 0: none has */
+    bool nudged;         /* its holder was asked to end it */
+    bool abandoned;      /* its holder answers for nothing */
+    bool in_journal;     /* the thread's own */
+
+    int64_t fenced_ms;   /* when the first tail came; 0: none has */
+    int64_t retry_ms;    /* the last batch is not proposed again before */
+    unsigned reported;   /* a bit for each of the workers */
+    uint64_t log_length; /* the longest that a worker has */
+    uint64_t tail_offset;
+    struct gfs_buf tail;
+};
+
+struct gfsi_master_delegations {
+    struct gfs_master *m;
+    struct gfs_ticker *ticker;
+    uint32_t given_up
+        [GFSI_GIVEN_UP_PLACES]; /* clients that have not learnt of a loss yet; under the mutex */
+
+    pthread_mutex_t mutex; /* guards what follows; the leases' mutex is never taken under it */
+    bool stopped;
+    struct gfs_map watches;
+    struct gfsi_master_requests waiting;
+    struct {
+        uint64_t dir;
+        int64_t until_ms;
+    } shared[GFSI_SHARED_DIRS];             /* by directory; one may displace another */
+    uint64_t log_keepers[GFSI_WORKERS_MAX]; /* a ring of workers */
+    size_t n_log_keepers;
+};
+
+/* Under the mutex. NULL: there is none; or no memory for one, if `d` is given. */
+struct gfsi_master_watch *gfsi_master_watch_find(struct gfsi_master_delegations *all, uint64_t id,
+                                                 const struct gfsi_master_delegation *d);
+
+/* On the thread, without the mutex: ends a delegation whose time has come, with the tail of its log. False: there is none. */
+bool gfsi_master_delegations_recover(struct gfsi_master_delegations *all);
+
+#endif

@@ -1,0 +1,466 @@
+/* A writer replaces a worker that it loses. Nobody does that for a closed file, so the leader does: for files that
+ * stay with the workers (MUST_CACHE), and for those whose upload fails. Others are at their origin sooner than copied.
+ *
+ *   (nothing) --- a worker is silent for GONE ---> runs --- reported ---> done --- recorded ---> rests
+ *       ^                                            |                                             |
+ *       +--------------------------------------------+--- failed, or a worker of it is lost -------+
+ *
+ * A worker copies one file after the other, and not as fast as it can, so this can't take much of a network. What is lost with this leader, the
+ * next one finds again.
+ *
+ * The same files are handed over when one of their workers is decommissioned: the new worker takes its place in the mark.
+ * That needs no knowledge of silent workers, so a new leader begins with it at once. */
+#include "writeback/copies_priv.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/log.h>
+#include <gfs/base/str.h>
+#include <gfs/ticket/ticket.h>
+
+#include "writeback/decommission_priv.h"
+#include "writeback/writers_priv.h"
+#include "quorum/quorum_priv.h"
+#include "registry/placement_priv.h"
+#include "registry/registry_priv.h"
+
+#define GONE     (INT64_C(20) * 1000) /* ms; a worker that is started anew is back by then */
+#define EACH     5000                 /* ms between two searches */
+#define REST     (INT64_C(30) * 1000)
+#define SOON     1000 /* ms after a hand-over: its rest, and the next search */
+#define LOOK_MAX 2000 /* marks in one go */
+#define EACH_MAX 64   /* that one worker has to copy */
+
+typedef Goosefs__V1__ListWorkersResponse workers_list;
+
+/* ---- which files ---------------------------------------------------------------------------- */
+
+/* Of the workers that have a file, those that were heard of not long ago. */
+static size_t find_present(struct gfsi_master_follow *f, const struct gfsi_master_holders *at,
+                           uint64_t out[GFSI_HOLDERS_MAX])
+{
+    int64_t since_ms = gfsi_master_now_ms() - GONE;
+    size_t n = 0;
+
+    for (size_t i = 0; i < at->n; i++) {
+        if (gfsi_master_placement_heard(f->m->placement, at->workers[i], since_ms)) {
+            out[n++] = at->workers[i];
+        }
+    }
+
+    return n;
+}
+
+/* Where others reach the worker that has the file; "" when it is not known. */
+static void find_address(const workers_list *list, struct gfsi_master_copy *copy)
+{
+    for (size_t i = 0; i < list->n_workers; i++) {
+        if (list->workers[i]->id == copy->from) {
+            gfs_str_copy(copy->address, sizeof(copy->address), list->workers[i]->data_address);
+            copy->proves = list->workers[i]->proves;
+        }
+    }
+}
+
+/* Under the mutex. */
+static struct gfsi_master_copy *find_copy(struct gfsi_master_follow *f, uint64_t writer)
+{
+    for (size_t i = 0; i < GFSI_COPIES_MAX; i++) {
+        if (f->copies[i].state != GFSI_COPY_NONE && f->copies[i].writer == writer) {
+            return &f->copies[i];
+        }
+    }
+
+    return NULL;
+}
+
+/* Under the mutex. A free place, or NULL: then the next search finds the file again. */
+static struct gfsi_master_copy *find_place(struct gfsi_master_follow *f)
+{
+    for (size_t i = 0; i < GFSI_COPIES_MAX; i++) {
+        if (f->copies[i].state == GFSI_COPY_NONE) {
+            return &f->copies[i];
+        }
+    }
+
+    return NULL;
+}
+
+/* Under the mutex. */
+static bool is_busy(const struct gfsi_master_follow *f, uint64_t worker)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < GFSI_COPIES_MAX; i++) {
+        n += f->copies[i].state == GFSI_COPY_RUNS && f->copies[i].to == worker ? 1 : 0;
+    }
+
+    return n >= EACH_MAX;
+}
+
+/* Under the mutex. Whether the origin won't have the file soon. */
+static bool stays(struct gfsi_master_follow *f, uint64_t inode_id,
+                  const struct gfsi_master_holders *at)
+{
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
+
+    return at->kept || (step != NULL && step->state == GFSI_STEP_PAUSES);
+}
+
+/* Begins a copy to a worker that is none of the n `workers`, if there is a place for it. These have room for one more. */
+static bool begin(struct gfsi_master_follow *f, const workers_list *list,
+                  const struct gfsi_master_holders *at, uint64_t *workers, size_t n,
+                  struct gfsi_master_copy *copy)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    struct gfsi_master_copy *place = find_place(f);
+
+    if (place == NULL || !stays(f, copy->inode_id, at) || find_copy(f, at->writer) != NULL ||
+        gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==
+            0 ||
+        is_busy(f, workers[n - 1])) {
+        return false;
+    }
+
+    copy->state = GFSI_COPY_RUNS;
+    copy->writer = at->writer;
+    copy->to = workers[n - 1];
+    find_address(list, copy);
+    *place = *copy;
+    return true;
+}
+
+/* Begins to hand a file over, if it needs a decommissioned worker. Its live workers take turns as the source: one of them
+ * may have lost the bytes. */
+static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                      const workers_list *list, const struct gfsi_master_inode *inode,
+                      const struct gfsi_master_holders *at)
+{
+    struct gfsi_master_copy copy = {.inode_id = inode->id};
+    uint64_t workers[GFSI_HOLDERS_MAX + 1];
+    int64_t now_ms = gfsi_master_now_ms();
+    size_t turn = (size_t)(now_ms / REST);
+
+    for (size_t i = 0; i < at->n; i++) {
+        uint64_t worker = at->workers[(i + turn) % at->n];
+
+        workers[i] = worker;
+        copy.replaces = gfsi_master_is_decommissioned(view, worker) ? worker : copy.replaces;
+        copy.from =
+            gfsi_master_placement_is_live(f->m->placement, worker, now_ms) ? worker : copy.from;
+    }
+
+    if (copy.replaces == 0 || copy.from == 0 ||
+        gfsi_master_has_enough_staying(f->m, view, inode, at) ||
+        !begin(f, list, at, workers, at->n, &copy)) {
+        return false;
+    }
+
+    gfs_info(GFSI_LOG, "a written file leaves a decommissioned worker",
+             "inode=%" PRIu64 " bytes=%" PRIu64 " worker=%016" PRIx64 " to=%016" PRIx64, inode->id,
+             inode->length, copy.replaces, copy.to);
+    return true;
+}
+
+/* Begins the copy of a file that has lost a worker, if there is a place for it. */
+static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                 const workers_list *list, uint64_t inode_id)
+{
+    uint64_t workers[GFSI_HOLDERS_MAX + 1];
+    struct gfsi_master_inode inode;
+    struct gfsi_master_holders at;
+    struct gfsi_master_copy copy = {.inode_id = inode_id};
+    size_t n;
+
+    if (gfsi_master_view_holders(view, inode_id, &at) != 0 || at.n == 0 ||
+        gfsi_master_view_inode(view, inode_id, &inode) != 0 || (inode.flags & GFSI_OPEN) != 0 ||
+        inode.length == 0) {
+        return;
+    }
+
+    /* A new leader has to hear of all workers before it takes one for lost. */
+    if (hand_over(f, view, list, &inode, &at) || gfsi_master_now_ms() - f->begins_ms < GONE) {
+        return;
+    }
+
+    n = find_present(f, &at, workers);
+    if (n == 0 || n >= gfsi_master_copies_of(f->m, view, inode.mount_id)) {
+        return;
+    }
+
+    copy.from = workers[0];
+    if (begin(f, list, &at, workers, n, &copy)) {
+        gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
+                 "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode_id,
+                 inode.length, copy.from, copy.to);
+    }
+}
+
+static void search(struct gfsi_master_follow *f, const workers_list *list)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    int more = gfsi_master_view_open(f->m->ns, &view, NULL) == 0;
+
+    for (int i = 0; more == 1 && i < LOOK_MAX; i++) {
+        more = gfsi_master_view_next_todo(view, &f->copies_at);
+        if (more == 1) {
+            plan(f, view, list, f->copies_at.inode_id);
+        }
+    }
+
+    if (more != 1) {
+        f->copies_at = (struct gfsi_master_todo){.mount_id = 0};
+        f->copies_ms = gfsi_master_now_ms() + EACH;
+    }
+}
+
+/* ---- the end of copies ---------------------------------------------------------------------- */
+
+/* The workers of a file with the one that has copied it. 0: the copy is too many. A lost worker may be back with its own,
+ * or a decommissioned one takes part again. */
+static size_t find_holders(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                           const struct gfsi_master_copy *copy, uint64_t out[GFSI_HOLDERS_MAX])
+{
+    struct gfsi_master_inode inode;
+    struct gfsi_master_holders at;
+    bool found = false;
+    size_t n;
+
+    if (gfsi_master_view_inode(view, copy->inode_id, &inode) != 0 ||
+        gfsi_master_view_holders(view, copy->inode_id, &at) != 0 ||
+        gfsi_master_is_decommissioned(view, copy->to)) {
+        return 0;
+    }
+
+    if (copy->replaces != 0) {
+        for (size_t i = 0; i < at.n; i++) {
+            found = found || at.workers[i] == copy->replaces;
+            out[i] = at.workers[i] == copy->replaces ? copy->to : at.workers[i];
+        }
+
+        return found && gfsi_master_is_decommissioned(view, copy->replaces) ? at.n : 0;
+    }
+
+    n = find_present(f, &at, out);
+    if (n == 0 || n >= gfsi_master_copies_of(f->m, view, inode.mount_id)) {
+        return 0;
+    }
+
+    out[n] = copy->to;
+    return n + 1;
+}
+
+/* A worker may have many files to hand over, so their places are not kept for long. */
+static void hurry(struct gfsi_master_follow *f, uint64_t writer)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    struct gfsi_master_copy *copy = find_copy(f, writer);
+    int64_t soon_ms = gfsi_master_now_ms() + SOON;
+
+    if (copy != NULL) {
+        copy->rests_ms = soon_ms;
+    }
+
+    f->copies_ms = f->copies_ms < soon_ms ? f->copies_ms : soon_ms;
+}
+
+static void record(struct gfsi_master_follow *f, const struct gfsi_master_copy *copy)
+{
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    Goosefs__V1__HoldersEntry holders = GOOSEFS__V1__HOLDERS_ENTRY__INIT;
+    uint64_t workers[GFSI_HOLDERS_MAX];
+    struct gfsi_master_view *view = NULL;
+    size_t n;
+
+    if (gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
+        return;
+    }
+
+    n = find_holders(f, view, copy, workers);
+    gfsi_master_view_close(view); /* the journal waits for views */
+    if (n == 0) {
+        return;
+    }
+
+    holders.inode_id = copy->inode_id;
+    holders.writer = copy->writer;
+    holders.workers = workers;
+    holders.n_workers = n;
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_HOLDERS;
+    entry.holders = &holders;
+    /* After a failure it is copied again. */
+    if (gfsi_master_propose(f->m, &entry, NULL, NULL) == 0 && copy->replaces != 0) {
+        hurry(f, copy->writer);
+    }
+}
+
+/* The next one that is to be recorded, which rests from now on. Others whose worker is lost, or whose rest is over,
+ * make room. */
+static bool next_done(struct gfsi_master_follow *f, struct gfsi_master_copy *out)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    int64_t now_ms = gfsi_master_now_ms();
+
+    for (size_t i = 0; i < GFSI_COPIES_MAX; i++) {
+        struct gfsi_master_copy *copy = &f->copies[i];
+
+        if (copy->state == GFSI_COPY_DONE) {
+            copy->state = GFSI_COPY_RESTS;
+            copy->rests_ms = now_ms + REST;
+            *out = *copy;
+            return true;
+        }
+
+        if ((copy->state == GFSI_COPY_RESTS && copy->rests_ms <= now_ms) ||
+            (copy->state == GFSI_COPY_RUNS &&
+             (!gfsi_master_placement_is_live(f->m->placement, copy->from, now_ms) ||
+              !gfsi_master_placement_is_live(f->m->placement, copy->to, now_ms)))) {
+            copy->state = GFSI_COPY_NONE;
+        }
+    }
+
+    return false;
+}
+
+void gfsi_master_copies_turn(struct gfsi_master_follow *f)
+{
+    struct gfsi_master_copy copy;
+    workers_list *list;
+
+    while (next_done(f, &copy)) {
+        record(f, &copy);
+    }
+
+    if (gfsi_master_now_ms() < f->copies_ms) {
+        return;
+    }
+
+    list = gfsi_master_registry_list(f->m->registry, gfs_clock_mono() / GFS_NS_PER_MS);
+    if (list != NULL) {
+        search(f, list);
+        goosefs__v1__list_workers_response__free_unpacked(list, NULL);
+    }
+}
+
+/* ---- workers -------------------------------------------------------------------------------- */
+
+/* The newest key is left alone until the next one comes, as for clients. */
+static int sign(struct gfsi_master_view *view, const struct gfs_write_ticket *ticket,
+                struct gfs_arena *arena, ProtobufCBinaryData *out)
+{
+    struct gfsi_master_ticket_key keys[GFSI_TICKET_KEYS];
+    uint8_t bytes[GFS_TICKET_MAX];
+    struct gfs_ticket_key key;
+    int n = gfsi_master_view_ticket_keys(view, keys);
+
+    if (n <= 0) {
+        return n < 0 ? n : GFS_EUNAVAIL;
+    }
+
+    key.number = keys[n > 1].number;
+    memcpy(key.key, keys[n > 1].key, sizeof(key.key));
+    n = gfs_write_ticket_sign(&key, ticket, bytes, sizeof(bytes));
+    if (n < 0) {
+        return n;
+    }
+
+    out->len = (size_t)n;
+    out->data = (uint8_t *)gfs_arena_dup(arena, (const char *)bytes, (size_t)n);
+    return out->data == NULL ? GFS_ENOMEM : 0;
+}
+
+static int fill(const struct gfsi_master_copy *copy, struct gfsi_master_view *view,
+                struct gfs_arena *arena, Goosefs__V1__CopyTask *out)
+{
+    struct gfsi_master_inode inode;
+    char path[GFSI_PATH_MAX];
+    struct gfs_write_ticket ticket = {
+        .inode_id = copy->inode_id, .file_id = copy->writer, .path = path};
+    int rc = gfsi_master_view_inode(view, copy->inode_id, &inode);
+
+    rc = rc != 0 ? rc : gfsi_master_view_ufs_path(view, &inode, path, sizeof(path));
+    if (rc != 0) {
+        return rc;
+    }
+
+    ticket.mount_id = inode.mount_id;
+    ticket.length_max = inode.length;
+    goosefs__v1__copy_task__init(out);
+    out->inode_id = copy->inode_id;
+    out->writer = copy->writer;
+    out->length = inode.length;
+    out->mount_id = inode.mount_id;
+    out->path = gfs_arena_strdup(arena, path);
+    out->address = gfs_arena_strdup(arena, copy->address);
+    out->worker = copy->proves ? copy->from : 0;
+    return out->path == NULL || out->address == NULL ? GFS_ENOMEM
+                                                     : sign(view, &ticket, arena, &out->ticket);
+}
+
+int gfsi_master_copies_fill(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                            uint64_t worker, struct gfs_arena *arena,
+                            Goosefs__V1__WorkerHeartbeatResponse *response)
+{
+    for (size_t i = 0; i < GFSI_COPIES_MAX && response->n_copies < EACH_MAX; i++) {
+        Goosefs__V1__CopyTask *task;
+        int rc;
+
+        if (f->copies[i].state != GFSI_COPY_RUNS || f->copies[i].to != worker) {
+            continue;
+        }
+
+        if (response->copies == NULL) {
+            response->copies = gfs_arena_alloc(arena, EACH_MAX * sizeof(task));
+        }
+
+        task = gfs_arena_alloc(arena, sizeof(*task));
+        rc = task == NULL || response->copies == NULL ? GFS_ENOMEM
+                                                      : fill(&f->copies[i], view, arena, task);
+        if (rc == GFS_ENOMEM) {
+            return rc;
+        }
+
+        if (rc == 0) {
+            response->copies[response->n_copies++] = task;
+        } else { /* it was removed, or there is no key yet */
+            f->copies[i].state = GFSI_COPY_NONE;
+        }
+    }
+
+    return 0;
+}
+
+void gfsi_master_copies_report(struct gfsi_master_follow *f,
+                               const Goosefs__V1__ReportUploadRequest *q)
+{
+    struct gfsi_master_copy *copy = find_copy(f, q->copied);
+
+    if (copy == NULL || copy->state != GFSI_COPY_RUNS) {
+        return;
+    }
+
+    copy->state = q->error == 0 ? GFSI_COPY_DONE : GFSI_COPY_RESTS;
+    copy->rests_ms = gfsi_master_now_ms() + REST;
+    f->awake = true;
+    pthread_cond_signal(&f->changed);
+}
+
+bool gfsi_master_copies_has_too_many(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                                     uint64_t worker, const Goosefs__V1__WrittenFile *file,
+                                     const struct gfsi_master_holders *at)
+{
+    struct gfsi_master_inode inode;
+
+    for (size_t i = 0; i < at->n; i++) {
+        if (at->workers[i] == worker) {
+            return false;
+        }
+    }
+
+    /* It may be the one that copies. */
+    return find_copy(f, file->writer) == NULL &&
+           gfsi_master_view_inode(view, file->inode_id, &inode) == 0 &&
+           (inode.flags & GFSI_OPEN) == 0;
+}

@@ -1,0 +1,322 @@
+/* Uploads whose end this leader has not heard of: the worker fell silent, or lost its connection to the origin. Such a
+ * request may still be on its way. If it arrives after the file has got another name, no condition stops it: under
+ * the old name there is nothing, as when it was sent. So the leader looks there again for ten minutes, and deletes
+ * what that write has made.
+ *
+ * Another leader does not know of them. But a worker ends an upload by itself when it has not heard of the leader
+ * for some seconds, so that leaves what an origin answers late. */
+#include "writeback/late_priv.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <gfs/base/log.h>
+#include <gfs/base/str.h>
+#include <gfs/ufs/write.h>
+
+#include "origin/loader_priv.h"
+#include "quorum/quorum_priv.h"
+
+#define LATE_MAX   4096 /* the oldest is forgotten for a new one */
+#define LOOK_FIRST 5000 /* ms; the pause doubles with each look */
+#define LOOK_LAST  (INT64_C(320) * 1000)
+
+struct gfsi_master_late {
+    TAILQ_ENTRY(gfsi_master_late) next;
+    uint64_t number; /* the list has them in this order */
+    struct gfsi_master_late_file file;
+    uint32_t mount_id;
+    int64_t look_ms;
+    int64_t pause_ms;
+    char upload[GFSI_UPLOAD_MAX + 1];
+    char path[];
+};
+
+static void forget(struct gfsi_master_follow *f, struct gfsi_master_late *late)
+{
+    TAILQ_REMOVE(&f->late, late, next);
+    f->n_late--;
+    free(late);
+}
+
+void gfsi_master_late_free(struct gfsi_master_follow *f)
+{
+    while (!TAILQ_EMPTY(&f->late)) {
+        forget(f, TAILQ_FIRST(&f->late));
+    }
+}
+
+static struct gfsi_master_late *find(struct gfsi_master_follow *f, uint32_t mount_id,
+                                     const struct gfsi_master_write *write, const char *path)
+{
+    struct gfsi_master_late *late;
+
+    TAILQ_FOREACH(late, &f->late, next)
+    {
+        if (late->mount_id == mount_id && late->file.write.number == write->number &&
+            late->file.write.series == write->series && strcmp(late->path, path) == 0) {
+            break;
+        }
+    }
+
+    return late;
+}
+
+void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step)
+{
+    const struct gfsi_master_work *work = &step->work;
+    const struct gfsi_master_write write = gfsi_master_write_of(work);
+    struct gfsi_master_late *late = find(f, step->mount_id, &write, work->to);
+    size_t size = strlen(work->to) + 1;
+
+    if (late == NULL) {
+        late = calloc(1, sizeof(*late) + size);
+        if (late == NULL) {
+            return;
+        }
+
+        memcpy(late->path, work->to, size);
+        late->mount_id = step->mount_id;
+        late->number = ++f->noted;
+        TAILQ_INSERT_TAIL(&f->late, late, next);
+        if (++f->n_late > LATE_MAX) {
+            forget(f, TAILQ_FIRST(&f->late));
+        }
+    }
+
+    late->file = (struct gfsi_master_late_file){
+        .inode_id = work->inode_id,
+        .parent_id = step->parent_id,
+        .next_id = step->next_id,
+        .write = write,
+    };
+    memcpy(late->upload, work->expected.upload, sizeof(late->upload));
+    late->pause_ms = LOOK_FIRST;
+    late->look_ms = gfsi_master_now_ms() + LOOK_FIRST;
+}
+
+bool gfsi_master_late_made(struct gfsi_master_job *job, const char *path, const char *id)
+{
+    struct gfsi_master_follow *f = job->step->follow;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    const struct gfsi_master_late *late;
+
+    TAILQ_FOREACH(late, &f->late, next)
+    {
+        if (late->mount_id == job->step->mount_id && strcmp(late->path, path) == 0 &&
+            gfsi_master_write_is(&late->file.write, id)) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+/* What one look has to know. Under the mutex. */
+static void take(struct gfsi_master_step *step, const struct gfsi_master_late *late)
+{
+    step->late = late->file;
+    memcpy(step->work.expected.upload, late->upload, sizeof(late->upload));
+}
+
+/* ---- one look ------------------------------------------------------------------------------- */
+
+/* Whether the file still belongs there, or nobody knows. */
+static bool belongs(struct gfsi_master_job *job, uint64_t *index)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_inode inode;
+    struct gfsi_master_state state;
+    char path[GFSI_PATH_MAX];
+    int rc = gfsi_master_view_open(job->m->ns, &view, NULL);
+
+    if (rc != 0) {
+        return true;
+    }
+
+    gfsi_master_view_state(view, &state);
+    *index = state.applied_index;
+    rc = gfsi_master_view_inode(view, job->step->late.inode_id, &inode);
+    rc = rc != 0 ? rc : gfsi_master_view_ufs_path(view, &inode, path, sizeof(path));
+    return rc == 0 ? strcmp(path, job->step->work.from) == 0 : rc != GFS_ENOENT;
+}
+
+/* Whether the directory that the upload was for still is where the upload came. */
+static bool is_there(struct gfsi_master_job *job)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    const char *path = job->step->work.from;
+    const char *slash = strrchr(path, '/');
+    size_t len = slash != NULL ? (size_t)(slash - path) : 0;
+    struct gfsi_master_inode dir;
+    char now[GFSI_PATH_MAX];
+
+    return gfsi_master_view_open(job->m->ns, &view, NULL) == 0 &&
+           gfsi_master_view_inode(view, job->step->late.parent_id, &dir) == 0 &&
+           gfsi_master_view_ufs_path(view, &dir, now, sizeof(now)) == 0 && strlen(now) == len &&
+           memcmp(now, path, len) == 0;
+}
+
+/* A listing may have shown it to readers meanwhile. */
+static void hide(struct gfsi_master_job *job, uint64_t index)
+{
+    const char *path = job->step->work.from;
+    const char *slash = strrchr(path, '/');
+
+    if (!is_there(job)) {
+        return; /* under that name, the directory has the file itself */
+    }
+
+    (void)gfsi_master_record_child(job->m, job->step->late.parent_id,
+                                   slash == NULL ? path : slash + 1, index, gfs_clock_wall_ms(),
+                                   NULL, NULL);
+}
+
+/* 1: an upload that came too late was there, and is deleted. 0: there is none. */
+static int look(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    const char *path = step->work.from;
+    char version[GFS_UFS_VERSION_MAX + 1];
+    char id[GFS_UFS_WRITE_ID_MAX + 1];
+    uint64_t index;
+    int rc;
+
+    if (belongs(job, &index)) {
+        return 0;
+    }
+
+    if (*step->work.expected.upload != '\0') {
+        (void)gfs_ufs_upload_abort(job->ufs, path, step->work.expected.upload, NULL);
+    }
+
+    rc = gfs_ufs_maker(job->ufs, path, id, version, &step->err);
+    if (rc != 0 || !gfsi_master_write_is(&step->late.write, id)) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    if (!gfsi_master_still_leads(job->m) || belongs(job, &index)) {
+        return GFS_EABORTED;
+    }
+
+    rc = gfs_ufs_delete(job->ufs, path, version, &step->err);
+    if (rc != 0) {
+        return rc;
+    }
+
+    gfs_info(GFSI_LOG, "an upload came after its file had got another name, and is deleted",
+             "inode=%" PRIu64 " path=%s", step->late.inode_id, GFS_Q(path));
+    hide(job, index);
+    gfsi_master_late_tidy(job);
+    return 1;
+}
+
+int gfsi_master_late_look(struct gfsi_master_job *job)
+{
+    (void)look(job);
+    return GFS_EABORTED; /* the journal has nothing of this step */
+}
+
+/* The next one below a directory that was noted after `*number`, as a step of its own. */
+static struct gfsi_master_step *next_below(struct gfsi_master_job *job, const char *dir,
+                                           uint64_t *number)
+{
+    struct gfsi_master_follow *f = job->step->follow;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    struct gfsi_master_step *step = NULL;
+    const struct gfsi_master_late *late;
+    size_t len = strlen(dir);
+
+    TAILQ_FOREACH(late, &f->late, next)
+    {
+        if (late->number > *number && late->mount_id == job->step->mount_id &&
+            strncmp(late->path, dir, len) == 0 && late->path[len] == '/') {
+            break;
+        }
+    }
+
+    step = late == NULL ? NULL : calloc(1, sizeof(*step));
+    if (step != NULL) {
+        *number = late->number;
+        step->follow = f;
+        step->mount_id = late->mount_id;
+        gfs_str_copy(step->work.from, sizeof(step->work.from), late->path);
+        take(step, late);
+    }
+
+    return step;
+}
+
+int gfsi_master_late_clear(struct gfsi_master_job *job, const char *path)
+{
+    struct gfsi_master_step *step;
+    uint64_t number = 0;
+    int n = 0;
+    int rc = 0;
+
+    while (rc == 0 && (step = next_below(job, path, &number)) != NULL) {
+        struct gfsi_master_job one = {.m = job->m, .step = step, .ufs = job->ufs};
+
+        rc = look(&one);
+        n += rc == 1 ? 1 : 0;
+        if (rc < 0 && rc != GFS_ECHANGED && gfs_err_retryable(rc)) {
+            job->step->err = step->err;
+        } else {
+            rc = 0; /* what can't be looked at is somebody else's */
+        }
+
+        free(step);
+    }
+
+    return rc != 0 ? rc : n;
+}
+
+/* ---- when ----------------------------------------------------------------------------------- */
+
+/* Under the mutex. */
+static struct gfsi_master_step *new_step(struct gfsi_master_follow *f,
+                                         const struct gfsi_master_late *late)
+{
+    struct gfsi_master_step *step = gfsi_master_steps_beside(f, late->mount_id, late->path, "");
+
+    if (step != NULL) {
+        take(step, late);
+    }
+
+    return step;
+}
+
+static struct gfsi_master_step *next_look(struct gfsi_master_follow *f)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    int64_t now_ms = gfsi_master_now_ms();
+    struct gfsi_master_step *step = NULL;
+    struct gfsi_master_late *next;
+
+    for (struct gfsi_master_late *late = TAILQ_FIRST(&f->late);
+         late != NULL && step == NULL && f->n_active < GFSI_STEPS_ACTIVE_MAX; late = next) {
+        next = TAILQ_NEXT(late, next);
+        if (late->look_ms > now_ms) {
+            continue;
+        }
+
+        step = new_step(f, late);
+        late->look_ms = step == NULL ? late->look_ms : now_ms + late->pause_ms;
+        late->pause_ms *= step == NULL ? 1 : 2;
+        if (late->pause_ms > 2 * LOOK_LAST) {
+            forget(f, late);
+        }
+    }
+
+    return step;
+}
+
+void gfsi_master_late_turn(struct gfsi_master_follow *f)
+{
+    struct gfsi_master_step *step;
+
+    while ((step = next_look(f)) != NULL && gfsi_master_steps_submit(step)) {
+    }
+}

@@ -1,0 +1,25 @@
+/* Uploads that may arrive at the origin when nobody waits for them any more. */
+#ifndef GFSI_LATE_PRIV_H
+#define GFSI_LATE_PRIV_H
+
+#include "writeback/step_priv.h"
+#include "writeback/steps_priv.h"
+
+/* Under the mutex: nobody knows how the upload of this step has ended, or whether it has. */
+void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
+
+/* On the thread: looks again where it is time to. */
+void gfsi_master_late_turn(struct gfsi_master_follow *f);
+void gfsi_master_late_free(struct gfsi_master_follow *f);
+
+/* Within a step. Whether the object at `path`, which has the id of its write, is one of them. */
+bool gfsi_master_late_made(struct gfsi_master_job *job, const char *path, const char *id);
+/* One look: deletes what is there by mistake. Always ABORTED: there is nothing to record. Blocks. */
+int gfsi_master_late_look(struct gfsi_master_job *job);
+/* Within a step that nobody else's path meets. Deletes those that have come below the directory `path`. How many. */
+int gfsi_master_late_clear(struct gfsi_master_job *job, const char *path);
+
+/* late_dirs.c: after the upload of the step was deleted. Directories that are there for nothing else go, too. */
+void gfsi_master_late_tidy(struct gfsi_master_job *job);
+
+#endif

@@ -1,0 +1,40 @@
+/* Steps that failed, when there are too many to keep each as a whole: when they are tried again. */
+#include "writeback/steps_priv.h"
+
+#include <stdlib.h>
+
+static struct gfsi_master_pause *place_of(const struct gfsi_master_follow *f, uint64_t inode_id)
+{
+    return &f->pauses[inode_id % GFSI_PAUSES_MAX];
+}
+
+void gfsi_master_pauses_keep(struct gfsi_master_follow *f, const struct gfsi_master_step *step)
+{
+    if (f->pauses == NULL) {
+        f->pauses = calloc(GFSI_PAUSES_MAX, sizeof(*f->pauses));
+    }
+
+    if (f->pauses != NULL) { /* else it is tried again at once */
+        *place_of(f, step->work.inode_id) = (struct gfsi_master_pause){
+            .inode_id = step->work.inode_id,
+            .mark = step->work.mark,
+            .next_ms = step->next_ms,
+            .rc = (int16_t)step->rc,
+            .failures = step->failures < UINT16_MAX ? (uint16_t)step->failures : UINT16_MAX,
+        };
+    }
+}
+
+struct gfsi_master_pause *gfsi_master_pauses_find(const struct gfsi_master_follow *f,
+                                                  uint64_t inode_id)
+{
+    struct gfsi_master_pause *pause = f->pauses == NULL ? NULL : place_of(f, inode_id);
+
+    return pause != NULL && pause->inode_id == inode_id ? pause : NULL;
+}
+
+void gfsi_master_pauses_forget(struct gfsi_master_follow *f)
+{
+    free(f->pauses);
+    f->pauses = NULL;
+}

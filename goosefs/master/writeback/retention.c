@@ -1,0 +1,411 @@
+/* What becomes of each written file that a worker reports. docs/decisions/038-delete-only-on-proof.md
+ *
+ *   the journal has the state   the journal names the file as the inode's content
+ *   that the label describes    yes                         no
+ *   yes                         label it                    release it; later keep it as cache, or drop it
+ *   no                          orphan, until both agree    orphan
+ *
+ * Only a confirmed leader decides. */
+#include "writeback/steps_priv.h"
+
+#include <stdlib.h>
+
+#include <gfs/base/hash.h>
+#include <gfs/base/log.h>
+
+#include "writeback/copies_priv.h"
+#include "writeback/timeline_priv.h"
+#include "writeback/writers_priv.h"
+#include "writeback/orphans_priv.h"
+#include "registry/placement_priv.h"
+#include "namespace/delegation_priv.h"
+
+#define KEPT_MS    (INT64_C(60) * 1000) /* readers who have just looked a file up go on */
+#define SURE_MS    (INT64_C(10) * 1000)
+#define LABELS_MAX (512u << 10) /* bytes of the paths in one response; the other labels follow */
+
+/* One heartbeat. */
+struct check {
+    struct gfsi_master_follow *f;
+    struct gfsi_master_view *view;
+    const Goosefs__V1__WorkerHeartbeatRequest *beat;
+    struct gfs_arena *arena;
+    Goosefs__V1__WorkerHeartbeatResponse *response;
+    struct gfsi_master_state state;
+    uint64_t group;
+    uint64_t timeline;
+    int64_t now_ms;
+    size_t label_bytes;
+};
+
+/* One of its files. */
+struct report {
+    const Goosefs__V1__WrittenFile *file;
+    struct gfs_label label;
+    struct gfsi_master_inode inode; /* if `exists` */
+    struct gfsi_master_holders at;  /* if `current` */
+    bool exists;
+    bool current;
+};
+
+/* ---- proofs --------------------------------------------------------------------------------- */
+
+/* Whether the origin has what a worker has of a file, and readers of the file want just that. */
+static bool is_cache(const struct report *r)
+{
+    return r->file->version_id != 0 && r->exists && r->inode.version_id == r->file->version_id &&
+           (r->inode.flags & GFSI_WRITTEN) == 0;
+}
+
+/* Whether the journal has known the file, so that its silence means that the file was uploaded, replaced or removed. A file
+ * without a timeline is from an older worker or master: its inode id and session have to be of this group's past, or the
+ * origin has to have its version. */
+static bool is_accounted_for(const struct check *c, const struct report *r)
+{
+    const struct gfs_label *label = &r->label;
+    const uint64_t session = r->file->session;
+
+    if ((label->flags & GFS_LABEL_RELEASED) != 0) {
+        return true; /* the journal that knew it has said so */
+    }
+
+    if (label->timeline != 0) {
+        return label->timeline == c->timeline
+                   ? label->index <= c->state.applied_index
+                   : gfsi_master_timeline_includes(c->view, label->timeline, label->index);
+    }
+
+    if ((label->flags & GFS_LABEL_ORPHAN) == 0 && is_cache(r) &&
+        r->file->length == r->inode.length) {
+        return true;
+    }
+
+    return r->current || ((label->flags & GFS_LABEL_ORPHAN) == 0 && c->state.written &&
+                          r->file->inode_id >= gfs_label_first_inode(c->state.mounts_epoch) &&
+                          r->file->inode_id < c->state.next_id &&
+                          (session == UINT64_MAX || session >> 16 <= c->state.applied_index));
+}
+
+/* The label of an open file keeps its position while the file grows. So a journal that an earlier group left may include the
+ * label and still lack synced bytes. Such an orphan stays one when the shorter file is uploaded, replaced or removed. */
+static bool may_have_lost_writes(const struct check *c, const struct report *r)
+{
+    const struct gfs_label *label = &r->label;
+
+    return label->timeline != 0 && label->group != c->group &&
+           (label->flags & (GFS_LABEL_CLOSED | GFS_LABEL_RELEASED)) == 0 &&
+           ((r->exists && r->file->length > r->inode.length) ||
+            (!r->current && (label->flags & GFS_LABEL_ORPHAN) != 0));
+}
+
+/* A journal that has lost entries may still have all that matters of a file: its path and its final length. */
+static bool agrees(const struct check *c, const struct report *r)
+{
+    char path[GFSI_PATH_MAX];
+
+    return r->current && (r->inode.flags & GFSI_OPEN) == 0 && r->inode.length == r->file->length &&
+           gfsi_master_view_path(c->view, r->inode.id, path, sizeof(path)) == 0 &&
+           gfs_hash_text(GFS_HASH_INIT, path) == r->label.path_hash;
+}
+
+/* Whether a client is copying the inode's bytes into the file, or still writes it after the inode was removed. */
+static bool has_writer(const struct check *c, const struct report *r)
+{
+    struct gfsi_master_writer writer;
+
+    return gfsi_master_writers_get(c->f->m->writers, c->f->term, r->file->inode_id, &writer) &&
+           writer.at.writer == r->file->writer && c->now_ms - writer.heard_ms <= GFSI_WRITER_SILENT;
+}
+
+/* The journal learns of such a copy only when it is complete. A new leader may not have heard of its writer yet, and the
+ * writer may have finished since the view was opened. */
+static bool may_become_current(const struct check *c, const struct report *r)
+{
+    struct gfs_master *m = c->f->m;
+
+    return r->exists && (r->label.flags & (GFS_LABEL_CURRENT | GFS_LABEL_RELEASED)) == 0 &&
+           (gfsi_master_ns_applied(m->ns) != c->state.applied_index ||
+            (r->label.time_ms != 0 && gfsi_master_writers_is_new(m->writers, c->f->term)));
+}
+
+/* A copy beside those that the journal counts on is spare only while one of these can be reached. */
+static bool is_spare(const struct check *c, const struct report *r)
+{
+    bool reached = false;
+
+    for (size_t i = 0; i < r->at.n; i++) {
+        reached = reached ||
+                  gfsi_master_placement_is_live(c->f->m->placement, r->at.workers[i], c->now_ms);
+    }
+
+    return reached &&
+           gfsi_master_copies_has_too_many(c->f, c->view, c->beat->worker->id, r->file, &r->at);
+}
+
+/* ---- what the worker is told ---------------------------------------------------------------- */
+
+void gfsi_master_unneeded_forget(struct gfsi_master_follow *f, int64_t seen_before_ms)
+{
+    struct gfsi_master_unneeded *next;
+
+    for (struct gfsi_master_unneeded *row = TAILQ_FIRST(&f->unneeded_by_seen);
+         row != NULL && row->seen_ms < seen_before_ms; row = next) {
+        next = TAILQ_NEXT(row, by_seen);
+        TAILQ_REMOVE(&f->unneeded_by_seen, row, by_seen);
+        gfs_map_remove(&f->unneeded, &row->link);
+        free(row);
+    }
+}
+
+/* For how long a file has not been needed. Without room for its row, the time begins when there is some. */
+static int64_t unneeded_ms(struct gfsi_master_follow *f, uint64_t writer, int64_t now_ms)
+{
+    struct gfsi_master_unneeded *row =
+        GFS_MAP_FIND(&f->unneeded, writer, struct gfsi_master_unneeded, link);
+
+    if (row != NULL) {
+        TAILQ_REMOVE(&f->unneeded_by_seen, row, by_seen);
+    } else {
+        /* A worker names each file at least once a minute. */
+        gfsi_master_unneeded_forget(f, now_ms - 2 * KEPT_MS);
+        row = f->unneeded.n < GFSI_UNNEEDED_MAX ? malloc(sizeof(*row)) : NULL;
+        if (row == NULL) {
+            return 0;
+        }
+        row->since_ms = now_ms;
+        gfs_map_insert(&f->unneeded, &row->link, writer);
+    }
+
+    row->seen_ms = now_ms;
+    TAILQ_INSERT_TAIL(&f->unneeded_by_seen, row, by_seen);
+    return now_ms - row->since_ms;
+}
+
+/* `at_once`: without the time for readers, if the worker is short of room. */
+static void drop_later(struct check *c, const struct report *r, bool at_once)
+{
+    if (unneeded_ms(c->f, r->file->writer, c->now_ms) >= KEPT_MS ||
+        (at_once && c->beat->short_of_room)) {
+        c->response->drop_written[c->response->n_drop_written++] = r->file->writer;
+    }
+}
+
+static void release(struct check *c, const struct report *r)
+{
+    if (c->beat->labels && (r->label.flags & GFS_LABEL_RELEASED) == 0) {
+        c->response->release_written[c->response->n_release_written++] = r->file->writer;
+    }
+}
+
+/* `anyway`: also a label that says the same, for its place in this journal. */
+static int relabel(struct check *c, const struct report *r, bool anyway)
+{
+    struct gfs_label label;
+    char path[GFSI_PATH_MAX];
+
+    if (!c->beat->labels || c->label_bytes > LABELS_MAX ||
+        gfsi_master_label_make(c->f->m, c->view, &r->inode, r->file->writer, c->beat->worker->id,
+                               &label, path) != 0 ||
+        (!anyway && r->label.timeline != 0 && gfs_label_same(&label, &r->label))) {
+        return 0;
+    }
+
+    Goosefs__V1__WrittenFile *row = gfs_arena_alloc(c->arena, sizeof(*row));
+    uint8_t *bytes = gfs_arena_alloc(c->arena, GFS_LABEL_SIZE);
+    char *copy = gfs_arena_strdup(c->arena, path);
+
+    if (row == NULL || bytes == NULL || copy == NULL) {
+        return GFS_ENOMEM;
+    }
+
+    goosefs__v1__written_file__init(row);
+    gfs_label_encode(&label, bytes);
+    row->writer = r->file->writer;
+    row->label = (ProtobufCBinaryData){GFS_LABEL_SIZE, bytes};
+    row->path = copy;
+    row->version_id = r->inode.version_id; /* each holder of a closed file keeps it as cache */
+    c->response->labels[c->response->n_labels++] = row;
+    c->label_bytes += strlen(path);
+    return 0;
+}
+
+/* What a writer has sent and never told of counts in no quota, and would stay with the worker as long as the file. A writer
+ * that has closed its file can't open it again, so this stays true. */
+static int cut(struct check *c, const struct report *r)
+{
+    if ((r->inode.flags & GFSI_OPEN) != 0 || r->file->length <= r->inode.length) {
+        return 0;
+    }
+
+    Goosefs__V1__WrittenFile *row = gfs_arena_alloc(c->arena, sizeof(*row));
+
+    if (row == NULL) {
+        return GFS_ENOMEM;
+    }
+
+    goosefs__v1__written_file__init(row);
+    row->inode_id = r->file->inode_id;
+    row->writer = r->file->writer;
+    row->length = r->inode.length;
+    c->response->cuts[c->response->n_cuts++] = row;
+    return 0;
+}
+
+/* A discarded orphan that the journal needs stays, as an ordinary file. */
+static int keep_orphan(struct check *c, const struct report *r)
+{
+    if (!gfsi_master_orphans_note(c->f->m->orphans, c->f->term, c->beat->worker->id, r->file)) {
+        if (c->beat->labels && (r->label.flags & GFS_LABEL_ORPHAN) == 0) {
+            c->response->orphan_written[c->response->n_orphan_written++] = r->file->writer;
+        }
+
+        return 0;
+    }
+
+    if (r->current) {
+        return relabel(c, r, true);
+    }
+
+    c->response->drop_written[c->response->n_drop_written++] = r->file->writer;
+    return 0;
+}
+
+static int decide(struct check *c, const struct report *r)
+{
+    if (!r->current && has_writer(c, r)) {
+        if (!r->exists && is_accounted_for(c, r)) {
+            release(c, r);
+        }
+
+        return 0;
+    }
+
+    if (!is_accounted_for(c, r)) {
+        return agrees(c, r) ? relabel(c, r, true) : keep_orphan(c, r);
+    }
+
+    if (may_have_lost_writes(c, r)) {
+        /* An open file keeps its label until it is closed: a new one would name this group. */
+        return r->current && (r->inode.flags & GFSI_OPEN) != 0 ? 0 : keep_orphan(c, r);
+    }
+
+    if (r->current) {
+        int rc = relabel(c, r, false);
+
+        if (is_spare(c, r)) {
+            drop_later(c, r, true);
+        }
+
+        return rc != 0 ? rc : cut(c, r);
+    }
+
+    const bool is_over = !may_become_current(c, r);
+
+    if (is_over) {
+        release(c, r);
+    }
+
+    if (is_cache(r)) {
+        c->response->keep_written[c->response->n_keep_written++] = r->file->writer;
+    } else {
+        drop_later(c, r, is_over);
+    }
+
+    return 0;
+}
+
+/* A database that fails to answer proves nothing. */
+static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
+{
+    struct report r = {.file = file, .label = gfs_label_decode(file->label.data, file->label.len)};
+    const int inode_rc = gfsi_master_view_inode(c->view, file->inode_id, &r.inode);
+    const int mark_rc = gfsi_master_view_holders(c->view, file->inode_id, &r.at);
+
+    if ((inode_rc != 0 && inode_rc != GFS_ENOENT) || (mark_rc != 0 && mark_rc != GFS_ENOENT)) {
+        return 0;
+    }
+
+    r.exists = inode_rc == 0;
+    const int pending =
+        r.exists ? GFSI_NOT_PENDING : gfsi_master_view_pending(c->view, file->inode_id);
+    if (pending < 0 || pending == GFSI_PENDING) {
+        return 0;
+    }
+    if ((r.label.flags & GFS_LABEL_LOG) != 0) { /* its delegation has ended */
+        c->response->drop_written[c->response->n_drop_written++] = file->writer;
+        return 0;
+    }
+    if (pending == GFSI_PENDING_LOST) {
+        return keep_orphan(c, &r);
+    }
+
+    r.current = r.exists && mark_rc == 0 && r.at.writer == file->writer;
+    return decide(c, &r);
+}
+
+static int check_files(struct check *c)
+{
+    Goosefs__V1__WorkerHeartbeatResponse *response = c->response;
+    const size_t n = c->beat->n_written;
+    uint64_t *numbers = gfs_arena_alloc(c->arena, (4 * n + 1) * sizeof(uint64_t));
+    Goosefs__V1__WrittenFile **rows =
+        gfs_arena_alloc(c->arena, (2 * n + 1) * sizeof(Goosefs__V1__WrittenFile *));
+    int rc = 0;
+
+    if (numbers == NULL || rows == NULL) {
+        return GFS_ENOMEM;
+    }
+
+    response->proves_drops = true;
+    response->written_index = c->state.applied_index + 1;
+    response->drop_written = numbers;
+    response->keep_written = numbers + n;
+    response->release_written = numbers + 2 * n;
+    response->orphan_written = numbers + 3 * n;
+    response->labels = rows;
+    response->cuts = rows + n;
+    for (size_t i = 0; rc == 0 && i < n; i++) {
+        rc = check_file(c, c->beat->written[i]);
+    }
+
+    if (response->n_orphan_written > 0) {
+        gfs_warn(GFSI_LOG, "a worker holds written files that are not in the journal",
+                 "worker=%s files=%zu see=%s", GFS_Q(c->beat->worker->host),
+                 response->n_orphan_written, GFS_Q("goosefs fsadmin orphans"));
+    }
+
+    return rc;
+}
+
+int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                             const Goosefs__V1__WorkerHeartbeatRequest *beat,
+                             struct gfs_arena *arena,
+                             Goosefs__V1__WorkerHeartbeatResponse *response)
+{
+    const bool leads = raft_node_is_leader(f->m->node);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    struct check c = {.f = f,
+                      .view = view,
+                      .beat = beat,
+                      .arena = arena,
+                      .response = response,
+                      .group = raft_node_group(f->m->node),
+                      .timeline = gfsi_master_timeline_current(view),
+                      .now_ms = gfsi_master_now_ms()};
+
+    for (size_t i = 0; f->term != 0 && i < beat->n_written; i++) {
+        gfsi_master_writers_has(f->m->writers, f->term, beat->worker->id, beat->written[i]);
+    }
+
+    gfsi_master_view_state(view, &c.state);
+
+    /* Not a master that was replaced, lags behind, or has yet to end its predecessor's timeline. */
+    const bool decides = leads && f->term != 0 && f->sure_ms != 0 &&
+                         c.now_ms - f->sure_ms <= SURE_MS &&
+                         (!c.state.written || (c.timeline != 0 && c.state.applied_term == f->term));
+    const int rc = decides ? check_files(&c) : 0;
+
+    response->ignores_written = !leads;
+    gfsi_master_orphans_beat(f->m->orphans, decides && rc == 0 ? f->term : 0, beat);
+    return rc;
+}

@@ -1,0 +1,147 @@
+/* A writer that is gone would keep its file from the origin for ever. */
+#include "writeback/steps_priv.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include <gfs/base/name.h>
+
+#include "writeback/writers_priv.h"
+#include "quorum/quorum_priv.h"
+
+void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                             const struct gfsi_master_work *work)
+{
+    struct gfsi_master_writers *writers = f->m->writers;
+    struct gfsi_master_writer writer;
+    struct gfsi_master_inode inode;
+    struct gfsi_master_state state;
+
+    if (work->kind != GFSI_WORK_WAITS || work->writer == 0 || f->n_silent == GFSI_SILENT_MAX ||
+        gfsi_master_view_inode(view, work->inode_id, &inode) != 0 ||
+        (inode.flags & GFSI_OPEN) == 0) {
+        return;
+    }
+
+    if (!gfsi_master_writers_get(writers, f->term, inode.id, &writer) ||
+        writer.at.writer != work->writer) {
+        /* Its minute begins with this leader. */
+        gfsi_master_view_state(view, &state);
+        writer = (struct gfsi_master_writer){.inode_id = inode.id,
+                                             .session = state.applied_index << 16,
+                                             .heard_ms = gfsi_master_now_ms()};
+        (void)gfsi_master_view_holders(view, inode.id, &writer.at);
+        writer.at.writer = work->writer;
+        (void)gfsi_master_writers_put(writers, f->term, &writer); /* BUSY: later */
+    } else if (gfsi_master_now_ms() - writer.heard_ms > gfsi_master_writer_patience(&writer)) {
+        f->silent[f->n_silent++] = inode.id;
+    }
+}
+
+/* What is left of a file when its views are closed: the journal waits for them. */
+struct half {
+    uint64_t inode_id;
+    uint64_t parent_id;
+    uint64_t mark;
+    bool removed; /* it has its hidden name already */
+    char name[GFSI_NAME_MAX + 1];
+};
+
+/* Clients of GooseFS show no file that nobody has completed, and nobody else completes it. So a half one is removed, as if
+ * somebody had done so while it was open: it gets its hidden name first, which is no other file's. If it is renamed or
+ * written just now, the next look finds it again. */
+static int discard(struct gfs_master *m, struct half *half)
+{
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    Goosefs__V1__RenameEntry renaming = GOOSEFS__V1__RENAME_ENTRY__INIT;
+    Goosefs__V1__RemoveEntry removal = GOOSEFS__V1__REMOVE_ENTRY__INIT;
+    char hidden[GFS_NAME_HIDDEN_SIZE];
+    int rc = 0;
+
+    gfs_name_hidden(half->inode_id, hidden);
+    gfs_warn("master", "a client of GooseFS is gone, and its half file is removed",
+             "inode=%" PRIu64 " name=%s", half->inode_id, GFS_Q(half->name));
+    if (!half->removed) {
+        renaming.parent_id = renaming.to_parent_id = half->parent_id;
+        renaming.name = (ProtobufCBinaryData){strlen(half->name), (uint8_t *)half->name};
+        renaming.to_name = (ProtobufCBinaryData){strlen(hidden), (uint8_t *)hidden};
+        renaming.no_replace = true;
+        renaming.inode_id = half->inode_id;
+        renaming.mark = half->mark;
+        renaming.time_ms = gfs_clock_wall_ms();
+        entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_RENAME;
+        entry.rename = &renaming;
+        rc = gfsi_master_propose(m, &entry, NULL, NULL);
+    }
+
+    removal.parent_id = half->parent_id;
+    removal.name = (ProtobufCBinaryData){strlen(hidden), (uint8_t *)hidden};
+    removal.time_ms = gfs_clock_wall_ms();
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOVE;
+    entry.remove = &removal;
+    return rc != 0 ? rc : gfsi_master_propose(m, &entry, NULL, NULL);
+}
+
+/* Whether nobody else can want the file. One with further names is somebody's. */
+static bool is_half(struct gfsi_master_view *view, const struct gfsi_master_inode *inode,
+                    const struct gfsi_master_holders *at, struct half *out)
+{
+    struct gfsi_master_work work;
+
+    if (!gfs_sdk_is_proof(at->proof) || inode->links > 1 ||
+        gfsi_master_view_work(view, inode->id, &work) != 0) {
+        return false;
+    }
+
+    *out = (struct half){.inode_id = inode->id,
+                         .parent_id = inode->parent_id,
+                         .mark = work.mark,
+                         .removed = gfsi_master_is_removed(inode)};
+    memcpy(out->name, inode->name.s, inode->name.len);
+    return true;
+}
+
+static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
+{
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    Goosefs__V1__WriteEntry write;
+    struct gfsi_master_view *view = NULL;
+    struct gfsi_master_holders at;
+    struct gfsi_master_writer writer;
+    struct gfsi_master_inode inode;
+    struct half half;
+    bool is_known;
+    bool discards = false;
+    int rc = gfsi_master_view_open(f->m->ns, &view, NULL);
+
+    rc = rc != 0 ? rc : gfsi_master_view_inode(view, inode_id, &inode);
+    rc = rc != 0 ? rc : gfsi_master_view_holders(view, inode_id, &at);
+    if (rc == 0) {
+        discards = is_half(view, &inode, &at, &half);
+    }
+
+    if (rc == 0 && !discards) {
+        is_known = gfsi_master_writers_get(f->m->writers, f->term, inode_id, &writer) &&
+                   writer.at.writer == at.writer;
+        gfsi_master_writers_end_entry(f->m, &inode, &at, is_known ? &writer : NULL, &write);
+        write.keep = gfsi_master_keeps_written(f->m, view, &inode, &at);
+        entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
+        entry.write = &write;
+    }
+
+    gfsi_master_view_close(view);
+    if (rc == 0) {
+        rc = discards ? discard(f->m, &half) : gfsi_master_propose(f->m, &entry, NULL, NULL);
+    }
+
+    if (rc == 0) {
+        gfsi_master_writers_end(f->m->writers, inode_id);
+    }
+}
+
+void gfsi_master_silent_end(struct gfsi_master_follow *f)
+{
+    while (f->n_silent > 0) {
+        end_writer(f, f->silent[--f->n_silent]);
+    }
+}

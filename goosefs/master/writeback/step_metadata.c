@@ -1,0 +1,235 @@
+/* Brings the attributes of one name to the origin, and the object of a further name. No other step has its paths meanwhile.
+ * What the origin refuses for good is given up with a warning: the bytes are there under the file's first name. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include <gfs/base/log.h>
+#include <gfs/base/str.h>
+
+#include "origin/origin_priv.h"
+#include "quorum/quorum_priv.h"
+#include "quorum/transport_priv.h"
+#include "writeback/metadata_priv.h"
+
+#define TOUCH_MS 2000 /* between mtime and ctime after touch(1) */
+
+struct save {
+    struct gfsi_master_job job;
+    struct gfsi_master_origin *origin;
+    bool at_bucket;
+    bool touched;    /* the only change is a time of now */
+    bool has_object; /* a further name has `object` */
+    struct gfsi_master_link_object object;
+    uint64_t version_id;
+    uint64_t parent_id;
+    char name[GFSI_NAME_MAX + 1];
+};
+
+/* From a view that is newer than the begin of the step. ABORTED: its paths are not those of the inode any more. */
+static int prepare(struct save *s)
+{
+    struct gfsi_master_step *step = s->job.step;
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_inode inode;
+    struct gfsi_master_mount mount;
+    struct gfsi_master_work work;
+    int rc = gfsi_master_view_open(s->job.m->ns, &view, &step->err);
+
+    rc = rc != 0 ? rc : gfsi_master_view_metadata(view, &step->metadata);
+    rc = rc != 0 ? rc : gfsi_master_metadata_plan(view, &step->metadata, &inode, &work);
+    if (rc != 0 || strcmp(work.from, step->work.from) != 0 || strcmp(work.to, step->work.to) != 0) {
+        return rc != 0 && rc != GFS_EBUSY ? rc : GFS_EABORTED;
+    }
+
+    gfsi_master_access_of(&inode, &step->access);
+    gfsi_master_job_know(&s->job, view, &inode);
+    s->touched = !step->access.has_mode && ((inode.flags & GFSI_OWN) == 0 ||
+                                            llabs(inode.mtime_ms - inode.ctime_ms) < TOUCH_MS);
+    s->has_object = (inode.flags & GFSI_LINK) != 0 &&
+                    gfsi_master_view_link_object(view, &inode, &s->object) == 0;
+    s->version_id = inode.version_id;
+    s->parent_id = inode.parent_id;
+    memcpy(s->name, inode.name.s, inode.name.len);
+    rc = gfsi_master_view_mount(view, inode.mount_id, &mount);
+    s->at_bucket = rc == 0 && !gfsi_master_origin_renames(s->job.m, &mount);
+    return rc != 0 ? rc
+                   : gfsi_master_origins_get(s->job.m->origins, &mount, &s->origin, &step->err);
+}
+
+/* With step->version, the object has another version now. Returns the result of the entry in *out. */
+static int record(struct save *s, bool begins, int64_t *out)
+{
+    struct gfsi_master_step *step = s->job.step;
+    const bool link = step->metadata.parent_id != 0;
+    Goosefs__V1__PinVersionsEntry__Pin pin = GOOSEFS__V1__PIN_VERSIONS_ENTRY__PIN__INIT;
+    Goosefs__V1__PinVersionsEntry__Pin *pins[] = {&pin};
+    Goosefs__V1__MetadataSaved saved = GOOSEFS__V1__METADATA_SAVED__INIT;
+    Goosefs__V1__PinVersionsEntry body = GOOSEFS__V1__PIN_VERSIONS_ENTRY__INIT;
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+
+    saved.inode_id = step->metadata.inode_id;
+    saved.index = step->metadata.index;
+    saved.link = link;
+    saved.directory_id = link ? step->metadata.parent_id : s->parent_id;
+    saved.name.data = (uint8_t *)(link ? step->metadata.name : s->name);
+    saved.name.len = strlen((const char *)saved.name.data);
+    saved.begins = begins;
+    saved.version = step->version;
+    saved.version_id = s->version_id;
+    saved.settles =
+        *step->version != '\0' && gfsi_master_transport_all_keep_metadata(s->job.m->transport);
+    pin.copied = true;
+    pin.directory_id = saved.directory_id;
+    pin.name = saved.name;
+    pin.former = s->job.known;
+    pin.version = step->version;
+    body.pins = pins;
+    body.n_pins = !link && *step->version != '\0';
+    body.saved = &saved;
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_PIN_VERSIONS;
+    entry.pin_versions = &body;
+    return gfsi_master_propose(s->job.m, &entry, out, &step->err);
+}
+
+/* ---- attributes ----------------------------------------------------------------------------- */
+
+static bool has_all(const struct gfs_ufs_access *have, const struct gfs_ufs_access *want)
+{
+    const bool link = want->type == S_IFLNK;
+
+    return have->type == want->type &&
+           (!want->has_mode || link || (have->has_mode && have->mode == want->mode)) &&
+           (!want->has_uid || (have->has_uid && have->uid == want->uid)) &&
+           (!want->has_gid || (have->has_gid && have->gid == want->gid)) && have->has_mtime &&
+           have->mtime_ms == want->mtime_ms && have->mtime_ns == want->mtime_ns;
+}
+
+/* Of the object with this version. A new one goes to step->version. */
+static int save_attributes(struct save *s, const char *path, const char *version)
+{
+    struct gfsi_master_step *step = s->job.step;
+    const bool is_object = s->at_bucket && step->access.type != S_IFDIR;
+    const struct gfs_ufs_target target = {
+        .path = path, .replaces = is_object ? version : NULL, .access = &step->access};
+    char now_version[GFS_UFS_VERSION_MAX + 1] = "";
+    struct gfs_ufs_stat now;
+    int rc = is_object ? gfs_ufs_stat_path(s->job.ufs, path, &now, &step->err) : 0;
+
+    if (rc != 0 || (!s->at_bucket && !step->metadata.access)) {
+        return rc;
+    }
+
+    /* touch(1) is no reason to replace an object that has no time of its own. */
+    if (is_object && (now.type != GFS_UFS_FILE || has_all(&now.stored, &step->access) ||
+                      (s->touched && !now.stored.has_mtime))) {
+        return 0;
+    }
+
+    rc = gfs_ufs_set_access(s->job.ufs, &target, now_version, &step->err);
+    if (rc == 0 && *now_version != '\0') {
+        gfs_str_copy(step->version, sizeof(step->version), now_version);
+    }
+
+    return rc == GFS_EUNSUPPORTED ? 0 : rc;
+}
+
+/* ---- the object of a further name ----------------------------------------------------------- */
+
+static int copy_object(struct save *s, const char *replaces)
+{
+    struct gfsi_master_job *job = &s->job;
+    struct gfsi_master_step *step = job->step;
+    const struct gfs_ufs_target target = {
+        .path = step->work.to, .replaces = replaces, .access = &step->access};
+    struct gfs_ufs_stat source = {.version_exact = *job->known != '\0'};
+    int64_t begun = 0;
+    const int rc = record(s, true, &begun);
+
+    if (rc != 0 || begun != 1) {
+        return rc != 0 ? rc : GFS_EABORTED;
+    }
+
+    gfs_str_copy(source.version, sizeof(source.version), job->known);
+    return *job->link != '\0'
+               ? gfs_ufs_put_link(job->ufs, &target, job->link, step->version, &step->err)
+               : gfsi_master_step_copy(job, step->work.from, &source, &target, false,
+                                       step->version);
+}
+
+static int save_link(struct save *s)
+{
+    struct gfsi_master_step *step = s->job.step;
+    struct gfs_ufs_stat there = {.size = 0};
+    const int found = gfsi_master_step_look(&s->job, &there);
+    const bool recorded = s->has_object && strcmp(s->object.version, there.version) == 0;
+    const bool begun = s->has_object && *s->object.version == '\0';
+    const bool same_etag = s->at_bucket && strcmp(there.version, s->job.known) == 0;
+
+    if (found < 0) {
+        return found;
+    }
+
+    if (found == 1 && (there.type != GFS_UFS_FILE || !(recorded || begun || same_etag))) {
+        return gfs_err_set(&step->err, GFS_EEXIST, "another writer has put an object there");
+    }
+
+    const bool current = found == 1 && recorded && s->object.version_id == s->version_id;
+    const int rc = current ? 0 : copy_object(s, there.version);
+    char version[GFS_UFS_VERSION_MAX + 1];
+
+    gfs_str_copy(version, sizeof(version), current ? there.version : step->version);
+    return rc != 0 ? rc : save_attributes(s, step->work.to, version);
+}
+
+/* ---- the step ------------------------------------------------------------------------------- */
+
+/* Whether another attempt may succeed. Expired credentials are refreshed. */
+static bool may_pass(int rc)
+{
+    return rc != GFS_ECHANGED && rc != GFS_ENOENT && rc != GFS_ENOTDIR && rc != GFS_EEXIST &&
+           rc != GFS_EISDIR && rc != GFS_EPRECONDITION && rc != GFS_ERANGE && rc != GFS_EINVAL &&
+           rc != GFS_ENAMETOOLONG && rc != GFS_EUNSUPPORTED;
+}
+
+static int save(struct save *s)
+{
+    struct gfsi_master_step *step = s->job.step;
+    const bool link = step->metadata.parent_id != 0;
+
+    if (!link && gfsi_master_is_rclone_link(s->job.known)) {
+        return 0;
+    }
+
+    const int rc =
+        link ? save_link(s)
+             : save_attributes(s, step->work.from, *s->job.known != '\0' ? s->job.known : NULL);
+
+    /* A key that may not write here has uploaded nothing here either. A hard link is worth the wait for a better one. */
+    if (rc == 0 || (may_pass(rc) && (rc != GFS_EPERM || link))) {
+        return rc;
+    }
+
+    gfs_warn(GFSI_LOG,
+             link ? "a hard link gets no object at the origin"
+                  : "the origin keeps its mode, owner and time",
+             "path=%s why=%s", GFS_Q(link ? step->work.to : step->work.from),
+             GFS_Q(gfs_err_text(&step->err, rc)));
+    gfs_metric_add(s->job.m->count.step_failures, 1);
+    return 0;
+}
+
+void gfsi_master_metadata_run(struct gfs_master *m, struct gfsi_master_step *step)
+{
+    struct save s = {.job = {.m = m, .step = step}};
+    int rc = gfsi_master_follow_leads(step->follow) ? prepare(&s) : GFS_EABORTED;
+
+    if (rc == 0) {
+        s.job.ufs = gfsi_master_origin_ufs(s.origin);
+        rc = save(&s);
+    }
+
+    gfsi_master_origin_put(m->origins, s.origin);
+    step->rc = rc == 0 || rc == GFS_ENOENT ? record(&s, false, NULL) : rc;
+    gfsi_master_metadata_ended(step);
+}

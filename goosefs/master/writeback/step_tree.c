@@ -1,0 +1,526 @@
+/* Directories of buckets, which can neither be renamed nor deleted in one go. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/log.h>
+#include <gfs/base/str.h>
+#include <gfs/ufs/write.h>
+
+#include "writeback/late_priv.h"
+#include "writeback/moved_priv.h"
+
+#define CONFIRM_EACH 100
+#define CLEARS_MAX   100   /* late uploads may come while others are deleted */
+#define SKEW_MS      60000 /* between the clocks of masters and origins */
+#define RENAMED      "renamed"
+#define REFUSALS     3 /* failed attempts, 3.5 s, before an object is left behind */
+#define PROBE        ".goosefs-probe"
+#define DIRECTORY    "directory" /* in place of a size in the log of targets */
+#define SIZE_TEXT    24
+
+/* Before each object of a tree. */
+static int go_on(struct gfsi_master_job *job)
+{
+    if (++job->done >= CONFIRM_EACH) {
+        return gfsi_master_step_confirm(job);
+    }
+
+    return raft_node_is_leader(job->m->node) ? 0 : GFS_EABORTED;
+}
+
+/* One walk, at one of its directories. */
+struct tree {
+    struct gfsi_master_job *job;
+    const char *from;
+    const char *to;       /* NULL: delete */
+    const char *original; /* not NULL: delete only copies of what this directory lacks */
+    size_t from_len;      /* of the paths at which the walk began */
+    size_t to_len;
+    struct gfsi_master_moved *sources;
+    struct gfsi_master_moved *targets;
+    bool is_new; /* copy: `to` did not exist before */
+    int64_t
+        since_ms; /* delete, after a copy by an older master: what is older has a copy; else 0 */
+    int rc;
+};
+
+static int copy_tree(const struct tree *tree);
+static int delete_tree(const struct tree *tree);
+static int for_each(const struct tree *tree);
+
+/* ---- copying -------------------------------------------------------------------------------- */
+
+static const char *size_text(const struct gfs_ufs_stat *stat, char out[SIZE_TEXT])
+{
+    snprintf(out, SIZE_TEXT, "%" PRIu64, stat->size);
+    return stat->type == GFS_UFS_DIRECTORY ? DIRECTORY : out;
+}
+
+static int join(const struct tree *tree, const char *dir, const char *name, char out[GFSI_PATH_MAX])
+{
+    return (size_t)snprintf(out, GFSI_PATH_MAX, "%s/%s", dir, name) < GFSI_PATH_MAX
+               ? 0
+               : gfs_err_set(&tree->job->step->err, GFS_ENAMETOOLONG, "a path below %s is too long",
+                             dir);
+}
+
+/* Logs the copies of a page before the first is made; not those whose name is taken. */
+static int log_targets(const struct tree *tree, const struct gfs_ufs_listing *page)
+{
+    struct gfsi_master_job *job = tree->job;
+
+    for (size_t i = 0; i < gfs_ufs_listing_count(page); i++) {
+        const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(page, i);
+        struct gfs_ufs_stat there;
+        char to[GFSI_PATH_MAX];
+        char size[SIZE_TEXT];
+        int rc = join(tree, tree->to, entry->name, to);
+
+        if (rc == 0) {
+            rc = tree->is_new ? GFS_ENOENT
+                              : gfs_ufs_stat_path(job->ufs, to, &there, &job->step->err);
+        }
+
+        if (rc == GFS_ENOENT) {
+            gfsi_master_moved_add(tree->targets, to + tree->to_len, size_text(&entry->stat, size));
+        } else if (rc != 0) {
+            return rc;
+        }
+    }
+
+    return gfsi_master_moved_store(job->m, tree->targets, &job->step->err);
+}
+
+/* Whether an object is a copy that a former attempt has made. */
+static bool is_copy(const struct tree *tree, const char *path, const struct gfs_ufs_stat *there,
+                    const struct gfs_ufs_stat *of)
+{
+    char size[SIZE_TEXT];
+
+    if (there->type != of->type || of->type == GFS_UFS_DIRECTORY) {
+        return there->type == of->type;
+    }
+
+    return gfsi_master_moved_has(tree->targets, path + tree->to_len, size_text(there, size)) ||
+           gfsi_master_same_etag(tree->job, there, of);
+}
+
+/* Somebody else may have something where a part of a directory is to go. Then that part gets another name. 1: *there is at
+ * `to`, and may be replaced. 0: nothing is there. */
+static int make_way(struct tree *tree, const struct gfs_ufs_stat *of, const char *from,
+                    char to[GFSI_PATH_MAX], struct gfs_ufs_stat *there)
+{
+    struct gfsi_master_job *job = tree->job;
+    char size[SIZE_TEXT];
+    int rc = gfs_ufs_stat_path(job->ufs, to, there, &job->step->err);
+
+    if (rc != 0 || is_copy(tree, to, there, of)) {
+        return rc == 0 ? 1 : rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    gfsi_master_copied_beside(job, from);
+    rc = gfsi_master_conflict_below(
+        job, to, GFSI_PATH_MAX, there->type == GFS_UFS_DIRECTORY ? "a directory" : there->version);
+    if (rc == 0 && of->type == GFS_UFS_FILE) {
+        gfsi_master_moved_add(tree->targets, to + tree->to_len, size_text(of, size));
+        rc = gfsi_master_moved_store(job->m, tree->targets, &job->step->err);
+    }
+
+    return rc != 0 ? rc : job->step->policy == GFSI_OVERWRITE;
+}
+
+static bool takes_objects(const struct tree *tree)
+{
+    char path[GFSI_PATH_MAX];
+
+    return join(tree, tree->to, PROBE, path) == 0 && gfsi_master_step_probe(tree->job, path) == 0;
+}
+
+/* Whether an error may be about the one object, such as a key that the masters may not use, and not go away. */
+static bool is_refusal(int rc)
+{
+    return rc == GFS_EPERM || rc == GFS_EUNSUPPORTED || rc == GFS_EINVAL || rc == GFS_ERANGE ||
+           rc == GFS_EFBIG;
+}
+
+/* An object that can't be copied stays under its old name, so that the rest of the directory, and all that is written into
+ * it, does not wait for ever. That needs an archived source, or a refusal that comes again while the target takes others. */
+static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_target *to,
+                     const struct gfs_ufs_stat *stat, bool checked)
+{
+    struct gfsi_master_job *job = tree->job;
+    char version[GFS_UFS_VERSION_MAX + 1] = "";
+    int rc = gfsi_master_step_copy(job, from, stat, to, checked, version);
+    bool stays = rc == GFS_EPRECONDITION;
+
+    if (is_refusal(rc) && job->step->failures >= REFUSALS && takes_objects(tree)) {
+        rc = gfsi_master_step_copy(job, from, stat, to, false, version);
+        stays = is_refusal(rc);
+    }
+
+    if (stays) {
+        gfsi_master_conflict_uncopied(job, from, rc);
+        gfsi_master_copied_beside(job, from);
+        job->uncopied = true;
+        return 0;
+    }
+
+    if (rc == 0) {
+        gfsi_master_moved_add(tree->sources, from + tree->from_len, stat->version);
+        gfsi_master_copied_note(job, from, stat->version, version);
+    }
+
+    return rc;
+}
+
+static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *from)
+{
+    struct tree below = *tree;
+    struct gfs_ufs_stat there;
+    char to[GFSI_PATH_MAX];
+    int taken = join(tree, tree->to, entry->name, to);
+
+    taken = taken != 0 ? taken : make_way(tree, &entry->stat, from, to, &there);
+    if (taken < 0) {
+        return taken;
+    }
+
+    const struct gfs_ufs_target target = {.path = to,
+                                          .replaces = !taken                ? GFS_UFS_NO_OBJECT
+                                                      : there.version_exact ? there.version
+                                                                            : NULL};
+
+    below.from = from;
+    below.to = to;
+    below.is_new = !taken;
+
+    /* Nobody has looked at the name that a conflict has given. */
+    const bool checked = strcmp(to + strlen(tree->to) + 1, entry->name) == 0;
+
+    return entry->stat.type == GFS_UFS_DIRECTORY
+               ? copy_tree(&below)
+               : copy_file(tree, from, &target, &entry->stat, checked);
+}
+
+/* ---- deleting ------------------------------------------------------------------------------- */
+
+/* Whether nothing is lost with an object: it has a copy, is one, or is an upload that came too late and that workers still
+ * have. 1 or 0. A write id alone proves nothing: other programs' copies and other data sets have one, too. */
+static int may_go(const struct tree *tree, const char *path, const struct gfs_ufs_stat *stat)
+{
+    char id[GFS_UFS_WRITE_ID_MAX + 1];
+    char size[SIZE_TEXT];
+
+    if (gfsi_master_moved_has(tree->sources, path + tree->from_len, stat->version) ||
+        gfsi_master_moved_has(tree->targets, path + tree->from_len, size_text(stat, size)) ||
+        (stat->mtime_ms != 0 && stat->mtime_ms < tree->since_ms)) {
+        return 1;
+    }
+
+    int rc = gfs_ufs_maker(tree->job->ufs, path, id, NULL, &tree->job->step->err);
+
+    return rc == 0 ? gfsi_master_late_made(tree->job, path, id) : gfs_err_retryable(rc) ? rc : 0;
+}
+
+static int delete_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *path)
+{
+    struct gfsi_master_step *step = tree->job->step;
+    struct tree below = *tree;
+
+    below.from = path;
+    if (entry->stat.type == GFS_UFS_DIRECTORY) {
+        return delete_tree(&below);
+    }
+
+    int rc = may_go(tree, path, &entry->stat);
+
+    rc = rc == 1   ? gfs_ufs_delete(tree->job->ufs, path, entry->stat.version, &step->err)
+         : rc == 0 ? GFS_ECHANGED
+                   : rc;
+    if (rc == GFS_ECHANGED) {
+        gfs_info(GFSI_LOG, "an object in a moved directory has no copy, and stays there", "path=%s",
+                 GFS_Q(path));
+        step->stays = true;
+        return 0;
+    }
+
+    return rc;
+}
+
+/* Between two attempts to copy a directory, its entries can be removed or moved at the old place. The first attempt's copies
+ * of those entries would otherwise come back as files. */
+static int prune_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *path)
+{
+    struct gfsi_master_job *job = tree->job;
+    const bool directory = entry->stat.type == GFS_UFS_DIRECTORY;
+    struct tree below = *tree;
+    struct gfs_ufs_stat stat;
+    char original[GFSI_PATH_MAX];
+    char size[SIZE_TEXT];
+    int rc = join(tree, tree->original, entry->name, original);
+
+    below.from = path;
+    below.original = original;
+    rc = rc != 0 || !directory ? rc : for_each(&below);
+    if (rc != 0 || !gfsi_master_moved_has(tree->targets, path + tree->from_len,
+                                          size_text(&entry->stat, size))) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    rc = gfs_ufs_stat_path(job->ufs, original, &stat, &job->step->err);
+    if (rc != GFS_ENOENT && rc != GFS_ENOTDIR) {
+        return rc;
+    }
+
+    rc = directory ? gfs_ufs_remove_directory(job->ufs, path, &job->step->err)
+                   : gfs_ufs_delete(job->ufs, path, entry->stat.version, &job->step->err);
+    return rc == GFS_ENOENT || rc == GFS_ENOTEMPTY || rc == GFS_ECHANGED ? 0 : rc;
+}
+
+/* ---- all below a directory ------------------------------------------------------------------- */
+
+static int on_entry(struct tree *tree, const struct gfs_ufs_entry *entry)
+{
+    char from[GFSI_PATH_MAX];
+    int rc = go_on(tree->job);
+
+    rc = rc != 0 ? rc : join(tree, tree->from, entry->name, from);
+    if (rc != 0) {
+        return rc;
+    }
+
+    if (tree->original != NULL) {
+        return prune_entry(tree, entry, from);
+    }
+
+    return tree->to != NULL ? copy_entry(tree, entry, from) : delete_entry(tree, entry, from);
+}
+
+static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *below,
+                   struct gfs_err *err)
+{
+    struct tree *tree = arg;
+    size_t n = gfs_ufs_listing_count(part);
+    const bool deletes = tree->rc == 0 && tree->to == NULL && tree->original == NULL && n > 1;
+    bool *deleted gfs_auto_free = deletes ? calloc(n, sizeof(bool)) : NULL;
+
+    (void)below;
+    (void)err;
+    if (deleted != NULL) {
+        gfsi_master_deletes_copied(tree->job, tree->from, tree->from_len, tree->sources, part,
+                                   deleted);
+    }
+
+    tree->rc = tree->rc == 0 && tree->to != NULL ? log_targets(tree, part) : tree->rc;
+    for (size_t i = 0; i < n && tree->rc == 0; i++) {
+        tree->rc = deleted != NULL && deleted[i] ? 0 : on_entry(tree, gfs_ufs_listing_at(part, i));
+    }
+
+    return tree->rc;
+}
+
+static int for_each(const struct tree *tree)
+{
+    struct tree now = *tree;
+    const struct gfs_ufs_pages pages = {.page = on_page, .arg = &now};
+    struct gfs_ufs_listing *last = NULL;
+    int rc = gfs_ufs_list_pages(now.job->ufs, now.from, &pages, &last, &now.job->step->err);
+
+    rc = rc != 0 ? rc : on_page(&now, last, "", NULL);
+    gfs_ufs_listing_free(last);
+    return rc;
+}
+
+static int copy_tree(const struct tree *tree)
+{
+    struct gfs_err *err = &tree->job->step->err;
+    struct gfs_ufs_access access;
+    int rc = gfs_ufs_directory_access(tree->job->ufs, tree->from, &access, err);
+
+    rc = rc != 0 ? rc : gfs_ufs_make_directory_with(tree->job->ufs, tree->to, &access, err);
+    return rc != 0 ? rc : for_each(tree);
+}
+
+static int delete_tree(const struct tree *tree)
+{
+    int rc = for_each(tree);
+
+    rc = rc != 0 && rc != GFS_ENOENT ? rc : gfsi_master_remove_directory(tree->job, tree->from);
+    /* What others have put there since stays, and the rest of the tree goes all the same. */
+    tree->job->step->stays |= rc == GFS_ENOTEMPTY;
+    return rc == GFS_ENOENT || rc == GFS_ENOTEMPTY ? 0 : rc;
+}
+
+int gfsi_master_remove_directory(struct gfsi_master_job *job, const char *path)
+{
+    struct gfs_err *err = &job->step->err;
+    int rc = gfs_ufs_remove_directory(job->ufs, path, err);
+
+    for (int i = 0; rc == GFS_ENOTEMPTY && i < CLEARS_MAX; i++) {
+        int n = gfsi_master_late_clear(job, path);
+
+        if (n <= 0) {
+            return n < 0 ? n : rc;
+        }
+
+        rc = gfs_ufs_remove_directory(job->ufs, path, err);
+    }
+
+    return rc;
+}
+
+/* ---- a directory that moves ------------------------------------------------------------------- */
+
+/* Deletes what a directory has left there. `how` it has moved: RENAMED; "TIME LOG" after a copy, from older masters without
+ * the log of sources; "" where a copy to this place was given up. */
+static int clear(struct gfsi_master_job *job, uint64_t parent_id, const char *path, const char *how)
+{
+    if (strcmp(how, RENAMED) == 0) { /* nothing was left */
+        return gfsi_master_remove_directory(job, path);
+    }
+
+    struct gfs_err *err = &job->step->err;
+    struct gfsi_master_moved sources;
+    struct gfsi_master_moved targets;
+    char *end = NULL;
+    const int64_t since_ms = strtoll(how, &end, 10);
+    const uint64_t log = strtoull(end, NULL, 10);
+    const uint64_t given_up = *how == '\0' ? gfsi_master_moved_targets(parent_id, path) : 0;
+    const struct tree tree = {.job = job,
+                              .from = path,
+                              .from_len = strlen(path),
+                              .sources = &sources,
+                              .targets = &targets,
+                              .since_ms = log == 0 ? since_ms : 0};
+    int rc = gfsi_master_moved_load(job->m, log, &sources, err);
+    const int other = gfsi_master_moved_load(job->m, given_up, &targets, err);
+
+    rc = rc != 0 ? rc : other != 0 ? other : delete_tree(&tree);
+    rc = rc != 0 ? rc : gfsi_master_moved_erase(job->m, log, err);
+    rc = rc != 0 ? rc
+                 : gfsi_master_moved_erase(job->m, gfsi_master_moved_targets(parent_id, path), err);
+    gfsi_master_moved_fini(&sources);
+    gfsi_master_moved_fini(&targets);
+    return rc;
+}
+
+/* What other directories have left below this one would be copied with it, and nobody knew then what that is. */
+static int clear_below(struct gfsi_master_job *job, const char *dir)
+{
+    struct gfsi_master_todo at = {.mount_id = job->step->mount_id};
+    struct gfsi_master_left left;
+    size_t len = strlen(dir);
+    int rc = 1;
+
+    while (rc == 1) {
+        struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+
+        rc = gfsi_master_view_open(job->m->ns, &view, &job->step->err);
+        rc = rc != 0 ? rc : gfsi_master_view_next_left(view, &at, &left);
+        gfsi_master_view_close(view); /* the journal waits for views */
+        view = NULL;
+        if (rc == 1 && strncmp(left.path, dir, len) == 0 && left.path[len] == '/') {
+            rc = clear(job, left.parent_id, left.path, left.how);
+            rc = rc == 0 || rc == GFS_ENOTEMPTY ? 1 : rc;
+        }
+    }
+
+    return rc;
+}
+
+/* Only while the source exists: else the copies may be all that is left of it. */
+static int prune_former_attempt(const struct tree *copy)
+{
+    const struct tree tree = {.job = copy->job,
+                              .from = copy->to,
+                              .original = copy->from,
+                              .from_len = copy->to_len,
+                              .targets = copy->targets};
+    struct gfs_ufs_stat source;
+
+    if (copy->is_new || copy->targets->loaded.len == 0) {
+        return 0;
+    }
+
+    int rc = gfs_ufs_stat_path(tree.job->ufs, copy->from, &source, &tree.job->step->err);
+
+    rc = rc != 0 ? rc : for_each(&tree);
+    return rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 0 : rc;
+}
+
+int gfsi_master_copy_directory(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    const int64_t since_ms = gfs_clock_wall_ms() - SKEW_MS;
+    struct gfsi_master_moved sources;
+    struct gfsi_master_moved targets;
+    struct gfs_ufs_stat there;
+    int rc = clear_below(job, step->work.from);
+    const int taken = rc != 0 ? rc : gfsi_master_step_look(job, &there);
+
+    if (taken < 0) {
+        return taken;
+    }
+
+    const struct tree tree = {.job = job,
+                              .from = step->work.from,
+                              .to = step->work.to,
+                              .from_len = strlen(step->work.from),
+                              .to_len = strlen(step->work.to),
+                              .sources = &sources,
+                              .targets = &targets,
+                              .is_new = !taken};
+    const int other = gfsi_master_moved_load(
+        job->m, gfsi_master_moved_targets(step->work.to_dir, step->work.to), &targets, &step->err);
+
+    const uint64_t log = gfsi_master_moved_sources(step->work.inode_id, step->work.mark);
+
+    rc = gfsi_master_moved_load(job->m, log, &sources, &step->err);
+    rc = rc != 0 ? rc : other != 0 ? other : prune_former_attempt(&tree);
+    rc = rc != 0 ? rc : copy_tree(&tree);
+    rc = rc != 0 ? rc : gfsi_master_step_confirm(job); /* else nothing would erase the log */
+    rc = rc != 0 ? rc : gfsi_master_moved_store(job->m, &sources, &step->err);
+    gfsi_master_moved_fini(&sources);
+    gfsi_master_moved_fini(&targets);
+
+    /* An older master deletes all that is older than the time. */
+    snprintf(step->version, sizeof(step->version), "%" PRId64 " %" PRIu64,
+             job->uncopied ? 1 : since_ms, log);
+    return rc;
+}
+
+void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master_step *step)
+{
+    struct gfsi_master_view *view = NULL;
+    struct gfsi_master_inode inode = {.flags = GFSI_MOVED};
+
+    if (step->work.kind != GFSI_WORK_COPY || !step->work.directory ||
+        gfsi_master_view_open(m->ns, &view, NULL) != 0) {
+        return;
+    }
+
+    /* The record has no effect if the directory got another name first. Then the copy is to be deleted by this log. */
+    const bool arrived = gfsi_master_view_inode(view, step->work.inode_id, &inode) == 0 &&
+                         (inode.flags & GFSI_MOVED) == 0;
+
+    gfsi_master_view_close(view);
+    if (arrived) {
+        (void)gfsi_master_moved_erase(
+            m, gfsi_master_moved_targets(step->work.to_dir, step->work.to), NULL);
+    }
+}
+
+void gfsi_master_directory_renamed(struct gfsi_master_step *step)
+{
+    gfs_str_copy(step->version, sizeof(step->version), RENAMED);
+}
+
+int gfsi_master_clear_directory(struct gfsi_master_job *job)
+{
+    return clear(job, job->step->work.from_dir, job->step->work.from,
+                 job->step->work.expected.version);
+}

@@ -1,0 +1,260 @@
+/* The steps that this leader knows, by inode; and the inside of struct gfsi_master_follow. */
+#ifndef GFSI_STEPS_PRIV_H
+#define GFSI_STEPS_PRIV_H
+
+#include <gfs/base/auto.h>
+#include <gfs/base/cond.h>
+#include <gfs/base/hash.h>
+
+#include "writeback/follow_priv.h"
+
+#include "goosefs_journal.pb-c.h"
+
+#define GFSI_POOL_SHARE(mount_id) (UINT64_MAX - (mount_id)) /* readers have their own */
+
+#define GFSI_UNNEEDED_MAX 262144
+#define GFSI_SILENT_MAX   64      /* writers that are ended in one go */
+#define GFSI_PAUSES_MAX   1048573 /* a prime: the ids of delegations are a power of two apart */
+
+/* A written file that a worker has, and the journal does not need. */
+struct gfsi_master_unneeded {
+    struct gfs_map_node link; /* by writer */
+    TAILQ_ENTRY(gfsi_master_unneeded) by_seen;
+    int64_t since_ms;
+    int64_t seen_ms;
+};
+
+TAILQ_HEAD(gfsi_master_step_list, gfsi_master_step);
+struct gfsi_master_late; /* late.c */
+
+#define GFSI_COPIES_MAX  1024 /* that run or rest */
+#define GFSI_ADDRESS_MAX 300  /* "host:port" */
+
+/* A closed file that one worker copies from another (copies.c). */
+enum gfsi_master_copy_state {
+    GFSI_COPY_NONE, /* the place is free */
+    GFSI_COPY_RUNS,
+    GFSI_COPY_DONE,  /* to be recorded */
+    GFSI_COPY_RESTS, /* until `rests_ms`: is recorded, or has failed */
+};
+
+struct gfsi_master_copy {
+    enum gfsi_master_copy_state state;
+    uint64_t inode_id;
+    uint64_t writer;
+    uint64_t from;
+    uint64_t to;
+    uint64_t replaces; /* a decommissioned worker, whose place `to` takes; 0: one was lost */
+    char address[GFSI_ADDRESS_MAX + 1]; /* of `from` */
+    bool proves;                        /* `from` can prove who it is */
+    int64_t rests_ms;
+};
+
+/* A step that failed and is not kept as a whole (pauses.c). */
+struct gfsi_master_pause {
+    uint64_t inode_id;
+    uint64_t mark;
+    int64_t next_ms;
+    int16_t rc;
+    uint16_t failures;
+};
+
+/* The search for files that were removed, and whose client is gone (abandoned.c). */
+struct gfsi_master_abandoned {
+    struct gfsi_master_removed_at at;
+    int64_t look_ms;   /* ... goes on there, and then */
+    uint64_t term;     /* in which ... */
+    int64_t offset_ms; /* ... the wall clock is so much ahead of the monotonic one, ... */
+    int64_t steady_ms; /* ... which counts from then on */
+    int64_t first_ms;  /* when a leader looked first, by the wall clock; 0: not known yet */
+};
+
+#define GFSI_DIRTY_MAX 65536
+
+/* An inode or a name that has unsaved changes (rest.c). */
+struct gfsi_master_dirty {
+    uint64_t key; /* 0: the row is free */
+    int64_t since_ms;
+    int64_t changed_ms;
+    int64_t held_ms;        /* when a writer began to wait for the upload; 0: never */
+    uint64_t first_version; /* that is still open, and no other one was closed before; else 0 */
+    bool open;
+    bool needs_copy; /* a write in place has ended an overdue upload */
+};
+
+#define GFSI_METADATA_PAUSES 1024
+
+/* metadata.c */
+struct gfsi_master_metadata_steps {
+    struct gfsi_master_metadata at; /* where the thread's next look at the list goes on */
+    uint64_t wanted;                /* changes up to this entry are due */
+    char why[GFS_ERR_TEXT_MAX];     /* the last failure */
+    struct gfsi_master_metadata_pause {
+        int64_t next_ms;
+        int64_t ms;
+    } pauses[GFSI_METADATA_PAUSES]; /* by inode; some share one */
+};
+
+struct gfsi_master_follow {
+    struct gfs_master *m;
+    pthread_t thread;
+    pthread_mutex_t mutex; /* guards what follows */
+    pthread_cond_t changed;
+    bool stopping;
+    bool awake;   /* there may be something to do */
+    bool hurries; /* nothing that has been changed so far rests any longer */
+    bool holds;   /* a writer waits for the begin of an upload */
+    struct gfs_hash_secret secret;
+    struct gfs_map steps;
+    struct gfsi_master_step_list active;
+    struct gfsi_master_step_list paused; /* the one that failed first in front */
+    size_t n_active;
+    size_t n_paused;
+    struct gfsi_master_pause *pauses;    /* by inode; NULL until `paused` was full */
+    char too_long[GFS_ERR_TEXT_MAX];     /* changes that their origin can't take */
+    TAILQ_HEAD(, gfsi_master_late) late; /* the one that was noted first in front */
+    size_t n_late;
+    uint64_t noted;  /* late uploads, ever */
+    uint64_t beside; /* steps that the journal knows nothing of, so far */
+    struct gfsi_master_metadata_steps metadata;
+    char conflict[GFS_ERR_TEXT_MAX]; /* the last one */
+    struct gfsi_master_copy copies[GFSI_COPIES_MAX];
+    uint64_t term;      /* 0: this master does not lead */
+    int64_t sure_ms;    /* when it was last sure of that, and had applied all that was committed */
+    int64_t barrier_ms; /* when the last barrier of a step began that passed */
+    struct gfs_map unneeded;
+    TAILQ_HEAD(, gfsi_master_unneeded) unneeded_by_seen; /* oldest first */
+    struct gfsi_master_dirty dirty[GFSI_DIRTY_MAX];
+
+    /* The thread's own. */
+    int64_t begins_ms; /* in this term, nothing begins before */
+    uint64_t rested;   /* changes up to this entry are old enough */
+    uint64_t resting;  /* ... and these will be, `rest_ms` after: */
+    int64_t rests_ms;
+    uint64_t noted_to;              /* `dirty` has the changes up to this entry */
+    struct gfsi_master_todo all_at; /* where the next look at the list goes on */
+    struct gfsi_master_todo
+        new_at; /* ... and that at what is new: changes after entry `new_from` */
+    uint64_t new_from;
+    uint64_t new_to;
+    size_t n_too_long; /* in this pass through the list */
+    char too_long_name[300];
+    size_t crowded;      /* pieces of work that wait for their turn, in this look */
+    uint64_t full_share; /* ... one that has all of its steps, if the next is set */
+    bool share_is_full;
+    int64_t look_ms;                   /* not before the list is looked at again */
+    struct gfsi_master_todo copies_at; /* where the search for lost copies goes on */
+    int64_t copies_ms;                 /* ... and when */
+    uint64_t silent[GFSI_SILENT_MAX];  /* inodes whose writers are gone */
+    size_t n_silent;
+    struct gfsi_master_abandoned abandoned;
+};
+
+/* All under the mutex. */
+struct gfsi_master_step *gfsi_master_steps_find(struct gfsi_master_follow *f, uint64_t inode_id);
+/* Takes the step over, as an active one. */
+void gfsi_master_steps_add(struct gfsi_master_follow *f, struct gfsi_master_step *step);
+/* An active step becomes a paused one; of the oldest of too many, only the pause is kept. */
+void gfsi_master_steps_pause(struct gfsi_master_follow *f, struct gfsi_master_step *step);
+/* One that has ended with an error: it pauses, or is forgotten if it is not to be done any more. Logged once, and
+ * counted. */
+void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_step *step);
+void gfsi_master_steps_remove(struct gfsi_master_follow *f, struct gfsi_master_step *step);
+/* Whether a step is on the pool or at a worker. */
+bool gfsi_master_steps_run(const struct gfsi_master_follow *f);
+/* The step's result is there. Wakes the thread, unless that is waiting for other steps to end, too. */
+void gfsi_master_steps_end(struct gfsi_master_follow *f, struct gfsi_master_step *step);
+/* Whether an active step has a path that is the same as, above or below one of this work's. */
+bool gfsi_master_steps_conflict(const struct gfsi_master_follow *f, uint32_t mount_id,
+                                const struct gfsi_master_work *work);
+
+/* A step at `from` and `to` (may be "") that the journal knows nothing of, as an active one, so that no other one changes the name meanwhile.
+ * NULL: one does, or memory is out. */
+struct gfsi_master_step *gfsi_master_steps_beside(struct gfsi_master_follow *f, uint32_t mount_id,
+                                                  const char *from, const char *to);
+/* Without the mutex: has the pool run it. False: not now, and the step is gone. */
+bool gfsi_master_steps_submit(struct gfsi_master_step *step);
+
+/* Without the mutex: has the pool run a step of the journal. If the pool is full, the step ends and is chosen again. */
+void gfsi_master_steps_run_alone(struct gfsi_master_step *step);
+/* Without the mutex. */
+void gfsi_master_steps_move(struct gfsi_master_step *step, enum gfsi_master_step_state next);
+
+/* deletes.c: whether a step that has begun can run in a list; has the pool run such steps. Without the mutex. */
+bool gfsi_master_deletes_take(const struct gfsi_master_step *step);
+void gfsi_master_deletes_run(struct gfs_master *m, struct gfsi_master_step **steps, size_t n);
+
+/* abandoned.c; on the thread. */
+void gfsi_master_abandoned_turn(struct gfsi_master_follow *f);
+
+/* ---- rest.c; under the mutex ----------------------------------------------------------------- */
+
+/* A file has changed. Returns whether it is overdue. */
+bool gfsi_master_rest_note(struct gfsi_master_follow *f, const struct gfsi_master_inode *inode);
+/* The step takes the file's unsaved changes over; and gives them back, when it ends without saving them. */
+void gfsi_master_rest_begun(struct gfsi_master_follow *f, struct gfsi_master_step *step,
+                            const struct gfsi_master_inode *inode);
+void gfsi_master_rest_given_up(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
+/* Whether an outdated upload goes on: it is overdue, and its name still is that of a file. */
+bool gfsi_master_rest_finishes(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                               struct gfsi_master_step *step);
+
+/* ---- rest.c; on the thread ------------------------------------------------------------------- */
+
+/* Raises `rested`. A change rests once or twice as long as it has to, so that no time has to be kept for it. */
+void gfsi_master_let_rest(struct gfsi_master_follow *f);
+/* The next work of a mount, if it has rested: the list has the order of the log. */
+bool gfsi_master_next_rested(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                             uint32_t mount_id, struct gfsi_master_work *work);
+/* Under the mutex. Waits a moment for steps that run, where changes may rest: those that end meanwhile are recorded
+ * together. */
+void gfsi_master_gather_steps(struct gfsi_master_follow *f);
+/* For the journal. Strings stay the step's. No mutex. */
+void gfsi_master_steps_describe(const struct gfsi_master_step *step,
+                                Goosefs__V1__OriginStepsEntry__Step *out);
+
+/* ---- pauses.c; under the mutex ---------------------------------------------------------------- */
+
+void gfsi_master_pauses_keep(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
+/* NULL: there is none. With more than GFSI_PAUSES_MAX of them, some are forgotten, and tried again at once. */
+struct gfsi_master_pause *gfsi_master_pauses_find(const struct gfsi_master_follow *f,
+                                                  uint64_t inode_id);
+void gfsi_master_pauses_forget(struct gfsi_master_follow *f);
+
+/* ---- waits.c ---------------------------------------------------------------------------------- */
+
+/* Whether the origin can have the path that a piece of work leads to. */
+bool gfsi_master_work_fits(struct gfs_master *m, const struct gfsi_master_mount *mount,
+                           const struct gfsi_master_work *work);
+/* On the thread: one that does not fit; the end of a pass through the list. */
+void gfsi_master_too_long_add(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
+                              const struct gfsi_master_work *work);
+void gfsi_master_too_long_tell(struct gfsi_master_follow *f);
+
+/* ---- look.c; on the thread ------------------------------------------------------------------- */
+
+#define GFSI_LARGE_FILE (UINT64_C(64) << 20) /* bytes; the upload of a longer one takes long */
+
+/* Chooses steps. False: there are no more before something changes, or some time has passed. */
+bool gfsi_master_choose(struct gfsi_master_follow *f);
+/* Under the mutex: whether one more step may begin of those whose work this is. */
+bool gfsi_master_has_turn(const struct gfsi_master_follow *f, const struct gfsi_master_work *work);
+/* In a new term. */
+void gfsi_master_look_begin(struct gfsi_master_follow *f);
+bool gfsi_master_follow_is_full(struct gfsi_master_follow *f);
+
+/* uploads.c: the names of uploads in parts that have begun. Blocks. */
+void gfsi_master_uploads_record(struct gfsi_master_follow *f);
+
+/* ---- silent.c: writers that are gone; on the thread ------------------------------------------- */
+
+/* Notes the writer of a file, if that is open and nothing was heard of it for too long. */
+void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                             const struct gfsi_master_work *work);
+/* Closes the files of those that were noted, with what they had reported. No view may be open. */
+void gfsi_master_silent_end(struct gfsi_master_follow *f);
+
+/* retention.c, under the mutex: frees the rows of files that were last named before this time. */
+void gfsi_master_unneeded_forget(struct gfsi_master_follow *f, int64_t seen_before_ms);
+
+#endif

@@ -1,0 +1,170 @@
+#include "writeback/timeline_priv.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include <gfs/base/hash.h>
+#include <gfs/base/str.h>
+
+#include "writeback/writers_priv.h"
+#include "quorum/quorum_priv.h"
+
+#define CURRENT  "timeline"             /* "ID TERM" */
+#define END_OF   "timeline.%016" PRIx64 /* its last index */
+#define TEXT_MAX 48
+
+struct timeline {
+    uint64_t id; /* 0: none */
+    uint64_t term;
+};
+
+static struct timeline read_last(struct gfsi_master_view *view)
+{
+    struct timeline last = {0, 0};
+    char value[TEXT_MAX];
+
+    return gfsi_master_view_setting(view, CURRENT, value, sizeof(value)) == 0 &&
+                   sscanf(value, "%" SCNx64 " %" SCNu64, &last.id, &last.term) == 2
+               ? last
+               : (struct timeline){0, 0};
+}
+
+static bool read_end(struct gfsi_master_view *view, uint64_t timeline, uint64_t *out)
+{
+    char key[TEXT_MAX];
+    char value[TEXT_MAX];
+
+    snprintf(key, sizeof(key), END_OF, timeline);
+    return gfsi_master_view_setting(view, key, value, sizeof(value)) == 0 &&
+           gfs_parse_u64(value, UINT64_MAX, out) == 0;
+}
+
+void gfsi_master_timeline_begin(struct gfs_master *m, uint64_t term)
+{
+    struct gfsi_master_view *view = NULL;
+    struct gfsi_master_state state;
+    char key[TEXT_MAX];
+    char value[TEXT_MAX];
+    uint64_t end = 0;
+    uint64_t id = 0;
+
+    if (gfsi_master_view_open(m->ns, &view, NULL) != 0) {
+        return; /* the next turn does it */
+    }
+
+    const struct timeline last = read_last(view);
+    const bool is_open = last.id != 0 && !read_end(view, last.id, &end);
+
+    gfsi_master_view_state(view, &state);
+    gfsi_master_view_close(view); /* the journal waits for views */
+    if (!state.written || last.term >= term || state.applied_term > term ||
+        getrandom(&id, sizeof(id), 0) != (ssize_t)sizeof(id)) {
+        return;
+    }
+
+    /* Entries of this term may reuse indexes that a lost part of the last timeline had. */
+    end = state.applied_term == term ? atomic_load(&m->term_first_index) - 1 : state.applied_index;
+    snprintf(key, sizeof(key), END_OF, last.id);
+    snprintf(value, sizeof(value), "%" PRIu64, end);
+    if (is_open && gfsi_master_propose_setting(m, key, value, NULL, NULL) != 0) {
+        return;
+    }
+
+    snprintf(value, sizeof(value), "%016" PRIx64 " %" PRIu64, id | 1, term);
+    (void)gfsi_master_propose_setting(m, CURRENT, value, NULL, NULL);
+}
+
+uint64_t gfsi_master_timeline_current(struct gfsi_master_view *view)
+{
+    const struct timeline last = read_last(view);
+    struct gfsi_master_state state;
+
+    gfsi_master_view_state(view, &state);
+    return last.term == state.applied_term ? last.id : 0;
+}
+
+bool gfsi_master_timeline_includes(struct gfsi_master_view *view, uint64_t timeline, uint64_t index)
+{
+    uint64_t end = 0;
+
+    return read_end(view, timeline, &end) && index <= end;
+}
+
+/* ---- labels --------------------------------------------------------------------------------- */
+
+static bool parse_id(struct gfsi_master_str text, uint32_t *out)
+{
+    char number[GFSI_OWNER_MAX + 1];
+    uint64_t id = 0;
+
+    snprintf(number, sizeof(number), "%.*s", (int)text.len, text.len > 0 ? text.s : "");
+    if (gfs_parse_u64(number, UINT32_MAX - 1, &id) != 0) {
+        return false;
+    }
+
+    *out = (uint32_t)id;
+    return true;
+}
+
+static bool is_holder(const struct gfsi_master_holders *at, uint64_t worker)
+{
+    for (size_t i = 0; i < at->n; i++) {
+        if (at->workers[i] == worker) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
+                           const struct gfsi_master_inode *inode, uint64_t writer, uint64_t worker,
+                           struct gfs_label *out, char path[GFSI_PATH_MAX])
+{
+    struct gfsi_master_holders at;
+    int rc = gfsi_master_view_path(view, inode->id, path, GFSI_PATH_MAX);
+
+    if (rc != 0) {
+        return rc;
+    }
+
+    *out = (struct gfs_label){
+        .group = raft_node_group(m->node),
+        .timeline = gfsi_master_timeline_current(view),
+        .index = gfsi_master_view_index(view),
+        .time_ms = gfs_clock_wall_ms(),
+        .parent_id = inode->parent_id,
+        .path_hash = gfs_hash_text(GFS_HASH_INIT, path),
+        .mode = inode->mode,
+        /* An unnamed file may be linked at any moment. */
+        .flags = gfsi_master_is_removed(inode) && !gfsi_master_is_unnamed(inode)
+                     ? GFS_LABEL_RELEASED
+                     : 0,
+    };
+    if (parse_id(inode->owner, &out->uid) && parse_id(inode->group, &out->gid)) {
+        out->flags |= GFS_LABEL_OWNED;
+    }
+
+    const bool current = gfsi_master_view_holders(view, inode->id, &at) == 0 && at.writer == writer;
+
+    if (current ? (inode->flags & GFSI_OPEN) != 0 && gfsi_master_keeps_written(m, view, inode, &at)
+                : gfsi_master_keeps(m, view, inode)) {
+        out->flags |= GFS_LABEL_KEPT;
+    }
+
+    if (!current) {
+        return 0;
+    }
+
+    /* Length and date of an open file change all the time, and are left out. */
+    out->flags |= GFS_LABEL_CURRENT;
+    if ((inode->flags & GFSI_OPEN) == 0 && is_holder(&at, worker)) {
+        out->flags |= GFS_LABEL_CLOSED;
+        out->length = inode->length;
+        out->mtime_ms = inode->mtime_ms;
+        out->mtime_ns = inode->mtime_ns;
+    }
+
+    return 0;
+}

@@ -1,0 +1,119 @@
+/* What a change waits for that nothing has gone wrong with, for people; and changes whose paths are too long for their origin:
+ * these cost it no request. */
+#include "writeback/steps_priv.h"
+#include "writeback/writers_priv.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <gfs/base/str.h>
+
+/* ---- paths that are too long ---------------------------------------------------------------- */
+
+bool gfsi_master_work_fits(struct gfs_master *m, const struct gfsi_master_mount *mount,
+                           const struct gfsi_master_work *work)
+{
+    size_t len = strlen(work->to) + work->directory; /* a bucket has a slash behind a directory */
+
+    return !work->too_long && gfsi_master_origin_takes(m, mount, len);
+}
+
+void gfsi_master_too_long_add(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
+                              const struct gfsi_master_work *work)
+{
+    if (f->n_too_long++ == 0) {
+        snprintf(f->too_long_name, sizeof(f->too_long_name), "%.100s/%.150s%s", mount->path,
+                 work->to, strlen(work->to) > 150 ? "..." : "");
+    }
+}
+
+void gfsi_master_too_long_tell(struct gfsi_master_follow *f)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    bool told = *f->too_long != '\0';
+
+    *f->too_long = '\0';
+    if (f->n_too_long > 0) {
+        snprintf(f->too_long, sizeof(f->too_long),
+                 "the paths of %zu changes are too long for their origin: rename or remove them. "
+                 "The first is %s",
+                 f->n_too_long, f->too_long_name);
+        if (!told) {
+            gfs_warn(GFSI_LOG, "paths are too long for their origin", "changes=%zu first=%s",
+                     f->n_too_long, GFS_Q(f->too_long_name));
+        }
+    }
+
+    f->n_too_long = 0;
+}
+
+void gfsi_master_follow_too_long(struct gfsi_master_follow *f, char out[GFS_ERR_TEXT_MAX])
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+    memcpy(out, f->too_long, sizeof(f->too_long));
+}
+
+/* ---- turns ---------------------------------------------------------------------------------- */
+
+/* Under the mutex. */
+static void describe_upload(const struct gfsi_master_follow *f, const struct gfsi_master_step *of,
+                            char out[GFS_ERR_TEXT_MAX])
+{
+    const struct gfsi_master_step *step;
+    size_t n = 0;
+    size_t large = 0;
+
+    TAILQ_FOREACH(step, &f->active, in_list)
+    {
+        bool same = step != of && step->state == GFSI_STEP_UPLOADS && step->worker == of->worker;
+
+        n += same;
+        large += same && step->length > GFSI_LARGE_FILE;
+    }
+
+    snprintf(out, GFS_ERR_TEXT_MAX,
+             "worker %" PRIu64 " uploads it, and has %zu other files to upload, %zu of them large",
+             of->worker, n, large);
+}
+
+int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                             uint64_t inode_id, char out[GFS_ERR_TEXT_MAX])
+{
+    struct gfsi_master_mount mount;
+    struct gfsi_master_inode inode;
+    struct gfsi_master_work work;
+
+    *out = '\0';
+    if (gfsi_master_view_inode(view, inode_id, &inode) != 0 ||
+        gfsi_master_view_mount(view, inode.mount_id, &mount) != 0 ||
+        gfsi_master_view_work(view, inode_id, &work) != 0) {
+        return 0;
+    }
+
+    if ((inode.flags & GFSI_OPEN) != 0) {
+        gfsi_master_writers_describe(f->m->writers, inode_id, out);
+        return 0;
+    }
+
+    if (!gfsi_master_work_fits(f->m, &mount, &work)) {
+        gfs_str_copy(out, GFS_ERR_TEXT_MAX,
+                     "its path is too long for the origin: rename or remove it");
+        return GFS_ENAMETOOLONG;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
+
+    if (step != NULL && step->state == GFSI_STEP_UPLOADS) {
+        describe_upload(f, step, out);
+    } else if (step == NULL && f->term != 0 && work.kind != GFSI_WORK_WAITS &&
+               !gfsi_master_has_turn(f, &work)) {
+        gfs_str_copy(out, GFS_ERR_TEXT_MAX,
+                     "it waits for its turn: the same user has many changes, or large files, on "
+                     "their way to the origin");
+    }
+
+    return 0;
+}

@@ -1,0 +1,192 @@
+// Files that change all the time reach the origin, and workers are told each task once. The tests play the workers.
+#include "unit/goosefs/master/writeback/follow_fixture.h"
+
+using namespace gfs_test;
+
+namespace
+{
+
+class Overdue : public Follow
+{
+  protected:
+    Overdue()
+    {
+        rest_ms = 100;
+    }
+    // A slow worker: an upload ends only if it has not been stopped during three calls. Whether one has ended.
+    bool UploadSlowly()
+    {
+        const Reply beat = Beat(1);
+        const bool stops = beat.As<Goosefs__V1__WorkerHeartbeatResponse>()->n_stop_uploads > 0;
+        const std::vector<Task> tasks = Tasks(1);
+
+        age = tasks.empty() || tasks[0].mark != mark ? 0 : age + 1;
+        mark = tasks.empty() ? 0 : tasks[0].mark;
+        if (!tasks.empty() && stops) {
+            Report(tasks[0], "", GFS_ECANCELLED, "not wanted any more");
+        } else if (age >= 3) {
+            Put(tasks[0].path, tasks[0].writer);
+            Report(tasks[0], Version(tasks[0].path));
+            return true;
+        }
+        return false;
+    }
+    // The tasks in the answer to heartbeat `number` of worker 1. Workers have labels since 0.3.0.
+    size_t CountTasks(uint64_t number, bool labels)
+    {
+        Goosefs__V1__WorkerHeartbeatRequest q = GOOSEFS__V1__WORKER_HEARTBEAT_REQUEST__INIT;
+        Goosefs__V1__WorkerInfo worker = GOOSEFS__V1__WORKER_INFO__INIT;
+        Goosefs__V1__TierInfo tier = GOOSEFS__V1__TIER_INFO__INIT, *tiers[] = {&tier};
+        std::string host = "worker-1", address = "worker-1:1";
+
+        tier.capacity = uint64_t{1} << 40;
+        worker.id = 1;
+        worker.host = host.data();
+        worker.data_address = address.data();
+        worker.tiers = tiers;
+        worker.n_tiers = 1;
+        q.worker = &worker;
+        q.sequence = number;
+        q.labels = labels;
+
+        const Reply reply = cluster.OnLeader([&](Caller &caller) {
+            return caller.Call(goosefs__v1__worker_master__descriptor, "Heartbeat", &q.base);
+        });
+        return reply.As<Goosefs__V1__WorkerHeartbeatResponse>()->n_uploads;
+    }
+    // Opens the file again as soon as the leader allows it, as clients do.
+    void Reopen()
+    {
+        Reply opened;
+
+        do {
+            opened = edit.OpenWrite(id, 7, true);
+        } while (opened.code == GFS_EABORTED);
+        ASSERT_EQ(opened.code, 0) << opened.text;
+        id = opened.As<Goosefs__V1__OpenWriteResponse>()->info->id;
+        writer = opened.As<Goosefs__V1__OpenWriteResponse>()->write->writer;
+    }
+    void Close(const std::string &content)
+    {
+        contents[writer] = content;
+        ASSERT_EQ(edit.WriteProgress(id, writer, {.length = content.size(), .closes = true}).code,
+                  0);
+    }
+    // The last version arrives, and the earlier ones have caused no conflict.
+    void ExpectInTheEnd(const std::string &name, const std::string &content)
+    {
+        EXPECT_TRUE(Eventually([&] {
+            Upload(1);
+            return Unsaved() == 0;
+        }));
+        EXPECT_EQ(Content(name), content);
+        EXPECT_NE(HttpGet(1, "/metrics").find("goosefs_master_origin_conflicts_total 0\n"),
+                  std::string::npos);
+    }
+
+    uint64_t id = 0, writer = 0, mark = 0;
+    int age = 0;
+};
+
+TEST_F(Overdue, a_file_that_is_closed_only_for_moments_reaches_the_origin_again_and_again)
+{
+    int n = 0;
+
+    Beat(1);
+    id = Node("/m/old");
+    Reopen();
+    for (int round = 0; round < 2; round++) {
+        const std::string before = Content("old");
+
+        ASSERT_TRUE(Eventually([&] {
+            Close("version " + std::to_string(++n));
+            Reopen();
+            return UploadSlowly();
+        }));
+        EXPECT_NE(Content("old"), before);
+    }
+    Close("last");
+    ExpectInTheEnd("old", "last");
+}
+
+TEST_F(Overdue, a_name_that_is_replaced_all_the_time_reaches_the_origin)
+{
+    const auto replace = [&](const std::string &content) {
+        const Reply made = edit.Create(dir, "state.tmp", 7);
+
+        id = made.As<Goosefs__V1__CreateResponse>()->info->id;
+        writer = made.As<Goosefs__V1__CreateResponse>()->write->writer;
+        ASSERT_EQ(edit.Rename(dir, "state.tmp", dir, "state").code, 0);
+        Close(content);
+    };
+    int n = 0;
+
+    Beat(1);
+    ASSERT_TRUE(Eventually([&] {
+        replace("version " + std::to_string(++n));
+        return UploadSlowly();
+    }));
+    EXPECT_EQ(Content("state").rfind("version ", 0), 0u);
+    replace("last");
+    ExpectInTheEnd("state", "last");
+}
+
+TEST_F(Overdue, the_next_version_is_a_copy_after_a_write_in_place_has_ended_the_upload)
+{
+    const std::string large(1 << 20, 'x');
+    const auto inherits = [&] {
+        CountTasks(0, true);
+        const Reply opened = edit.OpenWrite(Node("/m/x"), 7);
+        EXPECT_EQ(opened.code, 0) << opened.text;
+        return opened.code == 0 && opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs > 0;
+    };
+
+    Beat(1);
+    WriteFile(dir, "x", large);
+    ASSERT_TRUE(Eventually([&] { return !Tasks(1).empty(); }));
+    id = Node("/m/x");
+    Jump(20 * rest_ms);
+    EXPECT_TRUE(Eventually(inherits)) << "appends leave the upload's bytes alone";
+    EXPECT_TRUE(Eventually([&] {
+        if (!inherits()) {
+            return true;
+        }
+        for (const Task &task : Tasks(1)) {
+            Jump(20 * rest_ms);
+            Reopen();
+            Close(large);
+            Report(task, "", GFS_EABORTED, "the file is written again");
+        }
+        return false;
+    }));
+}
+
+TEST_F(Overdue, an_upload_is_stopped_when_its_name_is_gone)
+{
+    Beat(1);
+    WriteFile(dir, "x", "one");
+    ASSERT_TRUE(Eventually([&] { return !Tasks(1).empty(); }));
+    Jump(20 * rest_ms);
+    ASSERT_EQ(edit.Remove(dir, "x").code, 0);
+    EXPECT_EQ(Beat(1).As<Goosefs__V1__WorkerHeartbeatResponse>()->n_stop_uploads, 1u);
+}
+
+TEST_F(Overdue, a_worker_is_told_a_task_again_only_after_a_lost_answer_or_a_second)
+{
+    bool labels = true;
+    const auto tasks = [&](uint64_t number) { return CountTasks(number, labels); };
+
+    Beat(1);
+    WriteFile(dir, "x", "one");
+    ASSERT_TRUE(Eventually([&] { return tasks(0) == 1; }));
+    EXPECT_EQ(tasks(0), 1u) << "the answer was lost";
+
+    uint64_t next = 1;
+    EXPECT_TRUE(Eventually([&] { return tasks(next++) == 0; }));
+    Jump(1000);
+    EXPECT_EQ(tasks(next++), 1u);
+    labels = false;
+    EXPECT_EQ(tasks(next++), 1u) << "an older worker";
+}
+
+} // namespace

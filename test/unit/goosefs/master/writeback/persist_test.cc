@@ -1,0 +1,301 @@
+// When the origin gets a file, and how much room there is: what clients are told.
+#include "unit/goosefs/master/writeback/follow_fixture.h"
+
+using namespace gfs_test;
+
+namespace
+{
+
+class Persist : public Follow
+{
+  protected:
+    Reply Ask(uint64_t id)
+    {
+        Goosefs__V1__PersistRequest q = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+        const std::string op(16, 'p');
+        q.id = id;
+        q.operation_id = Bytes(op);
+        return OnLeader("Persist", &q.base);
+    }
+    Goosefs__V1__Persistence State(const std::string &path)
+    {
+        return Stat(path).As<Goosefs__V1__GetStatusResponse>()->info->persistence;
+    }
+    uint64_t Cached(const std::string &path)
+    {
+        return Stat(path).As<Goosefs__V1__GetStatusResponse>()->info->cached_bytes;
+    }
+    bool IsThrough(uint64_t parent, const std::string &name)
+    {
+        return edit.Create(parent, name, 7).As<Goosefs__V1__CreateResponse>()->write->through;
+    }
+};
+
+TEST_F(Persist, a_file_has_the_write_type_of_the_nearest_directory_that_has_one)
+{
+    Beat(1);
+    EXPECT_FALSE(IsThrough(dir, "a"));
+    const uint64_t d = edit.MakeDirectory(dir, "d").As<Goosefs__V1__CreateResponse>()->info->id;
+    const uint64_t e = edit.MakeDirectory(d, "e").As<Goosefs__V1__CreateResponse>()->info->id;
+    EXPECT_EQ(edit.SetXattr(d, "user.goosefs.writetype", "SOMETIMES").code, GFS_EINVAL);
+    ASSERT_EQ(edit.SetXattr(d, "user.goosefs.writetype", "THROUGH").code, 0);
+    EXPECT_TRUE(IsThrough(e, "b"));
+    Mount("/m", false, false, "goosefs.user.file.writetype.default", "CACHE_THROUGH");
+    EXPECT_TRUE(IsThrough(dir, "c"));
+    ASSERT_EQ(edit.SetXattr(e, "user.goosefs.writetype", "ASYNC_THROUGH").code, 0);
+    EXPECT_FALSE(IsThrough(e, "d"));
+}
+
+TEST_F(Persist, a_must_cache_file_reaches_the_origin_when_somebody_asks_for_it)
+{
+    Beat(1);
+    Mount("/m", false, false, "goosefs.user.file.writetype.default", "MUST_CACHE");
+    WriteFile(dir, "x", "hello");
+    WriteFile(dir, "y", "hello too");
+    EXPECT_EQ(State("/m/x"), GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED);
+    EXPECT_EQ(Cached("/m/y"), 9u) << "a worker has all of it";
+    ASSERT_EQ(Ask(Node("/m/x")).code, 0);
+    EXPECT_TRUE(Eventually([&] {
+        Upload(1);
+        return State("/m/x") == GOOSEFS__V1__PERSISTENCE__PERSISTED;
+    }));
+    EXPECT_EQ(Content("x"), "hello");
+    EXPECT_EQ(Content("y"), "-");
+    EXPECT_EQ(State("/m/y"), GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED);
+    Jump(11000);
+    EXPECT_EQ(State("/m/y"), GOOSEFS__V1__PERSISTENCE__LOST) << "its worker is silent";
+    EXPECT_EQ(Cached("/m/y"), 0u);
+}
+
+// Who waits for the origin has to know that these never come by themselves.
+TEST_F(Persist, files_that_the_origin_does_not_get_by_itself_are_counted_and_one_is_named)
+{
+    const Goosefs__V1__GetUnsavedRequest q = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
+    Beat(1);
+    Mount("/m", false, false, "goosefs.user.file.writetype.default", "MUST_CACHE");
+    WriteFile(dir, "x", "hello");
+    WriteFile(dir, "empty", "");
+    edit.Create(dir, "open", 7);
+
+    Reply reply = OnLeader("GetUnsaved", &q.base);
+    const auto *behind = reply.As<Goosefs__V1__GetUnsavedResponse>();
+    EXPECT_EQ(behind->kept, 2u);
+    EXPECT_STREQ(behind->kept_path, "/m/x");
+    EXPECT_EQ(behind->open, 1u);
+    EXPECT_STREQ(behind->open_path, "/m/open");
+
+    ASSERT_EQ(Ask(Node("/m/x")).code, 0);
+    reply = OnLeader("GetUnsaved", &q.base);
+    EXPECT_EQ(reply.As<Goosefs__V1__GetUnsavedResponse>()->kept, 1u)
+        << "somebody has asked for one";
+}
+
+TEST_F(Persist, an_empty_file_is_not_lost_with_its_workers)
+{
+    Beat(1);
+    Mount("/m", false, false, "goosefs.user.file.writetype.default", "MUST_CACHE");
+    WriteFile(dir, "x", "");
+    Jump(11000);
+    EXPECT_EQ(State("/m/x"), GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED);
+}
+
+// Nobody would ever read these bytes, and no quota counts them.
+TEST_F(Persist, workers_cut_what_a_writer_has_sent_beyond_the_length_of_its_file)
+{
+    Beat(1);
+    Mount("/m", false, false, "goosefs.user.file.writetype.default", "MUST_CACHE");
+    const uint64_t open =
+        edit.Create(dir, "open", 7).As<Goosefs__V1__CreateResponse>()->write->writer;
+    const uint64_t closed = WriteFile(dir, "x", "hello");
+    written = {{Stat("/m/open").As<Goosefs__V1__GetStatusResponse>()->info->id, open},
+               {Stat("/m/x").As<Goosefs__V1__GetStatusResponse>()->info->id, closed}};
+    written_length = 1 << 20;
+    const auto cuts = [&] {
+        const Reply beat = Beat(1);
+        const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
+        std::map<uint64_t, uint64_t> lengths;
+        for (size_t i = 0; i < answer->n_cuts; i++) {
+            lengths[answer->cuts[i]->writer] = answer->cuts[i]->length;
+        }
+        return lengths;
+    };
+    EXPECT_TRUE(Eventually([&] { return cuts() == std::map<uint64_t, uint64_t>{{closed, 5}}; }));
+    written_length = 5;
+    EXPECT_TRUE(cuts().empty());
+}
+
+// ---- closed files that lose a worker ----
+
+class Copies : public Persist
+{
+  protected:
+    // A file on two of three workers, one of which falls silent.
+    void LoseWorker()
+    {
+        for (uint64_t w : {1, 2, 3}) {
+            Beat(w);
+        }
+        Mount("/m", false, false, "goosefs.user.file.writetype.default", "MUST_CACHE");
+        writer = WriteFile(dir, "x", "hello");
+        const std::vector<uint64_t> at = On("/m/x");
+        ASSERT_EQ(at.size(), 2u);
+        stays = at[0];
+        lost = at[1];
+        third = 6 - stays - lost;
+        written = {{Stat("/m/x").As<Goosefs__V1__GetStatusResponse>()->info->id, writer}};
+    }
+    std::vector<uint64_t> On(const std::string &path)
+    {
+        const Reply reply = Stat(path);
+        const auto *info = reply.As<Goosefs__V1__GetStatusResponse>()->info;
+        return {info->written_on, info->written_on + info->n_written_on};
+    }
+    // Time goes on; the lost worker is silent.
+    bool IsCopyAsked(int64_t ms)
+    {
+        Jump(ms);
+        Beat(stays);
+        const Reply beat = Beat(third);
+        const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
+        return answer->n_copies == 1 && answer->copies[0]->writer == writer &&
+               answer->copies[0]->length == 5 &&
+               answer->copies[0]->address == "worker-" + std::to_string(stays) + ":1" &&
+               answer->copies[0]->ticket.len > 0;
+    }
+    void ReportCopy(int error)
+    {
+        Goosefs__V1__ReportUploadRequest q = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
+        q.inode_id = written[0].first;
+        q.copied = writer;
+        q.error = error;
+        EXPECT_EQ(cluster
+                      .OnLeader([&](Caller &caller) {
+                          return caller.Call(goosefs__v1__worker_master__descriptor, "ReportUpload",
+                                             &q.base);
+                      })
+                      .code,
+                  0);
+    }
+    uint64_t writer = 0, stays = 0, lost = 0, third = 0;
+};
+
+TEST_F(Copies, a_file_that_stays_with_the_workers_is_copied_when_one_is_lost)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    ReportCopy(0);
+    const std::vector<uint64_t> now = {stays, third};
+    EXPECT_TRUE(Eventually([&] { return On("/m/x") == now; }));
+
+    EXPECT_TRUE(Eventually([&] { // the lost one is back
+        Jump(1000);
+        EXPECT_EQ(Dropped(stays), std::vector<uint64_t>{});
+        EXPECT_EQ(Dropped(third), std::vector<uint64_t>{});
+        return Dropped(lost) == std::vector<uint64_t>{writer};
+    }));
+}
+
+TEST_F(Copies, a_spare_copy_stays_while_no_other_one_can_be_reached)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    ReportCopy(0);
+    ASSERT_TRUE(Eventually([&] { return On("/m/x") == std::vector<uint64_t>{stays, third}; }));
+    Jump(31000); // only the lost one is heard from now on
+    short_of_room = true;
+    int decisions = 0;
+    EXPECT_TRUE(Eventually([&] {
+        Jump(1000);
+        const Reply beat = Beat(lost);
+        const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
+        EXPECT_EQ(answer->n_drop_written, 0u);
+        return (decisions += answer->proves_drops) == 30;
+    }));
+    EXPECT_TRUE(Eventually([&] {
+        Beat(stays);
+        return Dropped(lost) == std::vector<uint64_t>{writer};
+    }));
+}
+
+TEST_F(Copies, one_that_fails_is_tried_again)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    ReportCopy(GFS_EUNAVAIL);
+    EXPECT_FALSE(IsCopyAsked(0));
+    EXPECT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+}
+
+TEST_F(Copies, a_worker_that_is_soon_back_keeps_its_files)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    for (int i = 0; i < 18; i++) {
+        EXPECT_FALSE(IsCopyAsked(1000));
+    }
+    Beat(lost);
+    for (int i = 0; i < 18; i++) {
+        EXPECT_FALSE(IsCopyAsked(1000));
+    }
+    EXPECT_EQ(On("/m/x").size(), 2u);
+}
+
+class Quota : public Follow
+{
+  protected:
+    void SetUp() override
+    {
+        origin.Write("old", "12345");
+        cluster.StartAll([](gfs_master_opts &o) { o.quota = 100; });
+        ASSERT_NO_FATAL_FAILURE(Mount());
+        EXPECT_EQ(Info().quota, 100u) << "who mounts it sees the size that it has";
+        PassHandOver();
+        dir = Node("/m");
+    }
+    Goosefs__V1__GetMasterInfoResponse Info()
+    {
+        Goosefs__V1__GetMasterInfoRequest q = GOOSEFS__V1__GET_MASTER_INFO_REQUEST__INIT;
+        const Reply reply = cluster.OnLeader([&](Caller &caller) {
+            return caller.Call(goosefs__v1__meta_master__descriptor, "GetMasterInfo", &q.base);
+        });
+        return *reply.As<Goosefs__V1__GetMasterInfoResponse>();
+    }
+};
+
+TEST_F(Quota, a_writer_can_not_claim_more_than_it_was_told)
+{
+    Beat(1);
+    const Reply made = edit.Create(dir, "x", 7);
+    const uint64_t id = made.As<Goosefs__V1__CreateResponse>()->info->id;
+    const uint64_t writer = made.As<Goosefs__V1__CreateResponse>()->write->writer;
+    for (uint64_t length : {uint64_t{1} << 62, uint64_t{101}}) {
+        EXPECT_EQ(edit.WriteProgress(id, writer, {.length = length, .closes = true}).code,
+                  GFS_EFBIG);
+    }
+    WriteFile(dir, "y", std::string(60, 'y'));
+    Jump(40'000);
+    ASSERT_EQ(edit.WriteProgress(id, writer, {}).code, 0) << "it is not silent";
+    Jump(30'000); // no writer of another leader is left
+    EXPECT_EQ(edit.WriteProgress(id, writer, {.length = 96}).code, GFS_EFBIG);
+    EXPECT_EQ(edit.WriteProgress(id, writer, {.length = 95, .closes = true}).code, 0)
+        << "it has written that before somebody else did";
+    EXPECT_EQ(Info().quota_used, 160u);
+}
+
+TEST_F(Quota, writers_are_told_how_much_room_there_is)
+{
+    Beat(1);
+    const Reply made = edit.Create(dir, "x", 7);
+    const auto *created = made.As<Goosefs__V1__CreateResponse>();
+    EXPECT_EQ(created->write->length_max, 95u);
+    const Reply told =
+        edit.WriteProgress(created->info->id, created->write->writer, {.length = 90});
+    EXPECT_EQ(told.As<Goosefs__V1__WriteProgressResponse>()->write->length_max, 95u);
+    EXPECT_EQ(edit.Create(dir, "y", 7).As<Goosefs__V1__CreateResponse>()->write->length_max, 5u);
+    edit.WriteProgress(created->info->id, created->write->writer, {.length = 95});
+    EXPECT_EQ(edit.Create(dir, "z", 7).As<Goosefs__V1__CreateResponse>()->write->length_max, 1u)
+        << "0 would be no limit";
+    ASSERT_EQ(edit.Remove(dir, "x").code, 0);
+    EXPECT_EQ(Info().quota_used, 5u);
+}
+
+} // namespace

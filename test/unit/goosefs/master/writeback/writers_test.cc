@@ -1,0 +1,63 @@
+// What a leader remembers of writers.
+#include <gtest/gtest.h>
+
+extern "C" {
+#include "writeback/writers_priv.h"
+}
+#include <gfs/base/err.h>
+
+namespace
+{
+
+class WriterTable : public testing::Test
+{
+  protected:
+    void SetUp() override
+    {
+        ASSERT_EQ(gfsi_master_writers_new(1000, &w), 0);
+    }
+    void TearDown() override
+    {
+        gfsi_master_writers_free(w);
+    }
+    int Put(uint64_t inode, uint64_t host, int64_t heard_ms = 0)
+    {
+        gfsi_master_writer writer = {};
+        writer.inode_id = inode;
+        writer.host = host;
+        writer.heard_ms = heard_ms;
+        return gfsi_master_writers_put(w, 1, &writer);
+    }
+    int Fill(uint64_t host, uint64_t first, int64_t heard_ms = 0)
+    {
+        int n = 0;
+        while (Put(first + n, host, heard_ms) == 0) {
+            n++;
+        }
+        return n;
+    }
+    gfsi_master_writers *w = nullptr;
+};
+
+TEST_F(WriterTable, a_host_that_wants_all_places_leaves_half_to_others)
+{
+    EXPECT_EQ(Fill(1, 10'000), 500);
+    EXPECT_EQ(Put(10'000, 1), 0) << "it has this one";
+    EXPECT_EQ(Fill(2, 20'000), 250);
+    EXPECT_EQ(Put(1, 3), 0);
+    gfsi_master_writers_end(w, 10'000);
+    EXPECT_EQ(Put(2, 1), GFS_EBUSY) << "others have what was free";
+}
+
+TEST_F(WriterTable, that_are_gone_make_room_long_before_the_table_is_full)
+{
+    ASSERT_EQ(Fill(1, 10'000), 500);
+    for (uint64_t i = 0; i < 1024; i++) {
+        const int64_t now = 2 * GFSI_WRITER_SILENT + 1;
+        ASSERT_EQ(Put(i % 100, 2, now), 0);
+        gfsi_master_writers_end(w, i % 100);
+    }
+    EXPECT_EQ(Fill(1, 20'000), 500);
+}
+
+} // namespace
