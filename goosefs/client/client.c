@@ -1,7 +1,7 @@
 /* Life of a client. */
-#include "lease_priv.h"
-#include "writer_priv.h"
-#include "delegation_priv.h"
+#include "dircache/lease_priv.h"
+#include "write/writer_priv.h"
+#include "dircache/delegation_priv.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -163,7 +163,8 @@ struct gfs_client *gfs_client_free(struct gfs_client *client)
         return NULL;
     }
     gfs_client_close(client);
-    gfsi_writers_stop(client);
+    gfs_ticker_free(client->keeper);
+    free(client->fill_buf);
     gfsi_client_workers_stop(client);
     for (unsigned i = 0; i < client->n_masters; i++) {
         gfs_rpc_channel_free(client->masters[i].channel);

@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 
 #include <gfs/base/spin.h>
+#include <gfs/base/ticker.h>
 #include <gfs/client/client.h>
 #include <gfs/client/data_proto.h>
 #include <gfs/rpc/client.h>
@@ -50,6 +51,7 @@ struct gfsi_client_worker {
     int64_t silent_until;               /* monotonic ns; it did not answer a ping */
     int64_t local_until;                /* monotonic ns; its socket is left alone until then */
     int64_t away_until; /* monotonic ns; it is not on this machine, or an older one */
+    int64_t slow_until; /* monotonic ns; writers make no new connection to its socket until then */
 };
 
 /* An immutable list; readers hold a reference while they use it. */
@@ -108,9 +110,8 @@ struct gfs_client {
 
     TAILQ_HEAD(, gfs_writer) writers; /* files that are open for writing */
     bool short_of_workers;            /* they have fewer than are configured, and the log says so */
-    pthread_t keeper;                 /* looks after them */
-    bool keeper_started;
-    bool keeper_wanted; /* now */
+    struct gfs_ticker *keeper;        /* looks after them */
+    char *fill_buf;                   /* the keeper's own */
 
     struct gfsi_lease *lease; /* NULL: the masters are asked each time */
 };
@@ -168,19 +169,20 @@ int gfsi_client_proof_ping(struct gfs_client *client, const struct gfsi_client_w
                            struct gfsi_client_conn *conn, bool here, int64_t deadline);
 
 /* data_conn.c */
+enum gfsi_conn_use {
+    GFSI_CONN_READ, /* by the unix socket of a worker on this machine, if that can be; never `unproven` */
+    GFSI_CONN_SMALL_WRITE, /* by that socket, too, if the worker answers there at once */
+    GFSI_CONN_WRITE,       /* by TCP, whose buffers are larger */
+};
 /* An idle or a new connection; waits for one while the worker has all it may have. *out_reused
  * tells that it was idle, so a first failure says nothing about the worker. */
 int gfsi_client_conn_take(struct gfs_client *client, struct gfsi_client_worker *worker,
-                          int64_t deadline, struct gfsi_client_conn **out, bool *out_reused,
-                          struct gfs_err *err);
+                          enum gfsi_conn_use use, int64_t deadline, struct gfsi_client_conn **out,
+                          bool *out_reused, struct gfs_err *err);
 /* The connection may be `unproven`: before anything is sent, the answer has to come and this has to succeed. UNAVAIL: a
  * stranger is there. */
 int gfsi_client_conn_prove(struct gfs_client *client, const struct gfsi_client_worker *worker,
                            struct gfsi_client_conn *conn, int64_t deadline, struct gfs_err *err);
-/* The same for reads, without `unproven`: by the unix socket of a worker on this machine, if that can be. */
-int gfsi_client_conn_take_near(struct gfs_client *client, struct gfsi_client_worker *worker,
-                               int64_t deadline, struct gfsi_client_conn **out, bool *out_reused,
-                               struct gfs_err *err);
 /* Gives it back: no answer is outstanding, or it is broken. */
 void gfsi_client_conn_give(struct gfsi_client_worker *worker, struct gfsi_client_conn *conn);
 void gfsi_client_conn_drop_idle(struct gfsi_client_worker *worker);

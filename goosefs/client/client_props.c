@@ -54,8 +54,10 @@ static int masters_of(const struct props *props, struct gfs_buf *out, struct gfs
     } else if (journal != NULL) {
         rc = with_port(out, journal, port);
     } else {
-        rc =
-            gfs_buf_printf(out, "%s:%s", prop(props, "goosefs.master.hostname", "localhost"), port);
+        const char *host = prop(props, "goosefs.master.hostname", "localhost");
+        char address[GFS_HOST_NAME_MAX + sizeof("[]:65535")];
+        rc = gfs_hostport_join(address, sizeof(address), host, (uint16_t)number);
+        rc = rc < 0 ? rc : gfs_buf_puts(out, address);
     }
     return rc < 0 ? gfs_err_set(err, rc, "the list of masters is too long") : 0;
 }

@@ -69,11 +69,12 @@ void FakeMaster::Hang(bool on)
     }
 }
 
-bool FakeMaster::Refuse(gfs_rpc_call *call, bool leader_only)
+bool FakeMaster::Refuse(gfs_rpc_call *call, bool leader_only, bool counted)
 {
     {
         std::lock_guard<std::mutex> guard(mutex_);
         if (hang_) {
+            calls += counted ? 1 : 0;
             hung_.push_back(call);
             return true;
         }
@@ -89,6 +90,7 @@ bool FakeMaster::Refuse(gfs_rpc_call *call, bool leader_only)
         }
         leader_only = leader_only || !cluster_->follower_reads;
         fail = cluster_->fail_with;
+        calls += counted ? 1 : 0; // a test that sees the call can no longer change its outcome
     }
     if (leader_only && !leads) {
         if (!hint.empty()) {
@@ -132,8 +134,7 @@ void FakeMaster::GetMasterInfo(gfs_rpc_call *call, const ProtobufCMessage *, voi
 void FakeMaster::GetStatus(gfs_rpc_call *call, const ProtobufCMessage *request, void *user)
 {
     auto *self = static_cast<FakeMaster *>(user);
-    self->calls++;
-    if (self->Refuse(call, false)) {
+    if (self->Refuse(call, false, /*counted=*/true)) {
         return;
     }
     const auto *r = reinterpret_cast<const Goosefs__V1__GetStatusRequest *>(request);
@@ -169,8 +170,7 @@ void FakeMaster::ListStatus(gfs_rpc_call *call, const ProtobufCMessage *request,
     std::vector<Goosefs__V1__FileInfo *> pointers;
     std::vector<std::string> names;
     Goosefs__V1__ListStatusResponse response = GOOSEFS__V1__LIST_STATUS_RESPONSE__INIT;
-    self->calls++;
-    if (self->Refuse(call, false)) {
+    if (self->Refuse(call, false, /*counted=*/true)) {
         return;
     }
     {
@@ -206,8 +206,7 @@ void FakeMaster::ListStatus(gfs_rpc_call *call, const ProtobufCMessage *request,
 void FakeMaster::Mount(gfs_rpc_call *call, const ProtobufCMessage *request, void *user)
 {
     auto *self = static_cast<FakeMaster *>(user);
-    self->calls++;
-    if (self->Refuse(call, true)) {
+    if (self->Refuse(call, true, /*counted=*/true)) {
         return;
     }
     const auto *r = reinterpret_cast<const Goosefs__V1__MountRequest *>(request);
@@ -372,12 +371,17 @@ void FakeWorker::Start()
             if (fd < 0) {
                 return;
             }
-            connections++;
-            std::lock_guard<std::mutex> guard(mutex_);
-            fds_.insert(fd);
-            threads_.emplace_back([this, fd] { Serve(fd); });
+            Adopt(fd);
         }
     });
+}
+
+void FakeWorker::Adopt(int fd)
+{
+    connections++;
+    std::lock_guard<std::mutex> guard(mutex_);
+    fds_.insert(fd);
+    threads_.emplace_back([this, fd] { Serve(fd); });
 }
 
 void FakeWorker::Stop()
@@ -517,6 +521,10 @@ void FakeWorker::Serve(int fd)
         if (!ReadAll(fd, ticket.data(), ticket.size())) {
             return;
         }
+        int domain = 0;
+        socklen_t len = sizeof(domain);
+        getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &len);
+        local_requests += domain == AF_UNIX;
         requests++;
         last_request = header.request;
         if (header.type >= GFS_DATA_WRITE) {

@@ -116,7 +116,7 @@ class FakeMaster
 
   private:
     template <typename Fill> void Answer(gfs_rpc_call *call, Fill fill);
-    bool Refuse(gfs_rpc_call *call, bool leader_only);
+    bool Refuse(gfs_rpc_call *call, bool leader_only, bool counted = false);
     static void GetMasterInfo(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void GetStatus(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void ListStatus(gfs_rpc_call *, const ProtobufCMessage *, void *);
@@ -203,6 +203,7 @@ class FakeWorker
     ~FakeWorker();
     void Start();
     void Stop();
+    void Adopt(int fd); // serves a connection that another listener has accepted
     uint64_t id() const
     {
         return id_;
@@ -225,6 +226,7 @@ class FakeWorker
     std::atomic<bool> slow{false};    // answers pings at once and requests after the second ping
     std::atomic<int> pings{0};
     std::atomic<int> requests{0};
+    std::atomic<int> local_requests{0}; // of them by a unix socket
     std::atomic<int> connections{0};
     std::atomic<uint32_t> last_request{0}; // the id in the last request's header
     std::atomic<uint64_t> loaded{0};

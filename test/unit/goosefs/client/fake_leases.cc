@@ -5,8 +5,7 @@ void FakeMaster::Lookup(gfs_rpc_call *call, const ProtobufCMessage *request, voi
 {
     auto *self = static_cast<FakeMaster *>(user);
     const auto *r = reinterpret_cast<const Goosefs__V1__LookupRequest *>(request);
-    self->calls++;
-    if (self->Refuse(call, false)) {
+    if (self->Refuse(call, false, /*counted=*/true)) {
         return;
     }
     Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;

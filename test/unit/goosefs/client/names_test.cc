@@ -1,6 +1,6 @@
 // What is answered from memory is compared with a model of the masters, while answers, changes and recalls overtake
 // each other.
-#include "names_priv.h"
+#include "dircache/names_priv.h"
 
 #include <algorithm>
 #include <functional>

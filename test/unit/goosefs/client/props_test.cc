@@ -51,6 +51,8 @@ TEST(ClientProps, JournalHostsGetTheRpcPort)
 TEST(ClientProps, HostNameAndDefaults)
 {
     EXPECT_EQ(MastersOf({{"goosefs.master.hostname", "m"}}), "m:9200 ");
+    EXPECT_EQ(MastersOf({{"goosefs.master.hostname", "fd00::1"}}), "[fd00::1]:9200 ");
+    EXPECT_EQ(MastersOf({{"goosefs.master.hostname", "[fd00::1]"}}), "[fd00::1]:9200 ");
     EXPECT_EQ(MastersOf({}), "localhost:9200 ");
 }
 

@@ -1,8 +1,13 @@
 #include "unit/goosefs/client/fake_cluster.h"
 
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
 #include <gfs/client/write.h>
 
 #include "support/eventually.h"
+#include "support/temp_dir.h"
 
 namespace
 {
@@ -108,7 +113,65 @@ class WriteTest : public MasterTest
     std::vector<uint64_t> heirs_;
 };
 
+// The first worker is on this machine.
+class LocalWriteTest : public WriteTest
+{
+  protected:
+    void SetUp() override
+    {
+        WriteTest::SetUp();
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        workers_[0]->local_socket = temp_.path() + "/data.sock";
+        workers_[0]->proves = true;
+        sockaddr_un addr = {};
+        addr.sun_family = AF_UNIX;
+        workers_[0]->local_socket.copy(addr.sun_path, sizeof(addr.sun_path) - 1);
+        listener_ = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        ASSERT_EQ(bind(listener_, reinterpret_cast<sockaddr *>(&addr), sizeof(addr)), 0);
+        ASSERT_EQ(listen(listener_, 64), 0);
+    }
+    void TearDown() override
+    {
+        WriteTest::TearDown();
+        close(listener_);
+    }
+
+    TempDir temp_;
+    int listener_ = -1;
+};
+
 } // namespace
+
+TEST_F(LocalWriteTest, SmallWritesTakeTheUnixSocketAndLargeOnesTcp)
+{
+    std::atomic<bool> done{false};
+    std::thread acceptor([&] {
+        Eventually([&] {
+            if (const int fd = accept4(listener_, nullptr, nullptr, SOCK_CLOEXEC); fd >= 0) {
+                workers_[0]->Adopt(fd);
+            }
+            return done.load();
+        });
+    });
+    EXPECT_TRUE(Open() == 0 && Eventually([&] {
+                    return Write("small", 0) == 0 && workers_[0]->local_requests > 0;
+                }));
+    done = true;
+    acceptor.join();
+    ASSERT_FALSE(HasFailure()) << err_.text;
+
+    const int before = workers_[0]->requests - workers_[0]->local_requests;
+    ASSERT_EQ(Write(Pattern(100000), 0), 0) << err_.text;
+    EXPECT_GT(workers_[0]->requests - workers_[0]->local_requests, before);
+}
+
+TEST_F(LocalWriteTest, ASilentUnixSocketFailsNoWrite)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("small", 0), 0) << err_.text;
+    Sync();
+    EXPECT_EQ(workers_[0]->Written(), "small");
+}
 
 TEST_F(WriteTest, WhatIsWrittenIsAtAllWorkersWhenTheCallReturns)
 {

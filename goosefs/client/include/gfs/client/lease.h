@@ -17,6 +17,7 @@ extern "C" {
 /* What a mount has done since it began, for the masters' web page. The texts live as long as the client. */
 struct gfs_lease_figures {
     const char *host, *mountpoint;
+    const char *kernel_without_resend; /* its release, if a kill can fail writes; or NULL */
     uint64_t read_bytes;
     uint64_t local_bytes; /* of them, those that no worker had to send */
     uint64_t written_bytes;

@@ -28,8 +28,9 @@ struct gfs_writer;
 struct gfs_writer_state {
     uint64_t node; /* of the version that is written */
     uint64_t length;
-    int64_t mtime_ms;  /* of the last change */
-    uint32_t mtime_ns; /* behind it, less than a million */
+    int64_t mtime_ms;    /* of the last change */
+    uint32_t mtime_ns;   /* behind it, less than a million */
+    uint64_t hole_bytes; /* of `length`, those that are known never to have been written */
 };
 
 enum gfs_writer_from {
@@ -59,12 +60,19 @@ int gfs_writer_truncate(struct gfs_writer *writer, uint64_t length, int64_t dead
 /* The masters, and so all readers, know length and date when it returns. */
 int gfs_writer_report(struct gfs_writer *writer, int64_t deadline, struct gfs_err *err);
 
+/* The same, and they know the file's holes. That costs the next write a report. */
+int gfs_writer_flush(struct gfs_writer *writer, int64_t deadline, struct gfs_err *err);
+
 /* All that was written before is on the disks of as many workers as are configured, or of all that live; then
  * reports. A new worker gets the whole file first: that may take longer than until the deadline. Returns 1 when the
  * masters know the length, and hear of the date within two seconds. */
 int gfs_writer_sync(struct gfs_writer *writer, int64_t deadline, struct gfs_err *err);
 
 void gfs_writer_stat(struct gfs_writer *writer, struct gfs_writer_state *out);
+
+/* The first hole that ends behind `offset`. The outputs stay untouched if there is none. Does not wait. */
+void gfs_writer_next_hole(struct gfs_writer *writer, uint64_t offset, uint64_t *out_start,
+                          uint64_t *out_end);
 
 /* The caller has set the file's date: what is reported has it until the next change. */
 void gfs_writer_set_mtime(struct gfs_writer *writer, int64_t mtime_ms, uint32_t mtime_ns);

@@ -1,0 +1,129 @@
+/* One thread for all writers of a client. It tells the masters of those that are silent, so that they are not
+ * replaced, and brings files to new workers (writer_fill.c): a step of each in turn. */
+#include "write/writer_priv.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/log.h>
+
+#define LOOK_NS  (1 * GFS_NS_PER_S)
+#define TELL_NS  (15 * GFS_NS_PER_S) /* the masters want to hear every 20 s */
+#define PATIENCE (5 * GFS_NS_PER_S)  /* one writer does not keep the others waiting for longer */
+
+void gfsi_writer_unref(struct gfs_writer *w)
+{
+    if (w == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&w->client->mutex);
+    const bool last = --w->refs == 0;
+    pthread_mutex_unlock(&w->client->mutex);
+    if (last) {
+        gfsi_writer_forget_copies(w);
+        gfsi_holes_fini(&w->holes);
+        pthread_mutex_destroy(&w->filling);
+        pthread_mutex_destroy(&w->turn);
+        pthread_mutex_destroy(&w->telling);
+        pthread_mutex_destroy(&w->mutex);
+        free(w);
+    }
+}
+
+/* Whether there is more to do at once. */
+static bool look_after(struct gfs_writer *w, char *buf)
+{
+    const int64_t now = gfs_clock_mono();
+    pthread_mutex_lock(&w->mutex);
+    const bool lost = w->lost != 0;
+    const bool opened = w->opened; /* until then it holds `turn`, for as long as a copy takes */
+    pthread_mutex_unlock(&w->mutex);
+    if (lost) {
+        return false;
+    }
+    const bool more = opened && gfsi_writer_fill(w, buf, false);
+
+    pthread_mutex_lock(&w->mutex);
+    /* Where room is limited, others have to know soon how much of it is taken. */
+    const bool limited = w->length_max != 0 && w->reported != w->changes;
+    const bool silent = now - w->told >= (limited || w->late ? GFSI_DATE_NS : TELL_NS);
+    const bool completed = w->completed;
+    w->completed = false;
+    pthread_mutex_unlock(&w->mutex);
+    struct gfs_err err = GFS_ERR_INIT;
+    const int rc =
+        silent || completed ? gfsi_writer_report(w, GFSI_REPORT_STATE, now + PATIENCE, &err) : 0;
+    if (rc < 0 && rc != GFS_ESTALE) { /* any program may remove a file that another one writes */
+        gfs_warn("client", "the masters were not told of a writer", "inode=%" PRIu64 " error=%s",
+                 w->inode_id, GFS_Q(gfs_err_text(&err, rc)));
+    }
+    if (rc < 0) {
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+        w->lost = gfs_err_retryable(rc) ? 0 : rc; /* it was removed, or another one writes it */
+    }
+    return more;
+}
+
+/* The first writer, or the one behind `w`, which is given back. */
+static struct gfs_writer *next(struct gfs_client *client, struct gfs_writer *w)
+{
+    pthread_mutex_lock(&client->mutex);
+    /* One that has gone from the list leads nowhere: the rest has its turn in the next round. */
+    struct gfs_writer *then = w == NULL   ? TAILQ_FIRST(&client->writers)
+                              : w->listed ? TAILQ_NEXT(w, link)
+                                          : NULL;
+    if (then != NULL) {
+        then->refs++;
+    }
+    pthread_mutex_unlock(&client->mutex);
+    gfsi_writer_unref(w);
+    return then;
+}
+
+void gfsi_writers_hurry(struct gfs_client *client)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
+    gfs_ticker_wake(client->keeper);
+}
+
+static int64_t keep(void *arg)
+{
+    struct gfs_client *client = arg;
+    bool more = false;
+    client->fill_buf = client->fill_buf != NULL ? client->fill_buf : malloc(GFSI_COPY_STEP);
+    if (client->fill_buf == NULL || gfsi_client_closed(client)) {
+        return LOOK_NS;
+    }
+    for (struct gfs_writer *w = next(client, NULL); w != NULL; w = next(client, w)) {
+        more = look_after(w, client->fill_buf) || more;
+    }
+    return more ? 0 : LOOK_NS;
+}
+
+int gfsi_writers_add(struct gfs_writer *w, struct gfs_err *err)
+{
+    struct gfs_client *client = w->client;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
+    if (client->keeper == NULL) {
+        const int rc = client->closed
+                           ? gfs_err_set(err, GFS_ECANCELLED, "the client is closed")
+                           : gfs_ticker_start("writer-reports", keep, client, &client->keeper, err);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    TAILQ_INSERT_TAIL(&client->writers, w, link);
+    w->listed = true;
+    return 0;
+}
+
+void gfsi_writers_remove(struct gfs_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->client->mutex);
+    if (w->listed) {
+        TAILQ_REMOVE(&w->client->writers, w, link);
+        w->listed = false;
+    }
+}

@@ -1,0 +1,254 @@
+/* A writer begins: with a new file, with one that the workers have, or with one that is brought to them. */
+#include "write/writer_priv.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/log.h>
+#include <gfs/base/zeros.h>
+
+#define GIVE_UP_NS (2 * GFS_NS_PER_S) /* without an answer, the masters find out by themselves */
+
+static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
+                               const Goosefs__V1__WriteGrant *grant)
+{
+    struct gfs_writer *w = calloc(1, sizeof(*w));
+    if (w != NULL) {
+        w->client = client;
+        w->inode_id = info->id;
+        w->refs = 1;
+        w->told = gfs_clock_mono();
+        w->state = (struct gfs_writer_state){.node = info->node,
+                                             .length = info->length,
+                                             .mtime_ms = info->mtime_ms,
+                                             .mtime_ns = info->mtime_ns};
+        gfsi_holes_init(&w->holes, grant->holes, grant->n_holes, info->length);
+        /* The entry that begins a new version drops those of the former one. */
+        w->told_holes = w->tells_holes = grant->n_holes > 0 && !grant->copy;
+        pthread_mutex_init(&w->filling, NULL);
+        pthread_mutex_init(&w->turn, NULL);
+        pthread_mutex_init(&w->telling, NULL);
+        pthread_mutex_init(&w->mutex, NULL);
+    }
+    return w;
+}
+
+/* What the workers have, from a session before. The longest is right: all of them have what was answered.
+ * Changes nothing when it fails. */
+static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lanes, size_t n)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    size_t present = 0, absent = 0;
+    uint64_t length = 0;
+    for (size_t i = 0; i < n; i++) {
+        const bool whole = lanes[i].rc == 0;
+        present += whole ? 1 : 0;
+        absent += lanes[i].rc == GFS_ESTALE ? 1 : 0;
+        length = whole && lanes[i].written.length > length ? lanes[i].written.length : length;
+    }
+    if (present == 0) {
+        /* If none has it, nothing was written yet: the copies are complete, of nothing. */
+        return absent < n ? GFS_EUNAVAIL : w->state.length == 0 ? 0 : GFS_EIO;
+    }
+    for (size_t i = 0; i < n; i++) {
+        w->copies[i].made = lanes[i].rc == 0;
+        w->copies[i].complete = lanes[i].rc == 0;
+    }
+    gfsi_holes_fill(&w->holes, w->state.length, length);
+    w->changes += length != w->state.length ? 1 : 0; /* the masters have not heard of it */
+    w->vital = w->changes;
+    w->state.length = length;
+    return 0;
+}
+
+static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    struct gfs_rpc_retry retry;
+    gfs_rpc_retry_init(&retry, deadline, NULL);
+    for (;;) {
+        struct gfsi_write_request request = {.client = w->client, .type = GFS_DATA_STAT};
+        struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
+        struct gfs_err now = GFS_ERR_INIT;
+        int64_t delay;
+        pthread_mutex_lock(&w->turn);
+        int rc = gfsi_writer_ask_all(w, &request, lanes, deadline, &now);
+        const size_t n = rc < 0 ? 0 : (size_t)rc;
+        rc = rc < 0 ? rc : find_present(w, lanes, n);
+        pthread_mutex_unlock(&w->turn);
+        for (size_t i = 0; rc < 0 && i < n; i++) {
+            gfs_debug("client", "worker does not say what it has", "inode=%" PRIu64 " error=%s",
+                      w->inode_id, GFS_Q(gfs_err_text(&lanes[i].err, lanes[i].rc)));
+        }
+        if (rc == 0) {
+            return 0;
+        }
+        if (!gfs_err_retryable(rc) || !gfs_rpc_retry_delay(&retry, GFS_EUNAVAIL, &delay)) {
+            return gfs_err_set(err, rc, "no worker has what was written: %s",
+                               gfs_err_text(&now, rc));
+        }
+        gfsi_client_workers_want_refresh(w->client);
+        if (!gfsi_client_sleep(w->client, gfs_clock_mono() + delay)) {
+            return gfs_err_set(err, GFS_ECANCELLED, "the client is closed");
+        }
+    }
+}
+
+/* Holes stay holes: what is not written reads as zeros. The end is set if it is in one. `step_ns`: for each step, so that no
+ * file is too large. */
+static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *buf, int64_t step_ns,
+                     struct gfs_err *err)
+{
+    const uint64_t length = gfs_client_file_length(file);
+    struct gfsi_write_request request = {.client = w->client, .data = buf};
+    uint64_t offset = 0;
+    int rc = 0;
+    while (rc == 0 && offset < length) {
+        const int64_t deadline = gfs_clock_mono() + step_ns;
+        const ssize_t n = gfs_client_file_pread(file, buf, GFSI_COPY_STEP, offset, deadline, err);
+        if (n <= 0) {
+            return n < 0 ? (int)n : gfs_err_set(err, GFS_ECHANGED, "the file has become shorter");
+        }
+        const bool hole = gfs_is_zeros(buf, (size_t)n);
+        request.type = hole ? GFS_DATA_TRUNCATE : GFS_DATA_WRITE;
+        request.offset = hole ? length : offset;
+        request.length = hole ? 0 : (size_t)n;
+        offset += (uint64_t)n;
+        if (!hole || offset == length) {
+            rc = gfsi_writer_change(w, &request, deadline, err);
+        }
+    }
+    return rc;
+}
+
+/* With `turn`. Asks the grant's heirs to start the new file with the bytes that they hold. Those that do become the
+ * copies. False: none did, and nothing has changed. */
+static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, int64_t deadline)
+{
+    const struct gfsi_write_request request = {
+        .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = w->state.length};
+    const size_t n = grant->n_heirs < GFSI_COPIES_MAX ? grant->n_heirs : GFSI_COPIES_MAX;
+    if (n == 0 || grant->inherit_ticket.len > GFS_DATA_TICKET_MAX) {
+        return false;
+    }
+    struct gfsi_client_ticket *ticket gfs_auto_free =
+        gfsi_client_ticket_new(&grant->inherit_ticket);
+    struct gfsi_client_workers *workers =
+        ticket != NULL ? gfsi_client_workers_get(w->client, deadline, NULL) : NULL;
+    if (workers == NULL) {
+        return false;
+    }
+    struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
+    for (size_t i = 0; i < n; i++) {
+        lanes[i] =
+            (struct gfsi_write_lane){.worker = gfsi_client_workers_find(workers, grant->heirs[i]),
+                                     .ticket = ticket,
+                                     .create = true,
+                                     .complete = true};
+    }
+    gfsi_write_exchange(&request, lanes, n, deadline);
+    gfsi_client_workers_release(w->client, workers);
+
+    uint64_t heirs[GFSI_COPIES_MAX];
+    size_t n_heirs = 0;
+    for (size_t i = 0; i < n; i++) {
+        gfs_debug("client", "a worker was asked to inherit a file",
+                  "inode=%" PRIu64 " worker=%016" PRIx64 " error=%s", w->inode_id, grant->heirs[i],
+                  GFS_Q(lanes[i].rc < 0 ? gfs_err_text(&lanes[i].err, lanes[i].rc) : ""));
+        if (lanes[i].rc == 0) {
+            heirs[n_heirs++] = grant->heirs[i];
+        }
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    if (n_heirs > 0) {
+        gfsi_writer_replace_copies(w, heirs, n_heirs);
+    }
+    return n_heirs > 0;
+}
+
+/* With `turn`. Copies the file's bytes from where they are now. */
+static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_t step_ns,
+                 struct gfs_err *err)
+{
+    struct gfs_client_file *file = NULL;
+    char *buf = malloc(GFSI_COPY_STEP);
+    int rc = buf != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    rc = rc < 0 || info->length == 0 ? rc : gfs_client_file_open(w->client, info, &file, err);
+    w->brings = true;
+    for (w->anew = rc == 0 && file != NULL; w->anew;) {
+        w->anew = false; /* true again, if all workers fail on the way and there are others */
+        rc = bring_all(w, file, buf, step_ns, err);
+    }
+    w->brings = false;
+    gfs_client_file_close(file);
+    free(buf);
+    return rc;
+}
+
+/* The workers get the file's present bytes; the masters then give the file its new version. */
+static int open_existing(struct gfs_writer *w, const Goosefs__V1__FileInfo *info,
+                         const Goosefs__V1__WriteGrant *grant, int64_t deadline,
+                         struct gfs_err *err)
+{
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+    const int64_t step_ns = deadline - gfs_clock_mono();
+    const bool inherited = inherit(w, grant, deadline);
+    int rc = inherited ? 0 : bring(w, info, step_ns, err);
+    rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_OPENS, gfs_clock_mono() + step_ns, err);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    w->opened = rc == 0;
+    if (rc == 0 && inherited) {
+        /* Only the ticket in that answer proves to a worker that the former version is not needed. */
+        for (size_t i = 0; i < w->n_copies; i++) {
+            gfsi_writer_renew_copy(w, &w->copies[i]);
+        }
+    }
+    return rc;
+}
+
+int gfs_writer_open(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
+                    const Goosefs__V1__WriteGrant *grant, enum gfs_writer_from from,
+                    int64_t deadline, struct gfs_writer **out, struct gfs_err *err)
+{
+    deadline = gfsi_client_deadline(client, deadline);
+    struct gfs_writer *w = make(client, info, grant);
+    int rc = w == NULL ? GFS_ENOMEM : gfsi_writer_take_grant(w, grant, true);
+    if (rc == 0 && w->n_copies == 0) {
+        rc = GFS_EPROTO;
+    }
+    if (rc < 0) {
+        gfsi_writer_unref(w);
+        return gfs_err_set(err, rc, "the masters' grant to write: %s", gfs_err_string(rc));
+    }
+    for (size_t i = 0; i < w->n_copies; i++) {
+        w->copies[i].complete = true; /* nothing, or what follows */
+    }
+
+    w->opened = !grant->copy;
+    if (from == GFS_WRITER_CREATED) { /* the masters have just named all that live */
+        w->ask_again = gfs_clock_mono() + GFSI_ASK_AGAIN_NS;
+    }
+    rc = gfsi_writers_add(w, err); /* from here on the masters hear of it */
+    if (rc == 0 && grant->copy) {
+        rc = open_existing(w, info, grant, deadline, err);
+    } else if (rc == 0 && from == GFS_WRITER_OPENED) {
+        rc = go_on(w, deadline, err);
+    } else if (rc == 0 && from == GFS_WRITER_EMPTIED) {
+        w->state.length = 0; /* for workers that take the place of those that are away */
+        rc = gfs_writer_truncate(w, 0, deadline, err);
+    }
+    if (rc < 0) {
+        gfsi_writers_remove(w);
+        if (grant
+                ->copy) { /* nothing has changed yet: the next writer need not wait until this one counts as silent */
+            gfsi_writer_report(w, GFSI_REPORT_CLOSES, gfs_clock_mono() + GIVE_UP_NS, NULL);
+        }
+        gfsi_writer_unref(w);
+        return rc;
+    }
+    *out = w;
+    return 0;
+}

@@ -1,0 +1,200 @@
+/* Inside writing: a file's workers, and one request to all of them at the same time. */
+#ifndef GFSI_CLIENT_WRITER_PRIV_H
+#define GFSI_CLIENT_WRITER_PRIV_H
+
+#include "read/file_priv.h"
+#include "write/holes.h"
+
+#include <stdatomic.h>
+#include <sys/queue.h>
+
+#include <gfs/client/write.h>
+
+#define GFSI_PIECE                                                                                 \
+    (UINT64_C(1) << 20)      /* bytes of one WRITE: later ones are sent while it is written */
+#define GFSI_PIECES_MAX   16 /* of one exchange */
+#define GFSI_COPY_STEP    (4 * GFSI_PIECE)    /* what a new worker gets at a time */
+#define GFSI_ASK_AGAIN_NS (2 * GFS_NS_PER_S)  /* after the masters had no other worker */
+#define GFSI_FULL_NS      (15 * GFS_NS_PER_S) /* after a worker had no room */
+#define GFSI_DATE_NS      (1 * GFS_NS_PER_S)  /* masters may lag so much with a date after a sync */
+
+/* One worker in an exchange. */
+struct gfsi_write_lane {
+    struct gfsi_client_worker *worker; /* NULL: it can't be reached */
+    struct gfsi_client_ticket *ticket;
+    bool skip;     /* it does not take part, and counts as done */
+    bool create;   /* the file, if the worker does not have it */
+    bool complete; /* the worker has all bytes */
+    int rc;        /* the result, and: */
+    struct gfs_data_written written;
+    struct gfs_err err;
+
+    struct gfsi_client_conn *conn;
+    bool reused;
+    struct gfs_buf heads; /* of the frames, one after the other */
+    size_t head_len;
+    size_t piece;    /* that is sent now */
+    size_t sent;     /* bytes of its frame */
+    size_t answered; /* pieces */
+    int64_t heard;   /* when it last took or sent something */
+    unsigned ticks;  /* short waits since then */
+};
+
+/* The same request to all lanes. WRITE: `data`, in pieces; else one frame. */
+struct gfsi_write_request {
+    struct gfs_client *client;
+    enum gfs_data_type type;
+    const char *data;
+    uint64_t offset;
+    size_t length; /* at most GFSI_PIECES_MAX pieces */
+    bool fills;    /* only for workers that lack something */
+};
+
+/* writer_exchange.c. Returns when each lane has answered or failed. */
+void gfsi_write_exchange(const struct gfsi_write_request *request, struct gfsi_write_lane *lanes,
+                         size_t n, int64_t deadline);
+
+/* A worker that gets all changes. */
+struct gfsi_write_copy {
+    uint64_t worker;
+    struct gfsi_client_ticket *ticket;
+    bool made;       /* it has the file: it may not make an empty one any more */
+    bool complete;   /* it has all bytes, else: */
+    uint64_t copied; /* ... those before this one */
+    bool full;       /* it had no room for the last change */
+};
+
+/* A worker that gets none: it has failed, or the masters have just named it. */
+struct gfsi_write_candidate {
+    uint64_t worker;
+    struct gfsi_client_ticket *ticket; /* the masters want it to have the file; else NULL, and: */
+    bool answers;                      /* ... they may name it again */
+    bool made;
+    uint64_t from;      /* it lacks nothing before this byte */
+    int64_t full_until; /* it had no room: it may answer, but is not to be named again before */
+};
+
+/*   filling  who looks for more workers, and brings the file there
+ *   turn     who changes the file, or its copies
+ *   telling  who reports to the masters, so that reports arrive in order
+ *   mutex    the fields
+ * They are taken in this order. Only `mutex` is never held while something is waited for. */
+struct gfs_writer {
+    struct gfs_client *client;
+    uint64_t inode_id;
+    uint64_t number; /* WriteGrant.writer */
+    pthread_mutex_t filling;
+    pthread_mutex_t turn;
+    pthread_mutex_t telling;
+    atomic_uint callers; /* that wait for `turn` */
+    int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
+    bool untold;         /* the same: the masters don't know that a copy lacks something */
+    bool brings;         /* the same: the file's present bytes are on their way to the workers */
+    bool anew;           /* the same: others get them now, from the beginning */
+
+    pthread_mutex_t mutex; /* all below */
+    struct gfsi_client_ticket *ticket;
+    uint64_t length_max; /* by the quota of the namespace; 0: there is none */
+    bool through;        /* the origin has the file when it is closed */
+    bool opened;         /* the masters know it as the writer: it brings no bytes any more */
+    struct gfsi_write_copy copies[GFSI_COPIES_MAX];
+    size_t n_copies;
+    struct gfsi_write_candidate candidates[GFSI_COPIES_MAX];
+    size_t n_candidates;
+    size_t wanted;                 /* copies */
+    bool completed;                /* one more has all bytes: the masters are to know it soon */
+    uint64_t completions;          /* counts the copies that were filled */
+    struct gfs_writer_state state; /* but for hole_bytes */
+    struct gfsi_holes holes;
+    bool tells_holes;  /* reports have them: from a flush until the next write */
+    bool told_holes;   /* the masters may have some */
+    uint64_t changes;  /* counts them ... */
+    uint64_t reported; /* ... and up to which one the masters know */
+    uint64_t synced;   /* ... the last before a sync */
+    uint64_t vital;    /* ... the last of length or workers: they know it when a sync returns */
+    bool late;         /* a sync has left it to the keeper to tell them the date */
+    uint64_t holders;  /* the sum of the ids of the workers that they know to have all bytes */
+    int64_t told;      /* when they heard of it last, monotonic ns */
+    int64_t ask_again; /* for another worker, not before */
+    int lost;          /* why it can't be written any more; 0: it can */
+
+    unsigned refs; /* under the client's mutex, as: */
+    bool listed;
+    TAILQ_ENTRY(gfs_writer) link;
+};
+
+/* writer.c */
+/* Whether a worker may take later what it has refused with this error. */
+bool gfsi_writer_may_pass(int code);
+/* With `turn`. Carries a change out on all copies; see gfs_writer_pwrite. */
+int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request, int64_t deadline,
+                       struct gfs_err *err);
+/* With `turn`. Files that nothing was written to are made, so that the workers have something to upload. */
+int gfsi_writer_make_all(struct gfs_writer *w, int64_t deadline, struct gfs_err *err);
+
+/* writer_copies.c */
+struct gfsi_client_ticket *gfsi_writer_ticket(struct gfs_writer *w);
+void gfsi_writer_ticket_put(struct gfs_writer *w, struct gfsi_client_ticket *ticket);
+/* With `turn`. Sends the same to all copies once; the lanes have the results in the order of the copies.
+ * Returns how many there are, or an error. */
+int gfsi_writer_ask_all(struct gfs_writer *w, const struct gfsi_write_request *request,
+                        struct gfsi_write_lane *lanes, int64_t deadline, struct gfs_err *err);
+/* The workers that have all bytes, to read from. */
+size_t gfsi_writer_sources(struct gfs_writer *w, const struct gfsi_client_workers *workers,
+                           struct gfsi_client_worker **out);
+/* With `turn`. Takes the results. 0: a complete copy has the change, and those that failed are candidates;
+ * *out_dropped: there were some. */
+int gfsi_writer_settle(struct gfs_writer *w, const struct gfsi_write_request *request,
+                       const struct gfsi_write_lane *lanes, size_t n, bool *out_dropped,
+                       struct gfs_err *err);
+/* With `mutex`. The masters want the worker to have the file. `begins`: so it was from the begin on. */
+void gfsi_writer_add(struct gfs_writer *w, uint64_t worker, bool begins);
+/* With `mutex`: the copy's worker is a candidate that has nothing, and that the masters are not to name at once. */
+void gfsi_writer_note_failed(struct gfs_writer *w, const struct gfsi_write_copy *copy);
+/* With `mutex`: the worker gets the newest ticket. */
+void gfsi_writer_renew_copy(struct gfs_writer *w, struct gfsi_write_copy *copy);
+/* With `mutex`: these workers have all bytes, and take the place of the grant's. */
+void gfsi_writer_replace_copies(struct gfs_writer *w, const uint64_t *workers, size_t n);
+/* With `mutex`: gives all references back. */
+void gfsi_writer_forget_copies(struct gfs_writer *w);
+
+/* writer_elsewhere.c: with `turn`, when all copies have failed. True: nothing was written to them that counts, and the file
+ * begins on other workers. */
+bool gfsi_writer_begin_elsewhere(struct gfs_writer *w, int64_t deadline);
+
+/* writer_fill.c: finds out which of those that have failed answer again. */
+void gfsi_writer_look_for_former(struct gfs_writer *w);
+/* Without a lock, with a buffer of GFSI_COPY_STEP bytes. */
+/* One step towards as many copies as are wanted. False: there is nothing to do at the moment, or without `patient`, a
+ * caller keeps the writer busy. */
+bool gfsi_writer_fill(struct gfs_writer *w, char *buf, bool patient);
+/* All steps. Says so in the log when there are fewer workers than are wanted, and when there are enough again. */
+void gfsi_writer_fill_all(struct gfs_writer *w);
+/* Whether a sync has more to do: a worker lacks bytes, another one was named, or a copy has been completed
+ * since w->completions had this value. */
+bool gfsi_writer_lacks(struct gfs_writer *w, uint64_t completions);
+
+/* writer_report.c. `replace`: the answer may name other workers. */
+enum gfsi_report {
+    GFSI_REPORT_STATE,
+    GFSI_REPORT_LENGTH, /* the same, but the masters need not hear at once that the writer is alive */
+    GFSI_REPORT_OPENS,
+    GFSI_REPORT_REPLACE,
+    GFSI_REPORT_CLOSES,
+    GFSI_REPORT_LEFT
+};
+int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
+                       struct gfs_err *err);
+/* The ticket has expired: a new one. */
+int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *err);
+/* With `mutex`. `begins`: of a writer that begins. */
+int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, bool begins);
+
+/* writer_keep.c: the thread that reports for writers which are silent, and fills new copies. */
+int gfsi_writers_add(struct gfs_writer *w, struct gfs_err *err);
+void gfsi_writers_remove(struct gfs_writer *w);
+void gfsi_writer_unref(struct gfs_writer *w);
+/* A worker has failed: another one gets the file at once. */
+void gfsi_writers_hurry(struct gfs_client *client);
+
+#endif

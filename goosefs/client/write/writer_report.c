@@ -1,0 +1,317 @@
+/* What the masters are told of a writer, and what they answer. */
+#include "write/writer_priv.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/log.h>
+
+#include "dircache/delegation_priv.h"
+
+/* Workers that are new get the file from those that have it (writer_fill.c). */
+int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, bool begins)
+{
+    if (grant->ticket.len == 0 || grant->ticket.len > GFS_DATA_TICKET_MAX) {
+        return GFS_EPROTO;
+    }
+    struct gfsi_client_ticket *ticket = gfsi_client_ticket_new(&grant->ticket);
+    if (ticket == NULL) {
+        return GFS_ENOMEM;
+    }
+    if (w->ticket != NULL && --w->ticket->refs == 0) {
+        free(w->ticket);
+    }
+    w->ticket = ticket;
+    w->number = grant->writer;
+    w->length_max = grant->length_max;
+    w->through = grant->through;
+    for (size_t i = 0; i < grant->n_workers; i++) {
+        gfsi_writer_add(w, grant->workers[i], begins);
+        w->holders += begins ? grant->workers[i] : 0;
+    }
+    w->wanted = grant->copies > 0 ? grant->copies : w->wanted;
+    w->wanted = w->wanted < GFSI_COPIES_MAX ? w->wanted : GFSI_COPIES_MAX;
+    return 0;
+}
+
+/* With `mutex`: what the masters are to know now. Returns up to which change. */
+static uint64_t fill(const struct gfs_writer *w, enum gfsi_report what,
+                     Goosefs__V1__WriteProgressRequest *request, uint64_t *workers,
+                     uint64_t *without)
+{
+    request->id = w->inode_id;
+    request->node = w->state.node;
+    request->writer = w->number;
+    request->opens = what == GFSI_REPORT_OPENS;
+    request->closes = what == GFSI_REPORT_CLOSES;
+    request->replace = what == GFSI_REPORT_REPLACE;
+    request->left = what == GFSI_REPORT_LEFT;
+    request->opened = w->opened;
+    request->changed = w->reported != w->changes;
+    request->length = w->state.length;
+    request->mtime_ms = w->state.mtime_ms;
+    request->dated = true;
+    request->mtime_ns = w->state.mtime_ns;
+    for (size_t i = 0; i < w->n_copies; i++) {
+        if (w->copies[i].complete) {
+            workers[request->n_workers++] = w->copies[i].worker;
+        }
+    }
+    for (size_t i = 0; request->replace && i < w->n_candidates; i++) {
+        if (w->candidates[i].ticket == NULL && !w->candidates[i].answers) {
+            without[request->n_without++] = w->candidates[i].worker;
+        }
+    }
+    request->nowhere = request->replace && w->n_copies == 0;
+    request->workers = workers;
+    request->without = without;
+    return w->changes;
+}
+
+/* With `mutex`. The caller frees request->holes. */
+static void add_holes(struct gfs_writer *w, Goosefs__V1__WriteProgressRequest *request)
+{
+    if (w->tells_holes || (request->closes && w->opened)) {
+        request->holes = gfsi_holes_dup_bounds(&w->holes, request->length, &request->n_holes);
+    }
+    request->changed = request->changed || (request->n_holes > 0) != w->told_holes;
+    w->told_holes = w->told_holes || request->n_holes > 0; /* also if no answer comes */
+}
+
+static uint64_t sum_of_workers(const Goosefs__V1__WriteProgressRequest *request)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < request->n_workers; i++) {
+        sum += request->workers[i];
+    }
+
+    return sum;
+}
+
+/* With `mutex`. A record of a delegation's log has length, date and whether the file is closed, and gets no answer. */
+static bool fits_log(const struct gfs_writer *w, enum gfsi_report what,
+                     const Goosefs__V1__WriteProgressRequest *request)
+{
+    return (what == GFSI_REPORT_LENGTH || what == GFSI_REPORT_CLOSES) && w->client->lease != NULL &&
+           w->opened && !w->through && w->length_max == 0 && request->n_holes == 0 &&
+           sum_of_workers(request) == w->holders;
+}
+
+/* `response` NULL: the report went to a delegation's log. */
+static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRequest *request,
+                        const Goosefs__V1__WriteProgressResponse *response, uint64_t changes)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    w->reported = changes;
+    w->late = false;
+    w->told_holes = request->n_holes > 0;
+    if (response == NULL) {
+        return;
+    }
+
+    w->told = gfs_clock_mono();
+    w->holders = request->n_workers > 0 ? sum_of_workers(request) : w->holders;
+    if (response->info != NULL && response->info->node != 0) {
+        w->state.node = response->info->node;
+    }
+    if (response->write != NULL && response->write->ticket.len > 0) {
+        gfsi_writer_take_grant(w, response->write, false);
+    }
+}
+
+int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
+                       struct gfs_err *err)
+{
+    Goosefs__V1__WriteProgressRequest request = GOOSEFS__V1__WRITE_PROGRESS_REQUEST__INIT;
+    Goosefs__V1__WriteProgressResponse *response = NULL;
+    uint8_t id[GFS_CLIENT_OPERATION_ID];
+    uint64_t workers[GFSI_COPIES_MAX], without[GFSI_COPIES_MAX];
+
+    pthread_mutex_t *telling gfs_auto_mutex = gfs_lock(&w->telling);
+    pthread_mutex_lock(&w->mutex);
+    const uint64_t changes = fill(w, what, &request, workers, without);
+    add_holes(w, &request);
+    const bool may_log = fits_log(w, what, &request);
+    pthread_mutex_unlock(&w->mutex);
+    gfs_client_operation_id(id);
+    request.operation_id = (ProtobufCBinaryData){.data = id, .len = sizeof(id)};
+    int rc = may_log ? gfsi_delegation_change(w->client->lease->delegation,
+                                              GFS_CLIENT_METHOD_write_progress, &request.base, NULL,
+                                              deadline, err)
+                     : GFSI_NOT_DELEGATED;
+    if (rc == GFSI_NOT_DELEGATED) {
+        rc = gfs_client_write_progress(w->client, &request, &response, deadline, err);
+    }
+    if (rc == 0) {
+        take_answer(w, &request, response, changes);
+        goosefs__v1__write_progress_response__free_unpacked(response, NULL);
+    }
+    free(request.holes);
+    return rc;
+}
+
+/* As after a restart: who writes the file gets its grant again. */
+int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    Goosefs__V1__OpenWriteRequest request = GOOSEFS__V1__OPEN_WRITE_REQUEST__INIT;
+    Goosefs__V1__OpenWriteResponse *response = NULL;
+    uint8_t id[GFS_CLIENT_OPERATION_ID];
+
+    gfs_client_operation_id(id);
+    request.id = w->inode_id;
+    request.client = (uint32_t)(w->number >> 32);
+    request.operation_id = (ProtobufCBinaryData){.data = id, .len = sizeof(id)};
+    int rc = gfs_client_open_write(w->client, &request, &response, deadline, err);
+    if (rc < 0) {
+        return rc;
+    }
+    pthread_mutex_lock(&w->mutex);
+    rc = response->write != NULL && response->write->writer == w->number
+             ? gfsi_writer_take_grant(w, response->write, false)
+             : GFS_EPRECONDITION;
+    for (size_t i = 0; rc == 0 && i < w->n_copies; i++) {
+        gfsi_writer_renew_copy(w, &w->copies[i]);
+    }
+    pthread_mutex_unlock(&w->mutex);
+    goosefs__v1__open_write_response__free_unpacked(response, NULL);
+    return rc < 0 ? gfs_err_set(err, rc, "the masters gave no new ticket for the writer") : 0;
+}
+
+int gfs_writer_report(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    deadline = gfsi_client_deadline(w->client, deadline);
+    pthread_mutex_lock(&w->mutex);
+    const bool known = w->reported == w->changes;
+    pthread_mutex_unlock(&w->mutex);
+    return known ? 0 : gfsi_writer_report(w, GFSI_REPORT_LENGTH, deadline, err);
+}
+
+int gfs_writer_flush(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    pthread_mutex_lock(&w->mutex);
+    if (!w->tells_holes && gfsi_holes_bytes(&w->holes, w->state.length) > 0) {
+        w->tells_holes = true;
+        w->changes++;
+    }
+    pthread_mutex_unlock(&w->mutex);
+    return gfs_writer_report(w, deadline, err);
+}
+
+/* All copies, or with CLOSE those that are complete, have carried out the request. */
+static int finish(struct gfs_writer *w, enum gfs_data_type type, int64_t deadline,
+                  struct gfs_err *err)
+{
+    struct gfsi_write_request request = {.client = w->client, .type = type};
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+    const int rc = gfsi_writer_make_all(w, deadline, err);
+    return rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);
+}
+
+/* Databases sync many times a second and change no length. Then only the date is new. The masters hear of it from
+ * the keeper, which spares their journals an entry for each sync. */
+static bool may_tell_later(struct gfs_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    w->late = w->reported >= w->vital && w->reported != w->changes &&
+              gfs_clock_mono() - w->told < GFSI_DATE_NS;
+    return w->late;
+}
+
+/* Whether a sync asks the masters for another worker: the file has changed, a copy is missing, and either a
+ * report is due anyway or a live worker has no copy. A cluster with fewer workers than copies thus pays no
+ * extra call. */
+static bool wants_another_worker(struct gfs_writer *w, bool reports)
+{
+    pthread_mutex_lock(&w->mutex);
+    const size_t copies = w->n_copies;
+    const bool wants = copies < w->wanted && w->synced != w->changes;
+    const bool due = reports && w->reported != w->changes;
+    w->synced = w->changes;
+    pthread_mutex_unlock(&w->mutex);
+    if (!wants || due) {
+        return wants;
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->client->mutex);
+    return w->client->workers != NULL && w->client->workers->n_placed > copies;
+}
+
+/* The end of a sync: 1 if the date is reported later. */
+static int report_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    const bool later = may_tell_later(w);
+    if (wants_another_worker(w, !later)) {
+        gfsi_writer_look_for_former(w);
+        return gfsi_writer_report(w, GFSI_REPORT_REPLACE, deadline, err);
+    }
+    return later ? 1 : gfs_writer_report(w, deadline, err);
+}
+
+int gfs_writer_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    /* A worker that fails in the end is replaced, too. Each one can do so once. */
+    for (int round = 1;; round++) {
+        gfsi_writer_fill_all(w);
+        pthread_mutex_lock(&w->mutex);
+        const uint64_t completions = w->completions;
+        pthread_mutex_unlock(&w->mutex);
+        int rc = finish(w, GFS_DATA_SYNC, gfsi_client_deadline(w->client, deadline), err);
+        rc = rc < 0 ? rc : report_sync(w, gfsi_client_deadline(w->client, deadline), err);
+        if (rc < 0 || round == GFSI_COPIES_MAX || !gfsi_writer_lacks(w, completions)) {
+            return rc;
+        }
+    }
+}
+
+bool gfs_writer_is_through(struct gfs_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return w->through;
+}
+
+int gfs_writer_leave(struct gfs_writer *w, bool broken, int64_t deadline, struct gfs_err *err)
+{
+    if (w == NULL) {
+        return 0;
+    }
+    gfsi_writer_fill_all(w);
+    gfsi_writers_remove(w);
+    deadline = gfsi_client_deadline(w->client, deadline);
+    pthread_mutex_lock(&w->turn);
+    int rc = gfsi_writer_make_all(w, deadline, err);
+    pthread_mutex_unlock(&w->turn);
+    if (broken) { /* also if workers lack bytes */
+        rc = gfsi_writer_report(w, GFSI_REPORT_LEFT, deadline, err);
+    }
+    rc = rc < 0 ? rc : gfs_writer_report(w, deadline, err);
+    gfsi_writer_unref(w);
+    return rc;
+}
+
+/* The close of a killed predecessor may be committed between the leader's check of this one and its commit. The second report
+ * finds the file closed with this length, which is success. */
+static int report_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    const int rc = gfsi_writer_report(w, GFSI_REPORT_CLOSES, deadline, err);
+
+    return rc == GFS_EPRECONDITION ? gfsi_writer_report(w, GFSI_REPORT_CLOSES, deadline, err) : rc;
+}
+
+int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    if (w == NULL) {
+        return 0;
+    }
+    gfsi_writer_fill_all(w);
+    gfsi_writers_remove(w); /* nothing is reported for it any more but: */
+    deadline = gfsi_client_deadline(w->client, deadline);
+    int rc = finish(w, GFS_DATA_CLOSE, deadline, err);
+    rc = rc < 0 ? rc : report_close(w, deadline, err);
+    gfsi_writer_unref(w);
+    return rc;
+}
