@@ -1,14 +1,14 @@
 # The FUSE server over any backend: libfuse3, no network.
 gfs_component(fuse
-    SOURCES server.c worker.c request.c channel.c control.c ops_table.c ops_common.c ops_meta.c ops_file.c
-            ops_dir.c ops_write.c ops_create.c ops_change.c write_table.c write_attr.c write_buffer.c write_notes.c write_order.c write_steps.c
-            file_table.c dir_table.c dir_nodes.c judged.c sent_back.c skip_open.c
-            mode_table.c page_table.c backing.c clear_rights.c interrupt.c locks.c lock_owners.c removed.c ops_lock.c stat_file.c reply_bufs.c confine.c counted.c tell.c
+    SOURCES device/server.c device/worker.c device/request.c device/channel.c device/control.c device/drain.c ops/ops_table.c ops/ops_common.c ops/ops_meta.c ops/ops_file.c
+            ops/ops_dir.c ops/ops_write.c ops/ops_create.c ops/ops_change.c ops/ops_seek.c write/writer.c write/write_attr.c write/write_buffer.c write/write_notes.c write/write_order.c write/write_steps.c
+            inode/inode.c inode/readers.c inode/dir_table.c inode/dir_nodes.c inode/judged.c ops/sent_back.c ops/skip_open.c
+            inode/opens.c inode/pages.c device/backing.c ops/clear_rights.c device/interrupt.c locks/locks.c locks/lock_owners.c inode/removed.c ops/ops_lock.c ops/stat_file.c device/reply_bufs.c device/confine.c ops/counted.c ops/tell.c
     DEPS gfs_base gfs_keeper_client
     PRIVATE_DEPS gfs_dep_fuse)
 
 gfs_program(goosefs-fuse
-    SOURCES main.c goosefs_backend.c goosefs_locking.c goosefs_writing.c looked_up.c
+    SOURCES main.c backend/goosefs_backend.c backend/goosefs_locking.c backend/goosefs_space.c backend/goosefs_writing.c backend/looked_up.c
     DEPS gfs_fuse gfs_launcher gfs_client gfs_http gfs_options)
 
 # A mount under a real keeper, with a tree made by arithmetic instead of a cluster behind it.
@@ -22,6 +22,7 @@ set_target_properties(survival_client PROPERTIES
 
 gfs_test(survival_test
     SOURCES ${CMAKE_SOURCE_DIR}/test/integration/survival_test.cc
+            ${CMAKE_SOURCE_DIR}/test/integration/survival_drain_test.cc
             ${CMAKE_SOURCE_DIR}/test/integration/survival_keeper_test.cc
             ${CMAKE_SOURCE_DIR}/test/integration/survival_launch_test.cc
             ${CMAKE_SOURCE_DIR}/test/integration/survival_hostile_test.cc
@@ -55,6 +56,7 @@ if(TARGET gfs_client)
 endif()
 
 gfs_test(fuse_test
-    SOURCES dir_nodes_test.cc judged_test.cc lock_owners_test.cc looked_up_test.cc sent_back_test.cc tables_test.cc write_table_test.cc looked_up.c
-            removed_test.cc write_buffer_test.cc
-    DEPS gfs_fuse gfs_proto_goosefs)
+    SOURCES inode/dir_nodes_test.cc inode/judged_test.cc locks/lock_owners_test.cc backend/looked_up_test.cc ops/sent_back_test.cc inode/tables_test.cc write/write_table_test.cc backend/looked_up.c
+            inode/removed_test.cc write/write_buffer_test.cc
+            backend/goosefs_space_test.cc backend/goosefs_space.c
+    DEPS gfs_client gfs_fuse gfs_proto_goosefs)

@@ -2,9 +2,6 @@
 #ifndef GFSI_FUSE_PRIV_H
 #define GFSI_FUSE_PRIV_H
 
-#define FUSE_USE_VERSION 317
-
-#include <fuse_lowlevel.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -16,19 +13,20 @@
 #include <gfs/fuse/server.h>
 #include <gfs/mounter/session.h>
 
-#include "dir_nodes.h"
-#include "dir_table.h"
-#include "file_table.h"
-#include "judged.h"
-#include "kernel.h"
-#include "lock_owners.h"
-#include "locks.h"
-#include "mode_table.h"
-#include "page_table.h"
-#include "removed.h"
-#include "reply_bufs.h"
-#include "sent_back.h"
-#include "write_table.h"
+#include "device/kernel.h"
+#include "device/libfuse.h"
+#include "device/reply_bufs.h"
+#include "inode/dir_nodes.h"
+#include "inode/dir_table.h"
+#include "inode/judged.h"
+#include "inode/opens.h"
+#include "inode/pages.h"
+#include "inode/readers.h"
+#include "inode/removed.h"
+#include "locks/lock_owners.h"
+#include "locks/locks.h"
+#include "ops/sent_back.h"
+#include "write/writer.h"
 
 struct gfsi_fuse_op_metrics {
     struct gfs_metric *seconds;
@@ -62,13 +60,9 @@ struct gfs_fuse {
     int wake_fd;                         /* eventfd: the last worker has ended */
     atomic_uint workers;                 /* running */
     atomic_llong quiet_until;            /* no error is logged before, monotonic ns */
-    struct gfsi_fuse_file_table files;
+    struct gfsi_fuse_inodes inodes;
     struct gfsi_fuse_dir_table dirs;
     struct gfsi_fuse_dir_nodes dir_nodes;
-    struct gfsi_fuse_mode_table modes;
-    struct gfsi_fuse_write_table writers;
-    struct gfsi_fuse_page_table pages; /* only of backends that can write */
-    struct gfsi_fuse_judged judged;    /* ... */
     struct gfsi_fuse_sent_back sent_back;
     struct gfsi_fuse_skip skip;
     bool passthrough;              /* negotiated */
@@ -81,6 +75,7 @@ struct gfs_fuse {
     struct gfsi_fuse_worker *pool; /* GFS_FUSE_THREADS_MAX */
     pthread_mutex_t pool_mutex;    /* of starting one more */
     atomic_uint pool_started;
+    struct gfsi_fuse_drain *drain; /* NULL: the kernel resends requests, or there is no keeper */
     atomic_uint recovering;        /* threads that have not served a predecessor's requests yet */
     struct gfs_spin spin;          /* for the next request */
     atomic_uint waiting;           /* threads that wait for a request */
@@ -112,8 +107,9 @@ struct gfsi_fuse_worker {
     struct gfs_fuse *fuse;
     pthread_t thread;
     unsigned index;
-    bool again;         /* the request being served was served before, perhaps */
-    atomic_llong since; /* when it was read, monotonic ns; 0: none is being served */
+    struct gfs_session_slot *slot; /* that has the request; NULL if the kernel resends */
+    bool again;                    /* the request being served was served before, perhaps */
+    atomic_llong since;            /* when it was read, monotonic ns; 0: none is being served */
     const void *locked; /* the request buffer, once its pages were to be locked in memory */
     bool stays;         /* ... and they are */
     int64_t touched;    /* when they were written to, monotonic ns */
@@ -158,6 +154,7 @@ int gfsi_fuse_interrupt_look(struct gfs_fuse *fuse);
 bool gfsi_fuse_stat_lookup(fuse_req_t req, fuse_ino_t parent, const char *name);
 bool gfsi_fuse_stat_getattr(fuse_req_t req, fuse_ino_t node);
 bool gfsi_fuse_stat_is(const struct gfs_fuse *fuse, fuse_ino_t node); /* only tells */
+size_t gfsi_fuse_stat_length(fuse_ino_t node);
 bool gfsi_fuse_stat_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
 bool gfsi_fuse_stat_read(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node, size_t size,
                          off_t off);
@@ -199,11 +196,15 @@ extern const struct fuse_lowlevel_ops gfsi_fuse_ops;
 void gfsi_fuse_op_init(void *userdata, struct fuse_conn_info *conn);
 void gfsi_fuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name);
 void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
+/* Of a node without a writer here. A former version is known as long as it is open. */
+int gfsi_fuse_present_attr(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse_attr *out);
 void gfsi_fuse_op_access(fuse_req_t req, fuse_ino_t ino, int mask);
 void gfsi_fuse_op_statfs(fuse_req_t req, fuse_ino_t node);
 void gfsi_fuse_op_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
 void gfsi_fuse_op_read(fuse_req_t req, fuse_ino_t node, size_t size, off_t off,
                        struct fuse_file_info *fi);
+void gfsi_fuse_op_lseek(fuse_req_t req, fuse_ino_t node, off_t off, int whence,
+                        struct fuse_file_info *fi);
 void gfsi_fuse_op_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
 void gfsi_fuse_op_opendir(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
 void gfsi_fuse_op_readdir(fuse_req_t req, fuse_ino_t node, size_t size, off_t off,
@@ -321,8 +322,8 @@ int64_t gfsi_fuse_file_name_ns(const struct gfs_fuse *fuse);
 void gfsi_fuse_reply_entry(fuse_req_t req, fuse_ino_t parent, const char *name,
                            const struct gfs_fuse_attr *attr, uint64_t moves);
 int gfsi_fuse_reply_create(fuse_req_t req, const struct gfs_fuse_attr *attr,
-                           const struct fuse_file_info *fi);
-/* `hidden`: the node has no name any more. */
+                           const struct fuse_file_info *fi, bool hidden);
+/* `hidden`, here and above: the node has no name. */
 void gfsi_fuse_reply_attr(fuse_req_t req, const struct gfs_fuse_attr *attr, bool hidden);
 /* What a predecessor told the kernel, but for the attributes of directories that processes are in. */
 void gfsi_fuse_forget_predecessor(struct gfs_fuse *fuse);

@@ -9,6 +9,7 @@
 
 #include <gfs/base/cfg.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/kernel.h>
 #include <gfs/base/log.h>
 #include <gfs/base/metrics.h>
 #include <gfs/base/str.h>
@@ -20,7 +21,7 @@
 #include <gfs/http/http.h>
 #include <gfs/options/options.h>
 
-#include "goosefs_backend.h"
+#include "backend/goosefs_backend.h"
 
 #define EXIT_USAGE 2
 
@@ -45,6 +46,7 @@ struct app {
     struct gfs_fuse *fuse;
     const char *mountpoint;
     char host[GFS_HOST_NAME_MAX + 1];
+    struct gfs_kernel kernel;
 };
 
 static void app_fini(struct app *app)
@@ -145,6 +147,7 @@ static void tell_figures(void *arg, struct gfs_lease_figures *out)
     *out = (struct gfs_lease_figures){
         .host = app->host,
         .mountpoint = app->mountpoint,
+        .kernel_without_resend = gfs_fuse_kill_fails_writes(app->fuse) ? app->kernel.release : NULL,
         .read_bytes = metric(app, "goosefs_fuse_read_bytes_total") + passed,
         .local_bytes = metric(app, "goosefs_fuse_spliced_bytes_total") + passed,
         .written_bytes = metric(app, "goosefs_fuse_written_bytes_total"),
@@ -272,6 +275,7 @@ static int run_mount(struct app *app, const char *mountpoint, const char *path)
     struct gfs_err err = GFS_ERR_INIT;
 
     app->mountpoint = mountpoint;
+    app->kernel = gfs_kernel_running();
     gethostname(app->host, sizeof(app->host) - 1);
 
     int rc = set_up(app, path, &err);

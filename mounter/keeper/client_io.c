@@ -204,7 +204,10 @@ static unsigned act_once(struct gfsi_keeper_mount *m, unsigned actions)
     struct gfs_err err = GFS_ERR_INIT;
 
     if ((actions & GFSI_LIFE_KILL) != 0) {
-        gfsi_keeper_mount_kill(m);
+        gfsi_keeper_mount_kill(m, SIGKILL);
+    }
+    if ((actions & GFSI_LIFE_TERM) != 0) {
+        gfsi_keeper_mount_kill(m, SIGTERM);
     }
     if ((actions & GFSI_LIFE_HUNG) != 0) {
         gfs_warn("keeper", "client does not answer, replacing it", "id=%s pid=%d", m->spec->id,

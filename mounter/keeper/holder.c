@@ -194,7 +194,7 @@ static void begin_stop(struct gfsi_holder *h)
         gfsi_keeper_conn_answer(h, m, ~0U, GFS_EABORTED, "the keeper is stopping");
         /* Files that are still open there are lost: no client will serve them. */
         if (gfsi_keeper_fusedev_alive(&m->dev)) {
-            gfsi_keeper_mount_kill(m);
+            gfsi_keeper_mount_kill(m, SIGKILL);
         }
     }
 }
@@ -224,7 +224,7 @@ static void tick_all(struct gfsi_holder *h, int64_t now)
     }
     if (h->stopping && now >= h->stop_deadline) {
         for (struct gfsi_keeper_mount *m = h->mounts; m != NULL; m = m->next) {
-            gfsi_keeper_mount_kill(m);
+            gfsi_keeper_mount_kill(m, SIGKILL);
         }
     }
 }

@@ -137,7 +137,7 @@ bool gfsi_keeper_mount_adopt_session(struct gfsi_keeper_mount *m);
 void gfsi_keeper_mount_tick(struct gfsi_keeper_mount *m, int64_t now);
 int gfsi_keeper_mount_unmount(struct gfsi_keeper_mount *m, bool lazy, bool *out_detached,
                               struct gfs_err *err);
-void gfsi_keeper_mount_kill(struct gfsi_keeper_mount *m);
+void gfsi_keeper_mount_kill(struct gfsi_keeper_mount *m, int signal);
 /* `argv` NULL: the present one. */
 int gfsi_keeper_mount_restart(struct gfsi_keeper_mount *m, const char *const *argv,
                               struct gfs_err *err);

@@ -245,11 +245,12 @@ int gfsi_keeper_launch_spawn(struct gfsi_keeper_mount *m, int client_fd, struct 
     return rc == 0 ? 0 : gfs_err_set(err, rc, "launcher at %s is gone", m->launch->dir);
 }
 
-void gfsi_keeper_launch_kill(const struct gfsi_keeper_mount *m)
+void gfsi_keeper_launch_kill(const struct gfsi_keeper_mount *m, int signal)
 {
     gfsi_keeper_launch_send(m->launch,
-                            &(struct gfs_keeper_msg){
-                                .type = GFS_LAUNCH_KILL, .spec.id = m->spec->id, .signal = SIGKILL},
+                            &(struct gfs_keeper_msg){.type = GFS_LAUNCH_KILL,
+                                                     .spec.id = m->spec->id,
+                                                     .signal = (uint32_t)signal},
                             NULL, 0);
 }
 

@@ -44,7 +44,7 @@ void gfsi_keeper_launch_lost(struct gfsi_keeper_launch *l, const char *why);
 
 /* Asks for a client of `m`; the keeper's end of its control socket is in m->client. */
 int gfsi_keeper_launch_spawn(struct gfsi_keeper_mount *m, int client_fd, struct gfs_err *err);
-void gfsi_keeper_launch_kill(const struct gfsi_keeper_mount *m);
+void gfsi_keeper_launch_kill(const struct gfsi_keeper_mount *m, int signal);
 void gfsi_keeper_launch_drop(struct gfsi_keeper_launch *l, const char *id);
 
 /* launch_msg.c: serves keeper->msg, which came with `fds`; takes those it sets to -1. */

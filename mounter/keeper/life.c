@@ -3,6 +3,7 @@
 #include <stddef.h>
 
 #include <gfs/base/assert.h>
+#include <gfs/mounter/session.h>
 
 #define START_TIMEOUT_NS (30 * GFS_NS_PER_S)
 #define BACKOFF_MIN_NS   (10 * GFS_NS_PER_MS)
@@ -280,6 +281,10 @@ unsigned gfsi_keeper_life_restart(struct gfsi_keeper_life *l, int64_t now, bool 
     l->swap_new = new_argv;
     if (l->state == GFS_KEEPER_SERVING) {
         move(l, GFS_KEEPER_RESTARTING);
+    }
+    if (l->running && l->ready_at != 0 && !l->dying) {
+        l->deadline = now + GFS_SESSION_KILL_S * GFS_NS_PER_S;
+        return GFSI_LIFE_TERM;
     }
     return l->running ? kill_client(l, now) : succeed(l, now, &(struct outcome){.healthy = true});
 }

@@ -41,13 +41,14 @@ enum gfsi_keeper_life_action {
     GFSI_LIFE_FAILED = 1u << 7, /* the first client failed: unmount, answer callers, remove */
     GFSI_LIFE_GONE = 1u << 8,   /* nothing is left: remove */
     GFSI_LIFE_ABORT = 1u << 9,  /* no client can be had: abort the connection */
+    GFSI_LIFE_TERM = 1u << 10,  /* SIGTERM the client */
 };
 
 struct gfsi_keeper_life {
     enum gfs_keeper_state state;
     bool running;          /* a client process exists */
     bool dying;            /* it was sent SIGKILL */
-    bool swap;             /* it dies because a restart was asked for */
+    bool swap;             /* it was sent a signal because a restart was asked for */
     bool swap_new;         /* ... with new arguments */
     bool probation;        /* it runs new arguments that have not got ready yet */
     bool no_launcher;      /* no client can be started now */
@@ -95,6 +96,7 @@ unsigned gfsi_keeper_life_launcher(struct gfsi_keeper_life *l, int64_t now, bool
 unsigned gfsi_keeper_life_ready(struct gfsi_keeper_life *l, int64_t now);
 unsigned gfsi_keeper_life_exited(struct gfsi_keeper_life *l, int64_t now, bool alive,
                                  bool progress);
+/* A client that is ready gets SIGTERM, and SIGKILL if it hangs or outlasts GFS_SESSION_KILL_S. */
 unsigned gfsi_keeper_life_restart(struct gfsi_keeper_life *l, int64_t now, bool new_argv);
 unsigned gfsi_keeper_life_unmounted(struct gfsi_keeper_life *l);
 unsigned gfsi_keeper_life_tick(struct gfsi_keeper_life *l, int64_t now, bool alive);

@@ -246,14 +246,14 @@ int gfsi_keeper_mount_unmount(struct gfsi_keeper_mount *m, bool lazy, bool *out_
     return 0;
 }
 
-void gfsi_keeper_mount_kill(struct gfsi_keeper_mount *m)
+void gfsi_keeper_mount_kill(struct gfsi_keeper_mount *m, int signal)
 {
     /* What a launcher passed as its client's pidfd may be anybody's, ours too: it is only watched. The
      * launcher kills its clients, and they die with it. */
     if (m->life.running && m->launch != NULL) {
-        gfsi_keeper_launch_kill(m);
+        gfsi_keeper_launch_kill(m, signal);
     } else if (m->life.running && m->client.pidfd >= 0) {
-        syscall(SYS_pidfd_send_signal, m->client.pidfd, SIGKILL, NULL, 0U);
+        syscall(SYS_pidfd_send_signal, m->client.pidfd, signal, NULL, 0U);
     }
 }
 

@@ -18,10 +18,11 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/log.h>
 #include <gfs/mounter/packet.h>
+#include <gfs/mounter/session.h>
 
 #define RETRY_MIN_NS (10 * GFS_NS_PER_MS)
 #define RETRY_MAX_NS GFS_NS_PER_S
-#define LEAVE_NS     (5 * GFS_NS_PER_S) /* from SIGTERM to SIGKILL of clients */
+#define LEAVE_NS     (GFS_SESSION_KILL_S * GFS_NS_PER_S)
 
 #define WATCHED (IN_CREATE | IN_MOVED_TO | IN_ATTRIB)
 
@@ -38,7 +39,6 @@ static void disconnect(struct gfsi_launcher *l, const char *why)
     l->greeted = false;
     l->asked_to_leave = false;
     l->connect_at = gfs_clock_mono();
-    gfs_backoff_reset(&l->backoff);
 }
 
 void gfsi_launcher_send(struct gfsi_launcher *l, const struct gfs_keeper_msg *msg, const int *fds,

@@ -1,4 +1,4 @@
-// Publishing on a kernel without mount_setattr (before Linux 5.12).
+// Publishing on a kernel without mount_setattr (before Linux 5.12), or without openat2 (5.6).
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 
@@ -29,8 +29,8 @@ class WithoutMountSetattr : public Fixture
         auto started = started_.get_future();
         parent_ = std::thread([this, done = done_.get_future()] {
             EXPECT_EQ(unshare(CLONE_NEWNS), 0);
-            EXPECT_TRUE(FailSyscall(SYS_mount_setattr, ENOSYS));
-            EXPECT_EQ(syscall(SYS_mount_setattr, -1, "", 0, nullptr, 0), -1);
+            EXPECT_TRUE(FailSyscall(Missing(), ENOSYS));
+            EXPECT_EQ(syscall(Missing(), -1, "", 0, nullptr, 0), -1);
             EXPECT_EQ(errno, ENOSYS);
             spawn_plugin();
             started_.set_value();
@@ -48,6 +48,11 @@ class WithoutMountSetattr : public Fixture
             done_.set_value();
             parent_.join();
         }
+    }
+
+    virtual int Missing() const
+    {
+        return SYS_mount_setattr;
     }
 
     static unsigned long Flags(const std::string &path)
@@ -106,6 +111,22 @@ TEST_F(WithoutMountSetattr, ASubPathIsBoundAndLaterMountsAtTheSourceStayOut)
     mount_tmpfs(fluid_path + "/part/inner");
     EXPECT_TRUE(exists(v.target + "/inner"));
     EXPECT_FALSE(exists(v.target + "/inner/hello"));
+}
+
+class WithoutOpenat2 : public WithoutMountSetattr
+{
+    int Missing() const override
+    {
+        return SYS_openat2;
+    }
+};
+
+TEST_F(WithoutOpenat2, KubeletIsToldWhichKernelAMountNeeds)
+{
+    Volume v = volume();
+    EXPECT_FALSE(client->stage(v) == OK && client->publish(v) == OK);
+    EXPECT_NE(client->text.find("needs Linux 5.6; the node runs "), std::string::npos)
+        << client->text;
 }
 
 } // namespace csi

@@ -103,7 +103,7 @@ static bool parse(int argc, char **argv, struct options *o)
         switch (c) {
         case 's': rc = gfs_parse_size(optarg, &o->tree.size); break;
         case 'e': rc = gfs_parse_u64(optarg, 9999999, &o->tree.entries); break;
-        case 'd': rc = gfs_parse_u64(optarg, 999999, &delay); break;
+        case 'd': rc = gfs_parse_u64(optarg, 60000000, &delay); break;
         case 't': rc = gfs_parse_u64(optarg, GFS_FUSE_THREADS_MAX, &o->threads); break;
         case 'x': rc = gfs_parse_u64(optarg, 100, &o->exit_status); break;
         case 'n': o->no_resend = true; break;

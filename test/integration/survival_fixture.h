@@ -226,8 +226,18 @@ class Survival : public ::testing::Test
         return fd;
     }
 
-    // Does this kernel offer passthrough? As its INIT request to the mount "test" says.
     bool KernelOffersPassthrough()
+    {
+        return KernelOffers(1u << 5);
+    }
+
+    bool KernelResends()
+    {
+        return KernelOffers(1u << 7);
+    }
+
+    // A bit of flags2, as the kernel's INIT request to the mount "test" has it.
+    bool KernelOffers(uint32_t flag)
     {
         uint32_t flags2 = 0;
         int fd = TakeFd((pid_t)Stat().pid, GFS_SESSION_STATE_FD);
@@ -235,7 +245,7 @@ class Survival : public ::testing::Test
         off_t at = (off_t)offsetof(gfs_session, init_request) + 40 + 16;
         EXPECT_EQ(pread(fd, &flags2, sizeof(flags2), at), (ssize_t)sizeof(flags2));
         close(fd);
-        return (flags2 & 1u << 5) != 0;
+        return (flags2 & flag) != 0;
     }
 
     size_t MountsBelowDir()

@@ -1,5 +1,5 @@
 // Clients started by a launcher in another container: whichever of the three dies, readers wait.
-#include "survival_fixture.h"
+#include "survival_write_fixture.h"
 
 #include <sched.h>
 
@@ -249,6 +249,30 @@ TEST_F(LaunchedSurvival, ALauncherThatIsToldToEndLeavesTheMountToTheNextOne)
     readers.Stop();
     EXPECT_EQ(readers.errors_, 0u) << "last: " << strerror(readers.last_errno_);
     EXPECT_EQ(readers.wrong_, 0u);
+}
+
+TEST_F(LaunchedSurvival, WithoutResendNeitherSigtermNorARestartFailsAWrite)
+{
+    const std::string tree = dir_ + "/tree";
+    ASSERT_EQ(mkdir(tree.c_str(), 0755), 0);
+    ASSERT_EQ(chown(tree.c_str(), GFS_LAUNCH_ID, GFS_LAUNCH_ID), 0);
+    Client c = Launched();
+    c.options &= ~(uint32_t)GFS_KEEPER_READ_ONLY;
+    c.args = {"--writable", tree, "--delay-us", "5000", "--no-resend"};
+    StartLauncher();
+    ASSERT_EQ(Mount(c), 0);
+
+    Writers writers(mountpoint_, 4);
+    for (int i = 0; i < 4; i++) {
+        EXPECT_TRUE(writers.Progress());
+        EXPECT_EQ(StopLauncher(SIGTERM), 0);
+        StartLauncher();
+        EXPECT_TRUE(writers.Progress());
+        EXPECT_TRUE(eventually([&] { return Stat().state == GFS_KEEPER_SERVING; }));
+        EXPECT_EQ(
+            gfs_keeper_client_restart(client_, "test", nullptr, in_seconds(60), nullptr, nullptr),
+            0);
+    }
 }
 
 TEST_F(LaunchedSurvival, AStoppedClientIsKilledThroughItsLauncherAndReplaced)

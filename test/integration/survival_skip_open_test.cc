@@ -1,4 +1,4 @@
-// Mounts whose kernel opens files without a request (goosefs/fuse/skip_open.c).
+// Mounts whose kernel opens files without a request (goosefs/fuse/ops/skip_open.c).
 #include "survival_fixture.h"
 
 #include <sys/mman.h>

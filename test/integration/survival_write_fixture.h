@@ -4,6 +4,7 @@
 
 #include "survival_fixture.h"
 
+#include <sched.h>
 #include <sys/fsuid.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -90,6 +91,57 @@ class Writing : public Survival
         }
         return names;
     }
+};
+
+// Threads that write files in blocks larger than a slot of the session, and read them back.
+class Writers
+{
+  public:
+    Writers(const std::string &dir, unsigned n)
+    {
+        for (unsigned i = 0; i < n; i++) {
+            threads_.emplace_back([this, path = dir + "/written" + std::to_string(i)] {
+                // A child of the test must not inherit these files: closing one needs a client.
+                EXPECT_EQ(unshare(CLONE_FILES), 0);
+                for (char fill = 0; !stop_; fill++) {
+                    WriteFile(path, std::string(128 << 10, fill));
+                    files_++;
+                }
+            });
+        }
+    }
+    ~Writers()
+    {
+        stop_ = true;
+        for (auto &t : threads_) {
+            t.join();
+        }
+    }
+    bool Progress()
+    {
+        const uint64_t want = files_ + threads_.size();
+        return eventually([&] { return files_ >= want; });
+    }
+
+  private:
+    static void WriteFile(const std::string &path, const std::string &block)
+    {
+        const int fd = open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+        ASSERT_GE(fd, 0) << strerror(errno);
+        for (int i = 0; i < 4; i++) {
+            EXPECT_EQ(write(fd, block.data(), block.size()), (ssize_t)block.size())
+                << strerror(errno);
+        }
+        EXPECT_EQ(close(fd), 0) << strerror(errno);
+
+        std::ostringstream got;
+        got << std::ifstream(path, std::ios::binary).rdbuf();
+        EXPECT_TRUE(got.str() == block + block + block + block) << path;
+    }
+
+    std::atomic<bool> stop_{false};
+    std::atomic<uint64_t> files_{0};
+    std::vector<std::thread> threads_;
 };
 
 #endif

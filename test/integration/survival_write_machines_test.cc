@@ -212,6 +212,25 @@ TEST_F(Writing, TwoMachinesHaveAFileOpenAndTakeTurnsWithWriting)
     EXPECT_EQ(gfs_keeper_client_unmount(client_, "other", 0, in_seconds(60), nullptr), 0);
 }
 
+// A handle that was opened during another machine's write bypasses the page cache.
+TEST_F(Writing, AWriteThatBypassesThePageCacheIsSeenByCachedHandles)
+{
+    const std::string other = MountOther();
+    const int there = open((other + "/db").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    ASSERT_EQ(pwrite(there, "old", 3, 0), 3) << strerror(errno);
+    const int uncached = Open("db", O_RDWR);
+    ASSERT_EQ(close(there), 0);
+    ASSERT_EQ(pwrite(uncached, "old", 3, 0), 3) << strerror(errno);
+    const int cached = Open("db", O_RDONLY);
+    EXPECT_EQ(ReadAll(cached), "old");
+
+    ASSERT_EQ(pwrite(uncached, "new", 3, 0), 3) << strerror(errno);
+    EXPECT_EQ(ReadAll(cached), "new");
+    close(cached);
+    close(uncached);
+    EXPECT_EQ(gfs_keeper_client_unmount(client_, "other", 0, in_seconds(60), nullptr), 0);
+}
+
 TEST_F(Writing, AnAppendThatWaitsForAnotherMachineComesBehindAllThatWasWrittenThere)
 {
     const std::string other = MountOther();

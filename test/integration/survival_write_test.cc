@@ -458,7 +458,8 @@ TEST_F(Writing, AnOpenFileIsWrittenOnWhenTheClientIsUpgraded)
 // The client dies with half of a write done, again and again.
 TEST_F(Writing, AWriterSeesNothingOfClientsThatAreKilled)
 {
-    constexpr size_t kBlock = 300000;
+    // Without FUSE_NOTIFY_RESEND only a write that fits a slot survives.
+    const size_t kBlock = KernelResends() ? 300000 : GFS_SESSION_SLOT_SIZE - 100;
     ASSERT_EQ(Unmount(), 0);
     MountWritable(2000);
     std::atomic<bool> stop{false};

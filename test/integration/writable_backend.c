@@ -155,6 +155,10 @@ static void *writer_of(struct writable_tree *t, const struct entry *e)
 static int tree_create(void *ctx, uint64_t parent, const struct gfs_fuse_creation *what,
                        struct gfs_fuse_attr *out, void **out_writer)
 {
+    if (what->name == NULL) {
+        return GFS_EUNSUPPORTED;
+    }
+
     struct names *n = lock(ctx);
     struct entry *e = by_name(n, parent, what->name);
     uint8_t id[16];
@@ -240,11 +244,17 @@ static int check(struct writable_tree *t, const struct writer *w)
     return unlock(t, same ? 0 : GFS_EIO);
 }
 
+static struct timespec delay_of(const struct writable_tree *t)
+{
+    return (struct timespec){.tv_sec = t->delay_us / 1000000,
+                             .tv_nsec = (long)(t->delay_us % 1000000) * 1000};
+}
+
 static int tree_pwrite(void *ctx, void *writer, const void *buf, size_t size, uint64_t offset)
 {
     struct writable_tree *t = ctx;
     struct writer *w = writer;
-    struct timespec delay = {.tv_nsec = (long)t->delay_us * 1000};
+    const struct timespec delay = delay_of(t);
     int rc = check(t, w);
 
     if (rc == 0 && pwrite(w->fd, buf, size / 2, (off_t)offset) != (ssize_t)(size / 2)) {
@@ -330,7 +340,7 @@ static bool is_empty(const struct names *n, uint64_t dir)
 
 static int tree_remove(void *ctx, uint64_t parent, const char *name, bool directory)
 {
-    const struct timespec delay = {.tv_nsec = (long)((struct writable_tree *)ctx)->delay_us * 1000};
+    const struct timespec delay = delay_of(ctx);
 
     nanosleep(&delay, NULL); /* here a client is killed before it is done */
     struct names *n = lock(ctx);

@@ -24,7 +24,8 @@
  *
  * Then it sends READY, and serves. If the keeper goes away (end of file on 3) the client goes on;
  * if the client goes away the keeper starts another. At unmount the device says ENODEV and the
- * client exits with status 0.
+ * client exits with status 0. SIGTERM asks it to make room for a successor: it exits within
+ * GFS_SESSION_DRAIN_S, as soon as that fails no request.
  *
  * Nothing in the memfd is trusted by the keeper but as a number to report: the client may be
  * another user. Fields after the first block are written by the client while the keeper reads them,
@@ -42,6 +43,9 @@ extern "C" {
 #define GFS_KEEPER_ENV      "GFS_KEEPER_SESSION"
 #define GFS_SESSION_VERSION 1
 #define GFS_SESSION_MAGIC   UINT32_C(0x53534647) /* "GFSS" */
+
+#define GFS_SESSION_DRAIN_S 60
+#define GFS_SESSION_KILL_S  (GFS_SESSION_DRAIN_S + 5) /* from SIGTERM to SIGKILL */
 
 enum gfs_session_fd {
     GFS_SESSION_CONTROL_FD = 3,
@@ -73,8 +77,9 @@ enum gfs_session_init_state {
 /* A request between read(2) and the reply. On kernels without FUSE_NOTIFY_RESEND (before 6.9) the
  * successor executes these again: every operation of a read-only client may run twice. The kernel
  * copies the request straight into `data`; data's first word, the request's length, is zeroed
- * before each read and after each reply, so that a slot is either empty or complete. On later kernels the slots are empty,
- * but for a note of the thread's behind that word (goosefs/fuse/counted.c). */
+ * before each read and after each reply, so that a slot is either empty or complete. The client
+ * marks a request that it has counted in the padding of its header. On later kernels the slots are empty,
+ * but for a note of the thread's behind that word (goosefs/fuse/ops/counted.c). */
 struct gfs_session_slot {
     unsigned char data[GFS_SESSION_SLOT_SIZE];
 };
@@ -123,7 +128,7 @@ struct gfs_session_dir {
     } at[2];
 };
 
-/* Who has taken locks of a file through which handle (goosefs/fuse/lock_owners.h). `handle` is written last and cleared
+/* Who has taken locks of a file through which handle (goosefs/fuse/locks/lock_owners.h). `handle` is written last and cleared
  * first. */
 struct gfs_session_owner {
     uint64_t handle; /* 0: free */
@@ -131,7 +136,7 @@ struct gfs_session_owner {
 };
 
 /* Where the kernel has which directory, and by which node: another one than the masters' number if another machine has
- * moved it (goosefs/fuse/dir_nodes.h). */
+ * moved it (goosefs/fuse/inode/dir_nodes.h). */
 struct gfs_session_dir_nodes {
     uint64_t base;  /* from where such nodes count the masters' numbers; 0: there are none */
     uint64_t given; /* how many there were */
@@ -142,7 +147,7 @@ struct gfs_session_dir_nodes {
     } known[GFS_SESSION_KNOWN_MAX];
 };
 
-/* Acknowledged writes that the workers may not have yet (goosefs/fuse/write_buffer.h). `length` is written last and cleared
+/* Acknowledged writes that the workers may not have yet (goosefs/fuse/write/write_buffer.h). `length` is written last and cleared
  * first. */
 struct gfs_session_buffer {
     uint64_t node;    /* 0: free */
@@ -154,7 +159,7 @@ struct gfs_session_buffer {
     unsigned char bytes[GFS_SESSION_BUFFER_SIZE];
 };
 
-/* Whether the kernel sends OPEN (goosefs/fuse/skip_open.c). */
+/* Whether the kernel sends OPEN (goosefs/fuse/ops/skip_open.c). */
 enum gfs_session_skip_state {
     GFS_SESSION_OPEN_SENT = 0,    /* as long as the mount is there */
     GFS_SESSION_OPEN_WATCHED = 1, /* so far */

@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <gfs/mounter/session.h>
+
 extern "C" {
 #include "life.h"
 }
@@ -142,12 +144,40 @@ TEST_F(Life, ARestartOnRequestKillsThenStartsAtOnce)
 {
     Serve();
     EXPECT_TRUE(gfsi_keeper_life_can_restart(&l_));
-    EXPECT_EQ(gfsi_keeper_life_restart(&l_, now_, true), (unsigned)GFSI_LIFE_KILL);
+    EXPECT_EQ(gfsi_keeper_life_restart(&l_, now_, true), (unsigned)GFSI_LIFE_TERM);
     EXPECT_FALSE(gfsi_keeper_life_can_restart(&l_)) << "one at a time";
     EXPECT_EQ(Exited(), (unsigned)GFSI_LIFE_SPAWN);
     EXPECT_FALSE(gfsi_keeper_life_can_restart(&l_)) << "on probation";
     EXPECT_EQ(gfsi_keeper_life_ready(&l_, now_), (unsigned)GFSI_LIFE_SERVES);
     EXPECT_TRUE(gfsi_keeper_life_can_restart(&l_));
+}
+
+TEST_F(Life, AClientThatOutlastsSigtermIsKilled)
+{
+    Serve();
+    ASSERT_EQ(gfsi_keeper_life_restart(&l_, now_, false), (unsigned)GFSI_LIFE_TERM);
+    for (int ms = 100; ms < GFS_SESSION_KILL_S * 1000; ms += 100) {
+        ASSERT_EQ(Tick(100), (unsigned)GFSI_LIFE_PING) << ms;
+        gfsi_keeper_life_pong(&l_, now_, 0);
+    }
+    EXPECT_EQ(Tick(100), (unsigned)GFSI_LIFE_KILL);
+    EXPECT_EQ(Exited(), (unsigned)GFSI_LIFE_SPAWN);
+}
+
+TEST_F(Life, AClientThatHangsAfterSigtermIsKilledSooner)
+{
+    Serve();
+    ASSERT_EQ(gfsi_keeper_life_restart(&l_, now_, false), (unsigned)GFSI_LIFE_TERM);
+    EXPECT_EQ(Tick(100), (unsigned)GFSI_LIFE_PING);
+    EXPECT_EQ(Tick(400), (unsigned)(GFSI_LIFE_KILL | GFSI_LIFE_HUNG));
+}
+
+TEST_F(Life, ARestartKillsAClientThatIsNotReady)
+{
+    Serve();
+    Exited();
+    UntilSpawn();
+    EXPECT_EQ(gfsi_keeper_life_restart(&l_, now_, false), (unsigned)GFSI_LIFE_KILL);
 }
 
 TEST_F(Life, NewArgumentsThatFailAreTakenBack)

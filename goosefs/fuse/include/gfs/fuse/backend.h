@@ -47,6 +47,11 @@ struct gfs_fuse_attr {
     uint64_t
         edit_of; /* the oldest version that became this one by appends and writes in place, or 0 */
     bool stored; /* the origin has the content, so there is nothing to sync. False: not known */
+    uint64_t hole_bytes; /* of `size`, those known to lie in holes; 0 without `next_hole` */
+};
+
+struct gfs_fuse_hole {
+    uint64_t start, end;
 };
 
 struct gfs_fuse_statfs {
@@ -58,6 +63,8 @@ struct gfs_fuse_statfs {
 typedef bool (*gfs_fuse_entry_fn)(void *arg, const char *name, const struct gfs_fuse_attr *attr);
 
 struct gfs_fuse_creation {
+    /* NULL: a file of O_TMPFILE. It is removed by its hidden name (gfs_name_hidden), and linked by a rename of that name with
+     * RENAME_NOREPLACE. GFS_EUNSUPPORTED: the backend has no such files. */
     const char *name;
     const char *link; /* a symbolic link: where it leads; else NULL */
     uint32_t mode;    /* type and permissions */
@@ -107,9 +114,8 @@ struct gfs_fuse_write_ops {
     int (*truncate)(void *ctx, void *writer, uint64_t size);
     int (*flush)(void *ctx, void *writer); /* readers elsewhere see all that was written */
     int (*sync)(void *ctx, void *writer); /* ... and it is on disk; 1: readers see the date later */
-    void (*stat)(
-        void *ctx, void *writer,
-        struct gfs_fuse_attr *inout); /* size, date, and the version that is written; no waiting */
+    void (*stat)(void *ctx, void *writer,
+                 struct gfs_fuse_attr *inout); /* size, hole_bytes, date and version; no waiting */
     void (*set_mtime)(void *ctx, void *writer, int64_t mtime_ms, uint32_t mtime_ns);
     int (*close)(void *ctx, void *writer); /* also frees it when it fails */
     /* Whether close(2) has to wait until the origin has the file, and that wait. May be NULL. */
@@ -144,6 +150,8 @@ struct gfs_fuse_write_ops {
     int (*sync_names)(void *ctx);
     /* NULL, or: for how long the kernel may believe the only name of an object that it is about to get. Must not wait. */
     int64_t (*tell_name)(void *ctx, const struct gfs_fuse_attr *attr);
+    /* As in gfs_fuse_backend_ops. Must not wait. */
+    void (*next_hole)(void *ctx, void *writer, uint64_t offset, struct gfs_fuse_hole *out);
 };
 
 struct gfs_fuse_backend_ops {
@@ -177,6 +185,11 @@ struct gfs_fuse_backend_ops {
     /* NULL, or: where a symbolic link leads, with a NUL. */
     int (*readlink)(void *ctx, uint64_t node, char *out, size_t size);
     const struct gfs_fuse_write_ops *writing; /* NULL: nothing can be changed */
+
+    /* Of a version with hole_bytes: the first hole that ends behind `offset`, and that data or the end of the file follows.
+     * *out stays untouched if there is none, or if that is not certain. */
+    void (*next_hole)(void *ctx, const struct gfs_fuse_attr *attr, uint64_t offset,
+                      struct gfs_fuse_hole *out);
 };
 
 struct gfs_fuse_backend {

@@ -111,6 +111,10 @@ int64_t gfs_fuse_watch_ns(void);
  * within an operation of the backend that holds a lock which `tell` takes. */
 void gfs_fuse_forget(struct gfs_fuse *fuse, const uint64_t *nodes, size_t n);
 
+/* Whether a write in flight fails if this process is killed, because the kernel lacks FUSE_NOTIFY_RESEND. Any thread, from the
+ * call of `begins` on. */
+bool gfs_fuse_kill_fails_writes(const struct gfs_fuse *fuse);
+
 /* Tells the keeper why this process cannot serve; call it instead of gfs_fuse_run. Without a keeper
  * it does nothing. */
 void gfs_fuse_report_failure(int code, const char *text);

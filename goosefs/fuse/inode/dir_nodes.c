@@ -1,0 +1,282 @@
+#include "inode/dir_nodes.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/err.h>
+#include <gfs/base/hash.h>
+
+/* A node that is not the masters' number: this bit, how many there were before, and the number, counted from `base`.
+ * Masters count up by one, so their numbers are near each other. */
+#define OTHER      (UINT64_C(1) << 63)
+#define ID_BITS    40
+#define ID_MASK    ((UINT64_C(1) << ID_BITS) - 1)
+#define GIVEN_MASK ((UINT64_C(1) << (63 - ID_BITS)) - 1)
+
+#define MAX GFS_SESSION_KNOWN_MAX
+#define WAYS                                                                                       \
+    8 /* a directory is in one of so many entries: the one that was used least recently gives way */
+
+/* Beside an entry of the memfd. */
+struct gfsi_fuse_dir_use {
+    uint64_t used;  /* of all uses, which was the last */
+    uint64_t moved; /* which of all renames on this machine moved it last; 0: none */
+    uint32_t now;   /* renames that are being carried out */
+    uint32_t next;  /* with the same hash of its place: index + 1; 0: none */
+};
+
+int gfsi_fuse_dir_nodes_init(struct gfsi_fuse_dir_nodes *t)
+{
+    t->owned = calloc(1, sizeof(*t->owned));
+    t->uses = calloc(MAX, sizeof(*t->uses));
+    t->first = calloc(MAX, sizeof(*t->first));
+    t->kept = t->owned;
+    pthread_mutex_init(&t->mutex, NULL);
+    if (t->owned == NULL || t->uses == NULL || t->first == NULL) {
+        gfsi_fuse_dir_nodes_fini(t);
+        return GFS_ENOMEM;
+    }
+    return 0;
+}
+
+void gfsi_fuse_dir_nodes_fini(struct gfsi_fuse_dir_nodes *t)
+{
+    free(t->owned);
+    free(t->uses);
+    free(t->first);
+    pthread_mutex_destroy(&t->mutex);
+    *t = (struct gfsi_fuse_dir_nodes){.kept = NULL};
+}
+
+/* ---- entries, all with the lock ------------------------------------------------------------- */
+
+static struct gfsi_fuse_dir_use *use_of(const struct gfsi_fuse_dir_nodes *t,
+                                        const struct gfs_session_known *k)
+{
+    return &t->uses[k - t->kept->known];
+}
+
+static void link_place(struct gfsi_fuse_dir_nodes *t, struct gfs_session_known *k)
+{
+    uint32_t *first = &t->first[k->place % MAX];
+
+    use_of(t, k)->next = *first;
+    *first = (uint32_t)(k - t->kept->known) + 1;
+}
+
+static void unlink_place(struct gfsi_fuse_dir_nodes *t, const struct gfs_session_known *k)
+{
+    const uint32_t self = (uint32_t)(k - t->kept->known) + 1;
+    uint32_t *at = &t->first[k->place % MAX];
+
+    while (*at != 0 && *at != self) {
+        at = &t->uses[*at - 1].next;
+    }
+    if (*at == self) {
+        *at = use_of(t, k)->next;
+    }
+}
+
+static struct gfs_session_known *bucket_of(const struct gfsi_fuse_dir_nodes *t, uint64_t id)
+{
+    return &t->kept->known[id % (MAX / WAYS) * WAYS];
+}
+
+static struct gfs_session_known *find(const struct gfsi_fuse_dir_nodes *t, uint64_t id)
+{
+    struct gfs_session_known *bucket = bucket_of(t, id);
+
+    for (int i = 0; i < WAYS; i++) {
+        if (bucket[i].id == id) {
+            return &bucket[i];
+        }
+    }
+    return NULL;
+}
+
+static struct gfs_session_known *find_room(const struct gfsi_fuse_dir_nodes *t, uint64_t id)
+{
+    struct gfs_session_known *bucket = bucket_of(t, id), *least = bucket;
+
+    for (int i = 0; i < WAYS; i++) {
+        if (bucket[i].id == 0) {
+            return &bucket[i];
+        }
+        least = use_of(t, &bucket[i])->used < use_of(t, least)->used ? &bucket[i] : least;
+    }
+    return least;
+}
+
+/* This process may be killed between any two lines. */
+static void put(struct gfsi_fuse_dir_nodes *t, struct gfs_session_known *k, uint64_t id,
+                uint64_t place, uint64_t node)
+{
+    if (k->id != 0) {
+        unlink_place(t, k);
+    }
+    __atomic_store_n(&k->id, (uint64_t)0, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&k->place, place, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&k->node, node, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&k->id, id, __ATOMIC_SEQ_CST);
+    *use_of(t, k) = (struct gfsi_fuse_dir_use){.used = ++t->count};
+    link_place(t, k);
+}
+
+/* It is where it was. Others that once had its name come behind it: a rename takes the first. */
+static void touch(struct gfsi_fuse_dir_nodes *t, struct gfs_session_known *k)
+{
+    use_of(t, k)->used = ++t->count;
+    if (t->first[k->place % MAX] != (uint32_t)(k - t->kept->known) + 1) {
+        unlink_place(t, k);
+        link_place(t, k);
+    }
+}
+
+void gfsi_fuse_dir_nodes_adopt(struct gfsi_fuse_dir_nodes *t, struct gfs_session_dir_nodes *kept)
+{
+    free(t->owned);
+    t->owned = NULL;
+    t->kept = kept;
+    for (size_t i = 0; kept != NULL && i < MAX; i++) {
+        if (kept->known[i].id != 0) {
+            link_place(t, &kept->known[i]);
+        }
+    }
+}
+
+/* ---- nodes ---------------------------------------------------------------------------------- */
+
+uint64_t gfsi_fuse_dir_nodes_id(const struct gfsi_fuse_dir_nodes *t, uint64_t node)
+{
+    return (node & OTHER) != 0 && t->kept != NULL
+               ? __atomic_load_n(&t->kept->base, __ATOMIC_ACQUIRE) + (node & ID_MASK)
+               : node;
+}
+
+uint64_t gfsi_fuse_dir_nodes_of(struct gfsi_fuse_dir_nodes *t, uint64_t id)
+{
+    if (t->kept == NULL) {
+        return id;
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfs_session_known *k = find(t, id);
+
+    return k != NULL ? k->node : id;
+}
+
+/* With the lock. One that the kernel does not know. */
+static uint64_t other_node(const struct gfsi_fuse_dir_nodes *t, const struct gfs_session_known *k)
+{
+    struct gfs_session_dir_nodes *kept = t->kept;
+
+    if (kept->base == 0) {
+        const uint64_t half = ID_MASK / 2;
+
+        __atomic_store_n(&kept->base, k->id > half ? k->id - half : 1, __ATOMIC_RELEASE);
+    }
+    if (k->id < kept->base || k->id - kept->base > ID_MASK) {
+        return k
+            ->node; /* masters that were founded anew: the kernel moves what it has, if it can */
+    }
+    /* The highest number is left out: GFSI_STAT_INO is among those. */
+    const uint64_t given = __atomic_add_fetch(&kept->given, 1, __ATOMIC_SEQ_CST) % GIVEN_MASK;
+
+    return OTHER | given << ID_BITS | (k->id - kept->base);
+}
+
+/* ---- places --------------------------------------------------------------------------------- */
+
+static uint64_t place_of(uint64_t parent, const char *name)
+{
+    return gfs_hash_text(gfs_hash_bytes(GFS_HASH_INIT, &parent, sizeof(parent)), name);
+}
+
+uint64_t gfsi_fuse_dir_nodes_moves(const struct gfsi_fuse_dir_nodes *t)
+{
+    return __atomic_load_n(&t->moves, __ATOMIC_SEQ_CST);
+}
+
+/* With the lock. One that was not known is at this place from now on. */
+static struct gfs_session_known *known_at(struct gfsi_fuse_dir_nodes *t, uint64_t id,
+                                          uint64_t place)
+{
+    struct gfs_session_known *k = find(t, id);
+
+    if (k == NULL) {
+        k = find_room(t, id);
+        put(t, k, id, place, id);
+    }
+    return k;
+}
+
+uint64_t gfsi_fuse_dir_nodes_found(struct gfsi_fuse_dir_nodes *t, uint64_t parent, const char *name,
+                                   uint64_t id, uint64_t moves)
+{
+    if (t->kept == NULL) {
+        return id;
+    }
+
+    const uint64_t place = place_of(parent, name);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfs_session_known *k = known_at(t, id, place);
+
+    if (k->place == place) {
+        touch(t, k);
+    } else if (use_of(t, k)->now == 0 && use_of(t, k)->moved <= moves) {
+        put(t, k, id, place, other_node(t, k));
+    }
+    return k->node;
+}
+
+uint64_t gfsi_fuse_dir_nodes_listed(struct gfsi_fuse_dir_nodes *t, uint64_t parent,
+                                    const char *name, uint64_t id)
+{
+    if (t->kept == NULL) {
+        return id;
+    }
+
+    const uint64_t place = place_of(parent, name);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfs_session_known *k = known_at(t, id, place);
+
+    return k->place == place ? k->node : 0;
+}
+
+uint64_t gfsi_fuse_dir_nodes_leave(struct gfsi_fuse_dir_nodes *t, uint64_t parent, const char *name)
+{
+    if (t->kept == NULL) {
+        return 0;
+    }
+
+    const uint64_t place = place_of(parent, name);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    for (uint32_t i = t->first[place % MAX]; i != 0; i = t->uses[i - 1].next) {
+        if (t->kept->known[i - 1].place == place) {
+            t->uses[i - 1].now++;
+            return t->kept->known[i - 1].id;
+        }
+    }
+    return 0;
+}
+
+void gfsi_fuse_dir_nodes_arrive(struct gfsi_fuse_dir_nodes *t, uint64_t id, uint64_t parent,
+                                const char *name)
+{
+    if (id == 0) {
+        return;
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfs_session_known *k = find(t, id);
+
+    if (k == NULL) {
+        return; /* others were used since */
+    }
+    if (name != NULL) {
+        put(t, k, id, place_of(parent, name), k->node);
+        use_of(t, k)->moved = __atomic_add_fetch(&t->moves, 1, __ATOMIC_SEQ_CST);
+    } else if (use_of(t, k)->now > 0) {
+        use_of(t, k)->now--;
+    }
+}

@@ -1,0 +1,110 @@
+#include "inode/pages.h"
+
+#include <gfs/base/auto.h>
+
+/* An answer can be older than what a writer here has begun since. */
+static bool are(struct gfsi_fuse_inode *inode, uint64_t version)
+{
+    const bool same = version != 0 && version <= inode->pages_version;
+
+    inode->pages_version = same ? inode->pages_version : version;
+    return same;
+}
+
+bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_get(t, node);
+
+    return inode != NULL && are(inode, version);
+}
+
+uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    return inode != NULL ? inode->pages_version : 0;
+}
+
+bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                            uint64_t *out)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode == NULL || inode->pages_version == 0 || inode->pages_version >= version ||
+        inode->pages_length == UINT64_MAX) {
+        return false;
+    }
+    *out = inode->pages_length;
+    return true;
+}
+
+void gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                            uint64_t length)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_get(t, node);
+
+    if (inode == NULL) {
+        return;
+    }
+
+    const bool dropped = inode->pages_length != UINT64_MAX && inode->pages_length != length;
+    if (dropped && inode->pages_version != 0 && version > inode->pages_version) {
+        inode->pages_version = version;
+    }
+    inode->pages_length = length;
+}
+
+static struct gfs_session_told *told_of(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    return &t->told[node % GFS_SESSION_TOLD_MAX];
+}
+
+/* With the lock. This process may be killed between any two lines. */
+static void tell(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
+{
+    struct gfs_session_told *at = told_of(t, node);
+
+    if (at->node != node) {
+        __atomic_store_n(&at->version, (uint64_t)0, __ATOMIC_SEQ_CST);
+        __atomic_store_n(&at->node, node, __ATOMIC_SEQ_CST);
+    }
+    __atomic_store_n(&at->version, version, __ATOMIC_SEQ_CST);
+}
+
+void gfsi_fuse_pages_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    tell(t, node, version);
+}
+
+bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfs_session_told *at = told_of(t, node);
+
+    return at->node == node && at->version == version;
+}
+
+void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
+                             uint64_t version)
+{
+    are(inode, version);
+    tell(t, inode->link.key, version);
+}
+
+void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode, uint64_t from,
+                           uint64_t to)
+{
+    const uint64_t node = inode->link.key;
+    const struct gfs_session_told *told = told_of(t, node);
+
+    inode->pages_version = inode->pages_version == from ? to : inode->pages_version;
+    if (told->node == node && told->version == from) {
+        tell(t, node, to);
+    }
+}

@@ -1,0 +1,37 @@
+/* Which version of a file the kernel's pages are of, on mounts that can be written. There a file keeps its node, so
+ * open(2) compares: pages of another version are dropped. What was written here goes on with the pages that there are.
+ *
+ * Pages whose version is unknown are dropped, too. Of which version the kernel knows the length is in the session memfd, for a
+ * successor. Thread: any. */
+#ifndef GFSI_FUSE_PAGES_H
+#define GFSI_FUSE_PAGES_H
+
+#include "inode/inode.h"
+
+/* Whether the pages are of this version, or of a later one. From now on they are. 0: one that can't be told from
+ * others. */
+bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
+
+/* The version that the pages are of. Reads that fill more of them may answer from no later one. 0: any may do. */
+uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node);
+
+/* Whether `version` is later than that of the pages. Then *out is the length that the kernel was told with these. */
+bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                            uint64_t *out);
+
+/* The kernel gets this length, with this version. If it had another one it drops all pages, so those that follow are of
+ * this version. `version` 0: of a writer here, so the kernel had that length already. */
+void gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                            uint64_t length);
+
+/* The kernel has got attributes of this version. It appends where it believes the end to be, and does not ask. */
+void gfsi_fuse_pages_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
+bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
+
+/* With the lock: the file was just created here, so the kernel has no pages. */
+void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
+                             uint64_t version);
+/* With the lock: a writer begins `to` with the bytes of `from`. */
+void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode, uint64_t from,
+                           uint64_t to);
+#endif

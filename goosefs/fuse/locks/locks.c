@@ -1,0 +1,389 @@
+#include "fuse_priv.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/cond.h>
+#include <gfs/base/log.h>
+
+#define PAUSE_MIN (2 * GFS_NS_PER_MS) /* between two questions for one request */
+#define PAUSE_MAX (100 * GFS_NS_PER_MS)
+#define MOMENT    (1 * GFS_NS_PER_MS)
+#define TRIES     8 /* of who does not wait, while others close the file */
+#define KEEP_NS                                                                                    \
+    (15 * GFS_NS_PER_S)  /* the backend takes locks away from who is silent for a minute */
+#define FILES      65536 /* places of `maybe`, shared by many files */
+#define OWNERS     65536 /* places of `shares`, shared by many owners */
+#define RELEASES   1024  /* places of `releases`, the same */
+#define RELEASE_NS (5 * GFS_NS_PER_S)
+
+struct waiting {
+    TAILQ_ENTRY(waiting) link;
+    struct fuse_req *req;
+    uint64_t unique; /* the kernel's number of the request */
+    uint64_t node;
+    struct gfs_fuse_lock want;
+    int64_t due, pause;
+    bool interrupted;
+};
+
+struct gfsi_fuse_locks {
+    struct gfs_fuse *fuse;
+    pthread_mutex_t mutex; /* all below */
+    TAILQ_HEAD(, waiting) list;
+    size_t n;
+    size_t asking;              /* requests that are at the backend */
+    uint64_t asked;             /* so many were */
+    bool any;                   /* the mount may have locks */
+    uint8_t maybe[FILES / 8];   /* ... of these files */
+    uint8_t shares[OWNERS / 8]; /* who may have a shared lock by flock(2) */
+    struct releases {
+        uint32_t present, past;
+    } releases[RELEASES]; /* RELEASE requests, by file */
+    pthread_cond_t released;
+    struct gfs_ticker *waiter, *keeper;
+};
+
+/* ---- one question --------------------------------------------------------------------------- */
+
+/* Who appends does so where the kernel believes the end to be, and the kernel does not ask. Storing the last byte tells
+ * it that the file is longer. */
+static void tell_length(struct gfs_fuse *fuse, uint64_t node)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+    char last;
+    struct fuse_bufvec bytes = {.count = 1, .buf = {{.size = 1, .mem = &last}}};
+
+    if (b->ops->getattr(b->ctx, gfsi_fuse_backend_node(fuse, node), &attr) == 0 && attr.size > 0 &&
+        gfsi_fuse_file_read(&fuse->inodes, node, 0, &last, 1, attr.size - 1) == 1) {
+        fuse_lowlevel_notify_store(fuse->session, node, (off_t)(attr.size - 1), &bytes, 0);
+    }
+}
+
+/* What the kernel and this process have of the file may be older than the lock. The kernel holds nothing for a
+ * request of a lock that this could wait for. */
+void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node)
+{
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
+
+    if (w != NULL) {
+        gfsi_fuse_writer_put(&fuse->inodes, w);
+        return; /* nobody else writes the file */
+    }
+    gfsi_fuse_file_outdated(&fuse->inodes, node);
+    gfsi_fuse_pages_are(&fuse->inodes, node, 0);
+    fuse_lowlevel_notify_inval_inode(fuse->session, node, 0, 0);
+    tell_length(fuse, node);
+}
+
+static void begin(struct gfsi_fuse_locks *l, uint64_t node, bool takes)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    l->asking++;
+    l->asked++;
+    if (takes) {
+        l->any = true;
+        l->maybe[node % FILES / 8] |= (uint8_t)(1u << node % 8);
+    }
+}
+
+/* Who waits here for what was given back need not wait for the end of its pause. */
+static void end(struct gfsi_fuse_locks *l, bool gave)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+    struct waiting *w;
+
+    l->asking--;
+    if (gave && l->n > 0) {
+        TAILQ_FOREACH(w, &l->list, link)
+        {
+            w->due = 0;
+            w->pause = PAUSE_MIN;
+        }
+        gfs_ticker_wake(l->waiter);
+    }
+}
+
+static void note_shared(struct gfsi_fuse_locks *l, const struct gfs_fuse_lock *want)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    if (want->whole && want->type == GFS_FUSE_LOCK_SHARED) {
+        l->shares[want->owner % OWNERS / 8] |= (uint8_t)(1u << want->owner % 8);
+    }
+}
+
+int gfsi_fuse_locks_ask(struct gfsi_fuse_locks *l, uint64_t node, const struct gfs_fuse_lock *want,
+                        struct gfs_fuse_lock *out_by)
+{
+    struct gfs_fuse *fuse = l->fuse;
+    bool takes = want->type != GFS_FUSE_UNLOCK;
+    /* A file has one writer. Who has the lock next may be the next one, and sees what this one wrote. */
+    int rc = gfsi_fuse_writer_yield(&fuse->inodes, node);
+
+    if (rc != 0 && !takes) {
+        gfs_warn("fuse", "a file is unlocked that could not be written to its end", "error=%s",
+                 GFS_Q(gfs_err_string(rc)));
+    }
+    begin(l, node, takes);
+    rc = l->fuse->inodes.writing->lock(fuse->config.backend.ctx, gfsi_fuse_backend_node(fuse, node),
+                                       want, out_by);
+    end(l, !takes && rc == 0);
+    if (takes && rc == 0) {
+        note_shared(l, want);
+        gfsi_fuse_locks_refresh(fuse, node);
+    }
+    return rc;
+}
+
+void gfsi_fuse_locks_exchange(struct gfsi_fuse_locks *l, uint64_t node,
+                              const struct gfs_fuse_lock *want)
+{
+    const uint8_t bit = (uint8_t)(1u << want->owner % 8);
+    uint8_t *at = &l->shares[want->owner % OWNERS / 8];
+    struct gfs_fuse_lock former = *want;
+    struct gfs_fuse_lock by;
+
+    pthread_mutex_lock(&l->mutex);
+    const bool had = (*at & bit) != 0;
+    *at &= (uint8_t)~bit;
+    pthread_mutex_unlock(&l->mutex);
+    if (had) {
+        former.type = GFS_FUSE_UNLOCK;
+        gfsi_fuse_locks_ask(l, node, &former, &by);
+    }
+}
+
+/* ---- files that are closed at the same time ------------------------------------------------- */
+
+void gfsi_fuse_locks_release_begin(struct gfsi_fuse_locks *l, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    l->releases[node % RELEASES].present++;
+}
+
+void gfsi_fuse_locks_release_end(struct gfsi_fuse_locks *l, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    l->releases[node % RELEASES].present--;
+    l->releases[node % RELEASES].past++;
+    pthread_cond_broadcast(&l->released);
+}
+
+static uint32_t past_releases(struct gfsi_fuse_locks *l, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    return l->releases[node % RELEASES].past;
+}
+
+/* Whether more than `past` have ended, once those that are served now have. The kernel hands requests out in their order,
+ * so one that came earlier has a thread by now; it may need a moment to say so. */
+static bool was_released(struct gfsi_fuse_locks *l, uint64_t node, uint32_t past)
+{
+    const int64_t now = gfs_clock_mono();
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+    const struct releases *r = &l->releases[node % RELEASES];
+
+    while (r->past == past &&
+           gfs_cond_wait(&l->released, &l->mutex, now + (r->present > 0 ? RELEASE_NS : MOMENT))) {
+    }
+    return r->past != past;
+}
+
+int gfsi_fuse_locks_try(struct gfsi_fuse_locks *l, uint64_t node, const struct gfs_fuse_lock *want,
+                        struct gfs_fuse_lock *out_by)
+{
+    struct gfs_fuse *fuse = l->fuse;
+
+    for (int tries = 0;; tries++) {
+        const uint32_t past = past_releases(l, node);
+        const int rc =
+            want->test
+                ? l->fuse->inodes.writing->lock(fuse->config.backend.ctx,
+                                                gfsi_fuse_backend_node(fuse, node), want, out_by)
+                : gfsi_fuse_locks_ask(l, node, want, out_by);
+
+        if (rc != 1 || tries == TRIES || !was_released(l, node, past)) {
+            return rc;
+        }
+    }
+}
+
+bool gfsi_fuse_locks_maybe(struct gfsi_fuse_locks *l, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    return (l->maybe[node % FILES / 8] & 1u << node % 8) != 0;
+}
+
+/* ---- requests that wait --------------------------------------------------------------------- */
+
+bool gfsi_fuse_locks_wait(struct gfsi_fuse_locks *l, struct fuse_req *req, uint64_t unique,
+                          uint64_t node, const struct gfs_fuse_lock *want)
+{
+    struct waiting *w = calloc(1, sizeof(*w));
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    if (w == NULL || l->n >= GFSI_LOCKS_WAITING_MAX) {
+        free(w);
+        return false;
+    }
+    *w = (struct waiting){.req = req,
+                          .unique = unique,
+                          .node = node,
+                          .want = *want,
+                          .due = gfs_clock_mono() + PAUSE_MIN,
+                          .pause = PAUSE_MIN};
+    TAILQ_INSERT_TAIL(&l->list, w, link);
+    l->n++;
+    gfs_ticker_wake(l->waiter);
+    return true;
+}
+
+bool gfsi_fuse_locks_interrupt(struct gfsi_fuse_locks *l, uint64_t unique)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+    struct waiting *w;
+
+    TAILQ_FOREACH(w, &l->list, link)
+    {
+        if (w->unique == unique) {
+            w->interrupted = true;
+            w->due = 0;
+            gfs_ticker_wake(l->waiter);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The one whose turn was first; else *out_due: when the next one's is. */
+static struct waiting *find_due(struct gfsi_fuse_locks *l, int64_t *out_due)
+{
+    struct waiting *first = NULL;
+    struct waiting *w;
+
+    TAILQ_FOREACH(w, &l->list, link)
+    {
+        first = first == NULL || w->due < first->due ? w : first;
+    }
+    *out_due = first != NULL ? first->due : INT64_MAX;
+    return *out_due <= gfs_clock_mono() ? first : NULL;
+}
+
+/* The kernel has given the request up if it does not take the answer: its caller was killed. */
+static void answer(struct gfsi_fuse_locks *l, struct waiting *w, int rc)
+{
+    int error = rc == GFS_ERANGE ? ENOLCK : gfs_err_to_errno(rc);
+
+    if (fuse_reply_err(w->req, rc == 1 ? EINTR : error) != 0 && rc == 0) {
+        w->want.type = GFS_FUSE_UNLOCK;
+        gfsi_fuse_locks_ask(l, w->node, &w->want, &(struct gfs_fuse_lock){.owner = 0});
+    }
+    free(w);
+}
+
+static int64_t serve_waiting(void *arg)
+{
+    struct gfsi_fuse_locks *l = arg;
+    struct gfs_fuse_lock by;
+    int64_t due;
+    int rc = 1;
+
+    pthread_mutex_lock(&l->mutex);
+    struct waiting *w = find_due(l, &due);
+    if (w == NULL) {
+        pthread_mutex_unlock(&l->mutex);
+        return due - gfs_clock_mono();
+    }
+
+    w->pause = w->pause * 2 < PAUSE_MAX ? w->pause * 2 : PAUSE_MAX;
+    w->due = gfs_clock_mono() + w->pause;
+    if (!w->interrupted) {
+        pthread_mutex_unlock(&l->mutex);
+        rc = gfsi_fuse_locks_ask(l, w->node, &w->want, &by);
+        pthread_mutex_lock(&l->mutex);
+    }
+
+    const bool ends = w->interrupted || (rc != 1 && (rc >= 0 || !gfs_err_retryable(rc)));
+    if (ends) {
+        TAILQ_REMOVE(&l->list, w, link);
+        l->n--;
+    }
+    pthread_mutex_unlock(&l->mutex);
+    if (ends) {
+        answer(l, w, rc);
+    }
+    return 0;
+}
+
+/* ---- life ----------------------------------------------------------------------------------- */
+
+static int64_t keep(void *arg)
+{
+    struct gfsi_fuse_locks *l = arg;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+    const uint64_t asked = l->asked;
+    const bool quiet = l->asking == 0;
+
+    if (l->any) {
+        pthread_mutex_unlock(&l->mutex);
+        int rc = l->fuse->inodes.writing->keep_locks(l->fuse->config.backend.ctx);
+        pthread_mutex_lock(&l->mutex);
+        if (rc == 0 && quiet && asked == l->asked) {
+            l->any = false;
+            memset(l->maybe, 0, sizeof(l->maybe));
+        }
+    }
+    return KEEP_NS;
+}
+
+struct gfsi_fuse_locks *gfsi_fuse_locks_new(struct gfs_fuse *fuse, bool inherited)
+{
+    struct gfsi_fuse_locks *l = calloc(1, sizeof(*l));
+
+    if (l == NULL) {
+        return NULL;
+    }
+    l->fuse = fuse;
+    l->any = inherited;
+    memset(l->maybe, inherited ? 0xff : 0, sizeof(l->maybe));
+    memset(l->shares, inherited ? 0xff : 0, sizeof(l->shares));
+    TAILQ_INIT(&l->list);
+    pthread_mutex_init(&l->mutex, NULL);
+    gfs_cond_init(&l->released);
+    if (gfs_ticker_start("lock-waits", serve_waiting, l, &l->waiter, NULL) != 0 ||
+        gfs_ticker_start("lock-renewal", keep, l, &l->keeper, NULL) != 0) {
+        gfsi_fuse_locks_free(l);
+        return NULL;
+    }
+    return l;
+}
+
+void gfsi_fuse_locks_free(struct gfsi_fuse_locks *l)
+{
+    struct waiting *w;
+
+    if (l == NULL) {
+        return;
+    }
+    gfs_ticker_free(l->waiter);
+    gfs_ticker_free(l->keeper);
+    while ((w = TAILQ_FIRST(&l->list)) != NULL) {
+        TAILQ_REMOVE(&l->list, w, link);
+        fuse_reply_err(w->req, ENODEV); /* frees the request: the mount is gone */
+        free(w);
+    }
+    pthread_cond_destroy(&l->released);
+    pthread_mutex_destroy(&l->mutex);
+    free(l);
+}

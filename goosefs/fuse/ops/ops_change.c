@@ -1,0 +1,372 @@
+/* Names that are made, moved and removed, and extended attributes.
+ *
+ * A file that is removed while it is open here gets a hidden name in its directory. So it can be read and
+ * written until its last handle is closed, by a successor, too: session.h has the node and the directory. */
+#include "fuse_priv.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+
+#include <gfs/base/log.h>
+#include <gfs/base/name.h>
+
+#define XATTR_MAX 65536 /* bytes of a value, or of all names: as in Linux */
+
+static void reply(fuse_req_t req, int rc)
+{
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+    } else {
+        gfsi_fuse_reply_errno(req, 0);
+    }
+}
+
+/* ---- new names ------------------------------------------------------------------------------ */
+
+bool gfsi_fuse_refuse_name(fuse_req_t req, const char *name)
+{
+    int rc = gfs_name_check(name, NULL);
+
+    if (rc != 0) {
+        gfsi_fuse_reply_errno(req, rc == GFS_EPERM ? EPERM : gfs_err_to_errno(rc));
+    }
+    return rc != 0;
+}
+
+static void make(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t device,
+                 const char *link)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    const struct fuse_ctx *who = fuse_req_ctx(req);
+    const struct gfs_fuse_creation what = {.name = name,
+                                           .link = link,
+                                           .mode = mode,
+                                           .device = (uint32_t)device,
+                                           .uid = who->uid,
+                                           .gid = who->gid,
+                                           .exclusive = true};
+    struct gfs_fuse_attr attr;
+    void *writer = NULL;
+
+    if (gfsi_fuse_refuse_name(req, name)) {
+        return;
+    }
+    int rc = fuse->inodes.writing->create(
+        fuse->config.backend.ctx, gfsi_fuse_backend_node(fuse, parent), &what, &attr, &writer);
+
+    if (rc == 0 && writer != NULL) {
+        rc = fuse->inodes.writing->close(fuse->config.backend.ctx, writer);
+    }
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+        return;
+    }
+    gfsi_fuse_reply_entry(req, parent, name, &attr, 0);
+}
+
+void gfsi_fuse_op_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
+{
+    make(req, parent, name, S_IFDIR | (mode & 07777), 0, NULL);
+}
+
+void gfsi_fuse_op_symlink(fuse_req_t req, const char *link, fuse_ino_t parent, const char *name)
+{
+    make(req, parent, name, S_IFLNK | 0777, 0, link);
+}
+
+/* Also for a socket that is bound to a name. */
+void gfsi_fuse_op_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
+                        dev_t device)
+{
+    make(req, parent, name, mode, device, NULL);
+}
+
+void gfsi_fuse_op_readlink(fuse_req_t req, fuse_ino_t node)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    char link[4097];
+    int rc =
+        b->ops->readlink != NULL ? b->ops->readlink(b->ctx, node, link, sizeof(link)) : GFS_EINVAL;
+
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+    } else {
+        fuse_reply_readlink(req, link);
+    }
+}
+
+/* ---- names that go -------------------------------------------------------------------------- */
+
+/* The node of a file that is open here; 0: it is not, or it is no file. */
+static uint64_t find_open(struct gfs_fuse *fuse, uint64_t dir, const char *name, bool *linked)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+
+    *linked = false;
+    if (!gfsi_fuse_mode_is_used(&fuse->inodes) || b->ops->lookup(b->ctx, dir, name, &attr) != 0 ||
+        !S_ISREG(attr.mode)) {
+        return 0;
+    }
+    if (!gfsi_fuse_mode_is_open(&fuse->inodes, attr.node)) {
+        return 0;
+    }
+    *linked = attr.links > 0;
+    return attr.node;
+}
+
+/* An open file has one name less, and is still there under another one. */
+static void lost_name(struct gfs_fuse *fuse, uint64_t node)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+
+    if (b->ops->getattr(b->ctx, node, &attr) == 0) {
+        gfsi_fuse_attr_changed(fuse, &attr);
+    }
+}
+
+/* After a rename to the hidden name. */
+static void after_hiding(struct gfs_fuse *fuse, uint64_t node, uint64_t dir)
+{
+    if (!gfsi_fuse_mode_is_open(&fuse->inodes, node)) {
+        gfsi_fuse_remove_hidden(fuse, node, dir); /* it was closed meanwhile */
+    }
+}
+
+/* What is noted before the rename holds for a successor that finds it done. */
+static int hide(struct gfs_fuse *fuse, uint64_t dir, const char *name, uint64_t node)
+{
+    char hidden[GFS_NAME_HIDDEN_SIZE];
+
+    gfs_name_hidden(node, hidden);
+    gfsi_fuse_mode_hide(&fuse->inodes, node, dir);
+    int rc =
+        fuse->inodes.writing->rename(fuse->config.backend.ctx, dir, name, dir, hidden, 0, NULL);
+    if (rc == 0) {
+        after_hiding(fuse, node, dir);
+    }
+    return rc;
+}
+
+void gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir)
+{
+    char hidden[GFS_NAME_HIDDEN_SIZE];
+
+    gfs_name_hidden(node, hidden);
+    int rc = fuse->inodes.writing->remove(fuse->config.backend.ctx, dir, hidden, false);
+    if (rc != 0 && rc != GFS_ENOENT && rc != GFS_ESTALE) {
+        gfs_warn("fuse", "a removed file stays under its hidden name", "name=%s error=%s", hidden,
+                 gfs_err_name(rc));
+    }
+}
+
+/* Each of these is one change at the backend, which carries it out once: a successor that repeats it gets the result
+ * that its predecessor did not tell, whatever it finds now. */
+void gfsi_fuse_op_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    uint64_t dir = gfsi_fuse_backend_node(fuse, parent);
+    bool linked;
+    uint64_t node = find_open(fuse, dir, name, &linked);
+    int rc = node != 0 && !linked
+                 ? hide(fuse, dir, name, node)
+                 : fuse->inodes.writing->remove(fuse->config.backend.ctx, dir, name, false);
+
+    if (rc == 0 && linked) {
+        lost_name(fuse, node);
+    }
+    reply(req, rc);
+}
+
+void gfsi_fuse_op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    uint64_t dir = gfsi_fuse_backend_node(fuse, parent);
+
+    reply(req, fuse->inodes.writing->remove(fuse->config.backend.ctx, dir, name, true));
+}
+
+/* An open file is not lost when another one takes its name. */
+static int rename_over(struct gfs_fuse *fuse, uint64_t dir, const char *name, uint64_t to,
+                       const char *to_name, uint64_t node)
+{
+    char hidden[GFS_NAME_HIDDEN_SIZE];
+
+    gfs_name_hidden(node, hidden);
+    gfsi_fuse_mode_hide(&fuse->inodes, node, to);
+    int rc =
+        fuse->inodes.writing->rename(fuse->config.backend.ctx, dir, name, to, to_name, 0, hidden);
+    if (rc == 0) {
+        after_hiding(fuse, node, to);
+    }
+    return rc;
+}
+
+struct place {
+    fuse_ino_t parent;
+    const char *name;
+};
+
+/* The kernel will have the directories at their new places. */
+static int rename_noted(struct gfs_fuse *fuse, const struct place *from, const struct place *to,
+                        unsigned flags, uint64_t replaced)
+{
+    struct gfsi_fuse_dir_nodes *nodes = &fuse->dir_nodes;
+    const uint64_t dir = gfsi_fuse_backend_node(fuse, from->parent);
+    const uint64_t to_dir = gfsi_fuse_backend_node(fuse, to->parent);
+    const bool exchange = (flags & RENAME_EXCHANGE) != 0;
+    const uint64_t there = gfsi_fuse_dir_nodes_leave(nodes, from->parent, from->name);
+    const uint64_t back = exchange ? gfsi_fuse_dir_nodes_leave(nodes, to->parent, to->name) : 0;
+    int rc = replaced != 0 ? rename_over(fuse, dir, from->name, to_dir, to->name, replaced)
+                           : fuse->inodes.writing->rename(fuse->config.backend.ctx, dir, from->name,
+                                                          to_dir, to->name, flags, NULL);
+
+    gfsi_fuse_dir_nodes_arrive(nodes, there, to->parent, rc == 0 ? to->name : NULL);
+    gfsi_fuse_dir_nodes_arrive(nodes, back, from->parent, rc == 0 ? from->name : NULL);
+    return rc;
+}
+
+void gfsi_fuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t to_parent,
+                         const char *to_name, unsigned int flags)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    const struct place from = {parent, name}, to = {to_parent, to_name};
+
+    if ((flags & ~(unsigned)(RENAME_EXCHANGE | RENAME_NOREPLACE)) != 0) {
+        gfsi_fuse_reply_errno(req, EINVAL);
+        return;
+    }
+    if (gfsi_fuse_refuse_name(req, to_name)) {
+        return;
+    }
+    bool linked = false;
+    uint64_t node =
+        flags == 0 ? find_open(fuse, gfsi_fuse_backend_node(fuse, to_parent), to_name, &linked) : 0;
+    int rc = rename_noted(fuse, &from, &to, flags, linked ? 0 : node);
+    if (rc == 0 && linked) {
+        lost_name(fuse, node);
+    }
+    if (rc == GFS_ESTALE) {
+        gfsi_fuse_renew(fuse, to_parent);
+    }
+    reply(req, rc);
+}
+
+/* The first name of a file of O_TMPFILE replaces its hidden one. The kernel refuses to link other files without a name. A
+ * successor that finds this done asks for a link under the same operation id, and gets the same result. */
+static int give_name(struct gfs_fuse *fuse, uint64_t node, uint64_t hidden_in, uint64_t dir,
+                     const char *name, struct gfs_fuse_attr *out)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    char hidden[GFS_NAME_HIDDEN_SIZE];
+
+    gfs_name_hidden(node, hidden);
+    const int rc =
+        b->ops->writing->rename(b->ctx, hidden_in, hidden, dir, name, RENAME_NOREPLACE, NULL);
+    if (rc != 0) {
+        return rc;
+    }
+    gfsi_fuse_mode_hide(&fuse->inodes, node, 0);
+    return b->ops->getattr(b->ctx, node, out);
+}
+
+void gfsi_fuse_op_link(fuse_req_t req, fuse_ino_t node, fuse_ino_t parent, const char *name)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    struct gfs_fuse_attr attr;
+
+    if (fuse->inodes.writing->link == NULL) {
+        gfsi_fuse_reply_errno(req, EPERM);
+        return;
+    }
+    if (gfsi_fuse_refuse_name(req, name)) {
+        return;
+    }
+    const uint64_t dir = gfsi_fuse_backend_node(fuse, parent);
+    const uint64_t hidden_in = gfsi_fuse_mode_hidden_in(&fuse->inodes, node);
+    int rc = hidden_in != 0
+                 ? give_name(fuse, node, hidden_in, dir, name, &attr)
+                 : fuse->inodes.writing->link(fuse->config.backend.ctx, node, dir, name, &attr);
+    if (rc != 0) {
+        if (rc == GFS_ERANGE) {
+            gfsi_fuse_reply_errno(req, EMLINK);
+        } else {
+            gfsi_fuse_reply_error(req, rc);
+        }
+        return;
+    }
+    gfsi_fuse_attr_changed(fuse, &attr);
+    gfsi_fuse_writer_overlay(&fuse->inodes, &attr);
+    gfsi_fuse_reply_entry(req, parent, name, &attr, 0);
+}
+
+/* ---- extended attributes -------------------------------------------------------------------- */
+
+/* Kernels ask for others all the time: there are none. */
+static bool is_kept(const char *name)
+{
+    return gfs_name_check_xattr(name, NULL) != GFS_EUNSUPPORTED;
+}
+
+void gfsi_fuse_op_setxattr(fuse_req_t req, fuse_ino_t node, const char *name, const char *value,
+                           size_t size, int flags)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+
+    reply(req, is_kept(name) ? fuse->inodes.writing->set_xattr(fuse->config.backend.ctx,
+                                                               gfsi_fuse_backend_node(fuse, node),
+                                                               name, value, size, flags)
+                             : GFS_EUNSUPPORTED);
+}
+
+void gfsi_fuse_op_removexattr(fuse_req_t req, fuse_ino_t node, const char *name)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+
+    reply(req, is_kept(name) ? fuse->inodes.writing->set_xattr(fuse->config.backend.ctx,
+                                                               gfsi_fuse_backend_node(fuse, node),
+                                                               name, NULL, 0, 0)
+                             : GFS_EUNSUPPORTED);
+}
+
+/* `size` 0: only the length is wanted. */
+static void get_xattr(fuse_req_t req, fuse_ino_t node, const char *name, size_t size)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    char *buf = size > 0 && size <= XATTR_MAX ? malloc(size) : NULL;
+    ssize_t n = GFS_ENOMEM;
+
+    if (size == 0 || buf != NULL) {
+        n = fuse->inodes.writing->get_xattr(fuse->config.backend.ctx,
+                                            gfsi_fuse_backend_node(fuse, node), name, buf, size);
+    }
+    if (n < 0) {
+        gfsi_fuse_reply_error(req, (int)n);
+    } else if (size == 0) {
+        fuse_reply_xattr(req, (size_t)n);
+    } else if ((size_t)n > size) {
+        gfsi_fuse_reply_errno(req, ERANGE);
+    } else {
+        fuse_reply_buf(req, buf, (size_t)n);
+    }
+    free(buf);
+}
+
+void gfsi_fuse_op_getxattr(fuse_req_t req, fuse_ino_t node, const char *name, size_t size)
+{
+    if (!is_kept(name)) {
+        gfsi_fuse_reply_errno(req, EOPNOTSUPP);
+        return;
+    }
+    get_xattr(req, node, name, size);
+}
+
+void gfsi_fuse_op_listxattr(fuse_req_t req, fuse_ino_t node, size_t size)
+{
+    get_xattr(req, node, NULL, size);
+}

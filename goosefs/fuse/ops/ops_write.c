@@ -1,0 +1,503 @@
+/* Files that are written. A handle for writing has the mode GFSI_IO_WRITTEN, and is known by its node. A write(2)
+ * has returned when all workers have the bytes, or a write buffer has (write_buffer.h). */
+#include "fuse_priv.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/falloc.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include <gfs/base/clock.h>
+
+#include "write/write_buffer.h"
+
+#define UNCACHED (UINT64_C(1) << 62) /* of a handle whose writes bypass the page cache */
+
+bool gfsi_fuse_handle_writes(uint64_t handle)
+{
+    return (handle & ~GFSI_VERSION_BITS) == GFSI_IO_WRITTEN;
+}
+
+/* ---- opening -------------------------------------------------------------------------------- */
+
+/* Whether a handle can do without a writer until it changes something, so that an open alone makes no new version. While
+ * another machine writes the file, that holds only for O_RDWR: two machines can have one lock file or database open, but a
+ * program that opens a file only to write, or to append, waits at once. */
+static bool can_wait(struct gfs_fuse *fuse, uint64_t node, int flags, struct gfs_fuse_attr *out)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+
+    if (gfsi_fuse_writer_attr(&fuse->inodes, node, out) ||
+        ((flags & O_TRUNC) != 0 && (flags & O_ACCMODE) != O_RDWR) ||
+        b->ops->getattr(b->ctx, node, out) != 0) {
+        return false;
+    }
+    if (!out->open) {
+        return out->writable && (flags & O_TRUNC) == 0;
+    }
+    return (flags & O_ACCMODE) == O_RDWR && (flags & O_APPEND) == 0 &&
+           ((flags & O_TRUNC) == 0 || out->size == 0);
+}
+
+/* The writer for a new handle; *out NULL: it needs none yet. *out_version: that the kernel may keep pages of; 0: they would
+ * get old. Machines that share files by locks have them open at the same time: there a write waits for the other one's, not the
+ * open. */
+static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
+                       struct gfsi_fuse_writer **out, uint64_t *out_version)
+{
+    struct gfs_fuse_attr attr;
+
+    *out = NULL;
+    *out_version = 0;
+    if (fuse->locks != NULL && (flags & O_TRUNC) == 0) {
+        gfsi_fuse_locks_refresh(fuse, node);
+        return 0;
+    }
+    if (can_wait(fuse, node, flags, &attr)) {
+        gfsi_fuse_file_seen(&fuse->inodes, node, attr.version);
+        *out_version = attr.open ? 0 : attr.version;
+        return gfsi_fuse_judged_is(&fuse->inodes, &attr, gfs_clock_mono()) ? 0 : GFS_ESTALE;
+    }
+
+    const int rc = gfsi_fuse_writer_open(&fuse->inodes, node, (flags & O_TRUNC) != 0, out);
+
+    *out_version = rc == 0 ? (*out)->attr.version : 0;
+    return rc;
+}
+
+int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
+                          uint64_t version, struct fuse_file_info *fi)
+{
+    const bool uncached = w == NULL && version == 0;
+    int rc = gfsi_fuse_writer_hold(&fuse->inodes, node, gfsi_fuse_worker_self()->again);
+
+    if (w != NULL) {
+        gfsi_fuse_writer_put(&fuse->inodes, w);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    if ((fi->flags & O_ACCMODE) == O_RDWR) {
+        gfsi_fuse_writer_allow_mapping(&fuse->inodes, node);
+    }
+    gfsi_fuse_count_cached(fuse, node);
+    fi->fh = gfsi_fuse_new_handle(GFSI_IO_WRITTEN) | (uncached ? UNCACHED : 0);
+    fi->direct_io = uncached ? 1 : 0;
+    /* With a writer, all that changes the file comes from this kernel. */
+    fi->keep_cache = gfsi_fuse_keeps_pages(fuse, node, version, uncached) ? 1 : 0;
+    gfsi_fuse_answer_is(0, node, NULL);
+    return 0;
+}
+
+void gfsi_fuse_release_writer(struct gfs_fuse *fuse, uint64_t node)
+{
+    gfsi_fuse_writer_release(&fuse->inodes, node);
+    gfsi_fuse_leave_mode(fuse, node, GFSI_IO_WRITTEN);
+}
+
+/* Whether the kernel has to find out how long the file is before it is opened to append. It takes ESTALE for a reason to look
+ * the path up again, and comes back once. If the file has changed elsewhere by then, too, the first write finds the end
+ * (find_end), and whoever asks where that is before gets the present length. */
+static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t version, int flags)
+{
+    if (version == 0 || (flags & (O_APPEND | O_TRUNC)) != O_APPEND ||
+        gfsi_fuse_pages_is_told(&fuse->inodes, node, version)) {
+        return false;
+    }
+    if (gfsi_fuse_worker_self()->back) {
+        fuse_lowlevel_notify_inval_inode(fuse->session, node, -1, 0); /* attributes only */
+        return false;
+    }
+    return true;
+}
+
+/* The kernel checks whether a file runs before it opens it to write, but for O_RDONLY | O_TRUNC only after OPEN has emptied it. */
+static bool may_empty_a_running_program(struct gfs_fuse *fuse, fuse_ino_t node, int flags)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+
+    return (flags & O_ACCMODE) == O_RDONLY && gfsi_fuse_mode_is_open(&fuse->inodes, node) &&
+           b->ops->getattr(b->ctx, node, &attr) == 0 &&
+           (attr.mode & (S_IXUSR | S_IXGRP | S_IXOTH)) != 0;
+}
+
+void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    struct gfsi_fuse_writer *w;
+    uint64_t version;
+
+    if (may_empty_a_running_program(fuse, node, fi->flags)) {
+        gfsi_fuse_reply_errno(req, ETXTBSY);
+        return;
+    }
+
+    int rc = find_writer(fuse, node, fi->flags, &w, &version);
+    if (rc == 0 && has_to_look(fuse, node, version, fi->flags)) {
+        if (w != NULL) {
+            gfsi_fuse_writer_put(&fuse->inodes, w);
+        }
+        rc = GFS_ESTALE;
+    }
+    if (rc == 0 && w != NULL) {
+        gfsi_fuse_clear_rights(fuse, node, w); /* with O_TRUNC */
+    }
+    rc = rc != 0 ? rc : gfsi_fuse_fill_handle(fuse, node, w, version, fi);
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+    } else if (fuse_reply_open(req, fi) != 0) {
+        gfsi_fuse_release_writer(fuse, node); /* the opener was killed meanwhile */
+    }
+}
+
+/* ---- bytes ---------------------------------------------------------------------------------- */
+
+static bool has_bytes(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
+                      size_t size, uint64_t offset)
+{
+    char *there = malloc(size);
+    const bool has =
+        there != NULL &&
+        gfsi_fuse_writer_pread(&fuse->inodes, w, there, size, offset) == (ssize_t)size &&
+        memcmp(there, buf, size) == 0;
+
+    free(there);
+    return has;
+}
+
+/* Where to append. The kernel does so where it believes the end to be, and does not ask: another machine may have written
+ * since this one had a writer. What a killed predecessor has appended already gets the same place again. */
+static uint64_t find_end(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
+                         size_t size, uint64_t offset)
+{
+    struct gfs_fuse_attr now = w->attr;
+
+    gfsi_fuse_writer_stat(&fuse->inodes, w, &now);
+    if (now.size == offset || size == 0 || !gfsi_fuse_worker_self()->again) {
+        return now.size;
+    }
+    if (now.size > offset && now.size - offset <= size &&
+        has_bytes(fuse, w, buf, now.size - offset, offset)) {
+        return offset;
+    }
+    return now.size >= size && has_bytes(fuse, w, buf, size, now.size - size) ? now.size - size
+                                                                              : now.size;
+}
+
+/* The kernel has put the bytes where it believed the end to be. Storing the last one tells it where that is. It holds no
+ * page for the request any more, which was answered. */
+static void correct_end(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t end, char last)
+{
+    struct fuse_bufvec bytes = {.count = 1, .buf = {{.size = 1, .mem = &last}}};
+
+    fuse_lowlevel_notify_inval_inode(fuse->session, node, 0, 0);
+    fuse_lowlevel_notify_store(fuse->session, node, (off_t)(end - 1), &bytes, 0);
+}
+
+void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,
+                        struct fuse_file_info *fi)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    const bool appends = (fi->flags & O_APPEND) != 0 && !fi->writepage;
+    uint64_t offset = (uint64_t)off;
+    struct gfsi_fuse_writer *w;
+
+    gfsi_fuse_write_begins(node, offset, size);
+    int rc = gfsi_fuse_writer_open(&fuse->inodes, node, false, &w);
+    if (rc == 0) {
+        gfsi_fuse_clear_rights(fuse, node, w);
+        gfsi_fuse_writer_changes(&fuse->inodes, w, false);
+        offset = appends ? find_end(fuse, w, buf, size, offset) : offset;
+        rc = gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
+        gfsi_fuse_writer_put(&fuse->inodes, w);
+    }
+    gfsi_fuse_write_ends();
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+        return;
+    }
+    /* Before Linux 6.6 such a write leaves the old bytes in the pages of other handles. Cluster locks need a later kernel. */
+    if ((fi->fh & UNCACHED) != 0 && !fi->writepage && fuse->locks == NULL && size > 0) {
+        fuse_lowlevel_notify_inval_inode(fuse->session, node, (off_t)offset, (off_t)size);
+    }
+
+    const char last = size > 0 ? buf[size - 1] : 0;
+
+    gfsi_fuse_answer_is(0, size, NULL);
+    gfs_metric_add(fuse->written_bytes, (int64_t)size);
+    fuse_reply_write(req, size);
+    if (offset != (uint64_t)off && size > 0) {
+        correct_end(fuse, node, offset + size, last);
+    }
+}
+
+bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t off)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
+    ssize_t n = GFS_ENOMEM;
+
+    if (w == NULL) {
+        return false;
+    }
+    char *buf = size <= GFS_FUSE_MAX_READ ? gfsi_fuse_reply_bufs_take(&fuse->reply_bufs) : NULL;
+    if (buf != NULL) {
+        n = gfsi_fuse_writer_pread(&fuse->inodes, w, buf, size, (uint64_t)off);
+    }
+    gfsi_fuse_writer_put(&fuse->inodes, w);
+    if (n < 0) {
+        gfsi_fuse_reply_error(req, (int)n);
+    } else {
+        gfsi_fuse_answer_is(0, (uint64_t)n, "written");
+        gfs_metric_add(fuse->read_bytes, n);
+        fuse_reply_buf(req, buf, (size_t)n);
+    }
+    gfsi_fuse_reply_bufs_give(&fuse->reply_bufs, buf);
+    return true;
+}
+
+static int report(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, int (*how)(void *, void *))
+{
+    const uint64_t changes = __atomic_load_n(&w->changes, __ATOMIC_ACQUIRE);
+    int rc = gfsi_fuse_writer_drain(&fuse->inodes, w);
+
+    rc = rc != 0 ? rc : how(fuse->config.backend.ctx, w->writer);
+    if (rc == 0) {
+        gfsi_fuse_writer_reported(&fuse->inodes, w, changes);
+    }
+    return rc > 0 ? 0 : rc;
+}
+
+/* The origin never gets a file without a name. */
+static int wait_for_origin(struct gfs_fuse *fuse, fuse_ino_t node)
+{
+    return gfsi_fuse_mode_is_hidden(&fuse->inodes, node)
+               ? 0
+               : fuse->inodes.writing->wait_for_origin(fuse->config.backend.ctx, node);
+}
+
+/* close(2) returns when readers on other machines see the file as it is, and with some write types when the origin has
+ * it. A successor gets a FLUSH again that was waiting. */
+static int flush(struct gfs_fuse *fuse, fuse_ino_t node)
+{
+    bool through = false;
+    int rc = 0;
+
+    if (!gfsi_fuse_writer_end_early(&fuse->inodes, node, &rc, &through)) {
+        struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
+
+        if (w != NULL) {
+            rc = report(fuse, w, fuse->inodes.writing->flush);
+            gfsi_fuse_writer_put(&fuse->inodes, w);
+        }
+    }
+    rc = rc == 0 ? gfsi_fuse_writer_take_lost(&fuse->inodes, node) : rc;
+    return rc == 0 && through ? wait_for_origin(fuse, node) : rc;
+}
+
+static void reply(fuse_req_t req, int rc)
+{
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+    } else {
+        gfsi_fuse_reply_errno(req, 0);
+    }
+}
+
+void gfsi_fuse_op_flush(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    int rc = gfsi_fuse_handle_writes(fi->fh) ? flush(fuse, node) : 0;
+
+    gfsi_fuse_unlock_closed(fuse, node, fi);
+    reply(req, rc);
+}
+
+/* Workers may have bytes of a writer that has ended. */
+static int sync_content(struct gfs_fuse *fuse, fuse_ino_t node)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
+    struct gfs_fuse_attr attr;
+
+    if (w == NULL && b->ops->getattr(b->ctx, node, &attr) == 0 && attr.stored) {
+        return 0;
+    }
+
+    int rc = w != NULL ? 0 : gfsi_fuse_writer_open(&fuse->inodes, node, false, &w);
+
+    if (rc == 0) {
+        rc = report(fuse, w, fuse->inodes.writing->sync);
+        gfsi_fuse_writer_put(&fuse->inodes, w);
+    }
+    return rc;
+}
+
+static int sync_names(struct gfs_fuse *fuse)
+{
+    return fuse->inodes.writing->sync_names != NULL
+               ? fuse->inodes.writing->sync_names(fuse->config.backend.ctx)
+               : 0;
+}
+
+void gfsi_fuse_op_fsync(fuse_req_t req, fuse_ino_t node, int datasync, struct fuse_file_info *fi)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    int rc = 0;
+
+    (void)datasync;
+    if (gfsi_fuse_handle_writes(fi->fh)) {
+        rc = sync_content(fuse, node);
+        rc = rc == 0 ? gfsi_fuse_writer_take_lost(&fuse->inodes, node) : rc;
+    }
+    reply(req, rc == 0 ? sync_names(fuse) : rc);
+}
+
+void gfsi_fuse_op_fsyncdir(fuse_req_t req, fuse_ino_t node, int datasync, struct fuse_file_info *fi)
+{
+    (void)node;
+    (void)datasync;
+    (void)fi;
+    reply(req, sync_names(fuse_req_userdata(req)));
+}
+
+/* Space is not reserved, but a file can be made longer. Holes can't be punched. */
+void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t offset, off_t length,
+                            struct fuse_file_info *fi)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    struct gfsi_fuse_writer *w;
+    struct gfs_fuse_attr attr;
+
+    (void)fi;
+    if (mode != 0) {
+        gfsi_fuse_reply_errno(req, EOPNOTSUPP);
+        return;
+    }
+    int rc = gfsi_fuse_writer_open(&fuse->inodes, node, false, &w);
+    if (rc == 0) {
+        attr = w->attr;
+        gfsi_fuse_writer_stat(&fuse->inodes, w, &attr);
+        if ((uint64_t)(offset + length) > attr.size) {
+            gfsi_fuse_writer_changes(&fuse->inodes, w, false);
+            rc = gfsi_fuse_writer_truncate(&fuse->inodes, w, (uint64_t)(offset + length));
+        }
+        gfsi_fuse_writer_put(&fuse->inodes, w);
+    }
+    reply(req, rc);
+}
+
+/* ---- attributes ----------------------------------------------------------------------------- */
+
+static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
+                    const struct fuse_file_info *fi)
+{
+    const bool by_handle = fi != NULL && gfsi_fuse_handle_writes(fi->fh);
+    struct gfsi_fuse_writer *w;
+    bool through = false;
+    int rc = gfsi_fuse_writer_open(&fuse->inodes, node, size == 0, &w);
+
+    if (rc == 0) {
+        through = w->through;
+        gfsi_fuse_writer_changes(&fuse->inodes, w, false);
+        rc = size > 0 ? gfsi_fuse_writer_truncate(&fuse->inodes, w, size) : 0;
+        gfsi_fuse_writer_put(&fuse->inodes, w);
+    }
+    /* truncate(2) is an open, a change and a close: all see it now. */
+    rc = rc != 0 || by_handle ? rc : gfsi_fuse_writer_finish(&fuse->inodes, node);
+    return rc == 0 && through && !by_handle ? wait_for_origin(fuse, node) : rc;
+}
+
+static int64_t ms_of(const struct timespec *t)
+{
+    return t->tv_sec * 1000 + t->tv_nsec / GFS_NS_PER_MS;
+}
+
+static uint32_t ns_of(const struct timespec *t)
+{
+    return (uint32_t)(t->tv_nsec % GFS_NS_PER_MS);
+}
+
+static struct gfs_fuse_change change_of(const struct stat *st, int to_set)
+{
+    struct timespec present;
+
+    clock_gettime(CLOCK_REALTIME, &present);
+    const bool now = (to_set & FUSE_SET_ATTR_MTIME_NOW) != 0;
+    const bool read_now = (to_set & FUSE_SET_ATTR_ATIME_NOW) != 0;
+
+    return (struct gfs_fuse_change){
+        .set_mode = (to_set & FUSE_SET_ATTR_MODE) != 0,
+        .set_uid = (to_set & FUSE_SET_ATTR_UID) != 0,
+        .set_gid = (to_set & FUSE_SET_ATTR_GID) != 0,
+        .set_mtime = now || (to_set & FUSE_SET_ATTR_MTIME) != 0,
+        .set_atime = read_now || (to_set & FUSE_SET_ATTR_ATIME) != 0,
+        .mode = st->st_mode & 07777,
+        .uid = st->st_uid,
+        .gid = st->st_gid,
+        .mtime_ms = ms_of(now ? &present : &st->st_mtim),
+        .mtime_ns = ns_of(now ? &present : &st->st_mtim),
+        .atime_ms = ms_of(read_now ? &present : &st->st_atim),
+        .atime_ns = ns_of(read_now ? &present : &st->st_atim),
+    };
+}
+
+void gfsi_fuse_attr_changed(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr)
+{
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, attr->node);
+
+    if (w != NULL) {
+        gfsi_fuse_writer_changed(&fuse->inodes, w, attr);
+        gfsi_fuse_writer_put(&fuse->inodes, w);
+    }
+    gfsi_fuse_file_changed(&fuse->inodes, attr->node, attr);
+}
+
+int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
+                          const struct gfs_fuse_change *change)
+{
+    void *ctx = fuse->config.backend.ctx;
+    struct gfs_fuse_attr attr;
+    /* The kernel closes a file in the background, and with that its writer reports its own date. */
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
+    int rc = fuse->inodes.writing->change(ctx, gfsi_fuse_backend_node(fuse, node), change, &attr);
+
+    if (w != NULL) {
+        if (rc == 0 && change->set_mtime) {
+            gfsi_fuse_writer_set_mtime(&fuse->inodes, w, change->mtime_ms, change->mtime_ns);
+            gfsi_fuse_writer_changes(&fuse->inodes, w, true);
+        }
+        gfsi_fuse_writer_put(&fuse->inodes, w);
+    }
+    if (rc == 0) {
+        gfsi_fuse_attr_changed(fuse, &attr);
+    }
+    return rc;
+}
+
+void gfsi_fuse_op_setattr(fuse_req_t req, fuse_ino_t node, struct stat *st, int to_set,
+                          struct fuse_file_info *fi)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+    struct gfs_fuse_change change = change_of(st, to_set);
+    int rc = 0;
+
+    gfsi_fuse_worker_self()->by_handle = fi != NULL;
+    if ((to_set & FUSE_SET_ATTR_SIZE) != 0) {
+        rc = set_size(fuse, node, (uint64_t)st->st_size, fi);
+    }
+    gfsi_fuse_clear_with(fuse, node, &change);
+    if (rc == 0 && (change.set_mode || change.set_uid || change.set_gid || change.set_mtime ||
+                    change.set_atime)) {
+        rc = gfsi_fuse_change_attr(fuse, node, &change);
+    }
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+    } else {
+        gfsi_fuse_op_getattr(req, node, fi);
+    }
+}

@@ -1,0 +1,80 @@
+/* Attributes of files that are written here. */
+#include "write/writer.h"
+
+#include <sys/stat.h>
+
+#include <gfs/base/auto.h>
+
+#include "write/write_buffer.h"
+
+/* Size, date and version, for an answer to the kernel. */
+static void tell(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, struct gfs_fuse_attr *out)
+{
+    gfsi_fuse_writer_stat(t, w, out);
+    out->open = true;
+    gfsi_fuse_pages_length(t, w->node, 0, out->size);
+    gfsi_fuse_pages_told(t, w->node, out->version);
+    gfsi_fuse_writer_put(t, w);
+}
+
+void gfsi_fuse_writer_changed(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                              const struct gfs_fuse_attr *attr)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    w->attr.mode = attr->mode;
+    w->attr.uid = attr->uid;
+    w->attr.gid = attr->gid;
+    w->attr.rights = attr->rights;
+    w->attr.links = attr->links;
+    w->attr.ctime_ms = attr->ctime_ms;
+    w->attr.atime_ms = attr->atime_ms;
+    w->attr.atime_ns = attr->atime_ns;
+}
+
+bool gfsi_fuse_writer_attr(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_fuse_attr *out)
+{
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(t, node);
+
+    if (w == NULL) {
+        return false;
+    }
+    pthread_mutex_lock(&t->mutex);
+    *out = w->attr;
+    pthread_mutex_unlock(&t->mutex);
+    tell(t, w, out);
+    return true;
+}
+
+void gfsi_fuse_writer_told(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr)
+{
+    if (t->writing != NULL && S_ISREG(attr->mode)) {
+        gfsi_fuse_file_seen(t, attr->node, attr->version);
+        gfsi_fuse_pages_length(t, attr->node, attr->version, attr->size);
+        /* Whoever writes it may make it longer, still as this version. If that is this machine, what was told holds. */
+        if (!attr->open) {
+            gfsi_fuse_pages_told(t, attr->node, attr->version);
+        }
+    }
+}
+
+void gfsi_fuse_writer_overlay(struct gfsi_fuse_inodes *t, struct gfs_fuse_attr *attr)
+{
+    if (t->writing == NULL || !S_ISREG(attr->mode) || attr->node == 0) {
+        return;
+    }
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(t, attr->node);
+
+    if (w != NULL) {
+        tell(t, w, attr);
+        return;
+    }
+    /* Its writer may have been here, and ended after the backend's answer. The next one says how long the file is
+     * now. */
+    struct gfs_fuse_attr now;
+
+    if (attr->open && t->backend->ops->getattr(t->backend->ctx, attr->node, &now) == 0) {
+        *attr = now;
+    }
+    gfsi_fuse_writer_told(t, attr);
+}

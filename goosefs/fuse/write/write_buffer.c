@@ -1,0 +1,273 @@
+#include "write/write_buffer.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/log.h>
+
+#include "write/write_steps.h"
+
+#define SMALL_MAX (GFS_SESSION_BUFFER_SIZE / 2)
+#define QUICK_NS  (10 * GFS_NS_PER_MS) /* after the previous write; a slower writer gains nothing */
+#define DRAIN_NS  (40 * GFS_NS_PER_MS)
+
+#define LOAD(at)         __atomic_load_n(at, __ATOMIC_SEQ_CST)
+#define STORE(at, value) __atomic_store_n(at, value, __ATOMIC_SEQ_CST)
+
+/* ---- one buffer, with the writer's `buffering` ---------------------------------------------- */
+
+/* A successor believes `length` bytes, so they are in place before it grows. */
+static void publish(struct gfsi_fuse_writer *w, uint32_t length, int64_t mtime_ms,
+                    uint32_t mtime_ns)
+{
+    struct gfs_session_buffer *b = w->buffer;
+
+    STORE(&b->mtime_ms, mtime_ms);
+    STORE(&b->mtime_ns, mtime_ns);
+    STORE(&b->length, length);
+    STORE(&w->buffered_end, b->offset + length);
+}
+
+static void give_back(struct gfsi_fuse_writer *w)
+{
+    struct gfs_session_buffer *b = w->buffer;
+
+    STORE(&w->buffered_end, 0);
+    STORE(&w->buffer, NULL);
+    STORE(&b->length, 0);
+    STORE(&b->node, 0);
+    w->refused = false;
+}
+
+static int drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
+{
+    const struct gfs_session_buffer *b = w->buffer;
+
+    if (b == NULL) {
+        return 0;
+    }
+
+    const int rc = t->writing->pwrite(t->backend->ctx, w->writer, b->bytes, b->length, b->offset);
+    if (rc != 0) {
+        w->refused = true;
+        return rc;
+    }
+
+    t->writing->set_mtime(t->backend->ctx, w->writer, b->mtime_ms, b->mtime_ns);
+    give_back(w);
+    return 0;
+}
+
+static void wake_drainer(struct gfsi_fuse_inodes *t)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    if (t->drain_at == INT64_MAX) {
+        t->drain_at = gfs_clock_mono() + DRAIN_NS;
+        gfs_ticker_wake(t->drainer);
+    }
+}
+
+/* False: all are in use. */
+static bool take_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, uint64_t offset)
+{
+    for (size_t i = 0; t->buffers != NULL && i < GFS_SESSION_BUFFERS_MAX; i++) {
+        struct gfs_session_buffer *b = &t->buffers[i];
+        uint64_t none = 0;
+
+        if (!__atomic_compare_exchange_n(&b->node, &none, w->node, false, __ATOMIC_SEQ_CST,
+                                         __ATOMIC_SEQ_CST)) {
+            continue;
+        }
+        /* Only now: either the last drain sees this buffer, or this thread sees the stop. */
+        if (LOAD(&t->unbuffered)) {
+            STORE(&b->node, 0);
+            return false;
+        }
+
+        b->offset = offset;
+        b->version = w->attr.version;
+        STORE(&w->buffer, b);
+        wake_drainer(t);
+        return true;
+    }
+    return false;
+}
+
+static void append(struct gfsi_fuse_writer *w, const void *buf, size_t size)
+{
+    struct gfs_session_buffer *b = w->buffer;
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    memcpy(b->bytes + b->length, buf, size);
+    publish(w, b->length + (uint32_t)size, now.tv_sec * 1000 + now.tv_nsec / GFS_NS_PER_MS,
+            (uint32_t)(now.tv_nsec % GFS_NS_PER_MS));
+}
+
+/* ---- a file's content ----------------------------------------------------------------------- */
+
+int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
+                            size_t size, uint64_t offset)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+    const bool gathers = size > 0 && size <= SMALL_MAX && w->wrote_at != 0 &&
+                         offset == w->wrote_to && gfs_clock_mono() - w->wrote_at < QUICK_NS;
+    const bool fits = gathers && w->buffer != NULL && !w->refused && offset == w->buffered_end &&
+                      size <= GFS_SESSION_BUFFER_SIZE - w->buffer->length;
+    int rc = fits ? 0 : drain(t, w);
+
+    if (rc == 0 && (fits || (gathers && take_buffer(t, w, offset)))) {
+        append(w, buf, size);
+    } else if (rc == 0) {
+        rc = t->writing->pwrite(t->backend->ctx, w->writer, buf, size, offset);
+    }
+
+    w->wrote_to = offset + size;
+    w->wrote_at = rc == 0 ? gfs_clock_mono() : 0;
+    return rc;
+}
+
+int gfsi_fuse_writer_drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+
+    return drain(t, w);
+}
+
+ssize_t gfsi_fuse_writer_pread(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, void *buf,
+                               size_t size, uint64_t offset)
+{
+    if (LOAD(&w->buffered_end) != 0) {
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+        const int rc = w->buffer != NULL && offset + size > w->buffer->offset ? drain(t, w) : 0;
+
+        if (rc != 0) {
+            return rc;
+        }
+    }
+
+    return t->writing->pread(t->backend->ctx, w->writer, buf, size, offset);
+}
+
+/* A buffer that is cut off whole is not written, so a file can be emptied when the cache is full. */
+int gfsi_fuse_writer_truncate(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, uint64_t size)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+    int rc = w->buffer != NULL && size > w->buffer->offset ? drain(t, w) : 0;
+
+    rc = rc != 0 ? rc : t->writing->truncate(t->backend->ctx, w->writer, size);
+    if (rc == 0 && w->buffer != NULL) {
+        give_back(w);
+    }
+    return rc;
+}
+
+void gfsi_fuse_writer_set_mtime(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                                int64_t mtime_ms, uint32_t mtime_ns)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+
+    if (w->buffer != NULL) {
+        publish(w, w->buffer->length, mtime_ms, mtime_ns);
+    }
+    t->writing->set_mtime(t->backend->ctx, w->writer, mtime_ms, mtime_ns);
+}
+
+/* The buffer is read before the backend, which has its bytes and its date before it is given back. */
+void gfsi_fuse_writer_stat(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w,
+                           struct gfs_fuse_attr *inout)
+{
+    const uint64_t end = LOAD(&w->buffered_end);
+    const struct gfs_session_buffer *b = end != 0 ? LOAD(&w->buffer) : NULL;
+    const int64_t mtime_ms = b != NULL ? LOAD(&b->mtime_ms) : 0;
+    const uint32_t mtime_ns = b != NULL ? LOAD(&b->mtime_ns) : 0;
+    const bool dated = b != NULL && LOAD(&b->node) == w->node;
+
+    t->writing->stat(t->backend->ctx, w->writer, inout);
+    inout->size = end > inout->size ? end : inout->size;
+    if (dated) {
+        inout->mtime_ms = mtime_ms;
+        inout->mtime_ns = mtime_ns;
+    }
+}
+
+void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, int error)
+{
+    if (w->buffer != NULL) {
+        gfs_warn("fuse", "buffered writes are lost", "inode=%" PRIu64 " bytes=%" PRIu32 " error=%s",
+                 w->node, w->buffer->length, gfs_err_name(error));
+        w->buffer_lost = w->handles > 0;
+        gfsi_fuse_writer_note(t, w);
+        give_back(w);
+    }
+}
+
+/* ---- the thread ----------------------------------------------------------------------------- */
+
+/* A refused buffer waits for its program's next call, which gets the error. */
+static void drain_all(struct gfsi_fuse_inodes *t)
+{
+    for (size_t i = 0; i < GFS_SESSION_BUFFERS_MAX; i++) {
+        const uint64_t node = LOAD(&t->buffers[i].node);
+        struct gfsi_fuse_writer *w = node != 0 ? gfsi_fuse_writer_get(t, node) : NULL;
+
+        if (w != NULL) {
+            pthread_mutex_lock(&w->buffering);
+            if (!w->refused) {
+                drain(t, w);
+            }
+            pthread_mutex_unlock(&w->buffering);
+            gfsi_fuse_writer_put(t, w);
+        }
+    }
+}
+
+static int64_t drain_when_due(void *arg)
+{
+    struct gfsi_fuse_inodes *t = arg;
+
+    pthread_mutex_lock(&t->mutex);
+    const int64_t left = t->drain_at - gfs_clock_mono();
+    t->drain_at = left > 0 ? t->drain_at : INT64_MAX;
+    pthread_mutex_unlock(&t->mutex);
+
+    if (left <= 0) {
+        drain_all(t);
+    }
+    return left;
+}
+
+int gfsi_fuse_buffers_start(struct gfsi_fuse_inodes *t, struct gfs_session_buffer *buffers)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    t->drain_at = gfs_clock_mono() + DRAIN_NS;
+    for (size_t i = 0; i < GFS_SESSION_BUFFERS_MAX; i++) {
+        struct gfs_session_buffer *b = &buffers[i];
+        struct gfsi_fuse_writer *w = b->node != 0 ? gfsi_fuse_writer_find(t, b->node) : NULL;
+
+        if (w != NULL && w->inherited && b->length > 0 && b->length <= sizeof(b->bytes)) {
+            w->buffer = b;
+            w->buffered_end = b->offset + b->length;
+        } else if (b->node != 0) {
+            b->length = 0;
+            STORE(&b->node, 0);
+        }
+    }
+
+    t->buffers = buffers;
+    return gfs_ticker_start("write-buffers", drain_when_due, t, &t->drainer, NULL);
+}
+
+void gfsi_fuse_buffers_stop(struct gfsi_fuse_inodes *t)
+{
+    if (t->drainer != NULL) {
+        STORE(&t->unbuffered, true);
+        gfs_ticker_stop(t->drainer);
+        drain_all(t);
+    }
+}

@@ -1,0 +1,73 @@
+#include "write/write_steps.h"
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+
+static void find_place(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
+{
+    /* There are as many as entries. */
+    for (size_t i = 0; t->notes != NULL && w->note == NULL && i < GFSI_WRITERS_MAX; i++) {
+        struct gfs_session_writer *at = &t->notes[t->next_note++ % GFSI_WRITERS_MAX];
+
+        w->note = at->node == 0 ? at : NULL;
+    }
+}
+
+void gfsi_fuse_writer_note(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
+{
+    find_place(t, w);
+    if (w->note != NULL) {
+        w->note->open =
+            (w->state != GFSI_WRITER_NONE || w->inherited ? GFS_SESSION_WRITER_OPEN : 0) |
+            (w->through ? GFS_SESSION_WRITER_THROUGH : 0) |
+            (w->changed ? GFS_SESSION_WRITER_CHANGED : 0) |
+            (w->dated ? GFS_SESSION_WRITER_DATED : 0) |
+            (w->buffer_lost ? GFS_SESSION_WRITER_LOST : 0);
+        w->note->handles = (uint32_t)w->handles;
+        __atomic_store_n(&w->note->node, w->node, __ATOMIC_RELEASE);
+    }
+}
+
+void gfsi_fuse_writer_changes(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool date)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    w->changes++;
+    if (date ? w->changed && !w->dated : !w->changed || w->dated) {
+        w->changed = true;
+        w->dated = date;
+        gfsi_fuse_writer_note(t, w);
+    }
+}
+
+void gfsi_fuse_writer_reported(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                               uint64_t changes)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    /* Who else uses it may be writing. */
+    if (w->changed && w->changes == changes && w->uses == 1) {
+        w->changed = w->dated = false;
+        gfsi_fuse_writer_note(t, w);
+    }
+}
+
+void gfsi_fuse_writer_forget(struct gfsi_fuse_writer *w)
+{
+    if (w->note != NULL) {
+        __atomic_store_n(&w->note->node, (uint64_t)0, __ATOMIC_RELEASE);
+    }
+}
+
+void gfsi_fuse_writer_recall(struct gfsi_fuse_writer *w, struct gfs_session_writer *note)
+{
+    w->inherited = (note->open & GFS_SESSION_WRITER_OPEN) != 0;
+    w->through = (note->open & GFS_SESSION_WRITER_THROUGH) != 0;
+    w->changed = (note->open & GFS_SESSION_WRITER_CHANGED) != 0;
+    w->dated = (note->open & GFS_SESSION_WRITER_DATED) != 0;
+    w->buffer_lost = (note->open & GFS_SESSION_WRITER_LOST) != 0;
+    w->handles = note->handles;
+    w->mappable = w->handles > 0;
+    w->used = gfs_clock_mono();
+    w->note = note;
+}

@@ -1,0 +1,195 @@
+#include "write/write_steps.h"
+
+#include <stdlib.h>
+#include <time.h>
+
+#include <gfs/base/clock.h>
+#include <gfs/base/log.h>
+
+#include "write/write_buffer.h"
+
+struct gfsi_fuse_writer *gfsi_fuse_writer_find(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    return inode != NULL ? inode->writer : NULL;
+}
+
+struct gfsi_fuse_writer *gfsi_fuse_writer_new(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_get(t, node);
+    struct gfsi_fuse_writer *w = inode != NULL ? calloc(1, sizeof(*w)) : NULL;
+
+    if (w != NULL) {
+        w->inode = inode;
+        w->node = node;
+        pthread_mutex_init(&w->buffering, NULL);
+        TAILQ_INSERT_TAIL(&t->writers, w, link);
+        t->n_writers++;
+        inode->writer = w;
+        gfsi_fuse_inode_put(t, inode);
+    }
+    return w;
+}
+
+bool gfsi_fuse_writer_is_settled(const struct gfsi_fuse_writer *w)
+{
+    return w->state == GFSI_WRITER_NONE || w->state == GFSI_WRITER_OPEN;
+}
+
+struct gfsi_fuse_writer *gfsi_fuse_writer_settled(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    while (w != NULL && !gfsi_fuse_writer_is_settled(w)) {
+        pthread_cond_wait(&t->settled, &t->mutex);
+        w = gfsi_fuse_writer_find(t, node);
+    }
+    return w;
+}
+
+void gfsi_fuse_writer_settle(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                             enum gfsi_fuse_writer_state state)
+{
+    w->state = state;
+    w->used = gfs_clock_mono();
+    gfsi_fuse_writer_note(t, w);
+    pthread_cond_broadcast(&t->settled);
+}
+
+void gfsi_fuse_writer_drop_unused(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
+{
+    if (w->handles > 0 || w->uses > 0 || w->inherited || w->state != GFSI_WRITER_NONE) {
+        return;
+    }
+    w->inode->writer = NULL;
+    gfsi_fuse_inode_put(t, w->inode);
+    TAILQ_REMOVE(&t->writers, w, link);
+    t->n_writers--;
+    gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
+    gfsi_fuse_writer_forget(w);
+    pthread_mutex_destroy(&w->buffering);
+    free(w);
+}
+
+/* What readers have opened here is a former version then. */
+int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
+{
+    struct gfs_fuse_attr last = w->attr;
+    const bool has_handles = w->handles > 0;
+
+    w->state = GFSI_WRITER_ENDING;
+    pthread_mutex_unlock(&t->mutex);
+    const int drained = gfsi_fuse_writer_drain(t, w);
+    if (drained != 0 && has_handles) { /* the program may go on, and would leave a hole */
+        pthread_mutex_lock(&t->mutex);
+        gfsi_fuse_writer_settle(t, w, GFSI_WRITER_OPEN);
+        return drained;
+    }
+
+    gfsi_fuse_writer_stat(t, w, &last);
+    gfsi_fuse_pages_length(t, w->node, 0, last.size);
+    int rc = t->writing->close(t->backend->ctx, w->writer);
+    if (rc != 0 && rc != GFS_ESTALE && rc != GFS_ENOENT) { /* it may have been removed meanwhile */
+        gfs_warn("fuse", "a written file was not closed properly", "inode=%llu error=%s",
+                 (unsigned long long)w->node, gfs_err_name(rc));
+    }
+    gfsi_fuse_file_outdated(t, w->node);
+    pthread_mutex_lock(&t->mutex);
+    w->writer = NULL;
+    gfsi_fuse_writer_lose_buffer(t, w, drained);
+    w->lost = rc == GFS_EPRECONDITION || rc == GFS_EIO ? GFS_EIO : w->lost;
+    w->changed = w->changed && rc != 0;
+    gfsi_fuse_writer_settle(t, w, GFSI_WRITER_NONE);
+    return rc;
+}
+
+/* The masters may know the length that the file has now, and yet not that its bytes are others: then readers elsewhere would
+ * keep the former ones. */
+static void go_on(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w,
+                  const struct gfs_fuse_attr *attr, void *writer)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (w->inherited && w->changed && w->dated) {
+        t->writing->set_mtime(t->backend->ctx, writer, attr->mtime_ms, attr->mtime_ns);
+    } else if (w->inherited && w->changed) {
+        t->writing->set_mtime(t->backend->ctx, writer,
+                              now.tv_sec * 1000 + now.tv_nsec / GFS_NS_PER_MS,
+                              (uint32_t)(now.tv_nsec % GFS_NS_PER_MS));
+    }
+}
+
+/* The kernel's pages go on with the writer, if they are of the version that it begins with. */
+void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                           const struct gfs_fuse_attr *attr, void *writer)
+{
+    struct gfs_fuse_attr now = *attr;
+
+    t->writing->stat(t->backend->ctx, writer, &now);
+    gfsi_fuse_pages_go_on(t, w->inode, attr->version, now.version);
+    /* A predecessor's buffer, of a file that another machine has written since, or that the masters have cut. */
+    if (w->buffer != NULL &&
+        (w->buffer->version != attr->version || w->buffer->offset > now.size)) {
+        gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
+    }
+    w->attr = *attr;
+    w->attr.version = now.version;
+    w->writer = writer;
+    w->wrote_at = 0;
+    w->began = gfs_clock_mono();
+    w->through = t->writing->is_through != NULL && t->writing->is_through(t->backend->ctx, writer);
+    w->inherited = false;
+}
+
+int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool truncate)
+{
+    struct gfs_fuse_attr attr = {.open = true};
+    void *writer = NULL;
+    int rc = 0;
+
+    w->state = GFSI_WRITER_OPENING;
+    pthread_mutex_unlock(&t->mutex);
+    if (w->inherited && !truncate && w->buffer == NULL) {
+        rc = t->backend->ops->getattr(t->backend->ctx, w->node, &attr);
+    }
+    /* A predecessor may have ended it: then another one would be for nothing, unless somebody wants to write. */
+    if (rc == 0 && (attr.open || !w->inherited)) {
+        rc = t->writing->open(t->backend->ctx, w->node, truncate, &attr, &writer);
+    }
+    pthread_mutex_lock(&t->mutex);
+    if (writer != NULL) {
+        go_on(t, w, &attr, writer);
+        gfsi_fuse_writer_take(t, w, &attr, writer);
+    } else {
+        w->inherited = w->inherited && rc != 0 && gfs_err_retryable(rc);
+        if (!w->inherited) {
+            gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
+        }
+    }
+    gfsi_fuse_writer_settle(t, w, writer != NULL ? GFSI_WRITER_OPEN : GFSI_WRITER_NONE);
+    return rc;
+}
+
+int gfsi_fuse_writer_end_unused(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_settled(t, node);
+    int rc = 0;
+
+    while (w != NULL && w->uses > 0 && w->handles == 0) {
+        pthread_cond_wait(&t->settled, &t->mutex);
+        w = gfsi_fuse_writer_settled(t, node);
+    }
+    if (w == NULL || w->handles > 0) {
+        return 0;
+    }
+    if (w->inherited) {
+        rc = gfsi_fuse_writer_begin(t, w, false);
+    }
+    if (w->state == GFSI_WRITER_OPEN) {
+        rc = gfsi_fuse_writer_end(t, w);
+    }
+    gfsi_fuse_writer_drop_unused(t, w);
+    return rc;
+}

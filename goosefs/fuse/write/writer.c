@@ -1,0 +1,394 @@
+#include "write/writer.h"
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/cond.h>
+
+#include "write/write_buffer.h"
+#include "write/write_steps.h"
+
+#define EARLY_MAX (1 << 20) /* bytes that may be copied if the file is written again after all */
+#define IDLE_NS   (5 * GFS_NS_PER_S)
+#define LINGER_NS (1 * GFS_NS_PER_S) /* the same without a handle */
+#define AGE_NS    (5 * GFS_NS_PER_S) /* an older writer does not linger, so the origin gets a turn */
+#define LOOK_NS   (1 * GFS_NS_PER_S) /* how often idle ones are looked for */
+#define BEGIN_NS  (1 * GFS_NS_PER_S) /* a reader waits for a writer that begins */
+#define IDLE_MAX  (64 << 20)         /* a larger file stays open in a pause, to spare its upload */
+#define OTHERS_NS (5 * GFS_NS_PER_S) /* close(2) waits for writes by others at the same moment */
+
+/* ---- the thread that ends what is not used -------------------------------------------------- */
+
+/* What has a handle here goes on, unless it is so small that another one costs little. */
+static bool may_end(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w)
+{
+    struct gfs_fuse_attr now = {.size = 0};
+
+    if (!gfsi_fuse_writer_is_settled(w) || w->uses > 0) {
+        return false;
+    }
+    if (w->handles == 0 || w->inherited) {
+        return true;
+    }
+    if (w->state == GFSI_WRITER_OPEN) {
+        gfsi_fuse_writer_stat(t, w, &now);
+    }
+    return w->state == GFSI_WRITER_OPEN && now.size <= IDLE_MAX && !w->refused;
+}
+
+static struct gfsi_fuse_writer *find_idle(struct gfsi_fuse_inodes *t)
+{
+    const int64_t now = gfs_clock_mono();
+
+    for (struct gfsi_fuse_writer *w = TAILQ_FIRST(&t->writers); w != NULL;
+         w = TAILQ_NEXT(w, link)) {
+        const int64_t idle_ns = w->handles == 0 && !w->inherited ? LINGER_NS : IDLE_NS;
+
+        if (now - w->used >= idle_ns && may_end(t, w)) {
+            return w;
+        }
+    }
+    return NULL;
+}
+
+static int64_t end_idle(void *arg)
+{
+    struct gfsi_fuse_inodes *t = arg;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w = find_idle(t);
+
+    if (w == NULL) {
+        return LOOK_NS;
+    }
+    if (w->inherited) { /* it is ended when it was not used for another moment */
+        gfsi_fuse_writer_begin(t, w, false);
+        return 0;
+    }
+    if (w->state == GFSI_WRITER_OPEN) {
+        gfsi_fuse_writer_end(t, w);
+    }
+    gfsi_fuse_writer_drop_unused(t, w);
+    return 0;
+}
+
+static int start_closer(struct gfsi_fuse_inodes *t)
+{
+    return t->closer != NULL ? 0 : gfs_ticker_start("idle-writers", end_idle, t, &t->closer, NULL);
+}
+
+/* ---- all writers ---------------------------------------------------------------------------- */
+
+void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t)
+{
+    gfsi_fuse_buffers_stop(t);
+    t->drainer = gfs_ticker_free(t->drainer);
+    t->closer = gfs_ticker_free(t->closer);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    for (struct gfsi_fuse_writer *w; (w = TAILQ_FIRST(&t->writers)) != NULL;) {
+        w->handles = 0;
+        if (w->inherited) {
+            gfsi_fuse_writer_begin(t, w, false);
+        }
+        if (w->state == GFSI_WRITER_OPEN) {
+            gfsi_fuse_writer_end(t, w);
+        }
+        w->inherited = false;
+        gfsi_fuse_writer_drop_unused(t, w);
+    }
+}
+
+int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_writer *notes)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    t->notes = notes;
+    for (size_t i = 0; t->writing != NULL && i < GFSI_WRITERS_MAX; i++) {
+        if (notes[i].node == 0 || gfsi_fuse_writer_find(t, notes[i].node) != NULL) {
+            continue;
+        }
+
+        struct gfsi_fuse_writer *w = gfsi_fuse_writer_new(t, notes[i].node);
+        if (w == NULL) {
+            return GFS_ENOMEM;
+        }
+        gfsi_fuse_writer_recall(w, &notes[i]);
+    }
+    return t->n_writers > 0 ? start_closer(t) : 0;
+}
+
+/* ---- one file ------------------------------------------------------------------------------- */
+
+/* With the lock: the file's entry, a new one if it has none. */
+static int enter(struct gfsi_fuse_inodes *t, uint64_t node, struct gfsi_fuse_writer **out)
+{
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_settled(t, node);
+
+    if (w == NULL) {
+        if (t->n_writers >= GFSI_WRITERS_MAX) {
+            return GFS_EBUSY;
+        }
+        w = start_closer(t) == 0 ? gfsi_fuse_writer_new(t, node) : NULL;
+        if (w == NULL) {
+            return GFS_ENOMEM;
+        }
+    }
+    *out = w;
+    return 0;
+}
+
+struct gfsi_fuse_writer *gfsi_fuse_writer_get(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    if (t->writing == NULL) {
+        return NULL;
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    /* What is only being opened has changed nothing yet, and may wait for another machine. */
+    if (w != NULL && w->state == GFSI_WRITER_OPENING && !w->inherited) {
+        return NULL;
+    }
+    w = gfsi_fuse_writer_settled(t, node);
+    if (w != NULL && w->inherited) {
+        gfsi_fuse_writer_begin(t, w, false);
+    }
+    if (w == NULL || w->state != GFSI_WRITER_OPEN) {
+        return NULL;
+    }
+    w->uses++;
+    return w;
+}
+
+void gfsi_fuse_writer_wait_begun(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    const int64_t until = gfs_clock_mono() + BEGIN_NS;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    while (w != NULL && w->state == GFSI_WRITER_OPENING &&
+           gfs_cond_wait(&t->settled, &t->mutex, until)) {
+        w = gfsi_fuse_writer_find(t, node);
+    }
+}
+
+int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, bool truncate,
+                          struct gfsi_fuse_writer **out)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w;
+    int rc = enter(t, node, &w);
+
+    if (rc != 0) {
+        return rc;
+    }
+    /* A predecessor's buffer is cut off like the bytes of a writer that is open. */
+    const bool open = w->state == GFSI_WRITER_OPEN || w->buffer != NULL;
+    /* One that a predecessor has ended is opened with the second try. */
+    for (int i = 0; rc == 0 && i < 2 && w->state != GFSI_WRITER_OPEN; i++) {
+        rc = gfsi_fuse_writer_begin(t, w, truncate && !open);
+    }
+    if (rc != 0) {
+        gfsi_fuse_writer_drop_unused(t, w);
+        return rc;
+    }
+    w->uses++;
+    *out = w;
+    if (open && truncate) {
+        pthread_mutex_unlock(&t->mutex);
+        rc = gfsi_fuse_writer_truncate(t, w, 0);
+        pthread_mutex_lock(&t->mutex);
+        w->uses -= rc != 0 ? 1 : 0;
+    }
+    return rc;
+}
+
+int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr, void *writer,
+                         struct gfsi_fuse_writer **out)
+{
+    pthread_mutex_lock(&t->mutex);
+    struct gfsi_fuse_writer *w;
+    int rc = enter(t, attr->node, &w);
+
+    /* There is an entry if a predecessor made the file, and noted its writer, before it was killed. */
+    if (rc == 0) {
+        gfsi_fuse_pages_created(t, w->inode, attr->version);
+        gfsi_fuse_writer_take(t, w, attr, writer);
+        w->uses++;
+        gfsi_fuse_writer_settle(t, w, GFSI_WRITER_OPEN);
+        *out = w;
+    }
+    pthread_mutex_unlock(&t->mutex);
+    if (rc != 0) {
+        t->writing->close(t->backend->ctx, writer);
+    }
+    return rc;
+}
+
+void gfsi_fuse_writer_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    w->uses--;
+    w->used = gfs_clock_mono();
+    if (w->uses == 0) {
+        pthread_cond_broadcast(&t->settled);
+    }
+}
+
+int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, bool again)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w;
+    int rc = enter(t, node, &w);
+
+    if (rc != 0) {
+        return rc;
+    }
+    /* A predecessor may have counted it. One too few costs another open, one too many keeps the file from all
+     * others. */
+    w->handles += again && w->handles > 0 ? 0 : 1;
+    gfsi_fuse_writer_note(t, w);
+    return 0;
+}
+
+void gfsi_fuse_writer_allow_mapping(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    if (w != NULL) {
+        w->mappable = true;
+    }
+}
+
+bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    return w != NULL && w->mappable;
+}
+
+/* Others see all of the file already: close(2) has reported it. */
+static bool lingers(const struct gfsi_fuse_writer *w)
+{
+    return w->state == GFSI_WRITER_OPEN && !w->through && !w->changed && w->attr.size > EARLY_MAX &&
+           gfs_clock_mono() - w->began < AGE_NS;
+}
+
+int gfsi_fuse_writer_release(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_settled(t, node);
+
+    if (w == NULL) {
+        return 0;
+    }
+    if (w->handles > 0) {
+        w->handles--;
+        w->buffer_lost = w->buffer_lost && w->handles > 0;
+        w->mappable = w->mappable && w->handles > 0;
+        gfsi_fuse_writer_note(t, w);
+    }
+    return lingers(w) ? 0 : gfsi_fuse_writer_end_unused(t, node);
+}
+
+int gfsi_fuse_writer_finish(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    return gfsi_fuse_writer_end_unused(t, node);
+}
+
+int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+    int rc = 0;
+
+    if (w != NULL && w->state == GFSI_WRITER_OPENING && !w->inherited) {
+        return 0; /* it may wait for another machine, and has changed nothing yet */
+    }
+    w = gfsi_fuse_writer_settled(t, node);
+    if (w != NULL && w->inherited) {
+        gfsi_fuse_writer_begin(t, w, false);
+    }
+    while (w != NULL && w->state == GFSI_WRITER_OPEN && w->uses > 0) {
+        pthread_cond_wait(&t->settled, &t->mutex);
+        w = gfsi_fuse_writer_settled(t, node);
+    }
+    if (w != NULL && w->state == GFSI_WRITER_OPEN) {
+        rc = gfsi_fuse_writer_end(t, w);
+    }
+    if (w != NULL) {
+        gfsi_fuse_writer_drop_unused(t, w);
+    }
+    return rc;
+}
+
+/* The file's writer when nobody uses it at this moment. NULL: it has ended, or somebody changes the file all the time,
+ * and will close it, too. */
+static struct gfsi_fuse_writer *wait_for_others(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    const int64_t until = gfs_clock_mono() + OTHERS_NS;
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_settled(t, node);
+
+    while (w != NULL && w->state == GFSI_WRITER_OPEN && w->uses > 0) {
+        if (!gfs_cond_wait(&t->settled, &t->mutex, until)) {
+            return NULL;
+        }
+        w = gfsi_fuse_writer_settled(t, node);
+    }
+    return w != NULL && w->state == GFSI_WRITER_OPEN ? w : NULL;
+}
+
+bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *out_rc,
+                                bool *out_through)
+{
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(t, node);
+    struct gfs_fuse_attr now = {.size = 0};
+
+    if (w != NULL) {
+        gfsi_fuse_writer_stat(t, w, &now);
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    if (w ==
+        NULL) { /* it may have ended when it was not used, or here in a predecessor that was killed */
+        w = gfsi_fuse_writer_find(t, node);
+        *out_through = w != NULL && w->through;
+        return false;
+    }
+    w->uses--;
+    *out_through = w->through;
+    /* Nothing was written yet: a shell closes the handle that it has just given to a command. */
+    const bool fresh = now.size == w->attr.size && now.mtime_ms == w->attr.mtime_ms &&
+                       now.mtime_ns == w->attr.mtime_ns;
+    bool ends = w->uses == 0 && w->handles <= 1 && now.size <= EARLY_MAX && !fresh;
+
+    if (w->through) {
+        /* The kernel tells late that another handle is closed. Who has a large one open in truth closes it later, and
+         * would have to copy it before the next write. */
+        w = w->handles <= 1 || now.size <= IDLE_MAX ? wait_for_others(t, node) : NULL;
+        ends = w != NULL;
+    }
+    if (ends) {
+        *out_rc = gfsi_fuse_writer_end(t, w);
+        gfsi_fuse_writer_drop_unused(t, w);
+    } else {
+        pthread_cond_broadcast(&t->settled); /* somebody may wait for the last use */
+    }
+    return ends;
+}
+
+int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+    int rc = w == NULL ? 0 : w->buffer_lost ? GFS_EIO : w->lost;
+
+    if (w != NULL) {
+        w->lost = 0;
+    }
+    return rc;
+}

@@ -1,0 +1,125 @@
+/* Files that are open for writing on this machine. All handles of a file share one writer of the backend, and so do
+ * reads.
+ *
+ *               first use                          last handle, or close(2) of a small file
+ *   NONE ----------------------> OPENING --> OPEN -----------------------------------------> ENDING --> NONE
+ *
+ * An entry exists as long as the file has handles or a writer. The writer of a file that is not large also ends when it
+ * was not used for a moment: another machine may wait for it. The next change opens another one, which
+ * costs journal entries. So the writer of an edit of a larger file outlives its last handle for a second: logs are opened for each line.
+ * Whoever needs the writer
+ * waits while another thread opens or ends it, so a file has never two, and a read never misses what was written before.
+ *
+ * A successor goes on with all writers: they are noted in the session memfd, so that what they wrote gets its length
+ * at the masters, and an end, also when no request for them comes any more. It opens each again when it is needed, or
+ * else after a moment: first come the requests that the predecessor did not answer.
+ *
+ * Thread: any; one more ends what is not used. */
+#ifndef GFSI_FUSE_WRITER_H
+#define GFSI_FUSE_WRITER_H
+
+#include "inode/pages.h"
+#include "inode/readers.h"
+
+#define GFSI_WRITERS_MAX GFS_SESSION_WRITERS_MAX /* beyond: BUSY */
+
+enum gfsi_fuse_writer_state {
+    GFSI_WRITER_NONE,
+    GFSI_WRITER_OPENING,
+    GFSI_WRITER_OPEN,
+    GFSI_WRITER_ENDING,
+};
+
+struct gfsi_fuse_writer {
+    struct gfsi_fuse_inode *inode;
+    TAILQ_ENTRY(gfsi_fuse_writer) link;
+    uint64_t node;
+    enum gfsi_fuse_writer_state state;
+    struct gfs_fuse_attr attr; /* as it was opened; valid while it is open */
+    void *writer;              /* the backend's, while it is open */
+    bool inherited; /* a predecessor had it open: NONE, but there is something to go on with */
+    bool through;   /* close(2) waits until the origin has what the last writer wrote */
+    bool changed;   /* something was written, and perhaps the masters have not heard of it */
+    bool dated;     /* ... and then the file's date was set */
+    int lost; /* a writer has ended with this, and its bytes are gone: gfsi_fuse_writer_take_lost */
+    bool
+        buffer_lost; /* each fsync(2) and close(2) fails until the last handle is gone: the first close may be a child's */
+    uint64_t changes;
+    size_t handles; /* that may write */
+    bool mappable;  /* one of them has had O_RDWR, or is a predecessor's */
+    size_t uses;    /* at this moment */
+    int64_t used;   /* last, monotonic ns */
+    int64_t began;  /* when the writer was opened */
+    struct gfs_session_writer *note;
+
+    /* write_buffer.c. Under `buffering`, which is taken before the table's lock. */
+    pthread_mutex_t buffering;
+    struct gfs_session_buffer *buffer; /* NULL: the backend has all bytes */
+    uint64_t buffered_end;             /* offset behind the buffer's bytes, or 0 */
+    bool refused;                      /* by the backend, at the last try */
+    uint64_t wrote_to;                 /* where the last write ended ... */
+    int64_t wrote_at;                  /* ... and when, monotonic ns; 0: there was none */
+};
+
+/* Ends all writers and their threads. May be repeated. */
+void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t);
+
+/* Goes on with what is noted in the session memfd, and notes there from now on. Before any other use. */
+int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_writer *notes);
+
+/* The file's writer if it has one, else NULL. Each get, open and add needs a put. */
+struct gfsi_fuse_writer *gfsi_fuse_writer_get(struct gfsi_fuse_inodes *t, uint64_t node);
+/* The same, and opens it when there is none. `truncate`: the file is empty then. */
+int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, bool truncate,
+                          struct gfsi_fuse_writer **out);
+/* Takes the writer of a file that was just made. */
+int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr, void *writer,
+                         struct gfsi_fuse_writer **out);
+void gfsi_fuse_writer_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w);
+
+/* Whether the file may have a shared mapping that can be written, which takes a handle of O_RDWR. */
+bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node);
+/* After gfsi_fuse_writer_hold() for such a handle. */
+void gfsi_fuse_writer_allow_mapping(struct gfsi_fuse_inodes *t, uint64_t node);
+
+/* One handle more or less; it needs no writer. With the last one the writer ends. `again`: the request was served
+ * before, perhaps. */
+int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, bool again);
+int gfsi_fuse_writer_release(struct gfsi_fuse_inodes *t, uint64_t node);
+/* Ends the writer now if no handle has it: the file was changed by its path. */
+int gfsi_fuse_writer_finish(struct gfsi_fuse_inodes *t, uint64_t node);
+
+/* Ends the writer, whoever has the file open: another machine may write it next. The next write opens another one. */
+int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node);
+
+/* close(2) of one handle. True: it was the only one of a small file, or of one that the origin has to have at close(2),
+ * and the writer has ended with *out_rc. A handle that lives on, because it was inherited, opens another one with its
+ * next write. *out_through: the caller has to wait for the origin, whether there was a writer or not. */
+bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *out_rc,
+                                bool *out_through);
+
+/* A writer also ends when it was not used for a moment, and nobody waits for that. If bytes were lost then, because another
+ * machine has written the file meanwhile, the next fsync(2) or close(2) fails: with the returned error, once. */
+int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node);
+
+/* Before something is written, or after the date was set (`date`): a successor has to tell the masters. */
+void gfsi_fuse_writer_changes(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool date);
+/* The masters know of all changes up to this number of w->changes. */
+void gfsi_fuse_writer_reported(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                               uint64_t changes);
+
+/* ---- write_attr.c --------------------------------------------------------------------------- */
+
+/* Its permissions and owner are other ones now. */
+void gfsi_fuse_writer_changed(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                              const struct gfs_fuse_attr *attr);
+/* The attributes of a file that has a writer here. */
+bool gfsi_fuse_writer_attr(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_fuse_attr *out);
+/* What the backend has said of a file may be older than what its writer here has, or had. */
+void gfsi_fuse_writer_overlay(struct gfsi_fuse_inodes *t, struct gfs_fuse_attr *attr);
+/* The kernel gets these attributes, which the backend has just told. */
+void gfsi_fuse_writer_told(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr);
+
+/* Waits until a writer that is being opened here has begun, or a second if that waits for another machine. */
+void gfsi_fuse_writer_wait_begun(struct gfsi_fuse_inodes *t, uint64_t node);
+#endif

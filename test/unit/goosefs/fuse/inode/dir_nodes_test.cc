@@ -1,0 +1,157 @@
+extern "C" {
+#include "inode/dir_nodes.h"
+}
+
+#include <memory>
+#include <string>
+
+#include <gtest/gtest.h>
+
+namespace
+{
+
+constexpr uint64_t DIR = (UINT64_C(1) << 60) + 5, HERE = 1, THERE = 77;
+
+class DirNodes : public testing::Test
+{
+  protected:
+    void SetUp() override
+    {
+        ASSERT_EQ(gfsi_fuse_dir_nodes_init(&t_), 0);
+        gfsi_fuse_dir_nodes_adopt(&t_, kept_.get());
+        ASSERT_EQ(find(HERE, "d"), DIR);
+    }
+    void TearDown() override
+    {
+        gfsi_fuse_dir_nodes_fini(&t_);
+    }
+    uint64_t find(uint64_t parent, const char *name, uint64_t id = DIR)
+    {
+        return gfsi_fuse_dir_nodes_found(&t_, parent, name, id, gfsi_fuse_dir_nodes_moves(&t_));
+    }
+    void rename(uint64_t parent, const char *name, uint64_t to, const char *to_name)
+    {
+        uint64_t id = gfsi_fuse_dir_nodes_leave(&t_, parent, name);
+        gfsi_fuse_dir_nodes_arrive(&t_, id, to, to_name);
+    }
+
+    std::unique_ptr<gfs_session_dir_nodes> kept_ = std::make_unique<gfs_session_dir_nodes>();
+    gfsi_fuse_dir_nodes t_ = {};
+};
+
+TEST_F(DirNodes, OneThatAnotherMachineHasMovedGetsAnotherNode)
+{
+    uint64_t moved = find(THERE, "d");
+    EXPECT_NE(moved, DIR);
+    EXPECT_EQ(find(THERE, "d"), moved) << "and keeps it there";
+    EXPECT_EQ(gfsi_fuse_dir_nodes_of(&t_, DIR), moved);
+    uint64_t back = find(HERE, "d");
+    EXPECT_NE(back, moved);
+    EXPECT_NE(back, DIR) << "by which the kernel may have it still";
+    for (uint64_t node : {DIR, moved, back}) {
+        EXPECT_EQ(gfsi_fuse_dir_nodes_id(&t_, node), DIR) << "who is in it goes on";
+    }
+}
+
+TEST_F(DirNodes, OneThatIsRenamedHereKeepsItsNode)
+{
+    rename(HERE, "d", THERE, "e");
+    EXPECT_EQ(find(THERE, "e"), DIR);
+    rename(THERE, "e", THERE, "f");
+    EXPECT_EQ(find(THERE, "f"), DIR);
+}
+
+TEST_F(DirNodes, AnswersFromBeforeARenameHereChangeNothing)
+{
+    uint64_t before = gfsi_fuse_dir_nodes_moves(&t_);
+    uint64_t id = gfsi_fuse_dir_nodes_leave(&t_, HERE, "d");
+    EXPECT_EQ(id, DIR);
+    EXPECT_EQ(find(THERE, "d"), DIR) << "the masters have moved it, the kernel has not";
+    gfsi_fuse_dir_nodes_arrive(&t_, id, THERE, "d");
+    EXPECT_EQ(gfsi_fuse_dir_nodes_found(&t_, HERE, "d", DIR, before), DIR);
+    EXPECT_EQ(find(THERE, "d"), DIR);
+}
+
+TEST_F(DirNodes, ARenameThatFailsLeavesItWhereItWas)
+{
+    gfsi_fuse_dir_nodes_arrive(&t_, gfsi_fuse_dir_nodes_leave(&t_, HERE, "d"), THERE, nullptr);
+    EXPECT_EQ(find(HERE, "d"), DIR);
+    EXPECT_NE(find(THERE, "d"), DIR);
+}
+
+TEST_F(DirNodes, AListingMovesNothing)
+{
+    EXPECT_EQ(gfsi_fuse_dir_nodes_listed(&t_, HERE, "d", DIR), DIR);
+    EXPECT_EQ(gfsi_fuse_dir_nodes_listed(&t_, THERE, "d", DIR), 0u) << "the kernel has to look";
+    EXPECT_EQ(find(HERE, "d"), DIR);
+    EXPECT_EQ(gfsi_fuse_dir_nodes_listed(&t_, HERE, "new", DIR + 1), DIR + 1);
+    EXPECT_NE(find(THERE, "new", DIR + 1), DIR + 1) << "the kernel had it from the listing";
+}
+
+TEST_F(DirNodes, ASuccessorKnowsTheSameNodesAndPlaces)
+{
+    uint64_t moved = find(THERE, "d");
+    gfsi_fuse_dir_nodes_fini(&t_);
+    ASSERT_EQ(gfsi_fuse_dir_nodes_init(&t_), 0);
+    gfsi_fuse_dir_nodes_adopt(&t_, kept_.get());
+    EXPECT_EQ(gfsi_fuse_dir_nodes_id(&t_, moved), DIR);
+    EXPECT_EQ(find(THERE, "d"), moved);
+    rename(THERE, "d", THERE, "e");
+    EXPECT_EQ(find(THERE, "e"), moved);
+    uint64_t again = find(HERE, "d");
+    EXPECT_NE(again, moved);
+    EXPECT_NE(again, DIR);
+}
+
+TEST_F(DirNodes, AMountOfAnOlderKeeperHasOneNodeForEach)
+{
+    gfsi_fuse_dir_nodes_adopt(&t_, nullptr);
+    EXPECT_EQ(find(THERE, "d"), DIR);
+    EXPECT_EQ(gfsi_fuse_dir_nodes_id(&t_, DIR), DIR);
+}
+
+TEST_F(DirNodes, NumbersThatAreFarFromTheFirstOnesStay)
+{
+    EXPECT_NE(find(THERE, "d"), DIR);
+    uint64_t far = DIR + (UINT64_C(1) << 45);
+    EXPECT_EQ(find(HERE, "far", far), far);
+    EXPECT_EQ(find(THERE, "far", far), far);
+}
+
+TEST_F(DirNodes, ThoseThatWereUsedLastAreRemembered)
+{
+    constexpr uint64_t OTHERS = GFS_SESSION_KNOWN_MAX;
+    for (uint64_t i = 1; i <= 4 * OTHERS; i++) {
+        find(DIR, std::to_string(i).c_str(), DIR + i);
+        if (i % (OTHERS / 2) == 0) {
+            ASSERT_EQ(find(HERE, "d"), DIR);
+        }
+    }
+    EXPECT_NE(find(THERE, "d"), DIR);
+    EXPECT_EQ(find(HERE, "1", DIR + 1), DIR + 1) << "forgotten";
+}
+
+TEST_F(DirNodes, ARenameTakesTheOneThatHasTheNameNow)
+{
+    find(HERE, "d", DIR + 1);
+    EXPECT_EQ(find(HERE, "d"), DIR) << "it is back";
+    rename(HERE, "d", THERE, "d");
+    EXPECT_EQ(find(THERE, "d"), DIR);
+}
+
+TEST_F(DirNodes, AreToldApartByNameAndParent)
+{
+    for (uint64_t i = 1; i < 1000; i++) {
+        find(HERE, std::to_string(i).c_str(), DIR + i);
+    }
+    for (uint64_t i = 1; i < 1000; i++) {
+        std::string name = std::to_string(i);
+        ASSERT_EQ(gfsi_fuse_dir_nodes_leave(&t_, THERE, name.c_str()), 0u);
+        ASSERT_EQ(gfsi_fuse_dir_nodes_leave(&t_, HERE, name.c_str()), DIR + i);
+        gfsi_fuse_dir_nodes_arrive(&t_, DIR + i, THERE, name.c_str());
+        ASSERT_EQ(gfsi_fuse_dir_nodes_leave(&t_, HERE, name.c_str()), 0u);
+        ASSERT_EQ(find(THERE, name.c_str(), DIR + i), DIR + i);
+    }
+}
+
+} // namespace

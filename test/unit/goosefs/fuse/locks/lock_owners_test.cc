@@ -1,0 +1,66 @@
+#include <gtest/gtest.h>
+
+#include <vector>
+
+extern "C" {
+#include "locks/lock_owners.h"
+}
+
+namespace
+{
+
+class LockOwners : public testing::Test
+{
+  protected:
+    void SetUp() override
+    {
+        ASSERT_EQ(gfsi_fuse_lock_owners_init(&t_, notes_.data()), 0);
+    }
+    void TearDown() override
+    {
+        gfsi_fuse_lock_owners_fini(&t_);
+    }
+
+    std::vector<gfs_session_owner> notes_{GFS_SESSION_OWNERS_MAX};
+    gfsi_fuse_lock_owners t_ = {};
+    uint64_t owner_ = 0;
+};
+
+TEST_F(LockOwners, AreFoundByTheHandleAlsoByASuccessor)
+{
+    EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 100, 7, 1));
+    EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 104, 7, 2));
+    gfsi_fuse_lock_owners successor;
+    ASSERT_EQ(gfsi_fuse_lock_owners_init(&successor, notes_.data()), 0);
+    EXPECT_TRUE(gfsi_fuse_lock_owners_find(&successor, 104, &owner_));
+    EXPECT_EQ(owner_, 2u);
+    gfsi_fuse_lock_owners_remove(&successor, 7, 2);
+    EXPECT_FALSE(gfsi_fuse_lock_owners_find(&successor, 104, &owner_));
+    EXPECT_TRUE(gfsi_fuse_lock_owners_find(&successor, 100, &owner_));
+    gfsi_fuse_lock_owners_fini(&successor);
+}
+
+// A process loses its locks of a file with the first close(2), whichever handle it took them through.
+TEST_F(LockOwners, AreForgottenForTheWholeFile)
+{
+    EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 100, 7, 1));
+    EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 104, 7, 1));
+    EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 108, 8, 1));
+    gfsi_fuse_lock_owners_remove(&t_, 7, 1);
+    EXPECT_FALSE(gfsi_fuse_lock_owners_find(&t_, 100, &owner_));
+    EXPECT_FALSE(gfsi_fuse_lock_owners_find(&t_, 104, &owner_));
+    EXPECT_TRUE(gfsi_fuse_lock_owners_find(&t_, 108, &owner_));
+}
+
+TEST_F(LockOwners, AreBounded)
+{
+    for (uint64_t i = 1; i <= GFS_SESSION_OWNERS_MAX; i++) {
+        ASSERT_TRUE(gfsi_fuse_lock_owners_add(&t_, i, 7, i));
+    }
+    EXPECT_FALSE(gfsi_fuse_lock_owners_add(&t_, 100000, 7, 1));
+    EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 5, 7, 5)) << "it is known already";
+    gfsi_fuse_lock_owners_remove(&t_, 7, 5);
+    EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 100000, 7, 1));
+}
+
+} // namespace

@@ -1,0 +1,326 @@
+// Write buffers, over a backend whose only file is a string.
+#include <algorithm>
+#include <atomic>
+#include <condition_variable>
+#include <cstring>
+#include <mutex>
+#include <random>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+extern "C" {
+#include "write/write_buffer.h"
+}
+
+namespace
+{
+
+constexpr uint64_t kNode = 7;
+static_assert(sizeof(gfs_session::buffers) <= sizeof(gfs_session::owners));
+
+struct File {
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::string bytes;
+    int writes = 0;
+    int64_t mtime_ms = 0;
+    std::atomic<int> error{0};
+    std::atomic<uint64_t> version{4};
+};
+
+File &FileOf(void *ctx)
+{
+    return *static_cast<File *>(ctx);
+}
+
+void Stat(void *ctx, void * /*writer*/, gfs_fuse_attr *inout)
+{
+    const std::lock_guard<std::mutex> lock(FileOf(ctx).mutex);
+    inout->version = FileOf(ctx).version;
+    inout->size = FileOf(ctx).bytes.size();
+    inout->mtime_ms = FileOf(ctx).mtime_ms;
+}
+
+int GetAttr(void *ctx, uint64_t node, gfs_fuse_attr *out)
+{
+    *out = {};
+    out->ino = out->node = node;
+    out->open = true;
+    Stat(ctx, nullptr, out);
+    return 0;
+}
+
+int Open(void *ctx, uint64_t node, bool /*truncate*/, gfs_fuse_attr *out, void **writer)
+{
+    *writer = ctx;
+    return GetAttr(ctx, node, out);
+}
+
+int Write(void *ctx, void * /*writer*/, const void *buf, size_t size, uint64_t offset)
+{
+    File &file = FileOf(ctx);
+    const std::lock_guard<std::mutex> lock(file.mutex);
+    if (file.error != 0) {
+        return file.error;
+    }
+    file.bytes.resize(std::max<size_t>(file.bytes.size(), offset + size));
+    file.bytes.replace(offset, size, static_cast<const char *>(buf), size);
+    file.writes++;
+    file.mtime_ms = -1;
+    file.changed.notify_all();
+    return 0;
+}
+
+ssize_t Read(void *ctx, void * /*writer*/, void *buf, size_t size, uint64_t offset)
+{
+    const std::lock_guard<std::mutex> lock(FileOf(ctx).mutex);
+    const std::string &bytes = FileOf(ctx).bytes;
+    return offset < bytes.size()
+               ? static_cast<ssize_t>(bytes.copy(static_cast<char *>(buf), size, offset))
+               : 0;
+}
+
+int Truncate(void *ctx, void * /*writer*/, uint64_t size)
+{
+    const std::lock_guard<std::mutex> lock(FileOf(ctx).mutex);
+    FileOf(ctx).bytes.resize(size);
+    return 0;
+}
+
+void SetMtime(void *ctx, void * /*writer*/, int64_t mtime_ms, uint32_t /*mtime_ns*/)
+{
+    const std::lock_guard<std::mutex> lock(FileOf(ctx).mutex);
+    FileOf(ctx).mtime_ms = mtime_ms;
+}
+
+class WriteBuffer : public ::testing::Test
+{
+  protected:
+    void SetUp() override
+    {
+        writing_.open = Open;
+        writing_.close = [](void *, void *) { return 0; };
+        writing_.stat = Stat;
+        writing_.pwrite = Write;
+        writing_.pread = Read;
+        writing_.truncate = Truncate;
+        writing_.set_mtime = SetMtime;
+        ops_.getattr = GetAttr;
+        ops_.writing = &writing_;
+        Start();
+        ASSERT_EQ(gfsi_fuse_writer_hold(&t_, kNode, false), 0);
+    }
+    void TearDown() override
+    {
+        Stop();
+    }
+    void Start()
+    {
+        ASSERT_EQ(gfsi_fuse_inodes_init(&t_, &backend_), 0);
+        ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
+        ASSERT_EQ(gfsi_fuse_buffers_start(&t_, buffers_.data()), 0);
+        ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, false, &w_), 0);
+    }
+    void Put()
+    {
+        if (w_ != nullptr) {
+            gfsi_fuse_writer_put(&t_, w_);
+        }
+        w_ = nullptr;
+    }
+    void Stop()
+    {
+        Put();
+        gfsi_fuse_writers_end(&t_);
+        gfsi_fuse_inodes_fini(&t_);
+    }
+    // Leaves the memfd as SIGKILL would, while the backend refuses the buffer.
+    void Kill()
+    {
+        gfsi_fuse_buffers_stop(&t_);
+        const auto notes = notes_;
+        const auto buffers = buffers_;
+        Stop();
+        notes_ = notes;
+        buffers_ = buffers;
+        file_.error = 0;
+    }
+    int Append(const std::string &text)
+    {
+        const int rc = gfsi_fuse_writer_pwrite(&t_, w_, text.data(), text.size(), want_.size());
+        want_ += rc == 0 ? text : "";
+        return rc;
+    }
+    // Appends until bytes are in a buffer that the backend refuses with `error`. A pause makes a write unbuffered.
+    void BufferAndRefuse(int error)
+    {
+        do {
+            file_.error = 0;
+            ASSERT_EQ(Append("direct "), 0);
+            file_.error = error;
+        } while (Append("buffered ") != 0);
+        ASSERT_NE(Stored(), want_);
+    }
+    std::string Stored()
+    {
+        const std::lock_guard<std::mutex> lock(file_.mutex);
+        return file_.bytes;
+    }
+    gfs_fuse_attr Attr()
+    {
+        gfs_fuse_attr attr = {};
+        gfsi_fuse_writer_stat(&t_, w_, &attr);
+        return attr;
+    }
+
+    std::vector<gfs_session_writer> notes_{GFS_SESSION_WRITERS_MAX};
+    std::vector<gfs_session_buffer> buffers_{GFS_SESSION_BUFFERS_MAX};
+    File file_;
+    std::string want_;
+    gfs_fuse_write_ops writing_ = {};
+    gfs_fuse_backend_ops ops_ = {};
+    gfs_fuse_backend backend_ = {&ops_, &file_};
+    gfsi_fuse_inodes t_ = {};
+    gfsi_fuse_writer *w_ = nullptr;
+};
+
+TEST_F(WriteBuffer, SmallWritesAreGatheredAndReachTheBackendWithoutAnotherCall)
+{
+    for (int i = 0; i < 20000; i++) {
+        ASSERT_EQ(Append(std::to_string(i) + "\n"), 0);
+    }
+    EXPECT_EQ(Attr().size, want_.size());
+
+    std::unique_lock<std::mutex> lock(file_.mutex);
+    ASSERT_TRUE(file_.changed.wait_for(lock, std::chrono::minutes(1),
+                                       [&] { return file_.bytes == want_; }));
+    EXPECT_LT(file_.writes, 2000);
+}
+
+TEST_F(WriteBuffer, ReadsAndSizesAreThoseOfAModel)
+{
+    std::mt19937 random(1); // NOLINT(cert-msc32-c,cert-msc51-cpp): the same steps in each run
+    size_t at = 0;
+    for (int i = 0; i < 20000; i++) {
+        const unsigned what = random() % 20;
+        const size_t size = 1 + random() % (what % 5 == 0 ? 50000 : 3000);
+        at = what < 4 || at > 300000 ? random() % (want_.size() + 100) : at;
+        if (what == 0) {
+            ASSERT_EQ(gfsi_fuse_writer_truncate(&t_, w_, at), 0);
+            want_.resize(at);
+        } else if (what < 3) {
+            std::string got(size, '?');
+            const ssize_t n = gfsi_fuse_writer_pread(&t_, w_, got.data(), size, at);
+            ASSERT_GE(n, 0);
+            got.resize(n);
+            ASSERT_TRUE(got == want_.substr(std::min(at, want_.size()), size)) << "step " << i;
+        } else {
+            const std::string bytes(size, static_cast<char>('a' + i % 26));
+            ASSERT_EQ(gfsi_fuse_writer_pwrite(&t_, w_, bytes.data(), size, at), 0);
+            want_.resize(std::max(want_.size(), at + size));
+            want_.replace(at, size, bytes);
+            at += size;
+        }
+        ASSERT_EQ(Attr().size, want_.size()) << "step " << i;
+    }
+    ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_TRUE(Stored() == want_);
+}
+
+TEST_F(WriteBuffer, ARefusedBufferFailsLaterCallsAndIsWrittenOnceThereIsRoom)
+{
+    BufferAndRefuse(GFS_ENOSPC);
+    EXPECT_EQ(gfsi_fuse_writer_drain(&t_, w_), GFS_ENOSPC);
+    EXPECT_EQ(Append("more"), GFS_ENOSPC);
+
+    file_.error = 0;
+    EXPECT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Stored(), want_);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), 0);
+}
+
+// A child closes its copy of the descriptor at exec, and ignores the error.
+TEST_F(WriteBuffer, ACloseThatFailsKeepsTheBufferForTheHandleThatLivesOn)
+{
+    bool through = false;
+    int rc = 0;
+    BufferAndRefuse(GFS_ENOSPC);
+    Put();
+    while (!gfsi_fuse_writer_end_early(&t_, kNode, &rc, &through)) { // the drainer has a use
+    }
+    EXPECT_EQ(rc, GFS_ENOSPC);
+
+    file_.error = 0;
+    ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, false, &w_), 0);
+    ASSERT_EQ(Append("more"), 0);
+    ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Stored(), want_);
+}
+
+TEST_F(WriteBuffer, TheLastHandleEndsAWriterWhoseBufferIsRefused)
+{
+    BufferAndRefuse(GFS_ENOSPC);
+    Put();
+    gfsi_fuse_writer_release(&t_, kNode);
+    EXPECT_EQ(t_.n_writers, 0U);
+}
+
+TEST_F(WriteBuffer, AFileCanBeEmptiedWhileItsBufferIsRefused)
+{
+    BufferAndRefuse(GFS_ENOSPC);
+    EXPECT_EQ(gfsi_fuse_writer_truncate(&t_, w_, 0), 0);
+    EXPECT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Attr().size, 0U);
+}
+
+TEST_F(WriteBuffer, ADateThatWasSetOutlastsTheDrain)
+{
+    BufferAndRefuse(GFS_EUNAVAIL);
+    gfsi_fuse_writer_set_mtime(&t_, w_, 1234, 0);
+    EXPECT_EQ(Attr().mtime_ms, 1234);
+
+    file_.error = 0;
+    ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Attr().mtime_ms, 1234);
+}
+
+TEST_F(WriteBuffer, ASuccessorWritesWhatItsPredecessorHadBuffered)
+{
+    BufferAndRefuse(GFS_EUNAVAIL);
+    Kill();
+    Start();
+    EXPECT_EQ(Attr().size, want_.size());
+    ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Stored(), want_);
+}
+
+TEST_F(WriteBuffer, ASuccessorWritesNothingIntoAnotherVersionAndSaysSo)
+{
+    BufferAndRefuse(GFS_EUNAVAIL);
+    Kill();
+    file_.version += 4;
+    file_.bytes.assign(want_.size(), 'x');
+    Start();
+    ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Stored(), std::string(want_.size(), 'x'));
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), GFS_EIO);
+
+    Kill();
+    Start();
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), GFS_EIO) << "until the last handle is gone";
+}
+
+TEST_F(WriteBuffer, AfterTheStopTheBackendHasAllAndNothingIsGathered)
+{
+    for (int i = 0; i < 200; i++) {
+        ASSERT_EQ(Append("line\n"), 0);
+        if (i == 100) {
+            gfsi_fuse_buffers_stop(&t_);
+        }
+        ASSERT_TRUE(i < 100 || Stored() == want_) << i;
+    }
+}
+
+} // namespace

@@ -1,0 +1,235 @@
+// The writers of a mount, over a backend that counts them.
+#include <atomic>
+#include <thread>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+extern "C" {
+#include "inode/pages.h"
+#include "write/writer.h"
+}
+
+namespace
+{
+
+struct Backend {
+    std::atomic<int> open{0}, opened{0}, most{0};
+    uint64_t version = 4; // of the only file
+    std::atomic<bool> through{false};
+    int close = 0; // its result
+};
+
+int GetAttr(void *ctx, uint64_t node, gfs_fuse_attr *out)
+{
+    auto *b = static_cast<Backend *>(ctx);
+    *out = {};
+    out->ino = out->node = node;
+    out->version = b->version;
+    out->open = b->open > 0;
+    return 0;
+}
+
+int Open(void *ctx, uint64_t node, bool, gfs_fuse_attr *out, void **writer)
+{
+    auto *b = static_cast<Backend *>(ctx);
+    GetAttr(ctx, node, out);
+    b->version += 4;
+    b->opened++;
+    b->most = std::max<int>(b->most, ++b->open);
+    std::this_thread::yield();
+    *writer = b;
+    return 0;
+}
+
+int Close(void *ctx, void *)
+{
+    std::this_thread::yield();
+    static_cast<Backend *>(ctx)->open--;
+    return static_cast<Backend *>(ctx)->close;
+}
+
+void Stat(void *, void *writer, gfs_fuse_attr *inout)
+{
+    inout->version = static_cast<Backend *>(writer)->version;
+}
+
+bool IsThrough(void *ctx, void *)
+{
+    return static_cast<Backend *>(ctx)->through;
+}
+
+class Writers : public ::testing::Test
+{
+  protected:
+    Writers()
+    {
+        writing_.open = Open;
+        writing_.close = Close;
+        writing_.stat = Stat;
+        writing_.is_through = IsThrough;
+        ops_.getattr = GetAttr;
+        ops_.writing = &writing_;
+        EXPECT_EQ(gfsi_fuse_inodes_init(&t_, &backend_), 0);
+    }
+    ~Writers() override
+    {
+        gfsi_fuse_writers_end(&t_);
+        gfsi_fuse_inodes_fini(&t_);
+    }
+    void OpenHandle(gfsi_fuse_inodes *t, uint64_t node)
+    {
+        gfsi_fuse_writer *w = nullptr;
+        ASSERT_EQ(gfsi_fuse_writer_open(t, node, false, &w), 0);
+        EXPECT_EQ(gfsi_fuse_writer_hold(t, node, false), 0);
+        gfsi_fuse_writer_put(t, w);
+    }
+
+    std::vector<gfs_session_writer> notes_{GFS_SESSION_WRITERS_MAX};
+    Backend file_;
+    gfs_fuse_write_ops writing_ = {};
+    gfs_fuse_backend_ops ops_ = {};
+    gfs_fuse_backend backend_ = {&ops_, &file_};
+    gfsi_fuse_inodes t_;
+};
+
+TEST_F(Writers, AFileNeverHasTwoHoweverItIsOpenedAndClosed)
+{
+    std::vector<std::thread> threads;
+    for (int i = 0; i < 4; i++) {
+        threads.emplace_back([&] {
+            for (int k = 0; k < 2000; k++) {
+                OpenHandle(&t_, 7);
+                EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+            }
+        });
+    }
+    for (auto &t : threads) {
+        t.join();
+    }
+    EXPECT_EQ(file_.most, 1);
+    EXPECT_EQ(file_.open, 0);
+    EXPECT_EQ(t_.n_writers, 0u);
+}
+
+TEST_F(Writers, WhatIsLostWhenNobodyWaitsShowsOnceAtTheNextClose)
+{
+    OpenHandle(&t_, 7);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+    file_.close = GFS_EPRECONDITION; // another machine has written the file since
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EPRECONDITION);
+    file_.close = 0;
+    OpenHandle(&t_, 7); // the next write opens another one
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+}
+
+TEST_F(Writers, ASuccessorGoesOnWithThoseThatWereOpen)
+{
+    gfsi_fuse_inodes successor;
+    ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
+    OpenHandle(&t_, 7);
+
+    ASSERT_EQ(gfsi_fuse_inodes_init(&successor, &backend_), 0);
+    ASSERT_EQ(gfsi_fuse_writers_adopt(&successor, notes_.data()), 0);
+    gfsi_fuse_writer *w = gfsi_fuse_writer_get(&successor, 7);
+    ASSERT_NE(w, nullptr) << "a read needs what was written";
+    gfsi_fuse_writer_put(&successor, w);
+    EXPECT_EQ(gfsi_fuse_writer_release(&successor, 7), 0);
+    EXPECT_EQ(file_.open, 1) << "that of the predecessor, which can't end it";
+    gfsi_fuse_writers_end(&successor);
+    gfsi_fuse_inodes_fini(&successor);
+}
+
+TEST_F(Writers, CloseWaitsForTheOriginAlsoInASuccessorAndAfterAPause)
+{
+    gfsi_fuse_inodes successor;
+    bool through = false;
+    int rc = -1;
+    file_.through = true;
+    ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
+    OpenHandle(&t_, 7);
+    EXPECT_TRUE(gfsi_fuse_writer_end_early(&t_, 7, &rc, &through));
+    EXPECT_TRUE(through);
+    EXPECT_EQ(rc, 0);
+
+    through = false;
+    EXPECT_FALSE(gfsi_fuse_writer_end_early(&t_, 7, &rc, &through));
+    EXPECT_TRUE(through) << "its writer has ended already";
+
+    through = false;
+    ASSERT_EQ(gfsi_fuse_inodes_init(&successor, &backend_), 0);
+    ASSERT_EQ(gfsi_fuse_writers_adopt(&successor, notes_.data()), 0);
+    EXPECT_FALSE(gfsi_fuse_writer_end_early(&successor, 7, &rc, &through));
+    EXPECT_TRUE(through) << "the kernel sends the FLUSH again that a killed client had";
+    gfsi_fuse_writers_end(&successor);
+    gfsi_fuse_inodes_fini(&successor);
+}
+
+TEST_F(Writers, CloseWaitsForTheOriginWhateverOthersDoWithTheFileAtThatMoment)
+{
+    gfsi_fuse_writer *w = nullptr;
+    bool through = false;
+    int rc = -1;
+    file_.through = true;
+    OpenHandle(&t_, 7);
+    OpenHandle(&t_, 7); // the kernel tells of the end of a handle when it has time
+    ASSERT_NE(w = gfsi_fuse_writer_get(&t_, 7), nullptr);
+    std::thread closes([&] { EXPECT_TRUE(gfsi_fuse_writer_end_early(&t_, 7, &rc, &through)); });
+    std::this_thread::yield();
+    gfsi_fuse_writer_put(&t_, w);
+    closes.join();
+    EXPECT_TRUE(through);
+    EXPECT_EQ(rc, 0);
+}
+
+TEST_F(Writers, PagesStayWhenTheFileIsWrittenHereAndGoWhenItWasWrittenElsewhere)
+{
+    EXPECT_FALSE(gfsi_fuse_pages_are(&t_, 7, file_.version)) << "nothing is known yet";
+    OpenHandle(&t_, 7);
+    EXPECT_TRUE(gfsi_fuse_pages_are(&t_, 7, file_.version));
+    gfsi_fuse_writer_release(&t_, 7);
+    EXPECT_TRUE(gfsi_fuse_pages_are(&t_, 7, file_.version - 4))
+        << "an answer that comes late doesn't drop what was written since";
+    file_.version += 4;
+    OpenHandle(&t_, 7);
+    EXPECT_FALSE(gfsi_fuse_pages_are(&t_, 7, file_.version));
+    gfsi_fuse_writer_release(&t_, 7);
+}
+
+TEST_F(Writers, TheVersionOfAnOpenFilesPagesOutlastsAnyNumberOfOtherFiles)
+{
+    gfsi_fuse_pages_are(&t_, 6, 4);
+    gfsi_fuse_pages_are(&t_, 7, file_.version);
+    OpenHandle(&t_, 7);
+    for (uint64_t node = 8; node < 8 + 2 * GFSI_INODES_IDLE_MAX; node++) {
+        gfsi_fuse_pages_are(&t_, node, 4);
+    }
+    EXPECT_EQ(gfsi_fuse_pages_version(&t_, 6), 0u);
+    EXPECT_EQ(gfsi_fuse_pages_version(&t_, 7), file_.version);
+    gfsi_fuse_writer_release(&t_, 7);
+    EXPECT_EQ(t_.map.n, size_t{GFSI_INODES_IDLE_MAX});
+}
+
+TEST_F(Writers, PagesAreOfALaterVersionOnlyWhenTheKernelHasDroppedTheOnesBefore)
+{
+    EXPECT_EQ(gfsi_fuse_pages_version(&t_, 9), 0u);
+    gfsi_fuse_pages_length(&t_, 9, 4, 5000);
+    EXPECT_EQ(gfsi_fuse_pages_version(&t_, 9), 0u) << "nobody has opened it";
+    gfsi_fuse_pages_are(&t_, 9, 4);
+    gfsi_fuse_pages_length(&t_, 9, 8, 5000);
+    EXPECT_EQ(gfsi_fuse_pages_version(&t_, 9), 4u) << "as long as before: its pages stay";
+    uint64_t length = 0;
+    EXPECT_FALSE(gfsi_fuse_pages_former(&t_, 9, 4, &length));
+    EXPECT_TRUE(gfsi_fuse_pages_former(&t_, 9, 8, &length));
+    EXPECT_EQ(length, 5000u);
+    gfsi_fuse_pages_length(&t_, 9, 8, 4);
+    EXPECT_EQ(gfsi_fuse_pages_version(&t_, 9), 8u);
+    gfsi_fuse_pages_length(&t_, 9, 0, 6); // it was written here
+    gfsi_fuse_pages_length(&t_, 9, 12, 6);
+    EXPECT_EQ(gfsi_fuse_pages_version(&t_, 9), 8u);
+}
+
+} // namespace
