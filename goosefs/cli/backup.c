@@ -106,7 +106,7 @@ static int fetch(struct backup *b)
     uLong crc = 0;
     int rc = 0;
     request.id = b->made->id;
-    gfsi_cli_progress_start(&progress, b->cmd->err, b->file.name, b->made->size);
+    gfsi_cli_progress_start(&progress, gfsi_cli_raw_err(b->cmd), b->file.name, b->made->size);
     while (rc == 0 && request.offset < b->made->size) {
         Goosefs__V1__BackupResponse *piece gfsi_auto_answer = NULL;
         rc = fetch_piece(b, &request, &piece);

@@ -14,7 +14,18 @@ struct app {
     const char *(*getenv_fn)(const char *name);
     char file_name[GFSI_CLI_PATH_MAX]; /* where the properties come from */
     struct gfs_client *client;
+    FILE *raw_out, *raw_err;
 };
+
+FILE *gfsi_cli_raw_out(const struct gfs_command *cmd)
+{
+    return ((const struct app *)cmd->app)->raw_out;
+}
+
+FILE *gfsi_cli_raw_err(const struct gfs_command *cmd)
+{
+    return ((const struct app *)cmd->app)->raw_err;
+}
 
 struct gfs_client *gfsi_cli_client(const struct gfs_command *cmd)
 {
@@ -41,31 +52,20 @@ static int run(struct gfs_command *cmd, struct gfs_cfg *cfg, struct app *app)
         rc = cmd->verb->run(cmd);
     }
     /* Output that did not reach its file is a failure too. */
-    if (fflush(cmd->out) != 0 && rc == 0) {
+    if ((fflush(cmd->out) != 0 || ferror(cmd->out) || fflush(app->raw_out) != 0) && rc == 0) {
         rc = gfs_err_set(&cmd->error, GFS_EIO, "cannot write the output");
     }
     return rc;
 }
 
 /* The addresses belong to every message about masters that do not answer. */
-/* Errors have names that others chose. A terminal would obey their control characters, also those of C1. */
-static void print_harmless(FILE *out, const char *text)
-{
-    for (const unsigned char *p = (const unsigned char *)text; *p != '\0'; p++) {
-        const bool c1 = p[0] == 0xc2 && p[1] >= 0x80 && p[1] < 0xa0;
-
-        fputc(c1 || (*p < ' ' && *p != '\n') || *p == 0x7f ? '?' : *p, out);
-        p += c1 ? 1 : 0;
-    }
-}
-
 void gfsi_cli_print_error(const struct gfs_command *cmd, int rc)
 {
     const struct app *app = cmd->app;
     const char *group = cmd->verb->group;
     fprintf(cmd->err, "goosefs: %s%s%s: ", group != NULL ? group : "", group != NULL ? " " : "",
             cmd->verb->name);
-    print_harmless(cmd->err, gfs_err_text(&cmd->error, rc));
+    fputs(gfs_err_text(&cmd->error, rc), cmd->err);
     if (app->client != NULL && gfs_err_retryable(rc)) {
         fprintf(cmd->err, " (masters:");
         for (size_t i = 0; i < gfs_client_n_masters(app->client); i++) {
@@ -76,8 +76,7 @@ void gfsi_cli_print_error(const struct gfs_command *cmd, int rc)
     fputc('\n', cmd->err);
 }
 
-int gfs_cli_run(int argc, char *const *argv, const char *(*getenv_fn)(const char *name), FILE *out,
-                FILE *err)
+static int parse_and_run(struct app *app, FILE *out, FILE *err)
 {
     const struct gfs_cfg_program program = {
         .name = "goosefs",
@@ -93,14 +92,13 @@ int gfs_cli_run(int argc, char *const *argv, const char *(*getenv_fn)(const char
         .define_first = true,
         .out = out,
         .err = err,
-        .getenv_fn = getenv_fn,
+        .getenv_fn = app->getenv_fn,
     };
-    struct app app = {.argc = argc, .argv = argv, .getenv_fn = getenv_fn};
     struct gfs_err usage = GFS_ERR_INIT;
     struct gfs_cfg *cfg = NULL;
-    int rc = gfs_cfg_parse(&program, argc, argv, &cfg, &usage);
+    int rc = gfs_cfg_parse(&program, app->argc, app->argv, &cfg, &usage);
     if (rc < 0) {
-        const char *instead = gfsi_cli_instead(argc, argv);
+        const char *instead = gfsi_cli_instead(app->argc, app->argv);
 
         fprintf(err, "goosefs: %s%s\n", instead != NULL ? "there is no such command here: " : "",
                 instead != NULL ? instead : gfs_err_text(&usage, rc));
@@ -110,17 +108,35 @@ int gfs_cli_run(int argc, char *const *argv, const char *(*getenv_fn)(const char
     }
 
     struct gfs_command cmd = gfs_cfg_command(cfg);
-    cmd.app = &app;
-    rc = gfsi_cli_load_properties(cfg, getenv_fn, app.file_name, &cmd.error);
+    cmd.app = app;
+    rc = gfsi_cli_load_properties(cfg, app->getenv_fn, app->file_name, &cmd.error);
     if (rc == 0) {
-        rc = run(&cmd, cfg, &app);
+        rc = run(&cmd, cfg, app);
     }
     if (rc < 0) {
         gfsi_cli_print_error(&cmd, rc);
     }
-    gfs_client_free(app.client);
+    gfs_client_free(app->client);
     gfs_cfg_free(cfg);
     return rc >= 0 ? rc : cmd.misused ? GFS_CLI_USAGE : GFS_CLI_FAILED;
+}
+
+/* Names and errors come from other users and from servers, so all output is filtered. */
+int gfs_cli_run(int argc, char *const *argv, const char *(*getenv_fn)(const char *name), FILE *out,
+                FILE *err)
+{
+    struct app app = {
+        .argc = argc, .argv = argv, .getenv_fn = getenv_fn, .raw_out = out, .raw_err = err};
+    FILE *shown_out gfs_auto_file = gfs_terminal_filter(out);
+    FILE *shown_err gfs_auto_file = gfs_terminal_filter(err);
+
+    if (shown_out == NULL || shown_err == NULL) {
+        fputs("goosefs: out of memory\n", err);
+        return GFS_CLI_FAILED;
+    }
+    setvbuf(shown_out, NULL, out == err || gfsi_cli_is_terminal(out) ? _IOLBF : _IOFBF, 0);
+    setvbuf(shown_err, NULL, _IOLBF, 0);
+    return parse_and_run(&app, shown_out, shown_err);
 }
 
 int gfsi_cli_run_words(const struct gfs_command *cmd, const char *const *words, FILE *out)

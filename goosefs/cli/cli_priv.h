@@ -14,6 +14,7 @@
 #include <gfs/base/cfg.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/err.h>
+#include <gfs/base/terminal.h>
 #include <gfs/client/client.h>
 
 #define GFSI_CLI_PATH_MAX 4096
@@ -27,6 +28,11 @@ extern const size_t gfsi_cli_n_options;
 /* ---- cli.c ---- */
 /* The client of the masters: there for every command of `fs` and `fsadmin`. */
 struct gfs_client *gfsi_cli_client(const struct gfs_command *cmd);
+
+/* cmd->out and cmd->err escape control characters, but for tabs and line feeds; GFS_LINE escapes those in a name. These
+ * are the streams behind them: for the bytes of files, for progress lines, and to ask for a terminal. */
+FILE *gfsi_cli_raw_out(const struct gfs_command *cmd);
+FILE *gfsi_cli_raw_err(const struct gfs_command *cmd);
 
 /* Runs another command with the same properties, as if it were given alone; `words` end with NULL. Output and errors go to
  * `out`. Returns its exit code. */

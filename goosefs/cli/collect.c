@@ -28,6 +28,16 @@ struct collect {
     size_t n_logs;
 };
 
+static void show_progress(const struct collect *c, const char *name)
+{
+    FILE *err = gfsi_cli_raw_err(c->cmd);
+
+    if (gfsi_cli_is_terminal(err)) {
+        fprintf(err, "\r%-40.40s\r", GFS_LINE(name));
+        fflush(err);
+    }
+}
+
 /* Takes the text out of the hands of its owner for a moment: it is changed. */
 static void add(struct collect *c, const char *name, char *text, size_t len)
 {
@@ -36,10 +46,7 @@ static void add(struct collect *c, const char *name, char *text, size_t len)
     }
     gfsi_cli_conceal(&c->secrets, text);
     gfsi_cli_archive_add(&c->archive, name, text, len);
-    if (gfsi_cli_is_terminal(c->cmd->err)) {
-        fprintf(c->cmd->err, "\r%-40.40s", name);
-        fflush(c->cmd->err);
-    }
+    show_progress(c, name);
 }
 
 /* ---- what other commands say ----------------------------------------------------------------- */
@@ -215,9 +222,7 @@ static void fill(struct collect *c)
     add_machine(c);
     gfs_up_each_file(state_dir, GFS_UP_LOGS, add_log, c, NULL);
     gfsi_cli_secrets_fini(&c->secrets);
-    if (gfsi_cli_is_terminal(c->cmd->err)) {
-        fprintf(c->cmd->err, "\r%40s\r", "");
-    }
+    show_progress(c, "");
 }
 
 int gfsi_cli_run_collect(struct gfs_command *cmd)

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <gfs/base/props.h>
 #include <gfs/base/str.h>
 #include <gfs/base/version.h>
 
@@ -30,7 +31,7 @@ int gfsi_cli_load_properties(struct gfs_cfg *cfg, const char *(*getenv_fn)(const
             return gfs_err_set(err, GFS_ENAMETOOLONG, "%s is too long", places[i].variable);
         }
         if (access(file_name, F_OK) == 0) {
-            return gfs_props_load(gfs_cfg_file(cfg), file_name, err);
+            return gfs_cfg_load_file(cfg, file_name, err);
         }
     }
     gfs_str_copy(file_name, GFSI_CLI_PATH_MAX, gfs_cfg_str(cfg, "properties"));
@@ -46,15 +47,20 @@ int64_t gfsi_cli_patience_ns(const struct gfs_command *cmd)
 
 static void print_property(struct gfs_command *cmd, const char *key)
 {
-    fprintf(cmd->out, "%s=%s\n", key, gfs_cfg_property(cmd->cfg, key));
+    fprintf(cmd->out, "%s=%s\n", GFS_LINE(key), GFS_LINE(gfs_cfg_property(cmd->cfg, key)));
 }
 
 int gfsi_cli_run_get_conf(struct gfs_command *cmd)
 {
     if (cmd->n_operands > 0) {
         const char *value = gfs_cfg_property(cmd->cfg, cmd->operands[0]);
-        fprintf(cmd->out, "%s\n", value != NULL ? value : "");
-        return 0;
+        const int rc = gfs_cfg_check_references(cmd->cfg, cmd->operands[0], &cmd->error);
+        if (rc == 0) {
+            FILE *raw = gfsi_cli_raw_out(cmd); /* scripts get the value as it is */
+
+            fprintf(gfsi_cli_is_terminal(raw) ? cmd->out : raw, "%s\n", value != NULL ? value : "");
+        }
+        return rc;
     }
     const struct gfs_props *file = gfs_cfg_file(cmd->cfg);
     for (size_t i = 0; i < gfs_props_count(file); i++) {

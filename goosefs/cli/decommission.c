@@ -36,11 +36,20 @@ static bool is_at(const char *address, const char *host, size_t len, const worke
             (port == w->web_port || port == w->sdk_port));
 }
 
+/* An IPv6 address without brackets, as `kubectl get pod -o wide` prints it. */
+static bool is_bare_ipv6(const char *address, const worker_info *w)
+{
+    const size_t len = strlen(address);
+
+    return w->data_address[0] == '[' && strncmp(w->data_address + 1, address, len) == 0 &&
+           w->data_address[len + 1] == ']';
+}
+
 static bool matches(const char *address, const worker_info *w)
 {
     const char *port = strrchr(w->data_address, ':');
 
-    return is_at(address, w->host, strlen(w->host), w) ||
+    return is_at(address, w->host, strlen(w->host), w) || is_bare_ipv6(address, w) ||
            (port != NULL && is_at(address, w->data_address, (size_t)(port - w->data_address), w));
 }
 
@@ -145,7 +154,7 @@ static void print_files(FILE *out, const worker_state *s)
     char size[32];
 
     fprintf(out, "    %" PRIu64 " files (%s) that their origin lacks need it, such as %s.\n",
-            s->files, gfs_format_size(s->bytes, size, sizeof(size)), s->path);
+            s->files, gfs_format_size(s->bytes, size, sizeof(size)), GFS_LINE(s->path));
     if (s->without_place > 0) {
         fprintf(out,
                 "    No other worker can take its copy of %" PRIu64 " of them: start another "
@@ -158,7 +167,7 @@ static void print_files(FILE *out, const worker_state *s)
                      "number stays, look at the logs of the workers.\n");
     }
     if (s->error[0] != '\0') {
-        fprintf(out, "    An upload fails: %s\n", s->error);
+        fprintf(out, "    An upload fails: %s\n", GFS_LINE(s->error));
     }
 }
 
@@ -174,7 +183,7 @@ static void print_result(FILE *out, const worker_info *w, const worker_state *s)
         fprintf(out,
                 "    %" PRIu64 " files are being written there, such as %s. Their programs have "
                 "to close them.\n",
-                s->open, s->open_path);
+                s->open, GFS_LINE(s->open_path));
     }
     if (s->orphans > 0) {
         fprintf(out,

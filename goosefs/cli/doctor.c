@@ -10,6 +10,8 @@
 #include <gfs/base/buf.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/file.h>
+#include <gfs/base/kernel.h>
+#include <gfs/base/log.h>
 #include <gfs/base/str.h>
 #include <gfs/cli/cli.h>
 #include <gfs/pki/pki.h>
@@ -137,7 +139,7 @@ static void found(struct doctor *d, enum kind kind, int64_t since_ms, const char
     if (since_ms != 0) {
         gfs_clock_format_age((gfs_clock_wall_ms() - since_ms) / 1000, age, sizeof(age));
     }
-    fprintf(d->cmd->out, "%s%s%s. %s (docs/troubleshooting.md, \"%s\")\n", what,
+    fprintf(d->cmd->out, "%s%s%s. %s (docs/troubleshooting.md, \"%s\")\n", GFS_LINE(what),
             since_ms != 0 ? ", since " : "", since_ms != 0 ? age : "", kinds[kind].advice,
             kinds[kind].heading);
 }
@@ -483,6 +485,32 @@ static void name_decommissioned(FILE *out, const Goosefs__V1__ListWorkersRespons
     }
 }
 
+/* Not a problem, or the doctor would fail on most clusters. */
+static void name_old_kernels(FILE *out, const json_t *overview)
+{
+    const json_t *clients = json_object_get(json_object_get(overview, "clients"), "withoutResend");
+    const json_t *some = json_object_get(clients, "some");
+    const json_int_t all = json_integer_value(json_object_get(clients, "all"));
+    json_int_t shown = 0;
+
+    for (size_t i = 0; i < json_array_size(some) && i < SHOWN_MAX; i++) {
+        struct gfs_err err = GFS_ERR_INIT;
+        const char *host, *kernel;
+
+        if (json_unpack(json_array_get(some, i), "{s:s,s:s}", "host", &host, "kernel", &kernel) ==
+            0) {
+            gfs_kernel_lacks(GFS_Q(kernel), GFS_KERNEL_RESEND, &err);
+            fprintf(out,
+                    "A kill or crash of the FUSE client on %s can fail writes in flight. %s.\n",
+                    GFS_Q(host), err.text);
+            shown++;
+        }
+    }
+    if (all > shown) {
+        fprintf(out, "The same holds for %lld more clients.\n", (long long)(all - shown));
+    }
+}
+
 static size_t sum_up(const struct doctor *d, const struct gfsi_cli_cluster *c)
 {
     size_t all = 0;
@@ -496,12 +524,15 @@ static size_t sum_up(const struct doctor *d, const struct gfsi_cli_cluster *c)
     }
     if (gfsi_cli_json(d->cmd)) {
         gfsi_cli_rows_end(&d->rows);
-    } else if (all == 0) {
+        return all;
+    }
+    if (all == 0) {
         fprintf(d->cmd->out, "No problem was found. Masters: %zu. Workers: %zu. Mounts: %zu.\n",
                 count_answers(c), c->workers != NULL ? c->workers->n_workers : 0,
                 c->mounts != NULL ? c->mounts->n_mounts : 0);
         name_decommissioned(d->cmd->out, c->workers);
     }
+    name_old_kernels(d->cmd->out, c->overview);
     return all;
 }
 

@@ -28,6 +28,7 @@ struct copy {
     const char *to;
     int root; /* the directory `to` */
     char *buf;
+    size_t left_out;
     struct gfsi_cli_progress progress;
 };
 
@@ -117,13 +118,16 @@ static int copy_entry(void *arg, const Goosefs__V1__FileInfo *info, const char *
                            c->from);
     }
     if (info->special != 0) {
-        fprintf(c->cmd->err, "%s is left out: it is no file, directory or link\n", path);
+        fprintf(c->cmd->err, "%s is left out: it is no file, directory or link\n", GFS_LINE(path));
+        c->left_out++;
         return 0;
     }
     const char *name;
     int dir gfs_auto_fd = open_parent(c, path + root + 1, &name);
     if (dir < 0 && (errno == ELOOP || errno == ENOTDIR)) {
-        fprintf(c->cmd->err, "%s is left out: its directory was none a moment ago\n", path);
+        fprintf(c->cmd->err, "%s is left out: its directory was none a moment ago\n",
+                GFS_LINE(path));
+        c->left_out++;
         return 0;
     }
     if (dir < 0) {
@@ -183,7 +187,7 @@ static int copy_tree(struct copy *c, const Goosefs__V1__FileInfo *info)
     const char *name;
     if (!info->directory) {
         int dir gfs_auto_fd = open_destination(c, &name);
-        gfsi_cli_progress_start(&c->progress, c->cmd->err, c->from, info->length);
+        gfsi_cli_progress_start(&c->progress, gfsi_cli_raw_err(c->cmd), c->from, info->length);
         return dir < 0 ? dir : copy_file(c, info, c->from, dir, name);
     }
     Goosefs__V1__CountResponse *counted gfsi_auto_answer = NULL;
@@ -191,7 +195,7 @@ static int copy_tree(struct copy *c, const Goosefs__V1__FileInfo *info)
     if (rc < 0) {
         return rc;
     }
-    gfsi_cli_progress_start(&c->progress, c->cmd->err, c->from, counted->length);
+    gfsi_cli_progress_start(&c->progress, gfsi_cli_raw_err(c->cmd), c->from, counted->length);
     int dir gfs_auto_fd = open_destination(c, &name);
     if (dir < 0) {
         return dir;
@@ -224,6 +228,10 @@ int gfsi_cli_run_copy_to_local(struct gfs_command *cmd)
     struct copy c = {.cmd = cmd, .from = path, .to = to, .root = -1, .buf = buf};
     rc = copy_tree(&c, status->info);
     gfsi_cli_progress_end(&c.progress);
+    if (rc == 0 && c.left_out > 0) {
+        rc = gfs_err_set(&cmd->error, GFS_EUNSUPPORTED, "%s was copied without %zu of its entries",
+                         path, c.left_out);
+    }
     if (rc == 0) {
         fprintf(cmd->out, "Copied %s to file://%s\n", path, to);
     }

@@ -69,8 +69,8 @@ static char *columns(const struct listing *list, const Goosefs__V1__FileInfo *in
         snprintf(cached, sizeof(cached), "%u%%",
                  gfsi_cli_percent(info->cached_bytes, info->length));
     }
-    return asprintf(&out, "%-12s%-15s%-15s%15s%16s%24s%5s", mode, known(info->owner),
-                    known(info->group), size, gfsi_cli_persistence(info),
+    return asprintf(&out, "%-12s%-15s%-15s%15s%16s%24s%5s", mode, GFS_LINE(known(info->owner)),
+                    GFS_LINE(known(info->group)), size, gfsi_cli_persistence(info),
                     gfs_clock_format_goosefs(info->mtime_ms, date, sizeof(date)), cached) >= 0
                ? out
                : NULL;
@@ -108,7 +108,7 @@ static void print_row(struct listing *list, const char *columns, const char *pat
     if (list->json) {
         gfsi_cli_rows_add_text(&list->rows, columns);
     } else {
-        fprintf(list->cmd->out, "%s %-5s\n", columns, path);
+        fprintf(list->cmd->out, "%s %-5s\n", columns, GFS_LINE(path));
     }
 }
 
@@ -266,7 +266,7 @@ static int print_du(struct gfsi_cli_rows *rows, uint64_t length, uint64_t cached
     gfsi_cli_size(human, length, size, sizeof(size));
     snprintf(both, sizeof(both), "%s (%u%%)", gfsi_cli_size(human, cached, part, sizeof(part)),
              gfsi_cli_percent(cached, length));
-    fprintf(cmd->out, "%-13s %-16s %s\n", size, both, path);
+    fprintf(cmd->out, "%-13s %-16s %s\n", size, both, GFS_LINE(path));
     return 0;
 }
 

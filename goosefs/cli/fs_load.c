@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
@@ -101,7 +100,7 @@ static void print_load(struct gfs_command *cmd, const Goosefs__V1__LoadInfo *loa
             gfs_format_size(load->bytes_done, done, sizeof(done)),
             gfs_format_size(load->bytes, all, sizeof(all)));
     for (size_t i = 0; i < load->n_targets; i++) {
-        fprintf(cmd->out, " %s", load->targets[i]->path);
+        fprintf(cmd->out, " %s", GFS_LINE(load->targets[i]->path));
     }
     fputc('\n', cmd->out);
 }
@@ -109,7 +108,8 @@ static void print_load(struct gfs_command *cmd, const Goosefs__V1__LoadInfo *loa
 static void print_missing(FILE *out, const Goosefs__V1__LoadInfo *load)
 {
     for (size_t i = 0; i < load->n_missing; i++) {
-        fprintf(out, "%s: %s\n", load->missing[i]->path, load->missing[i]->error);
+        fprintf(out, "%s: %s\n", GFS_LINE(load->missing[i]->path),
+                GFS_LINE(load->missing[i]->error));
     }
 }
 
@@ -132,7 +132,7 @@ static int show_load(struct gfs_command *cmd, const char *id)
             continue; /* it had everything */
         }
         if (*answer->loads[i]->error != '\0') {
-            fprintf(cmd->out, "%s\n", answer->loads[i]->error);
+            fprintf(cmd->out, "%s\n", GFS_LINE(answer->loads[i]->error));
         }
         print_missing(cmd->out, answer->loads[i]);
     }
@@ -275,7 +275,7 @@ int gfsi_cli_wait_for_load(struct gfs_command *cmd, const char *id, const char *
         const Goosefs__V1__LoadInfo *load = answer->loads[0];
 
         if (progress.err == NULL && !load->listing) {
-            gfsi_cli_progress_start(&progress, cmd->err, what, load->bytes);
+            gfsi_cli_progress_start(&progress, gfsi_cli_raw_err(cmd), what, load->bytes);
         }
         if (progress.err != NULL && load->bytes_done > done) {
             gfsi_cli_progress_add(&progress, load->bytes_done - done);
@@ -309,7 +309,7 @@ static bool is_plain_load(const struct gfs_command *cmd)
 static int print_file(void *out, const Goosefs__V1__FileInfo *info, const char *path)
 {
     if (!info->directory) {
-        fprintf(out, "%s loading\n", path);
+        fprintf(out, "%s loading\n", GFS_LINE(path));
     }
     return 0;
 }
@@ -324,7 +324,7 @@ static void print_files_and_total(struct gfs_command *cmd, const Goosefs__V1__Lo
     if (gfsi_cli_path(cmd, 0, path) < 0) {
         return;
     }
-    if (!isatty(fileno(cmd->out)) &&
+    if (!gfsi_cli_is_terminal(gfsi_cli_raw_out(cmd)) &&
         gfsi_cli_walk(cmd, path, GFSI_CLI_RECURSIVE, print_file, cmd->out) < 0) {
         fprintf(cmd->err, "goosefs: the list of loaded files is incomplete: %s\n", cmd->error.text);
     }

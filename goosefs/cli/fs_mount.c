@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include <gfs/base/str.h>
 
@@ -11,7 +12,7 @@
 /* Web directories have no driver that writes. */
 static bool is_web(const char *uri)
 {
-    return gfs_str_has_prefix(uri, "http://") || gfs_str_has_prefix(uri, "https://");
+    return strncasecmp(uri, "http://", 7) == 0 || strncasecmp(uri, "https://", 8) == 0;
 }
 
 /* "https://..." is of type web; "/dir" and "file:" are local; others have their scheme's name. */
@@ -46,11 +47,11 @@ static void print_mount(FILE *out, const Goosefs__V1__MountInfo *mount, int uri_
     fprintf(out,
             "%-*s  on  %-*s  (%s, capacity=-1B, used=-1B, %sread-only, %sshared, "
             "properties={",
-            uri_width, mount->ufs_uri, path_width, mount->path, type,
+            uri_width, GFS_LINE(mount->ufs_uri), path_width, GFS_LINE(mount->path), type,
             mount->read_only || is_web(mount->ufs_uri) ? "" : "not ", mount->shared ? "" : "not ");
     /* Values may be credentials: names only. */
     for (size_t i = 0; i < mount->n_properties; i++) {
-        fprintf(out, "%s%s=******", i > 0 ? ", " : "", mount->properties[i]->key);
+        fprintf(out, "%s%s=******", i > 0 ? ", " : "", GFS_LINE(mount->properties[i]->key));
     }
     fprintf(out, "})\n");
 }

@@ -58,7 +58,7 @@ static int ask(const struct persist *p, uint64_t id, bool replace,
 }
 
 /* The same for all below a directory. Older masters answer for the directory alone. */
-static int ask_below(const struct persist *p, uint64_t id, uint64_t ids_below,
+static int ask_below(const struct persist *p, uint64_t id, uint64_t ids_below, uint64_t index_to,
                      Goosefs__V1__PersistResponse **out)
 {
     Goosefs__V1__PersistRequest request = GOOSEFS__V1__PERSIST_REQUEST__INIT;
@@ -66,6 +66,7 @@ static int ask_below(const struct persist *p, uint64_t id, uint64_t ids_below,
     request.id = id;
     request.below = true;
     request.ids_below = ids_below;
+    request.index_to = index_to;
     return call(p, request, out);
 }
 
@@ -109,22 +110,26 @@ static int wait_for(struct persist *p, uint64_t id, const char *path)
     return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc; /* it was removed */
 }
 
-/* Last of all, since a rename in a bucket leaves its source to be deleted. */
-static int wait_for_deletes(struct persist *p, uint64_t dir)
+/* Last of all, since a rename in a bucket leaves its source to be deleted, and an upload its hard links to be copied. */
+static int wait_for_rest(struct persist *p, uint64_t dir)
 {
     int64_t pause = POLL_MIN;
     uint64_t ids_below = 0;
+    uint64_t index_to = 0;
     int rc = 0;
 
     while (rc == 0) {
         Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
 
-        rc = ask_below(p, dir, ids_below, &answer);
-        if (rc < 0 || answer->deleting[0] == '\0') {
+        rc = ask_below(p, dir, ids_below, index_to, &answer);
+        if (rc < 0 || (answer->deleting[0] == '\0' && answer->updating[0] == '\0')) {
             break;
         }
         ids_below = ids_below != 0 ? ids_below : answer->next_id;
-        rc = pause_for(p, answer->deleting, "to be deleted", answer->delete_error, &pause);
+        index_to = index_to != 0 ? index_to : answer->index;
+        rc = answer->deleting[0] != '\0'
+                 ? pause_for(p, answer->deleting, "to be deleted", answer->delete_error, &pause)
+                 : pause_for(p, answer->updating, "to be updated", answer->delete_error, &pause);
     }
     return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
 }
@@ -178,13 +183,13 @@ static int persist_files(struct persist *p, const Goosefs__V1__FileInfo *info, c
     int rc = walk(p, ASK, info, path);
 
     if (rc == 0 && info->directory && p->files > 0) {
-        rc = ask_below(p, info->id, 0, &answer);
+        rc = ask_below(p, info->id, 0, 0, &answer);
         rc = rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
     }
     if (rc < 0) {
         return rc;
     }
-    gfsi_cli_progress_start(&p->progress, p->cmd->err, path, p->bytes);
+    gfsi_cli_progress_start(&p->progress, gfsi_cli_raw_err(p->cmd), path, p->bytes);
     rc = p->files > SAMPLE ? walk(p, WAIT_FOR_SOME, info, path) : 0;
     rc = rc < 0 ? rc : walk(p, WAIT_FOR_ALL, info, path);
     gfsi_cli_progress_end(&p->progress);
@@ -217,7 +222,7 @@ static int run_path(struct gfs_command *cmd, const char *path, void *arg)
 
     rc = rc == 0 ? persist_files(p, answer->info, path) : rc;
     rc = rc == 0 ? wait_above(p, path) : rc;
-    rc = rc == 0 && answer->info->directory ? wait_for_deletes(p, answer->info->id) : rc;
+    rc = rc == 0 ? wait_for_rest(p, answer->info->id) : rc;
     if (rc == 0) {
         fprintf(cmd->out, "persisted %s: %" PRIu64 " files, %s\n", path, p->files,
                 gfs_format_size(p->bytes, size, sizeof(size)));

@@ -59,12 +59,13 @@ static void print_policy(FILE *out, const Goosefs__V1__Policy *policy)
 
     if (policy->copies > 0) {
         fprintf(out, "%2" PRIu32 " %-6s %s\n", policy->copies,
-                policy->copies > 1 ? "copies" : "copy", policy->path);
+                policy->copies > 1 ? "copies" : "copy", GFS_LINE(policy->path));
         return;
     }
     fprintf(out, "%s %-6s %s%s%s\n", gfs_clock_format_rfc3339(policy->ends_ms, date, sizeof(date)),
-            policy->deletes ? "delete" : "free", policy->path,
-            *policy->error != '\0' ? ": has failed, and is tried again then: " : "", policy->error);
+            policy->deletes ? "delete" : "free", GFS_LINE(policy->path),
+            *policy->error != '\0' ? ": has failed, and is tried again then: " : "",
+            GFS_LINE(policy->error));
 }
 
 static int list_policies(struct gfs_command *cmd, bool pins)

@@ -42,6 +42,7 @@ struct put {
         uint64_t id;
     } above[DEPTH_MAX];
     size_t depth;
+    size_t left_out;
     pthread_mutex_t mutex; /* what follows */
     struct gfsi_cli_progress progress;
     size_t copied, failed;
@@ -310,6 +311,7 @@ static int put_entry(struct put *p, const struct entry *e)
     }
     if (rc == 0 && e->type != S_IFREG) {
         fprintf(p->cmd->err, "%s is left out: it is no file, directory or link\n", GFS_Q(e->from));
+        p->left_out++;
         return 0;
     }
     if (rc == 0) {
@@ -412,12 +414,16 @@ static int run(struct put *p, const Goosefs__V1__FileInfo *root, uint64_t bytes)
     while (p->client == 0 && getrandom(&p->client, sizeof(p->client), 0) > 0) {
     }
     pthread_mutex_init(&p->mutex, NULL);
-    gfsi_cli_progress_start(&p->progress, p->cmd->err, p->from, bytes);
+    gfsi_cli_progress_start(&p->progress, gfsi_cli_raw_err(p->cmd), p->from, bytes);
 
     const int rc = copy_tree(p, root);
 
     gfsi_cli_progress_end(&p->progress);
     pthread_mutex_destroy(&p->mutex);
+    if (rc == 0 && p->failed == 0 && p->left_out > 0) {
+        return gfs_err_set(&p->cmd->error, GFS_EUNSUPPORTED,
+                           "%s was copied without %zu of its entries", p->from, p->left_out);
+    }
     if (rc == 0 && p->failed == 0) {
         fprintf(p->cmd->out, "Copied %s%s to %s\n", p->local ? "file://" : "", p->from, p->to);
     }

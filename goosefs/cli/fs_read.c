@@ -121,9 +121,22 @@ static int print_file(struct gfs_command *cmd, bool from_end, uint64_t bytes)
                              path);
 }
 
+/* The bytes of a file are not filtered. */
+static int print_raw(struct gfs_command *cmd, bool from_end, uint64_t bytes)
+{
+    FILE *filtered = cmd->out;
+
+    cmd->out = gfsi_cli_raw_out(cmd);
+
+    const int rc = print_file(cmd, from_end, bytes);
+
+    cmd->out = filtered;
+    return rc;
+}
+
 int gfsi_cli_run_cat(struct gfs_command *cmd)
 {
-    return print_file(cmd, false, UINT64_MAX);
+    return print_raw(cmd, false, UINT64_MAX);
 }
 
 static int print_part(struct gfs_command *cmd, bool from_end)
@@ -133,7 +146,7 @@ static int print_part(struct gfs_command *cmd, bool from_end)
     if (gfs_parse_size(text, &bytes) < 0) {
         return gfs_cfg_misuse(cmd, "-c: '%.32s' is not a size", text);
     }
-    return print_file(cmd, from_end, bytes);
+    return print_raw(cmd, from_end, bytes);
 }
 
 int gfsi_cli_run_head(struct gfs_command *cmd)

@@ -64,8 +64,8 @@ static void print_format(FILE *out, const char *format, const Goosefs__V1__FileI
         switch (*++p) {
         case 'N': fputs(slash != NULL ? slash + 1 : path, out); break;
         case 'z': fprintf(out, "%" PRIu64, info->length); break;
-        case 'u': fputs(info->owner, out); break;
-        case 'g': fputs(info->group, out); break;
+        case 'u': fputs(GFS_LINE(info->owner), out); break;
+        case 'g': fputs(GFS_LINE(info->group), out); break;
         case 'y': fputs(gfs_clock_format_goosefs(info->mtime_ms, date, sizeof(date)), out); break;
         case 'Y': fprintf(out, "%" PRId64, info->mtime_ms); break;
         case 'b': fprintf(out, "%" PRIu64, n_extents(info)); break;
@@ -94,9 +94,9 @@ static void print_info(FILE *out, const Goosefs__V1__FileInfo *info, const char 
             info->open ? "false" : "true", info->directory ? "true" : "false",
             pinned ? "true" : "false", info->written ? "false" : "true",
             gfsi_cli_percent(info->cached_bytes, info->length),
-            gfsi_cli_percent(info->cached_bytes, info->length), info->owner, info->group,
-            info->mode, gfsi_cli_persistence(info), info->mount_point ? "true" : "false",
-            info->mount_id, info->version);
+            gfsi_cli_percent(info->cached_bytes, info->length), GFS_LINE(info->owner),
+            GFS_LINE(info->group), info->mode, gfsi_cli_persistence(info),
+            info->mount_point ? "true" : "false", info->mount_id, info->version);
 }
 
 /* Hosts that have a part of the file: of one extent, or of any (UINT64_MAX). */
@@ -292,8 +292,8 @@ int gfsi_cli_run_getfacl(struct gfs_command *cmd)
     if (rc < 0) {
         return rc;
     }
-    fprintf(cmd->out, "# file: %s\n# owner: %s\n# group: %s\n", path, status->info->owner,
-            status->info->group);
+    fprintf(cmd->out, "# file: %s\n# owner: %s\n# group: %s\n", GFS_LINE(path),
+            GFS_LINE(status->info->owner), GFS_LINE(status->info->group));
     for (int i = 0; i < 3; i++) {
         const uint32_t mode = status->info->mode >> (6 - 3 * i);
 
@@ -335,7 +335,7 @@ int gfsi_cli_run_block_info(struct gfs_command *cmd)
     if (rc == 0) {
         print_block(cmd, list, status, number);
         fprintf(cmd->out, "This block belongs to file {id=%" PRIu64 ", path=%s}\n",
-                status->info->id, status->info->path);
+                status->info->id, GFS_LINE(status->info->path));
     }
     return rc;
 }

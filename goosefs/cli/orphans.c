@@ -312,7 +312,7 @@ static int print(struct gfs_command *cmd, const struct gfsi_cli_orphan *files, s
                                  "state", state_of(o)));
         } else if (is_chosen(cmd, o->id)) {
             fprintf(cmd->out, "%s %12" PRIu64 " %6zu %-11s %s\n", id, o->length, o->n_copies,
-                    state_of(o), o->path[0] == '/' ? o->path : "(unknown)");
+                    state_of(o), o->path[0] == '/' ? GFS_LINE(o->path) : "(unknown)");
         }
     }
     if (gfsi_cli_json(cmd)) {

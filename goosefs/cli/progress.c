@@ -28,7 +28,7 @@ static void show(struct gfsi_cli_progress *p)
                  gfs_clock_format_age((int64_t)((double)(p->total - p->done) / per_s) + 1, age,
                                       sizeof(age)));
     }
-    fprintf(p->err, "\r%s: %s of %s (%u%%), %s/s%s\033[K", p->what,
+    fprintf(p->err, "\r%s: %s of %s (%u%%), %s/s%s\033[K", GFS_LINE(p->what),
             gfs_format_size(p->done, done, sizeof(done)),
             gfs_format_size(p->total, total, sizeof(total)), gfsi_cli_percent(p->done, p->total),
             gfs_format_size((uint64_t)per_s, rate, sizeof(rate)), left);
@@ -92,6 +92,7 @@ static bool ask_for_names(const struct gfs_command *cmd, uint64_t *out)
 static void *names_main(void *arg)
 {
     struct gfsi_cli_names *n = arg;
+    FILE *err = gfsi_cli_raw_err(n->cmd);
     uint64_t first = 0, now = 0;
     bool known = ask_for_names(n->cmd, &first);
     bool shown = false;
@@ -106,15 +107,15 @@ static void *names_main(void *arg)
         if (ask_for_names(n->cmd, &now)) {
             first = known && first <= now ? first : now; /* another one leads */
             known = shown = true;
-            fprintf(n->cmd->err, "\r%s: %" PRIu64 " names read from the origin   ", n->what,
+            fprintf(err, "\r%s: %" PRIu64 " names read from the origin   ", GFS_LINE(n->what),
                     now - first);
-            fflush(n->cmd->err);
+            fflush(err);
         }
         pthread_mutex_lock(&n->mutex);
     }
     pthread_mutex_unlock(&n->mutex);
     if (shown) {
-        fputc('\n', n->cmd->err);
+        fputc('\n', err);
     }
     return NULL;
 }
@@ -124,7 +125,8 @@ void gfsi_cli_names_start(struct gfsi_cli_names *n, const struct gfs_command *cm
     *n = (struct gfsi_cli_names){.cmd = cmd, .what = what};
     pthread_mutex_init(&n->mutex, NULL);
     gfs_cond_init(&n->changed);
-    n->on = gfsi_cli_is_terminal(cmd->err) && pthread_create(&n->thread, NULL, names_main, n) == 0;
+    n->on = gfsi_cli_is_terminal(gfsi_cli_raw_err(cmd)) &&
+            pthread_create(&n->thread, NULL, names_main, n) == 0;
 }
 
 void gfsi_cli_names_end(struct gfsi_cli_names *n)

@@ -28,7 +28,7 @@ static int take_pairs(const struct gfs_command *cmd, const char *flag,
 {
     const char *given = NULL;
 
-    while (*n < OPTIONS_MAX && (given = gfs_cfg_repeated(cmd->cfg, flag, *n)) != NULL) {
+    while ((given = gfs_cfg_repeated(cmd->cfg, flag, *n)) != NULL) {
         char *value = strchr(given, '=');
         char *copy = gfs_arena_strdup(arena, given);
 
@@ -63,12 +63,19 @@ int gfsi_cli_run_up(struct gfs_command *cmd)
             gfs_cfg_is_set(cmd->cfg, "log-level") ? gfs_cfg_str(cmd->cfg, "log-level") : NULL,
         .out = cmd->out,
         .err = cmd->err,
+        .screen = gfsi_cli_raw_out(cmd),
     };
     const char *file = NULL;
     char *origin gfs_auto_free = NULL;
 
-    while (opts.n_files < FILES_MAX &&
-           (file = gfs_cfg_repeated(cmd->cfg, "filename", opts.n_files)) != NULL) {
+    if (gfs_cfg_repeated(cmd->cfg, "filename", FILES_MAX) != NULL ||
+        gfs_cfg_repeated(cmd->cfg, "option", OPTIONS_MAX) != NULL ||
+        gfs_cfg_repeated(cmd->cfg, "property", OPTIONS_MAX) != NULL) {
+        return gfs_cfg_misuse(cmd,
+                              "give -f at most %d times, and --option and --property %d times each",
+                              FILES_MAX, OPTIONS_MAX);
+    }
+    while ((file = gfs_cfg_repeated(cmd->cfg, "filename", opts.n_files)) != NULL) {
         files[opts.n_files++] = file;
     }
     if (cmd->n_operands == 2 && opts.n_files == 0 && opts.mount == NULL) {
@@ -85,6 +92,9 @@ int gfsi_cli_run_up(struct gfs_command *cmd)
         fprintf(cmd->err, "goosefs: up: give either ORIGIN and DIR, or manifests with -f FILE and "
                           "--mount DIR (see goosefs up --help)\n");
         return GFS_CLI_USAGE;
+    } else if (opts.writable || gfs_cfg_is_set(cmd->cfg, "workers")) {
+        fprintf(cmd->err, "goosefs: up: warning: --writable and --workers have no effect with -f: "
+                          "set accessModes and replicas in the manifests\n");
     }
 
     return gfs_up_run(&opts, &cmd->error);

@@ -26,7 +26,9 @@ int gfsi_cli_path(struct gfs_command *cmd, size_t i, char out[GFSI_CLI_PATH_MAX]
     const int rc = (size_t)n >= sizeof(absolute)
                        ? GFS_ENAMETOOLONG
                        : gfs_path_normalize(absolute, out, GFSI_CLI_PATH_MAX);
-    return rc < 0 ? gfs_cfg_misuse(cmd, "'%.200s' is not a path", cmd->operands[i]) : 0;
+    return rc < 0 ? gfs_cfg_misuse(cmd, "'%.200s...' is not a path: it is longer than %d bytes",
+                                   cmd->operands[i], GFSI_CLI_PATH_MAX - 1)
+                  : 0;
 }
 
 int gfsi_cli_path_error(struct gfs_command *cmd, int rc, const char *path)
@@ -34,8 +36,9 @@ int gfsi_cli_path_error(struct gfs_command *cmd, int rc, const char *path)
     if (rc == GFS_ENOENT) {
         return gfs_err_set(&cmd->error, rc, "Path %s does not exist", path);
     }
+    /* A long path would leave no room for the cause. */
     return rc < 0 && strstr(gfs_err_text(&cmd->error, rc), path) == NULL
-               ? gfs_err_wrap(&cmd->error, rc, "%s", path)
+               ? gfs_err_wrap(&cmd->error, rc, "%.200s%s", path, strlen(path) > 200 ? "..." : "")
                : rc;
 }
 
@@ -171,6 +174,21 @@ static int page_out(const Goosefs__V1__ListStatusResponse *page, const char *pat
     return 0;
 }
 
+/* A symbolic link that leads nowhere lists itself, as with ls(1). For anything else `rc` stands. */
+static int list_broken_link(struct gfs_command *cmd, int rc, const char *path,
+                            gfsi_cli_entry_fn each, void *arg)
+{
+    Goosefs__V1__GetStatusResponse *status gfsi_auto_answer = NULL;
+    const struct gfs_err why = cmd->error;
+
+    if (gfsi_cli_stat_path(cmd, path, false, &status) == 0 && status->info->link[0] != '\0') {
+        cmd->error = (struct gfs_err)GFS_ERR_INIT;
+        return each(arg, status->info, path);
+    }
+    cmd->error = why;
+    return gfsi_cli_path_error(cmd, rc, path);
+}
+
 int gfsi_cli_walk(struct gfs_command *cmd, const char *path, unsigned how, gfsi_cli_entry_fn each,
                   void *arg)
 {
@@ -190,7 +208,9 @@ int gfsi_cli_walk(struct gfs_command *cmd, const char *path, unsigned how, gfsi_
         Goosefs__V1__ListStatusResponse *page gfsi_auto_answer = NULL;
         int rc = gfs_client_list_status(gfsi_cli_client(cmd), &request, &page, 0, &cmd->error);
         if (rc < 0) {
-            return gfsi_cli_path_error(cmd, rc, path);
+            return (rc == GFS_ENOENT || rc == GFS_ENOTDIR) && after[0] == '\0'
+                       ? list_broken_link(cmd, rc, path, each, arg)
+                       : gfsi_cli_path_error(cmd, rc, path);
         }
         rc = page_out(page, path, recursive, each, arg, after);
         if (rc < 0) {

@@ -85,7 +85,7 @@ int gfs_fluid_certificates(struct gfs_command *cmd)
     if (strlen(ns) > 63 || ns[strspn(ns, "abcdefghijklmnopqrstuvwxyz0123456789-")] != '\0') {
         return gfs_cfg_misuse(cmd, "'%.80s' is not a namespace", ns);
     }
-    if (isatty(fileno(cmd->out))) {
+    if (isatty(STDOUT_FILENO)) {
         return gfs_cfg_misuse(
             cmd,
             "these are private keys, not for a screen: goosefs fluid certificates "

@@ -126,14 +126,13 @@ struct row {
     Sdk__WorkerNetAddress address;
 };
 
-/* "host:port", "[v6]:port" */
+/* Of "host:port" or "[v6]:port". The brackets stay: clients append ":port" to make a URL. */
 static char *host_of(struct gfsi_sdk_task *t, const char *address)
 {
     const char *port = strrchr(address, ':');
     size_t len = port != NULL ? (size_t)(port - address) : strlen(address);
-    bool v6 = len > 2 && address[0] == '[' && address[len - 1] == ']';
 
-    return gfs_arena_dup(&t->arena, address + v6, len - 2 * v6);
+    return gfs_arena_dup(&t->arena, address, len);
 }
 
 static int fill(struct gfsi_sdk_task *t, const Goosefs__V1__WorkerInfo *from, struct row *out)

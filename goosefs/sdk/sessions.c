@@ -13,9 +13,9 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/file.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/base/text.h>
 #include <gfs/rpc/exchange.h>
 #include <gfs/sdk/model.h>
 
@@ -172,9 +172,12 @@ static bool read_token(struct gfs_sdk_sessions *s, uint8_t out[SHA256_DIGEST_LEN
     struct gfs_err err = GFS_ERR_INIT;
     size_t len = 0;
 
-    gfs_buf_init(&text, 2 * TOKEN_MAX);
-    if (gfs_file_read(s->token_file, &text, &err) == 0) {
-        len = strcspn(gfs_buf_str(&text), "\r\n");
+    gfs_buf_init(&text, 4 * TOKEN_MAX);
+    if (gfs_text_read(s->token_file, &text, &err) == 0) {
+        gfs_text_trim(&text);
+        text.len = strcspn(gfs_buf_str(&text), "\r\n");
+        gfs_text_trim(&text);
+        len = text.len;
     }
 
     if (len >= TOKEN_MIN && len <= TOKEN_MAX) {

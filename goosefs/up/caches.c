@@ -8,6 +8,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/cfg.h>
+#include <gfs/base/list.h>
 #include <gfs/base/str.h>
 
 #include "up_priv.h"
@@ -29,10 +30,10 @@ static int each_cache(const struct gfs_props *props, cache_fn each, void *arg, s
         snprintf(key, sizeof(key), "goosefs.worker.tieredstore.level%d.dirs.path", level);
 
         const char *value = gfs_props_get(props, key);
-        char *paths gfs_auto_free = strdup(value != NULL ? value : "");
-        char *rest = paths;
+        char path[GFSI_UP_PATH_MAX];
 
-        for (char *path = NULL; rc == 0 && (path = strsep(&rest, ",")) != NULL;) {
+        for (size_t i = 0;
+             rc == 0 && value != NULL && gfs_list_item(value, i, path, sizeof(path)) == 0; i++) {
             rc = path[0] == '/' ? each(arg, path, folder, err) : 0;
         }
     }

@@ -9,6 +9,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/file.h>
 #include <gfs/base/hash.h>
+#include <gfs/base/props.h>
 #include <gfs/base/version.h>
 #include <gfs/mounter/launch_proto.h>
 
@@ -127,18 +128,20 @@ static int add_process(struct gfsi_up *up, struct gfsi_up_child *child, const ch
 static void add_log_level(const struct gfsi_up *up, struct gfs_buf *text)
 {
     if (up->opts->log_level != NULL) {
-        gfs_buf_printf(text, "goosefs.log.level=%s\n", up->opts->log_level);
+        gfs_props_print(text, "goosefs.log.level", up->opts->log_level);
     }
 }
 
 /* Always the same hash: the keeper is never replaced, since its end is that of the mount. */
 static int add_keeper(struct gfsi_up *up, struct gfs_err *err)
 {
+    char socket[GFSI_UP_PATH_MAX];
     struct gfs_buf text gfs_auto_buf;
 
     gfs_buf_init(&text, FILE_MAX);
-    gfs_buf_printf(&text, "goosefs.keeper.socket=%s/keeper.sock\ngoosefs.keeper.client.user=%s\n",
-                   up->dir, gfsi_up_client_user(up->bin, up->dir));
+    gfsi_up_path(socket, "%s/keeper.sock", up->dir);
+    gfs_props_print(&text, "goosefs.keeper.socket", socket);
+    gfs_props_print(&text, "goosefs.keeper.client.user", gfsi_up_client_user(up->bin, up->dir));
     add_log_level(up, &text);
     return add_process(up, &up->children[up->n_children++], "fuse-keeper", GFSI_UP_KEEPER, 0, &text,
                        err);
@@ -159,7 +162,7 @@ static void bind_properties(const struct gfsi_up *up, const struct gfs_pod *pod,
 
     gfsi_up_hosts_address(&up->hosts, pod, address);
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        gfs_buf_printf(text, "%s=%s\n", names[i], address);
+        gfs_props_print(text, names[i], address);
     }
 }
 

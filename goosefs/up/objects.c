@@ -7,6 +7,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
 #include <gfs/base/str.h>
+#include <gfs/base/terminal.h>
 
 #include "up_priv.h"
 
@@ -71,31 +72,32 @@ static void name_after(const char *mount, char out[GFS_OBJECT_NAME_MAX + 1])
     }
 }
 
-/* Whether it can stand between quotes in YAML. */
-static bool is_plain(const char *text)
-{
-    for (const char *c = text; *c != '\0'; c++) {
-        if (*c == '"' || *c == '\\' || iscntrl((unsigned char)*c)) {
-            return false;
-        }
-    }
-
-    return true;
-}
-
-/* Appends `len` bytes as a quoted scalar of YAML. False when they have a control character. */
-static bool add_quoted(struct gfs_buf *text, const char *value, size_t len)
+/* Appends `len` bytes as a quoted scalar of YAML. */
+static void add_quoted(struct gfs_buf *text, const char *value, size_t len)
 {
     gfs_buf_puts(text, "\"");
     for (size_t i = 0; i < len; i++) {
-        if (iscntrl((unsigned char)value[i])) {
-            return false;
-        }
         gfs_buf_printf(text, "%s%c", value[i] == '"' || value[i] == '\\' ? "\\" : "", value[i]);
     }
 
     gfs_buf_puts(text, "\"");
-    return true;
+}
+
+/* Errors do not repeat an origin, which may have a password. */
+static int check_origin(const char *origin, struct gfs_err *err)
+{
+    char path[GFSI_UP_PATH_MAX];
+
+    if (!gfs_terminal_is_plain(origin)) {
+        return gfs_err_set(err, GFS_EINVAL, "the origin has a control character, or is not UTF-8");
+    }
+    if (strstr(origin, "://") == NULL && access(origin, F_OK) == 0 &&
+        gfsi_up_absolute(origin, path, NULL) == 0) {
+        return gfs_err_set(err, GFS_EINVAL, "'%.100s' is not a URL (a directory is local://%s)",
+                           origin, path);
+    }
+
+    return 0;
 }
 
 /* NAME=VALUE pairs as members of an object in YAML. `whose` says for errors what they belong to. */
@@ -106,15 +108,20 @@ static int add_pairs(const char *const *pairs, size_t n, const char *whose, stru
         const char *option = pairs[i];
         size_t len = strcspn(option, "=");
 
-        gfs_buf_puts(text, i > 0 ? ", " : "");
-
-        bool valid = len > 0 && option[len] == '=' && add_quoted(text, option, len);
-
-        gfs_buf_puts(text, ": ");
-        if (!valid || !add_quoted(text, option + len + 1, strlen(option + len + 1))) {
-            /* Not repeated: it may have a secret. */
+        /* Errors do not repeat the pair: it may have a secret. */
+        if (len == 0 || option[len] != '=') {
             return gfs_err_set(err, GFS_EINVAL, "%s is not NAME=VALUE", whose);
         }
+        if (!gfs_terminal_is_plain(option)) {
+            return gfs_err_set(err, GFS_EINVAL,
+                               "%s has a control character, such as a line end, or is not UTF-8",
+                               whose);
+        }
+
+        gfs_buf_puts(text, i > 0 ? ", " : "");
+        add_quoted(text, option, len);
+        gfs_buf_puts(text, ": ");
+        add_quoted(text, option + len + 1, strlen(option + len + 1));
     }
 
     return 0;
@@ -130,18 +137,18 @@ static int make(const struct gfs_up_opts *opts, struct gfsi_up_objects *out, str
     struct gfs_diags diags;
 
     gfs_buf_init(&text, 65536);
-    if (!is_plain(opts->origin)) {
-        return gfs_err_set(err, GFS_EINVAL, "'%.100s' is not an origin", opts->origin);
-    }
-
     name_after(opts->mount, name);
     gfs_buf_printf(&text,
                    "apiVersion: data.fluid.io/v1alpha1\nkind: Dataset\nmetadata: {name: %s}\n"
-                   "spec: {mounts: [{mountPoint: \"%s\", path: /, options: {",
-                   name, opts->origin);
+                   "spec: {mounts: [{mountPoint: ",
+                   name);
+    add_quoted(&text, opts->origin, strlen(opts->origin));
+    gfs_buf_puts(&text, ", path: /, options: {");
 
-    int rc = add_pairs(opts->options, opts->n_options, "an option of the origin", &text, err);
+    int rc = check_origin(opts->origin, err);
 
+    rc = rc < 0 ? rc
+                : add_pairs(opts->options, opts->n_options, "an option of the origin", &text, err);
     gfs_buf_printf(&text,
                    "}}]}\n---\n"
                    "apiVersion: data.fluid.io/v1alpha1\nkind: GooseFSRuntime\n"
@@ -150,7 +157,9 @@ static int make(const struct gfs_up_opts *opts, struct gfsi_up_objects *out, str
                    "  properties: {",
                    name, opts->workers > 0 ? opts->workers : 1);
     rc = rc < 0 ? rc : add_pairs(opts->properties, opts->n_properties, "a property", &text, err);
-    gfs_buf_puts(&text, "}\n");
+    if (rc == 0 && gfs_buf_puts(&text, "}\n") < 0) {
+        rc = gfs_err_set(err, text.error, "the options are longer than %zu bytes", text.max);
+    }
     if (rc < 0) {
         return rc;
     }
@@ -215,9 +224,17 @@ int gfsi_up_objects_load(const struct gfs_up_opts *opts, struct gfsi_up_objects 
     rc = rc < 0 ? rc : check_pair(out, err);
     if (rc < 0) {
         gfsi_up_objects_fini(out);
+        return rc;
     }
 
-    return rc;
+    /* As in a pod: any user that can read a file of the origin can write it. */
+    for (size_t i = 0; i < out->dataset->dataset->n_mounts; i++) {
+        struct gfs_dataset_mount *mount = &out->dataset->dataset->mounts[i];
+
+        mount->for_all = mount->writable;
+    }
+
+    return 0;
 }
 
 int gfsi_up_stand_in(struct gfs_object *runtime, const char *dir, FILE *out)

@@ -35,7 +35,7 @@ struct loop {
 static void clear_table(struct loop *loop)
 {
     if (loop->lines > 0) {
-        fprintf(loop->up->opts->out, "\033[%dF\033[J", loop->lines);
+        fprintf(loop->up->opts->screen, "\033[%dF\033[J", loop->lines);
         loop->lines = 0;
     }
 }
@@ -68,6 +68,7 @@ static void show_table(struct loop *loop)
     struct winsize size = {0};
     struct gfsi_up_processes list gfsi_auto_up_processes = {0};
     FILE *out = loop->up->opts->out;
+    FILE *screen = loop->up->opts->screen;
 
     loop->refresh = gfs_clock_mono() + REFRESH_NS;
     if (!loop->terminal || gfsi_up_list(loop->up->dir, &list, NULL) < 0) {
@@ -75,16 +76,17 @@ static void show_table(struct loop *loop)
     }
 
     /* Lines that have left the screen cannot be taken back, so a low one shows no processes. */
-    ioctl(fileno(out), TIOCGWINSZ, &size);
+    ioctl(fileno(screen), TIOCGWINSZ, &size);
 
     bool fits = size.ws_row == 0 || list.n + 3 < size.ws_row;
 
     clear_table(loop);
-    fputs("\033[?7l", out); /* long lines are cut, not wrapped: the lines are counted */
+    fputs("\033[?7l", screen); /* long lines are cut, not wrapped: the lines are counted */
     loop->lines = gfsi_up_table(out, loop->up->objects.key, getpid(), loop->up->mount, &loop->seen,
                                 fits ? &list : &none);
-    fputs("\033[?7h", out);
     fflush(out);
+    fputs("\033[?7h", screen);
+    fflush(screen);
 }
 
 /* What changed since the last time, but for the cache, which changes all the time. */
@@ -264,7 +266,7 @@ int gfsi_up_supervise(struct gfsi_up *up, struct gfs_err *err)
         .up = up,
         .talk = {.up = up, .wake_fd = wake_fd},
         .signal_fd = signal_fd,
-        .terminal = isatty(fileno(up->opts->out)),
+        .terminal = up->opts->screen != NULL && isatty(fileno(up->opts->screen)),
     };
 
     if (fds == NULL || signal_fd < 0 || wake_fd < 0) {

@@ -1,5 +1,7 @@
 #include <string.h>
 
+#include <gfs/base/terminal.h>
+
 #include "up_priv.h"
 
 void gfsi_up_summary(FILE *out, const char *mount, const struct gfsi_up_view *view, bool cache)
@@ -10,13 +12,14 @@ void gfsi_up_summary(FILE *out, const char *mount, const struct gfsi_up_view *vi
     if (view->phase != GFS_DATASET_BOUND || !view->served) {
         const char *why = view->trouble[0] != '\0' ? view->trouble : view->message;
 
-        fprintf(out, "not readable yet: %s", why[0] != '\0' ? why : "the client is starting");
+        fprintf(out, "not readable yet: %s",
+                why[0] != '\0' ? GFS_LINE(why) : "the client is starting");
         return;
     }
 
-    fprintf(out, "readable at %s", mount);
+    fprintf(out, "readable at %s", GFS_LINE(mount));
     if (view->message[0] != '\0') {
-        fprintf(out, ", but %s", view->message);
+        fprintf(out, ", but %s", GFS_LINE(view->message));
     }
     if (cache && view->sized) {
         fprintf(out, ", %s of %s cached",

@@ -28,6 +28,7 @@
 #define UNMOUNT (20 * GFS_NS_PER_S)
 
 #define SETTLE_TRIES 3
+#define SETTLE_LOOKS 10
 #define SETTLE_CHECK (5 * GFS_NS_PER_S) /* for a new leader to search the workers for orphans */
 
 /* A file that is there as long as the origin may lack something, also while the data set is stopped. */
@@ -111,6 +112,11 @@ void gfsi_up_settle(const char *dir)
         } else {
             tries++;
         }
+    }
+    /* Attributes rest for seconds, and follow at once when somebody asks. */
+    for (int i = 0; i < SETTLE_LOOKS && now.known && now.changes > 0 && now.bytes == 0; i++) {
+        poll(NULL, 0, LOOK_MS);
+        ask(dir, &now);
     }
     if (now.known && now.changes == 0) {
         unlink(path);

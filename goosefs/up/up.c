@@ -188,7 +188,7 @@ static int detach(struct gfsi_up *up, struct gfs_err *err)
 
         snprintf(text, sizeof(text), "ERROR=%s", gfs_err_text(err, rc));
         send(up->notify_fd, text, strlen(text), MSG_NOSIGNAL);
-        fprintf(stderr, "%s\n", text + strlen("ERROR="));
+        fprintf(up->opts->err, "%s\n", text + strlen("ERROR="));
     }
     fflush(NULL);
     _exit(rc < 0);

@@ -65,6 +65,20 @@ TEST_F(CliTest, NoWorkerIsChangedWhenAnAddressIsWrong)
     EXPECT_EQ(fs_.changes.get(), std::vector<std::string>{"enable 11 "});
 }
 
+TEST_F(CliTest, AWorkerIsFoundByItsIpv6AddressWithOrWithoutBrackets)
+{
+    char data_address[] = "[fd00::12]:26003";
+    fs_.edit_workers = [&](Goosefs__V1__ListWorkersResponse *list) {
+        list->workers[0]->data_address = data_address;
+    };
+    for (const char *address : {"fd00::12", "[fd00::12]", "[fd00::12]:26003"}) {
+        EXPECT_EQ(Run({"fsadmin", "enableWorker", "--addresses", address}).code, 0) << address;
+    }
+    for (const char *address : {"fd00::1", "fd00::123", "fd00::12:26003"}) {
+        EXPECT_EQ(Run({"fsadmin", "enableWorker", "--addresses", address}).code, 1) << address;
+    }
+}
+
 TEST_F(CliTest, ADecommissionedWorkerThatHasStoppedIsNotLost)
 {
     EXPECT_TRUE(Has(Run({"fsadmin", "doctor"}).out, "hbase-worker-b is lost"));

@@ -142,10 +142,25 @@ TEST(Cli, ConfigurationComesFromTheFirstPlaceThatHasIt)
 TEST(Cli, ABrokenFileIsNamedWithItsLine)
 {
     TempDir dir;
-    std::ofstream(dir / "file") << "# fine\nno equals sign here\n";
+    std::ofstream(dir / "file") << "# fine\ndirectory=C:\\users\n";
     const Result r = Goosefs({"getConf"}, {{"GOOSEFS_CONFIG_FILE", dir / "file"}});
     EXPECT_EQ(r.code, 1);
-    EXPECT_NE(r.err.find(dir / "file"), std::string::npos) << r.err;
+    EXPECT_NE(r.err.find(dir / "file:2: "), std::string::npos) << r.err;
+}
+
+TEST(Cli, AFileThatItFindsItselfHasReferencesAndWarnings)
+{
+    TempDir dir;
+    std::ofstream(dir / "file") << "\ufeffa.b ${goosefs.home}:${goosefs.master.rpc.port}\r"
+                                   "c.d=${nowhere}\r";
+    const auto get = [&](const char *key) {
+        return Goosefs({"getConf", key},
+                       {{"GOOSEFS_CONFIG_FILE", dir / "file"}, {"GOOSEFS_HOME", "/opt"}});
+    };
+    EXPECT_EQ(get("a.b").out, "/opt:9200\n");
+    EXPECT_EQ(get("a.b").err.find(dir / "file:2: warning: ${nowhere} is not set"), 0u);
+    EXPECT_EQ(get("c.d").code, 1);
+    EXPECT_EQ(get("c.d").out, "");
 }
 
 TEST(Cli, WithoutAMasterEveryVerbFailsAndNamesTheAddresses)
@@ -473,7 +488,8 @@ TEST_F(CliTest, CopyToLocalOpensNothingThatWasClosedAndFollowsNoLink)
     const mode_t before = umask(022);
     const Result r = Run({"fs", "copyToLocal", "/hbase", dir / "copy/"});
     umask(before);
-    EXPECT_EQ(r.code, 0) << r.err;
+    EXPECT_EQ(r.code, 1);
+    EXPECT_NE(r.err.find("/hbase was copied without 2 of its entries"), std::string::npos) << r.err;
     EXPECT_EQ(ModeOf(dir / "copy/z1"), 0700u);
     EXPECT_EQ(ModeOf(dir / "copy/z1/closed"), 0600u);
     EXPECT_EQ(ModeOf(dir / "copy/z"), 0644u) << "the caller may change his copy";

@@ -177,7 +177,28 @@ TEST_F(CliTest, ErrorsHaveNoControlCharactersOfNames)
 {
     const Result r = Run({"fs", "copyFromLocal", "/nowhere/\033[2J\302\233é", "/hbase"});
     EXPECT_EQ(r.code, 1);
-    EXPECT_NE(r.err.find("/nowhere/?[2J?é"), std::string::npos) << r.err;
+    EXPECT_NE(r.err.find("/nowhere/\\u001b[2J\\u009bé"), std::string::npos) << r.err;
+}
+
+TEST_F(CliTest, NamesThatAServerHasStoredStayOnTheirLine)
+{
+    fs_.evil = std::string("/hbase/a\n\033[2J\u009b");
+    for (const std::vector<std::string> &command :
+         {std::vector<std::string>{"fs", "ls", "-R", "/hbase"}, {"fs", "du", "/hbase"}}) {
+        const Result r = Run(command);
+        EXPECT_NE(r.out.find(" /hbase/a\\u000a\\u001b[2J\\u009b\n"), std::string::npos) << r.out;
+    }
+    const Result json = Run({"fs", "ls", "-R", "--format=json", "/hbase"});
+    EXPECT_NE(json.out.find("\"/hbase/a\\n\\u001B[2J\\u009b\""), std::string::npos) << json.out;
+}
+
+TEST(Cli, UpDropsNoOption)
+{
+    std::vector<std::string> command = {"up", "none://origin", "/nowhere"};
+    command.insert(command.end(), 33, "--option=a=b");
+    const Result r = Goosefs(command);
+    EXPECT_EQ(r.code, 2);
+    EXPECT_NE(r.err.find("32 times each"), std::string::npos) << r.err;
 }
 
 TEST(Cli, CommandsThatHaveNoSenseHereSayWhatToDoInstead)

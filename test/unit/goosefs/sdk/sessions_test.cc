@@ -98,7 +98,7 @@ TEST_F(SdkSessions, anotherTokenEndsThemAll)
 {
     Begin("one", "alice:" + kToken);
     ASSERT_EQ(Trust("one"), GFS_SDK_TRUSTED);
-    Write("fedcba9876543210");
+    Write("\ufefffedcba9876543210 \r\n");
     EXPECT_TRUE(Eventually([&] { return Trust("one") == GFS_SDK_UNKNOWN; }));
     EXPECT_EQ(gfs_sdk_refuse(GFS_SDK_UNKNOWN, nullptr), GFS_EUNAUTH) << "it may try again";
     Begin("one", "alice:" + kToken);

@@ -280,7 +280,10 @@ TEST_F(Up, AnOriginAndADirectoryAreEnough)
     EXPECT_EQ(objects.runtime->runtime->worker.replicas, 3);
     ASSERT_EQ(make("https://h/x/", "/42"), 0) << err.text;
     EXPECT_STREQ(objects.key, "data");
-    EXPECT_EQ(make("https://h/\", path: /y}]}", "/mnt"), GFS_EINVAL);
+    ASSERT_EQ(make("https://h/\", path: /y}]}\\", "/mnt"), 0) << err.text;
+    EXPECT_STREQ(objects.dataset->dataset->mounts[0].mount_point, "https://h/\", path: /y}]}\\");
+    EXPECT_STREQ(objects.dataset->dataset->mounts[0].path, "/");
+    EXPECT_EQ(make("https://h/\n", "/mnt"), GFS_EINVAL);
 }
 
 TEST_F(Up, PropertiesOfTheOriginGoWithIt)

@@ -33,6 +33,7 @@ struct gfs_up_opts {
     bool detach;           /* return once it can be read; a process in the background goes on */
     const char *log_level; /* of all processes that are started; NULL: what they take by default */
     FILE *out, *err;
+    FILE *screen; /* what `out` writes to, for moving the cursor if it is a terminal; may be NULL */
 };
 
 /* Runs until SIGINT or SIGTERM, then stops everything. Processes that an earlier, killed call left
