@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include <gfs/base/str.h>
+#include <gfs/base/terminal.h>
 #include <gfs/options/options.h>
 
 #include "api/fields_priv.h"
@@ -72,7 +73,7 @@ static void set(const struct program *program, const struct gfsi_plan_node *node
     if (ctx->nomem) {
         return;
     }
-    if (gfsi_plan_has_control(value)) {
+    if (!gfs_terminal_is_plain(value)) {
         gfs_err_set(&err, GFS_EINVAL, "the value contains a control character");
     } else if (gfs_cfg_check(find_option(program, property), property, value, &err) == 0) {
         gfsi_plan_kvs_set(ctx, out, property, copy);
@@ -248,12 +249,13 @@ bool gfsi_plan_read_client_args(const struct gfsi_plan_node *node, void *out)
     }
 
     for (size_t i = 0; i < json_array_size(node->json); i++) {
-        const struct gfsi_plan_node item = gfsi_plan_item(node, i, node->path);
+        struct gfsi_plan_node item = gfsi_plan_item(node, i, node->path);
         const char *text = NULL;
 
-        if (!gfsi_plan_read_text(&item, &text)) {
+        if (!gfsi_plan_read_lines(&item, &text)) {
             return false;
         }
+        item = gfsi_plan_item(node, i, node->path); /* a number may have become text */
         if (!gfs_str_has_prefix(text, OPTIONS)) {
             if (strcmp(text, "fuse") != 0) {
                 read_mount_option(&item, text, strlen(text), out);

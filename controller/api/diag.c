@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include <gfs/base/terminal.h>
+
 #define TEXT_MAX 65536
 
 int gfs_diags_init(struct gfs_diags *diags, const char *file)
@@ -18,8 +20,11 @@ void gfs_diags_fini(struct gfs_diags *diags)
 
 void gfs_diags_add(struct gfs_diags *diags, bool warning, struct gfs_yaml_mark at, const char *text)
 {
+    char shown[GFS_ERR_TEXT_MAX];
+
+    gfs_terminal_escape(shown, sizeof(shown), text);
     if (!warning && diags->errors++ == 0) {
-        snprintf(diags->first, sizeof(diags->first), "%s", text);
+        snprintf(diags->first, sizeof(diags->first), "%s", shown);
     }
     if (diags->n++ >= GFS_DIAG_MAX) {
         return;
@@ -29,7 +34,7 @@ void gfs_diags_add(struct gfs_diags *diags, bool warning, struct gfs_yaml_mark a
     if (at.line > 0) {
         gfs_buf_printf(&diags->text, ":%d:%d", at.line, at.column);
     }
-    gfs_buf_printf(&diags->text, ": %s: %s\n", warning ? "warning" : "error", text);
+    gfs_buf_printf(&diags->text, ": %s: %s\n", warning ? "warning" : "error", shown);
 }
 
 void gfs_diags_print(const struct gfs_diags *diags, struct gfs_buf *out)

@@ -2,10 +2,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <gfs/base/str.h>
+#include <gfs/base/terminal.h>
 #include <gfs/options/options.h>
 
 #define MESSAGE_MAX 400
@@ -155,27 +155,6 @@ bool gfsi_plan_read_fields(const struct gfsi_plan_node *node, const struct gfsi_
     return node->ctx->diags->errors == before && !node->ctx->nomem;
 }
 
-bool gfsi_plan_read_text(const struct gfsi_plan_node *node, void *out)
-{
-    const char *text = json_string_value(node->json);
-
-    if (text == NULL && gfsi_plan_describe(node->json)[0] != 't') {
-        gfsi_plan_error(node, "%s must be text, not %s", node->path,
-                        gfsi_plan_describe(node->json));
-        return false;
-    }
-    if (text == NULL) { /* 3 and true are the texts "3" and "true" here */
-        char *dump = gfs_yaml_text(node->json);
-
-        text = dump != NULL ? gfs_arena_strdup(node->ctx->arena, dump) : NULL;
-        free(dump);
-    }
-
-    node->ctx->nomem = node->ctx->nomem || text == NULL;
-    *(const char **)out = text;
-    return text != NULL;
-}
-
 bool gfsi_plan_read_bool(const struct gfsi_plan_node *node, void *out)
 {
     if (!json_is_boolean(node->json)) {
@@ -192,6 +171,7 @@ bool gfsi_plan_read_int(const struct gfsi_plan_node *node, const char *must, int
 {
     json_int_t value = json_integer_value(node->json);
     const char *text = gfsi_plan_describe(node->json);
+    bool is_string = json_is_string(node->json);
     int64_t number = 0;
 
     if (json_is_integer(node->json) && value >= min && value <= max) {
@@ -200,12 +180,10 @@ bool gfsi_plan_read_int(const struct gfsi_plan_node *node, const char *must, int
     }
     if (text[0] != 't') {
         gfsi_plan_error(node, "%s must be %s, not %s", node->path, must, text);
-    } else if (gfsi_plan_read_text(node, &text)) {
+    } else if (gfsi_plan_read_quantity(node, &text)) {
         /* Quotes are what is wrong with "3". */
         const char *quote =
-            json_is_string(node->json) && gfs_parse_i64(text, INT64_MIN, INT64_MAX, &number) == 0
-                ? "\""
-                : "";
+            is_string && gfs_parse_i64(text, INT64_MIN, INT64_MAX, &number) == 0 ? "\"" : "";
 
         gfsi_plan_error(node, "%s must be %s, not %s%.40s%s", node->path, must, quote, text, quote);
     }
@@ -223,15 +201,6 @@ void gfsi_plan_kvs_set(struct gfsi_plan_ctx *ctx, struct gfs_kvs *kvs, const cha
                        const char *value)
 {
     ctx->nomem = gfs_kvs_set(kvs, ctx->arena, key, value) == NULL || ctx->nomem;
-}
-
-bool gfsi_plan_has_control(const char *text)
-{
-    while (*text != '\0' && (unsigned char)*text >= ' ' && *text != 0x7f) {
-        text++;
-    }
-
-    return *text != '\0';
 }
 
 /* Guides for GooseFS have many that mean nothing here. */
@@ -270,14 +239,19 @@ static bool read_map(const struct gfsi_plan_node *node, bool properties, struct 
         const char *value = NULL;
 
         if (properties &&
-            (key[0] == '\0' || gfsi_plan_has_control(key) || strpbrk(key, "=: #!\\") != NULL)) {
+            (key[0] == '\0' || !gfs_terminal_is_plain(key) || strpbrk(key, "=: #!\\") != NULL)) {
             gfsi_plan_error(&child, "%s: '%.80s' is not the name of a property", node->path, key);
             return false;
         }
-        if (!gfsi_plan_read_text(&child, &value)) {
+        if (!gfs_terminal_is_plain(key)) {
+            gfsi_plan_error(&child, "%s: the name '%.80s' contains a control character", node->path,
+                            key);
+            return false;
+        }
+        if (!gfsi_plan_read_lines(&child, &value)) {
             continue;
         }
-        if (properties && gfsi_plan_has_control(value)) {
+        if (properties && !gfs_terminal_is_plain(value)) {
             gfsi_plan_error(&child, "%s: the value of %.80s contains a control character",
                             node->path, key);
             return false;

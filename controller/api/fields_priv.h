@@ -62,8 +62,12 @@ bool gfsi_plan_is_list(const struct gfsi_plan_node *node, size_t max);
 /* "an object" as people who write YAML call it: "a mapping", "a list", "text", "nothing". */
 const char *gfsi_plan_describe(const json_t *json);
 
-/* Readers. */
-bool gfsi_plan_read_text(const struct gfsi_plan_node *node, void *out); /* const char * */
+/* Readers of a const char *. They may replace a number or boolean in the tree: node->json is invalid afterwards. text.c */
+bool gfsi_plan_read_text(const struct gfsi_plan_node *node, void *out); /* no control characters */
+bool gfsi_plan_read_quantity(const struct gfsi_plan_node *node, void *out); /* ... or a number */
+bool gfsi_plan_read_lines(const struct gfsi_plan_node *node, void *out);    /* any text */
+
+/* Other readers. */
 bool gfsi_plan_read_bool(const struct gfsi_plan_node *node, void *out);
 bool gfsi_plan_read_int(const struct gfsi_plan_node *node, const char *must, int min, int max,
                         int *out);
@@ -77,7 +81,6 @@ bool gfsi_plan_parse_size(const char *text, uint64_t *out);
 bool gfsi_plan_read_kvs(const struct gfsi_plan_node *node, void *out);
 /* For what is written into a properties file: no control characters, no '=' or ':' in keys. */
 bool gfsi_plan_read_properties(const struct gfsi_plan_node *node, void *out);
-bool gfsi_plan_has_control(const char *text); /* a control character */
 /* Into a struct gfs_user. client.c */
 bool gfsi_plan_read_user(const struct gfsi_plan_node *node, void *out);
 /* spec.fuse.env and spec.fuse.args, as far as the client has such an option: into a struct gfs_kvs of
@@ -105,6 +108,9 @@ struct gfs_operation *gfsi_plan_read_process(const struct gfsi_plan_node *spec,
                                              const struct gfs_object *object);
 struct gfs_operation *gfsi_plan_read_backup(const struct gfsi_plan_node *spec,
                                             const struct gfs_object *object);
+/* The first reads the URL into a const char *; the second fills what follows from it. mount_point.c */
+bool gfsi_plan_read_mount_point(const struct gfsi_plan_node *node, void *out);
+void gfsi_plan_read_origin(const struct gfsi_plan_node *node, struct gfs_dataset_mount *mount);
 /* Into a struct gfs_location. location.c */
 bool gfsi_plan_read_location(const struct gfsi_plan_node *node, void *out);
 /* spec.dataRestoreLocation, into a struct gfs_dataset. location.c */

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <gfs/base/terminal.h>
+
 #include "api/fields_priv.h"
 
 #define MORE "; and others, which fluid-controller validate names"
@@ -40,7 +42,7 @@ void gfsi_plan_ignore(const struct gfsi_plan_node *node, bool in_cluster, const 
     }
 
     struct gfs_ignored *item = gfsi_plan_alloc(ctx, sizeof(*item));
-    const char *path = gfs_arena_strdup(ctx->arena, node->path);
+    const char *path = gfs_arena_strdup(ctx->arena, GFS_LINE(node->path));
 
     ctx->nomem = ctx->nomem || path == NULL;
     if (ctx->nomem) {
@@ -70,7 +72,7 @@ void gfs_object_ignore(struct gfs_object *object, const char *path, const char *
     vsnprintf(text, sizeof(text), why, ap);
     va_end(ap);
 
-    const char *copy = gfs_arena_strdup(object->arena, text);
+    const char *copy = gfs_arena_strdup(object->arena, GFS_LINE(text));
 
     if (item == NULL || copy == NULL) {
         return;

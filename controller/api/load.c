@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include <gfs/base/buf.h>
-#include <gfs/base/file.h>
 #include <gfs/controller/object.h>
 
 int gfs_manifest_read(const char *text, size_t len, const char *name, const char *default_ns,
@@ -12,9 +11,6 @@ int gfs_manifest_read(const char *text, size_t len, const char *name, const char
     struct gfs_diags diags;
 
     gfs_buf_init(&lines, 65536);
-    if (memchr(text, '\0', len) != NULL) {
-        return gfs_err_set(err, GFS_EINVAL, "%s: not YAML text: contains a NUL byte", name);
-    }
     if (gfs_diags_init(&diags, name) < 0) {
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
@@ -31,10 +27,7 @@ int gfs_manifest_load(const char *file, const char *default_ns, FILE *findings,
                       struct gfs_manifest **out, struct gfs_err *err)
 {
     struct gfs_buf text gfs_auto_buf;
-
-    gfs_buf_init(&text, GFS_MANIFEST_MAX_BYTES + 1);
-
-    int rc = gfs_file_read(strcmp(file, "-") == 0 ? "/dev/stdin" : file, &text, err);
+    int rc = gfs_yaml_read_file(strcmp(file, "-") == 0 ? "/dev/stdin" : file, &text, err);
 
     return rc < 0 ? rc
                   : gfs_manifest_read(gfs_buf_str(&text), text.len, file, default_ns, findings, out,

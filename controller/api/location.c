@@ -23,7 +23,6 @@ bool gfsi_plan_read_location(const struct gfsi_plan_node *node, void *out)
     size_t len = claimed ? strcspn(rest, "/") : 0;
 
     if ((!claimed && !gfs_str_has_prefix(at.text, "local:///")) || (claimed && len == 0) ||
-        gfsi_plan_has_control(at.text) ||
         gfs_path_normalize(rest[len] != '\0' ? rest + len : "/", path, sizeof(path)) < 0) {
         gfsi_plan_error(node, "%s '%.100s' must be pvc://CLAIM/PATH or local:///PATH", node->path,
                         at.text);

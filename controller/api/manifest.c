@@ -158,14 +158,16 @@ static bool read_annotations(const struct gfsi_plan_node *node, void *out)
 
     json_object_foreach(node->json, key, value)
     {
-        if (gfs_str_has_prefix(key, ANNOTATIONS)) {
-            const struct gfsi_plan_node child = {
-                .ctx = node->ctx, .path = node->path, .json = value, .in = node->json, .key = key};
+        const struct gfsi_plan_node child = {
+            .ctx = node->ctx, .path = node->path, .json = value, .in = node->json, .key = key};
+        const char *text = NULL;
 
+        if (gfs_str_has_prefix(key, ANNOTATIONS)) {
             check_annotation(&child, key);
         }
-        if (strstr(key, "fluid.io/") != NULL && json_is_string(value)) {
-            gfsi_plan_kvs_set(node->ctx, out, key, json_string_value(value));
+        if (strstr(key, "fluid.io/") != NULL && !json_is_null(value) &&
+            gfsi_plan_read_lines(&child, &text)) {
+            gfsi_plan_kvs_set(node->ctx, out, key, text);
         }
     }
 
@@ -359,6 +361,69 @@ static bool write_json(struct gfs_object *object)
     return object->json != NULL;
 }
 
+static void add_object(struct gfs_manifest *manifest, struct gfsi_plan_node *root,
+                       const char *default_ns)
+{
+    struct gfsi_plan_ctx *ctx = root->ctx;
+    struct gfs_object *object = read_object(root, default_ns);
+
+    if (object == NULL) {
+        return;
+    }
+    if (manifest->n == GFS_YAML_MAX_DOCS) {
+        gfsi_plan_error(root, "more than %d objects in one file", GFS_YAML_MAX_DOCS);
+        gfs_object_free(object);
+        return;
+    }
+
+    check_duplicate(manifest, object, root);
+    manifest->objects[manifest->n++] = object;
+    ctx->nomem = ctx->nomem || (ctx->diags->errors == 0 && !write_json(object));
+}
+
+/* The API server leaves apiVersion and kind out of the items of a typed list, such as a DatasetList. */
+static void inherit_type(const json_t *list, const char *list_kind,
+                         const struct gfsi_plan_node *item)
+{
+    size_t len = strlen(list_kind) - strlen("List");
+    json_t *version = json_object_get(list, "apiVersion");
+
+    if (len > 0 && version != NULL && json_is_object(item->json) &&
+        json_object_get(item->json, "kind") == NULL &&
+        json_object_get(item->json, "apiVersion") == NULL) {
+        item->ctx->nomem =
+            item->ctx->nomem || json_object_set(item->json, "apiVersion", version) < 0 ||
+            json_object_set_new(item->json, "kind", json_stringn(list_kind, len)) < 0;
+    }
+}
+
+/* An object, or the items of a list, which may be lists again. */
+static void add_objects(struct gfs_manifest *manifest, struct gfsi_plan_node *root,
+                        const char *default_ns)
+{
+    const struct gfsi_plan_node items = gfsi_plan_member(root, "items");
+    const char *kind = json_string_value(json_object_get(root->json, "kind"));
+
+    if (kind == NULL || !gfs_str_has_suffix(kind, "List") ||
+        (items.json == NULL && strcmp(kind, "List") != 0)) {
+        add_object(manifest, root, default_ns);
+        return;
+    }
+    if (json_object_get(root->json, "items") == NULL) {
+        gfsi_plan_error(root, "a List needs items");
+    }
+    if (items.json == NULL || !gfsi_plan_is_list(&items, SIZE_MAX)) {
+        return;
+    }
+
+    for (size_t i = 0; !root->ctx->nomem && i < json_array_size(items.json); i++) {
+        struct gfsi_plan_node item = gfsi_plan_item(&items, i, "");
+
+        inherit_type(root->json, kind, &item);
+        add_objects(manifest, &item, default_ns);
+    }
+}
+
 int gfs_manifest_parse(const char *text, size_t len, const char *default_ns,
                        struct gfs_diags *diags, struct gfs_manifest **out)
 {
@@ -380,17 +445,7 @@ int gfs_manifest_parse(const char *text, size_t len, const char *default_ns,
     for (size_t i = 0; !ctx.nomem && i < file.n; i++) {
         struct gfsi_plan_node root = {.ctx = &ctx, .path = "", .json = file.docs[i], .index = i};
 
-        if (json_is_null(root.json)) {
-            continue; /* "---" with nothing behind it */
-        }
-
-        struct gfs_object *object = read_object(&root, default_ns);
-
-        if (object != NULL) {
-            check_duplicate(manifest, object, &root);
-            manifest->objects[manifest->n++] = object;
-            ctx.nomem = ctx.nomem || (diags->errors == 0 && !write_json(object));
-        }
+        add_objects(manifest, &root, default_ns);
     }
 
     gfs_yaml_fini(&file);

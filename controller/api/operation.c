@@ -32,7 +32,7 @@ static bool read_path(const struct gfsi_plan_node *node, void *out)
     if (!gfsi_plan_read_text(node, &text)) {
         return false;
     }
-    if (!gfs_utf8_valid(text, strlen(text)) || gfs_path_join(path, sizeof(path), "/", text) < 0 ||
+    if (gfs_path_join(path, sizeof(path), "/", text) < 0 ||
         gfs_path_normalize(path, normal, sizeof(normal)) < 0) {
         gfsi_plan_error(node, "%s '%.100s' can't be a path of the data set", node->path, text);
         return false;
@@ -107,7 +107,7 @@ static const struct gfsi_plan_field LOAD[] = {
     {.name = "target", .read = read_targets},
     {.name = "loadMetadata", AT(out.refresh), .read = gfsi_plan_read_bool},
     {.name = "policy", AT(policy), .read = gfsi_plan_read_text},
-    {.name = "schedule", AT(schedule), .read = gfsi_plan_read_text},
+    {.name = "schedule", AT(schedule), .read = gfsi_plan_read_lines},
     {.name = "runAfter", .fields = AFTER},
     {.name = "ttlSecondsAfterFinished", AT(out.keep_s), .read = read_ttl},
     {.name = "options", .no_effect = "they are of GooseFS's own jobs"},
@@ -249,7 +249,7 @@ static bool read_job(const struct gfsi_plan_node *node, void *out)
 
 static const struct gfsi_plan_field SCRIPT[] = {
     {.name = "image", AT(image), .read = gfsi_plan_read_text},
-    {.name = "source", AT(source), .read = gfsi_plan_read_text},
+    {.name = "source", AT(source), .read = gfsi_plan_read_lines},
     {.name = "imageTag"},
     {.name = "imagePullPolicy"},
     {.name = "restartPolicy"},
@@ -281,7 +281,7 @@ static const struct gfsi_plan_field PROCESS[] = {
     {.name = "dataset", .fields = PROCESS_DATASET},
     {.name = "processor", .fields = PROCESSOR},
     {.name = "policy", AT(policy), .read = gfsi_plan_read_text},
-    {.name = "schedule", AT(schedule), .read = gfsi_plan_read_text},
+    {.name = "schedule", AT(schedule), .read = gfsi_plan_read_lines},
     {.name = "runAfter", .fields = AFTER},
     {.name = "ttlSecondsAfterFinished", AT(out.keep_s), .read = read_ttl},
     {.name = NULL},

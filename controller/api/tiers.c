@@ -16,6 +16,7 @@
 #define DEFAULT_LOW  "0.7"
 
 #define DEFAULT_MEM_QUOTA (UINT64_C(1) << 30)
+#define SUSPECT_QUOTA     (UINT64_C(1) << 20)
 
 struct level {
     struct gfs_tier tier;
@@ -75,7 +76,7 @@ static bool read_volume_type(const struct gfsi_plan_node *node, void *out)
 static const struct gfsi_plan_field LEVEL[] = {
     {.name = "mediumtype", .read = read_medium},
     {.name = "path", .at = offsetof(struct level, path), .read = gfsi_plan_read_text},
-    {.name = "quota", .at = offsetof(struct level, quota), .read = gfsi_plan_read_text},
+    {.name = "quota", .at = offsetof(struct level, quota), .read = gfsi_plan_read_quantity},
     {.name = "quotaList", .at = offsetof(struct level, quota_list), .read = gfsi_plan_read_text},
     {.name = "high", .at = offsetof(struct level, tier.high_text), .read = gfsi_plan_read_text},
     {.name = "low", .at = offsetof(struct level, tier.low_text), .read = gfsi_plan_read_text},
@@ -175,6 +176,10 @@ static bool parse_quota(const struct gfsi_plan_node *at, const char *text, uint6
     if (!ok || *out == 0) {
         gfsi_plan_error(at, "%s '%.40s' is not a size such as 2G, 512Mi or 10GB", at->key, text);
         return false;
+    }
+    if (*out < SUSPECT_QUOTA && text[strspn(text, "0123456789.")] == '\0') {
+        gfsi_plan_warn(at, "%s %.40s has no unit, and so means bytes: did you mean %.40sGi?",
+                       at->key, text, text);
     }
 
     return true;

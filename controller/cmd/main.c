@@ -7,6 +7,7 @@
 
 #include <gfs/base/cfg.h>
 #include <gfs/base/hosts.h>
+#include <gfs/base/terminal.h>
 #include <gfs/base/version.h>
 #include <gfs/controller/desired.h>
 #include <gfs/controller/kubernetes.h>
@@ -14,6 +15,8 @@
 #include <gfs/controller/migrate.h>
 #include <gfs/controller/object.h>
 #include <gfs/controller/webhook.h>
+
+#include "journal.h"
 
 #define EXIT_USAGE 2
 #define EXIT_TURN  3 /* of `migrate`: the next step is the caller's */
@@ -76,7 +79,7 @@ static const struct gfs_cfg_option run_options[] = {
      .type = GFS_CFG_STR,
      .default_value = "",
      .metavar = "FILE",
-     .help = "credentials; unset: the pod's service account"},
+     .help = "credentials; unset: $KUBECONFIG, or the pod's service account"},
     ALLOWED,
     {.flag = "csi-driver",
      .type = GFS_CFG_STR,
@@ -120,7 +123,7 @@ static const struct gfs_cfg_option webhook_options[] = {
      .type = GFS_CFG_STR,
      .default_value = "",
      .metavar = "FILE",
-     .help = "credentials; unset: the pod's service account"},
+     .help = "credentials; unset: $KUBECONFIG, or the pod's service account"},
     {.flag = "metrics-addr",
      .type = GFS_CFG_STR,
      .default_value = "",
@@ -323,6 +326,7 @@ static int run(struct gfs_command *cmd)
         .csi_driver = gfs_cfg_str(cfg, "csi-driver"),
         .pull_secrets = setting("", "IMAGE_PULL_SECRETS", ""),
         .selinux_type = setting("", "SELINUX_TYPE", ""),
+        .priority_class = setting("", "PRIORITY_CLASS_NAME", ""),
         .launch_pod = mode == 1,
         .metrics_addr = gfs_cfg_str(cfg, "metrics-addr"),
         .webhook = gfs_cfg_bool(cfg, "webhook"),
@@ -395,7 +399,7 @@ static int validate_object(const struct gfs_object *object, const struct gfs_obj
     } else if (!runtime || other == NULL) { /* else it was said of the Dataset */
         fprintf(stderr, "fluid-controller: %s %s/%s%s: %s\n", kind->kind, object->ns, object->name,
                 other != NULL && object->operation == NULL ? " and its GooseFSRuntime" : "",
-                gfs_err_text(&err, rc));
+                GFS_LINE(gfs_err_text(&err, rc)));
     }
 
     return rc < 0 ? EXIT_FAILURE : 0;
@@ -465,7 +469,7 @@ static int migrate(struct gfs_command *cmd)
     char image[128];
     struct gfs_err err = GFS_ERR_INIT;
     const struct gfs_kubernetes_opts place = {
-        .kubeconfig = setting(gfs_cfg_str(cfg, "kubeconfig"), "KUBECONFIG", ""),
+        .kubeconfig = gfs_cfg_str(cfg, "kubeconfig"),
         .image = setting(gfs_cfg_str(cfg, "image"), "GOOSEFS_RUNTIME_IMAGE_ENV",
                          own_image(image, sizeof(image))),
         .allowed_paths = gfs_cfg_str(cfg, "allowed-host-paths"),
@@ -501,6 +505,10 @@ int main(int argc, char **argv)
         {NULL, "validate", NULL, "check manifests without a cluster", validate_options, validate},
         {NULL, "migrate", NULL, "take a cluster over from Fluid 1.0.8 or earlier, or give it back",
          migrate_options, migrate},
+        {NULL, "send-journal", NULL, "in the controller's pods: stop a master and send its journal",
+         gfsi_journal_options, gfsi_journal_send_command},
+        {NULL, "receive-journal", NULL, "in the controller's pods: store that journal",
+         gfsi_journal_options, gfsi_journal_receive_command},
         {NULL, "apply", NULL, "one machine: create or change the objects of manifests",
          apply_options, gfs_local_apply},
         {NULL, "create", NULL, "one machine: create the objects of manifests, which must not exist",

@@ -1,6 +1,8 @@
 /* Origins that are directories: what masters and workers have to have, and may read, of them. */
 #include <string.h>
 
+#include <gfs/base/list.h>
+
 #include "desired/desired_priv.h"
 
 #define LOCAL_ROOTS "goosefs.underfs.local.roots"
@@ -28,6 +30,17 @@ static void add_claim(struct gfsi_plan_build *b, const struct gfs_dataset_mount 
             gfsi_plan_textf(b, "%s," GFS_CLAIMS_DIR "/%s", b->local_roots, mount->claim);
     }
     claim->writable = claim->writable || mount->writable;
+}
+
+static void add_root(struct gfsi_plan_build *b, const char *path)
+{
+    struct gfs_buf item gfs_auto_buf;
+
+    gfs_buf_init(&item, 2 * strlen(path));
+    if (gfs_list_append(&item, path) < 0) {
+        b->error = gfs_err_set(b->err, GFS_ENOMEM, "out of memory");
+    }
+    b->local_roots = gfsi_plan_textf(b, "%s,%s", b->local_roots, gfs_buf_str(&item));
 }
 
 /* Why this place can't have it; NULL when it can. */
@@ -68,7 +81,7 @@ void gfsi_plan_origins(struct gfsi_plan_build *b)
             b->error =
                 gfs_err_set(b->err, GFS_EINVAL, "mountPoint '%.200s': %s", mount->mount_point, why);
         } else if (mount->claim == NULL) {
-            b->local_roots = gfsi_plan_textf(b, "%s,%s", b->local_roots, mount->origin + 7);
+            add_root(b, mount->origin + 7);
         } else {
             add_claim(b, mount);
         }

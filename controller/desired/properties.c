@@ -2,7 +2,10 @@
  * in spec.properties and spec.X.properties wins over everything here. */
 #include <string.h>
 
+#include <gfs/base/list.h>
+#include <gfs/base/props.h>
 #include <gfs/base/str.h>
+#include <gfs/base/terminal.h>
 
 #include "api/fields_priv.h"
 #include "desired/desired_priv.h"
@@ -85,7 +88,7 @@ static void put_quota(struct gfsi_plan_build *b, struct gfs_kvs *kvs)
                                 : gfs_err_set(b->err, GFS_EINVAL,
                                               "annotation " GFS_ANNOTATION_QUOTA
                                               ": '%.40s' is not a size such as 100Gi",
-                                              text);
+                                              GFS_LINE(text));
         return;
     }
 
@@ -137,15 +140,18 @@ static void put_tier(struct gfsi_plan_build *b, struct gfs_pod *pod, size_t leve
     const struct gfs_tier *tier = &b->runtime->runtime->tiers[level];
     const char *prefix = gfsi_plan_textf(b, "goosefs.worker.tieredstore.level%zu", level);
     const char *media = "";
-    const char *dirs = "";
     const char *quotas = "";
+    struct gfs_buf dirs gfs_auto_buf;
 
+    gfs_buf_init(&dirs, SIZE_MAX / 2); /* paths were bounded when they were read */
     for (size_t i = 0; i < tier->n_paths; i++) {
         const char *comma = i > 0 ? "," : "";
         const char *dir = tier_dir(b, pod, tier->paths[i]);
 
         media = gfsi_plan_textf(b, "%s%s%s", media, comma, gfs_medium_name(tier->medium));
-        dirs = gfsi_plan_textf(b, "%s%s%s", dirs, comma, dir);
+        if (gfs_list_append(&dirs, dir) < 0) {
+            b->error = gfs_err_set(b->err, GFS_ENOMEM, "out of memory");
+        }
         quotas = gfsi_plan_textf(b, "%s%s%llu", quotas, comma, (unsigned long long)tier->quotas[i]);
         gfsi_plan_pod_add_dir(b, pod, dir);
     }
@@ -153,7 +159,7 @@ static void put_tier(struct gfsi_plan_build *b, struct gfs_pod *pod, size_t leve
     const char *const fields[][2] = {
         {"alias", gfs_medium_name(tier->medium)},
         {"dirs.mediumtype", media},
-        {"dirs.path", dirs},
+        {"dirs.path", gfsi_plan_textf(b, "%s", gfs_buf_str(&dirs))},
         {"dirs.quota", quotas},
         {"watermark.high.ratio", tier->high_text},
         {"watermark.low.ratio", tier->low_text},
@@ -240,10 +246,9 @@ void gfsi_plan_properties_client(struct gfsi_plan_build *b, struct gfs_kvs *out)
     gfsi_plan_kvs_merge(b, out, &runtime->fuse.properties);
 }
 
-/* Keys and values hold no line breaks: the objects were checked (api/fields.c). */
 void gfs_properties_print(const struct gfs_kvs *kvs, struct gfs_buf *out)
 {
     for (size_t i = 0; i < kvs->n; i++) {
-        gfs_buf_printf(out, "%s=%s\n", kvs->items[i].key, kvs->items[i].value);
+        gfs_props_print(out, kvs->items[i].key, kvs->items[i].value);
     }
 }

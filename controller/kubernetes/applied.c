@@ -6,6 +6,7 @@
 
 #include <gfs/base/auto.h>
 
+#include "kubernetes/applied.h"
 #include "kubernetes/kube_priv.h"
 
 #define TEXT_MAX 65536 /* a longer one is not kept */
@@ -24,6 +25,9 @@ void gfsi_kube_applied_note(struct gfsi_kube_round *r)
         json_pack("{s:s*, s:{s:{s:O*}, s:O*}}", "masters", addresses, "spec", "master", "journal",
                   journal, "tieredstore", json_object_get(spec, "tieredstore"));
 
+    if (r->kept->restricted) {
+        json_object_set_new(all, "restricted", json_true());
+    }
     free(r->applied);
     r->applied = json_dumps(all, JSON_COMPACT | JSON_SORT_KEYS);
 }
@@ -36,6 +40,13 @@ void gfsi_kube_applied_status(const struct gfsi_kube_round *r, json_t *status)
     if (text[0] != '\0' && strlen(text) <= TEXT_MAX) {
         json_object_set_new(status, "applied", json_string(text));
     }
+}
+
+bool gfsi_kube_applied_restricted(const struct gfsi_kube_round *r)
+{
+    json_auto_t *all = former(r);
+
+    return json_is_true(json_object_get(all, "restricted"));
 }
 
 int gfsi_kube_applied_connect(struct gfsi_kube_round *r)

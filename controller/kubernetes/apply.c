@@ -159,7 +159,7 @@ static int write(struct gfsi_kube_round *r, struct gfsi_kube_object *object, con
                  json_t **result)
 {
     struct gfs_kube_client *client = r->k->client;
-    const char *ns = object->resource->namespaced ? r->ns : NULL;
+    const char *ns = object->resource->namespaced ? gfs_kube_namespace(object->json) : NULL;
 
     if (there == NULL && object->resource == &gfs_kube_persistentvolumes) {
         return gfs_kube_create(client, object->resource, NULL, object->json, result, r->err);
@@ -176,10 +176,18 @@ static int write(struct gfsi_kube_round *r, struct gfsi_kube_object *object, con
                           there != NULL, object->json, result, r->err);
 }
 
+/* Such an object can have no owner. */
+static bool is_own_in_system(const struct gfsi_kube_round *r, const json_t *object)
+{
+    return strcmp(gfs_kube_namespace(object), r->k->opts.lease_ns) == 0 &&
+           strcmp(gfsi_kube_label(object, GFSI_KUBE_TENANT), r->ns) == 0 &&
+           strcmp(gfsi_kube_label(object, "release"), r->name) == 0;
+}
+
 static int look_and_write(struct gfsi_kube_round *r, struct gfsi_kube_object *object,
                           json_t **result)
 {
-    const char *ns = object->resource->namespaced ? r->ns : NULL;
+    const char *ns = object->resource->namespaced ? gfs_kube_namespace(object->json) : NULL;
     json_auto_t *there = NULL;
     int rc = gfs_kube_get(r->k->client, object->resource, ns, object->name, &there, r->err);
 
@@ -188,7 +196,7 @@ static int look_and_write(struct gfsi_kube_round *r, struct gfsi_kube_object *ob
     }
 
     explain(r, object, there);
-    if (there == NULL || gfsi_kube_is_own(there, r->ns, r->name)) {
+    if (there == NULL || gfsi_kube_is_own(there, r->ns, r->name) || is_own_in_system(r, there)) {
         rc = write(r, object, there, result);
         return rc == GFS_EEXIST ? GFS_EABORTED : rc;
     }
@@ -240,6 +248,24 @@ int gfsi_kube_apply_all(struct gfsi_kube_round *r, struct gfsi_kube_objects *obj
     }
 
     return rc;
+}
+
+int gfsi_kube_create(struct gfsi_kube_round *r, const struct gfs_kube_resource *resource,
+                     json_t *object)
+{
+    if (object == NULL) {
+        return gfs_err_set(r->err, GFS_ENOMEM, "out of memory");
+    }
+
+    const char *ns = resource->namespaced ? gfs_kube_namespace(object) : NULL;
+    int rc = gfs_kube_create(r->k->client, resource, ns, object, NULL, r->err);
+
+    if (rc == 0) {
+        gfs_info("kubernetes", "created", "runtime=%s object=%s/%s", r->key, resource->plural,
+                 gfs_kube_name(object));
+    }
+
+    return rc == GFS_EEXIST ? 0 : rc;
 }
 
 int gfsi_kube_patch(struct gfsi_kube *k, const struct gfs_kube_resource *resource,

@@ -9,8 +9,10 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#include "kubernetes/journals.h"
+#include "kubernetes/applied.h"
 #include "kubernetes/objects/journal.h"
-#include "kubernetes/kube_priv.h"
+#include "kubernetes/restricted.h"
 
 #define POLL_NS     GFS_NS_PER_S
 #define SPARE_NS    (30 * GFS_NS_PER_S) /* for pods to go and others to start */
@@ -143,15 +145,15 @@ static bool find_cleaner(void *arg, json_t *pod)
     const struct cleaners *c = arg;
 
     if (strcmp(gfs_kube_namespace(pod), c->system_ns) == 0 &&
-        strcmp(gfsi_kube_label(pod, "role"), GFSI_KUBE_CLEAN_ROLE) == 0 &&
-        strcmp(gfsi_kube_label(pod, GFSI_KUBE_CLEAN_NS), c->ns) == 0) {
+        gfsi_kube_role(pod) != GFS_ROLE_FUSE &&
+        strcmp(gfsi_kube_label(pod, GFSI_KUBE_TENANT), c->ns) == 0) {
         json_object_set(c->pods, gfs_kube_name(pod), pod);
     }
 
     return true;
 }
 
-/* Those of the runtime, and what is left of former ones of its name; a new reference. */
+/* Those of the runtime, what is left of former ones of its name, and its helpers (objects/helpers.h); a new reference. */
 static json_t *cleaners(const struct gfsi_kube_round *r)
 {
     struct cleaners c = {.system_ns = r->k->opts.lease_ns, .ns = r->ns, .pods = json_object()};
@@ -161,7 +163,7 @@ static json_t *cleaners(const struct gfsi_kube_round *r)
     return c.pods;
 }
 
-int64_t gfsi_kube_delete_cleaners(struct gfsi_kube_round *r)
+static int delete_helpers(struct gfsi_kube_round *r, bool cleaners_too)
 {
     json_auto_t *pods = cleaners(r);
     const char *name = NULL;
@@ -170,16 +172,41 @@ int64_t gfsi_kube_delete_cleaners(struct gfsi_kube_round *r)
 
     json_object_foreach(pods, name, pod)
     {
-        rc = rc < 0 ? rc : gfsi_kube_delete(r->k, &gfs_kube_pods, pod, r->err);
+        if (rc == 0 &&
+            (cleaners_too || strcmp(gfsi_kube_label(pod, "role"), GFSI_KUBE_CLEAN_ROLE) != 0)) {
+            rc = gfsi_kube_delete(r->k, &gfs_kube_pods, pod, r->err);
+        }
     }
 
     return rc;
+}
+
+int64_t gfsi_kube_delete_cleaners(struct gfsi_kube_round *r)
+{
+    return delete_helpers(r, true);
+}
+
+/* Kubernetes does not collect objects of another namespace. Our copy of the runtimes may be behind. */
+static int delete_orphaned_clients(struct gfsi_kube_round *r)
+{
+    json_auto_t *set = gfsi_kube_clients_set(r, true);
+    int rc = set != NULL ? gfs_kube_get(r->k->client, &gfs_kube_goosefsruntimes, r->ns, r->name,
+                                        NULL, r->err)
+                         : 0;
+
+    if (rc != GFS_ENOENT) {
+        return rc;
+    }
+
+    rc = (int)gfsi_kube_tls_remove(r);
+    return rc < 0 ? rc : gfsi_kube_delete_clients(r, true);
 }
 
 int64_t gfsi_kube_delete_orphans(struct gfsi_kube_round *r)
 {
     int rc = delete_journals(r, true);
 
+    rc = rc < 0 ? rc : delete_orphaned_clients(r);
     return rc < 0 ? rc : gfsi_kube_delete_cleaners(r);
 }
 
@@ -194,7 +221,7 @@ static bool note_busy(void *arg, json_t *pod)
     const struct left *l = arg;
     const char *node = gfs_kube_text(pod, "spec", "nodeName", NULL);
 
-    if (node[0] != '\0') {
+    if (node[0] != '\0' && strcmp(gfsi_kube_label(pod, "role"), GFSI_KUBE_CLEAN_ROLE) != 0) {
         json_object_set_new(l->busy, node, json_true());
     }
 
@@ -205,16 +232,10 @@ enum step { WAITING, DONE, GAVE_UP };
 
 static int create_pod(struct gfsi_kube_round *r, const char *node, const char *letters)
 {
-    const struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
+    const struct gfsi_kube_place place = gfsi_kube_place_in(r);
     json_auto_t *pod = gfsi_kube_cleaner(r->runtime, r->runtime_object, node, letters, &place);
 
-    if (pod == NULL) {
-        return gfs_err_set(r->err, GFS_ENOMEM, "out of memory");
-    }
-
-    int rc = gfs_kube_create(r->k->client, &gfs_kube_pods, place.system_ns, pod, NULL, r->err);
-
-    return rc == GFS_EEXIST ? 0 : rc;
+    return gfsi_kube_create(r, &gfs_kube_pods, pod);
 }
 
 /* One node: its pod is created, waited for and deleted. Negative errors. */
@@ -355,7 +376,13 @@ int64_t gfsi_kube_cleanup(struct gfsi_kube_round *r)
         rc = delete_sets(r);
     }
     if (rc == 0) {
+        rc = delete_helpers(r, false);
+    }
+    if (rc == 0) {
         rc = delete_journals(r, false);
+    }
+    if (rc == 0) {
+        rc = gfsi_kube_delete_directory_claims(r);
     }
     if (rc == 0) {
         rc = gfsi_kube_journals_cleanup(r);

@@ -5,7 +5,10 @@
 
 #include <gfs/base/auto.h>
 
+#include "kubernetes/objects/restricted.h"
 #include "kubernetes/operations_priv.h"
+#include "kubernetes/quotas.h"
+#include "kubernetes/restricted.h"
 
 /* Each run has a name of its own. A controller that is started again finds the Job by it, and creates no second one. */
 static void name_job(const struct gfsi_kube_operation *r, const char *suffix,
@@ -49,6 +52,24 @@ static int check_owner(const struct gfsi_kube_operation *r, const char *name, st
                        r->kind->resource->kind);
 }
 
+/* A pod spec of the user's keeps its own security context. */
+static int fit_to_namespace(const struct gfsi_kube_operation *r, json_t *job, struct gfs_err *err)
+{
+    json_t *pod = gfs_kube_at(job, "spec", "template", "spec", NULL);
+    bool users = gfs_kube_at(r->json, "spec", "processor", "job", NULL) != NULL;
+    enum gfsi_kube_level level = GFSI_KUBE_PRIVILEGED;
+    json_auto_t *bounds = NULL;
+    int rc = gfsi_kube_read_bounds(r->k, r->ns, &bounds, err);
+
+    if (rc == 0 && !users) {
+        rc = gfsi_kube_pod_security(r->k, r->ns, &level, err);
+    }
+    gfsi_kube_fit_job(pod, bounds);
+    return rc == 0 && level == GFSI_KUBE_RESTRICTED
+               ? gfsi_kube_restrict_job(pod, r->kind->kind == GFSI_KUBE_BACKUPS)
+               : rc;
+}
+
 static void begin(const struct gfsi_kube_operation *r, const char *name, json_t *made,
                   struct gfs_work *work)
 {
@@ -62,9 +83,11 @@ static void begin(const struct gfsi_kube_operation *r, const char *name, json_t 
         return;
     }
 
-    int rc = job != NULL ? gfs_kube_create(r->k->client, &gfs_kube_jobs, r->ns, job, NULL, &err)
-                         : GFS_ENOMEM;
+    int rc = job != NULL ? fit_to_namespace(r, job, &err) : GFS_ENOMEM;
 
+    if (rc == 0) {
+        rc = gfs_kube_create(r->k->client, &gfs_kube_jobs, r->ns, job, NULL, &err);
+    }
     if (rc == GFS_EEXIST) {
         rc = check_owner(r, name, &err);
     }

@@ -5,6 +5,7 @@
 
 #include <gfs/base/log.h>
 
+#include "kubernetes/journals.h"
 #include "kubernetes/objects/journal.h"
 #include "kubernetes/kube_priv.h"
 #include "kubernetes/objects/objects.h"
@@ -34,6 +35,19 @@ json_t *gfsi_kube_journal_claim(struct gfsi_kube_round *r, int master)
     return claim != NULL ? claim : claim_named(r, "master", master);
 }
 
+json_t *gfsi_kube_journal_in_use(struct gfsi_kube_round *r, int master)
+{
+    json_auto_t *claim = gfsi_kube_journal_claim(r, master);
+    json_auto_t *volume = gfsi_kube_get(r->k, GFSI_KUBE_VOLUMES, "",
+                                        gfs_kube_text(claim, "spec", "volumeName", NULL));
+    bool bound =
+        strcmp(gfs_kube_text(volume, "spec", "claimRef", "uid", NULL), gfs_kube_uid(claim)) == 0;
+
+    return bound && gfsi_kube_annotation(volume, GFSI_KUBE_JOURNAL_NODE)[0] != '\0'
+               ? json_incref(volume)
+               : NULL;
+}
+
 /* ---- provisioning ---- */
 
 /* The scheduler chooses again when its choice is taken off the claim, as external provisioners do.
@@ -57,14 +71,17 @@ static int give_back(struct gfsi_kube_round *r, const json_t *claim, const char 
     return rc == GFS_ENOENT ? 0 : rc;
 }
 
+/* `path`: a directory that has the journal already; NULL: a new one. */
 static int create(struct gfsi_kube_round *r, const json_t *claim, const char *node,
-                  const char *hostname)
+                  const char *hostname, const char *path)
 {
     const struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
     json_auto_t *volume = gfsi_kube_journal_volume(claim, r->runtime, node, hostname, &place);
     json_auto_t *known = gfsi_kube_get(r->k, GFSI_KUBE_VOLUMES, "", gfs_kube_name(volume));
 
-    if (volume == NULL) {
+    if (volume == NULL ||
+        (path != NULL && json_object_set_new(gfs_kube_at(volume, "spec", "hostPath", NULL), "path",
+                                             json_string(path)) < 0)) {
         return gfs_err_set(r->err, GFS_ENOMEM, "out of memory");
     }
     if (known != NULL) {
@@ -96,7 +113,7 @@ static int provide(struct gfsi_kube_round *r, const json_t *claim, const char *n
     const char *hostname = gfsi_kube_label(node, GFSI_KUBE_HOSTNAME);
 
     if (hostname[0] != '\0') {
-        return create(r, claim, name, hostname);
+        return create(r, claim, name, hostname, NULL);
     }
 
     snprintf(why, sizeof(why),
@@ -107,8 +124,33 @@ static int provide(struct gfsi_kube_round *r, const json_t *claim, const char *n
     return give_back(r, claim, why);
 }
 
+static bool is_unbound(const json_t *claim)
+{
+    return gfs_kube_text(claim, "spec", "volumeName", NULL)[0] == '\0';
+}
+
+/* The volume's node affinity overrules the scheduler's choice. */
+static int provide_copy(struct gfsi_kube_round *r, const json_t *moved)
+{
+    json_auto_t *claim = gfsi_kube_journal_claim(r, 0);
+
+    if (claim == NULL || gfsi_kube_deleting(claim) || !is_unbound(claim)) {
+        return 0;
+    }
+
+    return create(r, claim, gfsi_kube_annotation(moved, GFSI_KUBE_MOVED_NODE),
+                  gfsi_kube_annotation(moved, GFSI_KUBE_MOVED_HOSTNAME),
+                  gfsi_kube_annotation(moved, GFSI_KUBE_MOVED_PATH));
+}
+
 int gfsi_kube_journals_provide(struct gfsi_kube_round *r)
 {
+    json_auto_t *moved = gfsi_kube_moved_journal(r);
+
+    if (moved != NULL) {
+        return provide_copy(r, moved);
+    }
+
     const char *kind = gfsi_kube_journal_kind(json_object_get(r->runtime, "spec"));
     size_t n = strcmp(kind, "hostPath") == 0 ? r->plan->desired[GFS_ROLE_MASTER] : 0;
     int rc = 0;
@@ -151,6 +193,24 @@ json_t *gfsi_kube_journals(const struct gfsi_kube_round *r)
     return s.found;
 }
 
+json_t *gfsi_kube_moved_journal(const struct gfsi_kube_round *r)
+{
+    json_auto_t *volumes = gfsi_kube_journals(r);
+    json_t *volume = NULL;
+    size_t i = 0;
+
+    json_array_foreach(volumes, i, volume)
+    {
+        /* The uid: not of a former runtime of that name. */
+        if (strstr(gfsi_kube_annotation(volume, GFSI_KUBE_MOVED_PATH), gfs_kube_uid(r->runtime)) !=
+            NULL) {
+            return json_incref(volume);
+        }
+    }
+
+    return NULL;
+}
+
 /* Journals have no owner, and the label app.kubernetes.io/instance, by which Argo CD takes them for objects that an
  * application of the runtime's name has dropped. A claim template cannot change, so each object is patched. */
 static int protect(struct gfsi_kube_round *r, const struct gfs_kube_resource *resource,
@@ -191,10 +251,14 @@ int gfsi_kube_journals_protect(struct gfsi_kube_round *r)
 }
 
 /* A runtime that lives gets another claim in place of one that is gone. If it does not, its namespace is being deleted,
- * and the journal may be all that knows of written files. */
-static bool is_needed(const struct gfsi_kube_round *r, const json_t *claim)
+ * and the journal may be all that knows of written files. Until the new claim is bound, the volume of a moved journal is the
+ * only record of the copy. */
+static bool is_needed(const struct gfsi_kube_round *r, const json_t *volume, const json_t *claim)
 {
-    return r->runtime != NULL && !gfsi_kube_deleting(r->runtime) && claim == NULL;
+    bool moved = gfsi_kube_annotation(volume, GFSI_KUBE_MOVED_PATH)[0] != '\0';
+
+    return r->runtime != NULL && !gfsi_kube_deleting(r->runtime) &&
+           (claim == NULL || (moved && is_unbound(claim)));
 }
 
 int gfsi_kube_journals_cleanup(struct gfsi_kube_round *r)
@@ -209,7 +273,7 @@ int gfsi_kube_journals_cleanup(struct gfsi_kube_round *r)
         json_auto_t *claim = gfsi_kube_get(r->k, GFSI_KUBE_CLAIMS, r->ns,
                                            gfs_kube_text(volume, "spec", "claimRef", "name", NULL));
 
-        if (rc == 0 && gfsi_kube_journal_left(volume, claim) && !is_needed(r, claim)) {
+        if (rc == 0 && gfsi_kube_journal_left(volume, claim) && !is_needed(r, volume, claim)) {
             gfs_info("kubernetes", "deleting the volume of a journal whose claim is gone",
                      "volume=%s node=%s", gfs_kube_name(volume),
                      gfsi_kube_annotation(volume, GFSI_KUBE_JOURNAL_NODE));

@@ -42,7 +42,8 @@ enum gfsi_kube_kind {
     /* Those from here on may stay unknown: an older role has no right to see them, an older cluster does not have
      * the kind. */
     GFSI_KUBE_NODES,
-    GFSI_KUBE_LOADS, /* operations from here on */
+    GFSI_KUBE_EVENTS, /* mount_failures.h */
+    GFSI_KUBE_LOADS,  /* operations from here on */
     GFSI_KUBE_PROCESSES,
     GFSI_KUBE_BACKUPS,
     GFSI_KUBE_JOBS, /* of these */
@@ -82,6 +83,14 @@ struct gfsi_kube_warning {
     char text[GFS_WAITS_MAX];
 };
 
+/* Timers of journal_move.c, in monotonic ns. */
+struct gfsi_kube_moving {
+    int64_t since; /* the journal's node is being drained; 0: it is not */
+    int64_t retry_at, evicted_by;
+    int failures;
+    bool overdue;
+};
+
 /* What is kept of a runtime and its data set between rounds, as long as the runtime exists. Small:
  * there may be hundreds. During a round it belongs to the thread that has the key. */
 struct gfsi_kube_kept {
@@ -111,6 +120,7 @@ struct gfsi_kube_kept {
     char home[17];    /* gfs_plan.home of the next round */
     size_t elsewhere; /* ... and how many nodes but that one have a worker */
     struct gfsi_kube_return back;
+    struct gfsi_kube_moving moving;
     bool master_may_leave; /* a single one may be evicted: node_loss.c */
     bool volume_chosen;    /* gfsi_kube_choose_volume; mutex */
     bool volume_taken;     /* see gfs_volume_name; mutex */
@@ -121,6 +131,8 @@ struct gfsi_kube_kept {
     int64_t alone_since;    /* a round found no Dataset, monotonic ns; 0: none did */
 
     struct gfsi_kube_warning warnings[GFS_ROLES];
+
+    bool restricted, level_read; /* restricted.h */
 
     char *bounds;       /* quotas.c; as JSON, NULL: not read yet */
     int64_t bounds_due; /* when to read them again, monotonic ns */
@@ -143,7 +155,8 @@ struct gfsi_kube {
     struct gfs_kube_recorder *recorder;
     struct gfs_kube_informer *informers[GFSI_KUBE_KINDS];
     struct gfsi_kube_source sources[GFSI_KUBE_KINDS];
-    struct gfs_kube_queue *datasets, *runtimes, *loads, *nodes, *operations, *webhook, *refusals;
+    struct gfs_kube_queue *datasets, *runtimes, *loads, *nodes, *operations, *webhook, *refusals,
+        *mount_failures;
     int64_t started; /* to work, monotonic ns */
     pthread_mutex_t mutex;
     pthread_mutex_t beginning; /* held while a Job is created: jobs.c */
@@ -175,6 +188,7 @@ struct gfsi_kube_round {
     struct gfs_object *dataset_object, *runtime_object;
     struct gfs_plan *plan;
     json_t *bounds;                     /* gfsi_kube_place.bounds */
+    json_t *directories;                /* gfsi_kube_objects.directories */
     char *applied;                      /* applied.c; NULL: nothing in this round */
     char workers[17];                   /* revision of the workers' template */
     char leader[GFS_KUBE_NAME_MAX + 1]; /* pod of the leading master; "": none answered */
@@ -215,15 +229,6 @@ int gfsi_kube_watch(struct gfsi_kube *k, struct gfs_err *err);
 /* Waits for their first lists. GFS_ECANCELLED: stopped meanwhile. */
 int gfsi_kube_await_lists(struct gfsi_kube *k, struct gfs_err *err);
 
-/* ---- applied.c ---- */
-/* The plan is about to be carried out: the next status says of what. */
-void gfsi_kube_applied_note(struct gfsi_kube_round *r);
-void gfsi_kube_applied_status(const struct gfsi_kube_round *r, json_t *status);
-/* For a runtime whose objects give no plan: connects to the masters it has, or gives it back the spec that says
- * where its files are. */
-int gfsi_kube_applied_connect(struct gfsi_kube_round *r);
-void gfsi_kube_applied_restore(struct gfsi_kube_round *r);
-
 /* ---- cleanup.c ---- */
 /* Adds the nodes its pods are on to those of its status, in r->nodes; the next status has them. */
 int gfsi_kube_note_nodes(struct gfsi_kube_round *r);
@@ -244,18 +249,6 @@ bool gfsi_kube_misbound(const json_t *volume, const json_t *claim);
 /* Gives the data set's volume to the claim there is. */
 int gfsi_kube_rebind(struct gfsi_kube_round *r);
 
-/* ---- journals.c ---- */
-/* The claim of that master's journal, a new reference; NULL when there is none. */
-json_t *gfsi_kube_journal_claim(struct gfsi_kube_round *r, int master);
-/* Creates the volumes that claims of masters' journals wait for. */
-int gfsi_kube_journals_provide(struct gfsi_kube_round *r);
-/* Annotates their claims and volumes so that Argo CD does not prune them. */
-int gfsi_kube_journals_protect(struct gfsi_kube_round *r);
-/* The volumes of the runtime's journals, a new array. */
-json_t *gfsi_kube_journals(const struct gfsi_kube_round *r);
-/* Deletes those whose claim is gone; the runtime may be gone too. */
-int gfsi_kube_journals_cleanup(struct gfsi_kube_round *r);
-
 /* ---- observe.c ---- */
 /* What there is; and where a template has changed, one pod is replaced (rollout.h). */
 int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen);
@@ -270,6 +263,8 @@ bool gfsi_kube_pod_is(const json_t *pod, const char *condition);
 bool gfsi_kube_is_ready(const json_t *pod);
 /* NAME-ROLE of the runtime, a new reference; NULL when it is not there. */
 json_t *gfsi_kube_own_set(const struct gfsi_kube_round *r, enum gfs_role role);
+/* The clients' set in the controller's namespace, or else in the runtime's; the same. */
+json_t *gfsi_kube_clients_set(const struct gfsi_kube_round *r, bool in_system);
 
 /* ---- delete.c ---- */
 int64_t gfsi_kube_delete_runtime(struct gfsi_kube_round *r);
@@ -332,6 +327,8 @@ int gfsi_kube_plan(struct gfsi_kube_round *r);
 /* To the masters at `addresses` (taken; NULL: out of memory). */
 int gfsi_kube_connect(struct gfsi_kube_round *r, char *addresses);
 struct gfsi_kube_place gfsi_kube_place_of(const struct gfsi_kube *k);
+/* The same, with what is known of the runtime's namespace. */
+struct gfsi_kube_place gfsi_kube_place_in(const struct gfsi_kube_round *r);
 
 /* ---- names.c ---- */
 /* GFS_EEXIST when the data set's claim is not the runtime's. It is made last, and looked for at once. */
@@ -423,6 +420,9 @@ json_t *gfsi_kube_get(struct gfsi_kube *k, enum gfsi_kube_kind kind, const char 
 /* Writes what is missing, differs from the plan or was changed by others. GFS_EEXIST: an object of that
  * name is not the runtime's. It stays as it is; the text tells the user what to do. */
 int gfsi_kube_apply_all(struct gfsi_kube_round *r, struct gfsi_kube_objects *objects);
+/* Creates an object (NULL: out of memory) unless one has its name. */
+int gfsi_kube_create(struct gfsi_kube_round *r, const struct gfs_kube_resource *resource,
+                     json_t *object);
 /* That error. */
 int gfsi_kube_refuse(struct gfsi_kube_round *r, const struct gfs_kube_resource *resource,
                      const char *name);

@@ -5,6 +5,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
 
+#include "kubernetes/journals.h"
 #include "kubernetes/kube_priv.h"
 
 json_t *gfsi_kube_own_volume(const struct gfsi_kube_round *r)

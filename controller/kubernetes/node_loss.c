@@ -6,6 +6,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#include "kubernetes/journals.h"
 #include "kubernetes/objects/journal.h"
 
 static bool knows_nodes(const struct gfsi_kube_round *r)
@@ -30,11 +31,30 @@ static json_t *master_pod(const struct gfsi_kube_round *r, size_t index)
     return NULL;
 }
 
-/* ---- a deleted node ---- */
+bool gfsi_kube_is_drained(const json_t *node)
+{
+    static const char *const keys[] = {"node.kubernetes.io/unschedulable",
+                                       "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted"};
+    json_t *taint = NULL;
+    size_t i = 0;
 
-/* A journal whose node is not in our copy of the nodes. */
+    json_array_foreach(gfs_kube_at(node, "spec", "taints", NULL), i, taint)
+    {
+        for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++) {
+            if (strcmp(gfs_kube_text(taint, "key", NULL), keys[k]) == 0) {
+                return true;
+            }
+        }
+    }
+
+    return false;
+}
+
+/* ---- a journal that is given up ---- */
+
 struct loss {
     const char *master, *node;
+    bool deleted; /* the node is not in our copy of the nodes; else it is being drained */
     const json_t *volume, *claim, *pod; /* the last two may be NULL */
 };
 
@@ -59,7 +79,9 @@ static int give_up_journal(struct gfsi_kube_round *r, const struct loss *loss)
 {
     char text[GFS_ERR_TEXT_MAX];
     /* Our copy may lack a node that is new. */
-    int rc = gfs_kube_get(r->k->client, &gfs_kube_nodes, NULL, loss->node, NULL, r->err);
+    int rc = loss->deleted
+                 ? gfs_kube_get(r->k->client, &gfs_kube_nodes, NULL, loss->node, NULL, r->err)
+                 : GFS_ENOENT;
 
     if (rc != GFS_ENOENT) {
         return rc;
@@ -68,11 +90,11 @@ static int give_up_journal(struct gfsi_kube_round *r, const struct loss *loss)
     rc = gfsi_kube_delete(r->k, &gfs_kube_persistentvolumeclaims, loss->claim, r->err);
     if (rc == 0) {
         snprintf(text, sizeof(text),
-                 "node %.253s was deleted: %.63s starts elsewhere and copies the journal from the "
+                 "node %.253s %s: %.63s starts elsewhere and copies the journal from the "
                  "other masters",
-                 loss->node, loss->master);
-        gfs_info("kubernetes", "replacing the master of a deleted node",
-                 "runtime=%s master=%s node=%s", r->key, loss->master, loss->node);
+                 loss->node, loss->deleted ? "was deleted" : "is being drained", loss->master);
+        gfs_info("kubernetes", "replacing a master", "runtime=%s master=%s node=%s", r->key,
+                 loss->master, loss->node);
         gfsi_kube_event(r->k, r->dataset, false, "MasterReplaced", text);
     }
 
@@ -93,12 +115,28 @@ static int replace(struct gfsi_kube_round *r, const struct loss *loss, struct gf
     if (has_quorum(r, seen)) {
         return give_up_journal(r, loss);
     }
+    if (!loss->deleted) {
+        return 0;
+    }
 
     snprintf(seen->waits[GFS_ROLE_MASTER], GFS_WAITS_MAX,
              "the journal of %.63s is on the deleted node %.100s, and may be the last copy. See "
              "docs/recovery.md#lost-quorum",
              loss->master, loss->node);
     return 0;
+}
+
+/* The drain has evicted one of the node's masters, and the budget holds the next one until that master is ready again. */
+static bool blocks_drain(const json_t *node, const json_t *volumes)
+{
+    size_t journals = 0;
+
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        journals += strcmp(gfsi_kube_annotation(json_array_get(volumes, i), GFSI_KUBE_JOURNAL_NODE),
+                           gfs_kube_name(node)) == 0;
+    }
+
+    return journals > 1 && gfsi_kube_is_drained(node);
 }
 
 /* The volume outlives its claim until the master has another one (journals.c). */
@@ -123,7 +161,8 @@ static int look_at_master(struct gfsi_kube_round *r, size_t index, const json_t 
 
         json_auto_t *node = gfsi_kube_get(r->k, GFSI_KUBE_NODES, "", loss.node);
 
-        if (node == NULL && loss.node[0] != '\0' &&
+        loss.deleted = node == NULL;
+        if ((loss.deleted || blocks_drain(node, volumes)) && loss.node[0] != '\0' &&
             strcmp(gfs_kube_text(loss.volume, "spec", "claimRef", "name", NULL), claim_name) == 0) {
             rc = replace(r, &loss, seen);
         }
@@ -148,7 +187,7 @@ int gfsi_kube_replace_lost_masters(struct gfsi_kube_round *r, struct gfs_observa
     return rc;
 }
 
-/* ---- a drained node ---- */
+/* ---- a single master ---- */
 
 bool gfsi_kube_is_mounted_at_master(const struct gfsi_kube_round *r)
 {
@@ -170,8 +209,7 @@ void gfsi_kube_guard_single_master(struct gfsi_kube_round *r, const struct gfs_o
     bool serves =
         r->kept->writes && r->ds.phase == GFS_DATASET_BOUND && seen->ready[GFS_ROLE_MASTER] > 0;
     bool dirty = !seen->unsaved.known || seen->unsaved.changes > seen->unsaved.orphans;
-    bool may_leave = r->plan->desired[GFS_ROLE_MASTER] > 1 || !serves || (!mounted && !dirty);
 
-    r->unsettled = r->unsettled || may_leave != r->kept->master_may_leave;
-    r->kept->master_may_leave = may_leave;
+    r->kept->master_may_leave =
+        r->plan->desired[GFS_ROLE_MASTER] > 1 || !serves || (!mounted && !dirty);
 }

@@ -5,8 +5,11 @@
 
 #include "kubernetes/kube_priv.h"
 
-/* Gives the master of a deleted node a new claim if a majority of the others is ready. Otherwise says in seen->waits
- * why the master stays away. After gfsi_kube_observe. */
+/* By kubectl and node pools, the cluster autoscaler, or Karpenter. */
+bool gfsi_kube_is_drained(const json_t *node);
+
+/* Gives a master a new claim if a majority of the others is ready, and its node was deleted, or is being drained and has another
+ * master. Otherwise says in seen->waits why the master of a deleted node stays away. After gfsi_kube_observe. */
 int gfsi_kube_replace_lost_masters(struct gfsi_kube_round *r, struct gfs_observation *seen);
 
 /* Whether the node of a single master has the data set mounted. Ask before the masters are asked for dirty data: in the

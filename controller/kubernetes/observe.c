@@ -9,6 +9,7 @@
 
 #include "kubernetes/kube_priv.h"
 #include "kubernetes/objects/objects.h"
+#include "kubernetes/objects/restricted.h"
 #include "kubernetes/objects/rollout.h"
 
 /* The pods of a role that a rollout looks at. */
@@ -35,7 +36,7 @@ struct filter {
 static bool filter(void *arg, json_t *object)
 {
     const struct filter *f = arg;
-    const char *ns = gfs_kube_namespace(object);
+    const char *ns = gfsi_kube_tenant(object, f->round->k->opts.lease_ns);
 
     if ((ns[0] != '\0' && strcmp(ns, f->round->ns) != 0) ||
         strcmp(gfsi_kube_label(object, "release"), f->round->name) != 0) {
@@ -84,10 +85,23 @@ static json_t *set_named(const struct gfsi_kube_round *r, enum gfsi_kube_kind ki
     return NULL;
 }
 
+json_t *gfsi_kube_clients_set(const struct gfsi_kube_round *r, bool in_system)
+{
+    char name[GFS_KUBE_NAME_MAX + 1];
+
+    gfsi_kube_clients_name(r->ns, r->name, name);
+    return in_system ? gfsi_kube_get(r->k, GFSI_KUBE_DAEMONSETS, r->k->opts.lease_ns, name)
+                     : set_named(r, GFSI_KUBE_DAEMONSETS, gfs_role_name(GFS_ROLE_FUSE));
+}
+
 json_t *gfsi_kube_own_set(const struct gfsi_kube_round *r, enum gfs_role role)
 {
-    static const enum gfsi_kube_kind kinds[GFS_ROLES] = {
-        GFSI_KUBE_STATEFULSETS, GFSI_KUBE_REPLICASETS, GFSI_KUBE_DAEMONSETS};
+    static const enum gfsi_kube_kind kinds[] = {GFSI_KUBE_STATEFULSETS, GFSI_KUBE_REPLICASETS};
+
+    if (role == GFS_ROLE_FUSE) {
+        return gfsi_kube_clients_set(r, r->kept->restricted);
+    }
+
     json_t *set = role == GFS_ROLE_MASTER ? set_named(r, kinds[role], GFS_SHORT_MASTER) : NULL;
 
     return set != NULL ? set : set_named(r, kinds[role], gfs_role_name(role));

@@ -16,37 +16,81 @@ static int narrow(void *bounds, json_t *object)
     return 0;
 }
 
-/* *out stays NULL under the role of an earlier release, which may list neither kind. */
-static int read_bounds(struct gfsi_kube_round *r, json_t **out)
+int gfsi_kube_read_bounds(struct gfsi_kube *k, const char *ns, json_t **out, struct gfs_err *err)
 {
-    const struct gfs_kube_selector here = {.ns = r->ns};
+    const struct gfs_kube_selector here = {.ns = ns};
     struct gfs_err why = GFS_ERR_INIT;
     json_auto_t *bounds = json_object();
     int rc = bounds != NULL ? 0 : GFS_ENOMEM;
 
     rc = rc < 0 ? rc
-                : gfs_kube_list(r->k->client, &gfs_kube_resourcequotas, &here, narrow, bounds, NULL,
-                                0, &why);
+                : gfs_kube_list(k->client, &gfs_kube_resourcequotas, &here, narrow, bounds, NULL, 0,
+                                &why);
     rc = rc < 0 ? rc
-                : gfs_kube_list(r->k->client, &gfs_kube_limitranges, &here, narrow, bounds, NULL, 0,
+                : gfs_kube_list(k->client, &gfs_kube_limitranges, &here, narrow, bounds, NULL, 0,
                                 &why);
     if (rc == GFS_EPERM) {
-        gfs_warn("kubernetes", "cannot read quotas, so no defaults are set", "runtime=%s error=%s",
-                 r->key, GFS_Q(why.text));
+        gfs_warn("kubernetes", "cannot read quotas, so no defaults are set",
+                 "namespace=%s error=%s", ns, GFS_Q(why.text));
         return 0;
     }
     if (rc < 0) {
-        return gfs_err_set(r->err, rc, "%s", gfs_err_text(&why, rc));
+        return gfs_err_set(err, rc, "%s", gfs_err_text(&why, rc));
     }
 
     *out = json_incref(bounds);
     return 0;
 }
 
+static bool counts_pods_or_claims(const char *resource)
+{
+    static const char *const words[] = {"storage", "persistentvolumeclaims", "pods", "cpu",
+                                        "memory"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+        if (strstr(resource, words[i]) != NULL) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+static int note_exceeded(void *exceeded, json_t *quota)
+{
+    const char *resource = NULL;
+    json_t *hard = NULL;
+
+    json_object_foreach(gfs_kube_at(quota, "status", "hard", NULL), resource, hard)
+    {
+        const json_t *used = gfs_kube_at(quota, "status", "used", resource, NULL);
+        const int scale = strstr(resource, "cpu") != NULL ? 1000 : 1;
+
+        if (counts_pods_or_claims(resource) &&
+            gfsi_kube_quantity(used, scale) > gfsi_kube_quantity(hard, scale)) {
+            gfs_err_set(exceeded, GFS_ENOSPC,
+                        "the namespace exceeds %.100s of its ResourceQuota %.100s", resource,
+                        gfs_kube_name(quota));
+        }
+    }
+
+    return 0;
+}
+
+int gfsi_kube_check_within_quotas(struct gfsi_kube *k, const char *ns, struct gfs_err *err)
+{
+    const struct gfs_kube_selector here = {.ns = ns};
+    struct gfs_err exceeded = GFS_ERR_INIT;
+    const int rc = gfs_kube_list(k->client, &gfs_kube_resourcequotas, &here, note_exceeded,
+                                 &exceeded, NULL, 0, err);
+
+    return rc < 0 || exceeded.code == 0 ? rc : gfs_err_set(err, exceeded.code, "%s", exceeded.text);
+}
+
 static int refresh(struct gfsi_kube_round *r)
 {
     json_auto_t *bounds = NULL;
-    int rc = read_bounds(r, &bounds);
+    int rc = gfsi_kube_read_bounds(r->k, r->ns, &bounds, r->err);
     char *text = bounds != NULL ? json_dumps(bounds, JSON_COMPACT) : NULL;
 
     if (text != NULL) {
@@ -112,7 +156,7 @@ int gfsi_kube_claim_request(struct gfsi_kube_round *r, const char *capacity, jso
 
     bool chosen =
         gfsi_kube_annotation(r->dataset, GFS_ANNOTATION_CAPACITY)[0] != '\0' && r->runtime != NULL;
-    int rc = chosen ? 0 : read_bounds(r, &bounds);
+    int rc = chosen ? 0 : gfsi_kube_read_bounds(r->k, r->ns, &bounds, r->err);
     int64_t nominal = gfsi_kube_nominal_size(bounds);
 
     if (rc == 0) {

@@ -4,8 +4,10 @@
 
 #include <gfs/base/auto.h>
 
+#include "kubernetes/applied.h"
 #include "kubernetes/kube_priv.h"
 #include "kubernetes/quotas.h"
+#include "kubernetes/restricted.h"
 
 /* More runtimes than these connect to their masters again in each round: a connection costs 100 KiB
  * and more, and a round comes every 15 seconds. */
@@ -147,6 +149,7 @@ int gfsi_kube_round_open(struct gfsi_kube_round *r)
 
     r->references = gfsi_kube_references(r->k, r->ns, r->name);
     r->fresh = r->kept->ds.bytes == NULL;
+    r->kept->restricted = r->kept->restricted || gfsi_kube_applied_restricted(r);
     gfsi_kube_unpack(&r->kept->ds, &r->ds, sizeof(r->ds));
     gfsi_kube_unpack(&r->kept->rs, &r->rs, sizeof(r->rs));
 
@@ -179,6 +182,7 @@ void gfsi_kube_round_close(struct gfsi_kube_round *r)
     gfs_plan_free(r->plan);
     free(r->applied);
     json_decref(r->bounds);
+    json_decref(r->directories);
     json_decref(r->nodes);
     json_decref(r->operations);
     json_decref(r->references);
@@ -241,9 +245,19 @@ struct gfsi_kube_place gfsi_kube_place_of(const struct gfsi_kube *k)
         .mount_root = k->opts.mount_root,
         .journal_root = GFSI_KUBE_JOURNAL_ROOT,
         .selinux_type = k->opts.selinux_type,
+        .priority_class = k->opts.priority_class,
         .pull_secrets = k->opts.pull_secrets,
         .launch_pod = k->opts.launch_pod,
     };
+}
+
+struct gfsi_kube_place gfsi_kube_place_in(const struct gfsi_kube_round *r)
+{
+    struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
+
+    place.bounds = r->bounds;
+    place.restricted = r->kept->restricted;
+    return place;
 }
 
 /* The number of masters that run does not change. */
@@ -288,15 +302,8 @@ static int add_hadoop(struct gfsi_kube_round *r)
                           name);
         return 0;
     }
-    if (rc == 0) { /* the first one wins, as in Hadoop */
-        rc = gfs_dataset_add_hadoop(r->dataset_object,
-                                    gfs_kube_text(map, "data", "hdfs-site.xml", NULL), r->err);
-    }
 
-    return rc < 0
-               ? rc
-               : gfs_dataset_add_hadoop(r->dataset_object,
-                                        gfs_kube_text(map, "data", "core-site.xml", NULL), r->err);
+    return rc < 0 ? rc : gfs_dataset_add_hadoop(r->dataset_object, r->runtime_object, map, r->err);
 }
 
 int gfsi_kube_plan(struct gfsi_kube_round *r)
@@ -329,7 +336,10 @@ int gfsi_kube_plan(struct gfsi_kube_round *r)
         rc = gfsi_kube_choose_bounds(r);
     }
     if (rc == 0) {
-        const struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
+        rc = gfsi_kube_choose_restricted(r);
+    }
+    if (rc == 0) {
+        const struct gfsi_kube_place place = gfsi_kube_place_in(r);
 
         gfsi_kube_note_ignored(r->runtime_object, &place);
         gfsi_kube_fit_cache(r->runtime_object, r->bounds);

@@ -21,6 +21,7 @@
 #include <gfs/rpc/rpc.h>
 
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/mount_failures.h"
 #include "kubernetes/refusals.h"
 
 #define RUNTIME_WORKERS   4
@@ -28,7 +29,7 @@
 #define KEYS_MAX          10000
 #define BACKOFF_NS        (500 * GFS_NS_PER_MS)
 #define BACKOFF_MAX_NS    (30 * GFS_NS_PER_S)
-#define THREADS_MAX       (RUNTIME_WORKERS + OPERATION_WORKERS + GFSI_KUBE_LOADERS + 4)
+#define THREADS_MAX       (RUNTIME_WORKERS + OPERATION_WORKERS + GFSI_KUBE_LOADERS + 5)
 
 typedef int64_t (*reconcile_fn)(struct gfsi_kube *k, const char *key, struct gfs_err *err);
 
@@ -144,6 +145,9 @@ static int start_work(struct runner *r, struct gfs_err *err)
     }
     if (rc == 0) {
         rc = start_workers(r, "node", k->nodes, gfsi_kube_reconcile_node, 1, err);
+    }
+    if (rc == 0) {
+        rc = start_workers(r, "volume", k->mount_failures, gfsi_kube_report_mount_failure, 1, err);
     }
     if (rc == 0) {
         rc = start_workers(r, "webhook", k->webhook, gfsi_kube_certify_webhook, 1, err);
@@ -313,6 +317,7 @@ static int make_queues(struct gfsi_kube *k, struct gfs_err *err)
         k->runtimes = gfs_kube_queue_new(KEYS_MAX, BACKOFF_NS, BACKOFF_MAX_NS);
         k->loads = gfs_kube_queue_new(KEYS_MAX, BACKOFF_NS, BACKOFF_MAX_NS);
         k->nodes = gfs_kube_queue_new(KEYS_MAX, BACKOFF_NS, BACKOFF_MAX_NS);
+        k->mount_failures = gfs_kube_queue_new(KEYS_MAX, BACKOFF_NS, BACKOFF_MAX_NS);
     }
     if (runtimes && k->opts.webhook) {
         k->webhook = gfs_kube_queue_new(1, BACKOFF_NS, BACKOFF_MAX_NS);
@@ -328,7 +333,8 @@ static int make_queues(struct gfsi_kube *k, struct gfs_err *err)
                                                               : "DataProcess");
 
     bool fine = k->recorder != NULL && k->refusals != NULL && (!datasets || k->datasets != NULL) &&
-                (!runtimes || (k->runtimes != NULL && k->loads != NULL && k->nodes != NULL)) &&
+                (!runtimes || (k->runtimes != NULL && k->loads != NULL && k->nodes != NULL &&
+                               k->mount_failures != NULL)) &&
                 (!operations || k->operations != NULL);
 
     return fine ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
@@ -360,6 +366,7 @@ static void fini(struct runner *r)
     k->nodes = gfs_kube_queue_free(k->nodes);
     k->webhook = gfs_kube_queue_free(k->webhook);
     k->refusals = gfs_kube_queue_free(k->refusals);
+    k->mount_failures = gfs_kube_queue_free(k->mount_failures);
     k->operations = gfs_kube_queue_free(k->operations);
     k->client = gfs_kube_client_free(k->client);
     r->metrics = gfs_metrics_free(r->metrics);

@@ -8,11 +8,17 @@
 #include <gfs/base/log.h>
 #include <gfs/controller/masters.h>
 
+#include "kubernetes/journals.h"
+#include "kubernetes/applied.h"
+#include "kubernetes/evicted.h"
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/journal_move.h"
 #include "kubernetes/plugin.h"
 #include "kubernetes/quotas.h"
 #include "kubernetes/node_loss.h"
-#include "kubernetes/objects/objects.h"
+#include "kubernetes/objects/restricted.h"
+#include "kubernetes/restricted.h"
+#include "kubernetes/worker_drain.h"
 
 #define SETUP_NS (1 * GFS_NS_PER_S)  /* between rounds until all is ready */
 #define REST_NS  (15 * GFS_NS_PER_S) /* between looks at what is cached */
@@ -128,12 +134,12 @@ static void note_revision(struct gfsi_kube_round *r, const struct gfsi_kube_obje
 
 static int apply_objects(struct gfsi_kube_round *r)
 {
-    struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
+    const struct gfsi_kube_place place = gfsi_kube_place_in(r);
     struct gfsi_kube_objects objects;
 
-    place.bounds = r->bounds;
     r->plan->holds_clients = gfsi_kube_plugin_rolls(r->k);
     r->plan->keeps_master = !r->kept->master_may_leave;
+    gfsi_kube_add_spare_worker(r);
     gfsi_kube_keep_workers(r);
     gfsi_kube_applied_note(r);
 
@@ -141,11 +147,12 @@ static int apply_objects(struct gfsi_kube_round *r)
 
     if (rc == 0) {
         note_revision(r, &objects);
+        r->directories = json_incref(objects.directories);
         rc = gfsi_kube_apply_all(r, &objects);
         gfsi_kube_objects_fini(&objects);
     }
 
-    return rc;
+    return rc < 0 ? rc : gfsi_kube_delete_clients(r, !place.restricted);
 }
 
 static int write_statuses(struct gfsi_kube_round *r)
@@ -175,6 +182,9 @@ static int check_allowed(struct gfsi_kube_round *r)
     json_auto_t *volume = gfsi_kube_own_volume(r);
     int rc = gfsi_kube_check_paths(r->runtime, r->runtime_object, &place, r->err);
 
+    if (rc == 0 && r->kept->restricted) {
+        rc = gfsi_kube_check_restricted(r->plan, r->runtime, r->err);
+    }
     if (rc == 0 && r->plan->backup != NULL && r->plan->backup->claim == NULL) {
         rc = gfsi_kube_check_path(r->plan->backup->path, &place, r->err);
     }
@@ -191,8 +201,10 @@ static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
         check_allowed,
         apply_objects,
         gfsi_kube_journals_provide,
+        gfsi_kube_provide_directories,
         gfsi_kube_journals_protect,
         gfsi_kube_note_nodes,
+        gfsi_kube_delete_evicted,
         gfsi_kube_journals_cleanup,
         gfsi_kube_rebind,
     };
@@ -206,7 +218,12 @@ static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
         rc = gfsi_kube_observe(r, seen);
     }
     if (rc == 0) {
+        gfsi_kube_explain_drain(r, seen);
         gfsi_kube_guard_single_master(r, seen, mounted_at_master);
+        rc = gfsi_kube_move_journal(r, mounted_at_master);
+        r->unsettled = r->unsettled || r->kept->master_may_leave == r->plan->keeps_master;
+    }
+    if (rc == 0) {
         rc = gfsi_kube_replace_lost_masters(r, seen);
     }
     if (rc == 0) {

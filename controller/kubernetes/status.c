@@ -7,6 +7,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#include "kubernetes/applied.h"
 #include "kubernetes/objects/cleanup.h"
 #include "kubernetes/kube_priv.h"
 

@@ -33,7 +33,7 @@ const char *gfsi_kube_tls_dir(const struct gfsi_kube_round *r)
 
 static void own_name(const struct gfsi_kube_round *r, char out[GFS_KUBE_NAME_MAX + 1])
 {
-    snprintf(out, GFS_KUBE_NAME_MAX + 1, "goosefs-tls.%.63s.%.170s", r->ns, r->name);
+    gfsi_kube_certificates_name(r->ns, r->name, false, out);
 }
 
 static void file_name(enum gfs_pki_who who, bool key, char out[32])
@@ -139,6 +139,18 @@ static json_t *secret_of(const struct gfsi_kube_round *r, const struct gfs_pki_s
         gfs_kube_uid(r->runtime), "controller", 1, "type", TYPE, "stringData", data);
 }
 
+/* To where the clients of a restricted runtime are. Their nodes must not get the Secret with the CA's key. */
+static void move_to_system(const struct gfsi_kube_round *r, json_t *secret)
+{
+    json_t *metadata = json_object_get(secret, "metadata");
+    char name[GFS_KUBE_NAME_MAX + 1];
+
+    gfsi_kube_certificates_name(r->ns, r->name, true, name);
+    json_object_set_new(metadata, "name", json_string(name));
+    json_object_set_new(metadata, "namespace", json_string(r->k->opts.lease_ns));
+    json_object_del(metadata, "ownerReferences");
+}
+
 static int write_secret(struct gfsi_kube_round *r, const struct gfs_pki_set *set,
                         enum gfs_role role)
 {
@@ -148,17 +160,22 @@ static int write_secret(struct gfsi_kube_round *r, const struct gfs_pki_set *set
         return gfs_err_set(r->err, GFS_ENOMEM, "out of memory");
     }
 
+    if (role == GFS_ROLE_FUSE && r->kept->restricted) {
+        move_to_system(r, secret);
+    }
+
+    const char *ns = gfs_kube_namespace(secret);
     const char *name = gfs_kube_name(secret);
-    int rc = r->kept->no_secret ? GFS_ENOENT
-                                : gfs_kube_update(r->k->client, &gfs_kube_secrets, r->ns, name,
-                                                  secret, NULL, r->err);
+    int rc = r->kept->no_secret
+                 ? GFS_ENOENT
+                 : gfs_kube_update(r->k->client, &gfs_kube_secrets, ns, name, secret, NULL, r->err);
 
     if (rc == GFS_ENOENT) {
-        rc = gfs_kube_create(r->k->client, &gfs_kube_secrets, r->ns, secret, NULL, r->err);
+        rc = gfs_kube_create(r->k->client, &gfs_kube_secrets, ns, secret, NULL, r->err);
         r->kept->no_secret = rc != 0 && rc != GFS_EEXIST;
     }
     if (rc == GFS_EEXIST) { /* by an attempt whose answer was lost */
-        rc = gfs_kube_update(r->k->client, &gfs_kube_secrets, r->ns, name, secret, NULL, r->err);
+        rc = gfs_kube_update(r->k->client, &gfs_kube_secrets, ns, name, secret, NULL, r->err);
     }
 
     /* The API server has refused another type, and this is not the user's mistake in the runtime. */
@@ -230,15 +247,22 @@ int gfsi_kube_tls_provide(struct gfsi_kube_round *r)
     return 0;
 }
 
-int64_t gfsi_kube_tls_remove(struct gfsi_kube_round *r)
+static int remove_secret(struct gfsi_kube_round *r, bool of_clients)
 {
     const struct gfs_kube_delete_opts opts = {.grace_seconds = -1};
     char name[GFS_KUBE_NAME_MAX + 1];
 
-    own_name(r, name);
+    gfsi_kube_certificates_name(r->ns, r->name, of_clients, name);
 
     int rc =
         gfs_kube_delete(r->k->client, &gfs_kube_secrets, r->k->opts.lease_ns, name, &opts, r->err);
 
     return rc == GFS_ENOENT ? 0 : rc;
+}
+
+int64_t gfsi_kube_tls_remove(struct gfsi_kube_round *r)
+{
+    int rc = r->kept == NULL || r->kept->restricted ? remove_secret(r, true) : 0;
+
+    return rc < 0 ? rc : remove_secret(r, false);
 }

@@ -9,7 +9,9 @@
 #include <gfs/base/log.h>
 #include <gfs/controller/masters.h>
 
+#include "kubernetes/applied.h"
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/worker_drain.h"
 
 bool gfsi_kube_is_given_up(const json_t *object)
 {
@@ -183,7 +185,8 @@ void gfsi_kube_keep_workers(struct gfsi_kube_round *r)
         r->plan->home_is_hostname = true;
     }
     if (r->plan->writable && there > 0 && (size_t)there > *wanted) {
-        size_t next = gfsi_kube_next_workers(*wanted, (size_t)asked, (size_t)there, r->kept->saved);
+        bool harmless = r->kept->saved || gfsi_kube_has_unscheduled_worker(r, (size_t)there);
+        size_t next = gfsi_kube_next_workers(*wanted, (size_t)asked, (size_t)there, harmless);
 
         tell_surplus(r, (size_t)there, next);
         *wanted = next;

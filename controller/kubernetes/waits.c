@@ -5,7 +5,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/hash.h>
 
-#include "kubernetes/kube_priv.h"
+#include "kubernetes/restricted.h"
 
 #define ASK_NS    (10 * GFS_NS_PER_S) /* between two lists of events about one object */
 #define CREATE_NS (2 * GFS_NS_PER_S)  /* for a set to create a missing pod */
@@ -84,6 +84,8 @@ void gfsi_kube_pod_waits(const json_t *pod, char out[GFS_WAITS_MAX])
     out[0] = '\0';
     if (message[0] != '\0') {
         snprintf(out, GFS_WAITS_MAX, "%s", message);
+    } else if (gfsi_kube_ended(pod)) { /* kubelet has evicted or refused it */
+        snprintf(out, GFS_WAITS_MAX, "%s", gfs_kube_text(pod, "status", "message", NULL));
     } else if (strcmp(reason, "CrashLoopBackOff") == 0 && was_oom_killed(pod)) {
         snprintf(out, GFS_WAITS_MAX,
                  "OOMKilled: raise resources.limits.memory in the GooseFSRuntime");
@@ -166,7 +168,9 @@ static const char *recent_warning(struct gfsi_kube_round *r, enum gfs_role role,
         *w = (struct gfsi_kube_warning){.about = about, .due = now + delay};
     }
     if (now >= w->due) {
-        gfsi_kube_last_warning(r->k, r->ns, name, uid, w->text);
+        bool in_system = role == GFS_ROLE_FUSE && r->kept->restricted;
+
+        gfsi_kube_last_warning(r->k, in_system ? r->k->opts.lease_ns : r->ns, name, uid, w->text);
         w->due = now + ASK_NS;
     }
 
@@ -218,11 +222,6 @@ static void explain_neighbour(struct gfsi_kube_round *r, char text[GFS_WAITS_MAX
 
 static const char *remedy(const char *refusal)
 {
-    if (strstr(refusal, "violates PodSecurity") != NULL) {
-        return "; label the namespace pod-security.kubernetes.io/enforce=privileged, or use "
-               "dataset://";
-    }
-
     return strstr(refusal, "must specify") != NULL ? "; set resources in the GooseFSRuntime" : "";
 }
 
@@ -241,6 +240,9 @@ static void explain_set(struct gfsi_kube_round *r, enum gfs_role role, char out[
     const char *cause = strstr(text, forbidden);
 
     cause = cause != NULL ? cause + strlen(forbidden) : text;
+    if (strstr(cause, "violates PodSecurity") != NULL) {
+        gfsi_kube_become_restricted(r);
+    }
     if (cause[0] != '\0') {
         const char *hint = remedy(cause);
 

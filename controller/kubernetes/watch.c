@@ -6,8 +6,9 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
-#include "kubernetes/objects/cleanup.h"
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/mount_failures.h"
+#include "kubernetes/objects/journal.h"
 #include "kubernetes/plugin.h"
 #include "kubernetes/refusals.h"
 
@@ -16,12 +17,14 @@
 static const struct gfs_kube_selector ALL = {0};
 static const struct gfs_kube_selector OURS = {.labels = "fluid.io/managed-by=fluid"};
 static const struct gfs_kube_selector PLUGIN = {.labels = "app=" GFSI_KUBE_PLUGIN};
+static const struct gfs_kube_selector FAILED_MOUNTS = {
+    .fields = "involvedObject.kind=Pod,reason=" GFSI_KUBE_FAILED_MOUNT};
 
 /* Whole objects would take ten times the memory. */
 static const struct {
     const struct gfs_kube_resource *resource;
     const struct gfs_kube_selector *selector;
-    const char *keep[7];
+    const char *keep[10];
 } KINDS[GFSI_KUBE_KINDS] = {
     [GFSI_KUBE_DATASETS] = {&gfs_kube_datasets,
                             &ALL,
@@ -31,7 +34,8 @@ static const struct {
                             {"apiVersion", "kind", "metadata", "spec", "status"}},
     [GFSI_KUBE_PODS] = {&gfs_kube_pods,
                         &OURS,
-                        {"metadata", "spec.nodeName", "status.phase", "status.conditions",
+                        {"metadata", "spec.nodeName", "status.phase", "status.reason",
+                         "status.message", "status.podIP", "status.conditions",
                          "status.containerStatuses", "status.initContainerStatuses"}},
     [GFSI_KUBE_SERVICES] = {&gfs_kube_services, &OURS, {"metadata"}},
     [GFSI_KUBE_CONFIGMAPS] = {&gfs_kube_configmaps, &OURS, {"metadata"}},
@@ -50,7 +54,8 @@ static const struct {
     [GFSI_KUBE_POLICIES] = {&gfs_kube_networkpolicies, &OURS, {"metadata"}},
     [GFSI_KUBE_VOLUMES] = {&gfs_kube_persistentvolumes,
                            &OURS,
-                           {"metadata", "spec.claimRef", "spec.accessModes", "status.phase"}},
+                           {"metadata", "spec.claimRef", "spec.accessModes", "spec.hostPath",
+                            "status.phase"}},
     [GFSI_KUBE_CLAIMS] = {&gfs_kube_persistentvolumeclaims,
                           &OURS,
                           {"metadata", "spec.storageClassName", "spec.volumeName",
@@ -59,6 +64,10 @@ static const struct {
                          &ALL,
                          {"metadata.name", "metadata.uid", "metadata.resourceVersion",
                           "metadata.labels", "spec.taints"}},
+    [GFSI_KUBE_EVENTS] = {&gfs_kube_events,
+                          &FAILED_MOUNTS,
+                          {"metadata", "involvedObject", "reason", "message", "source",
+                           "lastTimestamp"}},
     [GFSI_KUBE_LOADS] = {&gfs_kube_dataloads,
                          &ALL,
                          {"apiVersion", "kind", "metadata", "spec", "status"}},
@@ -150,10 +159,9 @@ static void wake_owner(struct gfsi_kube *k, enum gfsi_kube_kind kind, const json
     case GFSI_KUBE_PODS:
         wake_node(k, before);
         wake_node(k, now);
-        if (strcmp(gfsi_kube_label(object, "role"), GFSI_KUBE_CLEAN_ROLE) == 0) {
-            ns = gfsi_kube_label(object, GFSI_KUBE_CLEAN_NS);
-        }
+        ns = gfsi_kube_tenant(object, k->opts.lease_ns);
         break;
+    case GFSI_KUBE_DAEMONSETS: ns = gfsi_kube_tenant(object, k->opts.lease_ns); break;
     case GFSI_KUBE_CLAIMS: /* a data set's, or a journal's */
         runtime = runtime[0] != '\0' ? runtime : name;
         break;
@@ -165,6 +173,12 @@ static void wake_owner(struct gfsi_kube *k, enum gfsi_kube_kind kind, const json
     default: break;
     }
     wake(k->runtimes, ns, runtime);
+}
+
+static bool wake_journals_owner(void *k, json_t *volume)
+{
+    wake_owner(k, GFSI_KUBE_VOLUMES, NULL, volume);
+    return true;
 }
 
 /* An informer's handler. */
@@ -182,7 +196,17 @@ static void on_change(void *arg, json_t *before, json_t *now)
             gfsi_kube_note_mounts(k, before, now);
             gfs_kube_queue_add(k->nodes, name);
         }
+        /* A drain begins or ends. */
+        if (json_array_size(gfs_kube_at(before, "spec", "taints", NULL)) !=
+            json_array_size(gfs_kube_at(now, "spec", "taints", NULL))) {
+            gfs_kube_informer_each_with(k->informers[GFSI_KUBE_VOLUMES], GFSI_KUBE_JOURNAL_NODE,
+                                        name, wake_journals_owner, k);
+        }
         return; /* without a word: kubelets write them all the time */
+    }
+    if (source->kind == GFSI_KUBE_EVENTS) {
+        gfsi_kube_mount_failed(k, now);
+        return;
     }
 
     tell(source->kind, before, now);

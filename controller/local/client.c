@@ -6,7 +6,6 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/file.h>
 #include <gfs/base/str.h>
 
 #include "fluid_local.pb-c.h"
@@ -74,15 +73,20 @@ static int split_target(struct gfs_command *cmd, char *type, char **out_name)
     return 0;
 }
 
-static int read_manifest(const char *name, struct gfs_buf *text, struct gfs_err *err)
+/* A request carries UTF-8. */
+static int read_manifest(const char *name, char **out, struct gfs_err *err)
 {
-    gfs_buf_init(text, GFS_MANIFEST_MAX_BYTES + 1);
+    struct gfs_buf bytes gfs_auto_buf;
+    struct gfs_yaml_mark at = {0, 0};
+    struct gfs_err why = GFS_ERR_INIT;
+    int rc = gfs_yaml_read_file(strcmp(name, "-") == 0 ? "/dev/stdin" : name, &bytes, err);
 
-    int rc = gfs_file_read(strcmp(name, "-") == 0 ? "/dev/stdin" : name, text, err);
+    if (rc < 0) {
+        return rc;
+    }
 
-    return rc == 0 && strlen(gfs_buf_str(text)) != text->len
-               ? gfs_err_set(err, GFS_EINVAL, "%s: not YAML text: contains a NUL byte", name)
-               : rc;
+    rc = gfs_yaml_decode(gfs_buf_str(&bytes), bytes.len, out, &at, &why);
+    return rc < 0 ? gfs_err_set(err, rc, "%s:%d:%d: %s", name, at.line, at.column, why.text) : 0;
 }
 
 int gfs_local_apply(struct gfs_command *cmd)
@@ -90,7 +94,7 @@ int gfs_local_apply(struct gfs_command *cmd)
     Fluid__Local__V1__ApplyRequest request = FLUID__LOCAL__V1__APPLY_REQUEST__INIT;
     Fluid__Local__V1__ApplyResponse *response auto_answer = NULL;
     Fluid__Local__V1__File files[FILES_MAX], *pointers[FILES_MAX];
-    struct gfs_buf texts[FILES_MAX];
+    char *texts[FILES_MAX] = {NULL};
     const char *name = NULL;
     size_t n = 0;
     int rc = 0;
@@ -103,7 +107,7 @@ int gfs_local_apply(struct gfs_command *cmd)
         rc = read_manifest(name, &texts[n], &cmd->error);
         fluid__local__v1__file__init(pointers[n] = &files[n]);
         files[n].name = MUTABLE(name);
-        files[n].text = MUTABLE(gfs_buf_str(&texts[n]));
+        files[n].text = texts[n];
     }
     request.files = pointers;
     request.n_files = n;
@@ -111,7 +115,7 @@ int gfs_local_apply(struct gfs_command *cmd)
     request.create_only = strcmp(cmd->verb->name, "create") == 0;
     rc = rc < 0 ? rc : call(cmd, "Apply", &request, &response);
     while (n > 0) {
-        gfs_buf_fini(&texts[--n]);
+        free(texts[--n]);
     }
     if (response == NULL) {
         return rc;

@@ -6,11 +6,12 @@
 #include "reconcile/reconcile_priv.h"
 
 /* Conditions that are there once something was wrong. */
-#define ORIGINS  "OriginsAvailable"
-#define MOUNTED  "OriginsMounted"
-#define ONE_NODE "WantedByOneNode"
-#define PODS     "PodsStarted"
-#define WRITTEN  "WrittenFilesAvailable"
+#define EVICTABLE "WorkersEvictable"
+#define ORIGINS   "OriginsAvailable"
+#define MOUNTED   "OriginsMounted"
+#define ONE_NODE  "WantedByOneNode"
+#define PODS      "PodsStarted"
+#define WRITTEN   "WrittenFilesAvailable"
 
 /* Whether it can be read. A failover takes well under the grace, and so does a worker that starts again. */
 static void watch_ready(struct gfsi_plan_round *r)
@@ -135,6 +136,22 @@ static void watch_away(struct gfsi_plan_round *r)
     }
 }
 
+static void watch_drain(struct gfsi_plan_round *r)
+{
+    const struct gfs_condition *before = gfs_conditions_get(&r->ds->conditions, EVICTABLE);
+    bool known = before != NULL && !before->status;
+    bool waits = r->seen->drain[0] != '\0';
+
+    if (!r->seen->unsaved.known || (!waits && before == NULL)) {
+        return;
+    }
+    gfsi_plan_condition_set(&r->ds->conditions, EVICTABLE, !waits,
+                            waits ? "DrainWaits" : "NoDrainWaits", r->seen->drain, r->seen->now_ms);
+    if (waits && !known) {
+        gfsi_plan_event(r, GFS_KIND_DATASET, false, "DrainWaits", "%s", r->seen->drain);
+    }
+}
+
 bool gfsi_plan_drive_request(struct gfsi_plan_round *r)
 {
     const char *wanted = gfs_kvs_get(&r->dataset->annotations, GFS_ANNOTATION_LOAD);
@@ -168,6 +185,7 @@ void gfsi_plan_watch_bound(struct gfsi_plan_round *r)
     watch_mounts(r);
     gfsi_plan_watch_unsaved(r);
     watch_away(r);
+    watch_drain(r);
     watch_crowd(r);
     gfsi_plan_drive_request(r);
 }

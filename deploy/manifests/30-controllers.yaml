@@ -109,6 +109,7 @@ spec:
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "goosefs.local/goosefs:latest"}
             - {name: IMAGE_PULL_SECRETS, value: ""}
             - {name: SELINUX_TYPE, value: ""}
+            - {name: PRIORITY_CLASS_NAME, value: ""}
           ports: [{name: metrics, containerPort: 8080}]
           readinessProbe:
             httpGet: {path: /healthz, port: 8080}

@@ -96,8 +96,8 @@ spec:
         (request.resource.resource == 'persistentvolumes' && object != null ? [object.spec] : [])
     - name: tenant
       expression: >-
-        object == null ? '' : request.resource.resource == 'pods'
-        ? object.metadata.labels['goosefs.data.fluid.io/namespace']
+        object == null ? '' : request.?namespace.orValue('') == 'fluid-system'
+        ? object.metadata.labels[?'goosefs.data.fluid.io/namespace'].orValue(request.namespace)
         : object.?spec.claimRef.namespace.orValue(request.namespace)
     - name: directories
       expression: >-

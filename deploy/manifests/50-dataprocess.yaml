@@ -25,6 +25,13 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]
+  # Default resources, and the Pod Security level.
+  - apiGroups: [""]
+    resources: [resourcequotas, limitranges]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [get, list, watch, create, delete]

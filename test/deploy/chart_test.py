@@ -143,6 +143,13 @@ class Chart(unittest.TestCase):
             (container,) = pod(objects, WORKLOADS[key])["spec"]["containers"]
             self.assertIn({"name": "SELINUX_TYPE", "value": "spc_t"}, container["env"])
 
+    def test_the_runtimes_controller_gets_the_priority_class(self):
+        objects = template("--set=runtime.priorityClassName=high")
+        (container,) = pod(objects, WORKLOADS["goosefsruntime"])["spec"]["containers"]
+        self.assertIn(
+            {"name": "PRIORITY_CLASS_NAME", "value": "high"}, container["env"]
+        )
+
     def test_the_values_of_the_last_release_are_enough(self):
         """`helm upgrade --reuse-values` renders with those in place of values.yaml."""
         with tempfile.TemporaryDirectory() as directory:

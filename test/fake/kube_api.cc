@@ -177,6 +177,7 @@ bool KubeApi::ServeOne(int fd, std::string *buffer)
     std::string target = head.substr(from, head.find(' ', from) - from);
     r.path = target.substr(0, target.find('?'));
     r.query = r.path.size() < target.size() ? target.substr(r.path.size() + 1) : "";
+    r.head = head;
     r.authorization = Header(head, "Authorization");
     r.content_type = Header(head, "Content-Type");
 

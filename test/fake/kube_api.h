@@ -17,6 +17,7 @@ namespace fake
 {
 struct Request {
     std::string method, path, query, body, authorization, content_type;
+    std::string head; // the request line and all headers
 };
 
 struct Response {

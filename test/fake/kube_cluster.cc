@@ -348,7 +348,9 @@ Response KubeCluster::Post(const Target &target, const Json &body)
     if (t.collection == "/api/v1/secrets") {
         EncodeSecret(body);
     }
-    if (t.collection == "/api/v1/pods") { // one that does its work and ends
+    // A pod that cleans a node does its work and ends. Others wait for the test.
+    if (t.collection == "/api/v1/pods" &&
+        body.text("metadata", "labels", "role") == "goosefs-clean") {
         json_object_set_new(body.get(), "status",
                             evictions_ == 0 ? json_pack("{s:s}", "phase", "Succeeded")
                                             : json_pack("{s:s, s:[{s:s, s:s}]}", "phase", "Failed",

@@ -142,13 +142,33 @@ static void note_image(struct gfs_object *runtime, const char *field, const char
     }
 }
 
+static void note_client_fields(struct gfs_object *runtime)
+{
+    static const char why[] = "under Pod Security, clients run in the controller's namespace";
+    const json_t *fuse = gfs_kube_at(runtime->tree, "spec", "fuse", NULL);
+
+    if (json_object_get(fuse, "image") != NULL) {
+        gfs_object_ignore(runtime, "spec.fuse.image", why);
+    }
+    if (json_object_get(fuse, "annotations") != NULL) {
+        gfs_object_ignore(runtime, "spec.fuse.annotations", why);
+    }
+    if (gfs_kube_at(fuse, "resources", "requests", NULL) != NULL) {
+        gfs_object_ignore(runtime, "spec.fuse.resources.requests", why);
+    }
+}
+
 void gfsi_kube_note_ignored(struct gfs_object *runtime, const struct gfsi_kube_place *place)
 {
     const char *version[] = {"spec.goosefsVersion.image", "spec.goosefsVersion.imageTag"};
     const char *client[] = {"spec.fuse.image", "spec.fuse.imageTag"};
 
     note_image(runtime, "goosefsVersion", version, place);
-    note_image(runtime, "fuse", client, place);
+    if (place->restricted) {
+        note_client_fields(runtime);
+    } else {
+        note_image(runtime, "fuse", client, place);
+    }
     gfsi_kube_note_metadata(runtime);
     if (!place->launch_pod &&
         json_object_size(gfs_kube_at(runtime->tree, "spec", "fuse", "resources", NULL)) > 0) {

@@ -124,22 +124,33 @@ struct cleaner {
     bool failed;
 };
 
-/* Removes `items` from the runtime's own directory ROOT/NS/NAME of the node. The pod sees nothing else
- * of the node. */
-static void add(struct cleaner *c, const char *root, const char *const *items)
+/* Mounts a directory of the node. Takes both strings. */
+static void add_mount(struct cleaner *c, json_t *dir, json_t *path)
 {
     char volume[32];
-    char path[64];
-    json_auto_t *dir = json_sprintf("%s/%s/%s", root, c->ns, c->name);
 
     snprintf(volume, sizeof(volume), "dir-%zu", json_array_size(c->volumes));
-    snprintf(path, sizeof(path), "/node/%zu", json_array_size(c->volumes));
-    c->failed = c->failed || dir == NULL;
-    json_array_append_new(c->mounts, json_pack("{s:s, s:s, s:s}", "name", volume, "mountPath", path,
-                                               "mountPropagation", "HostToContainer"));
-    json_array_append_new(c->volumes, gfsi_kube_host_volume(volume, json_string_value(dir)));
+    c->failed |= json_array_append_new(c->mounts,
+                                       json_pack("{s:s, s:o, s:s}", "name", volume, "mountPath",
+                                                 path, "mountPropagation", "HostToContainer")) < 0;
+    c->failed |= json_array_append_new(c->volumes,
+                                       gfsi_kube_host_volume(volume, json_string_value(dir))) < 0;
+    json_decref(dir);
+}
+
+/* Removes `items` from the runtime's own directory ROOT/NS/NAME of the node. The pod sees nothing else
+ * of the node. With `shared_root` that directory may be another user's, so each item gets a mount of its own, too. */
+static void add(struct cleaner *c, const char *root, bool shared_root, const char *const *items)
+{
+    size_t n = json_array_size(c->volumes);
+
+    add_mount(c, json_sprintf("%s/%s/%s", root, c->ns, c->name), json_sprintf("/node/%zu", n));
     for (; *items != NULL; items++) {
-        c->failed |= json_array_append_new(c->args, json_sprintf("%s/%s", path, *items)) < 0;
+        c->failed |= json_array_append_new(c->args, json_sprintf("/node/%zu/%s", n, *items)) < 0;
+        if (shared_root) {
+            add_mount(c, json_sprintf("%s/%s/%s/%s", root, c->ns, c->name, *items),
+                      json_sprintf("/own/%zu/%s", n, *items));
+        }
     }
 }
 
@@ -149,7 +160,7 @@ static void add_tiers(struct cleaner *c, const struct gfs_runtime *parsed, const
         const struct gfs_tier *tier = &parsed->tiers[level];
 
         for (size_t i = 0; !tier->in_pod && i < tier->n_paths; i++) {
-            add(c, tier->paths[i], files);
+            add(c, tier->paths[i], true, files);
         }
     }
 }
@@ -184,13 +195,13 @@ json_t *gfsi_kube_cleaner(const json_t *runtime, const struct gfs_object *parsed
     snprintf(mounts, sizeof(mounts), "%s/goosefs", place->mount_root);
     snprintf(journals, sizeof(journals), "%.*s-journal", GFS_KUBE_NAME_MAX, files[0]);
     if (strchr(letters, 'm') != NULL) {
-        add(&c, gfsi_kube_journal_root(spec(runtime), place), of_masters);
+        add(&c, gfsi_kube_journal_root(spec(runtime), place), true, of_masters);
     }
     if (strchr(letters, 'w') != NULL) {
         add_tiers(&c, parsed->runtime, files);
     }
     if (strpbrk(letters, "wf") != NULL) {
-        add(&c, mounts, clients);
+        add(&c, mounts, false, clients);
     }
 
     json_auto_t *template = gfsi_kube_template(gfsi_kube_cleanup_yaml);
@@ -202,5 +213,6 @@ json_t *gfsi_kube_cleaner(const json_t *runtime, const struct gfs_object *parsed
         gfsi_kube_pull_secrets(place), "args", c.args, "mounts", c.mounts, "volumes", c.volumes);
 
     gfsi_kube_add_selinux(place, values);
+    gfsi_kube_flag(values, "restricted", place->restricted);
     return c.failed ? NULL : gfsi_kube_fill(template, values);
 }

@@ -17,8 +17,7 @@
 #define GFSI_KUBE_NODES_MAX  200000 /* bytes of status.nodes; what does not fit is not cleaned up */
 #define GFSI_KUBE_CLEAN_ROLE "goosefs-clean"
 
-/* Labels of the pod that cleans: whose files it removes. */
-#define GFSI_KUBE_CLEAN_NS  "goosefs.data.fluid.io/namespace"
+/* Label of the pod that cleans, beside GFSI_KUBE_TENANT: whose files it removes. */
 #define GFSI_KUBE_CLEAN_UID "goosefs.data.fluid.io/runtime"
 
 /* What a pod of a role leaves: letters of status.nodes, "NODE=LETTERS,...". 0: nothing. */

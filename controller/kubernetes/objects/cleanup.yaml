@@ -22,12 +22,46 @@ spec:
   automountServiceAccountToken: false
   enableServiceLinks: false
   imagePullSecrets: [<pull_secrets>]
+  initContainers:
+    # Root without capabilities can empty the directories of that user only through their group. What fails here is
+    # reported by rm.
+    - if: <restricted>
+      name: unlock
+      image: <image>
+      imagePullPolicy: IfNotPresent
+      command: [bash, -c, 'find "$@" /own/*/* -xdev -type d -user 64532 -exec chmod g+rwx {} \; || true', unlock]
+      args: <args>
+      securityContext:
+        runAsUser: 64532
+        runAsGroup: 64532
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: {drop: [ALL]}
+        seccompProfile: {type: RuntimeDefault}
+        seLinuxOptions: <selinux>
+      volumeMounts: <mounts>
   containers:
     - name: clean
       image: <image>
       imagePullPolicy: IfNotPresent
-      # A mount that is still there is left alone, and an error.
-      command: [rm, -rf, --one-file-system, --]
+      # A mount that is still there is left alone, and an error. In a parent that is another user's, a directory
+      # can only be emptied, through its own mount.
+      command:
+        - bash
+        - -c
+        - |
+          shopt -s dotglob
+          status=0
+          for path; do
+              own=${path/\/node\///own/}
+              if [ -d "$own" ] && [ ! -w "${path%/*}" ]; then
+                  rm -rf --one-file-system -- "$own"/* || status=1
+              else
+                  rm -rf --one-file-system -- "$path" || status=1
+              fi
+          done
+          exit $status
+        - clean
       args: <args>
       securityContext:
         runAsUser: 0

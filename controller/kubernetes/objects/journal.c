@@ -30,6 +30,17 @@ const char *gfsi_kube_journal_root(const json_t *spec, const struct gfsi_kube_pl
     return path[0] == '/' ? path : place->journal_root;
 }
 
+bool gfsi_kube_journal_can_move(const struct gfs_plan *plan, const json_t *spec,
+                                const struct gfsi_kube_place *place)
+{
+    json_auto_t *named = gfsi_kube_named_image(json_object_get(spec, "goosefsVersion"));
+    const char *image = json_string_value(named);
+
+    return plan->desired[GFS_ROLE_MASTER] == 1 && plan->tls_dir[0] != '\0' &&
+           strcmp(gfsi_kube_journal_kind(spec), "hostPath") == 0 &&
+           (image == NULL || strcmp(image, place->image) == 0 || !gfsi_kube_may_use(image, place));
+}
+
 const char *gfsi_kube_journal_wanted(const json_t *claim)
 {
     const char *class = gfs_kube_text(claim, "spec", "storageClassName", NULL);

@@ -23,6 +23,11 @@
 #define GFSI_KUBE_JOURNAL_PROVISIONER "goosefs.fluid.io/journal"
 #define GFSI_KUBE_JOURNAL_NODE        "goosefs.data.fluid.io/node" /* annotation of the volume */
 
+/* Annotations of a volume whose journal has moved: where the copy is. */
+#define GFSI_KUBE_MOVED_NODE     "goosefs.data.fluid.io/moved-to-node"
+#define GFSI_KUBE_MOVED_HOSTNAME "goosefs.data.fluid.io/moved-to-hostname"
+#define GFSI_KUBE_MOVED_PATH     "goosefs.data.fluid.io/moved-to-path"
+
 /* Kubernetes' own annotations. */
 #define GFSI_KUBE_PROVISIONED_BY "pv.kubernetes.io/provisioned-by"
 #define GFSI_KUBE_SELECTED_NODE  "volume.kubernetes.io/selected-node"
@@ -31,6 +36,11 @@
 const char *gfsi_kube_journal_kind(const json_t *spec);
 /* The directory of the nodes below which journals are. */
 const char *gfsi_kube_journal_root(const json_t *spec, const struct gfsi_kube_place *place);
+
+/* Whether a drain moves the journal: that of a single master on its node. The copy needs the runtime's certificates, and
+ * a master of another image may not stop for it. */
+bool gfsi_kube_journal_can_move(const struct gfs_plan *plan, const json_t *spec,
+                                const struct gfsi_kube_place *place);
 
 /* The node that was chosen for a claim which waits for a volume of GFSI_KUBE_JOURNAL_CLASS, else
  * NULL. */

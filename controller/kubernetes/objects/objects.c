@@ -6,6 +6,7 @@
 
 #include <gfs/base/buf.h>
 #include <gfs/base/hash.h>
+#include <gfs/base/props.h>
 #include <gfs/controller/webhook.h>
 
 #include "kubernetes/objects/journal.h"
@@ -74,7 +75,7 @@ char *gfsi_kube_properties(const struct gfs_plan *plan, enum gfs_role role)
         if (fuse && addresses != NULL && strcmp(key, "goosefs.master.rpc.addresses") == 0) {
             value = addresses;
         }
-        failed = gfs_buf_printf(&text, "%s=%s\n", key, value) < 0 || failed;
+        failed = gfs_props_print(&text, key, value) < 0 || failed;
     }
 
     char *out = failed ? NULL : text.len > 0 ? gfs_buf_take(&text) : strdup("");
@@ -84,8 +85,8 @@ char *gfsi_kube_properties(const struct gfs_plan *plan, enum gfs_role role)
     return out;
 }
 
-/* Takes `json`. */
-static int add(struct gfsi_kube_build *b, const struct gfs_kube_resource *resource, json_t *json)
+int gfsi_kube_add_object(const struct gfsi_kube_build *b, const struct gfs_kube_resource *resource,
+                         json_t *json)
 {
     if (json == NULL || b->out->n == GFSI_KUBE_OBJECTS_MAX) {
         json_decref(json);
@@ -121,21 +122,22 @@ static int add_service(struct gfsi_kube_build *b, json_t *service, json_t *pod)
         json_object_del(b->values, "monitor");
     }
 
-    return add(b, &gfs_kube_services, fill(b, "service"));
+    return gfsi_kube_add_object(b, &gfs_kube_services, fill(b, "service"));
 }
 
-/* A single master whose journal cannot follow it to another node, and knows of written files: node_loss.h. */
+/* A single master whose journal has to move first (journal_move.h), or stays behind and knows of written files (node_loss.h). */
 static bool has_guarded_master(const struct gfsi_kube_build *b)
 {
-    return b->plan->desired[GFS_ROLE_MASTER] == 1 && b->plan->writable &&
-           strcmp(gfsi_kube_journal_kind(b->runtime), "pvc") != 0;
+    return gfsi_kube_journal_can_move(b->plan, b->runtime, b->place) ||
+           (b->plan->desired[GFS_ROLE_MASTER] == 1 && b->plan->writable &&
+            strcmp(gfsi_kube_journal_kind(b->runtime), "pvc") != 0);
 }
 
 static int build(struct gfsi_kube_build *b)
 {
     const struct gfs_plan *plan = b->plan;
     size_t masters = plan->desired[GFS_ROLE_MASTER]; /* the first pods of the plan */
-    int rc = add(b, &gfs_kube_configmaps, fill(b, "config"));
+    int rc = gfsi_kube_add_object(b, &gfs_kube_configmaps, fill(b, "config"));
 
     for (size_t i = 0; rc == 0 && i < masters; i++) {
         rc = add_service(b, json_string(plan->pods[i].name), json_string(plan->pods[i].name));
@@ -144,25 +146,25 @@ static int build(struct gfsi_kube_build *b)
         rc = add_service(b, json_sprintf("%s-master", plan->name), NULL);
     }
     if (rc == 0 && (masters > 1 || has_guarded_master(b))) {
-        rc = add(b, &gfs_kube_poddisruptionbudgets, fill(b, "master_budget"));
+        rc = gfsi_kube_add_object(b, &gfs_kube_poddisruptionbudgets, fill(b, "master_budget"));
     }
     if (rc == 0) {
-        rc = add(b, &gfs_kube_poddisruptionbudgets, fill(b, "worker_budget"));
+        rc = gfsi_kube_add_object(b, &gfs_kube_poddisruptionbudgets, fill(b, "worker_budget"));
     }
     if (rc == 0) {
-        rc = add(b, &gfs_kube_networkpolicies, fill(b, "master_network"));
+        rc = gfsi_kube_add_object(b, &gfs_kube_networkpolicies, fill(b, "master_network"));
     }
     if (rc == 0) {
-        rc = add(b, &gfs_kube_networkpolicies, fill(b, "worker_network"));
+        rc = gfsi_kube_add_object(b, &gfs_kube_networkpolicies, fill(b, "worker_network"));
     }
     if (rc == 0) {
-        rc = add(b, &gfs_kube_statefulsets, gfsi_kube_pods(b, GFS_ROLE_MASTER));
+        rc = gfsi_kube_add_object(b, &gfs_kube_statefulsets, gfsi_kube_pods(b, GFS_ROLE_MASTER));
     }
     if (rc == 0) {
-        rc = add(b, &gfs_kube_replicasets, gfsi_kube_pods(b, GFS_ROLE_WORKER));
+        rc = gfsi_kube_add_object(b, &gfs_kube_replicasets, gfsi_kube_pods(b, GFS_ROLE_WORKER));
     }
     if (rc == 0) {
-        rc = add(b, &gfs_kube_daemonsets, gfsi_kube_pods(b, GFS_ROLE_FUSE));
+        rc = gfsi_kube_add_object(b, &gfs_kube_daemonsets, gfsi_kube_pods(b, GFS_ROLE_FUSE));
     }
 
     return rc;
@@ -203,6 +205,7 @@ static json_t *common_values(const struct gfsi_kube_build *b)
     json_object_set_new(values, "masters", json_string(plan->masters));
     json_object_set_new(values, "socket_dir", json_string(plan->socket_dir));
     gfsi_kube_add_selinux(b->place, values);
+    gfsi_kube_add_priority(b->place, values);
     json_object_set_new(values, "evictions", json_integer(plan->keeps_workers ? 0 : 1));
     gfs_label_key(GFS_WEBHOOK_CLIENT, plan->ns, plan->name, label);
     json_object_set_new(values, "sidecar_label", json_string(label));
@@ -229,6 +232,9 @@ static json_t *common_values(const struct gfsi_kube_build *b)
     }
     if (has_guarded_master(b) && !plan->keeps_master) {
         json_object_set_new(values, "no_pod", json_string("none"));
+    }
+    if (b->place->restricted) {
+        json_object_set_new(values, "tenant", json_string(plan->ns));
     }
     gfsi_kube_flag(values, "sdk", plan->sdk);
     gfsi_kube_flag(values, "own_pod", b->place->launch_pod);
@@ -262,13 +268,14 @@ int gfsi_kube_objects_build(const struct gfs_plan *plan, const json_t *dataset,
         .out = out,
     };
 
-    out->n = 0;
+    *out = (struct gfsi_kube_objects){.n = 0};
     if (b.uid[0] == '\0') {
         return gfs_err_set(err, GFS_EINVAL, "the runtime has no uid");
     }
 
     b.template = gfsi_kube_template(gfsi_kube_runtime_yaml);
     b.values = common_values(&b);
+    out->directories = json_object();
 
     int rc = b.values != NULL ? build(&b) : GFS_ENOMEM;
 
@@ -288,5 +295,6 @@ void gfsi_kube_objects_fini(struct gfsi_kube_objects *objects)
         json_decref(objects->items[i].json);
     }
 
-    objects->n = 0;
+    json_decref(objects->directories);
+    *objects = (struct gfsi_kube_objects){.n = 0};
 }

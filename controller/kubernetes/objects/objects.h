@@ -22,13 +22,15 @@
 #include <gfs/controller/desired.h>
 #include <gfs/kube/resources.h>
 
-#define GFSI_KUBE_OBJECTS_MAX (GFS_MASTERS_MAX + 10)
+#define GFSI_KUBE_OBJECTS_MAX (GFS_MASTERS_MAX + GFS_TIER_MAX_LEVELS * GFS_TIER_MAX_PATHS + 11)
 #define GFSI_KUBE_LABEL_MAX   63 /* characters of a label's value */
 #define GFSI_KUBE_HOSTNAME    "kubernetes.io/hostname"
 #define GFSI_KUBE_REVISION    "goosefs.data.fluid.io/revision" /* annotation of pods */
 #define GFSI_KUBE_HOME        "goosefs.data.fluid.io/home"     /* ... of workers: gfs_plan.home */
 /* Annotation of masters' set and of masters and workers: gfs_plan.tls_dir; none: plain text. */
 #define GFSI_KUBE_TLS "goosefs.data.fluid.io/tls"
+/* Label of a runtime's objects in the controller's namespace: the runtime's namespace. */
+#define GFSI_KUBE_TENANT "goosefs.data.fluid.io/namespace"
 
 static inline const char *gfsi_kube_label(const json_t *object, const char *key)
 {
@@ -62,9 +64,11 @@ struct gfsi_kube_place {
     const char *journal_root;  /* on the nodes; "/var/lib/goosefs" */
     const char *allowed_paths; /* see gfs_kubernetes_opts */
     const char *allowed_images;
-    const char *selinux_type; /* NULL or "": the container runtime's default */
-    const char *pull_secrets; /* names, separated by commas; NULL or "": none */
-    bool launch_pod;          /* clients run in their own pods; false: in the keeper's */
+    const char *selinux_type;   /* NULL or "": the container runtime's default */
+    const char *priority_class; /* of masters and workers; NULL or "": none */
+    const char *pull_secrets;   /* names, separated by commas; NULL or "": none */
+    bool launch_pod;            /* clients run in their own pods; false: in the keeper's */
+    bool restricted;            /* the runtime's namespace enforces Pod Security: restricted.h */
     const json_t
         *bounds; /* of the runtime's namespace, bounds.h; NULL: pods get no default resources */
 };
@@ -78,6 +82,8 @@ struct gfsi_kube_object {
 struct gfsi_kube_objects {
     struct gfsi_kube_object items[GFSI_KUBE_OBJECTS_MAX];
     size_t n;
+    json_t
+        *directories; /* the claims among them that stand for directories of nodes: {NAME: PATH} */
 };
 
 /* `dataset` and `runtime` as the API server gave them: fields only a cluster knows (selectors,
@@ -108,6 +114,13 @@ void gfsi_kube_note_metadata(struct gfs_object *runtime);
  * claim or volume what only that runtime's have. All others are left alone. own.c */
 bool gfsi_kube_is_own(const json_t *object, const char *ns, const char *name);
 
+/* The namespace of the runtime that an object is for: its own, or the one that an object of `system_ns` names. */
+const char *gfsi_kube_tenant(const json_t *object, const char *system_ns);
+
+/* The Secret in the controller's namespace with all certificates of a runtime, or with the clients' alone. */
+void gfsi_kube_certificates_name(const char *ns, const char *name, bool of_clients,
+                                 char out[GFS_KUBE_NAME_MAX + 1]);
+
 /* GFS_EPERM, with what the user can do, when the runtime names a directory of nodes that it may not use. allowed.c */
 int gfsi_kube_check_paths(const json_t *runtime, const struct gfs_object *parsed,
                           const struct gfsi_kube_place *place, struct gfs_err *err);
@@ -120,6 +133,8 @@ bool gfsi_kube_may_use(const char *image, const struct gfsi_kube_place *place);
 void gfsi_kube_note_ignored(struct gfs_object *runtime, const struct gfsi_kube_place *place);
 /* Shrinks the tiers in memory of a runtime to what a worker within `bounds` can hold, and notes that in the object. resources.c */
 void gfsi_kube_fit_cache(struct gfs_object *object, const json_t *bounds);
+/* Gives the containers of a Job's pod the requests and limits that they leave open and a quota may demand. resources.c */
+void gfsi_kube_fit_job(json_t *pod, const json_t *bounds);
 /* Prefix of the label of nodes whose disks may have written files of a runtime. */
 #define GFSI_KUBE_WRITTEN "fluid.io/w-"
 
@@ -134,6 +149,8 @@ int gfsi_kube_check_writes(const struct gfs_plan *plan, const json_t *volume, st
 json_t *gfsi_kube_named_image(const json_t *version);
 /* Adds <selinux>, the place's seLinuxOptions, to the values of a template. */
 void gfsi_kube_add_selinux(const struct gfsi_kube_place *place, json_t *values);
+/* The same for <priority_class>. */
+void gfsi_kube_add_priority(const struct gfsi_kube_place *place, json_t *values);
 
 /* [{"name": NAME}] of the place's pull_secrets. */
 json_t *gfsi_kube_pull_secrets(const struct gfsi_kube_place *place);

@@ -1,4 +1,5 @@
 /* Whose an object is. */
+#include <stdio.h>
 #include <string.h>
 
 #include "kubernetes/objects/objects.h"
@@ -18,6 +19,22 @@ static bool has_owner(const json_t *object, const char *name)
     }
 
     return false;
+}
+
+const char *gfsi_kube_tenant(const json_t *object, const char *system_ns)
+{
+    const char *ns = gfs_kube_namespace(object);
+    const char *named = gfsi_kube_label(object, GFSI_KUBE_TENANT);
+
+    /* Elsewhere anybody can set the label. */
+    return named[0] != '\0' && strcmp(ns, system_ns) == 0 ? named : ns;
+}
+
+void gfsi_kube_certificates_name(const char *ns, const char *name, bool of_clients,
+                                 char out[GFS_KUBE_NAME_MAX + 1])
+{
+    snprintf(out, GFS_KUBE_NAME_MAX + 1, "goosefs-%s.%.63s.%.170s", of_clients ? "fuse" : "tls", ns,
+             name);
 }
 
 bool gfsi_kube_is_own(const json_t *object, const char *ns, const char *name)

@@ -5,7 +5,6 @@
 
 #include <gfs/base/str.h>
 
-#include "kubernetes/objects/backup.h"
 #include "kubernetes/objects/bounds.h"
 #include "kubernetes/objects/journal.h"
 #include "kubernetes/objects/nodes.h"
@@ -48,6 +47,13 @@ void gfsi_kube_add_selinux(const struct gfsi_kube_place *place, json_t *values)
     }
 }
 
+void gfsi_kube_add_priority(const struct gfsi_kube_place *place, json_t *values)
+{
+    if (place->priority_class != NULL && place->priority_class[0] != '\0') {
+        json_object_set_new(values, "priority_class", json_string(place->priority_class));
+    }
+}
+
 json_t *gfsi_kube_pull_secrets(const struct gfsi_kube_place *place)
 {
     const char *list = place->pull_secrets;
@@ -84,23 +90,6 @@ static const struct gfs_pod *first_pod(const struct gfs_plan *plan, enum gfs_rol
     return &none; /* no workers are wanted: their set is there to be scaled */
 }
 
-/* Pods listen on IPv4 and IPv6, unless the user says where. Another image may be of a release in which "::" fails on a
- * kernel without IPv6. */
-static void set_listening(const struct gfsi_kube_build *b, const struct gfs_pod *pod,
-                          json_t *values)
-{
-    bool both = strcmp(gfs_kube_text(values, "image", NULL), b->place->image) == 0;
-
-    json_object_set_new(values, "any_host", json_string(both ? "[::]" : "0.0.0.0"));
-    for (size_t i = 0; i < pod->properties.n; i++) {
-        both = both && !gfs_str_has_suffix(pod->properties.items[i].key, ".bind.host");
-    }
-    for (size_t i = 0; i < pod->env.n; i++) {
-        both = both && !gfs_str_has_suffix(pod->env.items[i].key, "_BIND_HOST");
-    }
-    gfsi_kube_flag(values, "dual_stack", both);
-}
-
 static json_t *values_of(const struct gfsi_kube_build *b, enum gfs_role role)
 {
     const struct gfs_pod *pod = first_pod(b->plan, role);
@@ -119,9 +108,10 @@ static json_t *values_of(const struct gfsi_kube_build *b, enum gfs_role role)
                   json_object_get(spec, "nodeSelector"), "tolerations",
                   json_object_get(b->dataset, "tolerations"));
 
-    set_image(b, json_object_get(b->runtime, role == GFS_ROLE_FUSE ? "fuse" : "goosefsVersion"),
+    const json_t *client = b->place->restricted ? NULL : spec; /* gfsi_kube_note_ignored */
+
+    set_image(b, role == GFS_ROLE_FUSE ? client : json_object_get(b->runtime, "goosefsVersion"),
               values);
-    set_listening(b, pod, values);
     json_object_update_missing(values, b->values);
     return values;
 }
@@ -261,6 +251,9 @@ static void add_fuse(const struct gfsi_kube_build *b, json_t *values)
     json_object_set_new(values, "client_updates",
                         json_string(b->plan->holds_clients ? "OnDelete" : "RollingUpdate"));
     json_object_set_new(values, "conf_path", json_string(b->plan->conf_path));
+    json_object_set_new(values, "clients", json_sprintf("%s-fuse", b->plan->name));
+    json_object_set_new(values, "client_secret", json_sprintf("%s-fuse-tls", b->plan->name));
+    gfsi_kube_flag(values, "beside_servers", !b->place->restricted);
     if (b->plan->once) {
         char label[GFS_LABEL_KEY_MAX];
 
@@ -269,139 +262,6 @@ static void add_fuse(const struct gfsi_kube_build *b, json_t *values)
     } else if (!b->plan->fuse_global) {
         json_object_set(values, "on_demand", json_object_get(values, "client_label"));
     }
-}
-
-/* ---- secrets ---- */
-
-/* The volume of a Secret, made on its first option. */
-static json_t *secret_volume(const char *secret, json_t *mounts, json_t *volumes)
-{
-    json_t *volume = NULL;
-    size_t i = 0;
-    char name[32];
-
-    json_array_foreach(volumes, i, volume)
-    {
-        if (strcmp(gfs_kube_text(volume, "secret", "secretName", NULL), secret) == 0) {
-            return volume;
-        }
-    }
-
-    snprintf(name, sizeof(name), "secret-%zu", json_array_size(volumes));
-    volume = json_pack("{s:s, s:{s:s, s:i, s:[]}}", "name", name, "secret", "secretName", secret,
-                       "defaultMode", 0400, "items");
-    json_array_append_new(volumes, volume);
-    json_array_append_new(mounts,
-                          json_pack("{s:s, s:o, s:b}", "name", name, "mountPath",
-                                    json_sprintf(GFS_SECRETS_DIR "/%s", secret), "readOnly", 1));
-    return volume;
-}
-
-static void add_secrets(const json_t *options, json_t *mounts, json_t *volumes)
-{
-    json_t *option = NULL;
-    size_t i = 0;
-
-    json_array_foreach(options, i, option)
-    {
-        const json_t *ref = gfs_kube_at(option, "valueFrom", "secretKeyRef", NULL);
-        const char *secret = json_string_value(json_object_get(ref, "name"));
-        json_t *key = json_object_get(ref, "key");
-        json_t *item = json_pack("{s:O*, s:O*}", "key", key, "path", key);
-        json_t *items = NULL;
-        size_t at = 0;
-
-        if (secret != NULL && json_is_string(key)) {
-            items = gfs_kube_at(secret_volume(secret, mounts, volumes), "secret", "items", NULL);
-            while (at < json_array_size(items) && !json_equal(json_array_get(items, at), item)) {
-                at++;
-            }
-            if (at == json_array_size(items)) {
-                json_array_append(items, item);
-            }
-        }
-        json_decref(item);
-    }
-}
-
-/* The data set's encryptOptions as files GFS_SECRETS_DIR/SECRET/KEY, for pods that read origins. */
-static void add_all_secrets(const struct gfsi_kube_build *b, const json_t *spec)
-{
-    const json_t *container = json_array_get(json_object_get(spec, "containers"), 0);
-    json_t *mounts = json_object_get(container, "volumeMounts");
-    json_t *volumes = json_object_get(spec, "volumes");
-    json_t *mount = NULL;
-    size_t i = 0;
-
-    json_array_foreach(json_object_get(b->dataset, "mounts"), i, mount)
-    {
-        add_secrets(json_object_get(mount, "encryptOptions"), mounts, volumes);
-    }
-    add_secrets(json_object_get(b->dataset, "sharedEncryptOptions"), mounts, volumes);
-}
-
-/* Read-only, unless the data set can be written. */
-static void add_claims(const struct gfsi_kube_build *b, const json_t *spec)
-{
-    const json_t *container = json_array_get(json_object_get(spec, "containers"), 0);
-    json_t *mounts = json_object_get(container, "volumeMounts");
-    json_t *volumes = json_object_get(spec, "volumes");
-
-    for (size_t i = 0; i < b->plan->n_claims; i++) {
-        const char *claim = b->plan->claims[i].name;
-        int read_only = !b->plan->claims[i].writable;
-        char name[32];
-
-        snprintf(name, sizeof(name), "claim-%zu", i);
-        json_array_append_new(volumes, json_pack("{s:s, s:{s:s, s:b}}", "name", name,
-                                                 "persistentVolumeClaim", "claimName", claim,
-                                                 "readOnly", read_only));
-        json_array_append_new(mounts, json_pack("{s:s, s:o, s:b}", "name", name, "mountPath",
-                                                json_sprintf(GFS_CLAIMS_DIR "/%s", claim),
-                                                "readOnly", read_only));
-    }
-}
-
-/* The volume that add_claims has for that claim, in `name`. A pod that has a claim in two volumes does not start. */
-static bool find_claim(const struct gfs_plan *plan, const char *claim, char name[32])
-{
-    for (size_t i = 0; claim != NULL && i < plan->n_claims; i++) {
-        if (strcmp(plan->claims[i].name, claim) == 0) {
-            snprintf(name, 32, "claim-%zu", i);
-            return true;
-        }
-    }
-
-    return false;
-}
-
-/* spec.dataRestoreLocation. One master is enough that has the directory of that node, and each prefers it: as they
- * avoid each other, the first gets there. */
-static void add_backup(const struct gfsi_kube_build *b, const json_t *spec)
-{
-    const json_t *container = json_array_get(json_object_get(spec, "containers"), 0);
-    json_t *affinity = json_copy(json_object_get(spec, "affinity"));
-    json_t *volume = NULL;
-    json_t *mount = NULL;
-    char name[32];
-
-    gfsi_kube_backup_volume(b->plan->backup, b->plan->ns, b->plan->name, true, &volume, &mount);
-    if (find_claim(b->plan, b->plan->backup->claim, name)) {
-        json_object_set_new(mount, "name", json_string(name));
-        json_decref(volume);
-    } else {
-        json_array_append_new(json_object_get(spec, "volumes"), volume);
-    }
-    json_array_append_new(json_object_get(container, "volumeMounts"), mount);
-    if (b->plan->backup->claim == NULL && b->plan->backup_node != NULL) {
-        json_object_set_new(affinity, "nodeAffinity",
-                            json_pack("{s:[{s:i, s:{s:[{s:s, s:s, s:[s]}]}}]}",
-                                      "preferredDuringSchedulingIgnoredDuringExecution", "weight",
-                                      100, "preference", "matchExpressions", "key",
-                                      GFSI_KUBE_HOSTNAME, "operator", "In", "values",
-                                      b->plan->backup_node));
-    }
-    json_object_set_new((json_t *)(uintptr_t)spec, "affinity", affinity);
 }
 
 /* ---- a set ---- */
@@ -467,19 +327,24 @@ json_t *gfsi_kube_pods(const struct gfsi_kube_build *b, enum gfs_role role)
     }
 
     add_group(b, values);
+    if (role == GFS_ROLE_FUSE && b->place->restricted && gfsi_kube_restrict_client(b, values) < 0) {
+        json_decref(values);
+        return NULL;
+    }
 
     json_t *set = gfsi_kube_fill(json_object_get(b->template, gfs_role_name(role)), values);
     const json_t *pods = gfs_kube_at(set, "spec", "template", NULL);
 
     json_decref(values);
     if (role != GFS_ROLE_FUSE) {
-        add_all_secrets(b, json_object_get(pods, "spec"));
-        add_claims(b, json_object_get(pods, "spec"));
+        gfsi_kube_add_dataset_volumes(b, role, json_object_get(pods, "spec"));
     }
-    if (role == GFS_ROLE_MASTER && b->plan->backup != NULL) {
-        add_backup(b, json_object_get(pods, "spec"));
-    }
-    if (set != NULL && add_revision(b, role, pods) < 0) {
+
+    int rc = role != GFS_ROLE_FUSE && b->place->restricted
+                 ? gfsi_kube_restrict_server(b, role, json_object_get(pods, "spec"))
+                 : 0;
+
+    if (rc < 0 || (set != NULL && add_revision(b, role, pods) < 0)) {
         json_decref(set);
         return NULL;
     }

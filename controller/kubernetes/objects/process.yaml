@@ -23,13 +23,13 @@ job:
     template:
       metadata:
         labels:
-          <<: <labels>
+          "<<": <labels>
           app: fluid-dataprocess
           release: <name>-processor
           role: dataprocess-pod
           targetDataset: <dataset>
         annotations:
-          <<: <annotations>
+          "<<": <annotations>
           sidecar.istio.io/inject: "false" # a sidecar that goes on would keep the pod from ending
           goosefs.data.fluid.io/script: <source>
       spec: <pod>

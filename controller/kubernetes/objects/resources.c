@@ -159,3 +159,31 @@ json_t *gfsi_kube_resources(const struct gfsi_kube_build *b, enum gfs_role role)
 
     return resources;
 }
+
+/* A LimitRange's default limit comes with a default request, and the API server fills in both. */
+static void fit_containers(const json_t *containers, const json_t *bounds)
+{
+    static const struct resource *const both[] = {&CPU, &MEMORY};
+
+    for (size_t i = 0; i < json_array_size(containers); i++) {
+        json_t *container = json_array_get(containers, i);
+        json_t *given = json_object_get(container, "resources");
+        json_t *resources = json_is_object(given) ? json_deep_copy(given) : json_object();
+
+        for (size_t k = 0; k < sizeof(both) / sizeof(both[0]); k++) {
+            if (gfsi_kube_bound(bounds, both[k]->name, "default") == 0) {
+                add_defaults(resources, bounds, both[k], GFS_ROLE_MASTER, 0);
+            }
+        }
+        json_object_set_new(container, "resources", resources);
+    }
+}
+
+void gfsi_kube_fit_job(json_t *pod, const json_t *bounds)
+{
+    /* Resources of the whole pod satisfy a quota, and the containers' would have to fit into them. */
+    if (bounds != NULL && json_object_get(pod, "resources") == NULL) {
+        fit_containers(json_object_get(pod, "initContainers"), bounds);
+        fit_containers(json_object_get(pod, "containers"), bounds);
+    }
+}

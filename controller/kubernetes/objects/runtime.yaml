@@ -1,9 +1,9 @@
 # The objects of a runtime, as the controller writes them. objects.c and pods.c give the values.
 #
-#   <name>        a value; what needs one that is not there is left out, and a list without items too
-#   - <list>      its items
-#   <<: <object>  its members; those written beside it win
-#   if: <name>    the object is there only when the value is
+#   <name>          a value; what needs one that is not there is left out, and a list without items too
+#   - <list>        its items
+#   "<<": <object>  its members; those written beside it win
+#   if: <name>      the object is there only when the value is
 
 # Parts of the objects below.
 parts:
@@ -36,6 +36,7 @@ parts:
     # For the launcher. Not a flag: an image of a former version would refuse it.
     - {if: <own_pod>, name: GOOSEFS_FUSE_UNSETTLED_FILE, value: /tmp/unsettled}
     - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  conf_annotation: {fieldPath: "metadata.annotations['goosefs.data.fluid.io/properties']"}
   launch: [goosefs-fuse, launcher, --directory=<runtime_dir>]
   # A client in the keeper's pod reads a copy of the certificate that kubelet renews in this one.
   idle:
@@ -74,6 +75,11 @@ parts:
         matchLabels: {kubernetes.io/metadata.name: <system_namespace>}
       podSelector:
         matchLabels: {app: csi-nodeplugin-fluid}
+    - if: <tenant>
+      namespaceSelector:
+        matchLabels: {kubernetes.io/metadata.name: <system_namespace>}
+      podSelector:
+        matchLabels: {app: goosefs, release: <name>, goosefs.data.fluid.io/namespace: <tenant>}
     # GooseFS's own clients, in any pod of the namespace.
     - {if: <sdk>, podSelector: {}}
   # Clients of the node can reach a leader, and none of them ends again and again.
@@ -99,7 +105,7 @@ service:
   metadata:
     name: <service>
     namespace: <namespace>
-    labels: {<<: <labels>, role: goosefs-master, monitor: <monitor>}
+    labels: {"<<": <labels>, role: goosefs-master, monitor: <monitor>}
     ownerReferences: <owners>
   spec:
     clusterIP: None
@@ -120,7 +126,7 @@ master_budget:
   metadata:
     name: <name>-master
     namespace: <namespace>
-    labels: {<<: <labels>, role: goosefs-master}
+    labels: {"<<": <labels>, role: goosefs-master}
     ownerReferences: <owners>
   spec:
     minAvailable: <majority>
@@ -134,7 +140,7 @@ worker_budget:
   metadata:
     name: <name>-worker
     namespace: <namespace>
-    labels: {<<: <labels>, role: goosefs-worker}
+    labels: {"<<": <labels>, role: goosefs-worker}
     ownerReferences: <owners>
   spec:
     maxUnavailable: <evictions>
@@ -150,7 +156,7 @@ master_network:
   metadata:
     name: <name>-master
     namespace: <namespace>
-    labels: {<<: <labels>, role: goosefs-master}
+    labels: {"<<": <labels>, role: goosefs-master}
     ownerReferences: <owners>
   spec:
     podSelector:
@@ -171,7 +177,7 @@ worker_network:
   metadata:
     name: <name>-worker
     namespace: <namespace>
-    labels: {<<: <labels>, role: goosefs-worker}
+    labels: {"<<": <labels>, role: goosefs-worker}
     ownerReferences: <owners>
   spec:
     podSelector:
@@ -188,7 +194,7 @@ master:
   metadata:
     name: <masters>
     namespace: <namespace>
-    labels: {<<: <labels>, role: goosefs-master}
+    labels: {"<<": <labels>, role: goosefs-master}
     annotations: {goosefs.data.fluid.io/tls: <tls_dir>, goosefs.data.fluid.io/bounds: <bounds>}
     ownerReferences: <owners>
   spec:
@@ -200,9 +206,9 @@ master:
       matchLabels: {app: goosefs, release: <name>, role: goosefs-master}
     template:
       metadata:
-        labels: {<<: <labels>, role: goosefs-master, sidecar.istio.io/inject: "false"}
+        labels: {"<<": <labels>, role: goosefs-master, sidecar.istio.io/inject: "false"}
         annotations:
-          <<: <annotations>
+          "<<": <annotations>
           sidecar.istio.io/inject: "false"
           goosefs.data.fluid.io/tls: <tls_dir>
       spec:
@@ -211,6 +217,7 @@ master:
         terminationGracePeriodSeconds: 30
         imagePullSecrets: [<pull_secrets>]
         securityContext: <pod_security>
+        priorityClassName: <priority_class>
         nodeSelector: <node_selector>
         tolerations: <tolerations>
         affinity:
@@ -230,7 +237,6 @@ master:
               - {name: GOOSEFS_CONF_DIR, value: /etc/goosefs}
               - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
               - {name: GOOSEFS_MASTER_HOSTNAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-              - {if: <dual_stack>, name: GOOSEFS_MASTER_WEB_BIND_HOST, value: "::"} # gRPC's ports have both families
               - <env>
             ports:
               - {name: rpc, containerPort: <rpc_port>, protocol: TCP}
@@ -270,7 +276,7 @@ master:
           - {if: <in_pod>, name: journal, emptyDir: {}}
     volumeClaimTemplates:
       - if: <journal_size>
-        metadata: {name: journal, labels: {<<: <labels>, role: goosefs-master}}
+        metadata: {name: journal, labels: {"<<": <labels>, role: goosefs-master}}
         spec:
           storageClassName: <journal_class>
           accessModes: [ReadWriteOnce]
@@ -283,7 +289,7 @@ worker:
   metadata:
     name: <name>-worker
     namespace: <namespace>
-    labels: {<<: <labels>, role: goosefs-worker}
+    labels: {"<<": <labels>, role: goosefs-worker}
     ownerReferences: <owners>
   spec:
     replicas: <replicas>
@@ -292,14 +298,14 @@ worker:
     template:
       metadata:
         labels:
-          <<: <labels>
+          "<<": <labels>
           role: goosefs-worker
           sidecar.istio.io/inject: "false"
           fluid.io/dataset: <dataset>
           fluid.io/dataset-placement: <placement>
           goosefs.data.fluid.io/apart: <apart>
         annotations:
-          <<: <annotations>
+          "<<": <annotations>
           sidecar.istio.io/inject: "false"
           goosefs.data.fluid.io/tls: <tls_dir>
           goosefs.data.fluid.io/cache: <capacity> # for the labels of its node: nodes.h
@@ -309,6 +315,7 @@ worker:
         terminationGracePeriodSeconds: 30
         imagePullSecrets: [<pull_secrets>]
         securityContext: <pod_security>
+        priorityClassName: <priority_class>
         nodeSelector: <node_selector>
         tolerations: <tolerations>
         affinity:
@@ -358,7 +365,6 @@ worker:
               - {name: GOOSEFS_WORKER_HOSTNAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
               - name: GOOSEFS_WORKER_CONTAINER_HOSTNAME
                 valueFrom: {fieldRef: {fieldPath: status.podIP}}
-              - {if: <dual_stack>, name: GOOSEFS_WORKER_BIND_HOST, value: "::"}
               - <env>
             ports:
               - {name: rpc, containerPort: <rpc_port>, protocol: TCP}
@@ -405,21 +411,22 @@ fuse:
   apiVersion: apps/v1
   kind: DaemonSet
   metadata:
-    name: <name>-fuse
-    namespace: <namespace>
-    labels: {<<: <labels>, role: goosefs-fuse}
+    name: <clients>
+    namespace: <namespace> # with <tenant> the controller's: restricted.h
+    labels: {"<<": <labels>, role: goosefs-fuse, goosefs.data.fluid.io/namespace: <tenant>}
     ownerReferences: <owners>
   spec:
     updateStrategy: {type: <client_updates>} # OnDelete while the node plugin rolls: plugin.h
     selector:
-      matchLabels: {app: goosefs, release: <name>, role: goosefs-fuse}
+      matchLabels: {app: goosefs, release: <name>, role: goosefs-fuse, goosefs.data.fluid.io/namespace: <tenant>}
     template:
       metadata:
-        labels: {<<: <labels>, role: goosefs-fuse, sidecar.istio.io/inject: "false"}
+        labels: {"<<": <labels>, role: goosefs-fuse, goosefs.data.fluid.io/namespace: <tenant>, sidecar.istio.io/inject: "false"}
         annotations:
-          <<: <annotations>
+          "<<": <annotations>
           sidecar.istio.io/inject: "false"
           cluster-autoscaler.kubernetes.io/enable-ds-eviction: "false" # evicted pods still need their mounts
+          goosefs.data.fluid.io/properties: <client_conf>
       spec:
         automountServiceAccountToken: false
         enableServiceLinks: false
@@ -427,7 +434,7 @@ fuse:
         imagePullSecrets: [<pull_secrets>]
         securityContext: {fsGroup: 64532} # may read the key; directories of the node stay as they are
         priorityClassName: fluid-client # applications stand still without it
-        nodeSelector: {<<: <node_selector>, <on_demand>: "true"}
+        nodeSelector: {"<<": <node_selector>, <on_demand>: "true"}
         tolerations:
           - {if: <on_demand>, operator: Exists} # a pod of the data set is there already
           - <tolerations>
@@ -444,7 +451,8 @@ fuse:
               - -c
               - |
                 set -eu
-                echo "${WEB_ADDRESS:+goosefs.fuse.web.address=$WEB_ADDRESS}" >"$1.$POD_NAME"
+                [ -e /proc/net/if_inet6 ] && any=[::] || any=0.0.0.0 # in older images [::] needs IPv6
+                echo "${WEB_PORT:+goosefs.fuse.web.address=$any:$WEB_PORT}" >"$1.$POD_NAME"
                 cat /etc/goosefs/goosefs-site.properties >>"$1.$POD_NAME"
                 if [ $# = 2 ]; then
                     mkdir -p "$2"
@@ -457,7 +465,7 @@ fuse:
               - <client_tls>
             env:
               - <fuse_env>
-              - {if: <own_pod>, name: WEB_ADDRESS, value: "<any_host>:26005"}
+              - {if: <own_pod>, name: WEB_PORT, value: "26005"}
             resources: <resources>
             securityContext: <root>
             terminationMessagePolicy: FallbackToLogsOnError
@@ -474,7 +482,7 @@ fuse:
               - {if: <own_pod>, name: web, containerPort: 26005, protocol: TCP}
             readinessProbe: <leader_known>
             resources: <resources>
-            securityContext: {<<: <root>, runAsUser: 64532, runAsNonRoot: true}
+            securityContext: {"<<": <root>, runAsUser: 64532, runAsNonRoot: true}
             terminationMessagePolicy: FallbackToLogsOnError
             volumeMounts:
               - {name: conf, mountPath: /etc/goosefs}
@@ -484,11 +492,9 @@ fuse:
               - {if: <own_pod>, name: launch, mountPath: <runtime_dir>/launch, readOnly: true}
               - {if: <own_pod>, name: worker, mountPath: <socket_dir>, readOnly: true}
         volumes:
-          - name: conf
-            configMap:
-              name: <name>-config
-              items: [{key: fuse.properties, path: goosefs-site.properties}]
-          - {if: <tls_dir>, name: tls, secret: {secretName: <name>-fuse-tls, defaultMode: 288}}
+          - {if: <beside_servers>, name: conf, configMap: {name: <name>-config, items: [{key: fuse.properties, path: goosefs-site.properties}]}}
+          - {if: <tenant>, name: conf, downwardAPI: {items: [{path: goosefs-site.properties, fieldRef: <conf_annotation>}]}}
+          - {if: <tls_dir>, name: tls, secret: {secretName: <client_secret>, defaultMode: 288}}
           - {name: client-conf, hostPath: {path: <runtime_dir>/conf, type: DirectoryOrCreate}}
           - {if: <own_pod>, name: launch, hostPath: {path: <runtime_dir>/launch, type: DirectoryOrCreate}}
           - {if: <own_pod>, name: worker, hostPath: {path: <runtime_dir>/worker, type: DirectoryOrCreate}}

@@ -13,6 +13,8 @@ extern const char gfsi_kube_journal_yaml[];
 extern const char gfsi_kube_cleanup_yaml[];
 extern const char gfsi_kube_process_yaml[];
 extern const char gfsi_kube_backup_yaml[];
+extern const char gfsi_kube_helpers_yaml[];
+extern const char gfsi_kube_restricted_yaml[];
 
 /* A file as a tree; a new reference. NULL: out of memory. */
 json_t *gfsi_kube_template(const char *yaml);

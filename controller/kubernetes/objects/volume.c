@@ -92,6 +92,7 @@ int gfsi_kube_volume_build(const struct gfs_plan *plan, const json_t *dataset,
     json_auto_t *template = gfsi_kube_template(gfsi_kube_volume_yaml);
 
     out->n = 2;
+    out->directories = NULL;
     out->items[0] = (struct gfsi_kube_object){
         .resource = &gfs_kube_persistentvolumes,
         .name = v->pv,

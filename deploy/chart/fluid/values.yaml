@@ -16,6 +16,9 @@ runtime:
   # The SELinux type of masters, workers, clients and their helper pods. Where SELinux is enforced, the default type
   # may not write directories of nodes; spc_t may.
   seLinuxType: ""
+  # The priority class of all runtimes' masters and workers; a change replaces these pods. "fluid-client" protects them
+  # from preemption by ordinary pods, and preempts nobody.
+  priorityClassName: ""
 
 # Where FUSE clients run: in pods NAME-fuse ("pod") or in the keeper's ("process"). With "process" a new pod of
 # the node plugin ends the mounts of its node, so csi.updateStrategy has to be OnDelete then.

@@ -27,7 +27,6 @@
 extern "C" {
 #endif
 
-#define GFS_MANIFEST_MAX_BYTES GFS_YAML_MAX_BYTES
 #define GFS_DATASET_MAX_MOUNTS 64
 #define GFS_TIER_MAX_PATHS     8
 #define GFS_TIER_MAX_LEVELS    3 /* MEM, SSD, HDD: one level each */
@@ -234,9 +233,10 @@ struct gfs_object {
 int gfs_object_read(json_t *json, struct gfs_object **out, struct gfs_err *err);
 struct gfs_object *gfs_object_free(struct gfs_object *object);
 
-/* Adds to the Dataset's mounts on HDFS what `xml`, Hadoop's hdfs-site.xml or core-site.xml, says of name nodes. What a
- * mount has already stays. GFS_ENOMEM. */
-int gfs_dataset_add_hadoop(struct gfs_object *object, const char *xml, struct gfs_err *err);
+/* Adds the name node settings in a ConfigMap's core-site.xml and hdfs-site.xml to the Dataset's HDFS mounts. A mount's own
+ * options win. What cannot be read is added to the ignored fields of `runtime`, with file and line. GFS_ENOMEM. */
+int gfs_dataset_add_hadoop(struct gfs_object *object, struct gfs_object *runtime,
+                           const json_t *config_map, struct gfs_err *err);
 /* Mounts on HDFS that name no user read it as the user that the runtime runs as. GFS_ENOMEM. */
 int gfs_dataset_add_user(struct gfs_object *object, const struct gfs_object *runtime,
                          struct gfs_err *err);

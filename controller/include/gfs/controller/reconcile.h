@@ -175,6 +175,7 @@ struct gfs_observation {
     char away
         [GFS_WAITS_MAX]; /* which node without a worker has files that nobody else has; "": none */
     char crowd[GFS_WAITS_MAX]; /* which pods wait for those of another node; "": none */
+    char drain[GFS_WAITS_MAX]; /* why the drain of a worker's node waits; "": none does */
 };
 
 enum gfs_effect_kind {

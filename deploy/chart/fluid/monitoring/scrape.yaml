@@ -11,6 +11,10 @@ scrape_configs:
       - {source_labels: [__meta_kubernetes_pod_phase], regex: Succeeded|Failed, action: drop}
       - {source_labels: [__meta_kubernetes_namespace], target_label: namespace}
       - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
+      # Clients of a restricted namespace run in the controller's.
+      - source_labels: [__meta_kubernetes_pod_label_role, __meta_kubernetes_pod_label_goosefs_data_fluid_io_namespace]
+        regex: goosefs-fuse;(.+)
+        target_label: namespace
       - {source_labels: [__meta_kubernetes_pod_label_release], target_label: dataset}
       - {source_labels: [__meta_kubernetes_pod_label_role], regex: goosefs-(.+), target_label: role}
       - {source_labels: [__meta_kubernetes_pod_node_name], target_label: node}

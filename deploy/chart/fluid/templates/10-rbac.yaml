@@ -92,10 +92,14 @@ rules:
   - apiGroups: [""]
     resources: [resourcequotas, limitranges]
     verbs: [list]
-  # list: kubelet says in them why it can't start a pod.
+  # The Pod Security level.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
+  # list, watch: kubelet says in them why it can't start a pod or mount a volume.
   - apiGroups: [""]
     resources: [events]
-    verbs: [create, patch, list]
+    verbs: [create, patch, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -131,7 +135,7 @@ subjects:
   - {kind: ServiceAccount, name: dataset-controller, namespace: {{ .Release.Namespace }}}
   - {kind: ServiceAccount, name: goosefsruntime-controller, namespace: {{ .Release.Namespace }}}
 ---
-# Pods that remove what deleted runtimes left on nodes, and the keys of the runtimes' CAs.
+# Pods that prepare, move and remove the runtimes' directories of nodes, and the keys of the runtimes' CAs.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -108,6 +108,7 @@ spec:
             - {name: GOOSEFS_RUNTIME_IMAGE_ENV, value: "{{ .Values.image }}"}
             - {name: IMAGE_PULL_SECRETS, value: "{{ .Values.runtime.imagePullSecrets }}"}
             - {name: SELINUX_TYPE, value: "{{ .Values.runtime.seLinuxType }}"}
+            - {name: PRIORITY_CLASS_NAME, value: "{{ .Values.runtime.priorityClassName }}"}
           ports: [{name: metrics, containerPort: 8080}]
           readinessProbe:
             httpGet: {path: /healthz, port: 8080}

@@ -13,6 +13,9 @@ spec:
   podMetricsEndpoints:
     - port: web
       relabelings:
+        - sourceLabels: [__meta_kubernetes_pod_label_role, __meta_kubernetes_pod_label_goosefs_data_fluid_io_namespace]
+          regex: goosefs-fuse;(.+)
+          targetLabel: namespace
         - {sourceLabels: [__meta_kubernetes_pod_label_release], targetLabel: dataset}
         - {sourceLabels: [__meta_kubernetes_pod_label_role], regex: goosefs-(.+), targetLabel: role}
         - {sourceLabels: [__meta_kubernetes_pod_node_name], targetLabel: node}

@@ -138,35 +138,6 @@ TEST(Fields, ValuesThatFluidWritesAreThoseOfItsDefaults)
     EXPECT_EQ(p.ignored(), "");
 }
 
-TEST(Fields, HadoopsConfigurationSaysWhereNameNodesAre)
-{
-    Parsed p(dataset(" mounts:\n   - {mountPoint: 'hdfs://films/a', name: a, options: "
-                     "{dfs.http.policy: HTTPS_ONLY}}\n   - {mountPoint: 's3://b/', name: b}\n"));
-    gfs_object *object = p.manifest->objects[0];
-    const char xml[] =
-        "<?xml version=\"1.0\"?>\n<configuration>\n"
-        "  <property><name>dfs.nameservices</name><value> films </value></property>\n"
-        "  <!-- <property><name>dfs.nameservices</name><value>old</value></property> -->\n"
-        "  <property>\n    <name>dfs.ha.namenodes.films</name>\n    <final>true</final>\n"
-        "    <value>n1,n2</value>\n  </property>\n"
-        "  <property><name>dfs.http.policy</name><value>HTTP_ONLY</value></property>\n"
-        "  <property><name>dfs.replication</name><value>3</value></property>\n"
-        "  <property><name>dfs.nameservices</name><value>later</value></property>\n"
-        "  <property><name>dfs.namenode.http-address.films.n1</name></property>\n"
-        "</configuration>\n<property>";
-
-    ASSERT_EQ(gfs_dataset_add_hadoop(object, xml, nullptr), 0);
-
-    const gfs_kvs &options = object->dataset->mounts[0].options;
-
-    EXPECT_STREQ(gfs_kvs_get(&options, "dfs.nameservices"), "films");
-    EXPECT_STREQ(gfs_kvs_get(&options, "dfs.ha.namenodes.films"), "n1,n2");
-    EXPECT_STREQ(gfs_kvs_get(&options, "dfs.http.policy"), "HTTPS_ONLY") << "the mount's own wins";
-    EXPECT_EQ(options.n, 3u);
-    EXPECT_EQ(object->dataset->mounts[1].options.n, 0u);
-    EXPECT_EQ(gfs_dataset_add_hadoop(object, "", nullptr), 0);
-}
-
 TEST(Fields, HdfsIsReadAsTheUserThatTheRuntimeRunsAs)
 {
     Parsed p(dataset(" mounts:\n   - {mountPoint: 'hdfs://films/a', name: a}\n"

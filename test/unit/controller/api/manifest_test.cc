@@ -302,7 +302,7 @@ INSTANTIATE_TEST_SUITE_P(
         Bad{"NotAUrl", dataset(" mounts:\n   - mountPoint: /mnt/data\n     name: x\n"),
             "7:18: error: mountPoint '/mnt/data' is not a URL (a directory is local:///mnt/data)"},
         Bad{"NoScheme", dataset(" mounts:\n   - mountPoint: h/x\n     name: x\n"),
-            "7:18: error: mountPoint 'h/x' is not a URL (scheme://host/path)"},
+            "7:18: error: mountPoint 'h/x' is not a URL (scheme://host/path, or local:///PATH)"},
         Bad{"NoHost", dataset(" mounts:\n   - mountPoint: http:///x\n     name: x\n"),
             "7:18: error: mountPoint 'http:///x' names no host"},
         Bad{"MountName", dataset(" mounts:\n   - mountPoint: http://h/\n     name: a/b\n"),
@@ -340,10 +340,9 @@ INSTANTIATE_TEST_SUITE_P(
         Bad{"Scalar", "hello\n", "1:1: error: an object is a mapping, not text"},
         Bad{"Empty", "", " error: contains no object"},
         Bad{"DuplicateKey", "apiVersion: a\napiVersion: b\n",
-            "2:1: error: duplicate key 'apiVersion'"},
-        Bad{"Alias", "a: &x 1\nb: *x\n", "1:7: error: anchors and aliases are not accepted"},
-        Bad{"Nul", std::string("a: \0b\n", 6), " error: not YAML text: contains a NUL byte"},
-        Bad{"BrokenUtf8", "a: b\n%\xe2", "2:1: error: not YAML text: this line is not valid UTF-8"},
+            "2:1: error: duplicate key apiVersion: line 1 has it, too"},
+        Bad{"Nul", std::string("a: \0b\n", 6), "1:1: error: holds a NUL byte"},
+        Bad{"BrokenUtf8", "a: b\n%\xe2", "2:2: error: invalid UTF-8: save the file as UTF-8"},
         Bad{"Twice", runtime(" replicas: 1\n") + "---\n" + runtime(" replicas: 1\n"),
             "8:1: error: GooseFSRuntime default/hbase is in this file twice"}),
     [](const testing::TestParamInfo<Bad> &bad) { return std::string(bad.param.name); });
@@ -353,7 +352,7 @@ TEST(Manifest, SyntaxErrorsNameLineAndColumn)
     Parsed p("apiVersion: data.fluid.io/v1alpha1\nkind: Dataset\n\tmetadata:\n");
 
     EXPECT_EQ(p.rc, GFS_EINVAL);
-    EXPECT_EQ(p.messages.rfind("x.yaml:2:7: error: ", 0), 0u) << p.messages;
+    EXPECT_EQ(p.messages.rfind("x.yaml:3:1: error: a tab", 0), 0u) << p.messages;
 }
 
 TEST(Manifest, EveryErrorOfAFileIsReported)

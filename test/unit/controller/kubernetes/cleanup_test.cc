@@ -4,6 +4,8 @@
 
 #include <cstring>
 
+#include <linux/securebits.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -188,6 +190,7 @@ int run(const json_t *pod, const std::vector<std::string> &dirs)
     pid_t pid = fork();
 
     if (pid == 0) {
+        prctl(PR_SET_SECUREBITS, SECBIT_NOROOT); // as in the pod, root gets no capabilities
         execvp(argv[0], argv.data());
         _exit(127);
     }
@@ -230,6 +233,24 @@ TEST(Cleaner, RemovesItsDirectoriesOnly)
     for (const char *dir : {"/a/uid-2", "/a", "/b"}) {
         EXPECT_EQ(0, rmdir((base + dir).c_str())) << dir;
     }
+    json_decref(pod);
+}
+
+TEST(Cleaner, EmptiesItsDirectoryInAParentThatItCannotWrite)
+{
+    TempDir temp;
+    Runtime r(kTiers);
+    json_t *pod = r.Cleaner("w");
+    std::string base = temp.path();
+
+    make(base + "/node/0/uid-1");
+    make(base + "/own/0/uid-1/goosefsworker");
+    make(base + "/own/0/uid-1/.hidden");
+    ASSERT_EQ(0, chmod((base + "/node/0").c_str(), 0));
+    EXPECT_EQ(0, run(pod, {base + "/node/0/uid-1"}));
+    EXPECT_EQ(0, rmdir((base + "/own/0/uid-1").c_str()));
+    EXPECT_EQ(1, run(pod, {base + "/node/0/uid-1"})) << "without the second mount";
+    EXPECT_EQ(0, chmod((base + "/node/0").c_str(), 0700));
     json_decref(pod);
 }
 

@@ -20,7 +20,8 @@ struct ClusterOf {
 
     ClusterOf(const std::string &dataset_text, const std::string &runtime_text,
               bool launch_pod = false, const char *pull_secrets = "",
-              const json_t *bounds = nullptr, const char *selinux_type = nullptr)
+              const json_t *bounds = nullptr, const char *selinux_type = nullptr,
+              const char *priority_class = nullptr)
         : dataset(dataset_text), runtime(runtime_text),
           dataset_json(json_loads(dataset.ptr->json, 0, nullptr)),
           runtime_json(json_loads(runtime.ptr->json, 0, nullptr))
@@ -42,6 +43,7 @@ struct ClusterOf {
         place.pull_secrets = pull_secrets;
         place.bounds = bounds;
         place.selinux_type = selinux_type;
+        place.priority_class = priority_class;
         place.system_ns = "fluid-system";
         EXPECT_EQ(0, plan.rc) << plan.err.text;
         EXPECT_EQ(0, gfsi_kube_objects_build(plan.ptr, dataset_json, runtime_json, &place, &objects,

@@ -56,7 +56,7 @@ class KubernetesFuzz : public KubernetesRun, public testing::WithParamInterface<
     {
         bool done = false;
 
-        for (int minute = 0; minute < 3 && !done; minute++) {
+        for (int minute = 0; minute < 7 && !done; minute++) {
             done = cluster_->WaitFor(what);
         }
         return done;

@@ -164,6 +164,34 @@ TEST_F(KubernetesJournal, TheMasterOfADeletedNodeIsReplacedWhileAQuorumIsReady)
     EXPECT_EQ(others, claim(0).text("metadata", "uid") + claim(1).text("metadata", "uid"));
 }
 
+TEST_F(KubernetesJournal, AnEvictedMasterIsReplacedIfTheDrainWaitsForAnotherOneOnItsNode)
+{
+    const std::string pods = std::string(CORE) + "/pods/";
+    auto evict = [&](int i) {
+        cluster_->Edit("/api/v1/nodes/" + node(i),
+                       R"({"spec":{"taints":[{"key":"node.kubernetes.io/unschedulable"}]}})");
+        cluster_->Edit(pods + master(i), R"({"spec":{"nodeName":null},"status":null})");
+    };
+
+    create("hbase");
+    start();
+    ASSERT_TRUE(wait_ready("hbase")) << picture();
+
+    const std::string shared = node(0);
+    const std::string first = claim(0).text("metadata", "uid");
+
+    evict(0);
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    EXPECT_EQ(first, claim(0).text("metadata", "uid")); // alone there, it waits for its node
+
+    cluster_->ChooseNext(node(2));
+    cluster_->Edit("/api/v1/persistentvolumes/" + volume(1).text("metadata", "name"),
+                   R"({"metadata":{"annotations":{"goosefs.data.fluid.io/node":")" + shared +
+                       R"("}}})");
+    EXPECT_TRUE(wait_moved(0, shared)) << picture();
+    EXPECT_TRUE(cluster_->Told("MasterReplaced", "is being drained"));
+}
+
 TEST_F(KubernetesJournal, ANewControllerFinishesAReplacementThatBeganWithTheClaim)
 {
     create("hbase");
@@ -219,6 +247,7 @@ TEST_F(KubernetesJournal, ASingleMasterWaitsForItsDeletedNodeToRegisterAgain)
     EXPECT_EQ(journal, claim(0).text("metadata", "uid"));
 }
 
+// With another image its journal is not moved.
 TEST_F(KubernetesJournal, ASingleMasterIsNotEvictedWhileItsNodeHasAMountOrTheOriginLacksData)
 {
     const std::string changes = dir_ + "/unsaved";
@@ -241,7 +270,8 @@ TEST_F(KubernetesJournal, ASingleMasterIsNotEvictedWhileItsNodeHasAMountOrTheOri
 
     set_changes("0");
     create("hbase", 3, "ReadWriteMany");
-    cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"master":{"replicas":1}}})");
+    cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"master":{"replicas":1},
+        "goosefsVersion":{"image":"goosefs.local/goosefs","imageTag":"0.1.0"}}})");
     setenv("GFS_UNSAVED", changes.c_str(), 1);
     start();
     unsetenv("GFS_UNSAVED");

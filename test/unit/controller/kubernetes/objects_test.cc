@@ -228,10 +228,11 @@ TEST(KubernetesObjects, GooseFSsOwnClientsAreLetInOnceTheyAreWanted)
     EXPECT_EQ(without.text().find("sdk"), std::string::npos);
 }
 
-TEST(KubernetesObjects, OneMasterNeedsNoDisruptionBudget)
+TEST(KubernetesObjects, OneMasterWhoseJournalFollowsItNeedsNoDisruptionBudget)
 {
     Objects one("apiVersion: data.fluid.io/v1alpha1\nkind: GooseFSRuntime\n"
-                "metadata: {name: hbase}\nspec: {replicas: 0}\n");
+                "metadata: {name: hbase}\n"
+                "spec: {replicas: 0, master: {journal: {storageClass: ssd}}}\n");
 
     ASSERT_EQ(one.rc, 0) << one.err.text;
     EXPECT_EQ(one.find("PodDisruptionBudget", "hbase-master"), nullptr);

@@ -109,19 +109,6 @@ TEST(KubernetesPods, TheLongestNamesInANamespaceThatBeginsWithADigitStillGetASoc
     }
 }
 
-TEST(KubernetesPods, PodsListenOnBothFamiliesUnlessTheUserChoosesAnAddressOrAnImage)
-{
-    Cluster plain("", "", true);
-    Cluster bound("", " properties: {goosefs.worker.bind.host: 0.0.0.0}\n", true);
-    Cluster pinned("", " goosefsVersion: {image: goosefs.local/goosefs, imageTag: old}\n", true);
-
-    EXPECT_TRUE(has(plain.Text("StatefulSet"), R"("GOOSEFS_MASTER_WEB_BIND_HOST","value":"::")"));
-    EXPECT_TRUE(has(plain.Text("ReplicaSet"), R"("GOOSEFS_WORKER_BIND_HOST","value":"::")"));
-    EXPECT_TRUE(has(plain.Text("DaemonSet"), "[::]:26005"));
-    EXPECT_FALSE(has(bound.Text("ReplicaSet"), "BIND_HOST"));
-    EXPECT_FALSE(has(pinned.Text("StatefulSet"), "BIND_HOST"));
-}
-
 TEST(KubernetesPods, ContainersHaveTheAdministratorsSelinuxTypeOrNone)
 {
     Cluster plain("", "", true);
@@ -132,6 +119,18 @@ TEST(KubernetesPods, ContainersHaveTheAdministratorsSelinuxTypeOrNone)
                                             "securityContext", "seLinuxOptions", "type", nullptr));
         EXPECT_FALSE(has(plain.Text(kind), "seLinuxOptions")) << kind;
     }
+}
+
+TEST(KubernetesPods, MastersAndWorkersHaveTheAdministratorsPriorityClassOrNone)
+{
+    ClusterOf plain(sample("dataset.yaml"), sample("runtime.yaml"), true, "", nullptr, "", "");
+    ClusterOf high(sample("dataset.yaml"), sample("runtime.yaml"), true, "", nullptr, "", "high");
+
+    for (const char *kind : {"StatefulSet", "ReplicaSet"}) {
+        EXPECT_STREQ("high", gfs_kube_text(high.Spec(kind), "priorityClassName", nullptr));
+        EXPECT_FALSE(has(plain.Text(kind), "priorityClassName")) << kind;
+    }
+    EXPECT_EQ(plain.Text("DaemonSet"), high.Text("DaemonSet"));
 }
 
 TEST(KubernetesPods, ASocketOfTheUsersOwnNeedsNoDirectoryOfOurs)

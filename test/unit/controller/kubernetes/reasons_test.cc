@@ -21,20 +21,18 @@ class KubernetesReasons : public KubernetesRun
     }
 };
 
-TEST_F(KubernetesReasons, WorkersThatPodSecurityRefusesAreExplainedWithTheRemedy)
+TEST_F(KubernetesReasons, WorkersThatAQuotaRefusesAreExplainedWithTheRemedy)
 {
     cluster_->RefusePods("ReplicaSet");
     create("hbase");
     start();
     fail_create(
         path(APPS, "replicasets/hbase-worker"),
-        R"(Error creating: pods \"hbase-worker-x7k2p\" is forbidden: violates PodSecurity \"baseline:latest\": hostPath volumes)");
-    ASSERT_TRUE(wait_condition("hbase", "Ready", "PodSecurity")) << condition("hbase", "Ready");
-    EXPECT_EQ(
-        R"(False no worker is ready yet: a worker pod cannot be created: violates PodSecurity )"
-        R"("baseline:latest": hostPath volumes; label the namespace )"
-        "pod-security.kubernetes.io/enforce=privileged, or use dataset://",
-        condition("hbase", "Ready"));
+        R"(Error creating: pods \"hbase-worker-x7k2p\" is forbidden: failed quota: q: must specify limits.cpu)");
+    ASSERT_TRUE(wait_condition("hbase", "Ready", "quota")) << condition("hbase", "Ready");
+    EXPECT_EQ("False no worker is ready yet: a worker pod cannot be created: failed quota: q: must "
+              "specify limits.cpu; set resources in the GooseFSRuntime",
+              condition("hbase", "Ready"));
 
     cluster_->RefusePods("");
     EXPECT_TRUE(wait_ready("hbase"));
@@ -55,6 +53,29 @@ TEST_F(KubernetesReasons, ClientsThatAQuotaRefusesAreExplainedAtABoundDataset)
 
     cluster_->RefusePods("");
     EXPECT_TRUE(wait_condition("hbase", "PodsStarted", "True"));
+}
+
+TEST_F(KubernetesReasons, AFailedMountInTheClaimsNamespaceIsRepeatedAtTheDataset)
+{
+    auto fail_mount = [&](const std::string &ns, const char *year, const std::string &cause) {
+        cluster_->Create("/api/v1/namespaces/" + ns + "/events", R"({"metadata":{"name":"e)" +
+                                                                     std::string(year) +
+                                                                     R"("},"reason":"FailedMount",
+            "involvedObject":{"kind":"Pod","name":"app"},"source":{"host":"node2"},"lastTimestamp":")" +
+                                                                     year + R"(-01-01T00:00:00Z",
+            "message":"MountVolume.SetUp failed for volume \"default-hbase\" : )" +
+                                                                     cause + R"("})");
+    };
+
+    create("hbase");
+    start();
+    ASSERT_TRUE(wait_ready("hbase"));
+    fail_mount("other", "2101", "forged");
+    fail_mount("default", "2100", "needs Linux 5.6");
+    EXPECT_TRUE(cluster_->WaitFor([&] {
+        return cluster_->Told("FailedMount", "pod app on node node2: MountVolume.SetUp failed for "
+                                             "volume \"default-hbase\" : needs Linux 5.6");
+    }));
 }
 
 TEST_F(KubernetesReasons, ARefusedSecretIsExplained)

@@ -22,6 +22,10 @@ class KubernetesReference : public KubernetesRun
             "spec":{"mounts":[{"mountPoint":"dataset://default/hbase/a/b"}]}})");
         start();
         ASSERT_TRUE(wait_ready("hbase")) << picture();
+        // dataset-controller's write may conflict with those of the status until after Bound.
+        ASSERT_TRUE(cluster_->WaitFor([&] {
+            return cluster_->Get(path(DATASETS, "hbase")).at("metadata", "finalizers") != nullptr;
+        }));
     }
 
     void share(const std::string &with)

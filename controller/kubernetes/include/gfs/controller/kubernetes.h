@@ -41,10 +41,11 @@ struct gfs_kubernetes_opts {
     /* Of the node plugin. NULL: GFS_CSI_DRIVER, which is Fluid's. Another one: Fluid itself runs in this cluster, too.
      * Then a Dataset is ours only while it has a GooseFSRuntime and belongs to no other runtime. */
     const char *csi_driver;
-    const char *selinux_type; /* of pods that use directories of nodes; NULL or "": the default */
-    const char *pull_secrets; /* for images of runtimes: names, separated by commas; "": none */
-    bool launch_pod;          /* clients run in pods NAME-fuse-xxxxx; false: the keeper's pods */
-    const char *metrics_addr; /* "0.0.0.0:8080" for /metrics and /healthz; "": off */
+    const char *selinux_type;   /* of pods that use directories of nodes; NULL or "": the default */
+    const char *priority_class; /* of masters and workers; NULL or "": none */
+    const char *pull_secrets;   /* for images of runtimes: names, separated by commas; "": none */
+    bool launch_pod;            /* clients run in pods NAME-fuse-xxxxx; false: the keeper's pods */
+    const char *metrics_addr;   /* "0.0.0.0:8080" for /metrics and /healthz; "": off */
     bool webhook; /* the runtimes' controller renews the certificate of gfs_webhook_run */
 };
 

@@ -1,0 +1,16 @@
+/* The record of what a runtime was made of last. */
+#ifndef GFSI_CONTROLLER_KUBE_APPLIED_H
+#define GFSI_CONTROLLER_KUBE_APPLIED_H
+
+#include "kubernetes/kube_priv.h"
+
+/* The plan is about to be carried out: the next status says of what. */
+void gfsi_kube_applied_note(struct gfsi_kube_round *r);
+void gfsi_kube_applied_status(const struct gfsi_kube_round *r, json_t *status);
+bool gfsi_kube_applied_restricted(const struct gfsi_kube_round *r);
+/* For a runtime whose objects give no plan: connects to the masters it has, or gives it back the spec that says
+ * where its files are. */
+int gfsi_kube_applied_connect(struct gfsi_kube_round *r);
+void gfsi_kube_applied_restore(struct gfsi_kube_round *r);
+
+#endif

@@ -1,0 +1,134 @@
+// The only worker of a writable data set is on node1, which is drained.
+#include "unit/controller/kubernetes/run.h"
+
+namespace kube_run
+{
+namespace
+{
+
+const char BUDGET[] = "/apis/policy/v1/namespaces/default/poddisruptionbudgets/hbase-worker";
+
+class KubernetesWorkerDrain : public KubernetesRun
+{
+  protected:
+    void SetUp() override
+    {
+        KubernetesRun::SetUp();
+        setenv("GFS_ALONE", (dir_ + "/alone").c_str(), 1);
+        start();
+        unsetenv("GFS_ALONE");
+        create("hbase", 1, "ReadWriteMany");
+        ASSERT_TRUE(wait_ready("hbase"));
+        ASSERT_EQ(1U, workers().size());
+    }
+
+    std::vector<std::string> workers()
+    {
+        return cluster_->Paths("/pods/hbase-worker-");
+    }
+
+    bool wait_workers(size_t n)
+    {
+        return cluster_->WaitFor([&] { return workers().size() == n; });
+    }
+
+    bool wait_evictions(json_int_t n)
+    {
+        return cluster_->WaitFor([&] {
+            return json_integer_value(cluster_->Get(BUDGET).at("spec", "maxUnavailable")) == n;
+        });
+    }
+
+    // Starts a round before it is due.
+    void wake()
+    {
+        cluster_->Edit(path(DATASETS, "hbase"),
+                       R"({"metadata":{"labels":{"look":")" + std::to_string(++wakes_) + R"("}}})");
+    }
+
+    // "": no worker has sole copies.
+    void sole_copies_on(const std::string &node)
+    {
+        std::ofstream(dir_ + "/next") << node;
+        std::filesystem::rename(dir_ + "/next", dir_ + "/alone");
+        wake();
+    }
+
+    void cordon(bool on = true)
+    {
+        cluster_->Edit("/api/v1/nodes/node1",
+                       on ? R"({"spec":{"taints":[{"key":"node.kubernetes.io/unschedulable"}]}})"
+                          : R"({"spec":{"taints":null}})");
+        wake();
+    }
+
+    // Returns the spare's pod.
+    std::string start_spare()
+    {
+        const std::string first = workers().at(0);
+
+        sole_copies_on("node1");
+        cordon();
+        EXPECT_TRUE(wait_workers(2));
+
+        const auto both = workers();
+
+        return both.at(0) == first ? both.at(1) : both.at(0);
+    }
+
+    void unschedule(const std::string &pod)
+    {
+        cluster_->Edit(
+            pod, R"({"spec":{"nodeName":null},"status":{"phase":"Pending","conditions":null}})");
+    }
+
+    int wakes_ = 0;
+};
+
+TEST_F(KubernetesWorkerDrain, WithoutSoleCopiesNoSpareStarts)
+{
+    cordon();
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    EXPECT_EQ(1U, workers().size());
+    EXPECT_TRUE(wait_evictions(1));
+    EXPECT_EQ("", condition("hbase", "WorkersEvictable"));
+}
+
+TEST_F(KubernetesWorkerDrain, ASpareRunsUntilNoWorkerIsOnADrainedNode)
+{
+    start_spare();
+    EXPECT_TRUE(wait_evictions(0));
+    EXPECT_TRUE(wait_condition("hbase", "WorkersEvictable", "closed and written back"));
+    EXPECT_TRUE(cluster_->WaitFor(
+        [&] { return cluster_->Told("DrainWaits", "the drain of node node1 waits"); }));
+
+    sole_copies_on("");
+    EXPECT_TRUE(wait_evictions(1));
+    EXPECT_TRUE(wait_condition("hbase", "WorkersEvictable", "True"));
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    EXPECT_EQ(2U, workers().size());
+
+    cordon(false);
+    EXPECT_TRUE(wait_workers(1));
+}
+
+TEST_F(KubernetesWorkerDrain, ASpareWithoutANodeIsExplainedAndGoesWithTheSoleCopies)
+{
+    unschedule(start_spare());
+    EXPECT_TRUE(wait_condition("hbase", "WorkersEvictable", "a second worker has to start"));
+
+    sole_copies_on("");
+    EXPECT_TRUE(wait_workers(1));
+    EXPECT_TRUE(wait_evictions(1));
+}
+
+TEST_F(KubernetesWorkerDrain, ASurplusPodWithoutANodeGoesDespiteSoleCopies)
+{
+    unschedule(start_spare());
+    cordon(false);
+    EXPECT_TRUE(wait_workers(1));
+    EXPECT_TRUE(wait_evictions(0));
+}
+
+} // namespace
+} // namespace kube_run
