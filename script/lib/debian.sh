@@ -21,6 +21,22 @@ find_archive() {
         awk -v suites="${DEBIAN_SUITES[*]}" 'index(" " suites " ", " " $2 " ") && !found++ { print $1 }'
 }
 
+# use_debian_suite SUITE DIR: from now on this shell's apt knows only that release, with its state in DIR. For downloads.
+use_debian_suite() {
+    local archive
+    archive=$(debian_archive)
+    [ -n "$archive" ] || fail "no archive of Debian in the apt sources"
+    mkdir -p "$2/lists/partial"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $1 main" >"$2/sources.list"
+    cat >"$2/apt.conf" <<TEXT
+Dir::Etc { SourceList "$2/sources.list"; SourceParts "-"; PreferencesParts "-"; };
+Dir::State { Lists "$2/lists"; status "/dev/null"; };
+Dir::Cache "$2";
+TEXT
+    export APT_CONFIG=$2/apt.conf
+    apt-get update --error-on=any
+}
+
 # make_debian VERSION DIR [PACKAGE...]: as small as Debian can be, with these packages.
 make_debian() {
     local archive include
@@ -62,6 +78,12 @@ in_debian() {
         exec "${@:4}"' in_debian "$cache" "$1" "${net[*]}" "${@:2}"
 }
 
+# copy_tree DIR: this tree's files, without those that git ignores.
+copy_tree() {
+    git ls-files -z --cached --others --exclude-standard |
+        tar --create --null --files-from=- --ignore-failed-read | tar --extract --directory "$1"
+}
+
 # build_in_debian VERSION OUTPUT COMMAND: in a copy of this tree, in a bare Debian that has what building needs. The command can
 # use the functions here. What it writes to dist comes to OUTPUT.
 build_in_debian() {
@@ -71,8 +93,7 @@ build_in_debian() {
     # shellcheck disable=SC2046
     make_debian "$1" "$root" ccache $(sort -u deploy/image/packages-*)
     mkdir -p "$root/src/dist"
-    git ls-files -z --cached --others --exclude-standard |
-        tar --create --null --files-from=- --ignore-failed-read | tar --extract --directory "$root/src"
+    copy_tree "$root/src"
     say "building for Debian $1"
     in_debian "$root" bash -euc "cd /src; . script/lib/common.sh; . script/lib/debian.sh; $3"
     cp "$root"/src/dist/* "$2"

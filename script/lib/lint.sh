@@ -13,10 +13,15 @@ tree_files() {
         grep -vxFf <(git ls-files --deleted; echo) || true
 }
 
+# Today's paths of the release's files that have moved.
+moved_files() {
+    git diff --find-renames -l0 --diff-filter=R --name-only "$LINT_BASE" --
+}
+
 # new_files [PATTERN...]
 new_files() {
     git cat-file -e "$LINT_BASE" || fail "the history lacks $LINT_BASE, which tells new files from old: git fetch --unshallow"
-    tree_files "$@" | grep -vxFf <(git ls-tree -r --name-only "$LINT_BASE") || true
+    tree_files "$@" | grep -vxFf <(git ls-tree -r --name-only "$LINT_BASE"; moved_files) || true
 }
 
 # new_scripts SUFFIX INTERPRETER: by name, or by the first line of a file without a suffix.

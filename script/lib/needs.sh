@@ -2,6 +2,7 @@
 # calls needs_SUITE. Tests fetch nothing themselves. Sourced by script/setup, not run.
 # shellcheck shell=bash
 
+. script/lib/arm64.sh
 . script/lib/browser.sh
 . script/lib/bucket.sh
 . script/lib/goosefs_clients.sh
@@ -87,6 +88,22 @@ needs_packages() {
     install_pip "spdx-tools-$SPDX_TOOLS" "spdx-tools==$SPDX_TOOLS"
 }
 
+needs_arm64() {
+    install_packages arch-test g++-aarch64-linux-gnu mmdebstrap qemu-user-static
+    install_once "debian-$(arm64_release)-arm64" make_arm64_system "$TOOLS/debian-$(arm64_release)-arm64"
+}
+
+# Debian 12's library, unpacked. Only the static one is kept, so that test programs run wherever they are copied.
+unpack_libfuse() (
+    mkdir -p "$1" && cd "$1" && use_debian_suite bookworm "$1/apt" && apt-get download libfuse3-dev &&
+        dpkg-deb --extract libfuse3-dev_3.14*.deb . && rm -r apt usr/lib/*/libfuse3.so &&
+        sed "s|/usr|$1/usr|" usr/lib/*/pkgconfig/fuse3.pc >fuse3.pc
+)
+
+needs_old-libfuse() {
+    install_once libfuse-3.14 unpack_libfuse "$TOOLS/libfuse-3.14"
+}
+
 needs_integration() {
     need_web_servers
     install_go_program "csi-sanity-$CSI_SANITY_VERSION" \
@@ -141,6 +158,18 @@ needs_kubernetes-faults() {
     install_packages ipset
     install_go_program "kube-router-$KUBE_ROUTER" \
         "github.com/cloudnativelabs/kube-router/v2/cmd/kube-router@$KUBE_ROUTER"
+}
+
+needs_kubernetes-replacement() {
+    needs_kubernetes-first
+}
+
+needs_kubernetes-ipv6() {
+    needs_kubernetes-first
+}
+
+needs_kubernetes-pressure() {
+    needs_kubernetes-first
 }
 
 needs_kubernetes-features() {

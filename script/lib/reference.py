@@ -57,10 +57,35 @@ those apply only to programs started by hand. Origins have [mount properties](mo
 
 A program takes the first of: its flag, the environment (`goosefs.master.rpc.port` is
 `GOOSEFS_MASTER_RPC_PORT`), `-DNAME=VALUE`, the file given with `--properties`, the default.
-Sizes are binary (`4MB`, `2Gi`). Durations have one unit: `us`, `ms`, `s`, `min`, `h` or `d`.
+Sizes are binary: `4096`, `1.5G`, `512 MB`, `2Gi`. Durations are written `500` (ms), `30 min`, `7days` or
+`1h30m`.
 
 Every program has `goosefs.log.level`: `debug`, `info` (default), `warn` or `error`, also per
-component, as in `info,raft=debug`."""
+component, as in `info,raft=debug`.
+
+## File syntax
+
+A properties file has the syntax of `java.util.Properties`, in UTF-8 or UTF-16. Blanks after a value
+are ignored.
+
+```properties
+base = /srv/goosefs
+goosefs.master.journal.folder: ${base}/journal
+goosefs.master.rpc.addresses a:26000,\\
+    b:26000
+```
+
+| write | for |
+|---|---|
+| `\\\\`, `\\t`, `\\n`, `\\u00e9` | a backslash, a tab, a line feed, é |
+| `${name}` | another property, from a flag, the environment, `-D`, the file or its default |
+| `\\${` | the text `${` |
+| `\\\\,` | a comma inside a path in `dirs.path` or `goosefs.underfs.local.roots` |
+
+Doubtful lines, such as `C:\\data` or a key without `=`, get a warning with the line number. An
+undefined `${name}` is an error in a program's options and in `goosefs getConf NAME`; elsewhere it stays
+text, with a warning. Values from `spec.properties`, `--property`, `-D` and the environment have no
+escapes or references."""
 
 TIERS = """\
 Tier N, counted from 0, has these properties below `goosefs.worker.tieredstore.levelN`: `alias`,

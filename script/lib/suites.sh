@@ -31,7 +31,7 @@ long_cases() {
 # run_ctest OPTION...: the chosen cases of $PRESET, each once. Most cases wait more than they compute.
 run_ctest() {
     local junit=$PWD/build/$PRESET/junit.xml prefix='' status=0
-    [ "$PRESET" != tsan ] || prefix=tsan.
+    [[ $PRESET != tsan && $PRESET != old-libfuse ]] || prefix=$PRESET.
     rm -f "$junit"
     isolated ctest --test-dir "build/$PRESET" -j $((JOBS * 2)) --output-on-failure --no-tests=error \
         --no-label-summary --output-junit "$junit" --test-output-truncation head "$@" |
@@ -218,9 +218,25 @@ suite_kubernetes-features() {
     test/kubernetes/run.sh --group features
 }
 
+# three real nodes: too little disk, CPU, room or rights, and the drain of an only worker
+suite_kubernetes-pressure() {
+    test/kubernetes/run.sh --group pressure
+}
+
+# three real nodes: a restricted namespace, and each node replaced under it
+suite_kubernetes-replacement() {
+    test/kubernetes/run.sh --group replacement
+}
+
 # three real nodes: taking over from Fluid 1.0.8
 suite_kubernetes-migrate() {
     test/kubernetes/run.sh --group migrate
+}
+
+# three real nodes: an IPv6-only cluster, then a dual-stack one
+suite_kubernetes-ipv6() {
+    test/kubernetes/run.sh --group ipv6
+    test/kubernetes/run.sh --group dual-stack
 }
 
 # run_directory NAME: a suite that is a directory of test/, with the release programs.
@@ -237,6 +253,39 @@ suite_upgrade() {
     run_directory upgrade
 }
 
+# survival, writes and publishing on Linux 5.10 and 6.1, in QEMU
+suite_kernels() {
+    build release programs writers survival_test survival_csi_test csi_conformance_test
+    test/kernels/run build/release/bin
+}
+
+# the FUSE client built with libfuse 3.14, as Ubuntu 24.04 has it: survival and writes
+suite_old-libfuse() {
+    local PRESET=old-libfuse libfuse
+    libfuse=$(installed libfuse-3.14 old-libfuse)
+    # shellcheck disable=SC2086
+    PKG_CONFIG_PATH=$libfuse quietly cmake --preset release -B build/$PRESET $GFS_CMAKE_ARGS
+    PKG_CONFIG_PATH=$libfuse quietly cmake --build build/$PRESET -j "$JOBS" \
+        --target programs writers data_memory fuse_test fuse_hello_test survival_test
+    ! ldd build/$PRESET/bin/goosefs-fuse | grep libfuse || fail "goosefs-fuse has this machine's libfuse"
+    run_ctest -L "$(labelled fuse_test fuse_hello_test survival_test)" -E 'Passthrough|ABackingFileThatItsClientDiedWith'
+    run_ctest -R "$(any_of e2e.{killed_writer,replaced_client})"
+}
+
+# a cross-build for arm64: unit tests under qemu-user, the Debian package and the image
+suite_arm64() {
+    local program programs
+    mapfile -t programs < <(sed '/^#/d; /^$/d' test/arm64/programs.txt)
+    configure_arm64 arm64 -DCMAKE_C_FLAGS=-O1
+    quietly cmake --build build/arm64 -j "$JOBS" --target programs "${programs[@]%% *}"
+    for program in "${programs[@]}"; do
+        # shellcheck disable=SC2086
+        record_command "arm64.${program%% *}" with_arm64 "${ISOLATE[@]}" \
+            env QEMU_LD_PREFIX="$(arm64_system)" timeout 900 build/arm64/test/$program
+    done
+    record_command arm64.packages test/arm64/packages.sh build/arm64/bin
+}
+
 # the quickstart of release 119fcce4 with today's programs
 suite_surface() {
     run_directory surface
@@ -245,4 +294,9 @@ suite_surface() {
 # the same operations against each real store and each profile of the strict mock
 suite_stores() {
     run_directory stores
+}
+
+# PyTorch, transformers, databases and everyday programs on a bucket and on a plain directory
+suite_workloads() {
+    run_directory workloads
 }

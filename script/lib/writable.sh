@@ -6,10 +6,16 @@ FSX_VERSION=0.3.2
 
 # start_writable [OPTION...] ORIGIN
 start_writable() {
+    mkdir -p "$STATE/up"
+    expect "a data set that can be written" goosefs up --detach --writable "$@" "$STATE/up"
+    mount_twice
+}
+
+# mount_twice: the two mounts, of a running data set named "up".
+mount_twice() {
     export GOOSEFS_CONF_DIR="$STATE/node/up/goosefs/default/up/conf"
     : >"$STATE/kills.txt"
-    mkdir -p "$STATE/up" "$STATE/first" "$STATE/second"
-    expect "a data set that can be written" goosefs up --detach --writable "$@" "$STATE/up"
+    mkdir -p "$STATE/first" "$STATE/second"
     sed '/^goosefs.fuse.mount.point=/d' "$STATE"/node/up/run/up-fuse-*.properties >"$STATE/mount.properties"
     echo "goosefs.fuse.locks=${LOCKS:-node}" >>"$STATE/mount.properties"
     [ -z "${GFS_WRITES_LOG:-}" ] || echo "goosefs.log.level=$GFS_WRITES_LOG" >>"$STATE/mount.properties"

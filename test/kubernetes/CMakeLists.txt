@@ -16,7 +16,9 @@ target_link_options(kube_controller PRIVATE
 
 gfs_test(controller_kubernetes_test
     SOURCES ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/beside_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/evicted_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/fuzz_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/journal_move_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/journals_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/loads_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/names_test.cc
@@ -26,10 +28,12 @@ gfs_test(controller_kubernetes_test
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/quotas_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/reasons_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/reference_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/restricted_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/run_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/tls_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/tenants_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/webhook_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/worker_drain_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/migrate/migrate_test.cc
             ${CMAKE_SOURCE_DIR}/test/fake/kube_api.cc ${CMAKE_SOURCE_DIR}/test/fake/kube_cluster.cc
             ${CMAKE_SOURCE_DIR}/test/fake/kube_cluster_volumes.cc

@@ -3,6 +3,7 @@
 
 LAB=test/kubernetes/lab/lab
 ORIGIN=http://10.99.0.1:8000
+CONTROL_IPV6=fd00:99::1
 PASSED=0
 FAILED=0
 
@@ -46,6 +47,16 @@ show() {
 
 # ---- the cluster ----
 
+# use_families FAMILIES: of the cluster to be started. If it has IPv6, the origins have nothing else.
+use_families() {
+    export LAB_FAMILIES=$1
+    if [ "$1" != 4 ]; then
+        ORIGIN="http://[$CONTROL_IPV6]:8000"
+        # shellcheck disable=SC2034  # for cases/bucket.sh
+        BUCKETS="http://[$CONTROL_IPV6]:9000"
+    fi
+}
+
 finish() {
     local status=$?
     trap - EXIT INT TERM
@@ -67,7 +78,6 @@ take_down() {
     done
     "$LAB" down wipe >"$WORK/down.log" 2>&1 || { cat "$WORK/down.log" >&2; return 1; }
     rm -rf --one-file-system "$WORK"
-    rmdir --ignore-fail-on-non-empty /runtime-mnt /etc/kubernetes 2>/dev/null || true
 }
 
 # Kubelet's kubeconfig where kubeadm puts it, for charts that need it. Otherwise nodes lack it, as on managed clusters.
@@ -80,13 +90,15 @@ give_identities() {
 }
 
 start_origin() {
+    local address=10.99.0.1
+    [ "$LAB_FAMILIES" = 4 ] || address=$CONTROL_IPV6
     say "generating the origin"
     make_mirror "$WORK/www/apache/hbase/stable" 40
     mkdir -p "$WORK/www/apache/spark/spark-2.4.8"
     noise 11 $((9 << 20)) >"$WORK/www/apache/spark/spark-2.4.8/spark-2.4.8.tgz"
     noise 12 $((3 << 20)) >"$WORK/www/apache/spark/spark-3.1.2.tgz"
-    "$LAB" control setsid bash -c 'echo $$ >"$1"; exec python3 -m http.server 8000 --bind 10.99.0.1 --directory "$2"' \
-        - "$WORK/web.pid" "$WORK/www" >"$WORK/www.log" 2>&1 &
+    "$LAB" control setsid bash -c 'echo $$ >"$1"; exec python3 -m http.server 8000 --bind "$3" --directory "$2"' \
+        - "$WORK/web.pid" "$WORK/www" "$address" >"$WORK/www.log" 2>&1 &
     (cd "$WORK/www/apache/hbase/stable" && find . -type f -print0 | sort -z | xargs -0 sha256sum) >"$WORK/sums"
     sed "s|\(mountPoint:\) .*|\1 $ORIGIN/apache/hbase/stable/|" examples/objects/dataset.yaml >"$WORK/dataset.yaml"
 }
@@ -102,7 +114,8 @@ bring_up() {
         return 0
     fi
     say "starting three nodes"
-    mkdir -p /runtime-mnt /etc/kubernetes # nodes have their own on them
+    # Nodes mount their own on them. They stay afterwards: rmdir would detach the mounts of any other running lab.
+    mkdir -p /runtime-mnt /etc/kubernetes
     if ! "$LAB" up 3 >"$WORK/up.log" 2>&1; then
         tail -n 20 "$WORK/up.log" >&2
         return 1

@@ -24,24 +24,30 @@ declare -A CASE_GROUPS=(
     [first]="document certificates writes manual"
     [faults]="policies faults reboot upgrade evictions apiserver node lost drain objects chart"
     [features]="scaling affinity toleration sharing root clients demand tenants quotas bucket single claims sdk loads samples references webhook backup"
+    [replacement]="restricted replacement"
+    [pressure]="no_room refused_watch pod_values only_worker starvation disk_pressure"
     [migrate]="migrate"
+    [ipv6]="ipv6 single"
+    [dual-stack]="ipv6"
 )
-read -ra CASES <<<"${CASE_GROUPS[first]} ${CASE_GROUPS[faults]} ${CASE_GROUPS[features]} ${CASE_GROUPS[migrate]}"
+declare -A GROUP_FAMILIES=([ipv6]="6" [dual-stack]="4,6")
+read -ra CASES <<<"${CASE_GROUPS[first]} ${CASE_GROUPS[faults]} ${CASE_GROUPS[features]} ${CASE_GROUPS[replacement]} ${CASE_GROUPS[pressure]} ${CASE_GROUPS[migrate]}"
 
 # A case that is in no group would never run.
-forgotten=$(declare -F | sed -n 's/^declare -f case_//p' | grep -vxFf <(printf '%s\n' "${CASES[@]}") || true)
+forgotten=$(declare -F | sed -n 's/^declare -f case_//p' | grep -vxFf <(tr ' ' '\n' <<<"${CASE_GROUPS[*]}") || true)
 [ -z "$forgotten" ] || fail "cases that are in no group: $forgotten"
 
 usage() {
     cat <<TEXT
 Usage: test/kubernetes/run.sh [--keep] [--group GROUP | CASE...] | --down
-Start a Kubernetes of three nodes, run the cases (default: all), print "N passed, N failed".
+Start a Kubernetes of three nodes, run the cases (default: all for IPv4), print "N passed, N failed".
 
   --keep    leave the cluster and what runs in it for the next run.sh --keep
   --down    end a cluster that was kept
 Groups: ${!CASE_GROUPS[*]}
-Cases: ${CASES[*]}
+Cases: ${CASES[*]} ipv6
 Environment: GFS_BIN  directory of the programs to put into the image [build/release/bin, built]
+             LAB_FAMILIES  the cluster's IP families: 4, 6, 4,6 or 6,4 [the group's, or 4]
 TEXT
 }
 
@@ -69,15 +75,17 @@ main() {
     KEEP=false
     if [ "${1:-}" = --group ]; then
         read -ra cases <<<"${CASE_GROUPS[${2:-none}]:?no such group}"
+        LAB_FAMILIES=${LAB_FAMILIES:-${GROUP_FAMILIES[$2]:-4}}
         shift 2
     fi
+    use_families "${LAB_FAMILIES:-4}"
     for name in "$@"; do
         case $name in
         --keep) KEEP=true ;;
         --down) KEEP=true down=true ;;
         --help | -h) usage; exit 0 ;;
         *)
-            [[ " ${CASES[*]} " = *" $name "* ]] || { usage >&2; exit 2; }
+            [[ " ${CASE_GROUPS[*]} " = *" $name "* ]] || { usage >&2; exit 2; }
             cases+=("$name")
             ;;
         esac

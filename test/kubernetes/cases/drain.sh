@@ -81,12 +81,21 @@ single_master_is_held() {
     [ "$(k get pdb hbase-master -o 'jsonpath={.status.currentHealthy} {.status.disruptionsAllowed}')" = "1 0" ]
 }
 
+# A master that started empty would number the inode differently.
+mount_point_id() {
+    k exec hbase-master-0 -- goosefs fs stat -f %i /hbase
+}
+
+master_left() {
+    k get pod hbase-master-0 -o 'jsonpath={.status.containerStatuses[0].ready} {.spec.nodeName}' | grep '^true' | grep -v " $1\$"
+}
+
 checkpoint_is_in_bucket() {
     printf %2097152s saved | cmp - "$WORK/www/drained/checkpoint"
 }
 
 case_single() {
-    local node
+    local node id
     clean_slate
     start_buckets || return 1
     rm -rf "$WORK/www/drained"
@@ -95,11 +104,13 @@ case_single() {
     single_master_dataset >/dev/null
     check "single: a writable Dataset with one master is Bound" eventually 120 phase_of hbase Bound
     node=$(k get pod hbase-master-0 -o 'jsonpath={.spec.nodeName}')
+    id=$(mount_point_id) || return 1
     check "single: a pod on the master's node mounts it" start_saver "$node"
     check "single: the budget holds the master" eventually 60 single_master_is_held
     check "single: the drain of that node ends" drain_node "$node"
     check "single: the bucket has what the pod saved after SIGTERM" checkpoint_is_in_bucket
+    check "single: the master runs on another node" eventually 120 master_left "$node"
+    check "single: its journal came with it" same "$id" "$(mount_point_id)"
     k uncordon "$node" >/dev/null
-    check "single: the master returns with its node" k wait --for=condition=Ready pod/hbase-master-0 --timeout=120s
     check "single: nothing is left" clean_slate
 }

@@ -42,13 +42,6 @@ bounded_says() {
     bounded get "${3:-dataset}" $BOUNDED_NAME -o "jsonpath={.status.conditions[?(@.type=='$1')].message}" | grep -F -- "$2"
 }
 
-# A set waits longer after each refused pod. Deleting it starts anew.
-allow_host_paths() {
-    k label --overwrite namespace $BOUNDED_NS pod-security.kubernetes.io/enforce=privileged
-    bounded delete replicaset $BOUNDED_NAME-worker
-    bounded wait --for=jsonpath='{.status.phase}'=Bound dataset/$BOUNDED_NAME --timeout=180s
-}
-
 bounded_reads() {
     reader_yaml reader "$(bounded get pod -l role=goosefs-worker -o 'jsonpath={.items[0].spec.nodeName}')" $BOUNDED_NAME |
         sed 's/^      imagePullPolicy: Never/&\n      resources: {limits: {cpu: 500m}}/' | bounded apply -f -
@@ -96,11 +89,10 @@ case_quotas() {
     noise 31 $((300 << 20)) >"$WORK/www/bounded/large"
     echo small >"$WORK/www/bounded/small"
     check "quotas: the objects are accepted" bounded_objects
-    check "quotas: the Dataset says that Pod Security refuses its worker" eventually 120 bounded_says Ready 'violates PodSecurity "baseline'
-    check "quotas: in a privileged namespace it is Bound" allow_host_paths
+    check "quotas: it is Bound" bounded wait --for=jsonpath='{.status.phase}'=Bound dataset/$BOUNDED_NAME --timeout=180s
     check "quotas: the runtime says that its cache was shrunk" bounded_says FieldsIgnored "leaves 128 MiB" goosefsruntime
     check "quotas: a pod reads more than the worker's memory limit" bounded_reads
-    check "quotas: no container was killed" same "0 0 0" "$(bounded_restarts)"
+    check "quotas: no container was killed" same "0 0" "$(bounded_restarts)"
     check "quotas: a pod of a restricted namespace reads it through a reference" restricted_tenant_reads
     check "quotas: nothing is left" clean_slate
     k delete namespace $BOUNDED_NS restricted --wait=false >/dev/null

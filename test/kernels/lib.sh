@@ -1,0 +1,6 @@
+# The kernels that `script/test kernels` boots. Sourced, not run.
+# shellcheck shell=bash
+
+# Linux version: the Debian release that has it.
+# shellcheck disable=SC2034
+declare -A KERNEL_SUITES=([5.10]=bullseye [6.1]=bookworm)
