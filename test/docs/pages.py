@@ -7,7 +7,7 @@ import c_source
 import tree
 
 WORDS_PER_PAGE = 2500
-WORDS_IN_ALL = 18000
+WORDS_IN_ALL = 18600
 GENERATED = [
     f"docs/reference/{name}.md" for name in ("commands", "metrics", "properties")
 ]

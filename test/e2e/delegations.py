@@ -7,6 +7,7 @@ killed, and with them whatever the client had sent.
 import contextlib
 import errno
 import os
+import shutil
 import signal
 import stat
 import subprocess
@@ -194,6 +195,41 @@ def refused_rename(tree):
     finally:
         subprocess.run(["chattr", "-i", at_origin], check=True)
     back.join()
+
+
+def remove_without_masters(top):
+    """Whether the second half of a tree goes while the masters are frozen. They stay frozen if so."""
+    leaves = [top / f"{n}/below" for n in range(12)]
+    for leaf in leaves:
+        leaf.mkdir(parents=True)
+        (leaf / "file").write_bytes(b"gone")
+    subprocess.run(["goosefs", "fs", "persist", "/"], check=True)  # ends the delegation
+    assert len(list(top.rglob("file"))) == len(leaves)
+    for leaf in leaves[:6]:
+        shutil.rmtree(leaf.parent)
+    send(signal.SIGSTOP, masters())
+    thread = threading.Thread(
+        target=lambda: [shutil.rmtree(leaf.parent) for leaf in leaves[6:]]
+    )
+    thread.start()
+    thread.join(FROZEN_S)
+    waits = thread.is_alive()
+    if waits:
+        send(signal.SIGCONT, masters())
+        thread.join()
+    return not waits
+
+
+def removed_tree(tree):
+    """A recursive removal gets the directories that it will come to in one request."""
+    send(signal.SIGCONT, masters())
+    names = (f"tree{n}" for n in range(ATTEMPTS))
+    name = next((n for n in names if remove_without_masters(FIRST / n)), None)
+    assert name, "each directory waits for the masters"
+    send(signal.SIGKILL, client())
+    send(signal.SIGKILL, masters())
+    assert os.listdir(SECOND / name) == []
+    eventually("an empty tree", lambda: not list((ORIGIN / name).rglob("file")))
 
 
 def cut_off_node(tree):

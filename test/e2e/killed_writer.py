@@ -1,23 +1,16 @@
 """killed_writer.py FIRST SECOND: a program writes through FIRST, whose client is killed, and goes on. What fsync(2) or
 close(2) has acknowledged then is there for SECOND: the length, the bytes and the date."""
 import os
-import signal
 import sys
+
+from client_kill import kill_client
 
 first, second = sys.argv[1:]
 
 
 def kill():
-    for pid in filter(str.isdigit, os.listdir("/proc")):
-        try:
-            with open(f"/proc/{pid}/cmdline", "rb") as f:
-                words = os.fsdecode(f.read()).split("\0")
-        except OSError:
-            continue
-        if words[0].endswith("goosefs-fuse") and first in words:
-            os.kill(int(pid), signal.SIGKILL)
-            return
-    sys.exit("the client is not there")
+    if not kill_client(first):
+        sys.exit("the client is not there")
 
 
 def write(data, at=0):

@@ -9,7 +9,7 @@
 
 #include <gfs/base/crc32c.h>
 
-#include "spill_log.h"
+#include "spill/log.h"
 
 #define ENTRY   16
 #define CHECKED 12

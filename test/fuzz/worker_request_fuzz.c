@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "record.h"
-#include "server_priv.h"
-#include "written_record.h"
+#include "store/record.h"
+#include "server/server_priv.h"
+#include "store/written_record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -88,8 +88,7 @@ static void check_written(const uint8_t *data, size_t size)
 static void check_frames(const uint8_t *data, size_t size)
 {
     struct gfsi_worker_server server = {.tickets = gfsi_worker_tickets_new("/nonexistent/keys"),
-                                        .epoll = -1,
-                                        .n_receivers = GFSI_RECEIVERS_MAX};
+                                        .epoll = -1};
     struct gfsi_worker_conn conn = {
         .server = &server, .fd = -1, .refs = 1, .dead = true, .in = malloc(GFSI_FRAME_MAX)};
     size_t at = 0;
@@ -97,13 +96,9 @@ static void check_frames(const uint8_t *data, size_t size)
     if (conn.in == NULL || server.tickets == NULL) {
         abort();
     }
-    for (size_t i = 0; i < GFSI_RECEIVER_SLOTS; i++) {
-        STAILQ_INIT(&server.slots[i].conns);
-    }
     STAILQ_INIT(&conn.ready);
     pthread_mutex_init(&conn.mutex, NULL);
     pthread_mutex_init(&server.mutex, NULL);
-    pthread_cond_init(&server.slots_filled, NULL);
     pthread_cond_init(&server.idle, NULL);
     while (at < size && conn.in_len < GFSI_FRAME_MAX && conn.change == NULL) {
         size_t n = data[at] % 64 + 1;

@@ -12,7 +12,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
-#include "store.h"
+#include "store/store.h"
 
 #define AT_A_TIME 256
 

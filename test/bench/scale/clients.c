@@ -1,4 +1,4 @@
-/* Clients as goosefs/client/lease.c is one, without the rest of it: a question for leases always waits at the leader. */
+/* Clients as goosefs/client/dircache/lease.c is one, without the rest of it: a question for leases always waits at the leader. */
 #include "fleet.h"
 
 #include <pthread.h>

@@ -75,7 +75,7 @@ measure_files() {
 
     begin=$EPOCHREALTIME cpu=$(side_cpu_us "$side")
     note "$side" create_16 "$FILES / $("$ONE_DIRECTORY" create "$dir/many" 16 "$FILES")"
-    if [ "$side" != disk ]; then
+    if [[ $side != disk && $side != passthrough_ll ]]; then
         [ "$side" = juicefs ] || await_objects "$side/round-$2/many"
         note "$side" all_uploaded_s "$EPOCHREALTIME - $begin"
         settle "$side"
@@ -153,6 +153,10 @@ report_programs() {
         if [ "$side" = disk ]; then
             beside_side sqlite_commits_s s disk
             beside_side ls_writable_s s disk
+        elif [ "$side" = passthrough_ll ]; then
+            for name in create_1:1/s create_16:1/s untar_s:s rm_tree_s:s git_clone_s:s sqlite_commits_s:s; do
+                beside_side "${name%:*}" "${name#*:}" "$side"
+            done
         elif [ "$side" != ours ]; then
             for name in create_1:1/s create_16:1/s create_cpu_us:us all_uploaded_s:s rename_16:1/s untar_s:s rm_tree_s:s \
                 git_clone_s:s append_ms:ms append_1gib_ms:ms small_writes_s:s; do

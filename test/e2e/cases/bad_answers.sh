@@ -3,5 +3,6 @@
 # shellcheck source=test/e2e/mock_bucket.sh
 . test/e2e/mock_bucket.sh
 
-start_on_mock --property goosefs.user.file.persistence.initial.wait.time=0
+# The masters are not to notice the changes at the origin by themselves.
+start_on_mock --property goosefs.user.file.metadata.sync.interval=-1 --property goosefs.user.file.persistence.initial.wait.time=0
 expect "every byte after every answer" python3 -B test/e2e/bad_answers.py "$MOCK" "$MNT"

@@ -32,7 +32,7 @@ round() {
     expect "at least the edits $1" [ "$sent" -ge 30 ]
 }
 
-# Both holders have stored the version id of the closed file: the flag SERVED in goosefs/worker/written_record.c.
+# Both holders have stored the version id of the closed file: the flag SERVED in goosefs/worker/store/written_record.c.
 versions_named() {
     find "$STATE/node" -path '*/written/??/*' -size +20000k -exec python3 -c '
 import struct, sys

@@ -58,3 +58,9 @@ expect "an append to a file that is larger than the cache" tee -a "$STATE/mnt/ch
 expect "another upload" timeout 120 goosefs fs persist /
 expect "the append in the bucket" cmp "$STATE/model" "$ORIGIN/data/hbase/checkpoint"
 wait_for 60 "the end of its temporary objects" no_objects
+
+before=$(worker_total goosefs_worker_ufs_read_bytes_total)
+expect "small reads through the full cache" cmp "$STATE/model" <(dd if="$STATE/mnt/checkpoint" iflag=direct bs=64k status=none)
+fetched=$(($(worker_total goosefs_worker_ufs_read_bytes_total) - before))
+say "reading 72 MiB in pieces of 64 KiB fetched $((fetched >> 20)) MiB"
+expect "no fetch of a block for each read" [ "$fetched" -le $((3 * (72 << 20))) ]

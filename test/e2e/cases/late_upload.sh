@@ -13,7 +13,9 @@ python3 test/support/late_put.py "$PORT" "${STORE_URL##*:}" /checkpoint.new "$ST
 LATE_PID=$!
 stop_more() { kill "$LATE_PID" 2>/dev/null || true; }
 wait_for 10 "the way to the server" curl -sS -o /dev/null "http://127.0.0.1:$PORT/"
-expect "a bucket that can be written" goosefs up --writable --detach --option "fs.s3a.endpoint=http://127.0.0.1:$PORT" \
+# The masters are not to notice the changes at the origin by themselves.
+expect "a bucket that can be written" goosefs up --writable --detach --property goosefs.user.file.metadata.sync.interval=-1 \
+    --option "fs.s3a.endpoint=http://127.0.0.1:$PORT" \
     --option "fs.s3a.access.key=$STORE_KEY" --option "fs.s3a.secret.key=$STORE_SECRET" s3://data/hbase "$MNT"
 
 echo hello >"$MNT/checkpoint.new"

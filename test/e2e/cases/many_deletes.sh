@@ -10,7 +10,8 @@ requests() { # requests [OPERATION]: how many the mock has had since its last or
 
 objects=$(printf '"d/%s": {"body": "x"}, ' $(seq 200) theirs)$(printf '"r/%s": {"body": "x"}, ' $(seq 20))
 mock "{\"objects\": {$objects \"denied/a\": {}}}"
-start_on_mock --property goosefs.user.file.persistence.initial.wait.time=1h
+# The masters are not to notice the changes at the origin by themselves.
+start_on_mock --property goosefs.user.file.metadata.sync.interval=-1 --property goosefs.user.file.persistence.initial.wait.time=1h
 expect "the listings" goosefs fs loadMetadata -R /
 
 mock '{"objects": {"d/theirs": {"body": "changed"}}}'
@@ -26,7 +27,7 @@ done
 expect "the renames" goosefs fs persist --timeout 2m /r
 expect "no old name" has_objects "d/theirs denied/a $(printf 'r/new%s\n' $(seq 20) | LC_ALL=C sort | xargs)"
 expect "one copy for each" test "$(requests CopyObject)" = 20
-expect "three HEADs for each" test "$(requests HeadObject)" -le 60
+expect "three HEADs for each, and a few for the marker of their directory" test "$(requests HeadObject)" -le 66
 
 mock '{"set": {"deny": ["DeleteObject"]}}'
 expect "a removal that the store refuses" rm "$MNT/denied/a"

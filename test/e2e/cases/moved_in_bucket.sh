@@ -1,11 +1,12 @@
 # A directory moves in a bucket object by object. Nothing without a copy is deleted, and no object holds up the others.
-# shellcheck shell=bash disable=SC2119
+# shellcheck shell=bash
 # shellcheck source=test/e2e/mock_bucket.sh
 . test/e2e/mock_bucket.sh
 
 mock '{"objects": {"logs/a": {"body": "a"}, "logs/cold": {"body": "c", "headers": {"x-amz-storage-class": "GLACIER"}},
                    "logs/secret": {"body": "s"}, "in/a": {"body": "a"}, "run/a": {"body": "a"}, "run/z": {"body": "z"}}}'
-start_on_mock
+# The masters are not to notice the changes at the origin by themselves.
+start_on_mock --property goosefs.user.file.metadata.sync.interval=-1
 
 # One object is archived, and one is refused for good.
 mock '{"faults": [{"operation": "CopyObject", "key": "old/secret", "times": -1, "applied": false, "status": 403,

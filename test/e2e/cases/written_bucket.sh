@@ -9,7 +9,9 @@ mkdir -p "$BUCKET" "$MNT"
 echo "as it was" >"$BUCKET/known"
 echo "as it was" >"$BUCKET/contested"
 start_store "$program" "$ORIGIN"
-expect "a bucket that can be written" goosefs up --writable --detach --option "fs.s3a.endpoint=$STORE_URL" \
+# The masters are not to notice the changes at the origin by themselves.
+expect "a bucket that can be written" goosefs up --writable --detach --property goosefs.user.file.metadata.sync.interval=-1 \
+    --option "fs.s3a.endpoint=$STORE_URL" \
     --option "fs.s3a.access.key=$STORE_KEY" --option "fs.s3a.secret.key=$STORE_SECRET" s3://data/hbase "$MNT"
 cat "$MNT/known" "$MNT/contested" >"$STATE/read"
 

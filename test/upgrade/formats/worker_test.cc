@@ -4,10 +4,10 @@
 #include "unit/goosefs/worker/store_fixture.h"
 
 extern "C" {
-#include "tickets.h"
-#include "spill_log.h"
-#include "written.h"
-#include "written_record.h"
+#include "server/ticket_keys.h"
+#include "spill/log.h"
+#include "store/written.h"
+#include "store/written_record.h"
 }
 
 #include "known.h"
