@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/kernel.h>
 #include <gfs/base/str.h>
 
 #include "request/volume_priv.h"
@@ -45,6 +46,8 @@ static int walk_error(int errnum, const char *path, struct gfs_err *err)
     switch (errnum) {
     case ELOOP:
     case EXDEV: return gfs_err_set(err, GFS_EPERM, "%s: a symbolic link is on the way", path);
+    case ENOSYS: /* openat2 */
+        return gfs_kernel_lacks(gfs_kernel_running().release, GFS_KERNEL_MOUNT, err);
     case ENOTCONN:
     case ECONNABORTED:
         return gfs_err_set(err, GFS_EUNAVAIL, "%s: a dead mount is on the way", path);
