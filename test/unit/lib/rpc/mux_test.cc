@@ -3,6 +3,7 @@
 #include <memory>
 #include <thread>
 
+#include "support/eventually.h"
 #include "unit/lib/rpc/echo.h"
 
 extern "C" bool gfsi_rpc_mux_is_up(gfs_rpc_channel *channel);
@@ -337,6 +338,8 @@ TEST(Multiplexed, OverloadIsAnsweredAndNothingIsLost)
     EchoServer server(ServerOpts(4));
     Channel channel(server.target(), ChannelOpts());
     RaiseStream(&channel);
+    // A call gives up its place after its reply is sent.
+    ASSERT_TRUE(Eventually([&] { return gfs_rpc_server_running(server.get()) == 0; }));
     Calls calls;
     calls.Start(&channel, "Hold", 10);
     ASSERT_TRUE(calls.done.WaitFor(6));
