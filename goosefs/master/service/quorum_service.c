@@ -205,6 +205,16 @@ void gfsi_master_on_found_quorum(struct gfs_rpc_call *call, const ProtobufCMessa
     }
 }
 
+/* A follower may lag, and a downgrade needs all acknowledged entries in the checkpoint. Without a leader, it has what there is. */
+static void take_checkpoint(void *arg, int status, uint64_t read_index)
+{
+    struct admin *admin = arg;
+
+    (void)status;
+    (void)read_index;
+    raft_node_snapshot(admin->m->node, admin_done, admin);
+}
+
 void gfsi_master_on_checkpoint(struct gfs_rpc_call *call, const ProtobufCMessage *request,
                                void *user)
 {
@@ -216,7 +226,7 @@ void gfsi_master_on_checkpoint(struct gfs_rpc_call *call, const ProtobufCMessage
         goosefs__v1__checkpoint_response__init(&admin->checkpoint);
         admin->checkpoint.host = (char *)(uintptr_t)m->opts.hostname;
         admin->response = &admin->checkpoint.base;
-        raft_node_snapshot(m->node, admin_done, admin);
+        raft_node_read(m->node, take_checkpoint, admin);
     }
 }
 

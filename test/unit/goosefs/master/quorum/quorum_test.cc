@@ -1,5 +1,6 @@
 // Members of the Raft group coming, going and coming back.
 #include "unit/goosefs/master/cluster_fixture.h"
+#include "unit/goosefs/master/inside.h"
 
 using namespace gfs_test;
 
@@ -142,6 +143,19 @@ class Quorum : public testing::Test
             ASSERT_TRUE(Eventually([&] { return (info = cluster.At(i).Info()).code == 0; }));
             EXPECT_STREQ(info.As<Goosefs__V1__GetMasterInfoResponse>()->leader_rpc_address, "");
         }
+    }
+    // Its index, from "snapshot-INDEX-TERM.img".
+    uint64_t NewestCheckpoint(int i) const
+    {
+        uint64_t newest = 0;
+        for (const auto &file : std::filesystem::directory_iterator(
+                 state.Sub("journal-" + std::to_string(i) + "/raft"))) {
+            if (file.path().extension() == ".img") {
+                const std::string index = file.path().stem().string().substr(strlen("snapshot-"));
+                newest = std::max<uint64_t>(newest, std::stoull(index, nullptr, 16));
+            }
+        }
+        return newest;
     }
     static int Other(int leader)
     {
@@ -388,6 +402,36 @@ TEST_F(Quorum, a_checkpoint_is_taken_when_asked_for)
     ASSERT_EQ(cluster.Start(1), 0) << cluster.error;
     EXPECT_EQ(MountAt(cluster, "/n").code, 0);
     EXPECT_EQ(cluster.At(1).Names("/"), (std::vector<std::string>{"m", "n"}));
+}
+
+TEST_F(Quorum, a_followers_checkpoint_has_all_that_was_acknowledged)
+{
+    const Goosefs__V1__CheckpointRequest q = GOOSEFS__V1__CHECKPOINT_REQUEST__INIT;
+    Cluster cluster(3, state.path);
+    cluster.StartAll();
+    const int lagging = Other(cluster.Leader());
+    ASSERT_TRUE(Eventually([&] { return cluster.At(lagging).Stat("/").code == 0; }));
+    for (int i = 0; i < 5; i++) {
+        ASSERT_EQ(MountAt(cluster, "/m" + std::to_string(i)).code, 0);
+        const uint64_t acknowledged = gfs_test_applied(cluster.Master(cluster.Leader()));
+        const Reply reply = cluster.At(lagging).Meta("Checkpoint", &q.base);
+        ASSERT_EQ(reply.code, 0) << reply.text;
+        EXPECT_GE(NewestCheckpoint(lagging), acknowledged);
+    }
+}
+
+TEST_F(Quorum, a_checkpoint_needs_no_leader)
+{
+    const Goosefs__V1__CheckpointRequest q = GOOSEFS__V1__CHECKPOINT_REQUEST__INIT;
+    Cluster cluster(3, state.path);
+    cluster.StartAll();
+    ASSERT_EQ(MountAt(cluster, "/m").code, 0);
+    ASSERT_TRUE(Eventually([&] { return cluster.At(1).Stat("/m").code == 0; }));
+    cluster.Stop(2, 0);
+    cluster.Stop(3, 0);
+    const Reply reply = cluster.At(1).Meta("Checkpoint", &q.base);
+    ASSERT_EQ(reply.code, 0) << reply.text;
+    EXPECT_GT(NewestCheckpoint(1), 0U);
 }
 
 // The table of operations is part of the state: log, checkpoint and every master have it.
