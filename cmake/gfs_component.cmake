@@ -6,6 +6,8 @@ set(GFS_BANNED_HEADER ${CMAKE_SOURCE_DIR}/cmake/banned.h)
 
 configure_file(${CMAKE_SOURCE_DIR}/test/support/paths.c.in test_paths.c @ONLY)
 add_library(gfs_test_paths STATIC EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/test_paths.c)
+add_library(gfs_case_network OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/test/support/case_network.c)
+target_link_libraries(gfs_case_network PRIVATE gfs_flags)
 
 # gfs_component(NAME SOURCES ... DEPS <components> PRIVATE_DEPS <components, gfs_dep_*>)
 # A static library gfs_NAME whose public headers live in ./include. Every public header is compiled
@@ -112,12 +114,13 @@ function(gfs_test name)
     endforeach()
     add_executable(${name} ${sources})
     target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/test)
-    target_link_libraries(${name} PRIVATE gfs_flags gfs_test_paths ${ARG_DEPS} GTest::gtest GTest::gtest_main)
+    target_link_libraries(${name} PRIVATE gfs_flags gfs_test_paths gfs_case_network ${ARG_DEPS}
+        GTest::gtest GTest::gtest_main)
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
     gfs_precompile(${name})
     gfs_suite(${name} ${ARG_LABELS} ${sources})
     gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60
-        PROPERTIES LABELS "${ARG_LABELS}/${name}" TIMEOUT ${ARG_TIMEOUT})
+        PROPERTIES LABELS "${ARG_LABELS}/${name}" TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT GFS_CASE_NETWORK=1)
 endfunction()
 
 # Notes what `script/test NAME` has to build: BUILD/suites has a line "target label source..." each.
