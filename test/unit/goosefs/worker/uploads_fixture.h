@@ -408,7 +408,21 @@ class Uploads : public testing::Test
         c.heartbeat_ns = 20 * GFS_NS_PER_MS;
         c.drain_ns = GFS_NS_PER_S;
         EXPECT_EQ(0, gfs_worker_start(&c, nullptr, metrics, &worker, &err)) << err.text;
+        if (worker != nullptr) {
+            WaitForKeys(worker);
+        }
         return worker;
+    }
+    // The first heartbeat brings the keys for tickets. This read, behind the end, touches nothing.
+    static void WaitForKeys(gfs_worker *worker)
+    {
+        DataClient c(gfs_worker_data_port(worker));
+        DataClient::Target t;
+
+        t.file_length = t.offset = t.length = 1;
+        t.mount_id = kMount;
+        EXPECT_TRUE(
+            Eventually([&] { return c.Call(GFS_DATA_READ, 1, t).header.status == GFS_ERANGE; }));
     }
     void TearDown() override
     {
@@ -430,7 +444,6 @@ class Uploads : public testing::Test
         uint8_t blob[GFS_TICKET_MAX];
         const int n = gfs_write_ticket_sign(&key, &ticket, blob, sizeof(blob));
         gfs_data_target w = {};
-        DataClient::Answer answer;
 
         w.offset = offset;
         w.length = length != 0 ? length : static_cast<uint32_t>(data.size());
@@ -439,14 +452,10 @@ class Uploads : public testing::Test
         const std::string body =
             std::string(reinterpret_cast<char *>(&w), sizeof(w)) +
             std::string(reinterpret_cast<char *>(blob), static_cast<size_t>(n)) + data;
-        EXPECT_TRUE(Eventually([&] { // the first heartbeat brings the keys for tickets
-            DataClient c(gfs_worker_data_port(worker));
-            EXPECT_TRUE(c.Send(DataClient::Frame(type, 1, body)));
-            answer = c.Receive();
-            const int status = answer.header.status;
-            return status != GFS_EUNAVAIL && status != GFS_EUNAUTH;
-        }));
-        return answer;
+        DataClient c(gfs_worker_data_port(worker));
+
+        EXPECT_TRUE(c.Send(DataClient::Frame(type, 1, body)));
+        return c.Receive();
     }
     std::string Content(const std::string &name) const
     {
