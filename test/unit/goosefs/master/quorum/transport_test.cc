@@ -61,8 +61,8 @@ class End
     }
     void Start(const std::vector<int> &peers)
     {
+        Peers(peers); // first, or an early link is a stranger's and is not used for sending
         ASSERT_EQ(gfsi_master_transport_start(t, nullptr), 0);
-        Peers(peers);
     }
     void Peers(const std::vector<int> &peers)
     {
@@ -114,7 +114,9 @@ TEST(Transport, frames_arrive_whole_and_in_order)
     End a(1), b(2);
     a.Start({1, 2});
     b.Start({1, 2});
-    ASSERT_TRUE(Eventually([&] { return a.Send(2, {"one"}) == 0; }));
+    // Only one link keeps the order, and a changes to its own when that comes up.
+    ASSERT_TRUE(Eventually([&] { return gfs_test_sends_over_own_link(a.t, 2); }));
+    EXPECT_EQ(a.Send(2, {"one"}), 0);
     EXPECT_EQ(a.Send(2, {"t", "w", "o", ""}), 0);
     EXPECT_EQ(a.Send(2, {"th", "ree"}), 0);
     EXPECT_TRUE(Eventually([&] { return b.Frames() == Strings{"1:one", "1:two", "1:three"}; }));

@@ -263,8 +263,10 @@ TEST_F(Conflict, a_new_file_gives_way_to_a_directory_that_somebody_else_has_fill
 TEST_F(Conflict, a_new_directory_gives_way_to_somebody_elses_file)
 {
     origin.Write("x", "somebody else's");
-    ASSERT_EQ(edit.MakeDirectory(dir, "x").code, 0);
-    ASSERT_EQ(edit.MakeDirectory(Node("/m/x"), "below").code, 0);
+    const Reply made = edit.MakeDirectory(dir, "x"); // it may lose that name at once
+    ASSERT_EQ(made.code, 0) << made.text;
+    ASSERT_EQ(edit.MakeDirectory(made.As<Goosefs__V1__CreateResponse>()->info->id, "below").code,
+              0);
     ASSERT_TRUE(InTime([&] { return !OtherName("x").empty(); }));
     const std::string other = OtherName("x");
     EXPECT_TRUE(InTime([&] { return fs::is_directory(origin.Sub(other + "/below")); }));
