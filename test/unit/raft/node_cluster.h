@@ -99,7 +99,7 @@ class Cluster
         opts.max_entry_bytes = 64 << 10;
         // Generous: these tests run beside others on two cores under sanitizers.
         opts.heartbeat_ms = 50;
-        opts.election_ms = 400;
+        opts.election_ms = 1000;
         opts.caller_turns = id % 2 == 1; // both ways, beside each other
         if (tune_) {
             tune_(&opts);

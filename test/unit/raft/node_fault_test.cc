@@ -332,7 +332,7 @@ uint64_t TermOf(Cluster *c, uint64_t id)
 // Enough heartbeats for several election timeouts to have passed.
 void AwaitHeartbeats(Cluster *c)
 {
-    uint64_t target = c->frames() + 200;
+    uint64_t target = c->frames() + 400;
     EXPECT_TRUE(c->WaitFor([&] { return c->frames() >= target; }));
 }
 
@@ -381,8 +381,8 @@ TEST(RaftNode, StalledFollowerDoesNotCampaign)
     int campaigns = c.Campaigns();
 
     c.Stall(stalled, true);
-    /* At 50 ms each from the leader alone: longer than the longest election timeout, 800 ms. */
-    uint64_t frames = c.FramesTo(stalled) + 20;
+    /* At 50 ms each from the leader alone: longer than the longest election timeout, 2 s. */
+    uint64_t frames = c.FramesTo(stalled) + 50;
     ASSERT_TRUE(c.WaitFor([&] { return c.FramesTo(stalled) >= frames; }));
     c.Stall(stalled, false);
     ASSERT_EQ(0, c.Propose(Value(1)).status);

@@ -161,6 +161,8 @@ class ExtentTest : public MasterTest
         std::ofstream(dir_ + "/extent") << std::string(kLength, 'x');
         std::ofstream(dir_ + "/short") << std::string(kLength - 1, 'x');
         MasterTest::SetUp();
+        // An extent is given up after a second, which finding the leader must not use up.
+        ASSERT_EQ(GetStatus("/", In(kLong)), 0) << err_.text;
     }
     void TearDown() override
     {

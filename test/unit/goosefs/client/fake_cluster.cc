@@ -264,7 +264,7 @@ void MasterTest::SetUp()
     const std::string masters = Masters();
     opts.masters = masters.c_str();
     opts.retry_ns = kLong;
-    opts.try_ns = kSecond;
+    opts.try_ns = 3 * kSecond; // cases count calls, which a busy machine must not repeat
     ASSERT_EQ(gfs_client_new(&opts, &client_, &err_), 0) << err_.text;
 }
 
