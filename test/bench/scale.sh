@@ -7,11 +7,13 @@ set -euo pipefail
 # SCALE_BENCH_CLIENTS, SCALE_BENCH_WORKERS: another number of them. SCALE_BENCH_PLAIN=1: without certificates.
 # SCALE_BENCH_IN_TURN=1: they don't come at once. SCALE_BENCH_REST=1: they only rest, and no change is measured.
 # SCALE_BENCH_NEW=1: masters that never had so many clients, and so wait for them in the way that suits few.
-# SCALE_BENCH_ELECTION=2s: another election timeout.
+# SCALE_BENCH_ELECTION=2s: another election timeout than the masters' default.
+# SCALE_BENCH_BUSY=30: only count the elections while the clients come and then use a directory for so many seconds.
+# SCALE_BENCH_BIN=DIR: the programs there, not those of this tree. SCALE_BENCH_NAME: the `bench` of the figures.
 CLIENTS=${SCALE_BENCH_CLIENTS:-10000}
 WORKERS=${SCALE_BENCH_WORKERS:-1000}
-ELECTION=${SCALE_BENCH_ELECTION:-150ms}
-BIN=$PWD/build/release
+BIN=${SCALE_BENCH_BIN:-$PWD/build/release/bin}
+LOAD=$PWD/build/release/test/scale_load
 PORT=9200
 MASTERS=localhost:$PORT,localhost:$((PORT + 1)),localhost:$((PORT + 2))
 PIDS=()
@@ -31,16 +33,16 @@ masters() {
     for i in 0 1 2; do
         mkdir "$STATE/master$i"
         [ -n "${SCALE_BENCH_NEW:-}" ] || touch "$STATE/master$i/CROWD"
-        nice -n -10 "$BIN/bin/goosefs-master" --hostname=localhost --rpc-port=$((PORT + i)) --web-port=$((PORT + 10 + i)) \
+        nice -n -10 "$BIN/goosefs-master" --hostname=localhost --rpc-port=$((PORT + i)) --web-port=$((PORT + 10 + i)) \
             --journal-port=$((PORT + 20 + i)) --journal-addresses="$addresses" --rpc-addresses="$MASTERS" \
-            --election-timeout="$ELECTION" \
+            ${SCALE_BENCH_ELECTION:+"--election-timeout=$SCALE_BENCH_ELECTION"} \
             --journal-folder="$STATE/master$i" --local-roots="$STATE" --tls-dir="$TLS" 2>"$STATE/master$i.log" &
         PIDS+=($!)
     done
 }
 
 mount_origin() {
-    "$BIN/bin/goosefs" fs mount "-Dgoosefs.master.rpc.addresses=$MASTERS" "-Dgoosefs.security.tls.dir=$TLS" --shared \
+    "$BIN/goosefs" fs mount "-Dgoosefs.master.rpc.addresses=$MASTERS" "-Dgoosefs.security.tls.dir=$TLS" --shared \
         /data "file://$STATE/origin" >&2
 }
 
@@ -52,7 +54,8 @@ clean_up() {
 
 main() {
     if [ -z "${SCALE_BENCH_INSIDE:-}" ]; then
-        build release programs scale_load
+        [ -n "${SCALE_BENCH_BIN:-}" ] || build release programs
+        build release scale_load
         exec env SCALE_BENCH_INSIDE=1 unshare --net bash "$0"
     fi
     state_dir scale-bench
@@ -64,18 +67,20 @@ main() {
     TLS=
     if [ -z "${SCALE_BENCH_PLAIN:-}" ]; then
         TLS=$STATE/tls
-        "$BIN/test/scale_load" tls "$TLS"
+        "$LOAD" tls "$TLS"
     fi
     network
     masters
     wait_for 60 "a mount" mount_origin
     # In the background: a signal ends the shell's wait, and clean_up ends the fleet.
-    "$BIN/test/scale_load" $PORT "$CLIENTS" "$WORKERS" "$TLS" "${PIDS[@]}" > >(tee "$STATE/figures" >&2) &
+    : >"$STATE/figures"
+    "$LOAD" $PORT "$CLIENTS" "$WORKERS" "$TLS" "${PIDS[@]}" >"$STATE/figures" &
     PIDS+=($!)
-    wait $!
+    tail -n +1 -f --pid $! "$STATE/figures" >&2 &
+    wait "${PIDS[-1]}"
     local name value unit
     while read -r name value unit; do
-        figure scale "$name" "$value" "$unit"
+        figure "${SCALE_BENCH_NAME:-scale}" "$name" "$value" "$unit"
     done <"$STATE/figures"
 }
 

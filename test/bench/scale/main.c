@@ -2,7 +2,8 @@
  * masters are at PORT and the next two ports, the PIDs theirs in that order; the leader is killed in the end. The
  * directory /data/d with a file `a` is renamed in. Certificates are in the directory TLS; "": there are none. With
  * SCALE_BENCH_REST in the environment nobody changes anything: clients that use a directory make 28 times as many calls.
- * With SCALE_BENCH_IN_TURN they don't come at once.
+ * With SCALE_BENCH_IN_TURN they don't come at once. With SCALE_BENCH_BUSY=SECONDS they come, use the directory for so long, and
+ * only the elections are counted.
  *
  * scale_load tls DIR: makes the certificates. */
 #include "fleet.h"
@@ -20,6 +21,7 @@
 #define ROUNDS     7
 #define PATIENCE_S 600
 #define LEASES_S   60
+#define ARRIVAL_S  60
 
 static struct fleet *fleet;
 static unsigned n_clients, n_workers;
@@ -77,7 +79,8 @@ static unsigned n_sessions(void)
     return fleet_read(&fleet->at[0]) + fleet_read(&fleet->at[1]) + fleet_read(&fleet->at[2]);
 }
 
-static unsigned find_leader(void)
+/* Waits until a master leads; *out_term is its Raft term. */
+static unsigned find_leader_and_term(uint64_t *out_term)
 {
     Goosefs__V1__GetMasterInfoRequest request = GOOSEFS__V1__GET_MASTER_INFO_REQUEST__INIT;
     const int64_t from = now();
@@ -91,7 +94,10 @@ static unsigned find_leader(void)
             if (gfs_rpc_call_sync(channel, &goosefs__v1__meta_master__descriptor, "GetMasterInfo",
                                   &request.base, &response, gfs_clock_mono() + 5 * GFS_NS_PER_S,
                                   NULL) == 0) {
-                leads = ((Goosefs__V1__GetMasterInfoResponse *)(void *)response)->this_is_leader;
+                const Goosefs__V1__GetMasterInfoResponse *info = (const void *)response;
+
+                leads = info->this_is_leader;
+                *out_term = info->term;
                 protobuf_c_message_free_unpacked(response, NULL);
             }
             gfs_rpc_channel_free(channel);
@@ -103,6 +109,13 @@ static unsigned find_leader(void)
     }
     errno = ETIMEDOUT;
     fail("no leader");
+}
+
+static unsigned find_leader(void)
+{
+    uint64_t term;
+
+    return find_leader_and_term(&term);
 }
 
 /* In cores, over some seconds; of the leader and of another master. */
@@ -244,19 +257,26 @@ static bool wait_for_leases(void)
     return true;
 }
 
-static void changes(unsigned leader)
+static struct gfs_client *connect_to(unsigned master)
 {
     char masters[64];
     struct gfs_err err = GFS_ERR_INIT;
     struct gfs_client_opts opts = {.masters = masters,
                                    .identity = fleet_identity(fleet, GFS_RPC_CLIENT)};
     struct gfs_client *client;
-    double ms[ROUNDS];
 
-    fleet_target(fleet, 1, leader, masters);
+    fleet_target(fleet, 1, master, masters);
     if (gfs_client_new(&opts, &client, &err) != 0) {
         fail("%s", err.text);
     }
+    return client;
+}
+
+static void changes(unsigned leader)
+{
+    struct gfs_client *client = connect_to(leader);
+    double ms[ROUNDS];
+
     const uint64_t directory = directory_id(client);
     __atomic_store_n(&fleet->directory, directory, __ATOMIC_RELEASE);
     size_t n = 0;
@@ -276,6 +296,44 @@ static void changes(unsigned leader)
     gfs_client_close(client);
     gfs_client_free(client);
     __atomic_store_n(&fleet->directory, 0, __ATOMIC_RELEASE);
+}
+
+/* ---- elections ------------------------------------------------------------------------------ */
+
+/* All clients come at once, and then each keeps its lease of the directory. Every election begins a term (Raft paper, 5.1).
+ * Masters that lose their leader again and again may never have all sessions, so the arrival has a limit, and the sessions
+ * and calls are printed, too: no election means little if the clients were not there. */
+static void elections(unsigned busy_s)
+{
+    uint64_t first, last;
+    struct gfs_client *client = connect_to(find_leader_and_term(&first));
+    const uint64_t directory = directory_id(client);
+    unsigned sessions = 0;
+    int64_t from = now();
+
+    gfs_client_close(client);
+    gfs_client_free(client);
+    __atomic_store_n(&fleet->clients_go, ADDRESSES, __ATOMIC_RELEASE);
+    while (n_sessions() < n_clients && seconds_since(from) < ARRIVAL_S) {
+        usleep(20000);
+    }
+    fprintf(stderr, "%.0f s: %u sessions\n", seconds_since(from), n_sessions());
+
+    const unsigned calls = fleet_read(&fleet->calls);
+    from = now();
+    __atomic_store_n(&fleet->directory, directory, __ATOMIC_RELEASE);
+    for (unsigned i = 0; i < busy_s; i++) {
+        fleet_add(&fleet->round, 1);
+        sleep(1);
+        sessions += n_sessions();
+    }
+    const double per_s = (fleet_read(&fleet->calls) - calls) / seconds_since(from);
+
+    __atomic_store_n(&fleet->directory, 0, __ATOMIC_RELEASE);
+    find_leader_and_term(&last);
+    printf("elections_%s %u elections\n", name, (unsigned)(last - first));
+    printf("elections_%s_sessions %u clients\n", name, sessions / busy_s);
+    printf("elections_%s_calls %.0f 1/s\n", name, per_s);
 }
 
 /* ---- the whole ------------------------------------------------------------------------------ */
@@ -328,6 +386,12 @@ int main(int argc, char **argv)
     const unsigned leader = find_leader();
     __atomic_store_n(&fleet->workers_go, ADDRESSES, __ATOMIC_RELEASE);
     sleep(SETTLE_S);
+
+    const char *busy = getenv("SCALE_BENCH_BUSY");
+    if (busy != NULL && atoi(busy) > 0) {
+        elections((unsigned)atoi(busy));
+        return 0;
+    }
     print_cpu("workers", leader);
     herd(leader);
 
