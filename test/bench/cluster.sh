@@ -121,6 +121,14 @@ cpu_ticks() {
     awk '$1 == "cpu" { busy = $2 + $3 + $4 + $7 + $8 + $9; print busy, busy + $5 + $6 }' /proc/stat
 }
 
+# cluster_ticks: processor time of all programs of the cluster, and of the readers that have ended.
+cluster_ticks() {
+    local pid
+    for pid in "${NODE_WORKERS[@]}" "${NODE_CLIENTS[@]}" "${NODES_SERVERS[@]}" $$; do
+        cat "/proc/$pid/stat"
+    done | awk '{ sum += $14 + $15 + $16 + $17 } END { print sum }'
+}
+
 # ---- fan-out ----
 
 # Sets TOOK. The home of a cold file shows only when it fetches; a reader that turns out to be the home tries another name.
@@ -155,7 +163,7 @@ download() {
 }
 
 bench_fanout() {
-    local i alone busy all busy_after all_after
+    local i alone ticks busy all busy_after all_after
     "$LOAD" model "$ORIGIN/all.safetensors" "$MODEL_MB"
     for i in 1 2 3 4 5; do
         ln "$ORIGIN/all.safetensors" "$ORIGIN/alone$i.safetensors"
@@ -167,16 +175,19 @@ bench_fanout() {
 
     say "16 nodes read another"
     forget_requests
+    ticks=$(cluster_ticks)
     read -r busy all < <(cpu_ticks)
     read_file all.safetensors {1..16}
     read -r busy_after all_after < <(cpu_ticks)
+    ticks=$(($(cluster_ticks) - ticks))
     settle
     figure cluster fanout_16 "$(calc "$TOOK / $alone")" ratio
     figure cluster fanout_1_s "$alone" s
     figure cluster fanout_16_s "$TOOK" s
     figure cluster fanout_origin_bytes "$(calc "$(nodes_origin_bytes) / $(stat -c %s "$ORIGIN/all.safetensors")")" ratio
     figure cluster fanout_worker_peak_mb "$(peak_mb "${NODE_WORKERS[@]}")" MiB
-    # Near 1, the processors were the limit, and not the links.
+    figure cluster fanout_cpu_s "$(calc "$ticks / $(getconf CLK_TCK)")" s
+    # Of the whole machine. Near 1, the processors were the limit, and not the links.
     figure cluster fanout_cpu_busy "$(calc "($busy_after - $busy) / ($all_after - $all)")" ratio
     # The least that the links allow.
     download all.safetensors {1..16}
@@ -270,14 +281,34 @@ rate_of() {
     esac | awk '{ print $2 }'
 }
 
+# on_cache COMMAND...: with the large files of the worker as further arguments.
+on_cache() {
+    find "$NODES/1/cache" -type f -size +1M -exec "$@" {} +
+}
+
+disk_read_mb() {
+    awk '$1 == "pgpgin" { print int($2 / 1024) }' /proc/vmstat
+}
+
+# measure seq|random FILE: as rate_of, and says so if the machine did not keep the file's pages.
+measure() {
+    local before
+    before=$(disk_read_mb)
+    rate_of "$@"
+    before=$(($(disk_read_mb) - before))
+    [ $before -lt 64 ] || say "the disk delivered $before MiB during the $1 read of $2"
+}
+
 # beside_native NAME seq|random UNIT. The worker's file and the plain file are in the page cache. The mount's own pages are
 # dropped before each round: a read that finds them never gets to the client, whatever the cache does.
 beside_native() {
     local i
     for i in $(seq "$ROUNDS"); do
         node_run 1 dd if="$NODE_DATA/file.bin" iflag=nocache count=0 status=none
-        rate_of "$2" "$NODE_DATA/file.bin" >>"$STATE/mine"
-        rate_of "$2" "$ORIGIN/file.bin" >>"$STATE/peers"
+        on_cache cat >/dev/null
+        measure "$2" "$NODE_DATA/file.bin" >>"$STATE/mine"
+        cat "$ORIGIN/file.bin" >/dev/null
+        measure "$2" "$ORIGIN/file.bin" >>"$STATE/peers"
     done
     beside "$1_$2" "$3" native
 }
@@ -288,9 +319,9 @@ cached() {
     NODES_QUOTA=$((3 * $2))MB nodes_start 1
     say "a node reads $2 MiB of its own cache"
     read_file file.bin 1
-    # Writes of the two files would go on during the rounds.
-    sync "$ORIGIN/file.bin"
-    find "$NODES/1/cache" -type f -size +1M -exec sync {} +
+    # Both come from the disk anew. Pages that writes have left are in folios of the writes' size, which changes the rate.
+    on_cache sync "$ORIGIN/file.bin"
+    on_cache printf '%s\n' "$ORIGIN/file.bin" | xargs -d '\n' -I {} dd if={} iflag=nocache count=0 status=none
     {
         beside_native "$1" seq MiB/s
         beside_native "$1" random 1/s
