@@ -42,7 +42,7 @@ clean_up() {
     nodes_stop
     nodes_end "${JOB_PIDS[@]}"
     rm -rf --one-file-system "$ORIGIN"
-    if [ -n "${CLUSTER_BENCH_KEEP:-}" ] || { [ $status -ne 0 ] && [ $status -ne 130 ]; }; then
+    if [[ -d $STATE/nodes/log && (-n ${CLUSTER_BENCH_KEEP:-} || ($status != 0 && $status != 130)) ]]; then
         say "logs: $STATE/nodes/log"
     else
         rm -rf --one-file-system "$STATE"

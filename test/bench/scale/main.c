@@ -301,8 +301,8 @@ static void changes(unsigned leader)
 /* ---- elections ------------------------------------------------------------------------------ */
 
 /* All clients come at once, and then each keeps its lease of the directory. Every election begins a term (Raft paper, 5.1).
- * Masters that lose their leader again and again may never have all sessions, so the arrival has a limit, and the sessions
- * and calls are printed, too: no election means little if the clients were not there. */
+ * Masters that lose their leader again and again may never have all sessions, so the arrival has a limit. A count of
+ * 0 without the clients says nothing, and is a failure. */
 static void elections(unsigned busy_s)
 {
     uint64_t first, last;
@@ -331,8 +331,14 @@ static void elections(unsigned busy_s)
 
     __atomic_store_n(&fleet->directory, 0, __ATOMIC_RELEASE);
     find_leader_and_term(&last);
+    sessions /= busy_s;
+    if (last == first && sessions < n_clients * 9 / 10) {
+        errno = ETIMEDOUT;
+        fail("no election, but only %u of %u clients had a session (%u calls late, %u errors)",
+             sessions, n_clients, fleet_read(&fleet->late), fleet_read(&fleet->errors));
+    }
     printf("elections_%s %u elections\n", name, (unsigned)(last - first));
-    printf("elections_%s_sessions %u clients\n", name, sessions / busy_s);
+    printf("elections_%s_sessions %u clients\n", name, sessions);
     printf("elections_%s_calls %.0f 1/s\n", name, per_s);
 }
 
