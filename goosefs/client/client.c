@@ -1,5 +1,6 @@
 /* Life of a client. */
 #include "dircache/lease_priv.h"
+#include "read/rereads.h"
 #include "write/writer_priv.h"
 #include "dircache/delegation_priv.h"
 
@@ -125,6 +126,10 @@ int gfs_client_new(const struct gfs_client_opts *opts, struct gfs_client **out, 
         gfs_client_free(client);
         return rc;
     }
+    if (opts->extra_copies && (client->rereads = gfsi_client_rereads_new()) == NULL) {
+        gfs_client_free(client);
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
     if (getrandom(&client->proof, sizeof(client->proof), 0) != (ssize_t)sizeof(client->proof)) {
         gfs_client_free(client);
         return gfs_err_set(err, GFS_EIO, "no random numbers");
@@ -170,6 +175,7 @@ struct gfs_client *gfs_client_free(struct gfs_client *client)
         gfs_rpc_channel_free(client->masters[i].channel);
     }
     gfsi_lease_free(client->lease);
+    free(client->rereads);
     gfs_rpc_identity_unref(client->identity);
     gfs_hosts_free(client->own_hosts);
     pthread_mutex_destroy(&client->mutex);

@@ -3,6 +3,7 @@
 #define GFSI_CLIENT_PRIV_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <sys/queue.h>
 
 #include <gfs/base/spin.h>
@@ -33,13 +34,19 @@ struct gfsi_client_conn {
     struct gfsi_client_conn *next; /* idle list */
 };
 
+enum gfsi_worker_place { GFSI_WORKER_UNKNOWN, GFSI_WORKER_HERE, GFSI_WORKER_ELSEWHERE };
+
 /* A worker as one ListWorkers answer described it; kept across refreshes while it is the same. */
 struct gfsi_client_worker {
     uint64_t id;
     char address[GFSI_CLIENT_ADDRESS_MAX];   /* of the data protocol */
     char local_socket[GFSI_SOCKET_PATH_MAX]; /* "": none */
     const struct gfs_hosts *hosts;
-    bool proves; /* who it is */
+    int64_t started_ms; /* a worker that has restarted is looked for again */
+    bool proves;        /* who it is */
+    bool fans_out;
+    atomic_int place;            /* enum gfsi_worker_place; known only if extra copies are wanted */
+    _Atomic int64_t copies_from; /* monotonic ns; it is asked for no extra copy before */
 
     pthread_mutex_t mutex; /* all below */
     pthread_cond_t changed;
@@ -62,9 +69,11 @@ struct gfsi_client_workers {
     size_t n_placed; /* the first ones get extents; the others are decommissioned */
     struct gfsi_client_worker *list[GFS_CLIENT_WORKERS_MAX];
     uint64_t ids[GFS_CLIENT_WORKERS_MAX];
-    uint64_t capacity; /* of all their tiers */
-    uint32_t copies;   /* of gfs_client_opts */
-    uint64_t client;   /* this one's number, for gfs_placement_spread */
+    uint64_t capacity;               /* of all their tiers */
+    struct gfsi_client_worker *near; /* on this node, and keeps extra copies; or NULL */
+    uint64_t near_capacity;
+    uint32_t copies; /* of gfs_client_opts */
+    uint64_t client; /* this one's number, for gfs_placement_spread */
 };
 
 /* A model that the workers were asked for lately (model.c). */
@@ -85,8 +94,9 @@ struct gfs_client {
     int64_t try_ns;
     struct gfs_spin spin; /* for answers of workers */
     uint32_t copies;
-    uint64_t number; /* among all clients, by the name of the host */
-    uint64_t proof;  /* that this is the client which began to write or to lock; secret */
+    struct gfsi_client_rereads *rereads; /* NULL: no extra copies */
+    uint64_t number;                     /* among all clients, by the name of the host */
+    uint64_t proof; /* that this is the client which began to write or to lock; secret */
     struct gfs_rpc_retry_budget budget;
     struct gfs_metric *retries, *read_bytes, *read_failovers, *model_bytes;
 
@@ -164,7 +174,10 @@ int gfsi_client_proof_take_answer(struct gfs_client *client,
 int gfsi_client_proof_check(struct gfs_client *client, const struct gfsi_client_worker *worker,
                             const struct gfsi_client_workers *others, struct gfsi_client_conn *conn,
                             int64_t deadline, struct gfs_err *err);
-/* The same, or a simple ping of an older worker. `here`: by a unix socket, where that one tells its id. */
+/* The low half of the id of the worker at a unix socket, by its own word. */
+int gfsi_client_proof_claimed_id(struct gfs_client *client, struct gfsi_client_conn *conn,
+                                 int64_t deadline, uint32_t *out);
+/* As gfsi_client_proof_check, or a simple ping of an older worker. `here`: by a unix socket, where that one tells its id. */
 int gfsi_client_proof_ping(struct gfs_client *client, const struct gfsi_client_worker *worker,
                            struct gfsi_client_conn *conn, bool here, int64_t deadline);
 

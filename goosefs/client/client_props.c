@@ -102,6 +102,14 @@ int gfs_client_new_from_props(const char *(*get)(void *arg, const char *key), vo
                            copies);
     }
 
+    const char *passive = prop(&props, "goosefs.user.file.passive.cache.enabled", "true");
+    bool extra_copies;
+    if (gfs_parse_bool(passive, &extra_copies) < 0) {
+        return gfs_err_set(
+            err, GFS_EINVAL,
+            "goosefs.user.file.passive.cache.enabled: '%.32s' is neither true nor false", passive);
+    }
+
     struct gfs_hosts *hosts = NULL;
     rc = gfs_hosts_load(prop(&props, "goosefs.network.hosts.file", ""), &hosts, err);
     if (rc < 0) {
@@ -112,7 +120,8 @@ int gfs_client_new_from_props(const char *(*get)(void *arg, const char *key), vo
                                    .retry_ns = retry_ns,
                                    .copies = n_copies < 0 ? UINT32_MAX
                                                           : (uint32_t)n_copies, /* -1: any number */
-                                   .metrics = metrics};
+                                   .metrics = metrics,
+                                   .extra_copies = extra_copies};
     struct gfs_client *client = NULL;
     rc = load_identity(prop(&props, GFS_RPC_TLS_DIR, ""), role, &opts.identity, err);
     rc = rc < 0 ? rc : gfs_client_new(&opts, &client, err);

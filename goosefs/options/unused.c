@@ -64,7 +64,7 @@ const char gfsi_options_unused[] =
     "user.file.copyfromlocal.block.location.policy.class user.file.create.* "
     "user.file.delete.unchecked user.file.direct.access "
     "user.file.in.stream.status.expiration.time user.file.include.operation.id "
-    "user.file.master.* user.file.metadata.load.type user.file.passive.cache.enabled "
+    "user.file.master.* user.file.metadata.load.type "
     "user.file.persist.on.rename user.file.persistence.conflict user.file.readtype.default "
     "user.file.replication.min user.file.reserved.bytes "
     "user.file.sequential.pread.threshold user.file.target.media user.file.ufs.tier.enabled "

@@ -6,11 +6,13 @@ target_include_directories(gfs_data_proto INTERFACE ${CMAKE_SOURCE_DIR}/goosefs/
 
 gfs_component(worker
     SOURCES config.c mounts.c worker.c
+            fanout/chains.c fanout/copier.c fanout/members.c
             fetch/buffers.c fetch/exact_version.c fetch/fetch.c fetch/origin.c fetch/peer_client.c
-            fetch/peers.c fetch/queue.c
+            fetch/peer_pool.c fetch/peers.c fetch/queue.c
             heartbeat/figures.c heartbeat/link.c heartbeat/request.c heartbeat/written_report.c
             server/conn.c server/listen.c server/places.c server/port_owner.c server/receive.c
-            server/request.c server/send.c server/server.c server/ticket.c server/ticket_keys.c
+            server/request.c server/send.c server/server.c server/sources.c server/ticket.c
+            server/ticket_keys.c
             spill/cleanup.c spill/log.c spill/read_back.c spill/spill.c
             store/changes.c store/cleanup.c store/directory.c store/eviction_age.c store/extent.c
             store/index.c store/object.c store/pack_record.c store/packs.c store/packs_disk.c
@@ -31,12 +33,12 @@ gfs_program(goosefs-worker
 
 gfs_test(worker_test
     SOURCES config_test.cc worker_origin_test.cc worker_test.cc
-            heartbeat/written_report_test.cc
+            fanout/chains_test.cc fanout/copier_test.cc heartbeat/written_report_test.cc
             server/adopt_test.cc server/listen_test.cc server/packs_test.cc server/places_test.cc
             server/server_test.cc server/written_test.cc
             spill/spill_test.cc
-            store/disk_test.cc store/eviction_age_test.cc store/packs_test.cc store/pin_test.cc
-            store/record_test.cc store/space_test.cc store/store_test.cc store/written_clean_test.cc
+            store/disk_test.cc store/eviction_age_test.cc store/extra_test.cc store/packs_test.cc
+            store/pin_test.cc store/record_test.cc store/space_test.cc store/store_test.cc store/written_clean_test.cc
             store/written_inherit_test.cc store/written_power_test.cc store/written_test.cc
             tasks/loads_test.cc tasks/upload_file_test.cc tasks/upload_queue_test.cc
             tasks/uploads_test.cc

@@ -81,6 +81,8 @@ static int open_store(struct gfs_worker *w, struct gfs_err *err)
         .fetch_arg = w->mounts,
         .peer = gfsi_worker_peers_read,
         .peer_arg = w->peers,
+        .copy = gfsi_worker_copier_read,
+        .copy_arg = w->copier,
         .pin = gfsi_worker_pins_ask,
         .tell = gfsi_worker_pins_tell,
         .pin_arg = w->pins,
@@ -101,8 +103,12 @@ static int start_pins(struct gfs_worker *w, struct gfs_err *err)
 
 static int make_peers(struct gfs_worker *w, struct gfs_err *err)
 {
+    w->peer_pool = gfsi_worker_peer_pool_new(w);
     w->peers = gfsi_worker_peers_new(w);
-    return w->peers != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    w->copier = gfsi_worker_copier_new(w);
+    return w->peer_pool != NULL && w->peers != NULL && w->copier != NULL
+               ? 0
+               : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 }
 
 /* Beside the id. */
@@ -393,6 +399,7 @@ struct gfs_worker *gfs_worker_stop(struct gfs_worker *w)
     }
     gfsi_worker_link_stop(w->link);
     gfsi_worker_pins_stop(w->pins);
+    gfsi_worker_peer_pool_cancel(w->peer_pool);
     gfsi_worker_mounts_cancel(w->mounts); /* fetches end ... */
     if (w->store != NULL) {
         gfsi_worker_store_cancel(w->store); /* ... so do the reads that wait for them */
@@ -404,8 +411,10 @@ struct gfs_worker *gfs_worker_stop(struct gfs_worker *w)
     gfsi_worker_server_stop(w->server);
     gfs_sdk_worker_free(w->sdk);
     gfsi_worker_store_close(w->store);
-    gfsi_worker_pins_free(w->pins); /* fetches of the store may have used these three */
+    gfsi_worker_pins_free(w->pins); /* fetches of the store may have used these */
     gfsi_worker_peers_free(w->peers);
+    gfsi_worker_copier_free(w->copier);
+    gfsi_worker_peer_pool_free(w->peer_pool);
     gfsi_worker_link_free(w->link);
     gfsi_worker_tickets_free(w->tickets);
     gfsi_worker_mounts_free(w->mounts);

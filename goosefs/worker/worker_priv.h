@@ -10,6 +10,8 @@
 #include "tasks/labels.h"
 #include "tasks/loads.h"
 #include "mounts.h"
+#include "fanout/copier.h"
+#include "fetch/peer_pool.h"
 #include "fetch/peers.h"
 #include "fetch/exact_version.h"
 #include "server/server.h"
@@ -27,7 +29,9 @@ struct gfs_worker {
     struct gfsi_worker_mounts *mounts;
     struct gfsi_worker_tickets *tickets;
     struct gfsi_worker_pins *pins;
+    struct gfsi_worker_peer_pool *peer_pool;
     struct gfsi_worker_peers *peers;
+    struct gfsi_worker_copier *copier;
     struct gfsi_worker_store *store;
     struct gfsi_worker_uploads *uploads;
     struct gfsi_worker_copies *copies;

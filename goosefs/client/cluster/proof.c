@@ -125,19 +125,26 @@ int gfsi_client_proof_check(struct gfs_client *client, const struct gfsi_client_
     return rc < 0 ? rc : gfsi_client_proof_take_answer(client, worker, others, conn, deadline, err);
 }
 
+int gfsi_client_proof_claimed_id(struct gfs_client *client, struct gfsi_client_conn *conn,
+                                 int64_t deadline, uint32_t *out)
+{
+    struct gfs_data_header pong = {.magic = 0};
+    int rc = send_ping(client, conn, NULL, 0, deadline, NULL);
+    rc = rc == 0 ? receive_pong(client, conn, &pong, deadline, NULL) : rc;
+    if (rc == 0) {
+        *out = pong.body_len == 0 ? pong.reserved : 0;
+    }
+    return rc;
+}
+
 int gfsi_client_proof_ping(struct gfs_client *client, const struct gfsi_client_worker *worker,
                            struct gfsi_client_conn *conn, bool here, int64_t deadline)
 {
-    struct gfs_data_header pong;
+    uint32_t half = 0;
     int rc = gfsi_client_proof_check(client, worker, NULL, conn, deadline, NULL);
     if (rc != GFS_EUNSUPPORTED) {
         return rc;
     }
-    rc = send_ping(client, conn, NULL, 0, deadline, NULL);
-    rc = rc == 0 ? receive_pong(client, conn, &pong, deadline, NULL) : rc;
-    return rc == 0 && here &&
-                   (pong.body_len != 0 || pong.reserved == 0 ||
-                    pong.reserved != (uint32_t)worker->id)
-               ? GFS_EUNSUPPORTED
-               : rc;
+    rc = gfsi_client_proof_claimed_id(client, conn, deadline, &half);
+    return rc == 0 && here && (half == 0 || half != (uint32_t)worker->id) ? GFS_EUNSUPPORTED : rc;
 }

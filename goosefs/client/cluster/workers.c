@@ -1,6 +1,6 @@
 /* The list of live workers. One thread refreshes it, so a read waits for a master only when there
  * is no list yet. */
-#include "client_priv.h"
+#include "read/here.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -30,7 +30,11 @@ static struct gfsi_client_worker *worker_new(const struct gfs_client *client,
         worker->local_socket[0] = '\0'; /* no socket can have that name */
     }
     worker->id = info->id;
+    worker->started_ms = info->start_time_ms;
     worker->proves = info->proves;
+    worker->fans_out = info->fans_out;
+    atomic_init(&worker->place, GFSI_WORKER_UNKNOWN);
+    atomic_init(&worker->copies_from, 0);
     worker->hosts = client->hosts;
     worker->refs = 1;
     pthread_mutex_init(&worker->mutex, NULL);
@@ -87,11 +91,21 @@ static struct gfsi_client_worker *same_or_new(const struct gfs_client *client,
         struct gfsi_client_worker *worker = present->list[i];
         if (worker->id == info->id && strcmp(worker->address, info->data_address) == 0 &&
             strcmp(worker->local_socket, info->local_socket) == 0 &&
-            worker->proves == info->proves) {
+            worker->proves == info->proves && worker->fans_out == (info->fans_out != 0) &&
+            worker->started_ms == info->start_time_ms) {
             return worker_ref(worker);
         }
     }
     return worker_new(client, info);
+}
+
+static uint64_t capacity_of(const Goosefs__V1__WorkerInfo *info)
+{
+    uint64_t capacity = 0;
+    for (size_t t = 0; t < info->n_tiers; t++) {
+        capacity += info->tiers[t]->capacity;
+    }
+    return capacity;
 }
 
 static void list_add(struct gfsi_client_workers *workers, const struct gfs_client *client,
@@ -108,9 +122,7 @@ static void list_add(struct gfsi_client_workers *workers, const struct gfs_clien
         if (worker != NULL) {
             workers->ids[workers->n] = worker->id;
             workers->list[workers->n++] = worker;
-            for (size_t t = 0; t < info->n_tiers; t++) {
-                workers->capacity += info->tiers[t]->capacity;
-            }
+            workers->capacity += capacity_of(info);
         }
     }
 }
@@ -134,6 +146,20 @@ static struct gfsi_client_workers *list_make(const struct gfs_client *client,
     return workers;
 }
 
+static void choose_near(struct gfsi_client_workers *workers,
+                        const Goosefs__V1__ListWorkersResponse *response)
+{
+    for (size_t i = 0; i < workers->n_placed && workers->near == NULL; i++) {
+        workers->near =
+            atomic_load(&workers->list[i]->place) == GFSI_WORKER_HERE ? workers->list[i] : NULL;
+    }
+    for (size_t i = 0; i < response->n_workers && workers->near != NULL; i++) {
+        if (response->workers[i]->id == workers->near->id) {
+            workers->near_capacity = capacity_of(response->workers[i]);
+        }
+    }
+}
+
 /* Puts a new list in place. One without workers does not replace one that has some: a master that
  * just started has not heard of any yet. */
 static void install(struct gfs_client *client, const Goosefs__V1__ListWorkersResponse *response)
@@ -143,6 +169,10 @@ static void install(struct gfs_client *client, const Goosefs__V1__ListWorkersRes
     if (workers == NULL || workers->n == 0) {
         free(workers);
         return;
+    }
+    if (client->rereads != NULL && workers->n_placed > 1) {
+        gfsi_client_here_find(client, workers);
+        choose_near(workers, response);
     }
     pthread_mutex_lock(&client->mutex);
     client->workers = workers;

@@ -46,6 +46,7 @@ int gfs_client_file_open(struct gfs_client *client, const Goosefs__V1__FileInfo 
     atomic_init(
         &file->model,
         gfsi_client_model_of(info->name[0] != '\0' ? info->name : info->ufs_path, info->length));
+    file->named_as_model = atomic_load(&file->model) != GFSI_MODEL_NONE;
     pthread_mutex_init(&file->mutex, NULL);
     gfs_cond_init(&file->changed);
     *out = file;
@@ -153,6 +154,11 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
             ? find_writtens(workers, ask->ticket, order)
             : gfsi_client_file_candidates(workers, file->inode_id,
                                           chunks[0].offset / GFS_EXTENT_SIZE, order);
+    if (ask->type == GFS_DATA_READ && ask->ticket->n_workers == 0 && n_order > 0 &&
+        gfsi_client_read_extra_copy(file, workers, order[0], ask, chunks, n,
+                                    PATIENCE * file->client->try_ns, deadline)) {
+        return 0;
+    }
     int rc = gfs_err_set(err, GFS_EUNAVAIL, "the workers that have the file are away");
     *out_permanent = n_order > 0;
     for (size_t i = 0; i < n_order; i++) {

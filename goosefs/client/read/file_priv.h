@@ -30,6 +30,7 @@ struct gfs_client_file {
     uint64_t version_id;
     uint64_t node;
     uint64_t length;
+    bool named_as_model;
     atomic_int
         model; /* enum gfsi_client_model, as its name says; NONE as soon as its begin was read */
 
@@ -64,6 +65,7 @@ struct gfsi_client_chunk {
     uint32_t length;
     char *buf;                         /* NULL for LOAD */
     struct gfsi_client_ticket *ticket; /* NULL: that of all chunks */
+    uint16_t flags;                    /* of a gfs_data_target, beside those of all chunks */
     bool by_file;                      /* the answer may be a place in a file */
     bool done;
 };
@@ -98,6 +100,14 @@ int gfsi_client_request_failure(struct gfs_client *client, struct gfsi_client_co
                                 struct gfs_err *err);
 /* The answer breaks the data protocol: GFS_EPROTO, and the connection is broken. */
 int gfsi_client_request_invalid(struct gfsi_client_conn *conn, struct gfs_err *err);
+
+/* extra_copy.c: reads the chunks that this node's worker has or is to copy, if `home` is on another node. True: all are done. */
+bool gfsi_client_read_extra_copy(struct gfs_client_file *file,
+                                 const struct gfsi_client_workers *workers,
+                                 const struct gfsi_client_worker *home,
+                                 const struct gfsi_client_ask *ask,
+                                 struct gfsi_client_chunk *chunks, size_t n, int64_t patience,
+                                 int64_t deadline);
 
 /* file.c: a worker that just failed is asked last for a while. `code` 0: it has answered. */
 bool gfsi_client_worker_is_suspect(struct gfsi_client_worker *worker, int64_t now);

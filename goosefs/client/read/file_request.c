@@ -33,7 +33,7 @@ void gfsi_client_request_put(struct gfs_buf *out, const struct gfsi_client_ask *
         .offset = chunk->offset,
         .length = chunk->length,
         .ticket_len = ticket->len,
-        .flags = (uint16_t)(ask->flags | (chunk->by_file ? GFS_DATA_BY_FILE : 0)),
+        .flags = (uint16_t)(ask->flags | chunk->flags | (chunk->by_file ? GFS_DATA_BY_FILE : 0)),
     };
     gfs_buf_append(out, &header, sizeof(header));
     gfs_buf_append(out, &target, sizeof(target));

@@ -18,10 +18,11 @@
 #include <gfs/base/fds.h>
 #include <gfs/client/data_proto.h>
 
-#define LOOK_NS  (1 * GFS_NS_PER_S)   /* a worker that hangs does not delay a read for longer */
-#define HURRY_NS (20 * GFS_NS_PER_MS) /* ... or a write */
-#define AGAIN_NS (30 * GFS_NS_PER_S)  /* until the next look for a worker that is not here */
-#define SOON_NS  (1 * GFS_NS_PER_S)   /* ... that has just started, and has no keys yet */
+#define LOOK_NS  (1 * GFS_NS_PER_S)    /* a worker that hangs does not delay a read for longer */
+#define HURRY_NS (20 * GFS_NS_PER_MS)  /* ... or a write */
+#define AGAIN_NS (30 * GFS_NS_PER_S)   /* until the next look for a worker that is not here */
+#define FIND_NS  (200 * GFS_NS_PER_MS) /* ... or a new list of workers */
+#define SOON_NS  (1 * GFS_NS_PER_S)    /* ... that has just started, and has no keys yet */
 
 int gfsi_client_here_connect(const char *path, int *out_fd, struct gfs_err *err)
 {
@@ -130,6 +131,42 @@ int gfsi_client_here_open(struct gfs_client *client, struct gfsi_client_worker *
         worker->away_until = gfs_clock_mono() + (soon ? SOON_NS : AGAIN_NS);
     }
     return rc;
+}
+
+/* GFS_EUNSUPPORTED: this machine has no such socket. */
+static int ask_id(struct gfs_client *client, const char *path, int64_t deadline, uint32_t *out)
+{
+    struct gfsi_client_conn conn = {.fd = -1};
+    int rc = path[0] != '\0' ? gfsi_client_here_connect(path, &conn.fd, NULL) : GFS_EUNSUPPORTED;
+    if (rc == 0) {
+        rc = gfsi_client_proof_claimed_id(client, &conn, deadline, out);
+        close(conn.fd);
+    }
+    return rc;
+}
+
+/* In a cluster all workers have the same path, which is asked once. */
+void gfsi_client_here_find(struct gfs_client *client, const struct gfsi_client_workers *workers)
+{
+    const int64_t deadline = gfs_clock_mono() + FIND_NS;
+    const char *path = NULL;
+    uint32_t half = 0;
+    int rc = 0;
+    for (size_t i = 0; i < workers->n_placed; i++) {
+        struct gfsi_client_worker *worker = workers->list[i];
+        if (!worker->fans_out || atomic_load(&worker->place) != GFSI_WORKER_UNKNOWN) {
+            continue;
+        }
+        if (path == NULL || strcmp(path, worker->local_socket) != 0) {
+            path = worker->local_socket;
+            rc = ask_id(client, path, deadline, &half);
+        }
+        if (rc == 0 && half == (uint32_t)worker->id) {
+            atomic_store(&worker->place, GFSI_WORKER_HERE);
+        } else if (rc == 0 || rc == GFS_EUNSUPPORTED) {
+            atomic_store(&worker->place, GFSI_WORKER_ELSEWHERE);
+        }
+    }
 }
 
 int gfsi_client_here_read(struct gfs_client *client, struct gfsi_client_conn *conn, int fd,

@@ -14,6 +14,9 @@ int gfsi_client_here_connect(const char *path, int *out_fd, struct gfs_err *err)
 int gfsi_client_here_open(struct gfs_client *client, struct gfsi_client_worker *worker,
                           bool hurries, int64_t deadline, int *out_fd);
 
+/* Finds out which workers of a new list are on this machine. A request by a socket still needs the worker's proof. */
+void gfsi_client_here_find(struct gfs_client *client, const struct gfsi_client_workers *workers);
+
 /* An answer's header, and the descriptor that travels with its first byte; -1: none. */
 int gfsi_client_here_header(struct gfs_client *client, struct gfsi_client_conn *conn,
                             struct gfs_data_header *header, int *out_fd, int64_t deadline,

@@ -8,6 +8,9 @@
  * Reads get the bytes while they come, see fetch/origin.c. What is in the file then stays there when the rest does not
  * come: a client may be reading it. The room for the block stays taken, too (PART).
  *
+ * The block of an extra copy comes from other workers. Clients get it only when its checksum has matched, and without room
+ * it is not fetched: they read it from the home worker.
+ *
  * Pin: the first fetch of a file that the masters know by an index row only tells them which exact
  * version it read, before anybody gets a byte. So all workers have the same one. */
 #include <errno.h>
@@ -40,6 +43,11 @@ static int prepare(struct gfsi_worker_store *store, struct gfsi_worker_work *w)
     w->version_id = version->version_id;
     w->pinned = version->pinned;
     w->settled = version->settled;
+    w->extra = gfsi_worker_object_is_extra(&extent->object);
+    if (w->extra && version->ticket != NULL) {
+        memcpy(w->ticket, version->ticket, version->ticket_len);
+        w->ticket_len = version->ticket_len;
+    }
     if (version->pinned && version->exact[0] != '\0') {
         w->warm = version->warm && !extent->cold && store->config.peer != NULL;
         w->local = gfsi_worker_written_of(version);
@@ -103,7 +111,8 @@ static void enter(struct gfsi_worker_work *w)
     struct gfsi_worker_extent *extent = w->fetch->extent;
     uint32_t block = w->fetch->block;
 
-    if (w->rc == 0) {
+    /* Bytes of another worker are of the version that the masters have pinned, but its name is not known here. */
+    if (w->rc == 0 && !w->extra && (w->asked_origin || w->exact[0] != '\0')) {
         w->rc = gfsi_worker_work_compare(w);
     }
     if (w->small) {
@@ -228,7 +237,8 @@ static void reserve(struct gfsi_worker_work *w)
     if (w->fetch->part) {
         gfsi_worker_space_uncharge(&w->dir->space, &extent->object.space, wanted);
     }
-    if (gfsi_worker_space_reserve(&w->dir->space, wanted)) {
+    if ((!w->extra || w->fetch->part || gfsi_worker_space_fits(&w->dir->space, wanted)) &&
+        gfsi_worker_space_reserve(&w->dir->space, wanted)) {
         w->reserved = wanted;
         w->touched = w->fetch->part;
     }
@@ -251,13 +261,18 @@ void gfsi_worker_fetch_run(struct gfsi_worker_store *store, struct gfsi_worker_f
         w.rc = w.stored ? gfsi_worker_work_pin(store, &w) : 0;
     }
     if (w.rc == 0 && !w.stored) {
-        gfsi_worker_dir_evict(w.dir, gfsi_worker_space_round(w.len), GFSI_NEED_CACHE);
+        gfsi_worker_dir_evict(w.dir, gfsi_worker_space_round(w.len),
+                              w.extra ? GFSI_NEED_EXTRA : GFSI_NEED_CACHE);
     }
     pthread_mutex_lock(&store->mutex);
     if (w.rc == 0 && !w.stored) {
+        w.extra = gfsi_worker_object_is_extra(&extent->object); /* it may have been adopted */
+        fetch->unverified = w.extra;
         reserve(&w);
         gfsi_worker_work_plan(store, &w);
-        if (w.reserved == 0 && !is_wanted(fetch)) {
+        if (w.reserved == 0 && w.extra) {
+            w.rc = gfs_err_set(&w.err, GFS_EPRECONDITION, "no room for an extra copy");
+        } else if (w.reserved == 0 && !is_wanted(fetch)) {
             w.rc = gfs_err_set(&w.err, GFS_ENOSPC, "no space in the cache");
         } else {
             pthread_mutex_unlock(&store->mutex);

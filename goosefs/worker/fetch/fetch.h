@@ -2,6 +2,8 @@
 #ifndef GFSI_WORKER_STORE_FETCH_H
 #define GFSI_WORKER_STORE_FETCH_H
 
+#include <gfs/ticket/ticket.h>
+
 #include "store/store_priv.h"
 
 /* What the fetch needs, copied under the mutex because requests change the file; and its result. */
@@ -16,6 +18,10 @@ struct gfsi_worker_work {
     uint64_t version_id;
     bool pinned;
     bool settled;
+    bool extra; /* it is copied from other workers, with this ticket: */
+    uint8_t ticket[GFS_TICKET_MAX];
+    size_t ticket_len;
+    bool asked_origin;
     bool warm;                              /* another worker may have it */
     struct gfsi_worker_written_file *local; /* this one has it: a client has written it here */
     uint64_t at;                            /* of the block, in the extent's file */

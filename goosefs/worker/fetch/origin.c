@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
@@ -41,7 +42,7 @@ void gfsi_worker_work_plan(const struct gfsi_worker_store *store, struct gfsi_wo
     uint64_t from = 0;
     uint64_t to = 0;
 
-    if (wait == NULL) {
+    if (wait == NULL || w->extra) {
         return;
     }
     gfsi_worker_fetch_needed(w->fetch, wait->read, &from, &to);
@@ -80,7 +81,8 @@ static void hand_out_part(struct gfsi_worker_store *store, struct gfsi_worker_wo
 
         STAILQ_REMOVE_HEAD(&w->fetch->waits, next);
         gfsi_worker_fetch_needed(w->fetch, wait->read, &from, &to);
-        if (from < part || to > part_end || gfsi_worker_read_loads(wait->read)) {
+        if (from < part || to > part_end || gfsi_worker_read_loads(wait->read) ||
+            (w->extra && !wait->read->relays)) {
             STAILQ_INSERT_TAIL(&left, wait, next); /* a load wants the block as it will stay */
             continue;
         }
@@ -150,7 +152,7 @@ static void on_arrived(void *arg, const char *version, uint64_t length)
         return;
     }
     w->next = upto + STEP;
-    if (w->here == w->from && !may_share(store, w, version)) {
+    if (w->here == w->from && !w->extra && !may_share(store, w, version)) {
         return;
     }
 
@@ -210,6 +212,35 @@ static bool read_near(struct gfsi_worker_store *store, struct gfsi_worker_work *
     return rc == 0;
 }
 
+/* 1: this worker is the extent's home by now, so the origin is read. */
+static int copy_block(struct gfsi_worker_store *store, struct gfsi_worker_work *w,
+                      const struct gfs_ufs_range *range)
+{
+    struct gfsi_worker_extent *extent = w->fetch->extent;
+    const struct gfsi_worker_target target = {
+        .inode_id = w->inode_id, .ticket = w->ticket, .ticket_len = w->ticket_len};
+    const int rc =
+        store->config.copy(store->config.copy_arg, &target, range, w->data->data, &w->err);
+
+    if (rc == 0) {
+        return 0;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+
+    if (rc != GFS_ENODATA && gfsi_worker_object_is_extra(&extent->object)) {
+        return rc;
+    }
+    gfsi_worker_extent_adopt(extent);
+    forget_progress(w);
+    w->next = STEP;
+    w->extra = false;
+    w->err = (struct gfs_err)GFS_ERR_INIT;
+    w->fetch->unverified = false;
+    w->fetch->here_to = 0;
+    return 1;
+}
+
 /* Reads from `from` to `to` of the block. */
 static int read_part(struct gfsi_worker_store *store, struct gfsi_worker_work *w, uint64_t from,
                      uint64_t to)
@@ -230,14 +261,21 @@ static int read_part(struct gfsi_worker_store *store, struct gfsi_worker_work *w
     w->to = to;
     w->here = from;
     w->next = from + STEP;
+
+    int rc = w->extra ? copy_block(store, w, &range) : 1;
+
+    if (rc <= 0) {
+        return rc;
+    }
     if (read_near(store, w, &range, w->data->data + from)) {
         return 0;
     }
 
     int64_t start = gfs_clock_mono();
 
-    int rc = store->config.fetch(store->config.fetch_arg, w->mount_id, &range, w->data->data + from,
-                                 w->exact, &w->err);
+    w->asked_origin = true;
+    rc = store->config.fetch(store->config.fetch_arg, w->mount_id, &range, w->data->data + from,
+                             w->exact, &w->err);
 
     gfs_metric_observe(store->metrics.fetch_seconds, gfs_clock_mono() - start);
     if (rc < 0) {
@@ -365,7 +403,8 @@ static int put_into_pack(struct gfsi_worker_store *store, struct gfsi_worker_wor
     gfsi_worker_space_unreserve(&w->dir->space, w->reserved);
     w->reserved = 0;
 
-    bool room = gfsi_worker_packs_reserve(w->dir, (uint32_t)w->len, 0, &w->room);
+    bool room = gfsi_worker_packs_reserve(
+        w->dir, (uint32_t)w->len, w->extra ? GFSI_PRIORITY_EXTRA : GFSI_PRIORITY_NORMAL, &w->room);
 
     pthread_mutex_unlock(&store->mutex);
     w->room.crc = w->crc;

@@ -11,19 +11,30 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/buf.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
 #define STEP (256u << 10) /* bytes that are told of at a time */
 
-static int broken(struct gfs_err *err, const struct gfsi_worker_peer *peer, const char *what)
+#define PIECES_MAX (GFS_DATA_READ_MAX / STEP)
+#define FRAME_MAX  (sizeof(struct gfs_data_header) + GFS_DATA_BODY_MAX)
+
+static int fail(struct gfs_err *err, struct gfsi_worker_peer *peer,
+                enum gfsi_worker_peer_fault fault, const char *what)
 {
+    peer->fault = fault;
     return gfs_err_set(err, GFS_EUNAVAIL, "worker %s: %s", peer->address, what);
+}
+
+static int broken(struct gfs_err *err, struct gfsi_worker_peer *peer, const char *what)
+{
+    return fail(err, peer, GFSI_PEER_GONE, what);
 }
 
 /* ---- bytes ---------------------------------------------------------------------------------- */
 
-static int send_all(const struct gfsi_worker_peer *peer, const void *data, size_t len,
+static int send_all(struct gfsi_worker_peer *peer, const void *data, size_t len,
                     struct gfs_err *err)
 {
     const char *p = data;
@@ -40,54 +51,112 @@ static int send_all(const struct gfsi_worker_peer *peer, const void *data, size_
     return 0;
 }
 
-static int receive_all(const struct gfsi_worker_peer *peer, void *data, size_t len,
-                       struct gfs_err *err)
+/* *done: bytes that are there, also after a failure. */
+static int receive_rest(struct gfsi_worker_peer *peer, void *data, size_t len, size_t *done,
+                        struct gfs_err *err)
 {
-    char *p = data;
-
-    while (len > 0) {
+    while (*done < len) {
         if (peer->until != 0 && gfs_clock_mono() > peer->until) {
-            return broken(err, peer, "it is too slow");
+            return fail(err, peer, GFSI_PEER_SLOW, "it is too slow");
         }
 
-        ssize_t n = recv(peer->fd, p, len, 0);
+        ssize_t n = recv(peer->fd, (char *)data + *done, len - *done, 0);
 
         if (n == 0 || (n < 0 && errno != EINTR)) {
-            return broken(err, peer, "it does not answer");
+            return fail(err, peer, n < 0 && errno == EAGAIN ? GFSI_PEER_SILENT : GFSI_PEER_GONE,
+                        "it does not answer");
         }
-        p += n > 0 ? n : 0;
-        len -= n > 0 ? (size_t)n : 0;
+        *done += n > 0 ? (size_t)n : 0;
     }
     return 0;
 }
 
+static int receive_in_time(struct gfsi_worker_peer *peer, void *data, size_t len,
+                           struct gfs_err *err)
+{
+    size_t done = 0;
+
+    return receive_rest(peer, data, len, &done, err);
+}
+
+/* The same, but a patient peer is waited for while it takes new connections. */
+static int receive_all(struct gfsi_worker_peer *peer, void *data, size_t len, struct gfs_err *err)
+{
+    for (size_t done = 0;;) {
+        struct gfs_err why = GFS_ERR_INIT;
+        struct gfsi_worker_peer probe = *peer;
+        const int rc = receive_rest(peer, data, len, &done, &why);
+
+        if (rc == 0 || peer->fault != GFSI_PEER_SILENT || !peer->patient) {
+            return rc == 0 ? 0 : gfs_err_set(err, rc, "%s", why.text);
+        }
+        peer->fault = GFSI_PEER_WORKS;
+        if (peer->cancelled != NULL && atomic_load(peer->cancelled)) {
+            return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
+        }
+        probe.until = 0;
+        if (gfsi_worker_peer_open(&probe, NULL) < 0) {
+            return fail(err, peer, probe.fault, "it answers nothing, not even a ping");
+        }
+        gfsi_worker_peer_close(&probe);
+    }
+}
+
 /* ---- requests ------------------------------------------------------------------------------- */
 
-/* Sends a request. The answer's body has exactly `size` bytes, which come next; or it is an error with its text. */
-static int ask(const struct gfsi_worker_peer *peer, uint16_t type, uint16_t flags, uint64_t offset,
-               uint32_t length, uint32_t size, struct gfs_err *err)
+struct request {
+    uint16_t type;
+    uint16_t flags;
+    uint32_t id;
+    uint64_t offset;
+    uint32_t length;
+    uint64_t self; /* of GFS_DATA_SOURCES */
+};
+
+static void put_request(struct gfs_buf *out, const struct gfsi_worker_peer *peer,
+                        const struct request *q)
 {
-    char frame[sizeof(struct gfs_data_header) + sizeof(struct gfs_data_target) +
-               GFS_DATA_TICKET_MAX];
-    char text[GFS_ERR_TEXT_MAX] = "";
-    struct gfs_data_target target = {.offset = htole64(offset),
-                                     .length = htole32(length),
-                                     .ticket_len = htole16((uint16_t)peer->ticket_len),
-                                     .flags = htole16(flags)};
-    struct gfs_data_header header = {
+    const uint64_t self = htole64(q->self);
+    const size_t tail = q->type == GFS_DATA_SOURCES ? sizeof(self) : 0;
+    const struct gfs_data_target target = {.offset = htole64(q->offset),
+                                           .length = htole32(q->length),
+                                           .ticket_len = htole16((uint16_t)peer->ticket_len),
+                                           .flags = htole16(q->flags)};
+    const struct gfs_data_header header = {
         .magic = htole32(GFS_DATA_MAGIC),
-        .type = htole16(type),
+        .type = htole16(q->type),
+        .id = htole32(q->id),
         .request = htole32(gfs_log_request()),
-        .body_len = htole32((uint32_t)(sizeof(target) + peer->ticket_len)),
+        .body_len = htole32((uint32_t)(sizeof(target) + peer->ticket_len + tail)),
     };
 
-    memcpy(frame, &header, sizeof(header));
-    memcpy(frame + sizeof(header), &target, sizeof(target));
-    memcpy(frame + sizeof(header) + sizeof(target), peer->ticket, peer->ticket_len);
+    gfs_buf_append(out, &header, sizeof(header));
+    gfs_buf_append(out, &target, sizeof(target));
+    gfs_buf_append(out, peer->ticket, peer->ticket_len);
+    gfs_buf_append(out, &self, tail);
+}
 
-    int rc = send_all(peer, frame, sizeof(header) + sizeof(target) + peer->ticket_len, err);
+static int send_requests(struct gfsi_worker_peer *peer, const struct request *requests, size_t n,
+                         struct gfs_err *err)
+{
+    struct gfs_buf frames gfs_auto_buf;
 
-    rc = rc == 0 ? receive_all(peer, &header, sizeof(header), err) : rc;
+    gfs_buf_init(&frames, n * FRAME_MAX);
+    for (size_t i = 0; i < n; i++) {
+        put_request(&frames, peer, &requests[i]);
+    }
+    return frames.error < 0 ? gfs_err_set(err, GFS_ENOMEM, "out of memory")
+                            : send_all(peer, frames.data, frames.len, err);
+}
+
+/* The header of the next answer, whose body comes next; or its error with the text. */
+static int receive_header(struct gfsi_worker_peer *peer, uint16_t type, uint32_t *out_id,
+                          uint32_t *out_len, struct gfs_err *err)
+{
+    char text[GFS_ERR_TEXT_MAX] = "";
+    struct gfs_data_header header = {.magic = 0};
+    int rc = receive_all(peer, &header, sizeof(header), err);
+
     if (rc < 0) {
         return rc;
     }
@@ -96,18 +165,34 @@ static int ask(const struct gfsi_worker_peer *peer, uint16_t type, uint16_t flag
     int status = (int16_t)le16toh((uint16_t)header.status);
 
     if (le32toh(header.magic) != GFS_DATA_MAGIC || le16toh(header.type) != type || status > 0 ||
-        (status == 0 ? len != size : len >= sizeof(text))) {
+        status < GFS_ERR_LAST || (status < 0 && len >= sizeof(text))) {
         return broken(err, peer, "its answer breaks the protocol");
     }
-    rc = status < 0 ? receive_all(peer, text, len, err) : 0;
-    return rc == 0 && status < 0 ? gfs_err_set(err, status, "worker %s: %s", peer->address, text)
-                                 : rc;
+    if (status < 0) {
+        rc = receive_all(peer, text, len, err);
+        return rc < 0 ? rc : gfs_err_set(err, status, "worker %s: %s", peer->address, text);
+    }
+    *out_id = le32toh(header.id);
+    *out_len = len;
+    return 0;
 }
 
-static int call(const struct gfsi_worker_peer *peer, uint16_t type, uint64_t offset,
-                uint32_t length, void *out, uint32_t size, struct gfs_err *err)
+/* Sends a request. The answer's body has exactly `size` bytes, which come next. */
+static int ask(struct gfsi_worker_peer *peer, const struct request *q, uint32_t size,
+               struct gfs_err *err)
 {
-    int rc = ask(peer, type, 0, offset, length, size, err);
+    uint32_t id = 0;
+    uint32_t len = 0;
+    int rc = send_requests(peer, q, 1, err);
+
+    rc = rc == 0 ? receive_header(peer, q->type, &id, &len, err) : rc;
+    return rc == 0 && len != size ? broken(err, peer, "its answer breaks the protocol") : rc;
+}
+
+static int call(struct gfsi_worker_peer *peer, const struct request *q, void *out, uint32_t size,
+                struct gfs_err *err)
+{
+    int rc = ask(peer, q, size, err);
 
     return rc < 0 ? rc : receive_all(peer, out, size, err);
 }
@@ -116,7 +201,7 @@ int gfsi_worker_peer_stat(struct gfsi_worker_peer *peer, struct gfs_data_written
                           struct gfs_err *err)
 {
     struct gfs_data_written wire;
-    int rc = call(peer, GFS_DATA_STAT, 0, 0, &wire, sizeof(wire), err);
+    int rc = call(peer, &(struct request){.type = GFS_DATA_STAT}, &wire, sizeof(wire), err);
 
     if (rc == 0) {
         *out = (struct gfs_data_written){.length = le64toh(wire.length),
@@ -129,16 +214,20 @@ int gfsi_worker_peer_stat(struct gfsi_worker_peer *peer, struct gfs_data_written
 int gfsi_worker_peer_read(struct gfsi_worker_peer *peer, uint64_t offset, void *buffer,
                           uint32_t len, struct gfs_err *err)
 {
-    return call(peer, GFS_DATA_READ, offset, len, buffer, len, err);
+    const struct request q = {.type = GFS_DATA_READ, .offset = offset, .length = len};
+
+    return call(peer, &q, buffer, len, err);
 }
 
-int gfsi_worker_peer_fetch(const struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
+int gfsi_worker_peer_fetch(struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
                            void *buffer, struct gfs_err *err)
 {
     uint32_t length = (uint32_t)range->length;
+    const struct request q = {
+        .type = GFS_DATA_READ, .flags = GFS_DATA_HERE, .offset = range->offset, .length = length};
     int rc = range->length > GFS_DATA_READ_MAX
                  ? gfs_err_set(err, GFS_ERANGE, "a read is at most 4 MiB")
-                 : ask(peer, GFS_DATA_READ, GFS_DATA_HERE, range->offset, length, length, err);
+                 : ask(peer, &q, length, err);
 
     for (uint32_t at = 0; rc == 0 && at < length;) {
         uint32_t step = length - at < STEP ? length - at : STEP;
@@ -147,6 +236,72 @@ int gfsi_worker_peer_fetch(const struct gfsi_worker_peer *peer, const struct gfs
         at += step;
         if (rc == 0 && range->arrived != NULL) {
             range->arrived(range->arg, range->version, at);
+        }
+    }
+    return rc;
+}
+
+int gfsi_worker_peer_sources(struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
+                             uint64_t self, struct gfs_data_sources *out, struct gfs_err *err)
+{
+    const struct request q = {.type = GFS_DATA_SOURCES,
+                              .offset = range->offset,
+                              .length = (uint32_t)range->length,
+                              .self = self};
+    struct gfs_data_sources wire = {.crc = 0};
+    const int rc = call(peer, &q, &wire, sizeof(wire), err);
+
+    if (rc == 0) {
+        *out = (struct gfs_data_sources){.crc = le32toh(wire.crc)};
+        for (size_t i = 0; i < GFS_DATA_SOURCES_MAX; i++) {
+            out->workers[i] = le64toh(wire.workers[i]);
+        }
+    }
+    return rc;
+}
+
+int gfsi_worker_peer_stream(struct gfsi_worker_peer *peer, uint16_t flags,
+                            const struct gfs_ufs_range *range, void *buffer, uint64_t *done,
+                            struct gfs_err *err)
+{
+    struct request pieces[PIECES_MAX] = {{.type = 0}};
+    bool here[PIECES_MAX] = {false};
+    uint32_t n = 0;
+
+    if (range->length > GFS_DATA_READ_MAX) {
+        return gfs_err_set(err, GFS_ERANGE, "a read is at most 4 MiB");
+    }
+    for (uint64_t at = *done; at < range->length; at += STEP, n++) {
+        const uint64_t left = range->length - at;
+
+        pieces[n] = (struct request){.type = GFS_DATA_READ,
+                                     .flags = flags,
+                                     .id = n,
+                                     .offset = range->offset + at,
+                                     .length = left < STEP ? (uint32_t)left : STEP};
+    }
+
+    int rc = send_requests(peer, pieces, n, err);
+
+    for (uint32_t next = 0; rc == 0 && next < n;) {
+        uint32_t id = 0;
+        uint32_t len = 0;
+
+        rc = receive_header(peer, GFS_DATA_READ, &id, &len, err);
+        if (rc == 0 && (id >= n || here[id] || len != pieces[id].length)) {
+            rc = broken(err, peer, "its answer breaks the protocol");
+        }
+        rc = rc == 0
+                 ? receive_all(peer, (char *)buffer + (pieces[id].offset - range->offset), len, err)
+                 : rc;
+        if (rc < 0) {
+            break;
+        }
+        for (here[id] = true; next < n && here[next]; next++) {
+            *done += pieces[next].length;
+        }
+        if (range->arrived != NULL) {
+            range->arrived(range->arg, range->version, *done);
         }
     }
     return rc;
@@ -169,7 +324,7 @@ static int connect_to(const struct gfsi_worker_peer *peer, const struct addrinfo
 }
 
 /* What a stranger sends would be kept here as the file's. */
-static int check(const struct gfsi_worker_peer *peer, struct gfs_err *err)
+static int check(struct gfsi_worker_peer *peer, struct gfs_err *err)
 {
     struct gfs_proof proof;
     struct {
@@ -198,13 +353,13 @@ static int check(const struct gfsi_worker_peer *peer, struct gfs_err *err)
 
     int rc = send_all(peer, &ping, sizeof(ping), err);
 
-    rc = rc == 0 ? receive_all(peer, &pong.header, sizeof(pong.header), err) : rc;
+    rc = rc == 0 ? receive_in_time(peer, &pong.header, sizeof(pong.header), err) : rc;
     if (rc < 0) {
         return rc;
     }
     if (pong.header.magic != ping.header.magic || pong.header.status != 0 ||
         pong.header.body_len != htole32(sizeof(pong.proof)) ||
-        receive_all(peer, pong.proof, sizeof(pong.proof), NULL) < 0 ||
+        receive_in_time(peer, pong.proof, sizeof(pong.proof), NULL) < 0 ||
         !gfs_proof_is_right(&proof, ping.challenge.nonce, peer->worker, pong.proof)) {
         return broken(err, peer, "it does not prove that it is this worker");
     }
@@ -221,6 +376,7 @@ int gfsi_worker_peer_open(struct gfsi_worker_peer *peer, struct gfs_err *err)
     uint16_t port = 0;
 
     peer->fd = -1;
+    peer->fault = GFSI_PEER_WORKS;
     if (peer->ticket_len > GFS_DATA_TICKET_MAX ||
         gfs_hosts_target(peer->hosts, peer->address, target, sizeof(target)) < 0 ||
         gfs_hostport_split(target, host, sizeof(host), &port) < 0) {
@@ -231,12 +387,18 @@ int gfsi_worker_peer_open(struct gfsi_worker_peer *peer, struct gfs_err *err)
     if (getaddrinfo(host, service, &hints, &list) != 0) {
         return broken(err, peer, "its name has no address");
     }
+
+    const int64_t began = gfs_clock_mono();
+
     for (const struct addrinfo *ai = list; ai != NULL && peer->fd < 0; ai = ai->ai_next) {
         peer->fd = connect_to(peer, ai);
     }
     freeaddrinfo(list);
 
-    int rc = peer->fd >= 0 ? check(peer, err) : broken(err, peer, "cannot connect");
+    const bool silent = gfs_clock_mono() - began >= peer->timeout_ns / 2;
+    int rc = peer->fd >= 0
+                 ? check(peer, err)
+                 : fail(err, peer, silent ? GFSI_PEER_SILENT : GFSI_PEER_GONE, "cannot connect");
 
     if (rc < 0) {
         gfsi_worker_peer_close(peer);

@@ -1,7 +1,8 @@
-/* Reads a file of another worker, over the data protocol: one connection, one request at a time. */
+/* Reads a file of another worker, over the data protocol: on one connection, in the caller's thread. */
 #ifndef GFSI_WORKER_WRITTEN_PEER_H
 #define GFSI_WORKER_WRITTEN_PEER_H
 
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -11,6 +12,14 @@
 #include <gfs/ufs/ufs.h>
 
 #include "server/ticket_keys.h"
+
+/* Why a connection is of no further use. */
+enum gfsi_worker_peer_fault {
+    GFSI_PEER_WORKS,
+    GFSI_PEER_GONE,   /* refused, closed, or not the protocol */
+    GFSI_PEER_SILENT, /* a timeout */
+    GFSI_PEER_SLOW,   /* `until` has passed */
+};
 
 struct gfsi_worker_peer {
     const char *address;           /* "host:port" of its data port */
@@ -22,6 +31,10 @@ struct gfsi_worker_peer {
     int64_t timeout_ns; /* for each step: to connect, to send, to receive anything */
     int64_t until;      /* monotonic: no answer has longer; 0: as long as each step is in time */
     int fd;             /* -1 before gfsi_worker_peer_open */
+    bool
+        patient; /* a silent worker may be waiting for bytes itself: it is waited for while it answers pings */
+    const atomic_bool *cancelled; /* ends such a wait; may be NULL */
+    enum gfsi_worker_peer_fault fault;
 };
 
 /* GFS_EUNAVAIL: there is no answer, or it is that of a stranger. */
@@ -37,7 +50,17 @@ int gfsi_worker_peer_read(struct gfsi_worker_peer *peer, uint64_t offset, void *
 
 /* Of a cached file, as gfs_ufs_read: the range's `arrived` is told of bytes while they come. GFS_EPRECONDITION: the other
  * worker has not all of it. */
-int gfsi_worker_peer_fetch(const struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
+int gfsi_worker_peer_fetch(struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
                            void *buffer, struct gfs_err *err);
+
+/* GFS_DATA_SOURCES for the range, which is one block. `self`: this worker's id. */
+int gfsi_worker_peer_sources(struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
+                             uint64_t self, struct gfs_data_sources *out, struct gfs_err *err);
+
+/* As gfsi_worker_peer_fetch, with these flags, and with a request for each piece: the other worker sends a piece as soon as
+ * it has that piece. *done: bytes at the start of the buffer that are there, before the call and after it, also if it fails. */
+int gfsi_worker_peer_stream(struct gfsi_worker_peer *peer, uint16_t flags,
+                            const struct gfs_ufs_range *range, void *buffer, uint64_t *done,
+                            struct gfs_err *err);
 
 #endif

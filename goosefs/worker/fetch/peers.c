@@ -4,7 +4,6 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
@@ -14,18 +13,13 @@
 
 #include "heartbeat/link.h"
 #include "worker_priv.h"
-#include "fetch/peer_client.h"
+#include "fetch/peer_pool.h"
 
 #define ANSWERS  256                   /* that are remembered */
 #define GOOD     (10 * GFS_NS_PER_S)   /* for so long */
 #define PATIENCE (300 * GFS_NS_PER_MS) /* with masters: readers wait */
-#define PAUSE    (5 * GFS_NS_PER_S)  /* without a question, after one that no master has answered */
-#define TIMEOUT  (2 * GFS_NS_PER_S)  /* of each step with another worker */
-#define ALL      (4 * GFS_NS_PER_S)  /* of a whole answer, at most 4 MiB */
-#define SHUNNED  (30 * GFS_NS_PER_S) /* a worker that has taken longer */
-#define SHUNS    16
-#define IDLE_MAX 32  /* connections */
-#define ADDRESS  300 /* "host:port" */
+#define PAUSE    (5 * GFS_NS_PER_S) /* without a question, after one that no master has answered */
+#define ALL      (4 * GFS_NS_PER_S) /* of a whole answer, at most 4 MiB */
 
 /* Who has a version of a file. */
 struct answer {
@@ -33,21 +27,10 @@ struct answer {
     uint64_t version_id;
     int64_t until;
     bool asking; /* one thread does, others wait for it */
-    char address[ADDRESS + 1];
+    char address[GFSI_PEER_ADDRESS];
     uint64_t worker; /* there; 0: one that can't prove it */
     uint8_t ticket[GFS_TICKET_MAX];
     size_t ticket_len;
-};
-
-struct idle {
-    char address[ADDRESS + 1];
-    int fd;
-};
-
-/* A worker that was asked in vain. */
-struct shun {
-    char address[ADDRESS + 1];
-    int64_t until;
 };
 
 struct gfsi_worker_peers {
@@ -57,11 +40,6 @@ struct gfsi_worker_peers {
     struct answer answers[ANSWERS];
     int64_t not_before; /* masters are asked */
     unsigned reads;     /* that run */
-    struct shun shuns[SHUNS];
-    size_t shun_at; /* a ring */
-    struct idle idle[IDLE_MAX];
-    size_t n_idle;
-    struct gfs_metric *m_bytes;
 };
 
 /* ---- who has it ----------------------------------------------------------------------------- */
@@ -137,19 +115,13 @@ static bool find(struct gfsi_worker_peers *peers, uint64_t inode_id, uint64_t ve
     return out->address[0] != '\0';
 }
 
-/* ---- workers that hold others up -------------------------------------------------------------- */
+/* ---- reading -------------------------------------------------------------------------------- */
 
 /* False: the origin is read. */
-static bool begin(struct gfsi_worker_peers *peers, const char *address)
+static bool begin(struct gfsi_worker_peers *peers)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&peers->mutex);
-    int64_t now = gfs_clock_mono();
 
-    for (size_t i = 0; i < SHUNS; i++) {
-        if (peers->shuns[i].until > now && strcmp(peers->shuns[i].address, address) == 0) {
-            return false;
-        }
-    }
     if (peers->reads == GFSI_PEER_READS) {
         return false;
     }
@@ -157,87 +129,51 @@ static bool begin(struct gfsi_worker_peers *peers, const char *address)
     return true;
 }
 
-static void end(struct gfsi_worker_peers *peers, const char *address, int rc)
+static void end(struct gfsi_worker_peers *peers)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&peers->mutex);
 
     peers->reads--;
-    if (rc == GFS_EUNAVAIL) {
-        struct shun *shun = &peers->shuns[peers->shun_at++ % SHUNS];
-
-        gfs_str_copy(shun->address, sizeof(shun->address), address);
-        shun->until = gfs_clock_mono() + SHUNNED;
-    }
 }
 
-/* ---- connections ---------------------------------------------------------------------------- */
+struct reading {
+    const struct gfs_ufs_range *range;
+    void *buffer;
+};
 
-/* -1: there is none. */
-static int take_idle(struct gfsi_worker_peers *peers, const char *address)
+static int read_range(struct gfsi_worker_peer *peer, void *arg, struct gfs_err *err)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&peers->mutex);
+    const struct reading *reading = arg;
 
-    for (size_t i = peers->n_idle; i > 0; i--) {
-        if (strcmp(peers->idle[i - 1].address, address) == 0) {
-            int fd = peers->idle[i - 1].fd;
-
-            peers->idle[i - 1] = peers->idle[--peers->n_idle];
-            return fd;
-        }
-    }
-    return -1;
-}
-
-/* The oldest one makes room. */
-static void give_idle(struct gfsi_worker_peers *peers, struct gfsi_worker_peer *peer)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&peers->mutex);
-
-    if (peers->n_idle == IDLE_MAX) {
-        close(peers->idle[0].fd);
-        peers->idle[0] = peers->idle[--peers->n_idle];
-    }
-
-    struct idle *idle = &peers->idle[peers->n_idle++];
-
-    gfs_str_copy(idle->address, sizeof(idle->address), peer->address);
-    idle->fd = GFS_TAKE_FD(peer->fd);
+    return gfsi_worker_peer_fetch(peer, reading->range, reading->buffer, err);
 }
 
 int gfsi_worker_peers_read(void *arg, uint64_t inode_id, uint64_t version_id,
                            const struct gfs_ufs_range *range, void *buffer, struct gfs_err *err)
 {
     struct gfsi_worker_peers *peers = arg;
+    struct gfsi_worker_peer_pool *pool = peers->worker->peer_pool;
+    struct reading reading = {.range = range, .buffer = buffer};
     struct answer answer;
 
-    if (!find(peers, inode_id, version_id, &answer) || !begin(peers, answer.address)) {
+    if (!find(peers, inode_id, version_id, &answer) ||
+        gfsi_worker_peer_pool_shuns(pool, answer.address) || !begin(peers)) {
         return gfs_err_set(err, GFS_ENOENT, "no other worker has it");
     }
 
     struct gfsi_worker_peer peer = {.address = answer.address,
-                                    .hosts = peers->worker->hosts,
                                     .ticket = answer.ticket,
                                     .ticket_len = answer.ticket_len,
                                     .worker = answer.worker,
-                                    .tickets = peers->worker->tickets,
-                                    .timeout_ns = TIMEOUT,
-                                    .until = gfs_clock_mono() + ALL,
-                                    .fd = take_idle(peers, answer.address)};
-    bool reused = peer.fd >= 0;
-    int rc = reused ? 0 : gfsi_worker_peer_open(&peer, err);
+                                    .until = gfs_clock_mono() + ALL};
+    const int rc = gfsi_worker_peer_pool_call(pool, &peer, read_range, &reading, err);
 
-    rc = rc < 0 ? rc : gfsi_worker_peer_fetch(&peer, range, buffer, err);
-    if (rc == GFS_EUNAVAIL && reused) { /* it may have been closed since */
-        gfsi_worker_peer_close(&peer);
-        rc = gfsi_worker_peer_open(&peer, err);
-        rc = rc < 0 ? rc : gfsi_worker_peer_fetch(&peer, range, buffer, err);
-    }
     if (rc == 0) {
-        gfs_metric_add(peers->m_bytes, (int64_t)range->length);
-        give_idle(peers, &peer);
+        gfsi_worker_peer_pool_count(pool, range->length);
+    } else if (rc == GFS_EUNAVAIL) {
+        gfsi_worker_peer_pool_shun(pool, answer.address, GFSI_PEER_SHUNNED);
     }
-    gfsi_worker_peer_close(&peer);
-    end(peers, answer.address, rc);
+    end(peers);
     return rc;
 }
 
@@ -251,9 +187,6 @@ struct gfsi_worker_peers *gfsi_worker_peers_new(const struct gfs_worker *worker)
         peers->worker = worker;
         pthread_mutex_init(&peers->mutex, NULL);
         gfs_cond_init(&peers->changed);
-        peers->m_bytes = gfs_metrics_get(
-            worker->metrics, GFS_METRIC_COUNTER, "goosefs_worker_peer_read_bytes_total", "",
-            "Bytes fetched from other workers, and not from under file systems");
     }
     return peers;
 }
@@ -262,9 +195,6 @@ struct gfsi_worker_peers *gfsi_worker_peers_free(struct gfsi_worker_peers *peers
 {
     if (peers == NULL) {
         return NULL;
-    }
-    for (size_t i = 0; i < peers->n_idle; i++) {
-        close(peers->idle[i].fd);
     }
     pthread_cond_destroy(&peers->changed);
     pthread_mutex_destroy(&peers->mutex);

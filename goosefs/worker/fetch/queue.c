@@ -80,7 +80,7 @@ static bool is_here(const struct gfsi_worker_fetch *fetch, const struct gfsi_wor
     uint64_t to = 0;
 
     gfsi_worker_fetch_needed(fetch, read, &from, &to);
-    return from >= fetch->here_from && to <= fetch->here_to;
+    return from >= fetch->here_from && to <= fetch->here_to && (!fetch->unverified || read->relays);
 }
 
 int gfsi_worker_fetch_wait(struct gfsi_worker_store *store, struct gfsi_worker_extent *extent,
@@ -132,7 +132,9 @@ int gfsi_worker_fetch_wait(struct gfsi_worker_store *store, struct gfsi_worker_e
 static struct gfsi_worker_share *share_of(struct gfsi_worker_store *store,
                                           const struct gfsi_worker_extent *extent)
 {
-    return &store->shares[extent->version->mount_id % GFSI_MOUNT_SLOTS];
+    return &store->shares[gfsi_worker_object_is_extra(&extent->object)
+                              ? GFSI_COPY_SHARE
+                              : extent->version->mount_id % GFSI_MOUNT_SLOTS];
 }
 
 int gfsi_worker_range_enqueue(struct gfsi_worker_store *store, struct gfsi_worker_extent *extent,
@@ -237,6 +239,9 @@ static bool has_room(struct gfsi_worker_store *store, const struct gfsi_worker_e
 {
     const struct gfsi_worker_store_config *config = &store->config;
 
+    if (gfsi_worker_object_is_extra(&extent->object)) {
+        return store->shares[GFSI_COPY_SHARE].n < GFSI_COPYING_MAX;
+    }
     return may_have_more(store, extent) &&
            (config->room == NULL || config->room(config->fetch_arg, extent->version->mount_id));
 }
@@ -245,8 +250,8 @@ static bool has_room(struct gfsi_worker_store *store, const struct gfsi_worker_e
  * out. */
 static struct gfsi_worker_fetch *next_background(struct gfsi_worker_store *store)
 {
-    for (unsigned i = 1; i <= GFSI_MOUNT_SLOTS && store->n_ranges > 0; i++) {
-        unsigned turn = (store->range_turn + i) % GFSI_MOUNT_SLOTS;
+    for (unsigned i = 1; i <= GFSI_SHARES && store->n_ranges > 0; i++) {
+        unsigned turn = (store->range_turn + i) % GFSI_SHARES;
         struct gfsi_worker_share *share = &store->shares[turn];
         const struct gfsi_worker_range *first = STAILQ_FIRST(&share->ranges);
         struct gfsi_worker_fetch *fetch = NULL;

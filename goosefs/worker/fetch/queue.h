@@ -8,6 +8,11 @@
 /* Bytes of blocks that are in memory while they are fetched; one mount has half of it. */
 #define GFSI_FETCHING_MAX (UINT64_C(256) << 20)
 #define GFSI_MOUNT_SLOTS  256
+#define GFSI_COPY_SHARE                                                                            \
+    GFSI_MOUNT_SLOTS /* extra copies of all mounts: they wait for no origin here */
+#define GFSI_SHARES (GFSI_COPY_SHARE + 1)
+/* Blocks for extra copies that are prefetched at a time. With more, each takes longer for each hop of its chain. */
+#define GFSI_COPYING_MAX  4
 #define GFSI_CLIENT_SLOTS 64
 #define GFSI_LOAD_SLOT                                                                             \
     GFSI_CLIENT_SLOTS /* the queue of loads: its turn comes when nobody else has something */
@@ -38,6 +43,7 @@ struct gfsi_worker_fetch {
     /* What of the block is in the file and may be read, though the rest is on its way. */
     uint64_t here_from;
     uint64_t here_to;
+    bool unverified; /* ... but only by workers that verify the block themselves */
 };
 
 /* Fetches that wait for a thread. */

@@ -21,13 +21,18 @@ static void read_done(void *arg, struct gfsi_worker_read *read)
     gfsi_worker_response_ready(arg);
 }
 
+static bool is_for_receiver(uint16_t type)
+{
+    return type >= GFS_DATA_WRITE && type <= GFS_DATA_STAT;
+}
+
 /* With a write ticket: 1, as below. What changes the file is for a receiver. */
 static int begin_written(struct gfsi_worker_response *r, struct gfs_err *err)
 {
     struct gfsi_worker_written *written = gfsi_worker_store_written(r->conn->server->store);
     int rc = 0;
 
-    if (r->header.type >= GFS_DATA_WRITE) {
+    if (is_for_receiver(r->header.type)) {
         return 1;
     }
     if (r->header.type != GFS_DATA_READ) {
@@ -51,13 +56,15 @@ static int begin(struct gfsi_worker_response *r, struct gfs_err *err)
     const struct gfsi_worker_target *target = &r->subject.target;
     int rc = 0;
 
-    if (r->header.type == GFS_DATA_READ && target->length > GFS_DATA_READ_MAX) {
+    if ((r->header.type == GFS_DATA_READ || r->header.type == GFS_DATA_SOURCES) &&
+        target->length > GFS_DATA_READ_MAX) {
         return gfs_err_set(err, GFS_ERANGE, "a read is at most 4 MiB");
     }
     if (r->subject.is_written) {
         return begin_written(r, err);
     }
     switch (r->header.type) {
+    case GFS_DATA_SOURCES:
     case GFS_DATA_READ: return gfsi_worker_store_read(store, target, read_done, r, &r->read, err);
     case GFS_DATA_LOAD: rc = gfsi_worker_store_load(store, target, err); return rc < 0 ? rc : 1;
     case GFS_DATA_OPEN:
@@ -142,7 +149,7 @@ static int handle(struct gfsi_worker_conn *conn, const struct gfs_data_header *h
     if (rc < 0) {
         gfsi_worker_response_fail(r, rc, gfs_err_text(&err, rc));
     }
-    if (header->body_len > len || (rc > 0 && header->type >= GFS_DATA_WRITE)) {
+    if (header->body_len > len || (rc > 0 && is_for_receiver(header->type))) {
         give_to_receiver(conn, r);
     } else if (rc != 0) {
         gfsi_worker_response_now(r);

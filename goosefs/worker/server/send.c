@@ -208,6 +208,8 @@ static void prepare(struct gfsi_worker_response *r)
         prepare_read(r);
     } else if (r->header.status == 0 && r->header.type == GFS_DATA_OPEN) {
         prepare_open(r);
+    } else if (r->header.status == 0 && r->header.type == GFS_DATA_SOURCES) {
+        gfsi_worker_response_sources(r);
     }
     if (r->header.status != 0 && !is_ordinary(r)) {
         gfs_metric_add(r->conn->server->m_errors, 1);
@@ -418,7 +420,8 @@ void gfsi_worker_response_now(struct gfsi_worker_response *r)
 {
     uint64_t len = r->subject.target.length;
 
-    if (r->read != NULL && r->header.status == 0 && len <= NOW_MAX) {
+    if (r->header.type == GFS_DATA_READ && r->read != NULL && r->header.status == 0 &&
+        len <= NOW_MAX) {
         r->copy = malloc(len);
         if (r->copy != NULL && gfsi_worker_read_now(r->read, r->copy)) {
             r->read = gfsi_worker_read_free(r->read); /* a slow client keeps no pack */

@@ -272,8 +272,8 @@ static void *loop_main(void *arg)
 
 static void make_metrics(struct gfsi_worker_server *server, struct gfs_metrics *m)
 {
-    static const char *const types[] = {NULL,    "ping", "read",     "open",  "load",
-                                        "write", "sync", "truncate", "close", "stat"};
+    static const char *const types[] = {NULL,   "ping",     "read",  "open", "load",   "write",
+                                        "sync", "truncate", "close", "stat", "sources"};
     const struct gfsi_worker_metric table[] = {
         {&server->m_connections, GFS_METRIC_GAUGE, "goosefs_worker_connections",
          "Data connections open"},
@@ -375,8 +375,10 @@ int gfsi_worker_server_start(const struct gfsi_worker_server_config *config,
     pthread_mutex_init(&server->mutex, NULL);
     gfs_cond_init(&server->idle);
     make_metrics(server, config->metrics);
+    server->chains = gfsi_worker_chains_new();
 
-    int rc = start(server, config, err);
+    int rc = server->chains != NULL ? start(server, config, err)
+                                    : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 
     if (rc < 0) {
         gfsi_worker_server_stop(server);
@@ -448,6 +450,7 @@ struct gfsi_worker_server *gfsi_worker_server_stop(struct gfsi_worker_server *se
     }
     pthread_cond_destroy(&server->idle);
     pthread_mutex_destroy(&server->mutex);
+    gfsi_worker_chains_free(server->chains);
     free(server);
     return NULL;
 }

@@ -17,6 +17,7 @@
 #include <gfs/base/pool.h>
 #include <gfs/client/data_proto.h>
 
+#include "fanout/chains.h"
 #include "server/server.h"
 #include "store/written.h"
 
@@ -30,6 +31,7 @@ struct gfsi_worker_subject {
     bool is_written;
     bool create;
     bool by_file;                  /* a client here takes a descriptor instead of bytes */
+    uint64_t caller;               /* SOURCES: the worker that asks */
     struct gfs_write_ticket write; /* is_written */
 };
 
@@ -166,6 +168,8 @@ struct gfsi_worker_server {
     struct gfs_metric *m_connections;
     struct gfs_metric *m_refused;
     struct gfs_metric *m_replaced;
+    struct gfsi_worker_chains *chains;
+
     struct gfs_metric *m_requests[GFS_DATA_TYPES];
     struct gfs_metric *m_broken;
     struct gfs_metric *m_errors;
@@ -241,5 +245,8 @@ void gfsi_worker_response_fail(struct gfsi_worker_response *response, int code, 
 void gfsi_worker_responses_free(struct gfsi_worker_responses *responses);
 /* Under conn->mutex, with conn->sending just set: a sender goes on with the first answer. */
 void gfsi_worker_conn_enqueue(struct gfsi_worker_conn *conn);
+
+/* sources.c: completes the answer to SOURCES, whose read is ready (disk). */
+void gfsi_worker_response_sources(struct gfsi_worker_response *r);
 
 #endif

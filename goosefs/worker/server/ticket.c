@@ -7,6 +7,8 @@
 
 #include "server/server_priv.h"
 
+#define READ_FLAGS (GFS_DATA_HERE | GFS_DATA_KEEP | GFS_DATA_RELAY)
+
 void gfsi_worker_conn_forget_tickets(struct gfsi_worker_conn *conn)
 {
     for (size_t i = 0; i < GFSI_CHECKED_MAX; i++) {
@@ -93,8 +95,10 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
 {
     uint16_t known = type == GFS_DATA_WRITE || type == GFS_DATA_TRUNCATE ? GFS_DATA_CREATE
                      : type != GFS_DATA_READ                             ? 0
-                     : conn->local ? GFS_DATA_BY_FILE | GFS_DATA_HERE
-                                   : GFS_DATA_HERE;
+                     : conn->local ? GFS_DATA_BY_FILE | READ_FLAGS
+                                   : READ_FLAGS;
+    uint64_t caller = 0;
+    const size_t tail = type == GFS_DATA_SOURCES ? sizeof(caller) : 0;
     struct gfs_data_target wire;
     struct gfs_ticket t;
 
@@ -106,10 +110,12 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
     size_t ticket_len = le16toh(wire.ticket_len);
     uint16_t flags = le16toh(wire.flags);
 
-    if (len != sizeof(wire) + ticket_len || (flags & ~known) != 0) {
+    if (len != sizeof(wire) + ticket_len + tail || (flags & ~known) != 0 ||
+        ((flags & GFS_DATA_KEEP) != 0 && (flags & GFS_DATA_RELAY) != 0)) {
         return GFS_EPROTO;
     }
     memcpy(ticket, body + sizeof(wire), ticket_len);
+    memcpy(&caller, body + len - tail, tail);
 
     int rc = check(conn, ticket, ticket_len, err);
 
@@ -120,6 +126,7 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
         .target = {.offset = le64toh(wire.offset), .length = le32toh(wire.length)},
         .create = (flags & GFS_DATA_CREATE) != 0,
         .by_file = (flags & GFS_DATA_BY_FILE) != 0,
+        .caller = le64toh(caller),
     };
     if (gfs_ticket_read(ticket, ticket_len, &t) < 0) {
         out->is_written = true;
@@ -133,6 +140,10 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
     out->target.settled = t.settled;
     out->target.warm = t.warm;
     out->target.here = (flags & GFS_DATA_HERE) != 0;
+    out->target.keeps = (flags & GFS_DATA_KEEP) != 0;
+    out->target.relays = (flags & GFS_DATA_RELAY) != 0;
+    out->target.ticket = ticket;
+    out->target.ticket_len = ticket_len;
     out->target.path = t.path;
     out->target.version = t.version;
     return 0;

@@ -109,12 +109,15 @@ static void claim(struct gfsi_worker_object *victim, enum gfsi_worker_need need)
     struct gfsi_worker_store *store = victim->store;
     char path[GFSI_STORE_PATH];
 
-    if (need == GFSI_NEED_CACHE || victim->space.priority != GFSI_PRIORITY_UNREAD) {
-        gfsi_worker_kept_evicted(&store->kept, victim->space.stamp,
-                                 gfs_clock_mono() / GFS_NS_PER_MS);
+    /* The loss of an extra copy does not show that the cache is too small. */
+    if (!gfsi_worker_object_is_extra(victim)) {
+        if (need == GFSI_NEED_CACHE || victim->space.priority != GFSI_PRIORITY_UNREAD) {
+            gfsi_worker_kept_evicted(&store->kept, victim->space.stamp,
+                                     gfs_clock_mono() / GFS_NS_PER_MS);
+        }
+        gfs_metric_add(store->metrics.evicted, 1);
+        gfs_metric_add(store->metrics.evicted_bytes, (int64_t)victim->space.bytes);
     }
-    gfs_metric_add(store->metrics.evicted, 1);
-    gfs_metric_add(store->metrics.evicted_bytes, (int64_t)victim->space.bytes);
     victim->type->path(victim, path);
     gfs_debug("worker", "evicted", "path=%s bytes=%" PRIu64 " tier=%s", GFS_Q(path),
               victim->space.bytes, victim->dir->tier.alias);

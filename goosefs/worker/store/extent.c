@@ -69,6 +69,7 @@ static bool record(struct gfsi_worker_object *object)
         .seq = extent->seq,
         .stamp = object->space.stamp,
         .pinned = extent->version->pinned,
+        .extra = gfsi_worker_object_is_extra(object),
         .n_blocks = extent->n_blocks,
         .blocks = extent->blocks,
     };
@@ -139,6 +140,33 @@ struct gfsi_worker_extent *gfsi_worker_extent_find(struct gfsi_worker_version *v
     return extent;
 }
 
+/* Of the block at an offset of the file. */
+static enum gfsi_worker_block state_at(const struct gfsi_worker_store *store,
+                                       struct gfsi_worker_version *version, uint64_t at)
+{
+    const struct gfsi_worker_extent *extent =
+        gfsi_worker_extent_find(version, (uint32_t)(at / store->config.extent_size));
+
+    return extent != NULL
+               ? extent->blocks[at % store->config.extent_size / store->config.block_size]
+               : GFSI_BLOCK_EMPTY;
+}
+
+/* Clients decide for each GFS_DATA_READ_MAX whether to copy it, and blocks may be smaller. */
+static bool has_begun_copy(const struct gfsi_worker_store *store,
+                           struct gfsi_worker_version *version, uint64_t offset)
+{
+    const uint64_t from = offset - offset % GFS_DATA_READ_MAX;
+
+    for (uint64_t at = from; at < from + GFS_DATA_READ_MAX && at < version->length;
+         at += store->config.block_size) {
+        if (state_at(store, version, at) != GFSI_BLOCK_EMPTY) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool gfsi_worker_extents_have(struct gfsi_worker_store *store,
                               const struct gfsi_worker_target *target)
 {
@@ -150,12 +178,13 @@ bool gfsi_worker_extents_have(struct gfsi_worker_store *store,
     if (version == NULL || version->length != target->file_length) {
         return false;
     }
+    if (target->keeps) {
+        return has_begun_copy(store, version, target->offset);
+    }
     for (uint64_t at = target->offset - target->offset % size; at < end; at += size) {
-        const struct gfsi_worker_extent *extent =
-            gfsi_worker_extent_find(version, (uint32_t)(at / store->config.extent_size));
+        const enum gfsi_worker_block state = state_at(store, version, at);
 
-        if (extent == NULL ||
-            extent->blocks[at % store->config.extent_size / size] != GFSI_BLOCK_VALID) {
+        if (state != GFSI_BLOCK_VALID && (state != GFSI_BLOCK_FETCHING || !target->relays)) {
             return false;
         }
     }
@@ -228,8 +257,9 @@ static struct gfsi_worker_object *oldest_unused(struct gfsi_worker_store *store,
 int gfsi_worker_extent_room(struct gfsi_worker_store *store, size_t n, struct gfs_err *err)
 {
     while (store->n_attached + n > store->config.extents_max) {
-        struct gfsi_worker_object *oldest = oldest_unused(store, GFSI_PRIORITY_NORMAL);
+        struct gfsi_worker_object *oldest = oldest_unused(store, GFSI_PRIORITY_EXTRA);
 
+        oldest = oldest != NULL ? oldest : oldest_unused(store, GFSI_PRIORITY_NORMAL);
         /* No read of another file could begin while spared extents fill the table. */
         oldest = oldest != NULL ? oldest : oldest_unused(store, GFSI_PRIORITY_SPARED);
         if (oldest == NULL) {
@@ -240,35 +270,58 @@ int gfsi_worker_extent_room(struct gfsi_worker_store *store, size_t n, struct gf
     return 0;
 }
 
-/* For an extent that is larger than any quota it is the last one, which caches as much of it as fits. */
-static struct gfsi_worker_dir *choose_dir(struct gfsi_worker_store *store, uint64_t length)
+/* For a home copy that is larger than any quota it is the last one, which caches as much of it as fits. NULL: no directory
+ * has room for an extra copy. */
+static struct gfsi_worker_dir *choose_dir(struct gfsi_worker_store *store, uint64_t length,
+                                          bool extra)
 {
     const struct gfsi_worker_space *spaces[GFS_WORKER_DIRS_MAX];
+    const uint64_t bytes = gfsi_worker_space_round(length);
 
     for (size_t i = 0; i < store->n_dirs; i++) {
         spaces[i] = &store->dirs[i].space;
     }
 
-    const int i = gfsi_worker_space_choose(spaces, store->n_dirs, gfsi_worker_space_round(length));
+    const int i = extra ? gfsi_worker_space_choose_extra(spaces, store->n_dirs, bytes)
+                        : gfsi_worker_space_choose(spaces, store->n_dirs, bytes);
 
-    return &store->dirs[i >= 0 ? (size_t)i : store->n_dirs - 1];
+    return i >= 0 ? &store->dirs[i] : extra ? NULL : &store->dirs[store->n_dirs - 1];
 }
 
-int gfsi_worker_extent_get(struct gfsi_worker_store *store, struct gfsi_worker_version *version,
-                           uint32_t number, struct gfsi_worker_extent **out, struct gfs_err *err)
+void gfsi_worker_extent_adopt(struct gfsi_worker_extent *extent)
+{
+    struct gfsi_worker_object *object = &extent->object;
+
+    if (gfsi_worker_object_is_extra(object) && !gfsi_worker_object_is_leaving(object)) {
+        gfsi_worker_space_rank(&object->dir->space, &object->space, GFSI_PRIORITY_NORMAL);
+        gfsi_worker_dir_show_usage(object->dir);
+        if (extent->n_valid > 0) {
+            gfsi_worker_object_mark_stale(object);
+        }
+    }
+}
+
+int gfsi_worker_extent_get(struct gfsi_worker_store *store, const struct gfsi_worker_target *target,
+                           struct gfsi_worker_version *version, uint32_t number,
+                           struct gfsi_worker_extent **out, struct gfs_err *err)
 {
     struct gfsi_worker_extent *extent = gfsi_worker_extent_find(version, number);
 
     if (extent == NULL) {
-        const uint64_t length = gfsi_worker_extent_length(store, version->length, number);
+        struct gfsi_worker_dir *dir = choose_dir(
+            store, gfsi_worker_extent_length(store, version->length, number), target->keeps);
 
         extent =
-            gfsi_worker_extent_new(choose_dir(store, length), version, number, ++store->next_seq);
+            dir != NULL ? gfsi_worker_extent_new(dir, version, number, ++store->next_seq) : NULL;
         if (extent == NULL) {
             gfsi_worker_version_release(store, version);
-            return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+            return dir == NULL ? gfs_err_set(err, GFS_EPRECONDITION, "no room for an extra copy")
+                               : gfs_err_set(err, GFS_ENOMEM, "out of memory");
         }
+        extent->object.space.priority = target->keeps ? GFSI_PRIORITY_EXTRA : GFSI_PRIORITY_NORMAL;
         gfsi_worker_object_move(&extent->object, GFSI_STATE_FILLING);
+    } else if (!target->keeps && !target->here) {
+        gfsi_worker_extent_adopt(extent);
     }
     gfsi_worker_object_use(&extent->object);
     *out = extent;

@@ -44,12 +44,16 @@ struct gfsi_worker_extent *gfsi_worker_extent_new(struct gfsi_worker_dir *dir,
                                                   uint32_t number, uint64_t seq);
 /* Room for n more extents in memory: old ones leave, and their versions may. */
 int gfsi_worker_extent_room(struct gfsi_worker_store *store, size_t n, struct gfs_err *err);
-/* Pins it, and makes it when there is none. After a failure the version may be gone. */
-int gfsi_worker_extent_get(struct gfsi_worker_store *store, struct gfsi_worker_version *version,
-                           uint32_t number, struct gfsi_worker_extent **out, struct gfs_err *err);
+/* Pins it, and makes it when there is none: as an extra copy if the target `keeps`. A request for the home worker turns an extra
+ * copy into a home copy. GFS_EPRECONDITION: no room for an extra copy. After a failure the version may be gone. */
+int gfsi_worker_extent_get(struct gfsi_worker_store *store, const struct gfsi_worker_target *target,
+                           struct gfsi_worker_version *version, uint32_t number,
+                           struct gfsi_worker_extent **out, struct gfs_err *err);
+/* This worker is its home from now on. */
+void gfsi_worker_extent_adopt(struct gfsi_worker_extent *extent);
 /* The block is in its file. With the last one the extent is clean. */
 void gfsi_worker_extent_set_valid(struct gfsi_worker_extent *extent, uint32_t block, uint32_t crc);
-/* Whether extents have all bytes that a request wants. */
+/* Whether extents have enough for a request with `here`: see the flags in data_proto.h. */
 bool gfsi_worker_extents_have(struct gfsi_worker_store *store,
                               const struct gfsi_worker_target *target);
 

@@ -103,6 +103,11 @@ static inline bool gfsi_worker_object_is_leaving(const struct gfsi_worker_object
     return object->state == GFSI_STATE_LEAVING;
 }
 
+static inline bool gfsi_worker_object_is_extra(const struct gfsi_worker_object *object)
+{
+    return object->space.priority == GFSI_PRIORITY_EXTRA;
+}
+
 /* A pinned object is neither evicted nor destroyed. */
 void gfsi_worker_object_pin(struct gfsi_worker_object *object);
 /* The same, and it becomes the most recently used one. */

@@ -16,6 +16,7 @@
 #include "store/store_priv.h"
 
 #define MAGIC UINT32_C(0x31505847) /* "GXP1" */
+#define EXTRA 1u                   /* earlier releases ignore the flags */
 
 /* One that is all zeros is of a file that was dropped. */
 struct record {
@@ -26,7 +27,7 @@ struct record {
     uint32_t offset;
     uint32_t length;
     uint32_t crc; /* of the bytes */
-    uint32_t reserved;
+    uint32_t flags;
 } __attribute__((packed));
 
 _Static_assert(sizeof(struct record) == GFSI_PACK_RECORD, "the quota counts records");
@@ -65,7 +66,8 @@ static struct record *encode(const struct gfsi_worker_pack *pack, uint32_t from)
                                  .version_id = htole64(file->version_id),
                                  .offset = htole32(file->offset),
                                  .length = htole32(file->length),
-                                 .crc = htole32(file->crc)};
+                                 .crc = htole32(file->crc),
+                                 .flags = htole32(file->extra ? EXTRA : 0)};
             r->record_crc = htole32(record_crc(r));
         }
     }
@@ -130,7 +132,8 @@ static struct gfsi_worker_packed decode(const struct gfsi_worker_store *store,
                                               .version_id = le64toh(r->version_id),
                                               .offset = le32toh(r->offset),
                                               .crc = le32toh(r->crc),
-                                              .length = length & GFSI_PACKED_LENGTH}
+                                              .length = length & GFSI_PACKED_LENGTH,
+                                              .extra = (le32toh(r->flags) & EXTRA) != 0 ? 1 : 0}
                 : (struct gfsi_worker_packed){.dropped = 1};
 }
 

@@ -131,6 +131,7 @@ static void detach(struct gfsi_worker_object *object)
 
     dir->filling = dir->filling == pack ? NULL : dir->filling;
     dir->sparing = dir->sparing == pack ? NULL : dir->sparing;
+    dir->copying = dir->copying == pack ? NULL : dir->copying;
     for (uint32_t i = 0; i < pack->n; i++) {
         drop_file(pack, i);
     }
@@ -161,8 +162,7 @@ uint64_t gfsi_worker_pack_cost(uint32_t end, uint32_t files)
            gfsi_worker_space_round((uint64_t)files * GFSI_PACK_RECORD);
 }
 
-struct gfsi_worker_pack *gfsi_worker_pack_new(struct gfsi_worker_dir *dir, uint64_t seq,
-                                              struct gfsi_worker_pack **newest)
+struct gfsi_worker_pack *gfsi_worker_pack_new(struct gfsi_worker_dir *dir, uint64_t seq)
 {
     struct gfsi_worker_packs *packs = dir->store->packs;
     uint32_t slot = 0;
@@ -183,28 +183,46 @@ struct gfsi_worker_pack *gfsi_worker_pack_new(struct gfsi_worker_dir *dir, uint6
     pack->slot = slot;
     packs->slots[slot] = pack;
     packs->n_slots += slot == packs->n_slots ? 1 : 0;
+    return pack;
+}
+
+static struct gfsi_worker_pack **newest_of(struct gfsi_worker_dir *dir,
+                                           enum gfsi_worker_priority priority)
+{
+    return priority == GFSI_PRIORITY_SPARED  ? &dir->sparing
+           : priority == GFSI_PRIORITY_EXTRA ? &dir->copying
+                                             : &dir->filling;
+}
+
+void gfsi_worker_pack_install(struct gfsi_worker_pack *pack, enum gfsi_worker_priority priority)
+{
+    struct gfsi_worker_dir *dir = pack->object.dir;
+    struct gfsi_worker_pack **newest = newest_of(dir, priority);
+
+    if (priority == GFSI_PRIORITY_EXTRA) { /* a spared pack gets its priority with its mark */
+        gfsi_worker_space_rank(&dir->space, &pack->object.space, priority);
+    }
     if (*newest != NULL) {
         gfsi_worker_object_move(&(*newest)->object, GFSI_STATE_CLEAN);
     }
     *newest = pack;
-    return pack;
 }
 
 /* ---- files come ----------------------------------------------------------------------------- */
 
-bool gfsi_worker_packs_reserve(struct gfsi_worker_dir *dir, uint32_t length, uint64_t mark,
-                               struct gfsi_worker_room *out)
+bool gfsi_worker_packs_reserve(struct gfsi_worker_dir *dir, uint32_t length,
+                               enum gfsi_worker_priority priority, struct gfsi_worker_room *out)
 {
-    struct gfsi_worker_pack **newest = mark != 0 ? &dir->sparing : &dir->filling;
-    struct gfsi_worker_pack *pack = *newest;
+    struct gfsi_worker_pack *pack = *newest_of(dir, priority);
 
     if (pack != NULL && pack->taken < GFSI_PACK_FILES_MAX &&
         (pack->end == 0 || pack->end + length <= dir->store->config.pack_size)) {
         gfsi_worker_object_use(&pack->object);
-    } else if ((pack = gfsi_worker_pack_new(dir, ++dir->store->next_seq, newest)) == NULL) {
+    } else if ((pack = gfsi_worker_pack_new(dir, ++dir->store->next_seq)) != NULL) {
+        gfsi_worker_pack_install(pack, priority);
+    } else {
         return false;
     }
-    gfsi_worker_space_spare(&dir->space, &pack->object.space, mark);
 
     const uint64_t cost = gfsi_worker_pack_cost(pack->end + length, pack->taken + 1) -
                           gfsi_worker_pack_cost(pack->end, pack->taken);
@@ -262,13 +280,15 @@ bool gfsi_worker_pack_add(struct gfsi_worker_pack *pack, const struct gfsi_worke
 bool gfsi_worker_packs_enter(const struct gfsi_worker_room *room, uint64_t inode_id,
                              uint64_t version_id, bool loaded, struct gfsi_worker_place *out)
 {
-    const struct gfsi_worker_packed file = {.inode_id = inode_id,
-                                            .version_id = version_id,
-                                            .offset = room->offset,
-                                            .crc = room->crc,
-                                            .length = room->length,
-                                            .checked = 1,
-                                            .loaded = loaded ? 1 : 0};
+    const struct gfsi_worker_packed file = {
+        .inode_id = inode_id,
+        .version_id = version_id,
+        .offset = room->offset,
+        .crc = room->crc,
+        .length = room->length,
+        .checked = 1,
+        .loaded = loaded ? 1 : 0,
+        .extra = gfsi_worker_object_is_extra(&room->pack->object) ? 1 : 0};
 
     gfsi_worker_packs_drop(room->pack->object.store, inode_id,
                            version_id); /* of another length, before */

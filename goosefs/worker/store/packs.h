@@ -37,6 +37,7 @@ struct gfsi_worker_packed {
     unsigned loaded : 1;  /* fetched because somebody said that it would be read ... */
     unsigned read : 1;    /* ... and somebody has read it */
     unsigned dropped : 1;
+    unsigned extra : 1; /* an extra copy, as all files of its pack */
 };
 
 struct gfsi_worker_pack {
@@ -81,9 +82,10 @@ struct gfsi_worker_changed {
 
 /* ---- packs.c: all locked ---- */
 
-/* Filling and pinned; it takes no room yet. It replaces *newest, which is clean from then on. NULL: no memory, or too many. */
-struct gfsi_worker_pack *gfsi_worker_pack_new(struct gfsi_worker_dir *dir, uint64_t seq,
-                                              struct gfsi_worker_pack **newest);
+/* Filling and pinned; it takes no room yet. NULL: no memory, or too many. */
+struct gfsi_worker_pack *gfsi_worker_pack_new(struct gfsi_worker_dir *dir, uint64_t seq);
+/* It replaces its directory's newest pack of the same priority, which is clean from then on. */
+void gfsi_worker_pack_install(struct gfsi_worker_pack *pack, enum gfsi_worker_priority priority);
 /* Behind those that are there. False: no memory. */
 bool gfsi_worker_pack_add(struct gfsi_worker_pack *pack, const struct gfsi_worker_packed *file);
 /* What its files take of the disk. */
@@ -92,9 +94,9 @@ uint64_t gfsi_worker_pack_cost(uint32_t end, uint32_t files);
 bool gfsi_worker_packs_find(struct gfsi_worker_store *store,
                             const struct gfsi_worker_target *target, bool read,
                             struct gfsi_worker_place *out);
-/* With a `mark`, in a pack that is spared (space.h). False: the quota is full. */
-bool gfsi_worker_packs_reserve(struct gfsi_worker_dir *dir, uint32_t length, uint64_t mark,
-                               struct gfsi_worker_room *out);
+/* In a pack of that priority: normal, extra or spared. False: the quota is full. */
+bool gfsi_worker_packs_reserve(struct gfsi_worker_dir *dir, uint32_t length,
+                               enum gfsi_worker_priority priority, struct gfsi_worker_room *out);
 /* Enters a file whose bytes are there. False: it is out of memory. `loaded`: nobody has asked for its bytes yet. */
 bool gfsi_worker_packs_enter(const struct gfsi_worker_room *room, uint64_t inode_id,
                              uint64_t version_id, bool loaded, struct gfsi_worker_place *out);

@@ -19,8 +19,12 @@ bool gfsi_worker_packs_put(struct gfsi_worker_dir *dir, uint64_t inode_id, uint6
     gfsi_worker_dir_evict(dir, gfsi_worker_space_round(length), GFSI_NEED_CACHE);
     pthread_mutex_lock(&dir->store->mutex);
 
-    bool ok = gfsi_worker_packs_reserve(dir, length, mark, &room);
+    bool ok = gfsi_worker_packs_reserve(
+        dir, length, mark != 0 ? GFSI_PRIORITY_SPARED : GFSI_PRIORITY_NORMAL, &room);
 
+    if (ok) {
+        gfsi_worker_space_spare(&dir->space, &room.pack->object.space, mark);
+    }
     pthread_mutex_unlock(&dir->store->mutex);
     if (!ok) {
         return false;

@@ -7,6 +7,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/log.h>
+#include <gfs/ticket/ticket.h>
 
 #include "store/store_priv.h"
 #include "store/written_priv.h"
@@ -17,6 +18,10 @@ static int check_target(const struct gfsi_worker_store *store, const struct gfsi
     if (t->path[0] == '\0' || strlen(t->path) >= GFS_UFS_PATH_MAX ||
         strlen(t->version) > GFS_UFS_VERSION_MAX) {
         return gfs_err_set(err, GFS_EINVAL, "path or version of the request is not usable");
+    }
+    if (t->keeps &&
+        (store->config.copy == NULL || t->ticket_len == 0 || t->ticket_len > GFS_TICKET_MAX)) {
+        return gfs_err_set(err, GFS_EINVAL, "no extra copy can be made for this request");
     }
     if (t->file_length > INT64_MAX || t->file_length / store->config.extent_size >= UINT32_MAX) {
         return gfs_err_set(err, GFS_EINVAL, "file length is not usable");
@@ -89,10 +94,11 @@ static struct gfsi_worker_version *find_version(struct gfsi_worker_store *store,
     return version != NULL && version->length == t->file_length ? version : NULL;
 }
 
-/* What loads find says nothing of how good the cache is for readers. */
+/* What loads find says nothing of how good the cache is for readers. A block for an extra copy is counted once, when
+ * its home worker is asked for sources. */
 static void count(const struct gfsi_worker_target *t, struct gfs_metric *metric, uint64_t bytes)
 {
-    gfs_metric_add(metric, t->loads ? 0 : (int64_t)bytes);
+    gfs_metric_add(metric, t->loads || t->relays ? 0 : (int64_t)bytes);
 }
 
 /* Pins the extents and waits for the blocks that are missing. Locked. */
@@ -135,8 +141,9 @@ static int begin(struct gfsi_worker_store *store, const struct gfsi_worker_targe
 
         wait->read = read;
         if (extent == NULL || extent->number != number) {
-            rc = read->n_extents < 2 ? gfsi_worker_extent_get(store, version, number, &extent, err)
-                                     : gfs_err_set(err, GFS_EINVAL, "range has too many extents");
+            rc = read->n_extents < 2
+                     ? gfsi_worker_extent_get(store, t, version, number, &extent, err)
+                     : gfs_err_set(err, GFS_EINVAL, "range has too many extents");
             if (rc < 0) {
                 break;
             }
@@ -149,7 +156,7 @@ static int begin(struct gfsi_worker_store *store, const struct gfsi_worker_targe
         if (extent->blocks[block] == GFSI_BLOCK_VALID) {
             count(t, store->metrics.hit_bytes, next - at);
         } else {
-            count(t, store->metrics.miss_bytes, next - at);
+            count(t, store->metrics.miss_bytes, t->keeps ? 0 : next - at);
             wait->uncached = t->loads ? NULL : gfsi_worker_recent_find(extent, block);
             if (wait->uncached == NULL) {
                 rc = gfsi_worker_fetch_wait(store, extent, block, wait, err);
@@ -157,7 +164,7 @@ static int begin(struct gfsi_worker_store *store, const struct gfsi_worker_targe
         }
         at = next;
     }
-    if (rc == 0 && !t->loads) {
+    if (rc == 0 && !t->loads && !t->relays && !t->here) {
         read_ahead(store, extent, first_block, last_block);
     }
     return rc;
@@ -207,6 +214,7 @@ int gfsi_worker_store_read(struct gfsi_worker_store *store, const struct gfsi_wo
     }
     read->store = store;
     read->client = target->loads ? GFSI_LOAD_SLOT : target->client % GFSI_CLIENT_SLOTS;
+    read->relays = target->relays;
     read->done = done;
     read->arg = arg;
     read->offset = target->offset;
@@ -341,6 +349,28 @@ bool gfsi_worker_read_now(const struct gfsi_worker_read *read, char *out)
            gfsi_worker_place_copy(&read->place, read->offset, read->length, out);
 }
 
+bool gfsi_worker_read_crc(const struct gfsi_worker_read *read, uint32_t *out)
+{
+    struct gfsi_worker_store *store = read->store;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+    uint32_t number = 0;
+    uint32_t block = 0;
+
+    if (read->place.pack != NULL) {
+        const struct gfsi_worker_packed *file = &read->place.pack->files[read->place.number];
+
+        *out = file->crc;
+        return read->length == file->length;
+    }
+    if (read->n_waits != 1) {
+        return false;
+    }
+    block_end(store, read->offset, UINT64_MAX, &number, &block);
+    *out = read->extents[0]->crcs[block];
+    return read->extents[0]->blocks[block] == GFSI_BLOCK_VALID &&
+           read->length == gfsi_worker_block_length(read->extents[0], block);
+}
+
 int gfsi_worker_read_hand_out(struct gfsi_worker_read *read, int *out_fd)
 {
     if (read->place.pack != NULL) {
@@ -372,8 +402,8 @@ static int load_extent(struct gfsi_worker_store *store, const struct gfsi_worker
     int rc = gfsi_worker_version_get(store, target, &version, err);
 
     rc = rc < 0 ? rc
-                : gfsi_worker_extent_get(store, version, (uint32_t)(at / store->config.extent_size),
-                                         &extent, err);
+                : gfsi_worker_extent_get(store, target, version,
+                                         (uint32_t)(at / store->config.extent_size), &extent, err);
     if (rc < 0) {
         return rc;
     }

@@ -21,6 +21,7 @@ struct fixed {
 } __attribute__((packed));
 
 #define PINNED 1u
+#define EXTRA  2u
 
 #define CRC_FROM (offsetof(struct fixed, crc) + sizeof(uint32_t))
 
@@ -53,7 +54,7 @@ int gfsi_worker_record_encode(struct gfs_buf *out, const struct gfsi_worker_reco
         .seq = htole64(record->seq),
         .stamp = htole64(record->stamp),
         .exact_len = htole32((uint32_t)strlen(record->exact)),
-        .flags = htole32(record->pinned ? PINNED : 0),
+        .flags = htole32((record->pinned ? PINNED : 0) | (record->extra ? EXTRA : 0)),
     };
 
     gfs_buf_append(out, &fixed, sizeof(fixed));
@@ -116,6 +117,7 @@ int gfsi_worker_record_decode(const unsigned char *key, const void *value, size_
         .seq = le64toh(fixed.seq),
         .stamp = le64toh(fixed.stamp),
         .pinned = (le32toh(fixed.flags) & PINNED) != 0,
+        .extra = (le32toh(fixed.flags) & EXTRA) != 0,
         .n_blocks = (uint32_t)n_blocks,
         .blocks = bytes + sizeof(fixed) + exact_len,
         .crcs = bytes + sizeof(fixed) + exact_len + n_blocks,

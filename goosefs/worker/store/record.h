@@ -34,6 +34,7 @@ struct gfsi_worker_record {
     const uint8_t *blocks; /* n_blocks bytes, enum gfsi_worker_block */
     const uint8_t *crcs;   /* n_blocks times 4 bytes, unaligned */
     char exact[GFS_UFS_VERSION_MAX + 1];
+    bool extra; /* an extra copy; earlier releases take it for a home copy */
 };
 
 #define GFSI_RECORD_BLOCKS_MAX (1024 * 1024)

@@ -80,6 +80,7 @@ static void restore(struct gfsi_worker_extent *extent, const struct gfsi_worker_
         end = (uint64_t)i * r->block_size + len;
     }
     extent->recorded_stamp = object->space.stamp = r->stamp > 0 ? r->stamp : 1;
+    object->space.priority = r->extra ? GFSI_PRIORITY_EXTRA : GFSI_PRIORITY_NORMAL;
     object->made = true;
     object->handed_out = true; /* perhaps, by the process before this one */
     object->type->path(object, path);

@@ -6,8 +6,10 @@
 
 #include "store/recover.h"
 
-static void add_files(struct gfsi_worker_pack *pack, uint64_t size)
+/* Returns whether they are extra copies. */
+static bool add_files(struct gfsi_worker_pack *pack, uint64_t size)
 {
+    bool extra = false;
     struct gfs_buf records gfs_auto_buf;
 
     gfs_buf_init(&records, SIZE_MAX);
@@ -20,17 +22,19 @@ static void add_files(struct gfsi_worker_pack *pack, uint64_t size)
             gfsi_worker_packs_drop(pack->object.store, file->inode_id, file->version_id);
         }
         if (!gfsi_worker_pack_add(pack, file)) {
-            return;
+            break;
         }
+        extra = extra || file->extra;
         if (file->offset + file->length > pack->end) {
             pack->end = file->offset + file->length;
         }
     }
+    return extra;
 }
 
 static void load_pack(struct gfsi_worker_dir *dir, uint64_t seq)
 {
-    struct gfsi_worker_pack *pack = gfsi_worker_pack_new(dir, seq, &dir->filling);
+    struct gfsi_worker_pack *pack = gfsi_worker_pack_new(dir, seq);
     char path[GFSI_STORE_PATH];
     struct stat st;
 
@@ -39,9 +43,11 @@ static void load_pack(struct gfsi_worker_dir *dir, uint64_t seq)
     }
     pack->object.made = true;
     gfsi_worker_pack_path(&pack->object, path);
-    if (stat(path, &st) == 0 && S_ISREG(st.st_mode)) {
-        add_files(pack, (uint64_t)st.st_size);
-    }
+
+    const bool extra =
+        stat(path, &st) == 0 && S_ISREG(st.st_mode) && add_files(pack, (uint64_t)st.st_size);
+
+    gfsi_worker_pack_install(pack, extra ? GFSI_PRIORITY_EXTRA : GFSI_PRIORITY_NORMAL);
     pack->taken = pack->recorded = pack->n;
 
     const uint64_t bytes = gfsi_worker_pack_cost(pack->end, pack->taken);

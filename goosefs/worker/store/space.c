@@ -158,6 +158,31 @@ static struct gfsi_worker_space_entry *next_victim(struct gfsi_worker_space_entr
     return entry;
 }
 
+uint64_t gfsi_worker_space_needed(const struct gfsi_worker_space *space)
+{
+    return space->used - space->leaving - space->bytes[GFSI_PRIORITY_EXTRA];
+}
+
+bool gfsi_worker_space_fits(const struct gfsi_worker_space *space, uint64_t bytes)
+{
+    return space->used - space->leaving + bytes <= space->high;
+}
+
+static size_t plan_extra(struct gfsi_worker_space *space, uint64_t bytes,
+                         struct gfsi_worker_space_entry **victims, size_t max)
+{
+    struct gfsi_worker_space_entry *extra = TAILQ_FIRST(&space->order[GFSI_PRIORITY_EXTRA]);
+    size_t n = 0;
+
+    while (!gfsi_worker_space_fits(space, bytes) && n < max &&
+           (extra = next_victim(extra)) != NULL) {
+        victims[n] = extra;
+        extra = TAILQ_NEXT(extra, in_order);
+        gfsi_worker_space_remove(space, victims[n++]);
+    }
+    return n;
+}
+
 size_t gfsi_worker_space_plan(struct gfsi_worker_space *space, uint64_t bytes,
                               enum gfsi_worker_need need, struct gfsi_worker_space_entry **victims,
                               size_t max)
@@ -165,8 +190,13 @@ size_t gfsi_worker_space_plan(struct gfsi_worker_space *space, uint64_t bytes,
     struct gfsi_worker_space_entry *normal = TAILQ_FIRST(&space->order[GFSI_PRIORITY_NORMAL]);
     struct gfsi_worker_space_entry *unread = TAILQ_FIRST(&space->order[GFSI_PRIORITY_UNREAD]);
     uint64_t goal = space->high;
-    size_t n = 0;
+    size_t n = plan_extra(space, bytes, victims, max);
 
+    /* Extra copies that are in use cost no home copy its place, as long as the quota has room. */
+    if (need == GFSI_NEED_EXTRA || (gfsi_worker_space_needed(space) + bytes <= space->high &&
+                                    space->used - space->leaving + bytes <= space->quota)) {
+        return n;
+    }
     while (space->used - space->leaving + bytes > goal && n < max) {
         normal = next_victim(normal);
         unread = next_victim(unread);
@@ -207,7 +237,7 @@ int gfsi_worker_space_choose(const struct gfsi_worker_space *const *spaces, size
     for (size_t i = 0; i < n; i++) {
         const struct gfsi_worker_space *space = spaces[i];
 
-        if (space->used - space->leaving + bytes <= space->high) {
+        if (gfsi_worker_space_needed(space) + bytes <= space->high) {
             return (int)i;
         }
 
@@ -224,6 +254,22 @@ int gfsi_worker_space_choose(const struct gfsi_worker_space *const *spaces, size
         }
     }
     return oldest;
+}
+
+int gfsi_worker_space_choose_extra(const struct gfsi_worker_space *const *spaces, size_t n,
+                                   uint64_t bytes)
+{
+    int replaces = -1;
+
+    for (size_t i = 0; i < n; i++) {
+        if (gfsi_worker_space_fits(spaces[i], bytes)) {
+            return (int)i;
+        }
+        if (replaces < 0 && gfsi_worker_space_needed(spaces[i]) + bytes <= spaces[i]->high) {
+            replaces = (int)i;
+        }
+    }
+    return replaces;
 }
 
 bool gfsi_worker_space_consistent(const struct gfsi_worker_space *space)

@@ -23,13 +23,14 @@ enum gfsi_worker_priority {
     /* Written and never read. It is evicted first for other writes, so checkpoints that follow each other take each other's
      * room. For fetches it counts as normal. */
     GFSI_PRIORITY_UNREAD,
+    GFSI_PRIORITY_EXTRA, /* another worker is its home: it uses only room that nothing else needs */
     GFSI_PRIORITY_SPARED, /* `goosefs fs pin` wants it: not evicted while its mark counts */
     GFSI_PRIORITY_DIRTY,  /* never evicted */
     GFSI_PRIORITIES
 };
 
 /* What room is made for. */
-enum gfsi_worker_need { GFSI_NEED_CACHE, GFSI_NEED_WRITE };
+enum gfsi_worker_need { GFSI_NEED_CACHE, GFSI_NEED_WRITE, GFSI_NEED_EXTRA };
 
 struct gfsi_worker_space_entry {
     TAILQ_ENTRY(gfsi_worker_space_entry) in_order; /* until it is leaving */
@@ -95,7 +96,8 @@ void gfsi_worker_space_uncharge(struct gfsi_worker_space *space,
 
 /* Chooses what must go so that `bytes` more fit: nothing while used + bytes stays within the high
  * watermark, else the oldest unpinned entries until it is within the low one. For a write, unread entries go first, and
- * only down to the high one. Victims are leaving from then on. At most `max`; returns how many. */
+ * only down to the high one. Extra copies go before all of them, down to the high one too, and are the only victims of
+ * other extra copies. Victims are leaving from then on. At most `max`; returns how many. */
 size_t gfsi_worker_space_plan(struct gfsi_worker_space *space, uint64_t bytes,
                               enum gfsi_worker_need need, struct gfsi_worker_space_entry **victims,
                               size_t max);
@@ -109,10 +111,20 @@ void gfsi_worker_space_forget(struct gfsi_worker_space *space,
                               struct gfsi_worker_space_entry *entry);
 
 /* Which of n directories (in the order of their tiers) a new entry goes to: the first with room
- * for `bytes` below its high watermark; when there is none, the one whose oldest entry is the
+ * for `bytes` below its high watermark, in place of extra copies if need be; when there is none, the one whose oldest entry is the
  * oldest, among those whose quota could ever hold `bytes`. -1 when there is none. */
 int gfsi_worker_space_choose(const struct gfsi_worker_space *const *spaces, size_t n,
                              uint64_t bytes);
+
+/* The same for an extra copy: the first with unused room, else the first with room in place of other extra copies. */
+int gfsi_worker_space_choose_extra(const struct gfsi_worker_space *const *spaces, size_t n,
+                                   uint64_t bytes);
+
+/* `used`, without what is leaving and without extra copies. */
+uint64_t gfsi_worker_space_needed(const struct gfsi_worker_space *space);
+
+/* Whether `bytes` more stay within the high watermark. */
+bool gfsi_worker_space_fits(const struct gfsi_worker_space *space, uint64_t bytes);
 
 /* Everything that must always hold; for tests and asserts. */
 bool gfsi_worker_space_consistent(const struct gfsi_worker_space *space);

@@ -79,6 +79,8 @@ static void init_dir(struct gfsi_worker_store *store, size_t i)
                    (int64_t)dir->tier.quota);
     dir->used = gfs_metrics_get(m, GFS_METRIC_GAUGE, "goosefs_worker_used_bytes", labels,
                                 "Bytes of extents in a tier directory");
+    dir->extra = gfs_metrics_get(m, GFS_METRIC_GAUGE, "goosefs_worker_extra_copy_bytes", labels,
+                                 "Part of the used bytes whose home is another worker");
 }
 
 static void read_boot_id(struct gfsi_worker_store *store)
@@ -131,7 +133,7 @@ int gfsi_worker_store_open(const struct gfsi_worker_store_config *config,
     for (size_t i = 0; i <= GFSI_LOAD_SLOT; i++) {
         STAILQ_INIT(&store->queues[i].fetches);
     }
-    for (size_t i = 0; i < GFSI_MOUNT_SLOTS; i++) {
+    for (size_t i = 0; i < GFSI_SHARES; i++) {
         STAILQ_INIT(&store->shares[i].ranges);
     }
     if (store->config.small_max > store->config.block_size) {

@@ -53,11 +53,15 @@ struct gfsi_worker_target {
     bool settled;    /* ... but no other object can pass for it by accident */
     bool warm;       /* other workers may have some of it */
     bool here;       /* only what is cached here is wanted: another worker asks */
+    bool keeps;      /* GFS_DATA_KEEP */
+    bool relays;     /* GFS_DATA_RELAY */
     bool opens;      /* the file of an extent is wanted */
     bool
         loads; /* nobody waits for the bytes: readers' fetches come first, and without room it fails (NOSPC) */
     const char *path;
-    const char *version; /* "" when the master has none: any, but one */
+    const char *version;   /* "" when the master has none: any, but one */
+    const uint8_t *ticket; /* with `keeps`: for the other workers; at most GFS_TICKET_MAX bytes */
+    size_t ticket_len;
 };
 
 /* Where bytes come from; called from fetch threads, blocks. Reads exactly the range of exactly the
@@ -70,6 +74,12 @@ typedef int (*gfsi_worker_read_origin)(void *arg, uint32_t mount_id,
 typedef int (*gfsi_worker_read_peer)(void *arg, uint64_t inode_id, uint64_t version_id,
                                      const struct gfs_ufs_range *range, void *buffer,
                                      struct gfs_err *err);
+
+/* Reads one block for an extra copy from other workers, and verifies its checksum; the same. Of `target`, the inode and the
+ * ticket are set. GFS_ENODATA: this worker is the block's home. */
+typedef int (*gfsi_worker_copy_block)(void *arg, const struct gfsi_worker_target *target,
+                                      const struct gfs_ufs_range *range, void *buffer,
+                                      struct gfs_err *err);
 
 /* Tells the masters which exact version was read of a file that they know by an index row; `out` gets
  * the one that every worker has to have. Called from fetch threads, blocks. */
@@ -100,6 +110,8 @@ struct gfsi_worker_store_config {
     void *fetch_arg;            /* of both */
     gfsi_worker_read_peer peer; /* NULL: no other worker is asked */
     void *peer_arg;
+    gfsi_worker_copy_block copy; /* NULL: no extra copies are kept */
+    void *copy_arg;
     gfsi_worker_pin_version pin; /* NULL: what was read first counts */
     bool (*tell)(void *arg, uint64_t inode_id, uint64_t version_id,
                  const char *exact); /* the same for settled ones, without waiting; false: ask */
@@ -159,6 +171,9 @@ bool gfsi_worker_read_now(const struct gfsi_worker_read *read, char *out);
 /* A read-only descriptor of the file of a read that has one piece, in a file (disk). What the piece is in never changes;
  * all else in the file may. */
 int gfsi_worker_read_hand_out(struct gfsi_worker_read *read, int *out_fd);
+
+/* The checksum that was recorded at the fetch, if a read that is ready is exactly one block of an extent or one small file. */
+bool gfsi_worker_read_crc(const struct gfsi_worker_read *read, uint32_t *out);
 
 /* A piece's file was shorter than its index said: drops the read's extents. */
 void gfsi_worker_read_broken(struct gfsi_worker_read *read);

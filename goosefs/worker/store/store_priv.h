@@ -27,10 +27,12 @@ struct gfsi_worker_dir {
     struct gfsi_worker_space space;
     struct gfsi_worker_space_entry damaged; /* the room of written files that were set aside */
     struct gfs_metric *used;
+    struct gfs_metric *extra;
     struct gfsi_worker_index *index;
     struct gfs_buf index_changes;     /* of struct gfsi_worker_index_change; owns the values */
     struct gfsi_worker_pack *filling; /* small files go there; NULL: into a new one */
     struct gfsi_worker_pack *sparing; /* the same for those that are spared */
+    struct gfsi_worker_pack *copying; /* ... and for extra copies */
     uint64_t not_cached;              /* blocks since the last warning about them */
     int64_t warned;
 };
@@ -45,6 +47,7 @@ struct gfsi_worker_held {
 struct gfsi_worker_read {
     struct gfsi_worker_store *store;
     uint32_t client; /* slot */
+    bool relays;     /* it may have bytes that are not verified yet */
     gfsi_worker_read_done done;
     void *arg;
     struct gfsi_worker_extent *extents[2]; /* pinned */
@@ -124,10 +127,10 @@ struct gfsi_worker_store {
     struct gfsi_worker_queue queues[GFSI_LOAD_SLOT + 1]; /* by client; some may share one */
     unsigned turn;                                       /* the queue that a fetch came from last */
     unsigned n_queued;
-    struct gfsi_worker_share shares[GFSI_MOUNT_SLOTS]; /* by mount; the same */
-    unsigned range_turn;                               /* the share that a range came from last */
-    unsigned n_ranges;                                 /* of all */
-    unsigned n_background;                             /* threads at background work */
+    struct gfsi_worker_share shares[GFSI_SHARES]; /* by mount; the same */
+    unsigned range_turn;                          /* the share that a range came from last */
+    unsigned n_ranges;                            /* of all */
+    unsigned n_background;                        /* threads at background work */
     unsigned n_active;
     unsigned n_waiting; /* fetch threads without work */
     uint64_t
@@ -146,6 +149,7 @@ static inline bool gfsi_worker_read_loads(const struct gfsi_worker_read *read)
 static inline void gfsi_worker_dir_show_usage(const struct gfsi_worker_dir *dir)
 {
     gfs_metric_set(dir->used, (int64_t)dir->space.used);
+    gfs_metric_set(dir->extra, (int64_t)dir->space.bytes[GFSI_PRIORITY_EXTRA]);
 }
 
 /* Locked. A record is out of date. */

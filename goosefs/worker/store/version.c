@@ -40,6 +40,7 @@ void gfsi_worker_version_unref(struct gfsi_worker_version *version)
     if (--version->refs == 0) {
         free(version->path);
         free(version->wanted);
+        free(version->ticket);
         free(version);
     }
 }
@@ -118,6 +119,20 @@ static int set_text(char **slot, const char *text)
     return 0;
 }
 
+static int set_ticket(struct gfsi_worker_version *version, const struct gfsi_worker_target *t)
+{
+    uint8_t *ticket = t->ticket_len == version->ticket_len
+                          ? version->ticket
+                          : realloc(version->ticket, t->ticket_len);
+
+    if (ticket == NULL) {
+        return GFS_ENOMEM;
+    }
+    version->ticket = memcpy(ticket, t->ticket, t->ticket_len);
+    version->ticket_len = t->ticket_len;
+    return 0;
+}
+
 /* What is cached here of another exact version than the masters have by now
  * goes: it was never served. */
 static struct gfsi_worker_version *find_right(struct gfsi_worker_store *store,
@@ -152,7 +167,8 @@ int gfsi_worker_version_get(struct gfsi_worker_store *store,
 
     /* The newest request knows best: a directory above may have been renamed or remounted. */
     if (version == NULL || set_text(&version->path, target->path) < 0 ||
-        set_text(&version->wanted, target->version) < 0) {
+        set_text(&version->wanted, target->version) < 0 ||
+        (target->keeps && set_ticket(version, target) < 0)) {
         if (version != NULL) {
             gfsi_worker_version_release(store, version);
         }

@@ -22,11 +22,13 @@ struct gfsi_worker_version {
 
     /* For fetches, from the newest request. */
     uint32_t mount_id;
-    char *path;                          /* NULL until the first request after a restart */
-    char *wanted;                        /* the origin's version; may be inexact */
+    char *path;      /* NULL until the first request after a restart */
+    char *wanted;    /* the origin's version; may be inexact */
+    uint8_t *ticket; /* for extra copies; else NULL */
+    size_t ticket_len;
     char exact[GFS_UFS_VERSION_MAX + 1]; /* of its cached bytes; "" while there are none */
     bool settled; /* the index row is days old: the masters are told of `exact`, not asked */
-    bool pinned;  /* the masters have recorded `exact`. Blocks are not valid before */
+    bool pinned;  /* the masters have recorded `exact`. No block of the origin is valid before */
     bool warm;    /* other workers may have it: they are asked before the origin */
 };
 

@@ -78,7 +78,7 @@ void gfsi_worker_written_make_room(struct gfsi_worker_written_file *file, uint64
 
     pthread_mutex_lock(&dir->store->mutex);
 
-    const uint64_t used = dir->space.used - dir->space.leaving;
+    const uint64_t used = gfsi_worker_space_needed(&dir->space);
     const uint64_t below = used < dir->space.high ? dir->space.high - used : 0;
 
     pthread_mutex_unlock(&dir->store->mutex);

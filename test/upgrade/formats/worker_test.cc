@@ -132,7 +132,8 @@ TEST_F(WorkerFormats, IndexRecord)
 {
     const uint8_t blocks[] = {GFSI_BLOCK_VALID, GFSI_BLOCK_EMPTY, GFSI_BLOCK_UNCHECKED};
     const uint32_t crcs[] = {11, 12, 13};
-    const gfsi_worker_record record = {1, 2, 3, 4, 5, 6, 7, 8, true, 3, blocks, nullptr, "version"};
+    const gfsi_worker_record record = {1, 2,    3, 4,      5,       6,         7,
+                                       8, true, 3, blocks, nullptr, "version", false};
     unsigned char key[GFSI_INDEX_KEY_LEN];
     gfs_buf bytes;
 

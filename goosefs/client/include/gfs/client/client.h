@@ -40,6 +40,7 @@ struct gfs_client_opts {
     struct gfs_metrics *metrics; /* borrowed; NULL: none */
     /* How the masters know this process; a reference is taken. NULL: plain text. */
     struct gfs_rpc_identity *identity;
+    bool extra_copies; /* this node's worker keeps models, and what is read again */
 };
 
 /* Does not connect. GFS_EINVAL when `masters` does not parse. *out is freed with gfs_client_free.
@@ -52,7 +53,7 @@ int gfs_client_new(const struct gfs_client_opts *opts, struct gfs_client **out,
  *   goosefs.master.rpc.addresses, or the hosts of goosefs.master.embedded.journal.addresses, or
  *   goosefs.master.hostname, the latter two with goosefs.master.rpc.port (9200)
  *   goosefs.network.hosts.file, goosefs.user.rpc.retry.max.duration (2min)
- *   goosefs.user.file.replication.max (1)
+ *   goosefs.user.file.replication.max (1), goosefs.user.file.passive.cache.enabled (true)
  *   goosefs.security.tls.dir, with the certificate of `role`; GFS_RPC_ADMIN takes the client's when
  *   it can't read the admin's
  * The client owns the hosts table it loads. `metrics` may be NULL. */

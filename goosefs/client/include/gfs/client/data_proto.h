@@ -28,6 +28,9 @@
  * A TRUNCATE with GFS_DATA_CREATE and WriteGrant.inherit_ticket makes the file with the bytes of the former version.
  * STALE: the worker does not hold that version as a written file.
  *
+ * Extra copies (docs/decisions/067-extra-copies-and-fan-out.md). SOURCES, GFS_DATA_KEEP and GFS_DATA_RELAY are only for
+ * workers with WorkerInfo.fans_out; an older worker ends the connection.
+ *
  * Whoever listens at a worker's address may be a stranger. So a client sends a challenge first on each connection, to
  * workers that can answer it (WorkerInfo.proves), and neither tickets nor bytes before the answer is right.
  *
@@ -75,6 +78,10 @@ enum gfs_data_type {
     GFS_DATA_TRUNCATE = 7, /* the file has `offset` bytes then; new ones are zeros */
     GFS_DATA_CLOSE = 8,    /* ends the session: nothing is written with it any more */
     GFS_DATA_STAT = 9,     /* changes nothing; a ticket for reading will do */
+
+    /* From a worker to an extent's home worker. Body gfs_data_target for one block, the ticket, and the caller's id in 8
+     * bytes. Answered with a gfs_data_sources when the home worker has the block. */
+    GFS_DATA_SOURCES = 10,
     GFS_DATA_TYPES,
 };
 
@@ -89,6 +96,15 @@ enum gfs_data_type {
 /* gfs_data_target.flags of a READ: only what the worker has cached. Else PRECONDITION, and nothing is fetched. Workers ask
  * each other so. */
 #define GFS_DATA_HERE 4u
+
+/* gfs_data_target.flags of a READ from a client to its node's worker: what is missing is copied from other workers, and kept
+ * as an extra copy. With GFS_DATA_HERE only if some of these GFS_DATA_READ_MAX aligned bytes are there. PRECONDITION: they are
+ * not, or there is no room. After any error the client asks the home worker. */
+#define GFS_DATA_KEEP 8u
+
+/* gfs_data_target.flags of a READ from a worker that makes an extra copy, and verifies the block's checksum. With GFS_DATA_HERE
+ * it is also answered from a block that is still arriving. */
+#define GFS_DATA_RELAY 16u
 
 struct gfs_data_header {
     uint32_t magic;
@@ -116,7 +132,7 @@ struct gfs_data_target {
     uint64_t offset;
     uint32_t length; /* READ: 1..GFS_DATA_READ_MAX, may cross extents */
     uint16_t ticket_len;
-    uint16_t flags; /* 0, or some of GFS_DATA_CREATE, GFS_DATA_BY_FILE, GFS_DATA_HERE */
+    uint16_t flags; /* 0, or some of the flags above */
 } __attribute__((packed));
 
 /* Answer to what is done to a written file: its state after that. */
@@ -129,6 +145,15 @@ struct gfs_data_written {
 
 #define GFS_DATA_ENDED                                                                             \
     1u /* no session can write: the last one was closed, or the machine was booted */
+
+#define GFS_DATA_SOURCES_MAX 3
+
+struct gfs_data_sources {
+    uint64_t
+        workers[GFS_DATA_SOURCES_MAX]; /* that asked before the caller, the latest first; 0: none */
+    uint32_t crc;                      /* CRC-32C of the block */
+    uint32_t reserved;
+} __attribute__((packed));
 
 struct gfs_data_place {
     uint64_t offset; /* of the first byte asked for, in the descriptor's file */
