@@ -213,7 +213,9 @@ static void hand_out(struct gfsi_worker_store *store, struct gfsi_worker_work *w
 
 static void log_result(const struct gfsi_worker_work *w, uint64_t inode_id, int64_t us)
 {
-    const char *result = w->stored ? "cached" : "read through, no space";
+    const char *result = w->stored       ? "cached"
+                         : w->by_columns ? "parts cached"
+                                         : "read through, no space";
 
     if (w->stored && w->reserved == 0) {
         result = "checksum matches";
@@ -269,12 +271,12 @@ void gfsi_worker_fetch_run(struct gfsi_worker_store *store, struct gfsi_worker_f
         w.extra = gfsi_worker_object_is_extra(&extent->object); /* it may have been adopted */
         fetch->unverified = w.extra;
         reserve(&w);
-        gfsi_worker_work_plan(store, &w);
         if (w.reserved == 0 && w.extra) {
             w.rc = gfs_err_set(&w.err, GFS_EPRECONDITION, "no room for an extra copy");
         } else if (w.reserved == 0 && !is_wanted(fetch)) {
             w.rc = gfs_err_set(&w.err, GFS_ENOSPC, "no space in the cache");
-        } else {
+        } else if (!gfsi_worker_work_read_columns(store, &w)) {
+            gfsi_worker_work_plan(store, &w);
             pthread_mutex_unlock(&store->mutex);
             w.rc = gfsi_worker_work_read(store, &w);
             w.stored = w.rc == 0 && w.reserved > 0 && gfsi_worker_work_write(store, &w);

@@ -22,6 +22,7 @@ struct gfsi_worker_work {
     uint8_t ticket[GFS_TICKET_MAX];
     size_t ticket_len;
     bool asked_origin;
+    bool by_columns;                        /* only parts are fetched */
     bool warm;                              /* another worker may have it */
     struct gfsi_worker_written_file *local; /* this one has it: a client has written it here */
     uint64_t at;                            /* of the block, in the extent's file */
@@ -57,6 +58,9 @@ void gfsi_worker_fetch_needed(const struct gfsi_worker_fetch *fetch,
                               const struct gfsi_worker_read *read, uint64_t *from, uint64_t *to);
 /* Locked. Chooses what is read first. */
 void gfsi_worker_work_plan(const struct gfsi_worker_store *store, struct gfsi_worker_work *w);
+/* With the mutex, which is free meanwhile. Fetches only what the waiting reads need, if the extent is read by columns, and ends
+ * these reads. False: the whole block is to be fetched. True: no read waits any more, or w->rc says why. */
+bool gfsi_worker_work_read_columns(struct gfsi_worker_store *store, struct gfsi_worker_work *w);
 /* Reads the block, and gives its bytes to the reads that wait for them while they come. */
 int gfsi_worker_work_read(struct gfsi_worker_store *store, struct gfsi_worker_work *w);
 /* What of the block is not in its file yet. False: the disk did not take it. */

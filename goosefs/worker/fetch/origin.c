@@ -19,6 +19,7 @@
 #include <gfs/base/log.h>
 
 #include "fetch/fetch.h"
+#include "store/columns.h"
 #include "store/written_priv.h"
 
 #define PART_UNIT (64 * 1024)   /* of a block that is read first */
@@ -252,7 +253,7 @@ static int read_part(struct gfsi_worker_store *store, struct gfsi_worker_work *w
         .object_size = extent->version->length,
         .offset = extent->number * store->config.extent_size + w->at + from,
         .length = to - from,
-        .arrived = w->reserved > 0 && !w->small ? on_arrived : NULL,
+        .arrived = w->reserved > 0 && !w->small && !w->by_columns ? on_arrived : NULL,
         .arg = w,
     };
 
@@ -326,11 +327,11 @@ int gfsi_worker_work_compare(struct gfsi_worker_work *w)
     return 0;
 }
 
-/* The rest of the block has to be of the version that the part had. */
-static int read_part_first(struct gfsi_worker_store *store, struct gfsi_worker_work *w)
+/* The rest of the block has to be of the version that this part has. */
+static int read_and_pin(struct gfsi_worker_store *store, struct gfsi_worker_work *w, uint64_t from,
+                        uint64_t to)
 {
-    struct gfsi_worker_waits ready = STAILQ_HEAD_INITIALIZER(ready);
-    int rc = read_part(store, w, w->part, w->part_end);
+    int rc = read_part(store, w, from, to);
 
     rc = rc != 0 ? rc : gfsi_worker_work_pin(store, w);
     if (rc < 0) {
@@ -340,6 +341,17 @@ static int read_part_first(struct gfsi_worker_store *store, struct gfsi_worker_w
     if (w->exact[0] != '\0') {
         memcpy(w->version, w->exact, sizeof(w->version));
     }
+    return 0;
+}
+
+static int read_part_first(struct gfsi_worker_store *store, struct gfsi_worker_work *w)
+{
+    struct gfsi_worker_waits ready = STAILQ_HEAD_INITIALIZER(ready);
+    int rc = read_and_pin(store, w, w->part, w->part_end);
+
+    if (rc < 0) {
+        return rc;
+    }
     pthread_mutex_lock(&store->mutex);
     rc = gfsi_worker_work_compare(w);
     if (rc == 0 && !STAILQ_EMPTY(&w->fetch->waits)) {
@@ -348,6 +360,59 @@ static int read_part_first(struct gfsi_worker_store *store, struct gfsi_worker_w
     pthread_mutex_unlock(&store->mutex);
     gfsi_worker_reads_end(&ready);
     return rc;
+}
+
+/* With the mutex, which is free meanwhile. False: the disk did not take the range. */
+static bool fetch_column(struct gfsi_worker_store *store, struct gfsi_worker_work *w, uint64_t from,
+                         uint64_t to)
+{
+    struct gfsi_worker_extent *extent = w->fetch->extent;
+
+    pthread_mutex_unlock(&store->mutex);
+    w->rc = read_and_pin(store, w, from, to);
+    pthread_mutex_lock(&store->mutex);
+    w->rc = w->rc < 0 ? w->rc : gfsi_worker_work_compare(w);
+    if (w->rc < 0) {
+        return true;
+    }
+    w->touched = true;
+    pthread_mutex_unlock(&store->mutex);
+
+    const int rc = gfsi_worker_object_fill(&extent->object, w->data->data + from,
+                                           (size_t)(to - from), w->at + from, NULL);
+
+    pthread_mutex_lock(&store->mutex);
+    if (rc == 0) {
+        gfsi_worker_columns_add(extent, w->fetch->block, from, to);
+    }
+    return rc == 0;
+}
+
+bool gfsi_worker_work_read_columns(struct gfsi_worker_store *store, struct gfsi_worker_work *w)
+{
+    const struct gfsi_worker_extent *extent = w->fetch->extent;
+    const struct gfsi_worker_wait *wait = NULL;
+
+    w->by_columns = extent->parts != NULL && w->reserved > 0 && !w->fetch->whole;
+    while (w->by_columns && w->rc == 0 && (wait = STAILQ_FIRST(&w->fetch->waits)) != NULL) {
+        struct gfsi_worker_waits ready = STAILQ_HEAD_INITIALIZER(ready);
+        uint64_t from = 0;
+        uint64_t to = 0;
+
+        gfsi_worker_fetch_needed(w->fetch, wait->read, &from, &to);
+        if (gfsi_worker_read_loads(wait->read)) {
+            w->by_columns = false;
+        } else if (gfsi_worker_columns_have(extent, w->fetch->block, from, to)) {
+            hand_out_part(store, w, from, to, true, &ready);
+            pthread_mutex_unlock(&store->mutex);
+            gfsi_worker_reads_end(&ready);
+            pthread_mutex_lock(&store->mutex);
+        } else {
+            w->by_columns = gfsi_worker_columns_plan(extent, w->fetch->block, &from, &to) &&
+                            fetch_column(store, w, from, to);
+        }
+    }
+    return w->by_columns;
 }
 
 int gfsi_worker_work_read(struct gfsi_worker_store *store, struct gfsi_worker_work *w)

@@ -225,6 +225,7 @@ static struct gfsi_worker_fetch *next_of_ranges(struct gfsi_worker_store *store,
             fetch = fetch_new(extent, range->block++, range->request);
         }
         if (fetch != NULL) {
+            fetch->whole = true;
             STAILQ_INSERT_TAIL(&share->ranges, range, next);
             return fetch;
         }

@@ -38,6 +38,7 @@ struct gfsi_worker_fetch {
     bool queued;
     uint32_t request; /* that caused it, for the log and the origin */
     bool unchecked;   /* the disk has it already, if its checksum is right */
+    bool whole;       /* a prefetch wants all of the block */
     bool part;        /* ... or has some of it */
 
     /* What of the block is in the file and may be read, though the rest is on its way. */

@@ -16,8 +16,9 @@
 
 #include "server/server_priv.h"
 
-#define BY_FILE_MIN 65536  /* bytes: fewer are sent as quickly as a descriptor */
-#define NOW_MAX     131072 /* bytes that the loop's thread sends */
+#define BY_FILE_MIN  65536  /* bytes: fewer are sent as quickly as a descriptor */
+#define NOW_MAX      131072 /* bytes of a small file that the loop's thread sends */
+#define NOW_PART_MAX 32768  /* ... of a large one: senders need no copy for more */
 
 enum sent { SENT_ALL, SENT_SOME, SENT_BROKEN };
 
@@ -421,7 +422,7 @@ void gfsi_worker_response_now(struct gfsi_worker_response *r)
     uint64_t len = r->subject.target.length;
 
     if (r->header.type == GFS_DATA_READ && r->read != NULL && r->header.status == 0 &&
-        len <= NOW_MAX) {
+        len <= (r->subject.target.file_length <= GFS_DATA_SMALL_FILE ? NOW_MAX : NOW_PART_MAX)) {
         r->copy = malloc(len);
         if (r->copy != NULL && gfsi_worker_read_now(r->read, r->copy)) {
             r->read = gfsi_worker_read_free(r->read); /* a slow client keeps no pack */

@@ -49,7 +49,7 @@ struct gfsi_worker_response {
     int piece;
     size_t piece_sent;
 
-    char *copy; /* READ of a small file: the bytes, when they were at hand */
+    char *copy; /* a small READ: the bytes, when they were at hand */
 
     int fd; /* OPEN: to hand out, -1 */
 

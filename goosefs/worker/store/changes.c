@@ -3,6 +3,7 @@
 
 #include <gfs/base/auto.h>
 
+#include "store/columns.h"
 #include "store/store_priv.h"
 
 static uint64_t cached_bytes(const struct gfsi_worker_store *store,
@@ -15,7 +16,7 @@ static uint64_t cached_bytes(const struct gfsi_worker_store *store,
     {
         const uint32_t last = e->n_blocks - 1;
 
-        bytes += (uint64_t)e->n_valid * store->config.block_size;
+        bytes += (uint64_t)e->n_valid * store->config.block_size + gfsi_worker_columns_bytes(e);
         if (e->blocks[last] == GFSI_BLOCK_VALID) {
             bytes -= store->config.block_size - gfsi_worker_block_length(e, last);
         }

@@ -100,7 +100,7 @@ static void detach(struct gfsi_worker_object *object)
     }
     LIST_REMOVE(extent, in_version);
     store->n_attached--;
-    if (extent->n_valid > 0) {
+    if (extent->n_valid > 0 || extent->parts != NULL) {
         gfsi_worker_version_changed(store, extent->version);
     }
     gfsi_worker_version_release(store, extent->version);
@@ -110,6 +110,7 @@ static void free_extent(struct gfsi_worker_object *object)
 {
     gfs_metric_set(object->store->metrics.extents, (int64_t)--object->store->n_extents);
     gfsi_worker_version_unref(((struct gfsi_worker_extent *)object)->version);
+    free(((struct gfsi_worker_extent *)object)->parts);
     free(object);
 }
 

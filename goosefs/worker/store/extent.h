@@ -17,6 +17,7 @@ struct gfsi_worker_extent {
     uint32_t n_blocks;
     uint32_t n_valid;
     uint8_t *blocks;         /* enum gfsi_worker_block */
+    uint64_t *parts;         /* for each block, if it is read by columns (columns.h); else NULL */
     uint64_t recorded_stamp; /* 0: the index has no record of it */
     bool cold;               /* no other worker has it */
     bool loaded;             /* some of it was fetched for a load */

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <gfs/base/assert.h>
@@ -246,6 +247,20 @@ int gfsi_worker_object_fill(struct gfsi_worker_object *object, const char *data,
     return gfsi_worker_dir_write(object->dir, fd, data, len, offset) == len
                ? 0
                : gfs_err_set_errno(err, errno, "write");
+}
+
+bool gfsi_worker_object_copy_now(const struct gfsi_worker_object *object, uint64_t offset,
+                                 size_t len, char *out)
+{
+    const struct iovec iov = {.iov_base = out, .iov_len = len};
+
+    pthread_mutex_lock(&object->store->mutex);
+
+    const int fd = object->fd;
+
+    pthread_mutex_unlock(&object->store->mutex);
+    return fd >= 0 && preadv2(fd, &iov, 1, (off_t)offset,
+                              object->dir->in_memory ? 0 : RWF_NOWAIT) == (ssize_t)len;
 }
 
 int gfsi_worker_object_hand_out(struct gfsi_worker_object *object, int *out_fd, struct gfs_err *err)

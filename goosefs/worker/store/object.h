@@ -134,6 +134,9 @@ int gfsi_worker_object_open(struct gfsi_worker_object *object, int create, struc
 /* Writes bytes of the cache into its file, and makes that if it was never there. */
 int gfsi_worker_object_fill(struct gfsi_worker_object *object, const char *data, size_t len,
                             uint64_t offset, struct gfs_err *err);
+/* Copies bytes of its file if that is open and they are in memory, else false. Does not wait for a disk. */
+bool gfsi_worker_object_copy_now(const struct gfsi_worker_object *object, uint64_t offset,
+                                 size_t len, char *out);
 /* A read-only descriptor for a client. GFS_EBUSY: too many unlinked files are open at clients. */
 int gfsi_worker_object_hand_out(struct gfsi_worker_object *object, int *out_fd,
                                 struct gfs_err *err);

@@ -1,7 +1,6 @@
 /* The bytes of small files: into their slots, and out of them. */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
@@ -84,16 +83,12 @@ int gfsi_worker_place_piece(const struct gfsi_worker_place *place, uint64_t offs
 bool gfsi_worker_place_copy(const struct gfsi_worker_place *place, uint64_t offset, size_t length,
                             char *out)
 {
-    const struct iovec iov = {.iov_base = out, .iov_len = length};
     const struct gfsi_worker_object *object = &place->pack->object;
 
     pthread_mutex_lock(&object->store->mutex);
 
-    struct gfsi_worker_packed file = place->pack->files[place->number];
-    int fd = object->fd;
+    const struct gfsi_worker_packed file = place->pack->files[place->number];
 
     pthread_mutex_unlock(&object->store->mutex);
-    return file.checked && fd >= 0 &&
-           preadv2(fd, &iov, 1, (off_t)(file.offset + offset),
-                   object->dir->in_memory ? 0 : RWF_NOWAIT) == (ssize_t)length;
+    return file.checked && gfsi_worker_object_copy_now(object, file.offset + offset, length, out);
 }

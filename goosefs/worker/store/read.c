@@ -9,6 +9,7 @@
 #include <gfs/base/log.h>
 #include <gfs/ticket/ticket.h>
 
+#include "store/columns.h"
 #include "store/store_priv.h"
 #include "store/written_priv.h"
 
@@ -68,9 +69,10 @@ static void read_ahead(struct gfsi_worker_store *store, struct gfsi_worker_exten
         return;
     }
     extent->ahead_window = extent->ahead_window == 0 ? 1 : extent->ahead_window * 2;
-    if (extent->ahead_window > store->config.readahead_blocks) {
-        extent->ahead_window = store->config.readahead_blocks;
-    }
+    extent->ahead_window = gfsi_worker_columns_ahead(
+        extent, first,
+        extent->ahead_window < store->config.readahead_blocks ? extent->ahead_window
+                                                              : store->config.readahead_blocks);
 
     uint32_t from = extent->ahead_next > last + 1 ? extent->ahead_next : last + 1;
     uint64_t to = (uint64_t)last + 1 + extent->ahead_window;
@@ -99,6 +101,22 @@ static struct gfsi_worker_version *find_version(struct gfsi_worker_store *store,
 static void count(const struct gfsi_worker_target *t, struct gfs_metric *metric, uint64_t bytes)
 {
     gfs_metric_add(metric, t->loads || t->relays ? 0 : (int64_t)bytes);
+}
+
+/* Whether a reader's bytes from `at` to `end`, within one block, are in the extent's file. */
+static bool is_cached(struct gfsi_worker_extent *extent, const struct gfsi_worker_target *t,
+                      uint32_t block, uint64_t at, uint64_t end)
+{
+    const uint64_t start = gfsi_worker_block_offset(extent, block);
+
+    if (extent->blocks[block] == GFSI_BLOCK_VALID) {
+        return true;
+    }
+    if (t->loads) {
+        return false;
+    }
+    gfsi_worker_columns_notice(extent, t, block);
+    return gfsi_worker_columns_have(extent, block, at - start, end - start);
 }
 
 /* Pins the extents and waits for the blocks that are missing. Locked. */
@@ -153,7 +171,7 @@ static int begin(struct gfsi_worker_store *store, const struct gfsi_worker_targe
             first_block = block;
         }
         last_block = block;
-        if (extent->blocks[block] == GFSI_BLOCK_VALID) {
+        if (is_cached(extent, t, block, at, next)) {
             count(t, store->metrics.hit_bytes, next - at);
         } else {
             count(t, store->metrics.miss_bytes, t->keeps ? 0 : next - at);
@@ -345,8 +363,13 @@ int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
 
 bool gfsi_worker_read_now(const struct gfsi_worker_read *read, char *out)
 {
-    return read->place.pack != NULL &&
-           gfsi_worker_place_copy(&read->place, read->offset, read->length, out);
+    if (read->place.pack != NULL) {
+        return gfsi_worker_place_copy(&read->place, read->offset, read->length, out);
+    }
+    return read->n_waits == 1 && read->waits[0].uncached == NULL && read->error == 0 &&
+           gfsi_worker_object_copy_now(&read->extents[0]->object,
+                                       read->offset % read->store->config.extent_size, read->length,
+                                       out);
 }
 
 bool gfsi_worker_read_crc(const struct gfsi_worker_read *read, uint32_t *out)

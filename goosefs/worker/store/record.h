@@ -17,7 +17,7 @@ enum gfsi_worker_block {
     GFSI_BLOCK_UNCHECKED, /* from before the last boot: compared with its CRC first */
     /* In memory only; recorded as empty. */
     GFSI_BLOCK_FETCHING,
-    GFSI_BLOCK_PART, /* a fetch failed that has left bytes in the file: the room for the block is taken */
+    GFSI_BLOCK_PART, /* a failed fetch or a column read has left bytes in the file: the room for the block is taken */
 };
 
 struct gfsi_worker_record {

@@ -164,7 +164,7 @@ struct gfsi_worker_piece {
 int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
                             struct gfsi_worker_piece pieces[GFSI_PIECES_MAX], struct gfs_err *err);
 
-/* The bytes of a read that is ready, if they are a small file's and in memory: for a thread that must not wait for a
+/* The bytes of a read that is ready, if they are of one block or small file, and in the page cache: for a thread that must not wait for a
  * disk. */
 bool gfsi_worker_read_now(const struct gfsi_worker_read *read, char *out);
 
