@@ -109,9 +109,9 @@ int gfsi_ufs_listing_add_link(struct gfs_ufs_listing *listing, size_t max, const
     return rc;
 }
 
-static bool is_rclone_link(const struct gfs_ufs_entry *entry)
+bool gfs_ufs_is_rclone_link(const char *version)
 {
-    return gfs_str_has_prefix(entry->stat.version, GFS_UFS_RCLONE_VERSION);
+    return gfs_str_has_prefix(version, GFS_UFS_RCLONE_VERSION);
 }
 
 /* Byte order of names; of the same name, the one to keep comes first. */
@@ -131,8 +131,8 @@ static int compare_entries(const void *a, const void *b)
     if (x_directory != y_directory) {
         return x_directory ? -1 : 1;
     }
-    if (is_rclone_link(x) != is_rclone_link(y)) {
-        return is_rclone_link(x) ? 1 : -1;
+    if (gfs_ufs_is_rclone_link(x->stat.version) != gfs_ufs_is_rclone_link(y->stat.version)) {
+        return gfs_ufs_is_rclone_link(x->stat.version) ? 1 : -1;
     }
     if (x->stat.size_known != y->stat.size_known) {
         return x->stat.size_known ? -1 : 1;

@@ -29,7 +29,7 @@ bool gfsi_master_deletes_take(const struct gfsi_master_step *step)
 
     return step->at_bucket && work->kind == GFSI_WORK_DELETE && !work->directory &&
            step->failures == 0 && work->expected.known && *work->expected.version != '\0' &&
-           *work->expected.upload == '\0' && !gfsi_master_is_rclone_link(work->expected.version);
+           *work->expected.upload == '\0' && !gfs_ufs_is_rclone_link(work->expected.version);
 }
 
 static bool may_delete(void *arg)

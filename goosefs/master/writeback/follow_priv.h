@@ -200,11 +200,6 @@ static inline bool gfsi_master_step_met_other(int rc)
     return rc == GFS_EEXIST || rc == GFS_ECHANGED || rc == GFS_EISDIR;
 }
 
-static inline bool gfsi_master_is_rclone_link(const char *version)
-{
-    return strncmp(version, GFS_UFS_RCLONE_VERSION, strlen(GFS_UFS_RCLONE_VERSION)) == 0;
-}
-
 /* That is no failure yet. */
 static inline bool gfsi_master_step_looks_next(const struct gfsi_master_step *step)
 {

@@ -370,7 +370,7 @@ static int carry_out(struct gfsi_master_job *job)
     case GFSI_WORK_MKDIR: return gfsi_master_step_mkdir(job);
     case GFSI_WORK_COPY:
         return work->directory                          ? move_directory(job)
-               : gfsi_master_is_rclone_link(job->known) ? move_rclone_link(job)
+               : gfs_ufs_is_rclone_link(job->known) ? move_rclone_link(job)
                                                         : move_file(job);
     case GFSI_WORK_DELETE: return delete (job);
     case GFSI_WORK_UPLOAD:
@@ -466,7 +466,7 @@ static void clear_end(struct gfsi_master_step *step)
 bool gfsi_master_step_run_at_once(struct gfsi_master_step *step)
 {
     if (!gfsi_master_step_is_upload(step) || step->late.write.number != 0 ||
-        gfsi_master_is_rclone_link(step->work.expected.version) || !knows_what_is_there(step)) {
+        gfs_ufs_is_rclone_link(step->work.expected.version) || !knows_what_is_there(step)) {
         return false;
     }
 

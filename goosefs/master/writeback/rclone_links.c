@@ -14,7 +14,7 @@ int gfsi_master_rclone_link_delete(struct gfsi_master_job *job)
     const bool deletes = step->work.kind == GFSI_WORK_DELETE;
     char path[GFSI_PATH_MAX + sizeof(GFS_UFS_RCLONE_SUFFIX)];
 
-    if (!gfsi_master_is_rclone_link(expected->version)) {
+    if (!gfs_ufs_is_rclone_link(expected->version)) {
         return 0;
     }
 

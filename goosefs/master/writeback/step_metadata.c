@@ -197,7 +197,7 @@ static int save(struct save *s)
     struct gfsi_master_step *step = s->job.step;
     const bool link = step->metadata.parent_id != 0;
 
-    if (!link && gfsi_master_is_rclone_link(s->job.known)) {
+    if (!link && gfs_ufs_is_rclone_link(s->job.known)) {
         return 0;
     }
 

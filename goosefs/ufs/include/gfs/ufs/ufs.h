@@ -63,6 +63,9 @@ static inline bool gfs_ufs_access_is_empty(const struct gfs_ufs_access *access)
 #define GFS_UFS_RCLONE_SUFFIX  ".rclonelink"
 #define GFS_UFS_RCLONE_VERSION "rclonelink:"
 
+/* Whether a version is that of such a link. */
+bool gfs_ufs_is_rclone_link(const char *version);
+
 struct gfs_ufs_stat {
     enum gfs_ufs_type type;
     bool size_known;               /* false: listed, but the origin did not tell (size is 0) */
