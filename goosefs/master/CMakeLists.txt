@@ -78,7 +78,7 @@ gfs_test(master_test
             writeback/abandoned_test.cc writeback/overdue_test.cc writeback/retention_test.cc
             origin/away_test.cc origin/default_access_test.cc origin/comparison_test.cc origin/refresh_test.cc origin/web_origin_test.cc quorum/apply_test.cc
             quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
-            registry/cachemap_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc
+            registry/cachemap_test.cc registry/extra_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc
             service/change_service_test.cc service/crowd_test.cc service/fs_service_test.cc service/permit_test.cc
             service/loads/load_service_test.cc service/loads/load_pinned_test.cc service/ttl_test.cc
             service/decommission_service_test.cc service/mount_amend_test.cc

@@ -33,6 +33,7 @@ struct record {
     int64_t beat_ms;
     bool live;
     struct gfsi_master_cachemap cached;
+    struct gfsi_master_cachemap extra; /* part of `cached`: in extra copies */
     struct free_queue to_free;
 };
 
@@ -43,6 +44,7 @@ struct gfsi_master_registry {
     size_t n;
     size_t cap;
     struct gfsi_master_cachemap total; /* over live workers */
+    struct gfsi_master_cachemap extra; /* the same */
     size_t n_cached;                   /* files in the records of all workers */
     size_t n_to_free;                  /* files in all queues */
     unsigned refused;                  /* heartbeats */
@@ -59,6 +61,7 @@ int gfsi_master_registry_new(int64_t timeout_ms, struct gfsi_master_registry **o
     pthread_mutex_init(&r->mutex, NULL);
     r->timeout_ms = timeout_ms;
     gfsi_master_cachemap_init(&r->total, GFSI_CACHED_MAX);
+    gfsi_master_cachemap_init(&r->extra, GFSI_CACHED_MAX);
     *out = r;
     return 0;
 }
@@ -68,6 +71,7 @@ static void record_free(struct gfsi_master_registry *r, struct record *rec)
     r->n_cached -= rec->cached.live;
     r->n_to_free -= rec->to_free.n;
     gfsi_master_cachemap_fini(&rec->cached);
+    gfsi_master_cachemap_fini(&rec->extra);
     goosefs__v1__worker_info__free_unpacked(rec->worker, NULL);
     free(rec->to_free.v);
     free(rec);
@@ -84,6 +88,7 @@ void gfsi_master_registry_free(struct gfsi_master_registry *r)
     }
 
     gfsi_master_cachemap_fini(&r->total);
+    gfsi_master_cachemap_fini(&r->extra);
     pthread_mutex_destroy(&r->mutex);
     free(r->v);
     free(r);
@@ -93,34 +98,47 @@ void gfsi_master_registry_free(struct gfsi_master_registry *r)
 
 /* When the table of sums is full a file counts as not cached: nothing but what is displayed depends
  * on it. */
-static void total_add(struct gfsi_master_registry *r, uint64_t inode, uint64_t version,
+static void total_add(struct gfsi_master_cachemap *total, uint64_t inode, uint64_t version,
                       uint64_t bytes)
 {
-    uint64_t now = gfsi_master_cachemap_get(&r->total, inode, version);
+    uint64_t now = gfsi_master_cachemap_get(total, inode, version);
     uint64_t ignored;
 
-    gfsi_master_cachemap_set(&r->total, inode, version, now + bytes, &ignored);
+    gfsi_master_cachemap_set(total, inode, version, now + bytes, &ignored);
 }
 
-static void total_sub(struct gfsi_master_registry *r, uint64_t inode, uint64_t version,
+static void total_sub(struct gfsi_master_cachemap *total, uint64_t inode, uint64_t version,
                       uint64_t bytes)
 {
-    uint64_t now = gfsi_master_cachemap_get(&r->total, inode, version);
+    uint64_t now = gfsi_master_cachemap_get(total, inode, version);
     uint64_t ignored;
 
-    gfsi_master_cachemap_set(&r->total, inode, version, now > bytes ? now - bytes : 0, &ignored);
+    gfsi_master_cachemap_set(total, inode, version, now > bytes ? now - bytes : 0, &ignored);
 }
 
 static void total_record(struct gfsi_master_registry *r, const struct record *rec,
-                         void (*change)(struct gfsi_master_registry *, uint64_t, uint64_t,
+                         void (*change)(struct gfsi_master_cachemap *, uint64_t, uint64_t,
                                         uint64_t))
 {
     const struct gfsi_master_cachemap_slot *slot;
-    size_t at = 0;
 
-    while ((slot = gfsi_master_cachemap_next(&rec->cached, &at)) != NULL) {
-        change(r, slot->inode, slot->version, slot->bytes);
+    for (size_t at = 0; (slot = gfsi_master_cachemap_next(&rec->cached, &at)) != NULL;) {
+        change(&r->total, slot->inode, slot->version, slot->bytes);
     }
+
+    for (size_t at = 0; (slot = gfsi_master_cachemap_next(&rec->extra, &at)) != NULL;) {
+        change(&r->extra, slot->inode, slot->version, slot->bytes);
+    }
+}
+
+static uint64_t home_bytes(const struct gfsi_master_cachemap *all,
+                           const struct gfsi_master_cachemap *extra, uint64_t inode,
+                           uint64_t version)
+{
+    const uint64_t bytes = gfsi_master_cachemap_get(all, inode, version);
+    const uint64_t copied = gfsi_master_cachemap_get(extra, inode, version);
+
+    return bytes > copied ? bytes - copied : 0;
 }
 
 /* As many files as fit into the tiers that the worker has. */
@@ -149,8 +167,15 @@ static void set_cached(struct gfsi_master_registry *r, struct record *rec,
     }
 
     r->n_cached = r->n_cached - files + rec->cached.live;
-    total_sub(r, c->inode_id, c->version_id, before);
-    total_add(r, c->inode_id, c->version_id, c->bytes);
+    total_sub(&r->total, c->inode_id, c->version_id, before);
+    total_add(&r->total, c->inode_id, c->version_id, c->bytes);
+
+    const uint64_t extra = c->extra_bytes < c->bytes ? c->extra_bytes : c->bytes;
+
+    if (gfsi_master_cachemap_set(&rec->extra, c->inode_id, c->version_id, extra, &before) == 0) {
+        total_sub(&r->extra, c->inode_id, c->version_id, before);
+        total_add(&r->extra, c->inode_id, c->version_id, extra);
+    }
 }
 
 static void forget_cached(struct gfsi_master_registry *r, struct record *rec)
@@ -161,6 +186,7 @@ static void forget_cached(struct gfsi_master_registry *r, struct record *rec)
 
     r->n_cached -= rec->cached.live;
     gfsi_master_cachemap_fini(&rec->cached);
+    gfsi_master_cachemap_fini(&rec->extra);
 }
 
 /* ---- beats ---------------------------------------------------------------------------------- */
@@ -214,6 +240,7 @@ static int add(struct gfsi_master_registry *r, struct record **out)
     }
 
     gfsi_master_cachemap_init(&rec->cached, GFSI_CACHED_MAX);
+    gfsi_master_cachemap_init(&rec->extra, GFSI_CACHED_MAX);
     r->v[r->n++] = rec;
     *out = rec;
     return 0;
@@ -359,7 +386,14 @@ uint64_t gfsi_master_registry_cached(struct gfsi_master_registry *r, uint64_t in
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
 
-    return gfsi_master_cachemap_get(&r->total, inode, version);
+    return home_bytes(&r->total, &r->extra, inode, version);
+}
+
+bool gfsi_master_registry_has_copy(struct gfsi_master_registry *r, uint64_t inode, uint64_t version)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
+
+    return gfsi_master_cachemap_get(&r->total, inode, version) > 0;
 }
 
 /* Under the lock. */
@@ -494,7 +528,7 @@ int gfsi_master_registry_caches(struct gfsi_master_registry *r, uint64_t inode, 
     }
 
     for (size_t i = 0; i < r->n; i++) {
-        uint64_t bytes = gfsi_master_cachemap_get(&r->v[i]->cached, inode, version);
+        uint64_t bytes = home_bytes(&r->v[i]->cached, &r->v[i]->extra, inode, version);
 
         if (bytes > 0 && is_live(r, r->v[i], now_ms)) {
             Goosefs__V1__FileCache *row = &rows[out->n_caches];

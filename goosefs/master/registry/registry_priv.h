@@ -34,7 +34,11 @@ int gfsi_master_registry_beat(struct gfsi_master_registry *registry,
                               struct gfs_arena *arena,
                               Goosefs__V1__WorkerHeartbeatResponse *response);
 
-/* Valid bytes of this version on live workers. */
+/* Whether a live worker has any bytes of this version, in an extra copy too. */
+bool gfsi_master_registry_has_copy(struct gfsi_master_registry *registry, uint64_t inode,
+                                   uint64_t version);
+
+/* Valid bytes of this version on live workers, without extra copies: many copies of one block are no cached file. */
 uint64_t gfsi_master_registry_cached(struct gfsi_master_registry *registry, uint64_t inode,
                                      uint64_t version);
 

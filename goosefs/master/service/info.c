@@ -220,7 +220,8 @@ static int sign_read(struct gfsi_master_request *r, const struct gfsi_master_ino
         .settled =
             inode->mtime_granularity_ms != 0 && inode->synced_ms - inode->mtime_ms > SETTLED_MS,
         /* Of what was written here this master may not have heard yet. */
-        .warm = info->cached_bytes > 0 || (inode->flags & GFSI_OWN) != 0,
+        .warm = info->cached_bytes > 0 || (inode->flags & GFSI_OWN) != 0 ||
+                gfsi_master_registry_has_copy(r->m->registry, inode->id, inode->version_id),
         .path = info->ufs_path,
         .version = info->version,
     };

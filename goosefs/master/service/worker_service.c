@@ -141,7 +141,7 @@ static int free_below(struct gfsi_master_request *r, uint64_t dir, uint64_t *out
             continue;
         }
 
-        *out_n += gfsi_master_registry_cached(r->m->registry, inode.id, inode.version_id) > 0;
+        *out_n += gfsi_master_registry_has_copy(r->m->registry, inode.id, inode.version_id) ? 1 : 0;
         batch[n++] = inode.id;
         if (n == FREE_BATCH) {
             rc = all ? 0 : gfsi_master_registry_free_files(r->m->registry, batch, n);

@@ -369,9 +369,9 @@ static int carry_out(struct gfsi_master_job *job)
     switch (work->kind) {
     case GFSI_WORK_MKDIR: return gfsi_master_step_mkdir(job);
     case GFSI_WORK_COPY:
-        return work->directory                          ? move_directory(job)
+        return work->directory                      ? move_directory(job)
                : gfs_ufs_is_rclone_link(job->known) ? move_rclone_link(job)
-                                                        : move_file(job);
+                                                    : move_file(job);
     case GFSI_WORK_DELETE: return delete (job);
     case GFSI_WORK_UPLOAD:
         rc = expect(job);

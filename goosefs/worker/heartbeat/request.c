@@ -103,6 +103,7 @@ int gfsi_worker_heartbeat_fill(struct gfsi_worker_master *m, struct gfsi_worker_
         r->files[i].inode_id = m->cached[i].inode_id;
         r->files[i].version_id = m->cached[i].version_id;
         r->files[i].bytes = m->cached[i].bytes;
+        r->files[i].extra_bytes = m->cached[i].extra_bytes;
         r->file_pointers[i] = &r->files[i];
     }
     gfsi_worker_written_report_fill(m->written, gfs_clock_mono(), m->leads && m->passes < 2,

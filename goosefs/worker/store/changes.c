@@ -6,22 +6,30 @@
 #include "store/columns.h"
 #include "store/store_priv.h"
 
-static uint64_t cached_bytes(const struct gfsi_worker_store *store,
-                             const struct gfsi_worker_version *version)
+static struct gfsi_worker_cached cached_of(const struct gfsi_worker_store *store,
+                                           const struct gfsi_worker_version *version)
 {
+    struct gfsi_worker_cached cached = {.inode_id = version->inode_id,
+                                        .version_id = version->version_id};
     const struct gfsi_worker_extent *e = NULL;
-    uint64_t bytes = 0;
 
+    if (version->written != NULL) {
+        cached.bytes = version->length;
+        return cached;
+    }
     LIST_FOREACH(e, &version->extents, in_version)
     {
         const uint32_t last = e->n_blocks - 1;
+        uint64_t bytes =
+            (uint64_t)e->n_valid * store->config.block_size + gfsi_worker_columns_bytes(e);
 
-        bytes += (uint64_t)e->n_valid * store->config.block_size + gfsi_worker_columns_bytes(e);
         if (e->blocks[last] == GFSI_BLOCK_VALID) {
             bytes -= store->config.block_size - gfsi_worker_block_length(e, last);
         }
+        cached.bytes += bytes;
+        cached.extra_bytes += gfsi_worker_object_is_extra(&e->object) ? bytes : 0;
     }
-    return version->written != NULL ? version->length : bytes;
+    return cached;
 }
 
 static size_t changed_versions(const struct gfsi_worker_store *store, uint64_t since,
@@ -36,10 +44,10 @@ static size_t changed_versions(const struct gfsi_worker_store *store, uint64_t s
         v = older;
     }
     for (; v != NULL && n < max; v = TAILQ_NEXT(v, in_changes)) {
-        const uint64_t bytes = cached_bytes(store, v);
+        const struct gfsi_worker_cached cached = cached_of(store, v);
 
-        if (bytes > 0 || since > 0) {
-            out[n++] = (struct gfsi_worker_changed){v->change, {v->inode_id, v->version_id, bytes}};
+        if (cached.bytes > 0 || since > 0) {
+            out[n++] = (struct gfsi_worker_changed){v->change, cached};
         }
     }
     return n;

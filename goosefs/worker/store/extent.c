@@ -297,6 +297,7 @@ void gfsi_worker_extent_adopt(struct gfsi_worker_extent *extent)
         gfsi_worker_space_rank(&object->dir->space, &object->space, GFSI_PRIORITY_NORMAL);
         gfsi_worker_dir_show_usage(object->dir);
         if (extent->n_valid > 0) {
+            gfsi_worker_version_changed(object->store, extent->version);
             gfsi_worker_object_mark_stale(object);
         }
     }

@@ -72,6 +72,10 @@ bool gfsi_worker_packs_find(struct gfsi_worker_store *store,
     if (file == NULL || file->length != target->file_length) {
         return false;
     }
+    if (target->loads && file->extra) { /* a load makes a home copy, which needs another pack */
+        gfsi_worker_packs_drop(store, target->inode_id, target->version_id);
+        return false;
+    }
     gfsi_worker_object_use(&place.pack->object);
     file->read = file->read || read ? 1 : 0;
     *out = place;
@@ -364,10 +368,12 @@ size_t gfsi_worker_packs_changes(const struct gfsi_worker_store *store, uint64_t
 
             since = file->change;
             if (!file->dropped) {
-                out[n++] = (struct gfsi_worker_changed){.change = file->change,
-                                                        .cached = {.inode_id = file->inode_id,
-                                                                   .version_id = file->version_id,
-                                                                   .bytes = file->length}};
+                out[n++] = (struct gfsi_worker_changed){
+                    .change = file->change,
+                    .cached = {.inode_id = file->inode_id,
+                               .version_id = file->version_id,
+                               .bytes = file->length,
+                               .extra_bytes = file->extra ? file->length : 0}};
             }
         }
     }

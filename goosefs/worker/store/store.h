@@ -226,6 +226,7 @@ struct gfsi_worker_cached {
     uint64_t inode_id;
     uint64_t version_id;
     uint64_t bytes;
+    uint64_t extra_bytes; /* part of them: in extra copies */
 };
 
 /* Files whose cached bytes changed after change number `since`, oldest change first, at most `max`;

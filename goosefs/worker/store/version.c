@@ -62,7 +62,7 @@ void gfsi_worker_version_note_gone(struct gfsi_worker_store *store, uint64_t ino
     struct gfsi_worker_changed *gone = &store->gone[store->n_gone++ % GFSI_GONE_MAX];
 
     store->forgotten = gone->change > store->forgotten ? gone->change : store->forgotten;
-    *gone = (struct gfsi_worker_changed){++store->change, {inode_id, version_id, 0}};
+    *gone = (struct gfsi_worker_changed){++store->change, {inode_id, version_id, 0, 0}};
 }
 
 void gfsi_worker_version_release(struct gfsi_worker_store *store,

@@ -88,6 +88,17 @@ class ExtraCopies : public Store
         return n;
     }
 
+    // What the masters would hear: all bytes, and those in extra copies.
+    std::pair<uint64_t, uint64_t> Reported()
+    {
+        gfsi_worker_cached cached = {};
+        uint64_t next = 0;
+        bool complete = false;
+
+        gfsi_worker_store_changes(store_, 0, &cached, 1, &next, &complete);
+        return {cached.bytes, cached.extra_bytes};
+    }
+
     std::atomic<uint64_t> copied_{0};
     std::atomic<int> result_{0};
 };
@@ -178,6 +189,20 @@ TEST_F(ExtraCopies, AWorkerThatIsTheHomeReadsTheOriginAndKeepsAHomeCopy)
     Keep(101);
     EXPECT_EQ(copied_, kBlock);
     EXPECT_EQ(ReadAll(Keeping(102)), "PRECONDITION");
+}
+
+TEST_F(ExtraCopies, AreReportedAsSuchUntilALoadWantsThem)
+{
+    for (const uint64_t length : {kFile, kSmall}) {
+        gfsi_worker_target load = Target(length, length, 0, length);
+
+        Keep(length, length);
+        EXPECT_EQ(Reported(), std::make_pair(length, length));
+        load.loads = true;
+        ASSERT_EQ(ReadAll(load), "right");
+        EXPECT_EQ(Reported(), std::make_pair(length, uint64_t{0}));
+        gfsi_worker_store_free(store_, length, 0);
+    }
 }
 
 TEST_F(ExtraCopies, AFailedCopyDoesNotReadTheOrigin)
