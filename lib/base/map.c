@@ -13,7 +13,10 @@
 /* Multiply-shift alone clusters consecutive keys for some multipliers, so a fixed bijection scatters them first. */
 static size_t index_of(const struct gfs_map *map, uint64_t key)
 {
+    key ^= key >> 32; /* a product carries no high bit downward */
     key *= UINT64_C(0x9e3779b97f4a7c15);
+    key ^= key >> 32;
+    key *= UINT64_C(0xbf58476d1ce4e5b9);
     key ^= key >> 32;
     return map->buckets == NULL ? 0 : (size_t)((key * map->multiplier) >> (64 - map->bits));
 }
