@@ -188,10 +188,12 @@ static void load_task(void *arg)
     leave_load(load);
     pthread_mutex_unlock(&loader->mutex);
 
-    call_all(waiter, "", rc, &err);
+    /* Before the answer, or the reader's next directory could be noted first. */
     if (rc == 0 && reader) {
         gfsi_master_ahead_waited(loader->ahead, inode);
     }
+
+    call_all(waiter, "", rc, &err);
 }
 
 /* Under the lock, as the two below. */
