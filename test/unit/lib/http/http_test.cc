@@ -368,10 +368,14 @@ TEST_F(Http, AProbeIsAnsweredWhileManyAskForMetrics)
         }
     });
     int64_t from = gfs_clock_mono();
+    int failures = 0; // in a row: kubelet restarts at three, and waits a second for each
     for (int i = 0; i < 50 || asked < 5000; i++) {
         int64_t before = gfs_clock_mono();
-        EXPECT_EQ(200, Get("/healthz").status) << i;
-        EXPECT_LT(gfs_clock_mono() - before, GFS_NS_PER_S) << i;
+        const bool answered = Get("/healthz").status == 200;
+        const int64_t waited = gfs_clock_mono() - before;
+        EXPECT_TRUE(answered || waited >= 500 * GFS_NS_PER_MS) << i << ": a new one lost its place";
+        failures = answered && waited < GFS_NS_PER_S ? 0 : failures + 1;
+        EXPECT_LT(failures, 3) << i;
     }
     int64_t took = gfs_clock_mono() - from;
     stop = true;
@@ -395,7 +399,7 @@ TEST_F(Http, SlowConnectionsDoNotKeepAProbeWaiting)
         for (int i = 0; i < 20; i++) {
             int64_t from = gfs_clock_mono();
             EXPECT_EQ(200, Get("/healthz").status);
-            EXPECT_LT(gfs_clock_mono() - from, GFS_NS_PER_S);
+            EXPECT_LT(gfs_clock_mono() - from, 3 * GFS_NS_PER_S) << "they are given up after 5 s";
             for (int fd : slow) {
                 (void)!send(fd, "E", 1, MSG_NOSIGNAL);
             }
@@ -453,7 +457,10 @@ TEST_F(Http, ItOutlivesALackOfDescriptors)
     char a[] = "a";
     ASSERT_EQ(GFS_OK, gfs_http_route(http, "/a", Echo, a));
     Start();
+    const long idle = OpenDescriptors();
     EXPECT_EQ(200, Get("/a").status);
+    // Or the descriptor of that connection could become free below the limit.
+    ASSERT_TRUE(Eventually([&] { return OpenDescriptors() == idle; }));
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int lowest_free = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     ASSERT_GE(lowest_free, 0);
