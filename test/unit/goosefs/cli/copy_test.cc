@@ -57,7 +57,7 @@ TEST_F(CliTest, ACopyThatFailsLeavesNothing)
     TempDir dir;
     std::ofstream(dir / "new") << "data";
     worker_.write_status = GFS_EIO;
-    const Result r = Run({"-Dgoosefs.user.rpc.retry.max.duration=300ms", "fs", "copyFromLocal",
+    const Result r = Run({"-Dgoosefs.user.rpc.retry.max.duration=3s", "fs", "copyFromLocal",
                           dir / "new", "/hbase/dir"});
     EXPECT_EQ(r.code, 1);
     EXPECT_NE(r.err.find("/hbase/dir/new"), std::string::npos) << r.err;

@@ -35,8 +35,8 @@ class Fair : public Follow
 TEST_F(Fair, large_files_of_one_client_leave_room_for_those_of_others)
 {
     constexpr int MOST = 64;
-    Beat(1);
     for (int i = 0; i <= MOST; i++) {
+        Beat(1);
         WriteLarge("large" + std::to_string(i), 7);
     }
     EXPECT_TRUE(Eventually([&] { return Tasks(1).size() == MOST; }));
@@ -46,6 +46,7 @@ TEST_F(Fair, large_files_of_one_client_leave_room_for_those_of_others)
     EXPECT_NE(Trouble("/m/other").find("worker 1 uploads it"), std::string::npos);
     int waits = 0;
     for (int i = 0; i <= MOST; i++) {
+        Beat(1);
         waits += Trouble("/m/large" + std::to_string(i)).find("its turn") != std::string::npos;
     }
     EXPECT_EQ(waits, 1);

@@ -228,13 +228,15 @@ TEST_F(Copies, one_that_fails_is_tried_again)
 
 TEST_F(Copies, a_worker_that_is_soon_back_keeps_its_files)
 {
+    // By the masters' clock, which also goes on by itself.
+    const auto now_ms = [] { return gfs_clock_mono() / GFS_NS_PER_MS + gfs_test_mono_jump_ms; };
+
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
-    for (int i = 0; i < 18; i++) {
-        EXPECT_FALSE(IsCopyAsked(1000));
-    }
-    Beat(lost);
-    for (int i = 0; i < 18; i++) {
-        EXPECT_FALSE(IsCopyAsked(1000));
+    for (int round = 0; round < 2; round++) {
+        Beat(lost);
+        for (const int64_t back = now_ms() + 18000; now_ms() < back;) {
+            EXPECT_FALSE(IsCopyAsked(1000));
+        }
     }
     EXPECT_EQ(On("/m/x").size(), 2u);
 }

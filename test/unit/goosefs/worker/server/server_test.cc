@@ -525,9 +525,13 @@ TEST_F(Server, ClientThatTakesNothingIsCutOffAndDoesNotHoldOthersUp)
     DataClient lazy(port_);
     DataClient busy(port_);
 
-    for (uint64_t id = 0; id < 16; id++) { // more than any socket buffer takes
-        ASSERT_TRUE(lazy.Request(GFS_DATA_READ, id, Target(1, kExtent, 0, 4 << 20)));
+    std::string requests;
+
+    for (uint32_t id = 0; id < 16; id++) { // more than any socket buffer takes
+        requests +=
+            DataClient::Frame(GFS_DATA_READ, id, DataClient::Body(Target(1, kExtent, 0, 4 << 20)));
     }
+    ASSERT_TRUE(lazy.Send(requests)); // at once: it may be cut off after the first ones
     for (uint64_t id = 0; id < 20; id++) {
         ASSERT_EQ(0, busy.Call(GFS_DATA_READ, id, Target(2, 1000, 0, 1000)).header.status);
     }
