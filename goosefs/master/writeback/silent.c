@@ -9,6 +9,11 @@
 #include "writeback/writers_priv.h"
 #include "quorum/quorum_priv.h"
 
+static bool is_silent(const struct gfsi_master_writer *writer)
+{
+    return gfsi_master_now_ms() - writer->heard_ms > gfsi_master_writer_patience(writer);
+}
+
 void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                              const struct gfsi_master_work *work)
 {
@@ -33,7 +38,7 @@ void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_vi
         (void)gfsi_master_view_holders(view, inode.id, &writer.at);
         writer.at.writer = work->writer;
         (void)gfsi_master_writers_put(writers, f->term, &writer); /* BUSY: later */
-    } else if (gfsi_master_now_ms() - writer.heard_ms > gfsi_master_writer_patience(&writer)) {
+    } else if (is_silent(&writer)) {
         f->silent[f->n_silent++] = inode.id;
     }
 }
@@ -110,20 +115,23 @@ static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
     struct gfsi_master_writer writer;
     struct gfsi_master_inode inode;
     struct half half;
-    bool is_known;
     bool discards = false;
     int rc = gfsi_master_view_open(f->m->ns, &view, NULL);
 
     rc = rc != 0 ? rc : gfsi_master_view_inode(view, inode_id, &inode);
     rc = rc != 0 ? rc : gfsi_master_view_holders(view, inode_id, &at);
+    /* Since the look it may have reported, or another client may have taken the file over. */
+    if (rc == 0 && (!gfsi_master_writers_get(f->m->writers, f->term, inode_id, &writer) ||
+                    writer.at.writer != at.writer || !is_silent(&writer))) {
+        rc = GFS_EABORTED;
+    }
+
     if (rc == 0) {
         discards = is_half(view, &inode, &at, &half);
     }
 
     if (rc == 0 && !discards) {
-        is_known = gfsi_master_writers_get(f->m->writers, f->term, inode_id, &writer) &&
-                   writer.at.writer == at.writer;
-        gfsi_master_writers_end_entry(f->m, &inode, &at, is_known ? &writer : NULL, &write);
+        gfsi_master_writers_end_entry(f->m, &inode, &at, &writer, &write);
         write.keep = gfsi_master_keeps_written(f->m, view, &inode, &at);
         entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
         entry.write = &write;
@@ -135,7 +143,7 @@ static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
     }
 
     if (rc == 0) {
-        gfsi_master_writers_end(f->m->writers, inode_id);
+        gfsi_master_writers_closed(f->m->writers, inode_id, at.writer);
     }
 }
 
