@@ -137,14 +137,17 @@ TEST_F(ChangeService, a_mount_for_all_gives_who_may_read_the_right_to_write)
         return reply.As<Goosefs__V1__GetStatusResponse>()->info->mode;
     };
 
-    std::filesystem::permissions(origin.Sub("old"), std::filesystem::perms(0440));
+    for (const char *name : {"old", "full/file"}) {
+        std::filesystem::permissions(origin.Sub(name), std::filesystem::perms(0440));
+    }
     ASSERT_NO_FATAL_FAILURE(Mount("/all", false, true));
     EXPECT_EQ(mode("/all"), 0777u);
     EXPECT_EQ(mode("/all/old"), 0660u);
-    ASSERT_EQ(edit.SetMode(Node("/all/old"), 0400).code, 0);
+    EXPECT_EQ(mode("/all/full/file"), 0660u);
+    ASSERT_EQ(edit.SetMode(Node("/all/old"), 0400).code, 0); // the origin gets it, sooner or later
     ASSERT_EQ(edit.SetMode(Node("/all"), 0750).code, 0);
     ASSERT_NO_FATAL_FAILURE(Mount("/again", false, false));
-    EXPECT_EQ(mode("/again/old"), 0440u);
+    EXPECT_EQ(mode("/again/full/file"), 0440u);
     EXPECT_EQ(mode("/all/old"), 0400u);
     EXPECT_EQ(mode("/all"), 0750u);
 }

@@ -47,6 +47,13 @@ class Writers : public WritableMount
         once.proof = edit.proof;
         return once.WriteProgress(id, writer, std::move(progress));
     }
+    // The leader closes the file of a silent writer by itself, too. An open that meets that is BUSY.
+    Reply TakeOver(uint64_t id, bool truncate)
+    {
+        Reply reply;
+        Eventually([&] { return (reply = edit.OpenWrite(id, 8, truncate)).code != GFS_EBUSY; }, 10);
+        return reply;
+    }
     uint64_t dir = 0;
 
   private:
@@ -156,6 +163,7 @@ TEST_F(Writers, who_opens_an_empty_file_at_the_same_moment_as_another_client_ask
         }
     };
     for (int round = 0; round < 20; round++) {
+        ASSERT_EQ(Beat(1).code, 0); // or a slow machine loses all workers
         const Reply made = edit.Create(dir, "x" + std::to_string(round), 7);
         const uint64_t id = Created(made)->info->id;
         ASSERT_EQ(edit.WriteProgress(id, Created(made)->write->writer, {.closes = true}).code, 0);
@@ -198,7 +206,7 @@ TEST_F(Writers, a_silent_writer_is_replaced_and_what_it_reported_stays)
     for (uint64_t worker : {1, 2, 3}) {
         Beat(worker);
     }
-    const Reply opened = edit.OpenWrite(id, 8);
+    const Reply opened = TakeOver(id, false);
     gfs_test_mono_jump_ms = 0;
     ASSERT_EQ(opened.code, 0) << opened.text;
     const auto *other = opened.As<Goosefs__V1__OpenWriteResponse>();
@@ -234,7 +242,7 @@ TEST_F(Writers, who_was_silent_hears_at_once_that_its_file_is_another_one_s)
     for (uint64_t worker : {1, 2, 3}) {
         Beat(worker);
     }
-    const Reply opened = edit.OpenWrite(id, 8, true);
+    const Reply opened = TakeOver(id, true);
     ASSERT_EQ(opened.code, 0) << opened.text;
     const uint64_t writer = opened.As<Goosefs__V1__OpenWriteResponse>()->write->writer;
     const Reply closed = edit.WriteProgress(id, writer, {.length = 3, .closes = true});
