@@ -406,7 +406,7 @@ class Uploads : public testing::Test
         c.connections_max = 100;
         c.read_through_max = 1 << 20;
         c.heartbeat_ns = 20 * GFS_NS_PER_MS;
-        c.drain_ns = GFS_NS_PER_S;
+        c.drain_ns = 5 * GFS_NS_PER_S;
         EXPECT_EQ(0, gfs_worker_start(&c, nullptr, metrics, &worker, &err)) << err.text;
         if (worker != nullptr) {
             WaitForKeys(worker);

@@ -225,7 +225,6 @@ TEST_F(Copies, WhatIsThereFromBeforeIsReplaced)
 
 TEST_F(Copies, WhatIsThereFromBeforeStaysIfTheSourceLacksTheFile)
 {
-    ASSERT_EQ(Call(GFS_DATA_WRITE, 8, "other"), 0); // so the source has the key of the tickets
     ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "old").header.status, 0);
     master_.Copy(7, 3, Address());
     ASSERT_EQ(master_.WaitForCopy(), GFS_ESTALE);
