@@ -374,6 +374,7 @@ TEST(RaftNode, StalledFollowerDoesNotCampaign)
     Cluster c(3, [](raft_node_opts *o) { o->caller_turns = false; }); // the raft thread is stalled
     c.StartAll();
     ASSERT_EQ(0, c.Propose(Value(0)).status);
+    ASSERT_TRUE(AllEqual(&c, {1, 2, 3}, 1)); // the first election is over for all
     uint64_t leader = c.Leader();
     uint64_t stalled = leader % 3 + 1;
     raft_node_info before;
