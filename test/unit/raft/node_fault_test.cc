@@ -163,12 +163,15 @@ TEST(RaftNode, DamagedLogComesBackFromTheOtherNodes)
 {
     Cluster c(3);
     c.StartAll();
+    uint64_t damaged = c.Leader() % 3 + 1;
+    uint64_t third = damaged % 3 + 1;
+    c.Cut(third, true); // so each entry needs a flush of its own on the other follower
     for (int i = 0; i < 30; i++) {
-        ASSERT_EQ(RAFT_NODE_OK, c.Propose(Value(i)).status);
+        bool unknown = false;
+        ASSERT_EQ(RAFT_NODE_OK, c.Propose(Value(i), &unknown).status);
     }
+    c.Cut(third, false);
     ASSERT_TRUE(AllEqual(&c, {1, 2, 3}, 30));
-    uint64_t leader = c.Leader();
-    uint64_t damaged = leader % 3 + 1;
     c.Kill(damaged);
     DamageLog(&c, damaged, 5 * 4096 + 100);
     c.Cut(damaged, true); // or it may be whole again before anybody looks
