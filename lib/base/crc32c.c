@@ -54,17 +54,38 @@ uint32_t gfs_crc32c_join(uint32_t a, uint32_t b, uint64_t b_len)
 
 #if defined(__x86_64__)
 
+#define LANE       ((size_t)4096)
+#define LANE_SHIFT UINT32_C(0x35D73A62) /* x to the power of the bits in a lane */
+
+static uint64_t word_at(const unsigned char *p)
+{
+    uint64_t word;
+
+    memcpy(&word, p, sizeof(word));
+    return word;
+}
+
 __attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, const void *data,
                                                                size_t len)
 {
     const unsigned char *p = data;
     uint64_t state = ~crc;
 
-    for (; len >= 8; len -= 8, p += 8) {
-        uint64_t word;
+    /* The instruction takes three cycles, and one can begin in each cycle. */
+    for (; len >= 3 * LANE; len -= 3 * LANE, p += 3 * LANE) {
+        uint64_t second = 0;
+        uint64_t third = 0;
 
-        memcpy(&word, p, sizeof(word));
-        state = _mm_crc32_u64(state, word);
+        for (size_t i = 0; i < LANE; i += 8) {
+            state = _mm_crc32_u64(state, word_at(p + i));
+            second = _mm_crc32_u64(second, word_at(p + LANE + i));
+            third = _mm_crc32_u64(third, word_at(p + 2 * LANE + i));
+        }
+        state = multiply(LANE_SHIFT, (uint32_t)state) ^ second;
+        state = multiply(LANE_SHIFT, (uint32_t)state) ^ third;
+    }
+    for (; len >= 8; len -= 8, p += 8) {
+        state = _mm_crc32_u64(state, word_at(p));
     }
     for (; len > 0; len--, p++) {
         state = _mm_crc32_u8((uint32_t)state, *p);

@@ -296,4 +296,18 @@ TEST(Crc32c, MatchesTheVectorsOfRfc3720)
     EXPECT_EQ(0xE3069283u, gfs_crc32c(gfs_crc32c(0, "1234", 4), "56789", 5));
 }
 
+TEST(Crc32c, LongInputsMatchThePortableCodeAtAnyAlignment)
+{
+    std::string data(70000, '\0');
+
+    for (size_t i = 0; i < data.size(); i++) {
+        data[i] = static_cast<char>((i * 2654435761U) >> 13);
+    }
+    for (const size_t len : {12287, 12288, 12289, 24576, 30000, 65536}) {
+        for (size_t at = 0; at < 8; at++) {
+            EXPECT_EQ(gfs_crc32c_portable(7, &data[at], len), gfs_crc32c(7, &data[at], len)) << len;
+        }
+    }
+}
+
 } // namespace
