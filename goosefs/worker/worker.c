@@ -20,13 +20,16 @@
 #include "worker_priv.h"
 #include "store/written.h"
 
-#define QUEUE_MAX   8192                /* fetches waiting for a thread */
-#define OPEN_FILES  1024                /* descriptors of idle extents */
-#define SPARE_FILES 512                 /* descriptors for origins, masters and the web port */
-#define EXTENTS_MAX (1000 * 1000)       /* in memory: about 400 bytes each */
-#define LEAVE       (1 * GFS_NS_PER_S)  /* how long the masters are waited for at the end */
-#define STALL       (60 * GFS_NS_PER_S) /* a client that takes no byte */
-#define DEAD        (60 * GFS_NS_PER_S) /* a machine that does not answer */
+#define QUEUE_MAX   8192 /* fetches waiting for a thread */
+#define OPEN_FILES  1024 /* descriptors of idle extents */
+#define SPARE_FILES 512  /* descriptors for origins, masters and the web port */
+/* Descriptors of idle written files. To close one forces the file to the disk, which a small file is otherwise spared if it
+ * is uploaded within the kernel's 30 s. */
+#define OPEN_WRITTEN 32768
+#define EXTENTS_MAX  (1000 * 1000)       /* in memory: about 400 bytes each */
+#define LEAVE        (1 * GFS_NS_PER_S)  /* how long the masters are waited for at the end */
+#define STALL        (60 * GFS_NS_PER_S) /* a client that takes no byte */
+#define DEAD         (60 * GFS_NS_PER_S) /* a machine that does not answer */
 
 /* The worker's id is kept in the last tier's directory, which lasts longest. */
 static int load_id(struct gfs_worker *w, struct gfs_err *err)
@@ -60,6 +63,28 @@ static int use_origin(void *mounts, uint32_t mount_id, uint32_t uri_crc,
     return gfsi_worker_mounts_use_uri(mounts, mount_id, uri_crc, use, arg, err);
 }
 
+/* Many systems give a process 1024 descriptors and let it take more. Returns how many are left for idle written files. */
+static unsigned raise_descriptors(const struct gfs_worker *w)
+{
+    /* Some connections have ended, see server/places.c. */
+    const rlim_t others =
+        2 * (rlim_t)w->config.connections_max + OPEN_FILES + GFSI_HELD_MAX + SPARE_FILES;
+    const rlim_t wanted = others + OPEN_WRITTEN;
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) < 0) {
+        return 0;
+    }
+    if (limit.rlim_cur >= wanted) {
+        return OPEN_WRITTEN;
+    }
+
+    limit.rlim_cur = limit.rlim_max < wanted ? limit.rlim_max : wanted;
+    return setrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur > others
+               ? (unsigned)(limit.rlim_cur - others)
+               : 0;
+}
+
 static int open_store(struct gfs_worker *w, struct gfs_err *err)
 {
     struct gfsi_worker_store_config config = {
@@ -75,6 +100,7 @@ static int open_store(struct gfs_worker *w, struct gfs_err *err)
         .queue_max = QUEUE_MAX,
         .read_through_max = w->config.read_through_max,
         .open_files = OPEN_FILES,
+        .open_written = raise_descriptors(w),
         .extents_max = EXTENTS_MAX,
         .fetch = gfsi_worker_mounts_fetch,
         .room = gfsi_worker_mounts_room,
@@ -155,20 +181,6 @@ static const char *address(const char *host, unsigned port, char *out, size_t si
     return out;
 }
 
-/* Many systems give a process 1024 descriptors and let it take more. */
-static void raise_descriptors(const struct gfs_worker *w)
-{
-    rlim_t connections =
-        2 * (rlim_t)w->config.connections_max; /* some have ended, see server/places.c */
-    rlim_t wanted = connections + OPEN_FILES + GFSI_WRITTEN_OPEN_MAX + GFSI_HELD_MAX + SPARE_FILES;
-    struct rlimit limit;
-
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < wanted) {
-        limit.rlim_cur = limit.rlim_max < wanted ? limit.rlim_max : wanted;
-        setrlimit(RLIMIT_NOFILE, &limit);
-    }
-}
-
 static int start_sdk(struct gfs_worker *w, struct gfs_err *err)
 {
     struct gfs_rpc_identity *identity = NULL;
@@ -207,7 +219,6 @@ static int start_server(struct gfs_worker *w, struct gfs_err *err)
 {
     char bind[96];
 
-    raise_descriptors(w);
     choose_socket(w);
 
     struct gfsi_worker_server_config config = {

@@ -103,6 +103,7 @@ struct gfsi_worker_store_config {
     unsigned queue_max;        /* fetches waiting for a thread, beyond: BUSY */
     uint64_t read_through_max; /* bytes of blocks in memory for which there is no space */
     unsigned open_files;       /* descriptors kept open for extents that are not in use */
+    unsigned open_written;     /* ... for written files, if more than GFSI_WRITTEN_OPEN_MIN */
     size_t extents_max;        /* in memory; beyond, the oldest goes */
     gfsi_worker_read_origin fetch;
     /* Whether the mount's origin may be asked for one more block that no read waits for. Called with

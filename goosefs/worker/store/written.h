@@ -54,7 +54,7 @@
 #include "store/store.h"
 
 #define GFSI_WRITTEN_FILES_MAX 1000000 /* of a worker, beyond: GFS_EBUSY */
-#define GFSI_WRITTEN_OPEN_MAX  1024    /* descriptors of files that nothing uses */
+#define GFSI_WRITTEN_OPEN_MIN  1024    /* descriptors of files that nothing uses */
 
 struct gfsi_worker_written;
 struct gfsi_worker_written_file;

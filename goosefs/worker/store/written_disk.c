@@ -57,13 +57,13 @@ bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigne
 
 static int open_file(struct gfsi_worker_written_file *file, int create, struct gfs_err *err)
 {
-    while (gfsi_worker_written_close_idle(file->all, GFSI_WRITTEN_OPEN_MAX)) {
+    while (gfsi_worker_written_close_idle(file->all, file->all->open_max)) {
     }
 
     const int fd = gfsi_worker_object_open(&file->object, create, err);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
 
-    if (file->object.store->n_open[GFSI_KIND_WRITTEN] >= GFSI_WRITTEN_OPEN_MAX * 3 / 4) {
+    if (file->object.store->n_open[GFSI_KIND_WRITTEN] >= file->all->open_max * 3 / 4) {
         gfs_ticker_wake(file->all->pusher);
     }
     return fd;
@@ -161,15 +161,20 @@ int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable
 /* *fd: -1, or the descriptor from an earlier attempt. */
 static int create_header(struct gfsi_worker_written_file *file, int *fd, struct gfs_err *err)
 {
+    static const char zeros[GFSI_SPACE_UNIT];
+
     *fd = *fd >= 0 ? *fd : open_file(file, O_CREAT | O_EXCL, err);
-
-    int rc = *fd < 0 ? *fd : gfsi_worker_written_note(file, false, err);
-
-    if (rc == 0 && fallocate(*fd, FALLOC_FL_KEEP_SIZE, 0, GFSI_SPACE_UNIT) < 0 && errno == ENOSPC) {
-        rc = gfs_err_set_errno(err, ENOSPC, "file %" PRIx64,
-                               file->id); /* no CLOSE may fail for it */
+    if (*fd < 0) {
+        return *fd;
     }
-    return rc;
+
+    /* Reserves the second record's place, so that no CLOSE fails for lack of room. fallocate would take a block at once,
+     * and the file's deletion would then wait for the disk. */
+    const ssize_t n = pwrite(*fd, zeros, sizeof(zeros), 0);
+
+    return n == sizeof(zeros)
+               ? gfsi_worker_written_note(file, false, err)
+               : gfs_err_set_errno(err, n < 0 ? errno : ENOSPC, "file %" PRIx64, file->id);
 }
 
 int gfsi_worker_written_create(struct gfsi_worker_written_file *file, struct gfs_err *err)

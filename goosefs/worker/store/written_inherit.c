@@ -218,7 +218,7 @@ static void take_over(struct gfsi_worker_written_file *file, struct gfsi_worker_
     base->borrowers--;
 
     /* A predecessor keeps the descriptor open. */
-    if (dropped || to->store->n_open[GFSI_KIND_WRITTEN] >= GFSI_WRITTEN_OPEN_MAX * 3 / 4) {
+    if (dropped || to->store->n_open[GFSI_KIND_WRITTEN] >= to->store->written->open_max * 3 / 4) {
         gfsi_worker_written_drop_predecessors(file, false);
     }
     pthread_mutex_unlock(&to->store->mutex);

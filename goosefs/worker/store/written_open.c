@@ -14,6 +14,9 @@ int gfsi_worker_written_open(struct gfsi_worker_store *store, struct gfs_err *er
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     written->store = store;
+    written->open_max = store->config.open_written > GFSI_WRITTEN_OPEN_MIN
+                            ? store->config.open_written
+                            : GFSI_WRITTEN_OPEN_MIN;
     written->boot = gfs_hash_text(GFS_HASH_INIT, store->boot_id);
     gfsi_worker_spiller_init(&written->spiller, store->config.metrics);
     store->written = written;

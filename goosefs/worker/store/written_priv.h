@@ -76,6 +76,7 @@ struct gfsi_worker_written_array {
 struct gfsi_worker_written {
     struct gfsi_worker_store *store;
     uint64_t boot;
+    unsigned open_max; /* descriptors, unless more are in use */
     struct gfsi_worker_spiller spiller;
     _Atomic int64_t active_ns; /* when a file was last created, synced or closed; 0: never */
     atomic_uint uploading;

@@ -6,12 +6,35 @@
  *
  * SYNC_FILE_RANGE_WRITE alone does not wait, and leaves errors of the disk to fdatasync. */
 #include <fcntl.h>
+#include <unistd.h>
 
 #include <gfs/base/auto.h>
 
 #include "store/written_priv.h"
 
-#define STEP (UINT64_C(8) << 20) /* a small file is better off with one write at its SYNC */
+#define STEP       (UINT64_C(8) << 20) /* a small file is better off with one write at its SYNC */
+#define FLUSH_STEP (4 * STEP)
+
+/* A virtual disk may keep all writes in its host's memory until it is flushed. The kernel reports an error once to each
+ * descriptor, so this one is not the descriptor of a SYNC. */
+static void flush_disk_cache(struct gfsi_worker_written_file *file)
+{
+    char path[GFSI_STORE_PATH];
+
+    file->object.type->path(&file->object, path);
+
+    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+
+    if (fd >= 0) {
+        (void)gfsi_worker_written_sync_data(file, fd, NULL); /* marks the file as failed */
+        close(fd);
+    }
+}
+
+static bool ends_a_sequential_step(const struct gfsi_worker_written_push *push)
+{
+    return push->to - push->from < 2 * STEP && push->from / FLUSH_STEP != push->to / FLUSH_STEP;
+}
 
 int64_t gfsi_worker_written_push_tick(void *arg)
 {
@@ -20,8 +43,7 @@ int64_t gfsi_worker_written_push_tick(void *arg)
     pthread_mutex_lock(&written->store->mutex);
     if (written->n_pushes == 0) {
         pthread_mutex_unlock(&written->store->mutex);
-        return gfsi_worker_written_close_idle(written, GFSI_WRITTEN_OPEN_MAX / 2) ? 0
-                                                                                  : GFS_TICKER_IDLE;
+        return gfsi_worker_written_close_idle(written, written->open_max / 2) ? 0 : GFS_TICKER_IDLE;
     }
 
     const struct gfsi_worker_written_push push = written->pushes[written->first_push];
@@ -32,6 +54,9 @@ int64_t gfsi_worker_written_push_tick(void *arg)
     pthread_mutex_unlock(&written->store->mutex);
     if (fd >= 0) {
         sync_file_range(fd, (off_t)push.from, (off_t)(push.to - push.from), SYNC_FILE_RANGE_WRITE);
+    }
+    if (ends_a_sequential_step(&push)) {
+        flush_disk_cache(push.file);
     }
     gfsi_worker_written_unref(push.file);
     return 0;

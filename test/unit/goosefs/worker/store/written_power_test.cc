@@ -361,6 +361,22 @@ TEST_F(WrittenPower, a_spilled_file_keeps_its_synced_bytes_after_a_failure_at_an
     EXPECT_FALSE(FilesIn("/.goosefs-spill/").empty());
 }
 
+TEST_F(WrittenPower, a_long_sequential_write_is_flushed_before_its_sync)
+{
+    const std::string piece(size_t{1} << 20, 'x');
+
+    Close();
+    tiers_[0].quota = 64 << 20;
+    Open();
+    for (size_t i = 0; i < 40; i++) {
+        ASSERT_EQ(0, Write({1}, i * piece.size(), piece, true)) << err_.text;
+    }
+    Close(); // waits for the thread that flushes
+
+    ASSERT_EQ(1U, g_disk.bytes.size());
+    EXPECT_GE(g_disk.bytes.begin()->second.size(), 32 * piece.size());
+}
+
 } // namespace
 
 extern "C" int fallocate(int fd, int mode, off_t offset, off_t len)

@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 
 #include "../store_fixture.h"
@@ -499,17 +500,34 @@ TEST_F(Written, more_files_than_descriptors_are_written_and_read)
 
     int before = 0;
 
-    for (uint64_t id = 1; id <= GFSI_WRITTEN_OPEN_MAX + 100; id++) {
+    for (uint64_t id = 1; id <= GFSI_WRITTEN_OPEN_MIN + 100; id++) {
         ASSERT_EQ(0, Write(Ticket(id), 0, std::to_string(id))) << err_.text;
     }
     for (const auto &e : std::filesystem::directory_iterator("/proc/self/fd")) {
         (void)e;
         before++;
     }
-    EXPECT_LT(before, GFSI_WRITTEN_OPEN_MAX + 90);
-    for (uint64_t id = 1; id <= GFSI_WRITTEN_OPEN_MAX + 100; id++) {
+    EXPECT_LT(before, GFSI_WRITTEN_OPEN_MIN + 90);
+    for (uint64_t id = 1; id <= GFSI_WRITTEN_OPEN_MIN + 100; id++) {
         ASSERT_EQ(std::to_string(id), Content(id));
     }
+}
+
+TEST_F(Written, idle_files_keep_as_many_descriptors_as_the_worker_has_for_them)
+{
+    const int files = GFSI_WRITTEN_OPEN_MIN + 100;
+    struct rlimit limit;
+
+    ASSERT_EQ(0, getrlimit(RLIMIT_NOFILE, &limit));
+    limit.rlim_cur = std::max<rlim_t>(limit.rlim_cur, rlim_t{2} * files);
+    ASSERT_EQ(0, setrlimit(RLIMIT_NOFILE, &limit));
+    tiers_[0].quota = 4000 * kBlock;
+    config_.open_written = 2 * files;
+    Open();
+    for (uint64_t id = 1; id <= files; id++) {
+        ASSERT_EQ(0, Write(Ticket(id), 0, "x")) << err_.text;
+    }
+    EXPECT_GT(std::distance(std::filesystem::directory_iterator("/proc/self/fd"), {}), files);
 }
 
 // ---- against a model ------------------------------------------------------------------------
