@@ -7,6 +7,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/hash.h>
+#include <gfs/base/scheme.h>
 #include <gfs/ufs/hub.h>
 
 struct gfsi_master_origin {
@@ -86,7 +87,7 @@ bool gfsi_master_origin_is_local(const char *uri)
 /* A Dataset may give the same options to mounts of all schemes. */
 const char *gfsi_master_mount_commit(const struct gfsi_master_mount *mount)
 {
-    return strncasecmp(mount->uri, "hf:", 3) == 0
+    return gfs_scheme_of(mount->uri)->kind == GFS_SCHEME_HUB
                ? gfsi_master_mount_option(mount, GFS_UFS_HUB_COMMIT)
                : NULL;
 }
