@@ -413,6 +413,9 @@ int gfsi_master_view_hides_some(struct gfsi_master_view *view, uint64_t dir);
 int gfsi_master_view_at_origin(struct gfsi_master_view *view, uint64_t dir, const char *name,
                                size_t len, uint64_t *out_id);
 
+/* Whether a marked inode exists, is closed, and its work has this share. Costs the same at any depth. */
+bool gfsi_master_view_has_share(struct gfsi_master_view *view, uint64_t id, uint64_t share);
+
 /* NOENT when the inode has no mark: the origin has it. */
 int gfsi_master_view_holders(struct gfsi_master_view *view, uint64_t id,
                              struct gfsi_master_holders *out);
@@ -441,10 +444,6 @@ struct gfsi_master_left {
 /* The next one of a mount. 1 or 0. */
 int gfsi_master_view_next_left(struct gfsi_master_view *view, struct gfsi_master_todo *at,
                                struct gfsi_master_left *out);
-/* Replaces *work by what comes next in the order of the marks of a mount; begin with all zero. 1, 0 at
- * the end, or an error. */
-int gfsi_master_view_next_work(struct gfsi_master_view *view, uint32_t mount_id,
-                               struct gfsi_master_work *work);
 
 /* Children in byte order of their names, behind `after` ("" = from the first). */
 struct gfsi_master_cursor;

@@ -260,6 +260,15 @@ static uint64_t share_of(const struct gfsi_master_inode *inode, uint64_t writer)
     return gfs_hash_bytes(hash, inode->owner.s, inode->owner.len);
 }
 
+bool gfsi_master_view_has_share(struct gfsi_master_view *view, uint64_t id, uint64_t share)
+{
+    struct gfsi_master_inode inode;
+    struct gfsi_master_mark mark;
+
+    return gfsi_master_view_inode(view, id, &inode) == 0 && (inode.flags & GFSI_OPEN) == 0 &&
+           gfsi_master_view_mark(view, id, &mark) == 0 && share_of(&inode, mark.writer) == share;
+}
+
 int gfsi_master_view_work(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_work *work)
 {
     struct gfsi_master_inode inode;
@@ -328,31 +337,6 @@ int gfsi_master_view_work(struct gfsi_master_view *view, uint64_t id, struct gfs
     work->to_dir = inode.parent_id;
     work->kind = moved ? GFSI_WORK_COPY : work->directory ? GFSI_WORK_MKDIR : GFSI_WORK_UPLOAD;
     return 0;
-}
-
-int gfsi_master_view_next_work(struct gfsi_master_view *view, uint32_t mount_id,
-                               struct gfsi_master_work *work)
-{
-    uint8_t begin[24];
-    MDB_val key;
-    MDB_val rec;
-    int rc;
-
-    gfsi_master_be64(begin, mount_id);
-    gfsi_master_be64(begin + 8, work->mark);
-    gfsi_master_be64(begin + 16, work->inode_id + 1);
-    rc = gfsi_master_view_seek(view, GFSI_T_TODO, begin, sizeof(begin), &key, &rec);
-    if (rc != 1 || key.mv_size != sizeof(begin) || memcmp(key.mv_data, begin, 8) != 0) {
-        return rc < 0 ? rc : 0;
-    }
-
-    rc =
-        gfsi_master_view_work(view, gfsi_master_from_be64((const uint8_t *)key.mv_data + 16), work);
-    if (rc != 0) {
-        return rc == GFS_ENOENT ? gfsi_master_view_failed(view, MDB_CORRUPTED) : rc;
-    }
-
-    return 1;
 }
 
 int gfsi_master_view_next_left(struct gfsi_master_view *view, struct gfsi_master_todo *at,

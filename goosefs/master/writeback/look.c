@@ -164,12 +164,32 @@ static void look_at(struct gfsi_master_follow *f, const struct gfsi_master_mount
     }
 }
 
+/* Whether a change can be passed without its plan, which reads every directory above it. Most of a long list can. */
+static bool can_pass(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t id)
+{
+    pthread_mutex_lock(&f->mutex);
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, id);
+    const bool active = step != NULL && step->state != GFSI_STEP_PAUSES;
+    const bool counts_paths = *f->too_long != '\0';
+    pthread_mutex_unlock(&f->mutex);
+
+    if (active) {
+        return true;
+    }
+
+    const bool crowded =
+        f->share_is_full && !counts_paths && gfsi_master_view_has_share(view, id, f->full_share);
+
+    f->crowded += crowded;
+    return crowded;
+}
+
 /* Goes on in the list, among changes after the entry `since`. False: at its end. */
 static bool go_on(struct gfsi_master_follow *f, struct gfsi_master_todo *at, uint64_t since)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_mount mount = {.id = (uint32_t)at->mount_id};
-    struct gfsi_master_work work = {.mark = at->mark, .inode_id = at->inode_id};
+    struct gfsi_master_work work = {.mark = 0};
     struct gfsi_master_state state;
     bool more = gfsi_master_view_open(f->m->ns, &view, NULL) == 0;
 
@@ -181,26 +201,26 @@ static bool go_on(struct gfsi_master_follow *f, struct gfsi_master_todo *at, uin
     mount.id -= mount.id != 0 ? 1 : 0; /* the same again, or the next one if it is gone */
     more = state.written && gfsi_master_view_next_mount(view, &mount) == 1;
     if (mount.id != at->mount_id) {
-        work.mark = since;
-        work.inode_id = 0;
+        *at = (struct gfsi_master_todo){mount.id, since, 0};
     }
 
     for (int i = 0; more && i < LOOK_MAX && !gfsi_master_follow_is_full(f); i++) {
-        if (gfsi_master_next_rested(f, view, mount.id, &work)) {
+        /* A mount's list has the order of the log, so its rested changes come first. */
+        if (gfsi_master_view_next_todo(view, at) != 1 || at->mount_id != mount.id ||
+            at->mark > f->rested) {
+            more = gfsi_master_view_next_mount(view, &mount) == 1;
+            *at = (struct gfsi_master_todo){mount.id, since, 0};
+        } else if (!can_pass(f, view, at->inode_id) &&
+                   gfsi_master_view_work(view, at->inode_id, &work) == 0) {
             if (!gfsi_master_metadata_holds_up(view, &work)) {
-                look_at(f, &mount, &work, since == 0);
+                look_at(f, &mount, &work, at == &f->all_at);
             }
 
             gfsi_master_silent_look(f, view, &work);
-        } else {
-            work.mark = since;
-            work.inode_id = 0;
-            more = gfsi_master_view_next_mount(view, &mount) == 1;
         }
     }
 
-    *at = more ? (struct gfsi_master_todo){mount.id, work.mark, work.inode_id}
-               : (struct gfsi_master_todo){0, 0, 0};
+    *at = more ? *at : (struct gfsi_master_todo){0, 0, 0};
     return more;
 }
 
@@ -266,6 +286,7 @@ void gfsi_master_look_begin(struct gfsi_master_follow *f)
     f->all_at = f->new_at = (struct gfsi_master_todo){0, 0, 0};
     f->new_to = f->noted_to = gfsi_master_ns_applied(f->m->ns);
     f->look_ms = 0;
+    f->n_too_long = 0;
 }
 
 bool gfsi_master_choose(struct gfsi_master_follow *f)

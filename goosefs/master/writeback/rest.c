@@ -233,12 +233,6 @@ void gfsi_master_let_rest(struct gfsi_master_follow *f)
     }
 }
 
-bool gfsi_master_next_rested(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             uint32_t mount_id, struct gfsi_master_work *work)
-{
-    return gfsi_master_view_next_work(view, mount_id, work) == 1 && work->mark <= f->rested;
-}
-
 void gfsi_master_gather_steps(struct gfsi_master_follow *f)
 {
     int64_t until = gfs_clock_mono() + GATHER;

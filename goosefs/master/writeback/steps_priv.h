@@ -204,9 +204,6 @@ bool gfsi_master_rest_finishes(struct gfsi_master_follow *f, struct gfsi_master_
 
 /* Raises `rested`. A change rests once or twice as long as it has to, so that no time has to be kept for it. */
 void gfsi_master_let_rest(struct gfsi_master_follow *f);
-/* The next work of a mount, if it has rested: the list has the order of the log. */
-bool gfsi_master_next_rested(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             uint32_t mount_id, struct gfsi_master_work *work);
 /* Under the mutex. Waits a moment for steps that run, where changes may rest: those that end meanwhile are recorded
  * together. */
 void gfsi_master_gather_steps(struct gfsi_master_follow *f);

@@ -205,10 +205,13 @@ inline std::vector<gfsi_master_work> AllWork(gfsi_master_ns *ns, uint32_t mount 
     gfsi_master_work work{};
     int rc;
     EXPECT_EQ(gfsi_master_view_open(ns, &view, nullptr), 0);
-    while ((rc = gfsi_master_view_next_work(view, mount, &work)) == 1) {
+    for (gfsi_master_todo at{mount, 0, 0};
+         (rc = gfsi_master_view_next_todo(view, &at)) == 1 && at.mount_id == mount;) {
+        EXPECT_EQ(gfsi_master_view_work(view, at.inode_id, &work), 0);
+        EXPECT_EQ(work.mark, at.mark);
         out.push_back(work);
     }
-    EXPECT_EQ(rc, 0);
+    EXPECT_GE(rc, 0);
     gfsi_master_view_close(view);
     return out;
 }

@@ -31,7 +31,9 @@ class Deep : public testing::Test
         gfsi_master_view *view = nullptr;
         gfsi_master_work work{};
         EXPECT_EQ(gfsi_master_view_open(ns.ns, &view, nullptr), 0);
-        for (*ready = 0; gfsi_master_view_next_work(view, 1, &work) == 1;) {
+        *ready = 0;
+        for (gfsi_master_todo at{1, 0, 0}; gfsi_master_view_next_todo(view, &at) == 1;) {
+            EXPECT_EQ(gfsi_master_view_work(view, at.inode_id, &work), 0);
             *ready += work.kind != GFSI_WORK_WAITS;
         }
         const uint64_t reads = gfs_test_reads(view);
@@ -48,6 +50,19 @@ TEST_F(Deep, work_that_waits_costs_the_same_at_every_depth)
     size_t ready = 0;
     EXPECT_LE(Cost(&ready), LEVELS * 8);
     EXPECT_EQ(ready, 1u) << "the first directory";
+}
+
+TEST_F(Deep, a_share_is_known_without_the_directories_above)
+{
+    const gfsi_master_work last = AllWork(ns.ns).back();
+    gfsi_master_view *view = nullptr;
+
+    ASSERT_EQ(gfsi_master_view_open(ns.ns, &view, nullptr), 0);
+    const uint64_t before = gfs_test_reads(view);
+    EXPECT_TRUE(gfsi_master_view_has_share(view, last.inode_id, last.share));
+    EXPECT_LE(gfs_test_reads(view) - before, 4U);
+    EXPECT_FALSE(gfsi_master_view_has_share(view, last.inode_id, last.share + 1));
+    gfsi_master_view_close(view);
 }
 
 } // namespace
