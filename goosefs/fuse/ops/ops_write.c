@@ -217,6 +217,10 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }
     gfsi_fuse_write_ends();
+    /* Before Linux 6.6 such a write leaves the old bytes in the pages of other handles. Cluster locks need a later kernel. */
+    if (rc == 0 && uncached && fuse->locks == NULL && size > 0) {
+        fuse_lowlevel_notify_inval_inode(fuse->session, node, (off_t)offset, (off_t)size);
+    }
     /* The kernel sends FSYNC after a write with O_SYNC or O_DSYNC only for a handle that has the page cache. */
     if (rc == 0 && uncached && (fi->flags & O_DSYNC) != 0) {
         rc = gfsi_fuse_sync(fuse, node, fi->fh);
@@ -224,10 +228,6 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
         return;
-    }
-    /* Before Linux 6.6 such a write leaves the old bytes in the pages of other handles. Cluster locks need a later kernel. */
-    if (uncached && fuse->locks == NULL && size > 0) {
-        fuse_lowlevel_notify_inval_inode(fuse->session, node, (off_t)offset, (off_t)size);
     }
 
     const char last = size > 0 ? buf[size - 1] : 0;
