@@ -1,6 +1,6 @@
 # Where the data comes from: web servers, buckets and local directories behind one interface.
 gfs_component(ufs
-    SOURCES abilities.c content_type.c copy.c environment.c grant.c listing.c parallel.c posix.c prop_table.c props.c
+    SOURCES abilities.c content_type.c copy.c environment.c grant.c listing.c posix.c prop_table.c props.c
             secret.c trial.c ufs.c write.c xml.c
             blob/copy.c blob/directory.c blob/list.c blob/metadata.c blob/object.c blob/write.c
             hdfs/ask.c hdfs/data.c hdfs/hdfs.c hdfs/names.c hdfs/nodes.c hdfs/read.c hdfs/redirect.c hdfs/status.c hdfs/write.c

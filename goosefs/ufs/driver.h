@@ -6,6 +6,7 @@
 
 #include <gfs/base/arena.h>
 #include <gfs/base/buf.h>
+#include <gfs/base/parallel.h>
 #include <gfs/ufs/ufs.h>
 #include <gfs/ufs/bulk.h>
 #include <gfs/ufs/shell.h>
@@ -161,12 +162,6 @@ int gfsi_ufs_listing_add_link(struct gfs_ufs_listing *listing, size_t max, const
 /* Orders by name and keeps one entry of each name: a directory, or all below it would be out of
  * reach; else the entry that tells the most. */
 void gfsi_ufs_listing_finish(struct gfs_ufs_listing *listing);
-
-/* parallel.c: calls `each` for 0 to count - 1, on up to `threads` threads, the caller's among them. The first error ends
- * that, and is the result. */
-int gfsi_ufs_in_parallel(size_t count, size_t threads,
-                         int (*each)(void *arg, size_t i, struct gfs_err *err), void *arg,
-                         struct gfs_err *err);
 
 /* "path/name", or "name" in the mount's root. False when that is too long. */
 bool gfsi_ufs_join(char out[GFS_UFS_PATH_MAX], const char *path, const char *name);

@@ -1,6 +1,6 @@
 # What every process needs and what may live in the keeper: no gRPC, no curl.
 gfs_component(base
-    SOURCES arena.c buf.c cfg.c cfg_args.c cfg_complete.c cfg_help.c cfg_man.c clock.c cond.c crc32c.c err.c fds.c file.c hash.c hosts.c kernel.c list.c listen.c log.c map.c metrics.c name.c peer.c pool.c props.c props_expand.c props_literal.c props_read.c props_write.c scheme.c spin.c str.c terminal.c text.c thread.c ticker.c uri.c version.c
+    SOURCES arena.c buf.c cfg.c cfg_args.c cfg_complete.c cfg_help.c cfg_man.c clock.c cond.c crc32c.c err.c fds.c file.c hash.c hosts.c kernel.c list.c listen.c log.c map.c metrics.c name.c parallel.c peer.c pool.c props.c props_expand.c props_literal.c props_read.c props_write.c scheme.c spin.c str.c terminal.c text.c thread.c ticker.c uri.c version.c
     PRIVATE_DEPS m)
 set_source_files_properties(version.c PROPERTIES COMPILE_DEFINITIONS GFS_VERSION="${PROJECT_VERSION}")
 

@@ -90,7 +90,7 @@ static int copy_in_blocks(struct copying *c, char *version_out, struct gfs_err *
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
-    const int rc = gfsi_ufs_in_parallel(count, BLOCKS_AT_ONCE, copy_block, c, err);
+    const int rc = gfs_in_parallel(count, BLOCKS_AT_ONCE, copy_block, c, err);
 
     return rc < 0 ? rc
                   : gfsi_azure_commit(c->azure, c->blob, c->upload, NULL, count, version_out, err);

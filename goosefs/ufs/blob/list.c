@@ -225,7 +225,7 @@ static int read_links(const struct walk *walk, const struct gfs_ufs_pages *pages
             indexes[n++] = i;
         }
     }
-    return gfsi_ufs_in_parallel(n, walk->mount->limits.parallel_heads, read_link, &links, err);
+    return gfs_in_parallel(n, walk->mount->limits.parallel_heads, read_link, &links, err);
 }
 
 static int take_page(const struct walk *walk, struct gfs_ufs_listing *out, struct gfs_err *err)

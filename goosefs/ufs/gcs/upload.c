@@ -196,7 +196,7 @@ static int drop_one(void *arg, size_t i, struct gfs_err *err)
 
 static int drop_page(struct walk *walk, struct gfs_err *err)
 {
-    return gfsi_ufs_in_parallel(json_array_size(walk->items), AT_ONCE, drop_one, walk, err);
+    return gfs_in_parallel(json_array_size(walk->items), AT_ONCE, drop_one, walk, err);
 }
 
 int gfsi_gcs_drop_parts(struct gfsi_blob_mount *mount, const char *key, const char *upload,
@@ -284,7 +284,7 @@ static int join_levels(struct level *level, struct gfs_err *err)
 {
     while (level->count > 1) {
         const size_t groups = (level->count + SOURCES_MAX - 1) / SOURCES_MAX;
-        const int rc = gfsi_ufs_in_parallel(groups, AT_ONCE, compose, level, err);
+        const int rc = gfs_in_parallel(groups, AT_ONCE, compose, level, err);
 
         if (rc < 0) {
             return rc;

@@ -153,7 +153,7 @@ static int fetch_one(void *arg, size_t i, struct gfs_err *err)
 
 static int fetch_all(struct page *page, size_t n, struct gfs_err *err)
 {
-    const int rc = gfsi_ufs_in_parallel(n, page->s3->limits.parallel_heads, fetch_one, page, err);
+    const int rc = gfs_in_parallel(n, page->s3->limits.parallel_heads, fetch_one, page, err);
 
     page->next += n;
     return rc;

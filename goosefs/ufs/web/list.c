@@ -207,5 +207,5 @@ int gfsi_ufs_web_list(void *mount, const char *path, struct gfs_ufs_listing *out
             wanted[n_wanted++] = i;
         }
     }
-    return gfsi_ufs_in_parallel(n_wanted, h.web->limits.parallel_heads, head_entry, &h, err);
+    return gfs_in_parallel(n_wanted, h.web->limits.parallel_heads, head_entry, &h, err);
 }

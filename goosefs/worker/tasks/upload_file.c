@@ -15,7 +15,7 @@
 #include <gfs/base/hash.h>
 #include <gfs/base/log.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/parallel.h>
 
 #include "tasks/upload_source.h"
 
@@ -87,10 +87,6 @@ struct sending {
     struct gfs_ufs_part *parts;
     uint32_t *crcs;
     size_t n;
-    pthread_mutex_t mutex;
-    size_t next;
-    int rc; /* the first failure */
-    struct gfs_err *err;
 };
 
 static uint64_t length_of(const struct sending *s, size_t i)
@@ -100,8 +96,9 @@ static uint64_t length_of(const struct sending *s, size_t i)
     return left < s->part_size ? left : s->part_size;
 }
 
-static int send_part(struct sending *s, size_t i, struct gfs_err *err)
+static int send_part(void *arg, size_t i, struct gfs_err *err)
 {
+    const struct sending *s = arg;
     const struct gfsi_worker_upload_job *job = s->job;
     struct gfsi_worker_upload_range part = {
         .job = job, .base = i * s->part_size, .length = length_of(s, i)};
@@ -121,45 +118,6 @@ static int send_part(struct sending *s, size_t i, struct gfs_err *err)
     s->crcs[i] = part.crc;
     free(part.window.data);
     return rc;
-}
-
-static void *send_some(void *arg)
-{
-    struct sending *s = arg;
-
-    pthread_mutex_lock(&s->mutex);
-    while (s->rc == 0 && s->next < s->n) {
-        struct gfs_err err = GFS_ERR_INIT;
-        size_t i = s->next++;
-
-        pthread_mutex_unlock(&s->mutex);
-
-        int rc = send_part(s, i, &err);
-
-        pthread_mutex_lock(&s->mutex);
-        if (rc < 0 && s->rc == 0) {
-            s->rc = gfs_err_set(s->err, rc, "%s", gfs_err_text(&err, rc));
-        }
-    }
-    pthread_mutex_unlock(&s->mutex);
-    return NULL;
-}
-
-/* This thread and a few more, as far as there are any. */
-static int send_all(struct sending *s)
-{
-    pthread_t threads[AT_ONCE - 1];
-    size_t n = 0;
-
-    while (n < AT_ONCE - 1 && n + 1 < s->n &&
-           gfs_thread_start(&threads[n], "upload-part", send_some, s) == 0) {
-        n++;
-    }
-    send_some(s);
-    for (size_t i = 0; i < n; i++) {
-        pthread_join(threads[i], NULL);
-    }
-    return s->rc;
 }
 
 static bool is_whole(const struct sending *s)
@@ -186,15 +144,13 @@ static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
                         .part_size = part_size,
                         .parts = parts,
                         .crcs = crcs,
-                        .n = n,
-                        .mutex = PTHREAD_MUTEX_INITIALIZER,
-                        .err = err};
+                        .n = n};
 
     if (parts == NULL || crcs == NULL) {
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
-    int rc = send_all(&s);
+    int rc = gfs_in_parallel(n, AT_ONCE, send_part, &s, err);
 
     rc = rc < 0 || is_whole(&s) ? rc : gfsi_worker_upload_damaged(job, err);
     rc = rc < 0 ? rc : gfsi_worker_upload_check_wanted(job, err); /* the object is made now */

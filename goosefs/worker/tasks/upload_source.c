@@ -7,7 +7,7 @@
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
-#define CHUNK (256U << 10)
+#define CHUNK (64U << 10) /* on the stack */
 
 int gfsi_worker_upload_damaged(const struct gfsi_worker_upload_job *job, struct gfs_err *err)
 {

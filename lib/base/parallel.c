@@ -1,12 +1,11 @@
-/* The requests of one listing, some at a time. */
+#include <gfs/base/parallel.h>
+
 #include <pthread.h>
 
 #include <gfs/base/log.h>
 
-#include "driver.h"
-
 #define STACK_SIZE  ((size_t)512 * 1024)
-#define THREADS_MAX 64 /* of one listing, whatever the limits say */
+#define THREADS_MAX 64 /* of one call */
 
 struct crew {
     int (*each)(void *arg, size_t i, struct gfs_err *err);
@@ -44,9 +43,9 @@ static void *work(void *arg)
 }
 
 /* The calling thread works too, so that a thread that cannot be made costs time only. */
-int gfsi_ufs_in_parallel(size_t count, size_t threads,
-                         int (*each)(void *arg, size_t i, struct gfs_err *err), void *arg,
-                         struct gfs_err *err)
+int gfs_in_parallel(size_t count, size_t threads,
+                    int (*each)(void *arg, size_t i, struct gfs_err *err), void *arg,
+                    struct gfs_err *err)
 {
     struct crew crew = {
         .each = each, .arg = arg, .count = count, .request = gfs_log_request(), .err = err};
