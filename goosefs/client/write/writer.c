@@ -86,11 +86,11 @@ int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request,
             gfs_err_set(err, rc, "%s", gfs_err_text(&now, rc));
             return lose(w, rc, err);
         }
-        if (gfsi_writer_begin_elsewhere(w, deadline)) {
-            w->anew = w->brings && request->offset > 0;
-            if (w->anew) {
-                return gfs_err_set(err, GFS_EABORTED, "other workers lack what was brought before");
-            }
+        const bool elsewhere = gfsi_writer_begin_elsewhere(w, deadline);
+        if (w->anew) {
+            return gfs_err_set(err, GFS_EABORTED, "other workers lack what was brought before");
+        }
+        if (elsewhere) {
             continue;
         }
         gfs_debug("client", "waiting before the next try", "ms=%lld for=\"%s\"",

@@ -102,5 +102,6 @@ bool gfsi_writer_begin_elsewhere(struct gfs_writer *w, int64_t deadline)
         gfsi_writer_ticket_put(w, former.copies[i].ticket);
     }
     w->untold = w->untold || named; /* with the next change the masters hear who has the file */
+    w->anew = named && w->brought;
     return named && empty_all(w, deadline);
 }

@@ -118,13 +118,12 @@ static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *b
         offset += (uint64_t)n;
         if (!hole || offset == length) {
             rc = gfsi_writer_change(w, &request, deadline, err);
+            w->brought = true;
         }
     }
 
-    /* The former version may have been synced, and the journal gives it up for this copy. The offset makes the copy start
-     * over if other workers step in. */
-    request =
-        (struct gfsi_write_request){.client = w->client, .type = GFS_DATA_SYNC, .offset = length};
+    /* The former version may have been synced, and the journal gives it up for this copy. */
+    request = (struct gfsi_write_request){.client = w->client, .type = GFS_DATA_SYNC};
     return rc < 0 ? rc : gfsi_writer_change(w, &request, gfs_clock_mono() + step_ns, err);
 }
 
@@ -185,6 +184,7 @@ static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_
     for (w->anew = rc == 0 && file != NULL; w->anew;) {
         w->anew = false; /* true again, if all workers fail on the way and there are others */
         rc = bring_all(w, file, buf, step_ns, err);
+        w->brought = false;
     }
     w->brings = false;
     gfs_client_file_close(file);

@@ -90,6 +90,7 @@ struct gfs_writer {
     int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
     bool untold;         /* the same: the masters don't know that a copy lacks something */
     bool brings;         /* the same: the file's present bytes are on their way to the workers */
+    bool brought;        /* the same: the workers have some of these bytes */
     bool anew;           /* the same: others get them now, from the beginning */
 
     pthread_mutex_t mutex; /* all below */

@@ -180,6 +180,16 @@ inline char ByteAt(uint64_t offset)
     return static_cast<char>((offset * 31 + offset / 4096) & 0xff);
 }
 
+inline std::string OriginBytes(uint64_t length)
+{
+    std::string bytes(length, '\0');
+
+    for (uint64_t i = 0; i < length; i++) {
+        bytes[i] = ByteAt(i);
+    }
+    return bytes;
+}
+
 // The key of the masters and their workers.
 constexpr gfs_ticket_key kKey = {3, {1, 2, 3}};
 

@@ -518,6 +518,25 @@ TEST_F(WriteTest, BytesThatAreBroughtGoToOtherWorkersFromTheBeginning)
               std::string({ByteAt(5u << 20), ByteAt((5u << 20) + 1), ByteAt((5u << 20) + 2)}));
 }
 
+TEST_F(WriteTest, ACopyStartsOverAlsoIfTheNextWorkerFailsAtFirst)
+{
+    const uint64_t length = 9U << 20;
+
+    cluster_.replacements = {33};
+    for (auto &worker : workers_) {
+        worker->caches = true;
+        worker->judge = [w = worker.get(),
+                         n = std::make_shared<std::atomic<int>>(0)](const std::string &ticket) {
+            const bool fails =
+                ticket == "write" && (w->id() == 33 ? ++*n == 1 : w->received >= 4U << 20);
+
+            return fails ? GFS_EBUSY : 0;
+        };
+    }
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, length, true), 0) << err_.text;
+    EXPECT_TRUE(workers_[2]->Written() == OriginBytes(length));
+}
+
 TEST_F(WriteTest, AnAnswerAboutTheRequestDoesNotEndTheFile)
 {
     ASSERT_EQ(Open(), 0) << err_.text;
