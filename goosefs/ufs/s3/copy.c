@@ -13,7 +13,8 @@
 #include "s3/write.h"
 
 /* Bytes that are copied with one request. Stores take up to 5 GiB, but a failure repeats all of it. */
-#define PART (UINT64_C(1) << 30)
+#define PART          (UINT64_C(1) << 30)
+#define PARTS_AT_ONCE 8
 
 struct copy {
     struct gfsi_s3 *s3;
@@ -170,8 +171,8 @@ static int copy_whole(struct copy *c, struct gfs_err *err)
 
 /* ---- in parts ------------------------------------------------------------------------------- */
 
-static int copy_part(struct copy *c, const char *upload, uint64_t first, struct gfs_ufs_part *part,
-                     struct gfs_err *err)
+static int copy_range(const struct copy *c, const char *upload, uint64_t first,
+                      struct gfs_ufs_part *part, struct gfsi_s3_reply *reply, struct gfs_err *err)
 {
     struct gfsi_s3_headers headers gfsi_s3_auto_headers = GFSI_S3_HEADERS_INIT;
 
@@ -185,9 +186,16 @@ static int copy_part(struct copy *c, const char *upload, uint64_t first, struct 
 
     int rc = add_source(c, &headers, err);
 
-    rc = rc < 0 ? rc
-                : gfsi_s3_upload_copy_part(c->s3, c->change.path, upload, headers.lines, part,
-                                           &c->reply, err);
+    return rc < 0 ? rc
+                  : gfsi_s3_upload_copy_part(c->s3, c->change.path, upload, headers.lines, part,
+                                             reply, err);
+}
+
+static int copy_part(struct copy *c, const char *upload, uint64_t first, struct gfs_ufs_part *part,
+                     struct gfs_err *err)
+{
+    const int rc = copy_range(c, upload, first, part, &c->reply, err);
+
     /* A store that ignores the source takes the request for an empty part. */
     c->refused = rc < 0 && part->number == 1 &&
                  (c->reply.unproven || c->reply.refusal.status == 400 ||
@@ -213,6 +221,23 @@ static int relay_part(struct copy *c, const char *upload, uint64_t first, struct
     return rc;
 }
 
+struct later_parts {
+    const struct copy *copy;
+    const char *upload;
+    struct gfs_ufs_part *parts;
+};
+
+static int copy_later_part(void *arg, size_t i, struct gfs_err *err)
+{
+    const struct later_parts *l = arg;
+    struct gfsi_s3_reply reply = {.unproven = false};
+
+    return copy_range(l->copy, l->upload, (i + 1) * l->parts[0].size, &l->parts[i + 1], &reply,
+                      err);
+}
+
+/* The first part shows whether the store copies parts. A later one that fails is repeated alone, so that c->reply has the
+ * refusal. */
 static int send_parts(struct copy *c, const char *upload, bool relay, struct gfs_err *err)
 {
     uint64_t size = c->source.size;
@@ -226,7 +251,16 @@ static int send_parts(struct copy *c, const char *upload, bool relay, struct gfs
 
         parts[i].number = (uint32_t)(i + 1);
         parts[i].size = left < each ? left : each;
-        rc = (relay ? relay_part : copy_part)(c, upload, i * each, &parts[i], err);
+    }
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        if (i == 1 && !relay) {
+            struct later_parts later = {.copy = c, .upload = upload, .parts = parts};
+
+            (void)gfs_in_parallel(count - 1, PARTS_AT_ONCE, copy_later_part, &later, NULL);
+        }
+        if (parts[i].tag[0] == '\0') {
+            rc = (relay ? relay_part : copy_part)(c, upload, i * each, &parts[i], err);
+        }
     }
     /* A store that ignores the source's condition may have copied parts of two versions. */
     rc = rc < 0 ? rc : check_source(c, err);
