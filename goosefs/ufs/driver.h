@@ -43,6 +43,8 @@ struct gfsi_ufs_writes {
     int (*upload_part)(void *mount, const char *path, const char *upload, uint32_t number,
                        const struct gfs_ufs_source *source, struct gfs_ufs_part *out,
                        struct gfs_err *err);
+    int (*copy_part)(void *mount, const char *path, const char *upload, uint32_t number,
+                     const struct gfs_ufs_range *from, struct gfs_err *err);
     int (*upload_parts)(void *mount, const char *path, const char *upload,
                         struct gfs_ufs_part **out, size_t *count, struct gfs_err *err);
     int (*upload_complete)(void *mount, const struct gfs_ufs_target *target, const char *upload,

@@ -364,6 +364,23 @@ int gfs_ufs_upload_part(struct gfs_ufs *ufs, const char *path, const char *uploa
                 writes->upload_part(ufs->mount, path, upload, number, source, out, err), err);
 }
 
+int gfs_ufs_copy_part(struct gfs_ufs *ufs, const char *path, const char *upload, uint32_t number,
+                      const struct gfs_ufs_range *from, struct gfs_err *err)
+{
+    const struct gfsi_ufs_writes *writes = writes_of(ufs);
+
+    if (writes->copy_part == NULL) {
+        return unsupported(ufs, "copy parts", err);
+    }
+
+    int rc = check_upload(path, upload, err);
+
+    rc = rc < 0 ? rc : gfsi_ufs_check_path(from->path, err);
+    return rc < 0 ? rc
+                  : done(ufs, "copy_part", path, "",
+                         writes->copy_part(ufs->mount, path, upload, number, from, err), err);
+}
+
 int gfs_ufs_upload_parts(struct gfs_ufs *ufs, const char *path, const char *upload,
                          struct gfs_ufs_part **out, size_t *count, struct gfs_err *err)
 {

@@ -402,6 +402,23 @@ int gfsi_s3_copy(void *mount, const char *from, const char *version,
     return rc;
 }
 
+int gfsi_s3_copy_part(void *mount, const char *path, const char *upload, uint32_t number,
+                      const struct gfs_ufs_range *from, struct gfs_err *err)
+{
+    struct gfsi_s3 *s3 = mount;
+
+    if (gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_COPY_PARTS)) {
+        return gfs_err_set(err, GFS_EUNSUPPORTED, "the store copies no parts");
+    }
+
+    const struct gfs_ufs_target to = {.path = path};
+    struct gfs_ufs_part part = {.number = number, .size = from->length};
+    struct copy c auto_copy;
+    const int rc = copy_init(&c, s3, from->path, from->version, &to, err);
+
+    return rc < 0 ? rc : copy_range(&c, upload, from->offset, &part, &c.reply, err);
+}
+
 int gfsi_s3_copy_onto_itself(struct gfsi_s3 *s3, const struct gfs_ufs_target *target,
                              char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {

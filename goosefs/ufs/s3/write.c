@@ -174,6 +174,7 @@ const struct gfsi_ufs_writes gfsi_s3_writes = {
     .directory_access = gfsi_s3_directory_access,
     .make_directory_with = gfsi_s3_make_directory_with,
     .upload_begin = gfsi_s3_upload_begin,
+    .copy_part = gfsi_s3_copy_part,
     .upload_part = gfsi_s3_upload_part,
     .upload_parts = gfsi_s3_upload_parts,
     .upload_complete = gfsi_s3_upload_complete,

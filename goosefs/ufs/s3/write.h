@@ -151,6 +151,8 @@ int gfsi_s3_upload_finish(struct gfsi_s3 *s3, const struct gfsi_s3_change *objec
 int gfsi_s3_copy(void *mount, const char *from, const char *version,
                  const struct gfs_ufs_target *to, bool checked,
                  char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+int gfsi_s3_copy_part(void *mount, const char *path, const char *upload, uint32_t number,
+                      const struct gfs_ufs_range *from, struct gfs_err *err);
 int gfsi_s3_rename(void *mount, const char *from, const char *version, const char *to,
                    struct gfs_err *err);
 

@@ -126,6 +126,11 @@ int gfs_ufs_upload_part(struct gfs_ufs *ufs, const char *path, const char *uploa
                         const struct gfs_ufs_source *source, struct gfs_ufs_part *out,
                         struct gfs_err *err);
 
+/* Lets the origin make one part from a range of another object. Some stores ignore the range or the source, so the part counts
+ * only if gfs_ufs_upload_parts shows it with the right size. */
+int gfs_ufs_copy_part(struct gfs_ufs *ufs, const char *path, const char *upload, uint32_t number,
+                      const struct gfs_ufs_range *from, struct gfs_err *err);
+
 /* The parts that are there, by number. Free *out with free(). */
 int gfs_ufs_upload_parts(struct gfs_ufs *ufs, const char *path, const char *upload,
                          struct gfs_ufs_part **out, size_t *count, struct gfs_err *err);
