@@ -14,7 +14,7 @@ gfs_component(worker
             server/conn.c server/listen.c server/places.c server/port_owner.c server/receive.c
             server/request.c server/send.c server/server.c server/sources.c server/ticket.c
             server/ticket_keys.c
-            spill/cleanup.c spill/log.c spill/read_back.c spill/spill.c
+            spill/cleanup.c spill/log.c spill/read_back.c spill/snapshot.c spill/spill.c
             store/backing.c store/changes.c store/cleanup.c store/columns.c store/directory.c store/eviction_age.c
             store/extent.c store/hand_out.c store/index.c store/object.c store/pack_record.c store/packs.c store/packs_disk.c
             store/pin.c store/read.c store/record.c store/recover.c store/recover_extents.c
@@ -47,6 +47,9 @@ gfs_test(worker_test
     DEPS gfs_worker gfs_options gfs_data_proto gfs_proto_goosefs gfs_rpc_tls gfs_pki gfs_ticket gfs_ufs)
 
 gfs_test(worker_verify_test SOURCES store/verify_test.cc DEPS gfs_worker gfs_data_proto gfs_ufs)
+
+gfs_test(worker_snapshot_test SOURCES spill/snapshot_test.cc
+    DEPS gfs_worker gfs_data_proto gfs_ticket gfs_ufs gfs_dep_json)
 
 gfs_fuzzer(spill_log_fuzz DEPS gfs_worker)
 gfs_fuzzer(worker_request_fuzz DEPS gfs_worker gfs_data_proto gfs_proto_goosefs gfs_ticket gfs_ufs)

@@ -369,6 +369,24 @@ def prefix_key(t):
         change_everything(t)
 
 
+@case(shared=False)
+def edit_larger_than_cache(t):
+    data = noise(129 * MIB, 9)  # the second of its three parts stays unchanged
+    t.origin = t.new_origin("edited")
+    t.origin.put("big", data)
+    with t.mounted(DataSet(t.origin.uri, t.origin.options, cache="48MB")) as data_set:
+        with open(t.dir / "big", "r+b") as big:
+            os.pwrite(big.fileno(), b"end", len(data))
+            os.pwrite(big.fileno(), b"patch", 40 * MIB)
+        data_set.persist()
+        eventually(lambda: same(t.origin.names(), ["big"], "objects"))
+        data = data[: 40 * MIB] + b"patch" + data[40 * MIB + 5 :] + b"end"
+        same(digest(t.origin.get("big")), digest(data), "the object")
+        logs = b"".join(log.read_bytes() for log in data_set.state.rglob("*.log"))
+        has_snapshot = b"makes a snapshot" in logs and b"made no snapshot" not in logs
+        same(has_snapshot, t.store.scheme != "webhdfs", "a snapshot was made")
+
+
 @case("versions", shared=False)
 def versioned_bucket(t):
     t.origin = t.new_origin("versioned")

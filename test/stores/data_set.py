@@ -8,6 +8,7 @@ from pathlib import Path
 
 STATE = Path(os.environ["STATE"])
 SECONDS = int(os.environ["GFS_STORES_SECONDS"])  # for one command
+QUOTA = "goosefs.worker.tieredstore.level0.dirs.quota"
 NUMBERS = itertools.count(1)
 
 
@@ -24,7 +25,7 @@ def eventually(check):
 
 
 class DataSet:
-    def __init__(self, uri, options, environment=None, writable=True):
+    def __init__(self, uri, options, environment=None, writable=True, cache=""):
         self.name = f"set{next(NUMBERS)}"
         self.mount = STATE / self.name
         self.state = STATE / "node" / self.name
@@ -37,6 +38,7 @@ class DataSet:
         flags.append("--property=goosefs.user.file.persistence.initial.wait.time=50ms")
         flags.append("--log-level=info,ufs=debug")  # each request to the store
         flags += ["--writable"] if writable else []
+        flags += [f"--property={QUOTA}={cache}"] if cache else []
         self.final_checks = {}  # by directory: what the store must have in the end
         self.output = self.run("up", "--detach", *flags, uri, self.mount)
         conf = self.state / "goosefs" / "default" / self.name / "conf"

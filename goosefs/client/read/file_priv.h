@@ -80,7 +80,8 @@ struct gfsi_client_ask {
     struct gfs_client *client;
     const struct gfsi_client_ticket *ticket;
     enum gfs_data_type type;
-    uint16_t flags; /* of a gfs_data_target */
+    uint16_t flags;                          /* of a gfs_data_target */
+    const struct gfsi_client_ticket *former; /* of GFS_DATA_SNAPSHOT; else NULL */
 };
 
 /* Sends all chunks that are not done on one connection to `worker` and reads the answers. Returns 0

@@ -27,6 +27,7 @@ void gfsi_client_request_put(struct gfs_buf *out, const struct gfsi_client_ask *
         .id = id,
         .request = gfs_log_request(),
         .body_len = (uint32_t)(sizeof(struct gfs_data_target) + ticket->len) +
+                    (ask->former != NULL ? ask->former->len : 0) +
                     (ask->type == GFS_DATA_WRITE ? chunk->length : 0),
     };
     const struct gfs_data_target target = {
@@ -38,6 +39,9 @@ void gfsi_client_request_put(struct gfs_buf *out, const struct gfsi_client_ask *
     gfs_buf_append(out, &header, sizeof(header));
     gfs_buf_append(out, &target, sizeof(target));
     gfs_buf_append(out, ticket->data, ticket->len);
+    if (ask->former != NULL) {
+        gfs_buf_append(out, ask->former->data, ask->former->len);
+    }
 }
 
 /* Sends the requests; ids are first_id + index. */

@@ -44,6 +44,7 @@ static int make_heads(const struct exchange *x, struct gfsi_write_lane *lane)
     const bool makes = r->type == GFS_DATA_WRITE || r->type == GFS_DATA_TRUNCATE;
     const struct gfsi_client_ask ask = {.client = r->client,
                                         .ticket = lane->ticket,
+                                        .former = r->former,
                                         .type = r->type,
                                         .flags = lane->create && makes ? GFS_DATA_CREATE : 0};
     gfs_buf_init(&lane->heads,

@@ -10,7 +10,9 @@
 #include <gfs/base/log.h>
 #include <gfs/base/zeros.h>
 
-#define GIVE_UP_NS (2 * GFS_NS_PER_S) /* without an answer, the masters find out by themselves */
+#define GIVE_UP_NS (2 * GFS_NS_PER_S)   /* without an answer, the masters find out by themselves */
+#define POLL_NS    (50 * GFS_NS_PER_MS) /* for a snapshot */
+#define AWAY_NS    (2 * GFS_NS_PER_S)   /* ... and for a worker that starts */
 
 static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
                                const Goosefs__V1__WriteGrant *grant)
@@ -97,9 +99,9 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 }
 
 /* Holes stay holes: what is not written reads as zeros. The end is set if it is in one. `step_ns`: for each step, so that no
- * file is too large. */
-static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *buf, int64_t step_ns,
-                     struct gfs_err *err)
+ * file is too large. `snapshot_end`: the workers have the bytes from GFS_DATA_SNAPSHOT_UNIT to there; 0: none. */
+static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *buf,
+                     uint64_t snapshot_end, int64_t step_ns, struct gfs_err *err)
 {
     const uint64_t length = gfs_client_file_length(file);
     struct gfsi_write_request request = {.client = w->client, .data = buf};
@@ -116,6 +118,7 @@ static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *b
         request.offset = hole ? length : offset;
         request.length = hole ? 0 : (size_t)n;
         offset += (uint64_t)n;
+        offset = offset >= GFS_DATA_SNAPSHOT_UNIT && offset < snapshot_end ? snapshot_end : offset;
         if (!hole || offset == length) {
             rc = gfsi_writer_change(w, &request, deadline, err);
             w->brought = true;
@@ -172,6 +175,65 @@ static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, 
     return n_heirs > 0;
 }
 
+/* Whether to ask for the snapshots again. Once a worker wants a copy, those that are away are not waited for. */
+static bool are_pending(const struct gfsi_write_lane *lanes, int n, int64_t away_until)
+{
+    bool away = false, refused = false;
+
+    for (int i = 0; i < n; i++) {
+        if (lanes[i].rc == 0 && lanes[i].written.length == 0) {
+            return true;
+        }
+        away = away || gfsi_writer_may_pass(lanes[i].rc);
+        refused = refused || lanes[i].rc == GFS_EPRECONDITION;
+    }
+    return away && !refused && gfs_clock_mono() < away_until;
+}
+
+/* With `turn`. Offers the workers to leave most of a large object at the origin, and waits for the origin's copies. The workers
+ * that succeed become the copies. Returns the end of their bytes; 0: none did. */
+static uint64_t take_snapshots(struct gfs_writer *w, const Goosefs__V1__FileInfo *info,
+                               int64_t step_ns)
+{
+    const uint64_t end = info->length / GFS_DATA_SNAPSHOT_UNIT * GFS_DATA_SNAPSHOT_UNIT;
+
+    if (end <= GFS_DATA_SNAPSHOT_UNIT || info->n_written_on > 0 || info->ticket.len == 0 ||
+        info->ticket.len > GFS_DATA_TICKET_MAX) {
+        return 0;
+    }
+
+    struct gfsi_client_ticket *former gfs_auto_free = gfsi_client_ticket_new(&info->ticket);
+    const struct gfsi_write_request request = {
+        .client = w->client, .type = GFS_DATA_SNAPSHOT, .former = former};
+    struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
+    const int64_t away_until = gfs_clock_mono() + AWAY_NS;
+    int n = 0;
+
+    for (bool waits = former != NULL; waits;) {
+        n = gfsi_writer_ask_all(w, &request, lanes, gfs_clock_mono() + step_ns, NULL);
+        waits = are_pending(lanes, n, away_until) &&
+                gfsi_client_sleep(w->client, gfs_clock_mono() + POLL_NS);
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    uint64_t holders[GFSI_COPIES_MAX];
+    size_t n_holders = 0;
+
+    for (int i = 0; i < n; i++) {
+        gfs_debug("client", "a worker was asked for a snapshot",
+                  "inode=%" PRIu64 " worker=%016" PRIx64 " error=%s", w->inode_id,
+                  w->copies[i].worker,
+                  GFS_Q(lanes[i].rc < 0 ? gfs_err_text(&lanes[i].err, lanes[i].rc) : ""));
+        if (lanes[i].rc == 0 && lanes[i].written.length == end) {
+            holders[n_holders++] = w->copies[i].worker;
+        }
+    }
+    if (n_holders > 0) {
+        gfsi_writer_replace_copies(w, holders, n_holders);
+    }
+    return n_holders > 0 ? end : 0;
+}
+
 /* With `turn`. Copies the file's bytes from where they are now. */
 static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_t step_ns,
                  struct gfs_err *err)
@@ -180,11 +242,14 @@ static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_
     char *buf = malloc(GFSI_COPY_STEP);
     int rc = buf != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
     rc = rc < 0 || info->length == 0 ? rc : gfs_client_file_open(w->client, info, &file, err);
+    uint64_t snapshot_end = rc == 0 ? take_snapshots(w, info, step_ns) : 0;
     w->brings = true;
+    w->brought = snapshot_end > 0;
     for (w->anew = rc == 0 && file != NULL; w->anew;) {
         w->anew = false; /* true again, if all workers fail on the way and there are others */
-        rc = bring_all(w, file, buf, step_ns, err);
+        rc = bring_all(w, file, buf, snapshot_end, step_ns, err);
         w->brought = false;
+        snapshot_end = 0;
     }
     w->brings = false;
     gfs_client_file_close(file);

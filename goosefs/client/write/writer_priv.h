@@ -46,8 +46,9 @@ struct gfsi_write_request {
     enum gfs_data_type type;
     const char *data;
     uint64_t offset;
-    size_t length; /* at most GFSI_PIECES_MAX pieces */
-    bool fills;    /* only for workers that lack something */
+    size_t length;                           /* at most GFSI_PIECES_MAX pieces */
+    const struct gfsi_client_ticket *former; /* of GFS_DATA_SNAPSHOT */
+    bool fills;                              /* only for workers that lack something */
 };
 
 /* writer_exchange.c. Returns when each lane has answered or failed. */

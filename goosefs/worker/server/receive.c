@@ -123,7 +123,10 @@ static enum turn receive(struct gfsi_worker_response *r, char *buffer)
 static int carry_out(struct gfsi_worker_response *r, struct gfs_err *err)
 {
     const struct gfs_write_ticket *ticket = &r->subject.write;
-    int rc = get_file(r, err);
+    int rc = r->header.type == GFS_DATA_SNAPSHOT
+                 ? gfsi_worker_written_snapshot(gfsi_worker_store_written(r->conn->server->store),
+                                                ticket, &r->subject.former, &r->written, err)
+                 : get_file(r, err);
 
     if (rc < 0) {
         return rc;

@@ -23,7 +23,7 @@ static void read_done(void *arg, struct gfsi_worker_read *read)
 
 static bool is_for_receiver(uint16_t type)
 {
-    return type >= GFS_DATA_WRITE && type <= GFS_DATA_STAT;
+    return (type >= GFS_DATA_WRITE && type <= GFS_DATA_STAT) || type == GFS_DATA_SNAPSHOT;
 }
 
 /* With a write ticket: 1, as below. What changes the file is for a receiver. */

@@ -274,8 +274,8 @@ static void *loop_main(void *arg)
 
 static void make_metrics(struct gfsi_worker_server *server, struct gfs_metrics *m)
 {
-    static const char *const types[] = {NULL,   "ping",     "read",  "open", "load",   "write",
-                                        "sync", "truncate", "close", "stat", "sources"};
+    static const char *const types[] = {NULL,   "ping",     "read",  "open", "load",    "write",
+                                        "sync", "truncate", "close", "stat", "sources", "snapshot"};
     const struct gfsi_worker_metric table[] = {
         {&server->m_connections, GFS_METRIC_GAUGE, "goosefs_worker_connections",
          "Data connections open"},

@@ -33,6 +33,7 @@ struct gfsi_worker_subject {
     bool by_file;                           /* a client here takes a descriptor instead of bytes */
     struct gfsi_worker_chain_member caller; /* SOURCES: the worker that asks */
     struct gfs_write_ticket write;          /* is_written */
+    struct gfs_ticket former;               /* SNAPSHOT: the version that the file starts with */
 };
 
 /* An answer, from the request until its last byte is out. */

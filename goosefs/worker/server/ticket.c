@@ -89,7 +89,7 @@ int gfsi_worker_response_prove(struct gfsi_worker_response *r, struct gfs_err *e
     return rc;
 }
 
-/* Only SOURCES has bytes behind its ticket: the caller's id, and its zone if it has one. */
+/* SOURCES has bytes behind its ticket: the caller's id, and its zone if it has one. SNAPSHOT has a second ticket. */
 static bool decode_tail(uint16_t type, const char *tail, size_t len,
                         struct gfsi_worker_chain_member *out)
 {
@@ -97,7 +97,7 @@ static bool decode_tail(uint16_t type, const char *tail, size_t len,
     uint32_t zone = 0;
 
     if (type != GFS_DATA_SOURCES) {
-        return len == 0;
+        return (len != 0) == (type == GFS_DATA_SNAPSHOT);
     }
     if (len != sizeof(worker) && len != sizeof(worker) + sizeof(zone)) {
         return false;
@@ -134,10 +134,17 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
         (flags & ~known) != 0 || ((flags & GFS_DATA_KEEP) != 0 && (flags & GFS_DATA_RELAY) != 0)) {
         return GFS_EPROTO;
     }
-    memcpy(ticket, body + sizeof(wire), ticket_len);
+    memcpy(ticket, body + sizeof(wire), len - sizeof(wire));
 
+    struct gfs_ticket former = {.path = NULL};
     int rc = check(conn, ticket, ticket_len, err);
 
+    if (rc == 0 && type == GFS_DATA_SNAPSHOT) {
+        const size_t former_len = len - sizeof(wire) - ticket_len;
+
+        rc = check(conn, ticket + ticket_len, former_len, err);
+        rc = rc < 0 ? rc : gfs_ticket_read(ticket + ticket_len, former_len, &former);
+    }
     if (rc < 0) {
         return rc;
     }
@@ -146,6 +153,7 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
         .create = (flags & GFS_DATA_CREATE) != 0,
         .by_file = (flags & GFS_DATA_BY_FILE) != 0,
         .caller = caller,
+        .former = former,
     };
     if (gfs_ticket_read(ticket, ticket_len, &t) < 0) {
         out->is_written = true;

@@ -29,6 +29,9 @@ void gfsi_worker_spill_delete_object(struct gfsi_worker_spiller *s,
 {
     char path[GFSI_SPILL_PATH_MAX];
 
+    if (object <= gfsi_worker_spill_log_info(log).in_snapshot) {
+        return; /* other segments need the snapshot */
+    }
     gfsi_worker_spill_log_object_path(log, object, path);
     (void)gfsi_worker_spill_use_origin(s, log, delete_object, path, NULL);
 }
@@ -123,7 +126,11 @@ void gfsi_worker_spill_cleanup_add(void *spiller, struct gfsi_worker_spill_log *
         gfsi_worker_spill_log_free(log);
         return;
     }
+
+    const uint32_t in_snapshot = gfsi_worker_spill_log_info(log).in_snapshot;
+
     g->log = log;
+    g->deleted = in_snapshot > 0 ? in_snapshot - 1 : 0; /* one request deletes these */
     enqueue(s, g);
     gfs_ticker_wake(s->cleaner);
 }

@@ -30,7 +30,7 @@ enum state { BEGUN = 1, STORED = 2, VOID = 3 };
 /* Little-endian. No entry crosses a sector, so none is torn.
  *
  *   entry 0       MAGIC, the mount's id, the size of a segment
- *   entry 1       MAGIC, the CRC-32C of the origin's URI, 0
+ *   entry 1       MAGIC, the CRC-32C of the origin's URI, the number of objects in the snapshot
  *   entry N + 1   object N: its state, its segment, and its CRC-32C while it is stored */
 struct entry {
     uint32_t fields[3];
@@ -130,7 +130,7 @@ void gfsi_worker_spill_log_object_path(const struct gfsi_worker_spill_log *log, 
                                        char out[GFSI_SPILL_PATH_MAX])
 {
     snprintf(out, GFSI_SPILL_PATH_MAX, GFS_UFS_SPILL_DIR "/%016" PRIx64 "-%" PRIu32, log->info.id,
-             object);
+             object <= log->info.in_snapshot ? 0 : object);
 }
 
 /* Makes room for the segment in `object_of`. */
@@ -256,8 +256,9 @@ static int take_entry(struct gfsi_worker_spill_log *log, uint32_t number, const 
         log->info.segment_size = third;
         return 0;
     }
-    if (number == 1 && intact && first == MAGIC && second != 0) {
+    if (number == 1 && intact && first == MAGIC && second != 0 && third < GFSI_SPILL_SEGMENTS_MAX) {
         log->info.uri_crc = second;
+        log->info.in_snapshot = third;
         return 0;
     }
     log->info.objects++;
@@ -303,6 +304,9 @@ static int load(const char *folder, uint64_t id, bool discarded, struct gfsi_wor
     if (rc < 0) {
         gfsi_worker_spill_log_free(log);
         return rc;
+    }
+    if (log->info.objects < log->info.in_snapshot) { /* they get entries when they are stored */
+        log->info.objects = log->info.in_snapshot;
     }
     log->info.discarded = discarded;
     *out = log;
@@ -358,6 +362,33 @@ int gfsi_worker_spill_log_add(struct gfsi_worker_spill_log *log, uint32_t segmen
     log->info.objects = object;
     *out_object = object;
     return 0;
+}
+
+int gfsi_worker_spill_log_add_snapshot(struct gfsi_worker_spill_log *log, uint32_t count,
+                                       struct gfs_err *err)
+{
+    int fd gfs_auto_fd = open_log(log, false);
+
+    log->info.in_snapshot = count;
+    log->info.objects = count;
+    return fd >= 0 && put_entry(fd, 1, MAGIC, log->info.uri_crc, count) && fdatasync(fd) == 0
+               ? 0
+               : failed(log, err);
+}
+
+int gfsi_worker_spill_log_store_snapshot(struct gfsi_worker_spill_log *log, uint32_t first,
+                                         uint32_t crc, struct gfs_err *err)
+{
+    const uint32_t count = log->info.in_snapshot;
+    const int rc = grow(log, first + count - 1, err);
+    int fd gfs_auto_fd = rc == 0 ? open_log(log, false) : -1;
+    bool ok = fd >= 0;
+
+    for (uint32_t i = 0; ok && i < count; i++) {
+        set_object(log, first + i, (struct gfsi_worker_spill_object){.number = i + 1, .crc = crc});
+        ok = put_object(fd, i + 1, STORED, first + i, crc);
+    }
+    return rc < 0 || (ok && fdatasync(fd) == 0) ? rc : failed(log, err);
 }
 
 int gfsi_worker_spill_log_store(struct gfsi_worker_spill_log *log, uint32_t segment,

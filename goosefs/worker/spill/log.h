@@ -8,6 +8,8 @@
  *   begun, void   the segment's bytes are on the disk; the object may exist
  *   stored        the object has the segment's bytes; the disk may have a hole
  *
+ * The first objects may be ranges of one snapshot of the file's former version (spill/snapshot.c), each at its segment's offset.
+ *
  * The functions that change a log wait for a disk, and are called under the `io` of the file that owns it. The others may be
  * called from any thread. */
 #ifndef GFSI_WORKER_SPILL_LOG_H
@@ -25,15 +27,17 @@ struct gfsi_worker_spill_log;
 
 struct gfsi_worker_spill_object {
     uint32_t number; /* from 1; 0: the segment has no stored object */
-    uint32_t crc;    /* CRC-32C of the whole object */
+    uint32_t
+        crc; /* CRC-32C of the whole object; for a range of the snapshot, of the snapshot's version */
 };
 
 struct gfsi_worker_spill_info {
     uint64_t id; /* random, never 0 */
     uint64_t segment_size;
-    uint32_t mount_id; /* when the log was created */
-    uint32_t uri_crc;  /* of the origin that has the objects */
-    uint32_t objects;  /* that were begun; they are numbered from 1 */
+    uint32_t mount_id;    /* when the log was created */
+    uint32_t uri_crc;     /* of the origin that has the objects */
+    uint32_t objects;     /* that were begun; they are numbered from 1 */
+    uint32_t in_snapshot; /* objects, from the first one on */
     uint32_t stored;
     uint64_t changes; /* rises with each store and release */
     bool discarded;
@@ -67,16 +71,23 @@ struct gfsi_worker_spill_object gfsi_worker_spill_log_find(struct gfsi_worker_sp
 /* The first segment from `segment` on that has one; GFSI_SPILL_SEGMENTS_MAX: none. */
 uint32_t gfsi_worker_spill_log_next(struct gfsi_worker_spill_log *log, uint64_t segment);
 
-/* Below the mount's URI. */
+/* Below the mount's URI. The objects in the snapshot have one path. */
 void gfsi_worker_spill_log_object_path(const struct gfsi_worker_spill_log *log, uint32_t object,
                                        char out[GFSI_SPILL_PATH_MAX]);
 
 int gfsi_worker_spill_log_add(struct gfsi_worker_spill_log *log, uint32_t segment,
                               uint32_t *out_object, struct gfs_err *err);
 
-/* These two are durable when they return 0. After a failure the disk may have either state. */
+/* Begins `count` objects in the snapshot, durably. The log has no objects yet, and is not shared. */
+int gfsi_worker_spill_log_add_snapshot(struct gfsi_worker_spill_log *log, uint32_t count,
+                                       struct gfs_err *err);
+
+/* These three are durable when they return 0. After a failure the disk may have either state. */
 int gfsi_worker_spill_log_store(struct gfsi_worker_spill_log *log, uint32_t segment,
                                 struct gfsi_worker_spill_object object, struct gfs_err *err);
+/* All objects in the snapshot, for the segments from `first` on. */
+int gfsi_worker_spill_log_store_snapshot(struct gfsi_worker_spill_log *log, uint32_t first,
+                                         uint32_t crc, struct gfs_err *err);
 /* All segments of [from, to). */
 int gfsi_worker_spill_log_release(struct gfsi_worker_spill_log *log, uint64_t from, uint64_t to,
                                   struct gfs_err *err);

@@ -15,15 +15,20 @@
 
 #define READERS_MAX 4 /* clients' reads that wait for the origin, each on a sender's thread */
 
+struct reading {
+    struct gfs_ufs_range range;
+    char version[GFS_UFS_VERSION_MAX + 1];
+};
+
 static int read_range(void *arg, struct gfs_ufs *ufs, struct gfs_err *err)
 {
-    const struct gfs_ufs_range *range = arg;
+    struct reading *r = arg;
 
-    return gfs_ufs_read(ufs, range, range->arg, NULL, err);
+    return gfs_ufs_read(ufs, &r->range, r->range.arg, r->version, err);
 }
 
-/* A read of the whole object is verified, so neither an upload nor the disk takes other bytes. The origin's error codes are
- * replaced: to the caller they would mean a conflict, or an expired ticket. */
+/* `offset` is of the file. A read of the whole object or of the snapshot is verified, so neither an upload nor the disk takes
+ * other bytes. The origin's error codes are replaced: to the caller they would mean a conflict, or an expired ticket. */
 static int read_object(const struct gfsi_worker_written_file *file,
                        struct gfsi_worker_spill_object object, uint64_t offset, char *buffer,
                        size_t len, struct gfs_err *err)
@@ -32,17 +37,20 @@ static int read_object(const struct gfsi_worker_written_file *file,
     const struct gfsi_worker_spill_info info = gfsi_worker_spill_log_info(file->spill);
     struct gfs_err cause = GFS_ERR_INIT;
     char path[GFSI_SPILL_PATH_MAX];
-    struct gfs_ufs_range range = {.path = path,
-                                  .object_size = info.segment_size,
-                                  .offset = offset,
+    const bool in_snapshot = object.number <= info.in_snapshot;
+    struct reading r = {.range = {.path = path,
+                                  .object_size = in_snapshot ? GFS_UFS_SIZE_ANY : info.segment_size,
+                                  .offset = in_snapshot ? offset : offset % info.segment_size,
                                   .length = len,
-                                  .arg = buffer};
+                                  .arg = buffer}};
 
     gfsi_worker_spill_log_object_path(file->spill, object.number, path);
 
-    int rc = gfsi_worker_spill_use_origin(s, file->spill, read_range, &range, &cause);
+    int rc = gfsi_worker_spill_use_origin(s, file->spill, read_range, &r, &cause);
 
-    if (rc == 0 && len == info.segment_size && gfs_crc32c(0, buffer, len) != object.crc) {
+    if (rc == 0 && in_snapshot) {
+        rc = gfsi_worker_snapshot_check(object, r.version, &cause);
+    } else if (rc == 0 && len == info.segment_size && gfs_crc32c(0, buffer, len) != object.crc) {
         rc = gfs_err_set(&cause, GFS_ECHANGED, "its checksum differs");
     }
 
@@ -85,7 +93,7 @@ static int read_in_segment(struct gfsi_worker_written_file *file, uint64_t size,
         } else {
             rc = for_client && atomic_fetch_add(readers, 1) >= READERS_MAX
                      ? gfs_err_set(err, GFS_EBUSY, "too many reads of spilled segments")
-                     : read_object(file, object, offset % size, buffer, len, err);
+                     : read_object(file, object, offset, buffer, len, err);
             atomic_fetch_sub(readers, for_client ? 1 : 0);
         }
         if (object.number == 0
@@ -161,7 +169,7 @@ static int bring_back(struct gfsi_worker_written_file *file, int fd, uint64_t se
 
     int rc = gfsi_worker_written_reserve(file, fd, at, at + size, err);
 
-    rc = rc < 0 ? rc : read_object(file, object, 0, buffer, full, err);
+    rc = rc < 0 ? rc : read_object(file, object, segment * full, buffer, full, err);
     if (rc == 0 && gfsi_worker_written_put_bytes(file, fd, buffer, size, at) < size) {
         rc = gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
     }

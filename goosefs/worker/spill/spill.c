@@ -20,14 +20,16 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
+#include <gfs/client/data_proto.h>
 
 #include "mounts.h"
 #include "store/written_priv.h"
 
-#define SEGMENT_MIN (UINT64_C(1) << 20)
-#define SEGMENT_MAX (UINT64_C(16) << 20)
-#define PAUSE_NS    GFS_NS_PER_S /* after an attempt that has failed */
-#define PUNCH       (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE)
+#define SEGMENT_MIN       (UINT64_C(1) << 20)
+#define SEGMENT_MAX       GFS_DATA_SNAPSHOT_UNIT
+#define SNAPSHOTS_AT_ONCE 8
+#define PAUSE_NS          GFS_NS_PER_S /* after an attempt that has failed */
+#define PUNCH             (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE)
 
 /* So that the segments on their way take at most a quarter of the directory. */
 uint64_t gfsi_worker_written_segment_size(const struct gfsi_worker_written_file *file)
@@ -73,7 +75,8 @@ static int read_uri_crc(void *out, struct gfs_ufs *ufs, struct gfs_err *err)
 }
 
 /* Under `io`: step 1. GFS_ENODATA: not now, because a predecessor is still read by descriptor. */
-static int attach_log(struct gfsi_worker_written_file *file, int fd, struct gfs_err *err)
+static int attach_log(struct gfsi_worker_written_file *file, int fd, uint32_t in_snapshot,
+                      struct gfs_err *err)
 {
     struct gfsi_worker_dir *dir = file->object.dir;
     const struct gfsi_worker_spiller *s = &file->all->spiller;
@@ -102,6 +105,12 @@ static int attach_log(struct gfsi_worker_written_file *file, int fd, struct gfs_
     rc = rc < 0 ? rc
                 : gfsi_worker_spill_log_create(dir->folder, file->record.mount_id, uri_crc,
                                                gfsi_worker_written_segment_size(file), &log, err);
+    rc =
+        rc < 0 || in_snapshot == 0 ? rc : gfsi_worker_spill_log_add_snapshot(log, in_snapshot, err);
+    if (rc < 0 && log != NULL) {
+        gfsi_worker_spill_log_remove(log);
+        gfsi_worker_spill_log_free(log);
+    }
     if (rc < 0) {
         return rc;
     }
@@ -114,8 +123,11 @@ static int attach_log(struct gfsi_worker_written_file *file, int fd, struct gfs_
     if (dropped) {
         gfsi_worker_spill_log_discard(log);
     }
-    gfs_info("worker", "a file is larger than the cache, and is spilled to the origin",
-             "inode=%" PRIu64 " bytes=%" PRIu64, file->inode_id, atomic_load(&file->length));
+    gfs_info("worker",
+             in_snapshot == 0
+                 ? "a file is larger than the cache, and is spilled to the origin"
+                 : "an edited file is larger than the cache; the origin makes a snapshot",
+             "inode=%" PRIu64 " path=%s", file->inode_id, GFS_Q(file->path));
     return 0;
 }
 
@@ -130,6 +142,25 @@ static int record_log(struct gfsi_worker_written_file *file, struct gfs_err *err
     file->named = file->named || rc == 0;
     file->record.spill_id = rc == 0 ? file->record.spill_id : 0;
     return rc;
+}
+
+int gfsi_worker_written_need_log(struct gfsi_worker_written_file *file, int fd,
+                                 uint32_t in_snapshot, struct gfs_err *err)
+{
+    const int rc = file->spill == NULL ? attach_log(file, fd, in_snapshot, err) : 0;
+
+    return rc < 0 || file->record.spill_id != 0 ? rc : record_log(file, err);
+}
+
+bool gfsi_worker_spill_job_end(struct gfsi_worker_spill_job *job)
+{
+    struct gfsi_worker_spill_job **link = &job->file->spill_jobs;
+
+    while (*link != job) {
+        link = &(*link)->next;
+    }
+    *link = job->next;
+    return !atomic_load(&job->changed) && is_open(job->file);
 }
 
 /* Under `io`. */
@@ -171,9 +202,8 @@ static int begin(struct gfsi_worker_spill_job *job, int fd, struct gfs_err *err)
     const uint64_t full = atomic_load(&file->length) / size;
     const uint64_t end = full < GFSI_SPILL_SEGMENTS_MAX ? full : GFSI_SPILL_SEGMENTS_MAX;
     const uint64_t segment = is_open(file) ? find_segment(file, fd, 1, end) : 0;
-    int rc = segment == 0 ? GFS_ENODATA : file->spill == NULL ? attach_log(file, fd, err) : 0;
+    int rc = segment == 0 ? GFS_ENODATA : gfsi_worker_written_need_log(file, fd, 0, err);
 
-    rc = rc < 0 || file->record.spill_id != 0 ? rc : record_log(file, err);
     rc = rc < 0
              ? rc
              : gfsi_worker_spill_log_add(file->spill, (uint32_t)segment, &job->object.number, err);
@@ -234,13 +264,8 @@ static int end(struct gfsi_worker_spill_job *job, int fd, int rc, struct gfs_err
 {
     struct gfsi_worker_written_file *file = job->file;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
-    struct gfsi_worker_spill_job **link = &file->spill_jobs;
 
-    while (*link != job) {
-        link = &(*link)->next;
-    }
-    *link = job->next;
-    if (atomic_load(&job->changed) || !is_open(file)) {
+    if (!gfsi_worker_spill_job_end(job)) {
         return 1;
     }
     rc = rc < 0 ? rc : gfsi_worker_spill_log_store(file->spill, job->segment, job->object, err);
@@ -409,8 +434,10 @@ int gfsi_worker_written_spill_to(struct gfsi_worker_written *written,
                                        .threads = GFSI_SPILLS_MAX,
                                        .max_queue = GFSI_SPILLS_MAX,
                                        .on_demand = true};
+    const struct gfs_pool_opts snapshots = {
+        .name = "snapshot", .threads = SNAPSHOTS_AT_ONCE, .max_queue = 256, .on_demand = true};
 
-    if (gfs_pool_new(&opts, &s->pool) < 0 ||
+    if (gfs_pool_new(&opts, &s->pool) < 0 || gfs_pool_new(&snapshots, &s->snapshots) < 0 ||
         gfs_ticker_start("spill-cleanup", gfsi_worker_spill_cleanup_tick, s, &s->cleaner, NULL) <
             0) {
         return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
@@ -437,6 +464,7 @@ void gfsi_worker_spiller_init(struct gfsi_worker_spiller *s, struct gfs_metrics 
 void gfsi_worker_spiller_stop(struct gfsi_worker_spiller *s)
 {
     gfs_pool_free(GFS_TAKE_PTR(s->pool));
+    gfs_pool_free(GFS_TAKE_PTR(s->snapshots));
     gfs_ticker_stop(s->cleaner);
 }
 

@@ -45,6 +45,7 @@ struct gfsi_worker_spiller {
     int64_t not_before; /* no job starts earlier; monotonic ns */
 
     struct gfs_pool *pool;
+    struct gfs_pool *snapshots;
     struct gfs_ticker *cleaner;
     pthread_mutex_t garbage_mutex; /* taken under any lock */
     STAILQ_HEAD(, gfsi_worker_spill_garbage) garbage;
@@ -72,6 +73,20 @@ int gfsi_worker_written_spill(struct gfsi_worker_written *written,
 /* Under `io`: bytes [from, to) change. */
 void gfsi_worker_written_spoil_jobs(struct gfsi_worker_written_file *file, uint64_t from,
                                     uint64_t to);
+/* Under `io`: the file has a log afterwards, which its record names durably. `in_snapshot`: of a new log. */
+int gfsi_worker_written_need_log(struct gfsi_worker_written_file *file, int fd,
+                                 uint32_t in_snapshot, struct gfs_err *err);
+/* Under `io`: takes the job off its file's list. False: the file has changed or is closed, so the job's object is of no use. */
+bool gfsi_worker_spill_job_end(struct gfsi_worker_spill_job *job);
+
+/* ---- spill/snapshot.c ---- */
+
+/* GFS_ECHANGED unless `version` is the one that the snapshot of `object` was made with. */
+int gfsi_worker_snapshot_check(struct gfsi_worker_spill_object object, const char *version,
+                               struct gfs_err *err);
+/* The object of the first byte, if all of [from, to) are unchanged in the snapshot. Else its number is 0. */
+struct gfsi_worker_spill_object gfsi_worker_snapshot_find(struct gfsi_worker_spill_log *log,
+                                                          uint64_t from, uint64_t to);
 
 /* ---- spill/read_back.c ---- */
 

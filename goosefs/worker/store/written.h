@@ -85,6 +85,13 @@ int gfsi_worker_written_find(struct gfsi_worker_written *written,
                              const struct gfs_write_ticket *ticket,
                              struct gfsi_worker_written_file **out, struct gfs_err *err);
 
+/* GFS_DATA_SNAPSHOT: the first call creates the file, which is empty until the origin has copied `former`. *out gets a pin.
+ * GFS_EPRECONDITION: the client is to write the bytes; the text says why. */
+int gfsi_worker_written_snapshot(struct gfsi_worker_written *written,
+                                 const struct gfs_write_ticket *ticket,
+                                 const struct gfs_ticket *former,
+                                 struct gfsi_worker_written_file **out, struct gfs_err *err);
+
 /* Does not touch a disk. Accepts NULL, returns NULL. */
 struct gfsi_worker_written_file *gfsi_worker_written_unref(struct gfsi_worker_written_file *file);
 

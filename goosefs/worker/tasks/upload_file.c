@@ -26,6 +26,8 @@
 #define HOLLOW  (UINT64_C(1) << 30) /* ... of which there may be many at a time */
 #define AT_ONCE 4                   /* parts of one file; the budget of the host counts for all */
 
+#define COPIES_AT_ONCE 8
+
 /* ---- uploads in parts ----------------------------------------------------------------------- */
 
 /* So that a repeat finds the upload; "": there is none any more. */
@@ -130,6 +132,56 @@ static bool is_whole(const struct sending *s)
     return !s->job->has_crc || crc == s->job->crc;
 }
 
+/* Lets the origin copy a part that the file's snapshot has unchanged (spill/snapshot.c). */
+static int copy_part(void *arg, size_t i, struct gfs_err *err)
+{
+    const struct sending *s = arg;
+    const struct gfsi_worker_upload_job *job = s->job;
+    const uint32_t number = (uint32_t)i + 1;
+    char path[GFSI_SPILL_PATH_MAX];
+    struct gfs_ufs_stat now;
+    const struct gfs_ufs_range from = {.path = path,
+                                       .version = now.version,
+                                       .offset = i * s->part_size,
+                                       .length = length_of(s, i)};
+    const struct gfsi_worker_spill_object object =
+        gfsi_worker_snapshot_find(job->file->spill, from.offset, from.offset + from.length);
+
+    if (object.number == 0 || find_part(s->there, s->n_there, number, from.length) != NULL) {
+        return 0;
+    }
+    gfsi_worker_spill_log_object_path(job->file->spill, object.number, path);
+
+    int rc = gfsi_worker_upload_check_wanted(job, err);
+
+    rc = rc < 0 ? rc : gfs_ufs_stat_path(job->ufs, path, &now, err);
+    rc = rc < 0 ? rc : gfsi_worker_snapshot_check(object, now.version, err);
+    return rc < 0 ? rc
+                  : gfs_ufs_copy_part(job->ufs, job->what->target.path, job->upload, number, &from,
+                                      err);
+}
+
+/* Returns the new s->there, which the caller frees, or NULL. Parts that the origin does not list afterwards are sent. */
+static struct gfs_ufs_part *copy_parts(struct sending *s)
+{
+    const struct gfsi_worker_upload_job *job = s->job;
+    struct gfs_ufs_part *there = NULL;
+    struct gfs_err err = GFS_ERR_INIT;
+
+    if (gfsi_worker_spill_log_info(job->file->spill).in_snapshot == 0) {
+        return NULL;
+    }
+    if (gfs_in_parallel(s->n, COPIES_AT_ONCE, copy_part, s, &err) < 0) {
+        gfs_info("worker", "the origin does not copy unchanged parts, so they are uploaded",
+                 "path=%s error=%s", GFS_Q(job->what->target.path), GFS_Q(err.text));
+    }
+    if (gfs_ufs_upload_parts(job->ufs, job->what->target.path, job->upload, &there, &s->n_there,
+                             NULL) == 0) {
+        s->there = there;
+    }
+    return there;
+}
+
 /* Sends what is not in `there`, and completes. */
 static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
                       const struct gfs_ufs_part *there, size_t n_there, char *version,
@@ -150,8 +202,10 @@ static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
+    struct gfs_ufs_part *listed = copy_parts(&s);
     int rc = gfs_in_parallel(n, AT_ONCE, send_part, &s, err);
 
+    free(listed);
     rc = rc < 0 || is_whole(&s) ? rc : gfsi_worker_upload_damaged(job, err);
     rc = rc < 0 ? rc : gfsi_worker_upload_check_wanted(job, err); /* the object is made now */
     return rc == 0 ? gfs_ufs_upload_complete(job->ufs, &job->what->target, job->upload, parts, n,

@@ -53,8 +53,18 @@ expect "an upload" timeout 120 goosefs fs persist /
 expect "the checkpoint in the bucket" cmp "$STATE/model" "$ORIGIN/data/hbase/checkpoint"
 wait_for 60 "the end of the temporary objects" no_objects
 
+before=$(worker_total goosefs_worker_written_bytes_total)
 echo appended >>"$STATE/model"
 expect "an append to a file that is larger than the cache" tee -a "$STATE/mnt/checkpoint" <<<appended
+sent=$(($(worker_total goosefs_worker_written_bytes_total) - before))
+expect "two copies of its first 16 and last 8 MiB, not $sent bytes" [ "$sent" -lt $((49 << 20)) ]
+exec 7>>"$STATE/mnt/checkpoint"
+echo more | tee -a "$STATE/model" >&7
+kill_workers
+patch "$STATE/model" $((40 << 20))
+expect "a write to a segment of the snapshot" patch "$STATE/mnt/checkpoint" $((40 << 20))
+expect "reads of the snapshot" cmp "$STATE/model" <(dd if="$STATE/mnt/checkpoint" iflag=direct bs=1M status=none)
+exec 7>&-
 expect "another upload" timeout 120 goosefs fs persist /
 expect "the append in the bucket" cmp "$STATE/model" "$ORIGIN/data/hbase/checkpoint"
 wait_for 60 "the end of its temporary objects" no_objects

@@ -116,6 +116,7 @@ class Origin:
         blob = self.blob(name, kms_key_name=kms_key)
         for attribute, value in attributes.items():
             setattr(blob, ATTRIBUTES[attribute], value)
+        blob.chunk_size = 1 << 28  # the strict server takes only one chunk
         blob.upload_from_string(data, blob.content_type or "application/octet-stream")
 
     def put_all(self, files):

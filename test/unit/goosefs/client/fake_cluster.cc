@@ -515,10 +515,16 @@ void FakeWorker::Serve(int fd)
         }
         EXPECT_EQ(header.magic, GFS_DATA_MAGIC);
         EXPECT_EQ(header.status, 0);
-        EXPECT_EQ(header.body_len, sizeof(target) + target.ticket_len +
+        std::string former(header.type == GFS_DATA_SNAPSHOT ? strlen("ticket") : 0, 0);
+        EXPECT_EQ(header.body_len, sizeof(target) + target.ticket_len + former.size() +
                                        (header.type == GFS_DATA_WRITE ? target.length : 0));
         std::string ticket(target.ticket_len, 0);
-        if (!ReadAll(fd, ticket.data(), ticket.size())) {
+        if (!ReadAll(fd, ticket.data(), ticket.size()) ||
+            !ReadAll(fd, former.data(), former.size())) {
+            return;
+        }
+        if (!former.empty() && snapshot_end == 0) {
+            shutdown(fd, SHUT_RDWR);
             return;
         }
         int domain = 0;

@@ -115,6 +115,12 @@ bool FakeWorker::Change(int fd, const gfs_data_header &request, const gfs_data_t
     header.status = static_cast<int16_t>(refused < 0 ? refused : write_status.load());
     {
         std::lock_guard<std::mutex> guard(mutex_);
+        if (header.status == 0 && request.type == GFS_DATA_SNAPSHOT) {
+            written_ = !written_
+                           ? ""
+                           : OriginBytes(snapshot_end)
+                                 .replace(0, GFS_DATA_SNAPSHOT_UNIT, GFS_DATA_SNAPSHOT_UNIT, '\0');
+        }
         if (header.status == 0 && !written_ && (target.flags & GFS_DATA_CREATE) == 0) {
             header.status = GFS_ESTALE;
         }

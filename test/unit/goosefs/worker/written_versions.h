@@ -141,6 +141,7 @@ class WrittenVersions : public Store
 
         what.file_id = id;
         what.length = length;
+        what.part_size = 8 << 20;
         what.target = {"f", nullptr, write_id.c_str(), nullptr};
         what.version_id = version_id;
         what.arg = &between;

@@ -83,8 +83,16 @@ enum gfs_data_type {
     /* From a worker to an extent's home worker. Body gfs_data_target for one block, the ticket, and the caller's id in 8
      * bytes; then, if the caller has a zone, the CRC-32C of its name in 4 bytes. Answered with a gfs_data_sources when the home worker has the block. */
     GFS_DATA_SOURCES = 10,
+
+    /* Starts a written file with bytes that stay at the origin (docs/decisions/072-edits-of-large-objects.md). Body
+     * gfs_data_target, the write ticket, and the read ticket of the former version. Answered at once with a gfs_data_written,
+     * and repeated while its length is 0. Then the file has the version's bytes from GFS_DATA_SNAPSHOT_UNIT up to the last
+     * multiple of that unit, and ends there. PRECONDITION: the worker wants a copy. A worker before 0.3.0 ends the connection. */
+    GFS_DATA_SNAPSHOT = 11,
     GFS_DATA_TYPES,
 };
+
+#define GFS_DATA_SNAPSHOT_UNIT (UINT64_C(16) << 20)
 
 /* gfs_data_target.flags of WRITE and TRUNCATE: the file is made when the worker does not have it. A writer
  * sets it until the first answer came. Later the file is there, or it was lost: then the writer has to know. */

@@ -56,11 +56,16 @@ class MockBucket : public Mounted
   public:
     void SetUp() override
     {
-        ASSERT_TRUE(Server().port() != 0 || Server().Start([](uint16_t port) {
+        ASSERT_TRUE(Start());
+    }
+
+    static bool Start()
+    {
+        return Server().port() != 0 || Server().Start([](uint16_t port) {
             return std::vector<std::string>{std::string(GFS_SOURCE_DIR) +
                                                 "/test/stores/mock/server.py",
                                             "--port", std::to_string(port)};
-        }));
+        });
     }
 
     // Fields of an order, with ' for ".

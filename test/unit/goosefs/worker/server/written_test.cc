@@ -311,6 +311,28 @@ TEST_F(ServerWritten, tickets_are_good_for_their_own_requests_only)
     EXPECT_EQ(0, origin_.fetches);
 }
 
+TEST_F(ServerWritten, a_snapshot_needs_a_valid_read_ticket_of_the_same_inode)
+{
+    Start();
+
+    DataClient c(socket_);
+    const auto ask = [&](const DataClient::Target &former) {
+        const std::string second = DataClient::Body(former).substr(sizeof(gfs_data_target));
+
+        return Call(c, DataClient::Frame(GFS_DATA_SNAPSHOT, 1, Body(Ticket(1), 0, "", 0) + second));
+    };
+    DataClient::Target former = Target(1001, 1 << 29, 0, 0);
+
+    former.mount_id = 1;
+    EXPECT_EQ(GFS_EPRECONDITION, ask(former)) << "this worker has no origin";
+    former.inode_id++;
+    EXPECT_EQ(GFS_EINVAL, ask(former));
+    former.key.key[0] ^= 1;
+    EXPECT_EQ(GFS_EUNAUTH, ask(former));
+    ASSERT_TRUE(c.Send(OtherFrame(GFS_DATA_SNAPSHOT, 2, Ticket(1))));
+    EXPECT_TRUE(c.Closed());
+}
+
 TEST_F(ServerWritten, frames_that_lie_about_their_bytes_end_the_connection)
 {
     std::string body = Body(Ticket(1), 0, "data");
