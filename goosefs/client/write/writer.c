@@ -86,7 +86,9 @@ int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request,
             gfs_err_set(err, rc, "%s", gfs_err_text(&now, rc));
             return lose(w, rc, err);
         }
-        const bool elsewhere = gfsi_writer_begin_elsewhere(w, deadline);
+        /* Busy workers are making room: a copy that started over would meet the same. */
+        const bool elsewhere =
+            !(w->brought && rc == GFS_EBUSY) && gfsi_writer_begin_elsewhere(w, deadline);
         if (w->anew) {
             return gfs_err_set(err, GFS_EABORTED, "other workers lack what was brought before");
         }

@@ -11,6 +11,7 @@
 #include <gfs/base/zeros.h>
 
 #define GIVE_UP_NS (2 * GFS_NS_PER_S)   /* without an answer, the masters find out by themselves */
+#define STARTS_MAX 4                    /* of one copy; the last one stays with its workers */
 #define POLL_NS    (50 * GFS_NS_PER_MS) /* for a snapshot */
 #define AWAY_NS    (2 * GFS_NS_PER_S)   /* ... and for a worker that starts */
 
@@ -243,10 +244,11 @@ static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_
     int rc = buf != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
     rc = rc < 0 || info->length == 0 ? rc : gfs_client_file_open(w->client, info, &file, err);
     uint64_t snapshot_end = rc == 0 ? take_snapshots(w, info, step_ns) : 0;
-    w->brings = true;
+    int starts = 0;
     w->brought = snapshot_end > 0;
     for (w->anew = rc == 0 && file != NULL; w->anew;) {
         w->anew = false; /* true again, if all workers fail on the way and there are others */
+        w->brings = ++starts < STARTS_MAX;
         rc = bring_all(w, file, buf, snapshot_end, step_ns, err);
         w->brought = false;
         snapshot_end = 0;

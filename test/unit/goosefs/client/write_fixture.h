@@ -1,0 +1,110 @@
+// A writer of one file, with three fake workers.
+#pragma once
+
+#include "unit/goosefs/client/fake_cluster.h"
+
+#include <gfs/client/write.h>
+
+#include "support/eventually.h"
+
+class WriteTest : public MasterTest
+{
+  protected:
+    void SetUp() override
+    {
+        for (uint64_t id : {11, 22, 33}) {
+            workers_.push_back(std::make_unique<FakeWorker>(id));
+            cluster_.workers.push_back(workers_.back().get());
+        }
+        cluster_.replacements = {11, 22}; // on a busy machine one may seem to be away
+        MasterTest::SetUp();
+    }
+    void Sync()
+    {
+        ASSERT_GE(gfs_writer_sync(writer_, 0, &err_), 0) << err_.text;
+    }
+    void TearDown() override
+    {
+        if (writer_ != nullptr) {
+            EXPECT_EQ(Close(), 0) << err_.text;
+        }
+        MasterTest::TearDown();
+        workers_.clear();
+    }
+    int Open(gfs_writer_from from = GFS_WRITER_CREATED, uint64_t length = 0, bool copy = false)
+    {
+        std::string write = "write", read = "ticket";
+        std::vector<uint64_t> ids = {11, 22};
+        Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
+        Goosefs__V1__WriteGrant grant = GOOSEFS__V1__WRITE_GRANT__INIT;
+        info.id = 77;
+        info.node = 77;
+        info.length = length;
+        info.ticket = {read.size(), reinterpret_cast<uint8_t *>(read.data())};
+        grant.writer = UINT64_C(5) << 32;
+        grant.ticket = {write.size(), reinterpret_cast<uint8_t *>(write.data())};
+        grant.n_workers = ids.size();
+        grant.workers = ids.data();
+        grant.copy = copy;
+        grant.copies = 2;
+        grant.n_heirs = heirs_.size();
+        grant.heirs = heirs_.data();
+        grant.inherit_ticket = grant.ticket;
+        grant.length_max = length_max_;
+        err_ = GFS_ERR_INIT;
+        return gfs_writer_open(client_, &info, &grant, from, In(kLong), &writer_, &err_);
+    }
+    int Write(const std::string &data, uint64_t offset, int64_t deadline = 0)
+    {
+        err_ = GFS_ERR_INIT;
+        return gfs_writer_pwrite(writer_, data.data(), data.size(), offset, deadline, &err_);
+    }
+    std::string Read(size_t size, uint64_t offset)
+    {
+        std::string data(size, '\0');
+        const ssize_t n = gfs_writer_pread(writer_, data.data(), size, offset, 0, &err_);
+        EXPECT_GE(n, 0) << err_.text;
+        data.resize(n > 0 ? static_cast<size_t>(n) : 0);
+        return data;
+    }
+    // To read a written file, with the length that the masters know.
+    gfs_client_file *OpenWritten(uint64_t length, std::vector<uint64_t> ids = {22, 33},
+                                 uint64_t node = 77)
+    {
+        std::string ticket = "ticket";
+        Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
+        info.id = node;
+        info.node = node;
+        info.length = length;
+        info.ticket = {ticket.size(), reinterpret_cast<uint8_t *>(ticket.data())};
+        info.n_written_on = ids.size();
+        info.written_on = ids.data();
+        gfs_client_file *file = nullptr;
+        EXPECT_EQ(gfs_client_file_open(client_, &info, &file, &err_), 0) << err_.text;
+        return file;
+    }
+    int Close()
+    {
+        gfs_writer *writer = writer_;
+        writer_ = nullptr;
+        return gfs_writer_close(writer, In(kLong), &err_);
+    }
+    std::vector<FakeCluster::Progress> Progress()
+    {
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        return cluster_.progress;
+    }
+    static std::string Pattern(size_t size)
+    {
+        std::string data(size, '\0');
+        for (size_t i = 0; i < size; i++) {
+            data[i] = ByteAt(i * 7);
+        }
+        return data;
+    }
+
+    std::vector<std::unique_ptr<FakeWorker>> workers_;
+    gfs_writer *writer_ = nullptr;
+    uint64_t length_max_ = 0;
+    std::vector<uint64_t> heirs_;
+};
