@@ -312,6 +312,16 @@ bool gfsi_writer_fill(struct gfs_writer *w, char *buf, bool patient)
                              admit_one(w, patient) || find_more(w));
 }
 
+void gfsi_writer_catch_up(struct gfs_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->filling);
+    char *buf gfs_auto_free = malloc(GFSI_COPY_STEP);
+    while (buf != NULL && copy_step(w, buf, true)) {
+    }
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+    w->untold = w->untold || has_incomplete(w);
+}
+
 bool gfsi_writer_lacks(struct gfs_writer *w, uint64_t completions)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);

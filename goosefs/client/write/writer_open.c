@@ -39,15 +39,25 @@ static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__Fil
     return w;
 }
 
-/* What the workers have, from a session before. The longest is right: all of them have what was answered.
- * Changes nothing when it fails. */
+/* A copy whose session has ended may have lost unsynced bytes in a reboot, so it counts only if no other one goes on. */
+static bool counts(const struct gfsi_write_lane *lanes, size_t n, size_t i)
+{
+    bool one_goes_on = false;
+    for (size_t k = 0; k < n; k++) {
+        one_goes_on = one_goes_on || (lanes[k].rc == 0 && !gfsi_write_lane_has_ended(&lanes[k]));
+    }
+    return lanes[i].rc == 0 && !(one_goes_on && gfsi_write_lane_has_ended(&lanes[i]));
+}
+
+/* With `turn`. What the workers have, from a session before. The longest is right: all of them have what was answered.
+ * 1: a copy lacks only the end of the last write. Changes nothing when it fails. */
 static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lanes, size_t n)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    size_t present = 0, absent = 0;
+    size_t present = 0, absent = 0, complete = 0;
     uint64_t length = 0;
     for (size_t i = 0; i < n; i++) {
-        const bool whole = lanes[i].rc == 0;
+        const bool whole = counts(lanes, n, i);
         present += whole ? 1 : 0;
         absent += lanes[i].rc == GFS_ESTALE ? 1 : 0;
         length = whole && lanes[i].written.length > length ? lanes[i].written.length : length;
@@ -57,14 +67,18 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
         return absent < n ? GFS_EUNAVAIL : w->state.length == 0 ? 0 : GFS_EIO;
     }
     for (size_t i = 0; i < n; i++) {
+        const bool whole = counts(lanes, n, i);
         w->copies[i].made = lanes[i].rc == 0;
-        w->copies[i].complete = lanes[i].rc == 0;
+        w->copies[i].copied = whole ? lanes[i].written.length : 0;
+        w->copies[i].complete = whole && lanes[i].written.length == length;
+        complete += w->copies[i].complete ? 1 : 0;
     }
+    w->untold = present < n;
     gfsi_holes_fill(&w->holes, w->state.length, length);
     w->changes += length != w->state.length ? 1 : 0; /* the masters have not heard of it */
     w->vital = w->changes;
     w->state.length = length;
-    return 0;
+    return present == n && complete < n ? 1 : 0;
 }
 
 static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
@@ -85,7 +99,10 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
             gfs_debug("client", "worker does not say what it has", "inode=%" PRIu64 " error=%s",
                       w->inode_id, GFS_Q(gfs_err_text(&lanes[i].err, lanes[i].rc)));
         }
-        if (rc == 0) {
+        if (rc > 0) {
+            gfsi_writer_catch_up(w);
+        }
+        if (rc >= 0) {
             return 0;
         }
         if (!gfs_err_retryable(rc) || !gfs_rpc_retry_delay(&retry, GFS_EUNAVAIL, &delay)) {

@@ -40,6 +40,11 @@ struct gfsi_write_lane {
     unsigned ticks;  /* short waits since then */
 };
 
+static inline bool gfsi_write_lane_has_ended(const struct gfsi_write_lane *lane)
+{
+    return lane->rc == 0 && (lane->written.flags & GFS_DATA_ENDED) != 0;
+}
+
 /* The same request to all lanes. WRITE: `data`, in pieces; else one frame. */
 struct gfsi_write_request {
     struct gfs_client *client;
@@ -166,6 +171,8 @@ bool gfsi_writer_begin_elsewhere(struct gfs_writer *w, int64_t deadline);
 
 /* writer_fill.c: finds out which of those that have failed answer again. */
 void gfsi_writer_look_for_former(struct gfs_writer *w);
+/* Without a lock. Completes the copies that there are, so that the journal can go on naming them. */
+void gfsi_writer_catch_up(struct gfs_writer *w);
 /* Without a lock, with a buffer of GFSI_COPY_STEP bytes. */
 /* One step towards as many copies as are wanted. False: there is nothing to do at the moment, or without `patient`, a
  * caller keeps the writer busy. */

@@ -257,9 +257,11 @@ class FakeWorker
     std::atomic<int> write_status{0}; // answer each change so
     std::atomic<bool> caches{
         false}; // reads with the ticket "ticket" are of the file as the origin has it
-    std::atomic<uint64_t> hole{0};         // so many bytes of the origin's file are zeros
-    std::atomic<uint64_t> received{0};     // bytes that were written
-    std::atomic<uint64_t> snapshot_end{0}; // at the second request; 0: it ends the connection
+    std::atomic<uint64_t> hole{0};           // so many bytes of the origin's file are zeros
+    std::atomic<uint64_t> received{0};       // bytes that were written
+    std::atomic<uint64_t> snapshot_end{0};   // at the second request; 0: it ends the connection
+    std::atomic<bool> rebooted{false};       // STAT says so until the next change
+    std::function<int(uint16_t type)> fails; // the status of a change, after its session has begun
     std::atomic<int> syncs{0}, closes{0};
 
   private:

@@ -113,6 +113,11 @@ bool FakeWorker::Change(int fd, const gfs_data_header &request, const gfs_data_t
     header.type = request.type;
     header.id = request.id;
     header.status = static_cast<int16_t>(refused < 0 ? refused : write_status.load());
+    if (header.status == 0) {
+        answer.flags = request.type == GFS_DATA_STAT && rebooted ? GFS_DATA_ENDED : 0;
+        rebooted = answer.flags != 0;
+        header.status = static_cast<int16_t>(fails ? fails(request.type) : 0);
+    }
     {
         std::lock_guard<std::mutex> guard(mutex_);
         if (header.status == 0 && request.type == GFS_DATA_SNAPSHOT) {
