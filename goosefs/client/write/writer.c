@@ -22,9 +22,35 @@ bool gfsi_writer_may_pass(int code)
            code == GFS_ENOMEM || code == GFS_EABORTED || code == GFS_EPROTO;
 }
 
+/* A rebooted worker refuses the former session, but would accept that of a renewed ticket. */
+static int drop_rebooted(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    const struct gfsi_write_request request = {.client = w->client, .type = GFS_DATA_STAT};
+    struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
+    bool dropped = false;
+    const int n = gfsi_writer_ask_all(w, &request, lanes, deadline, err);
+    for (int i = 0; i < n; i++) {
+        if (gfsi_write_lane_has_ended(&lanes[i])) {
+            lanes[i].rc =
+                gfs_err_set(&lanes[i].err, GFS_EUNKNOWN, "the worker's machine was rebooted");
+        } else if (lanes[i].create) { /* it has nothing to lose */
+            lanes[i].rc = 0;
+            lanes[i].skip = true;
+        }
+    }
+    const int rc = n < 0 ? n : gfsi_writer_settle(w, &request, lanes, (size_t)n, &dropped, err);
+    w->untold = w->untold || dropped;
+    return rc;
+}
+
 static int try_change(struct gfs_writer *w, const struct gfsi_write_request *request,
                       int64_t deadline, bool *out_dropped, struct gfs_err *err)
 {
+    const int rc = atomic_exchange(&w->renewed, false) ? drop_rebooted(w, deadline, err) : 0;
+    if (rc < 0) {
+        w->renewed = true;
+        return rc;
+    }
     struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
     const int n = gfsi_writer_ask_all(w, request, lanes, deadline, err);
     return n < 0 ? n : gfsi_writer_settle(w, request, lanes, (size_t)n, out_dropped, err);
@@ -232,15 +258,19 @@ static int read_piece(struct gfs_writer *w, struct gfsi_client_chunk *chunk, int
     if (workers == NULL) {
         return err->code;
     }
-    struct gfsi_client_ticket *ticket = gfsi_writer_ticket(w);
-    const struct gfsi_client_ask ask = {
-        .client = w->client, .ticket = ticket, .type = GFS_DATA_READ};
-    const size_t n = gfsi_writer_sources(w, workers, from);
+    struct gfsi_client_ticket *tickets[GFSI_COPIES_MAX];
+    const size_t n = gfsi_writer_sources(w, workers, from, tickets);
     int rc = gfs_err_set(err, GFS_EUNAVAIL, "no worker that has the file can be reached");
-    for (size_t i = 0; i < n && rc != 0 && rc != GFS_ERANGE; i++) {
-        rc = gfsi_client_request(&ask, from[i], chunk, 1, w->client->retry_ns, deadline, err);
+    for (size_t i = 0; i < n; i++) {
+        const struct gfsi_client_ask ask = {
+            .client = w->client, .ticket = tickets[i], .type = GFS_DATA_READ};
+        if (rc != 0 && rc != GFS_ERANGE) {
+            const int now =
+                gfsi_client_request(&ask, from[i], chunk, 1, w->client->retry_ns, deadline, err);
+            rc = now == GFS_EUNKNOWN && i > 0 ? rc : now; /* another worker may come back */
+        }
+        gfsi_writer_ticket_put(w, tickets[i]);
     }
-    gfsi_writer_ticket_put(w, ticket);
     gfsi_client_workers_release(w->client, workers);
     return rc;
 }

@@ -33,12 +33,6 @@ static void unref(struct gfsi_client_ticket *ticket)
     }
 }
 
-struct gfsi_client_ticket *gfsi_writer_ticket(struct gfs_writer *w)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    return ref(w->ticket);
-}
-
 void gfsi_writer_ticket_put(struct gfs_writer *w, struct gfsi_client_ticket *ticket)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
@@ -123,13 +117,14 @@ void gfsi_writer_forget_copies(struct gfs_writer *w)
 /* ---- one request to all --------------------------------------------------------------------- */
 
 size_t gfsi_writer_sources(struct gfs_writer *w, const struct gfsi_client_workers *workers,
-                           struct gfsi_client_worker **out)
+                           struct gfsi_client_worker **out, struct gfsi_client_ticket **tickets)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     size_t n = 0;
     for (size_t i = 0; i < w->n_copies; i++) {
         struct gfsi_client_worker *worker = gfsi_client_workers_find(workers, w->copies[i].worker);
         if (worker != NULL && w->copies[i].made && w->copies[i].complete) {
+            tickets[n] = ref(w->copies[i].ticket);
             out[n++] = worker;
         }
     }

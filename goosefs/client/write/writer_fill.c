@@ -44,6 +44,15 @@ static int ask_one(struct gfs_writer *w, const struct gfsi_write_candidate *c,
     return lane->rc;
 }
 
+/* The next request begins a session, after which the worker does not say so again. */
+static void note_reboot(struct gfs_writer *w, uint64_t worker)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    for (size_t i = 0; i < w->n_candidates; i++) {
+        w->candidates[i].from = w->candidates[i].worker == worker ? 0 : w->candidates[i].from;
+    }
+}
+
 /* What the worker has from before. With the new ticket it takes nothing more of what this writer sent it before
  * it failed. That may take it long, so no change waits meanwhile. */
 static int greet(struct gfs_writer *w, struct gfsi_write_candidate *c,
@@ -52,7 +61,8 @@ static int greet(struct gfs_writer *w, struct gfsi_write_candidate *c,
     struct gfsi_write_lane lane;
     int rc = ask_one(w, c, worker, GFS_DATA_STAT, &lane);
     const bool lost = rc == GFS_ESTALE;
-    if (rc == 0 && (lane.written.flags & GFS_DATA_ENDED) != 0) {
+    if (gfsi_write_lane_has_ended(&lane)) {
+        note_reboot(w, c->worker);
         c->from = 0; /* its machine was booted, or it is from an older time */
     }
     if (rc == 0) {

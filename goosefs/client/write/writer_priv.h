@@ -93,6 +93,7 @@ struct gfs_writer {
     pthread_mutex_t turn;
     pthread_mutex_t telling;
     atomic_uint callers; /* that wait for `turn` */
+    atomic_bool renewed; /* the copies have tickets of a session that no worker has begun */
     int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
     bool untold;         /* the same: the masters don't know that a copy lacks something */
     bool brings;         /* the same: the file's present bytes are on their way to the workers */
@@ -140,15 +141,14 @@ int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request,
 int gfsi_writer_make_all(struct gfs_writer *w, int64_t deadline, struct gfs_err *err);
 
 /* writer_copies.c */
-struct gfsi_client_ticket *gfsi_writer_ticket(struct gfs_writer *w);
 void gfsi_writer_ticket_put(struct gfs_writer *w, struct gfsi_client_ticket *ticket);
 /* With `turn`. Sends the same to all copies once; the lanes have the results in the order of the copies.
  * Returns how many there are, or an error. */
 int gfsi_writer_ask_all(struct gfs_writer *w, const struct gfsi_write_request *request,
                         struct gfsi_write_lane *lanes, int64_t deadline, struct gfs_err *err);
-/* The workers that have all bytes, to read from. */
+/* The workers that have all bytes, to read from, and a reference to the ticket of each. */
 size_t gfsi_writer_sources(struct gfs_writer *w, const struct gfsi_client_workers *workers,
-                           struct gfsi_client_worker **out);
+                           struct gfsi_client_worker **out, struct gfsi_client_ticket **tickets);
 /* With `turn`. Takes the results. 0: a complete copy has the change, and those that failed are candidates;
  * *out_dropped: there were some. */
 int gfsi_writer_settle(struct gfs_writer *w, const struct gfsi_write_request *request,

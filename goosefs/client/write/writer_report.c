@@ -175,6 +175,7 @@ int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *er
              ? gfsi_writer_take_grant(w, response->write, false)
              : GFS_EPRECONDITION;
     for (size_t i = 0; rc == 0 && i < w->n_copies; i++) {
+        w->renewed = true;
         gfsi_writer_renew_copy(w, &w->copies[i]);
     }
     pthread_mutex_unlock(&w->mutex);

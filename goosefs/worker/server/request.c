@@ -39,6 +39,7 @@ static int begin_written(struct gfsi_worker_response *r, struct gfs_err *err)
         return gfs_err_set(err, GFS_EUNSUPPORTED, "a written file can be read only");
     }
     rc = gfsi_worker_written_find(written, &r->subject.write, &r->written, err);
+    rc = rc < 0 ? rc : gfsi_worker_written_check_boot(r->written, &r->subject.write, err);
     return rc < 0 ? rc : 1;
 }
 

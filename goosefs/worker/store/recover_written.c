@@ -106,6 +106,7 @@ static int enter(struct gfsi_worker_dir *dir, const struct gfsi_worker_written_r
     file->record.path = file->path;
     file->record.upload = file->upload;
     file->found = true;
+    file->rebooted_session = record->boot != file->all->boot ? record->session : 0;
     file->failed = record->failed;
     file->sealed = record->sealed;
     file->length =

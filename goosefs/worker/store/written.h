@@ -128,6 +128,10 @@ int gfsi_worker_written_sync(struct gfsi_worker_written_file *file,
 int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
                             const struct gfs_write_ticket *ticket, struct gfs_err *err);
 
+/* GFS_EUNKNOWN as above, for a writer that reads. Waits for nothing. */
+int gfsi_worker_written_check_boot(const struct gfsi_worker_written_file *file,
+                                   const struct gfs_write_ticket *ticket, struct gfs_err *err);
+
 /* ---- by anyone ---- */
 
 struct gfsi_worker_written_state {

@@ -63,6 +63,18 @@ void gfsi_worker_written_seal(struct gfsi_worker_written_file *file,
     }
 }
 
+int gfsi_worker_written_check_boot(const struct gfsi_worker_written_file *file,
+                                   const struct gfs_write_ticket *ticket, struct gfs_err *err)
+{
+    return ticket->session == 0 || ticket->session == GFSI_WRITTEN_MASTERS ||
+                   ticket->session > file->rebooted_session
+               ? 0
+               : gfs_err_set(err, GFS_EUNKNOWN,
+                             "the worker's machine was booted since: what session %" PRIu64
+                             " wrote and did not sync may be lost",
+                             ticket->session);
+}
+
 /* Under `io`. */
 static int check_session(struct gfsi_worker_written_file *file,
                          const struct gfs_write_ticket *ticket, struct gfs_err *err)
@@ -90,13 +102,7 @@ static int check_session(struct gfsi_worker_written_file *file,
     if (r->ended) {
         return gfs_err_set(err, GFS_EPRECONDITION, "session %" PRIu64 " has ended", r->session);
     }
-    if (r->boot != file->all->boot) {
-        return gfs_err_set(err, GFS_EUNKNOWN,
-                           "the worker's machine was booted since: what session %" PRIu64
-                           " wrote and did not sync may be lost",
-                           r->session);
-    }
-    return 0;
+    return gfsi_worker_written_check_boot(file, ticket, err);
 }
 
 /* Under `io`: whether the ticket's writer may change the file. A file that borrows its bytes takes them over first, and that

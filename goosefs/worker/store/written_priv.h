@@ -21,6 +21,7 @@ struct gfsi_worker_written_file {
     struct gfsi_worker_written *all;
     uint64_t id;
     uint64_t inode_id;
+    uint64_t rebooted_session; /* that the start found from an earlier boot; 0: none */
 
     /* Under the store's mutex. */
     struct gfs_map_node in_table;

@@ -35,4 +35,36 @@ TEST_F(WriteFaultsTest, ASuccessorRefillsARebootedWorker)
     ExpectBoth("new!");
 }
 
+TEST_F(WriteFaultsTest, ARebootIsRememberedWhenTheWorkersReturnFails)
+{
+    workers_[1]->fails = [n = std::make_shared<std::atomic<int>>(0)](uint16_t type) {
+        return type == GFS_DATA_SYNC && ++*n == 1 ? GFS_EBUSY : 0;
+    };
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("new", 0), 0) << err_.text;
+    workers_[1]->Stop();
+    ASSERT_EQ(Write("!", 3), 0) << err_.text;
+    workers_[1]->SetWritten("old");
+    workers_[1]->rebooted = true;
+    workers_[1]->Start();
+    ASSERT_TRUE(Eventually([&] { return Progress().back().workers.size() == 2; }));
+    ExpectBoth("new!");
+}
+
+TEST_F(WriteFaultsTest, ARenewedTicketDoesNotHideAReboot)
+{
+    workers_[1]->judge = [w = workers_[1].get(), fresh = std::make_shared<std::atomic<bool>>(
+                                                     false)](const std::string &ticket) {
+        *fresh = *fresh || ticket == "fresh";
+        return w->rebooted && !*fresh ? GFS_EUNAUTH : 0;
+    };
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("new", 0), 0) << err_.text;
+    Sync();
+    workers_[1]->SetWritten("old");
+    workers_[1]->rebooted = true;
+    ASSERT_EQ(Write("!", 3), 0) << err_.text;
+    ExpectBoth("new!");
+}
+
 } // namespace

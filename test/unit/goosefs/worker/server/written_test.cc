@@ -311,6 +311,27 @@ TEST_F(ServerWritten, tickets_are_good_for_their_own_requests_only)
     EXPECT_EQ(0, origin_.fetches);
 }
 
+TEST_F(ServerWritten, a_writer_cannot_read_a_copy_from_before_a_reboot)
+{
+    const gfs_write_ticket ticket = Ticket(1);
+
+    Start();
+    {
+        DataClient before(socket_);
+
+        ASSERT_EQ(0, Call(before, WriteFrame(1, ticket, 0, "data")));
+    }
+    Stop();
+    store_config_.boot_id = "another boot";
+    Start();
+
+    DataClient c(socket_);
+
+    EXPECT_EQ(GFS_EUNKNOWN, Call(c, OtherFrame(GFS_DATA_READ, 1, ticket, 0, 4)));
+    EXPECT_EQ(0, Call(c, OtherFrame(GFS_DATA_READ, 2, Ticket(1, 2), 0, 4)));
+    EXPECT_EQ("data", Read(c, 1, 0, 4));
+}
+
 TEST_F(ServerWritten, a_snapshot_needs_a_valid_read_ticket_of_the_same_inode)
 {
     Start();
