@@ -18,6 +18,8 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#define FAILED_FILLS_MAX 3
+
 /* ---- tickets, with `mutex` ------------------------------------------------------------------ */
 
 static struct gfsi_client_ticket *ref(struct gfsi_client_ticket *ticket)
@@ -210,6 +212,14 @@ static int64_t full_until(const struct gfsi_write_copy *copy)
     return copy->full ? gfs_clock_mono() + GFSI_FULL_NS : 0;
 }
 
+/* The same goes for a worker whose disk fails or hangs. One that is unavailable is starting, or fails the next ping. */
+void gfsi_writer_note_failed_fill(struct gfs_writer *w, struct gfsi_write_candidate *c, int code)
+{
+    if (code < 0 && code != GFS_EUNAVAIL && ++w->failed_fills >= FAILED_FILLS_MAX) {
+        c->full_until = gfs_clock_mono() + GFSI_FULL_NS;
+    }
+}
+
 /* With `mutex`. The copy at `i` becomes a candidate. */
 static void drop(struct gfs_writer *w, size_t i, const struct gfsi_write_lane *lane)
 {
@@ -225,6 +235,7 @@ static void drop(struct gfs_writer *w, size_t i, const struct gfsi_write_lane *l
     c->made = copy->made && away;
     c->from = !c->made ? 0 : copy->complete ? UINT64_MAX : copy->copied;
     c->full_until = full_until(copy);
+    gfsi_writer_note_failed_fill(w, c, copy->complete ? 0 : lane->rc);
     unref(copy->ticket);
     w->ask_again = 0;
 }

@@ -112,6 +112,7 @@ static void admit(struct gfs_writer *w, const struct gfsi_write_candidate *greet
         c->ticket->refs--; /* the caller has one */
         c->ticket = NULL;
         c->answers = false;
+        gfsi_writer_note_failed_fill(w, c, rc);
         return;
     }
     w->copies[w->n_copies++] = (struct gfsi_write_copy){
@@ -306,6 +307,7 @@ static bool copy_step(struct gfs_writer *w, char *buf, bool patient)
     if (copy != NULL && copy->worker == worker) {
         copy->copied = offset + n;
         copy->complete = n < GFSI_COPY_STEP;
+        w->failed_fills = copy->complete ? 0 : w->failed_fills;
         w->completed |= copy->complete;
         w->completions += copy->complete ? 1 : 0;
         w->changes += copy->complete ? 1 : 0; /* the next report is no repeat */

@@ -111,6 +111,7 @@ struct gfs_writer {
     size_t n_candidates;
     size_t wanted;                 /* copies */
     bool completed;                /* one more has all bytes: the masters are to know it soon */
+    unsigned failed_fills;         /* since a copy was last completed */
     uint64_t completions;          /* counts the copies that were filled */
     struct gfs_writer_state state; /* but for hole_bytes */
     struct gfsi_holes holes;
@@ -146,6 +147,8 @@ void gfsi_writer_ticket_put(struct gfs_writer *w, struct gfsi_client_ticket *tic
  * Returns how many there are, or an error. */
 int gfsi_writer_ask_all(struct gfs_writer *w, const struct gfsi_write_request *request,
                         struct gfsi_write_lane *lanes, int64_t deadline, struct gfs_err *err);
+/* With `mutex`: the candidate has answered a ping, and failed with `code` to take the file. */
+void gfsi_writer_note_failed_fill(struct gfs_writer *w, struct gfsi_write_candidate *c, int code);
 /* The workers that have all bytes, to read from, and a reference to the ticket of each. */
 size_t gfsi_writer_sources(struct gfs_writer *w, const struct gfsi_client_workers *workers,
                            struct gfsi_client_worker **out, struct gfsi_client_ticket **tickets);

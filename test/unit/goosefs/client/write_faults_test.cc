@@ -67,4 +67,18 @@ TEST_F(WriteFaultsTest, ARenewedTicketDoesNotHideAReboot)
     ExpectBoth("new!");
 }
 
+TEST_F(WriteFaultsTest, SyncGivesUpAWorkerWhoseDiskRefusesWrites)
+{
+    const auto writes = std::make_shared<std::atomic<int>>(0);
+
+    workers_[1]->fails = [writes](uint16_t type) {
+        return type == GFS_DATA_WRITE && ++*writes < 100 ? GFS_EROFS : 0;
+    };
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    Sync();
+    EXPECT_LT(*writes, 10);
+    EXPECT_EQ(Progress().back().workers, std::vector<uint64_t>{11});
+}
+
 } // namespace
