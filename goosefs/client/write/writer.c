@@ -190,6 +190,19 @@ static int fill_holes(struct gfs_writer *w, uint64_t from, uint64_t to, int64_t 
     return rc == 0 || rc == GFS_ESTALE ? 0 : lose(w, rc, err); /* a removed file has no readers */
 }
 
+/* With `turn`, before the file gets zeros up to `to`. */
+static int cut_ragged(struct gfs_writer *w, uint64_t to, int64_t deadline, struct gfs_err *err)
+{
+    struct gfsi_write_request request = {
+        .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = w->state.length};
+    if (!w->ragged || to <= request.offset) {
+        return 0;
+    }
+    const int rc = gfsi_writer_change(w, &request, deadline, err);
+    w->ragged = rc < 0;
+    return rc;
+}
+
 int gfs_writer_pwrite(struct gfs_writer *w, const void *buf, size_t size, uint64_t offset,
                       int64_t deadline, struct gfs_err *err)
 {
@@ -204,6 +217,7 @@ int gfs_writer_pwrite(struct gfs_writer *w, const void *buf, size_t size, uint64
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     atomic_fetch_sub(&w->callers, 1);
     int rc = check_room(w, offset + size, deadline, err);
+    rc = rc < 0 ? rc : cut_ragged(w, offset, deadline, err);
     rc = rc < 0 ? rc : fill_holes(w, offset, offset + size, deadline, err);
     if (rc < 0) {
         return rc;
@@ -217,6 +231,7 @@ int gfs_writer_pwrite(struct gfs_writer *w, const void *buf, size_t size, uint64
                                              .length = n};
         rc = gfsi_writer_change(w, &request, deadline, err);
         if (rc < 0) {
+            w->ragged = true;
             return rc;
         }
         data += n;
@@ -238,6 +253,7 @@ int gfs_writer_truncate(struct gfs_writer *w, uint64_t length, int64_t deadline,
     struct gfsi_write_request request = {
         .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = length};
     int rc = check_room(w, length, deadline, err);
+    rc = rc < 0 ? rc : cut_ragged(w, length, deadline, err);
     rc = rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);
     if (rc == 0) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);

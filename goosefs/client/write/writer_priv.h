@@ -96,6 +96,7 @@ struct gfs_writer {
     atomic_bool renewed; /* the copies have tickets of a session that no worker has begun */
     int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
     bool untold;         /* the same: the masters don't know that a copy lacks something */
+    bool ragged;         /* the same: copies may have bytes of a failed write behind the end */
     bool brings;         /* the same: the file's present bytes are on their way to the workers */
     bool brought;        /* the same: the workers have some of these bytes */
     bool anew;           /* the same: others get them now, from the beginning */

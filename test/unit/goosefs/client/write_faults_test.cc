@@ -81,4 +81,21 @@ TEST_F(WriteFaultsTest, SyncGivesUpAWorkerWhoseDiskRefusesWrites)
     EXPECT_EQ(Progress().back().workers, std::vector<uint64_t>{11});
 }
 
+TEST_F(WriteFaultsTest, BytesOfAFailedWriteDoNotAppearWhenTheFileGrows)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    for (const bool by_truncate : {false, true}) {
+        ASSERT_EQ(gfs_writer_truncate(writer_, 0, 0, &err_), 0) << err_.text;
+        Sync();
+        workers_[0]->write_status = workers_[1]->write_status = GFS_EFBIG;
+        EXPECT_EQ(Write("refused", 0), GFS_EFBIG);
+        workers_[0]->write_status = workers_[1]->write_status = 0;
+        workers_[1]->SetWritten("ref");
+        ASSERT_EQ(by_truncate ? gfs_writer_truncate(writer_, 5, 0, &err_)
+                              : Write(std::string(1, '\0'), 4),
+                  0);
+        ExpectBoth(std::string(5, '\0'));
+    }
+}
+
 } // namespace
