@@ -126,6 +126,12 @@ static int conn_open(struct gfs_client *client, const struct gfsi_client_worker 
 
 static void conn_free(struct gfsi_client_conn *conn)
 {
+    /* The kernel must not go on sending a write that has timed out: it could arrive after a newer one. */
+    if (conn->broken == GFS_ETIMEOUT) {
+        const struct linger reset = {.l_onoff = 1};
+
+        setsockopt(conn->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+    }
     close(conn->fd);
     free(conn);
 }
