@@ -152,5 +152,9 @@ void gfsi_http_client_give(struct gfsi_http_client *client, CURL *handle)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
 
-    client->idle[client->n_idle++] = handle;
+    if (client->n_idle < client->options.limits->connections) {
+        client->idle[client->n_idle++] = handle;
+    } else { /* nested requests pass the gate without a place */
+        curl_easy_cleanup(handle);
+    }
 }

@@ -464,6 +464,10 @@ static int try_with(struct transfer *t)
     return t->error;
 }
 
+/* The source of an upload may read from the origin, for spilled segments. Such a request takes no place at the gate: uploads
+ * may have all of them. */
+static _Thread_local bool in_transfer;
+
 int gfsi_http_try(struct gfsi_http_client *client, struct gfsi_http_course *course,
                   struct gfs_err *err)
 {
@@ -477,8 +481,11 @@ int gfsi_http_try(struct gfsi_http_client *client, struct gfsi_http_course *cour
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
-    int rc = gfsi_http_gate_enter(
-        &client->gate, until < course->deadline ? until : course->deadline, &number, err);
+    const bool nested = in_transfer;
+    int rc = nested ? 0
+                    : gfsi_http_gate_enter(&client->gate,
+                                           until < course->deadline ? until : course->deadline,
+                                           &number, err);
 
     if (rc < 0) {
         return rc;
@@ -495,7 +502,9 @@ int gfsi_http_try(struct gfsi_http_client *client, struct gfsi_http_course *cour
         .err = err,
         .sending = {.source = course->request->source, .err = err},
     };
+    in_transfer = true;
     rc = t->handle != NULL ? try_with(t) : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    in_transfer = nested;
     if (t->handle != NULL) {
         gfsi_http_client_give(client, t->handle);
     }
@@ -504,6 +513,8 @@ int gfsi_http_try(struct gfsi_http_client *client, struct gfsi_http_course *cour
     if (outcome == GFSI_HTTP_OVERLOADED && client->options.limits->refused != NULL) {
         __atomic_fetch_add(client->options.limits->refused, 1, __ATOMIC_RELAXED);
     }
-    gfsi_http_gate_leave(&client->gate, number, outcome, gfs_clock_mono() - start);
+    if (!nested) {
+        gfsi_http_gate_leave(&client->gate, number, outcome, gfs_clock_mono() - start);
+    }
     return rc;
 }

@@ -27,6 +27,7 @@ class Snapshot : public WrittenVersions
         gfs_props *props = gfs_props_new();
 
         gfs_props_set(props, "goosefs.underfs.s3.endpoint", MockBucket::Endpoint().c_str());
+        gfs_props_set(props, "goosefs.underfs.s3.connections", "1"); // uploads read while they send
         gfs_props_set(props, "fs.s3a.access.key", "testkey");
         gfs_props_set(props, "fs.s3a.secret.key", "testsecret");
         EXPECT_EQ(0, gfs_ufs_open("s3://data/", props, nullptr, &ufs_, &err_)) << err_.text;
