@@ -48,7 +48,11 @@ bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigne
     if (!is_taken(fd)) {
         gfs_warn("worker", "a written file has failed", "file=%" PRIx64 " errno=%d", file->id,
                  errno);
-        atomic_store(&file->failed, true);
+        /* The next process has to know, too. The caller may have another file's `io`. */
+        if (!atomic_exchange(&file->failed, true) && pthread_mutex_trylock(&file->io) == 0) {
+            (void)gfsi_worker_written_note(file, false, NULL);
+            pthread_mutex_unlock(&file->io);
+        }
     }
     close(fd);
     gfsi_worker_written_unref(file);
@@ -116,8 +120,8 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
     }
 
     /* The place that is written now has the older record. Until the newer one is on disk, it is all that a
-     * power failure may leave. A new file without a name on disk has nothing to lose. */
-    int rc = (file->named || file->found) && !file->recorded
+     * power failure may leave. A new file without a name on disk has nothing to lose, and a failure is recorded also if syncs keep failing. */
+    int rc = (file->named || file->found) && !file->recorded && !record->failed
                  ? gfsi_worker_written_sync_data(file, fd, err)
                  : 0;
 

@@ -13,7 +13,8 @@ namespace
 {
 
 struct Disk {
-    std::atomic<bool> on{false}; // only for the tests here, which have one writer
+    std::atomic<bool> on{false};     // only for the tests here, which have one writer
+    std::atomic<bool> broken{false}; // fdatasync fails
     std::mutex mutex;
     std::map<ino_t, std::string> bytes; // of a file, when it was last synced
     std::map<std::string, ino_t> names; // that were there when their directory was
@@ -377,6 +378,18 @@ TEST_F(WrittenPower, a_long_sequential_write_is_flushed_before_its_sync)
     EXPECT_GE(g_disk.bytes.begin()->second.size(), 32 * piece.size());
 }
 
+TEST_F(WrittenPower, an_error_of_an_early_flush_outlasts_the_process)
+{
+    tiers_[0].quota = 64 << 20;
+    Restart();
+    g_disk.broken = true;
+    WriteAll({1}, 0, Noise(40 << 20));
+    Close();
+    g_disk.broken = false;
+    Open();
+    EXPECT_EQ(GFS_EIO, Sync({1}));
+}
+
 } // namespace
 
 extern "C" int fallocate(int fd, int mode, off_t offset, off_t len)
@@ -389,6 +402,10 @@ extern "C" int fallocate(int fd, int mode, off_t offset, off_t len)
 
 extern "C" int fdatasync(int fildes)
 {
+    if (g_disk.broken && IsDirtyData(PathOf(fildes))) {
+        errno = EIO;
+        return -1;
+    }
     NoteSync(fildes);
     return static_cast<int>(syscall(SYS_fdatasync, fildes));
 }
