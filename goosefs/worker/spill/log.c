@@ -353,7 +353,7 @@ int gfsi_worker_spill_log_add(struct gfsi_worker_spill_log *log, uint32_t segmen
     const int rc = grow(log, segment, err);
     int fd gfs_auto_fd = rc == 0 ? open_log(log, false) : -1;
 
-    if (rc < 0 || fd < 0 || !put_object(fd, object, BEGUN, segment, 0)) {
+    if (rc < 0 || fd < 0 || !put_object(fd, object, BEGUN, segment, 0) || fdatasync(fd) < 0) {
         return rc < 0 ? rc : failed(log, err);
     }
 
