@@ -116,6 +116,12 @@ static bool begin(struct gfsi_master_follow *f, const workers_list *list,
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_copy *place = find_place(f);
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, copy->inode_id);
+
+    /* A copy of damaged bytes would get a checksum that matches them. */
+    if (step != NULL && step->work.writer == at->writer && step->damaged == copy->from) {
+        return false;
+    }
 
     if (place == NULL || !stays(f, copy->inode_id, at) || find_copy(f, at->writer) != NULL ||
         gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==

@@ -169,6 +169,8 @@ struct gfsi_master_step {
     char why[GFS_ERR_TEXT_MAX]; /* the last one */
     char cause[GFSI_CAUSE_MAX]; /* ... without paths and addresses: metrics are public */
     int64_t failing_ms;         /* when the first one was; monotonic */
+    bool last_resort;           /* a copy from before a reboot will do */
+    uint64_t damaged;           /* a worker whose copy has failed its checksum; 0: none */
     unsigned losses;            /* the last ones: workers that had the bytes, and have lost them */
     int64_t next_ms;
 

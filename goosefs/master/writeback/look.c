@@ -50,6 +50,8 @@ bool gfsi_master_has_turn(const struct gfsi_master_follow *f, const struct gfsi_
            (!is_large(work) || (large < LARGE_MAX && large_share < LARGE_SHARE_MAX));
 }
 
+#define CHOOSY_TRIES 8 /* then any copy is uploaded: the other worker may never succeed */
+
 /* How often work has failed, and with which code the last time. */
 struct failed {
     unsigned failures;
@@ -118,6 +120,7 @@ static void choose(struct gfsi_master_follow *f, const struct gfsi_master_mount 
         memcpy(step->why, known->why, sizeof(step->why));
         memcpy(step->cause, known->cause, sizeof(step->cause));
         step->failing_ms = known->failing_ms;
+        step->damaged = known->work.writer == work->writer ? known->damaged : 0;
         step->losses = known->work.writer == work->writer ? known->losses : 0;
         step->told = known->told && before.failures > 0;
         gfsi_master_steps_remove(f, known);
@@ -139,6 +142,9 @@ static void choose(struct gfsi_master_follow *f, const struct gfsi_master_mount 
     step->mount_id = mount->id;
     step->work = *work;
     step->failures = before.failures;
+    step->last_resort = before.failures >= CHOOSY_TRIES || step->looks ||
+                        before.rc == GFS_EUNKNOWN || before.rc == GFS_ESTALE ||
+                        before.rc == GFS_ECORRUPT;
     gfsi_master_steps_add(f, step);
 }
 

@@ -18,8 +18,21 @@
 #define REPEAT_MS   1000 /* a task is told again: a worker gives up one of which it hears nothing */
 #define WANTED_MS   1000 /* before the next try, when somebody waits */
 
-static int fill_task(struct gfs_arena *arena, const struct gfsi_master_step *step,
-                     Goosefs__V1__UploadTask **out)
+static bool has_other(const struct gfsi_master_follow *f, const struct gfsi_master_step *step)
+{
+    for (size_t i = 0; !step->last_resort && i < step->work.n_workers; i++) {
+        if (step->work.workers[i] != step->worker &&
+            gfsi_master_placement_is_live(f->m->placement, step->work.workers[i],
+                                          gfsi_master_now_ms())) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+static int fill_task(const struct gfsi_master_follow *f, struct gfs_arena *arena,
+                     const struct gfsi_master_step *step, Goosefs__V1__UploadTask **out)
 {
     const struct gfsi_master_write write = gfsi_master_write_of(&step->work);
     Goosefs__V1__UploadTask *task = gfs_arena_alloc(arena, sizeof(*task));
@@ -35,6 +48,7 @@ static int fill_task(struct gfs_arena *arena, const struct gfsi_master_step *ste
     task->mark = step->work.mark;
     task->mount_id = step->mount_id;
     task->length = step->length;
+    task->has_other = has_other(f, step);
     task->version_id = step->version_id;
     task->path = gfs_arena_strdup(arena, step->work.to);
     task->expected = gfs_arena_strdup(arena, step->expected);
@@ -169,7 +183,7 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
 
         rc = response->uploads == NULL
                  ? GFS_ENOMEM
-                 : fill_task(arena, step, &response->uploads[response->n_uploads++]);
+                 : fill_task(f, arena, step, &response->uploads[response->n_uploads++]);
         if (rc != 0) {
             break;
         }
@@ -255,6 +269,7 @@ void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_
     if (step->rc == GFS_ESTALE && is_outdated(view, &state, step)) {
         step->rc = GFS_EABORTED;
     } else if (step->rc == GFS_ESTALE || step->rc == GFS_ECORRUPT) {
+        step->damaged = step->rc == GFS_ECORRUPT ? step->worker : step->damaged;
         note_loss(f, step);
     } else if (step->rc == GFS_EABORTED && !is_outdated(view, &state, step)) {
         step->rc =

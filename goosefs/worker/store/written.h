@@ -230,6 +230,7 @@ struct gfsi_worker_upload {
     /* Most of the file was never written, and goes as zeros for a long time. False: GFS_EBUSY. May be NULL */
     bool (*may_be_hollow)(void *arg);
     uint64_t version_id; /* under which readers know these bytes later; 0: not told */
+    bool has_other;      /* UploadTask.has_other: GFS_EUNKNOWN if this copy is in doubt */
 };
 
 /* Puts a file that has ended to its origin, and tells the exact version that it has there

@@ -30,7 +30,9 @@ static int begin_session(struct gfsi_worker_written_file *file, uint64_t session
     struct gfsi_worker_written_record before = file->record;
 
     file->record.session = session;
-    file->record.boot = file->all->boot;
+    if (session != GFSI_WRITTEN_MASTERS) { /* a writer repairs what a reboot has lost */
+        file->record.boot = file->all->boot;
+    }
     file->record.ended = false;
     file->record.crc_length = 0; /* from now on it may be wrong */
 

@@ -18,7 +18,7 @@ struct gfsi_worker_written_record {
     uint64_t inode_id;
     uint64_t file_id;
     uint64_t session;
-    uint64_t boot;       /* a hash of the boot in which the session began */
+    uint64_t boot;       /* a hash of the boot in which the last writer's session began */
     uint64_t crc_length; /* bytes from the begin that `crc` is of; 0: not known */
     uint64_t upload_key; /* a hash of what `upload` is to become */
     uint64_t

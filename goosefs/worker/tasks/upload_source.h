@@ -15,7 +15,8 @@ struct gfsi_worker_upload_job {
     uint64_t session; /* the last one: a higher one changes the bytes */
     uint32_t crc;     /* of all, if `has_crc` */
     bool has_crc;
-    uint64_t key; /* of an upload in parts */
+    bool rebooted; /* since the file was written: unsynced bytes may be lost */
+    uint64_t key;  /* of an upload in parts */
     char upload[GFS_UFS_UPLOAD_MAX + 1];
 };
 

@@ -41,6 +41,7 @@ struct job {
     char *expected;
     char *upload;
     char *id;
+    bool has_other;
     bool needs_label; /* for a cut. Older leaders send none, and a cut order is proof by itself */
     struct gfs_ufs_access access;
 };
@@ -150,6 +151,7 @@ static int upload(void *arg, struct gfs_ufs *ufs, struct gfs_err *err)
                    .id = a->job->id,
                    .access = &a->job->access},
         .upload = a->job->upload,
+        .has_other = a->job->has_other,
         .begun = tell_begun,
         .is_wanted = is_wanted,
         .may_be_hollow = may_be_hollow,
@@ -369,6 +371,7 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     job->expected = strdup(task->expected);
     job->upload = strdup(task->upload);
     job->id = write_id(task);
+    job->has_other = task->has_other;
     job->needs_label = needs_label;
     job->access = access_of(task);
     if (job->path == NULL || job->expected == NULL || job->upload == NULL || job->id == NULL) {

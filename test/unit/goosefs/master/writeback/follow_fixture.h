@@ -79,6 +79,7 @@ class Follow : public WritableMount
         uint64_t inode, writer, mark;
         std::string path, expected;
         uint32_t mode, uid; // 0: the file keeps its own
+        bool has_other = false;
     };
     std::vector<Task> Tasks(uint64_t worker)
     {
@@ -89,7 +90,8 @@ class Follow : public WritableMount
             for (size_t i = 0; i < answer->n_uploads; i++) {
                 const auto *t = answer->uploads[i];
                 tasks.push_back({t->inode_id, t->writer, t->mark, t->path, t->expected,
-                                 t->has_mode ? t->mode : 0, t->has_owner ? t->uid : 0});
+                                 t->has_mode ? t->mode : 0, t->has_owner ? t->uid : 0,
+                                 t->has_other != 0});
                 ids[t->writer] = t->id;
             }
         }

@@ -130,12 +130,12 @@ class Copies : public Persist
 {
   protected:
     // A file on two of three workers, one of which falls silent.
-    void LoseWorker()
+    void LoseWorker(const char *write_type = "MUST_CACHE")
     {
         for (uint64_t w : {1, 2, 3}) {
             Beat(w);
         }
-        Mount("/m", false, false, "goosefs.user.file.writetype.default", "MUST_CACHE");
+        Mount("/m", false, false, "goosefs.user.file.writetype.default", write_type);
         writer = WriteFile(dir, "x", "hello");
         const std::vector<uint64_t> at = On("/m/x");
         ASSERT_EQ(at.size(), 2u);
@@ -214,6 +214,45 @@ TEST_F(Copies, a_spare_copy_stays_while_no_other_one_can_be_reached)
     EXPECT_TRUE(Eventually([&] {
         Beat(stays);
         return Dropped(lost) == std::vector<uint64_t>{writer};
+    }));
+}
+
+TEST_F(Copies, a_rebooted_worker_may_pass_an_upload_on_unless_the_other_one_has)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
+    const auto answer = [&](uint64_t worker, int error) {
+        std::vector<Task> tasks;
+        EXPECT_TRUE(Eventually([&] {
+            Jump(1000);
+            Beat(stays + lost - worker);
+            return !(tasks = Tasks(worker)).empty();
+        }));
+        Report(tasks.at(0), "", error);
+        return tasks[0].has_other;
+    };
+    EXPECT_TRUE(answer(stays, GFS_EUNKNOWN));
+    EXPECT_FALSE(answer(lost, GFS_EUNAVAIL));
+    for (int i = 0; i < 3; i++) {
+        EXPECT_TRUE(answer(stays, GFS_EUNKNOWN));
+        answer(lost, GFS_EIO);
+    }
+    EXPECT_FALSE(answer(stays, GFS_EUNKNOWN)) << "the other worker keeps failing";
+}
+
+TEST_F(Copies, a_copy_that_has_failed_its_checksum_is_not_replicated)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
+    std::vector<Task> tasks;
+    ASSERT_TRUE(Eventually([&] { return !(tasks = Tasks(stays)).empty(); }));
+    Report(tasks[0], "", GFS_ECORRUPT);
+    int attempts = 0;
+    EXPECT_TRUE(Eventually([&] {
+        EXPECT_FALSE(IsCopyAsked(1000));
+        for (const Task &task : Tasks(stays)) {
+            Report(task, "", GFS_ECORRUPT);
+            attempts++;
+        }
+        return attempts >= 6;
     }));
 }
 

@@ -152,10 +152,10 @@ class WrittenUpload : public Store
     int Upload(const char *replaces = nullptr, const char *id = "w1")
     {
         const uint64_t length = sparse_ != 0 ? sparse_ : data_.size();
-        gfsi_worker_upload what = {1,        length,   {"dir/f", replaces, id, nullptr},
-                                   5 * kMiB, others_,  nullptr,
-                                   wanted_,  &pieces_, hollow_,
-                                   0};
+        gfsi_worker_upload what = {1,        length,    {"dir/f", replaces, id, nullptr},
+                                   5 * kMiB, others_,   nullptr,
+                                   wanted_,  &pieces_,  hollow_,
+                                   0,        has_other_};
 
         version_[0] = '\0';
         Share();
@@ -182,6 +182,15 @@ class WrittenUpload : public Store
         gfsi_worker_written_unref(file);
         sparse_ = length;
     }
+
+    void Reboot()
+    {
+        Close();
+        config_.boot_id = "another boot";
+        Open();
+    }
+
+    bool has_other_ = false;
 
     // As the masters that rename the file when so many pieces are sent.
     static bool WantsFew(void *arg)
@@ -468,6 +477,33 @@ TEST_F(WrittenUpload, InPartsMakesNoObjectWhenTheMastersDoNotWantItAnyMore)
     pieces_ = 20;
     EXPECT_EQ(Upload(), GFS_ECANCELLED);
     EXPECT_EQ(bucket_.object, "");
+}
+
+TEST_F(WrittenUpload, an_unverifiable_copy_from_before_a_reboot_is_the_last_resort)
+{
+    OpenDirectory();
+    Write("first", 1, false);
+    Write("again");
+    Reboot();
+    has_other_ = true;
+    EXPECT_EQ(GFS_EUNKNOWN, Upload());
+    has_other_ = false;
+    EXPECT_EQ(0, Upload()) << err_.text;
+}
+
+TEST_F(WrittenUpload, a_copy_that_a_power_failure_has_damaged_sends_no_part)
+{
+    OpenBucket();
+    Write(Random(6 * kMiB));
+    for (const auto &e : std::filesystem::recursive_directory_iterator(dir_)) {
+        if (e.is_regular_file() && e.path().string().find("/written/") != std::string::npos) {
+            std::fstream(e.path()).seekp(kMiB) << "lost page";
+        }
+    }
+    Reboot();
+    has_other_ = true;
+    EXPECT_EQ(GFS_ECORRUPT, Upload());
+    EXPECT_EQ(0, bucket_.parts_received);
 }
 
 } // namespace
