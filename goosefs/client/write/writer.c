@@ -30,7 +30,7 @@ static int drop_rebooted(struct gfs_writer *w, int64_t deadline, struct gfs_err 
     bool dropped = false;
     const int n = gfsi_writer_ask_all(w, &request, lanes, deadline, err);
     for (int i = 0; i < n; i++) {
-        if (gfsi_write_lane_has_ended(&lanes[i])) {
+        if (gfsi_write_lane_has_rebooted(&lanes[i])) {
             lanes[i].rc =
                 gfs_err_set(&lanes[i].err, GFS_EUNKNOWN, "the worker's machine was rebooted");
         } else if (lanes[i].create) { /* it has nothing to lose */

@@ -61,7 +61,7 @@ static int greet(struct gfs_writer *w, struct gfsi_write_candidate *c,
     struct gfsi_write_lane lane;
     int rc = ask_one(w, c, worker, GFS_DATA_STAT, &lane);
     const bool lost = rc == GFS_ESTALE;
-    if (gfsi_write_lane_has_ended(&lane)) {
+    if (rc == 0 && (lane.written.flags & GFS_DATA_ENDED) != 0) {
         note_reboot(w, c->worker);
         c->from = 0; /* its machine was booted, or it is from an older time */
     }

@@ -39,14 +39,14 @@ static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__Fil
     return w;
 }
 
-/* A copy whose session has ended may have lost unsynced bytes in a reboot, so it counts only if no other one goes on. */
+/* A copy from before a reboot may lack unsynced bytes, so it counts only if no other one goes on. */
 static bool counts(const struct gfsi_write_lane *lanes, size_t n, size_t i)
 {
     bool one_goes_on = false;
     for (size_t k = 0; k < n; k++) {
-        one_goes_on = one_goes_on || (lanes[k].rc == 0 && !gfsi_write_lane_has_ended(&lanes[k]));
+        one_goes_on = one_goes_on || (lanes[k].rc == 0 && !gfsi_write_lane_has_rebooted(&lanes[k]));
     }
-    return lanes[i].rc == 0 && !(one_goes_on && gfsi_write_lane_has_ended(&lanes[i]));
+    return lanes[i].rc == 0 && !(one_goes_on && gfsi_write_lane_has_rebooted(&lanes[i]));
 }
 
 /* With `turn`. What the workers have, from a session before. The longest is right: all of them have what was answered.

@@ -40,9 +40,9 @@ struct gfsi_write_lane {
     unsigned ticks;  /* short waits since then */
 };
 
-static inline bool gfsi_write_lane_has_ended(const struct gfsi_write_lane *lane)
+static inline bool gfsi_write_lane_has_rebooted(const struct gfsi_write_lane *lane)
 {
-    return lane->rc == 0 && (lane->written.flags & GFS_DATA_ENDED) != 0;
+    return lane->rc == 0 && (lane->written.flags & GFS_DATA_REBOOTED) != 0;
 }
 
 /* The same request to all lanes. WRITE: `data`, in pieces; else one frame. */

@@ -159,7 +159,8 @@ static void finish(struct gfsi_worker_response *r)
     const struct gfs_data_written body = {
         .length = htole64(state.length),
         .session = htole64(state.session),
-        .flags = htole32(state.ended ? GFS_DATA_ENDED : 0),
+        .flags =
+            htole32((state.ended ? GFS_DATA_ENDED : 0) | (state.rebooted ? GFS_DATA_REBOOTED : 0)),
     };
 
     memcpy(r->head + sizeof(r->header), &body, sizeof(body));

@@ -138,6 +138,7 @@ struct gfsi_worker_written_state {
     uint64_t length;
     uint64_t session; /* the highest that was seen */
     bool ended;
+    bool rebooted;
 };
 
 int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,

@@ -356,6 +356,7 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
         *out = (struct gfsi_worker_written_state){
             .length = atomic_load(&file->length),
             .session = file->record.session,
+            .rebooted = file->record.boot != file->all->boot,
             .ended = file->record.ended || file->record.boot != file->all->boot,
         };
     }

@@ -114,7 +114,8 @@ bool FakeWorker::Change(int fd, const gfs_data_header &request, const gfs_data_t
     header.id = request.id;
     header.status = static_cast<int16_t>(refused < 0 ? refused : write_status.load());
     if (header.status == 0) {
-        answer.flags = request.type == GFS_DATA_STAT && rebooted ? GFS_DATA_ENDED : 0;
+        answer.flags =
+            request.type == GFS_DATA_STAT && rebooted ? GFS_DATA_ENDED | GFS_DATA_REBOOTED : 0;
         rebooted = answer.flags != 0;
         header.status = static_cast<int16_t>(fails ? fails(request.type) : 0);
     }

@@ -148,12 +148,15 @@ struct gfs_data_target {
 struct gfs_data_written {
     uint64_t length;
     uint64_t session; /* the highest that the worker has seen */
-    uint32_t flags;   /* GFS_DATA_ENDED */
+    uint32_t flags;   /* GFS_DATA_ENDED, GFS_DATA_REBOOTED */
     uint32_t reserved;
 } __attribute__((packed));
 
 #define GFS_DATA_ENDED                                                                             \
     1u /* no session can write: the last one was closed, or the machine was booted */
+
+/* The machine was booted since the last session began, so unsynced bytes may be lost. From 0.3.0 on. */
+#define GFS_DATA_REBOOTED 2u
 
 #define GFS_DATA_SOURCES_MAX 3
 

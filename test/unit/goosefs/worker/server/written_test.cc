@@ -327,6 +327,10 @@ TEST_F(ServerWritten, a_writer_cannot_read_a_copy_from_before_a_reboot)
 
     DataClient c(socket_);
 
+    DataClient::Answer a;
+
+    ASSERT_EQ(0, Call(c, OtherFrame(GFS_DATA_STAT, 3, ticket), &a));
+    EXPECT_EQ(GFS_DATA_ENDED | GFS_DATA_REBOOTED, State(a).flags);
     EXPECT_EQ(GFS_EUNKNOWN, Call(c, OtherFrame(GFS_DATA_READ, 1, ticket, 0, 4)));
     EXPECT_EQ(0, Call(c, OtherFrame(GFS_DATA_READ, 2, Ticket(1, 2), 0, 4)));
     EXPECT_EQ("data", Read(c, 1, 0, 4));
