@@ -98,7 +98,10 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     pthread_mutex_lock(&t->mutex);
     w->writer = NULL;
     gfsi_fuse_writer_lose_buffer(t, w, drained);
-    w->lost = rc == GFS_EPRECONDITION || rc == GFS_EIO ? GFS_EIO : w->lost;
+    /* After a timeout the masters close the file, with as much as they can learn of. */
+    if (rc == GFS_EPRECONDITION || rc == GFS_EIO || (w->changed && gfs_err_retryable(rc))) {
+        w->lost = GFS_EIO;
+    }
     w->changed = w->changed && rc != 0;
     gfsi_fuse_writer_settle(t, w, GFSI_WRITER_NONE);
     return rc;

@@ -99,7 +99,8 @@ bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *
                                 bool *out_through);
 
 /* A writer also ends when it was not used for a moment, and nobody waits for that. If bytes were lost then, because another
- * machine has written the file meanwhile, the next fsync(2) or close(2) fails: with the returned error, once. */
+ * machine has written the file meanwhile, or may be lost after a timeout, the next fsync(2) or close(2) fails:
+ * with the returned error, once. */
 int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* Before something is written, or after the date was set (`date`): a successor has to tell the masters. */

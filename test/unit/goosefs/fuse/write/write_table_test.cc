@@ -126,6 +126,22 @@ TEST_F(Writers, WhatIsLostWhenNobodyWaitsShowsOnceAtTheNextClose)
     EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
 }
 
+TEST_F(Writers, AnEndThatTimesOutWithUnreportedChangesShowsAtTheNextClose)
+{
+    file_.close = GFS_ETIMEOUT;
+    for (const bool changed : {false, true}) {
+        OpenHandle(&t_, 7);
+        if (changed) {
+            gfsi_fuse_writer *w = gfsi_fuse_writer_get(&t_, 7);
+            gfsi_fuse_writer_changes(&t_, w, false);
+            gfsi_fuse_writer_put(&t_, w);
+        }
+        EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
+        EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), changed ? GFS_EIO : 0);
+        EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+    }
+}
+
 TEST_F(Writers, ASuccessorGoesOnWithThoseThatWereOpen)
 {
     gfsi_fuse_inodes successor;
