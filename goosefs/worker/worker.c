@@ -322,7 +322,9 @@ static int start_uploads(struct gfs_worker *w, struct gfs_err *err)
 
 static int start_copies(struct gfs_worker *w, struct gfs_err *err)
 {
-    return gfsi_worker_copies_start(w, &w->copies, err);
+    const int rc = gfs_ticker_start("recheck", gfsi_worker_recheck_tick, w, &w->recheck, err);
+
+    return rc < 0 ? rc : gfsi_worker_copies_start(w, &w->copies, err);
 }
 
 static int start_labels(struct gfs_worker *w, struct gfs_err *err)
@@ -421,6 +423,7 @@ struct gfs_worker *gfs_worker_stop(struct gfs_worker *w)
     }
     gfsi_worker_uploads_stop(w->uploads);
     gfsi_worker_copies_stop(w->copies);
+    gfs_ticker_free(w->recheck);
     gfsi_worker_labels_stop(w->labels);
     gfsi_worker_loads_stop(w->loads);
     gfsi_worker_server_stop(w->server);

@@ -7,6 +7,7 @@
 #include <gfs/worker/worker.h>
 
 #include "tasks/copies.h"
+#include "tasks/recheck.h"
 #include "tasks/labels.h"
 #include "tasks/loads.h"
 #include "mounts.h"
@@ -37,6 +38,7 @@ struct gfs_worker {
     struct gfsi_worker_store *store;
     struct gfsi_worker_uploads *uploads;
     struct gfsi_worker_copies *copies;
+    struct gfs_ticker *recheck;
     struct gfsi_worker_labels *labels;
     struct gfsi_worker_loads *loads;
     struct gfsi_worker_server *server;

@@ -74,12 +74,13 @@ static void add_row(struct gfsi_worker_written_report *report,
     row->length = entry->length;
     row->version_id = entry->version_id;
     row->session = entry->session;
+    row->in_doubt = entry->in_doubt;
+    row->failed = entry->failed;
     gfs_label_encode(&entry->label, label);
     row->label = (ProtobufCBinaryData){GFS_LABEL_SIZE, label};
     if ((entry->label.flags & GFS_LABEL_ORPHAN) != 0) {
         row->path = (char *)(uintptr_t)entry->path;
         row->ended = entry->ended;
-        row->failed = entry->failed;
         row->crc_length = entry->crc_length;
         row->crc = entry->crc;
     }

@@ -160,7 +160,7 @@ static void finish(struct gfsi_worker_response *r)
         .length = htole64(state.length),
         .session = htole64(state.session),
         .flags =
-            htole32((state.ended ? GFS_DATA_ENDED : 0) | (state.rebooted ? GFS_DATA_REBOOTED : 0)),
+            htole32((state.ended ? GFS_DATA_ENDED : 0) | (state.in_doubt ? GFS_DATA_REBOOTED : 0)),
     };
 
     memcpy(r->head + sizeof(r->header), &body, sizeof(body));

@@ -40,6 +40,9 @@ static int begin_written(struct gfsi_worker_response *r, struct gfs_err *err)
     }
     rc = gfsi_worker_written_find(written, &r->subject.write, &r->written, err);
     rc = rc < 0 ? rc : gfsi_worker_written_check_boot(r->written, &r->subject.write, err);
+    if (rc == 0 && r->subject.no_doubt && gfsi_worker_written_is_in_doubt(r->written)) {
+        return gfs_err_set(err, GFS_EUNKNOWN, "a reboot may have lost unsynced bytes of this copy");
+    }
     return rc < 0 ? rc : 1;
 }
 

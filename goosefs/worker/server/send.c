@@ -192,6 +192,7 @@ static bool is_ordinary(const struct gfsi_worker_response *r)
     switch (r->header.status) {
     case GFS_EFBIG: return true; /* the errno of a write or truncate */
     case GFS_ERANGE: return type == GFS_DATA_READ && r->subject.is_written; /* it was cut */
+    case GFS_EUNKNOWN: return r->subject.no_doubt;
     case GFS_EUNSUPPORTED: return type == GFS_DATA_OPEN;
     case GFS_EUNAVAIL: return type == GFS_DATA_PING; /* the first key has yet to come */
     case GFS_EPRECONDITION:                          /* not cached */

@@ -30,6 +30,7 @@ struct gfsi_worker_subject {
     struct gfsi_worker_target target; /* of a write ticket: only offset, length and client */
     bool is_written;
     bool create;
+    bool no_doubt;
     bool by_file;                           /* a client here takes a descriptor instead of bytes */
     struct gfsi_worker_chain_member caller; /* SOURCES: the worker that asks */
     struct gfs_write_ticket write;          /* is_written */

@@ -157,6 +157,7 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
     };
     if (gfs_ticket_read(ticket, ticket_len, &t) < 0) {
         out->is_written = true;
+        out->no_doubt = (flags & GFS_DATA_NO_DOUBT) != 0;
         return gfs_write_ticket_read(ticket, ticket_len, &out->write);
     }
     out->target.inode_id = t.inode_id;

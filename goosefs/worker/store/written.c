@@ -93,6 +93,7 @@ struct gfsi_worker_written_file *gfsi_worker_written_file_new(struct gfsi_worker
     gfsi_worker_object_init(&file->object, &type, dir);
     pthread_mutex_init(&file->io, NULL);
     file->all = dir->store->written;
+    file->edits = 1;
     file->id = file->record.file_id = file_id;
     file->inode_id = file->record.inode_id = inode_id;
     file->record.path = file->path = strdup(path);

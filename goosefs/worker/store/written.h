@@ -138,8 +138,14 @@ struct gfsi_worker_written_state {
     uint64_t length;
     uint64_t session; /* the highest that was seen */
     bool ended;
-    bool rebooted;
+    bool in_doubt;
 };
+
+/* Whether a reboot may have lost unsynced bytes (docs/decisions/015-written-files-on-workers.md). Waits for nothing. */
+bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file);
+
+/* The file was in doubt, and has matched its checksum. False: a writer has begun a session since. */
+bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file);
 
 int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
                              struct gfsi_worker_written_state *out, struct gfs_err *err);
@@ -167,6 +173,7 @@ struct gfsi_worker_written_entry {
     uint32_t crc;
     bool ended;
     bool failed;
+    bool in_doubt;
     bool clean;
     int64_t
         released_ns; /* when it got GFS_LABEL_RELEASED; monotonic. 0: it is from before this process */

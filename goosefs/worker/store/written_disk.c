@@ -232,6 +232,7 @@ int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_
     pthread_mutex_lock(&file->io);
     number = file->record.number;
 
+    const uint64_t edits = file->edits;
     bool named = file->named;
 
     pthread_mutex_unlock(&file->io);
@@ -247,6 +248,7 @@ int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_
         return rc;
     }
     file->named = true;
+    file->flushed = edits;
     file->recorded = file->recorded || file->record.number == number;
     return 0;
 }

@@ -67,6 +67,7 @@ static bool lend(struct gfsi_worker_written_file *base, struct gfsi_worker_writt
     base->record.ended = true;
     base->record.sealed = true;
     file->base = base;
+    file->in_doubt = file->in_doubt || base->in_doubt;
     if (file->object.state == GFSI_STATE_NEW) { /* a rename stays within a file system */
         file->object.dir = base->object.dir;
     }

@@ -32,6 +32,7 @@ static int begin_session(struct gfsi_worker_written_file *file, uint64_t session
     file->record.session = session;
     if (session != GFSI_WRITTEN_MASTERS) { /* a writer repairs what a reboot has lost */
         file->record.boot = file->all->boot;
+        file->record.synced = false;
     }
     file->record.ended = false;
     file->record.crc_length = 0; /* from now on it may be wrong */
@@ -63,6 +64,25 @@ void gfsi_worker_written_seal(struct gfsi_worker_written_file *file,
         (void)gfsi_worker_written_note(file, false, NULL); /* it is so in this process anyway */
         atomic_store(&file->sealed, true);
     }
+}
+
+bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file)
+{
+    return file->in_doubt;
+}
+
+bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    if (!file->in_doubt) {
+        return false;
+    }
+    file->record.synced = true;
+    if (gfsi_worker_written_note(file, false, NULL) < 0) {
+        gfsi_worker_written_show(file); /* the next process checks it again */
+    }
+    return true;
 }
 
 int gfsi_worker_written_check_boot(const struct gfsi_worker_written_file *file,
@@ -193,6 +213,7 @@ static int write_once(struct gfsi_worker_written_file *file, const struct gfs_wr
     }
 
     gfsi_worker_written_unshare(file, offset);
+    file->edits++;
 
     size_t done = gfsi_worker_written_put_bytes(file, fd, data, len, at);
     int errnum = errno;
@@ -249,6 +270,7 @@ static int truncate_once(struct gfsi_worker_written_file *file,
         return rc;
     }
     gfsi_worker_written_unshare(file, length);
+    file->edits++;
     if (ftruncate(fd, (off_t)(GFSI_WRITTEN_HEADER + length)) < 0) {
         return gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
     }
@@ -325,11 +347,13 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
     }
 
     int rc = check_writer(file, ticket, err);
+    const bool synced = file->record.synced;
 
     if (rc < 0) {
         return rc;
     }
     file->record.ended = true;
+    file->record.synced = synced || (file->flushed == file->edits && !file->in_doubt);
     gfsi_worker_written_take_label(file, ticket);
     if (file->crc_length == atomic_load(&file->length)) {
         file->record.crc = file->crc;
@@ -337,6 +361,7 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
     }
     rc = gfsi_worker_written_note(file, false, err);
     file->record.ended = rc == 0;
+    file->record.synced = rc == 0 ? file->record.synced : synced;
     if (file->record.label.time_ms != 0 &&
         (file->record.label.flags & (GFS_LABEL_KEPT | GFS_LABEL_RELEASED)) == 0) {
         atomic_store(&file->all->closed_ns, gfs_clock_mono());
@@ -356,7 +381,7 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
         *out = (struct gfsi_worker_written_state){
             .length = atomic_load(&file->length),
             .session = file->record.session,
-            .rebooted = file->record.boot != file->all->boot,
+            .in_doubt = file->in_doubt,
             .ended = file->record.ended || file->record.boot != file->all->boot,
         };
     }

@@ -49,6 +49,8 @@ void gfsi_worker_written_show(struct gfsi_worker_written_file *file)
     file->shown.crc = r->crc;
     file->shown.ended = r->ended;
     file->shown.label = r->label;
+    file->in_doubt =
+        (r->boot != file->all->boot && !r->synced) || (file->base != NULL && file->base->in_doubt);
     atomic_fetch_add(&file->all->changes, 1);
 }
 
@@ -67,6 +69,7 @@ static struct gfsi_worker_written_entry entry_of(const struct gfsi_worker_writte
     entry.length = atomic_load(&file->length);
     entry.version_id = atomic_load(&file->version_id);
     entry.failed = atomic_load(&file->failed);
+    entry.in_doubt = file->in_doubt;
     entry.clean = file->object.state == GFSI_STATE_CLEAN;
     entry.path = "";
     return entry;

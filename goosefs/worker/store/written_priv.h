@@ -39,6 +39,7 @@ struct gfsi_worker_written_file {
     unsigned borrowers;
 
     atomic_bool failed;
+    atomic_bool in_doubt;
     atomic_bool overwritten; /* a successor has changed its bytes */
     atomic_bool sealed;      /* and the record says so */
     /* A reference, set once; NULL: nothing was spilled. Versions with one disk file share it. */
@@ -53,6 +54,8 @@ struct gfsi_worker_written_file {
     bool found;          /* by the start of this process: it has things to lose */
     bool named;          /* the directory has it on disk */
     bool recorded;       /* the newest record is on disk */
+    uint64_t edits;      /* counts the changes of its bytes, from 1 ... */
+    uint64_t flushed;    /* ... and up to which one they are on disk */
     uint32_t crc;        /* of the first crc_length bytes, as long as they are written in order */
     uint64_t crc_length; /* UINT64_MAX: not known */
     uint64_t shared;     /* bytes from the start that predecessors still serve */
@@ -144,7 +147,7 @@ void gfsi_worker_written_disown(struct gfsi_worker_written_file *file);
 /* Locked. Moves the file to an array; NULL: out of its one. False: out of memory, and it stays where it was. */
 bool gfsi_worker_written_relist(struct gfsi_worker_written_file *file,
                                 struct gfsi_worker_written_array *array);
-/* Under `io`. Copies the record to `shown`. */
+/* Under `io`. Copies the record to `shown` and `in_doubt`. */
 void gfsi_worker_written_show(struct gfsi_worker_written_file *file);
 
 /* ---- written_inherit.c ---- */

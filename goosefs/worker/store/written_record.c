@@ -15,6 +15,7 @@
 #define SERVED   8u /* `upload_key` is the version's id */
 #define LABELLED 16u
 #define SPILLED  32u
+#define SYNCED   64u /* a hint, which earlier releases drop */
 
 #define TRAILER_MAGIC UINT32_C(0x32465747) /* "GWF2" */
 #define SPILL_MAGIC   UINT32_C(0x33465747) /* "GWF3" */
@@ -122,7 +123,7 @@ size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
         .mount_id = htole32(r->mount_id),
         .flags = htole32(LABELLED | (r->ended ? ENDED : 0) | (r->failed ? FAILED : 0) |
                          (r->sealed ? SEALED : 0) | (r->version_id != 0 ? SERVED : 0) |
-                         (r->spill_id != 0 ? SPILLED : 0)),
+                         (r->spill_id != 0 ? SPILLED : 0) | (r->synced ? SYNCED : 0)),
         .path_size = htole16((uint16_t)path_size),
         .upload_size = htole16((uint16_t)upload_size),
     };
@@ -196,6 +197,7 @@ int gfsi_worker_written_decode(const uint8_t *data, size_t len,
         .crc = le32toh(fixed.crc),
         .mount_id = le32toh(fixed.mount_id),
         .ended = (flags & ENDED) != 0,
+        .synced = (flags & SYNCED) != 0,
         .sealed = (flags & SEALED) != 0,
         .failed = (flags & FAILED) != 0,
         .path = path,

@@ -27,6 +27,7 @@ struct gfsi_worker_written_record {
     uint32_t crc;
     uint32_t mount_id;
     bool ended;
+    bool synced; /* the session has ended, and all its changes are on disk */
     bool sealed;
     bool failed;
     /* Absolute: in the namespace, as of `label`. Relative: at the origin, when the file was created. */

@@ -11,12 +11,12 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/base/ticker.h>
 #include <gfs/base/zeros.h>
 
 #include "heartbeat/link.h"
+#include "tasks/recheck.h"
 #include "tasks/uploads.h"
 #include "worker_priv.h"
 #include "store/written.h"
@@ -67,34 +67,6 @@ static int copy_bytes(struct gfsi_worker_copies *copies, struct gfsi_worker_writ
     return rc;
 }
 
-/* 1: the bytes on the disk have the record's checksum. 0: they don't, or there is none. */
-static int has_checksum(struct gfsi_worker_copies *copies, struct gfsi_worker_written_file *file,
-                        const struct gfsi_worker_written_entry *entry, struct gfs_err *err)
-{
-    char *buffer gfs_auto_free = malloc(CHUNK);
-    int64_t begin = gfs_clock_mono();
-    uint32_t crc = 0;
-
-    if (buffer == NULL) {
-        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
-    }
-    if (entry->crc_length != entry->length) {
-        return 0;
-    }
-    for (uint64_t at = 0; at < entry->length; at += CHUNK) {
-        size_t len = entry->length - at < CHUNK ? (size_t)(entry->length - at) : CHUNK;
-
-        if (!pace(copies, begin, at)) {
-            return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
-        }
-        if (gfsi_worker_written_read(file, at, buffer, len, NULL) < 0) {
-            return 0;
-        }
-        crc = gfs_crc32c(crc, buffer, len);
-    }
-    return crc == entry->crc;
-}
-
 /* Whether this worker has the whole file already, 1 or 0. A copy that the leader has not heard of was synced before its record
  * said that it has ended. A writer's file, from before this worker was taken for lost, may never have been synced. */
 static int is_there(struct gfsi_worker_copies *copies, const struct gfs_write_ticket *ticket,
@@ -109,11 +81,51 @@ static int is_there(struct gfsi_worker_copies *copies, const struct gfs_write_ti
 
     if (there && entry.session != GFSI_WRITTEN_COPY) {
         there = (entry.label.flags & GFS_LABEL_CLOSED) != 0
-                    ? has_checksum(copies, file, &entry, err)
+                    ? gfsi_worker_recheck_file(copies->ticker, file, &entry, err)
                     : 0;
     }
     gfsi_worker_written_unref(file);
     return there;
+}
+
+/* 1, 0, or an error that may pass. */
+static int has_sound_copy(struct gfsi_worker_peer *peer, uint64_t length, struct gfs_err *err)
+{
+    struct gfs_data_written state;
+    struct gfs_err why = GFS_ERR_INIT;
+    const int rc = gfsi_worker_peer_stat(peer, &state, &why);
+
+    return gfs_err_retryable(rc)
+               ? gfs_err_set(err, rc, "%s", why.text)
+               : rc == 0 && state.length >= length && (state.flags & GFS_DATA_REBOOTED) == 0;
+}
+
+/* `peer` names the task's first source. The new copy may replace the only sound one, so the second source has to answer before
+ * a copy in doubt is used. */
+static int open_source(const Goosefs__V1__CopyTask *task, struct gfsi_worker_peer *peer,
+                       struct gfs_err *err)
+{
+    struct gfsi_worker_peer other = *peer;
+    int rc = gfsi_worker_peer_open(peer, err);
+
+    if (rc < 0 || task->other_address[0] == '\0') {
+        return rc;
+    }
+    rc = has_sound_copy(peer, task->length, err);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+    other.address = task->other_address;
+    other.worker = task->other_worker;
+    rc = gfsi_worker_peer_open(&other, err);
+    rc = rc < 0 ? rc : has_sound_copy(&other, task->length, err);
+    if (rc <= 0) {
+        gfsi_worker_peer_close(&other);
+        return rc;
+    }
+    gfsi_worker_peer_close(peer);
+    *peer = other;
+    return 0;
 }
 
 static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *task,
@@ -143,7 +155,7 @@ static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
     }
 
     char last = 0;
-    int rc = gfsi_worker_peer_open(&peer, err);
+    int rc = open_source(task, &peer, err);
 
     /* What is here from before goes only once the source has shown that it has the file to its end. */
     rc = rc < 0 || task->length == 0

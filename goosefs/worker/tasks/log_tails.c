@@ -43,6 +43,7 @@ static int read_tail(struct gfsi_worker_written_file *file, Goosefs__V1__LogTail
     const size_t len = rest < GFS_CHANGE_LOG_TAIL_MAX ? (size_t)rest : GFS_CHANGE_LOG_TAIL_MAX;
     struct gfsi_worker_piece piece = {.fd = -1};
 
+    tail->in_doubt = gfsi_worker_written_is_in_doubt(file);
     if (len == 0) {
         return 0;
     }

@@ -331,7 +331,7 @@ static int begin(struct gfsi_worker_upload_job *job, struct gfs_err *err)
     job->crc = file->record.crc;
     job->has_crc = state.length > 0 && file->record.crc_length == state.length;
     job->rebooted = file->record.boot != file->all->boot;
-    if (job->rebooted && !job->has_crc && state.length > 0 && job->what->has_other) {
+    if (state.in_doubt && !job->has_crc && state.length > 0 && job->what->has_other) {
         return gfs_err_set(err, GFS_EUNKNOWN,
                            "this worker's machine was rebooted, so another copy is tried first");
     }

@@ -106,6 +106,9 @@ enum gfs_data_type {
  * each other so. */
 #define GFS_DATA_HERE 4u
 
+/* The same bit in a READ of a written file: a copy with GFS_DATA_REBOOTED answers UNKNOWN. Workers before 0.3.0 ignore it. */
+#define GFS_DATA_NO_DOUBT GFS_DATA_HERE
+
 /* gfs_data_target.flags of a READ from a client to its node's worker: what is missing is copied from other workers, and kept
  * as an extra copy. With GFS_DATA_HERE only if some of these GFS_DATA_READ_MAX aligned bytes are there. PRECONDITION: they are
  * not, or there is no room. After any error the client asks the home worker. */
@@ -155,7 +158,8 @@ struct gfs_data_written {
 #define GFS_DATA_ENDED                                                                             \
     1u /* no session can write: the last one was closed, or the machine was booted */
 
-/* The machine was booted since the last session began, so unsynced bytes may be lost. From 0.3.0 on. */
+/* The copy is in doubt: the machine was booted since the last session began, and that session may have left unsynced bytes.
+ * Also of a file that has just inherited such a copy. From 0.3.0 on. */
 #define GFS_DATA_REBOOTED 2u
 
 #define GFS_DATA_SOURCES_MAX 3

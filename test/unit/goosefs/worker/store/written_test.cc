@@ -190,6 +190,29 @@ TEST_F(Written, a_closed_session_writes_no_more_but_a_higher_one_does)
 }
 
 // Its writer can't know whether the machine lost what it did not sync.
+TEST_F(Written, a_boot_puts_a_file_in_doubt_unless_it_was_synced_when_it_ended)
+{
+    Open();
+    for (uint64_t id = 1; id <= 5; id++) {
+        ASSERT_EQ(0, Write(Ticket(id), 0, "data"));
+        ASSERT_EQ(0, Sync(Ticket(id)));
+    }
+    ASSERT_EQ(0, Write(Ticket(2), 0, "more"));
+    ASSERT_EQ(0, Truncate(Ticket(3), 1));
+    for (uint64_t id = 1; id <= 4; id++) {
+        ASSERT_EQ(0, End(Ticket(id)));
+    }
+    ASSERT_EQ(0, Write(Ticket(4, 2), 0, "more"));
+    for (const char *boot : {"boot-2", "boot-3"}) {
+        Restart(boot);
+        for (uint64_t id = 1; id <= 5; id++) {
+            EXPECT_EQ(id != 1, State(id).in_doubt) << id;
+            ASSERT_EQ(0, Sync(Ticket(id, 0)));
+            ASSERT_EQ(0, End(Ticket(id, GFSI_WRITTEN_MASTERS)));
+        }
+    }
+}
+
 TEST_F(Written, a_boot_ends_the_session)
 {
     Open();

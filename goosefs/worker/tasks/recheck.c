@@ -1,0 +1,79 @@
+#include "tasks/recheck.h"
+
+#include <stdlib.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/crc32c.h>
+#include <gfs/base/log.h>
+
+#include "worker_priv.h"
+
+#define CHUNK (UINT32_C(1) << 20)
+#define PAGE  64
+
+int gfsi_worker_recheck_file(struct gfs_ticker *ticker, struct gfsi_worker_written_file *file,
+                             const struct gfsi_worker_written_entry *entry, struct gfs_err *err)
+{
+    if (!entry->ended || entry->crc_length != entry->length) {
+        return 0;
+    }
+
+    char *buffer gfs_auto_free = malloc(CHUNK);
+    uint32_t crc = 0;
+
+    if (buffer == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    for (uint64_t at = 0; at < entry->length; at += CHUNK) {
+        const size_t len = entry->length - at < CHUNK ? (size_t)(entry->length - at) : CHUNK;
+
+        if (!gfs_ticker_sleep(ticker, 0)) {
+            return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
+        }
+        if (gfsi_worker_written_read(file, at, buffer, len, NULL) < 0) {
+            return 0;
+        }
+        crc = gfs_crc32c(crc, buffer, len);
+    }
+    return crc == entry->crc;
+}
+
+/* An empty file may have lost all its bytes, and had no checksum. */
+static bool end_doubt(const struct gfs_worker *worker,
+                      const struct gfsi_worker_written_entry *entry)
+{
+    const struct gfs_write_ticket ticket = {.inode_id = entry->inode_id, .file_id = entry->file_id};
+    struct gfsi_worker_written_file *file = NULL;
+    const bool intact = entry->length > 0 &&
+                        gfsi_worker_written_find(gfsi_worker_store_written(worker->store), &ticket,
+                                                 &file, NULL) == 0 &&
+                        gfsi_worker_recheck_file(worker->recheck, file, entry, NULL) == 1 &&
+                        gfsi_worker_written_end_doubt(file);
+
+    gfsi_worker_written_unref(file);
+    return intact;
+}
+
+int64_t gfsi_worker_recheck_tick(void *arg)
+{
+    const struct gfs_worker *worker = arg;
+    struct gfsi_worker_written_entry entries[PAGE];
+    struct gfsi_worker_written_page page = {.entries = entries, .max = PAGE};
+    size_t found = 0;
+    size_t intact = 0;
+
+    do {
+        const size_t n = gfsi_worker_written_list(gfsi_worker_store_written(worker->store), &page);
+
+        for (size_t i = 0; i < n; i++) {
+            found += entries[i].in_doubt;
+            intact += entries[i].in_doubt && end_doubt(worker, &entries[i]);
+        }
+    } while (page.at != 0 && gfs_ticker_sleep(worker->recheck, 0));
+
+    if (found > 0) {
+        gfs_info("worker", "checked the unsynced files from before the reboot",
+                 "intact=%zu in_doubt=%zu", intact, found - intact);
+    }
+    return GFS_TICKER_IDLE;
+}

@@ -1,0 +1,17 @@
+/* Compares closed written files with their checksums, so that a reboot leaves only unverifiable or damaged copies in doubt. */
+#ifndef GFSI_WORKER_RECHECK_H
+#define GFSI_WORKER_RECHECK_H
+
+#include <gfs/base/ticker.h>
+
+#include "store/written.h"
+
+/* 1: the bytes on the disk have the entry's checksum. 0: they don't, or there is none. GFS_ECANCELLED: `ticker`, on whose
+ * thread this runs, stops. */
+int gfsi_worker_recheck_file(struct gfs_ticker *ticker, struct gfsi_worker_written_file *file,
+                             const struct gfsi_worker_written_entry *entry, struct gfs_err *err);
+
+/* For the worker's ticker `recheck`: one pass through the files that are in doubt. */
+gfs_tick_fn gfsi_worker_recheck_tick;
+
+#endif
