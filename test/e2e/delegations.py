@@ -14,11 +14,14 @@ import subprocess
 import sys
 import threading
 import time
+import uuid
 from pathlib import Path
 
 STATE, ORIGIN = map(Path, sys.argv[1:3])
 FIRST, SECOND = STATE / "first", STATE / "second"
 ATTEMPTS = 60
+BOOT_ID = "/proc/sys/kernel/random/boot_id"
+HEADER = 16384  # of a written file on a worker
 FROZEN_S = 0.8  # below the time for which a client trusts a delegation without a lease
 
 
@@ -242,12 +245,47 @@ def cut_off_node(tree):
     finally:
         send(signal.SIGCONT, frozen)
     assert f"d{tree.rounds}" not in names
+    expect_reported_loss(tree)
+
+
+def expect_reported_loss(tree):
     try:
         os.fsync(tree.fd)
         sys.exit("fsync has hidden the loss")
     except OSError as error:
         assert error.errno == errno.EIO
     os.fsync(tree.fd)
+
+
+def lose_power(tree, damaged):
+    """So many workers return with zeros in place of their logs."""
+    victims = [*client(), *pids("goosefs-worker"), *masters()]
+    send(signal.SIGSTOP, victims)
+    directories = sorted((STATE / "node").glob("**/goosefsworker/written"))
+    assert len(directories) == 2
+    for directory in directories[:damaged]:
+        logs = [p for p in directory.glob("*/*") if b"draft" in p.read_bytes()[HEADER:]]
+        assert logs
+        for log in logs:
+            size = log.stat().st_size
+            os.truncate(log, HEADER)
+            os.truncate(log, size + 100)
+    boot_id = STATE / f"{tree.name}.boot_id"
+    boot_id.write_text(f"{uuid.uuid4()}\n")
+    subprocess.run(["mount", "--bind", boot_id, BOOT_ID], check=True)
+    send(signal.SIGKILL, victims)
+
+
+def one_zeroed_log(tree):
+    lose_power(tree, 1)
+    tree.check(SECOND)
+    expect_reported_loss(tree)  # nothing proves that the other log was complete
+
+
+def zeroed_logs(tree):
+    lose_power(tree, 2)
+    assert f"d{tree.rounds}" not in os.listdir(SECOND / tree.name)
+    expect_reported_loss(tree)
 
 
 def killed_node(tree):
@@ -263,5 +301,5 @@ for case in [globals()[name] for name in sys.argv[3:]]:
     changed.change_without_masters()
     case(changed)
     os.close(changed.fd)
-    if case is not cut_off_node:
+    if case not in (cut_off_node, zeroed_logs):
         eventually("the origin has all changes", lambda t=changed: t.is_at(ORIGIN))

@@ -1,6 +1,6 @@
 /* Ends a delegation whose holder does not. Its workers fence the log, and send the tail with a heartbeat. A client acknowledges
  * a change only when all of its workers have the record, so the tail of any one worker has every acknowledged change. The others
- * are waited for a moment, because a worker whose machine was rebooted may have less. */
+ * are waited for a moment, because a worker whose machine was rebooted may have less: its log alone counts as incomplete. */
 #include "service/leases/delegation_state_priv.h"
 
 #include <inttypes.h>
@@ -68,6 +68,18 @@ static bool is_fencing(const struct gfsi_master_watch *w, int64_t now_ms)
     return w->abandoned || (w->recalled_ms != 0 && now_ms - w->recalled_ms >= HOLDER_MS);
 }
 
+/* A power failure may leave a log at its full length, with zeros in place of records. */
+static uint64_t find_valid_end(const Goosefs__V1__LogTail *tail, uint64_t applied)
+{
+    size_t at = applied - tail->offset;
+    const uint8_t *body = NULL;
+    size_t len = 0;
+
+    while (gfs_change_log_next(tail->records.data, tail->records.len, &at, &body, &len)) {
+    }
+    return tail->offset + at;
+}
+
 static void take_tail(struct gfsi_master_delegations *all, uint64_t worker,
                       const Goosefs__V1__LogTail *tail)
 {
@@ -84,17 +96,25 @@ static void take_tail(struct gfsi_master_delegations *all, uint64_t worker,
         return;
     }
 
-    if (w->reported == 0 || tail->length > w->log_length) {
+    const uint64_t end = find_valid_end(tail, w->delegation.applied);
+
+    if (w->reported == 0 || end > w->tail_end) {
         gfs_buf_fini(&w->tail);
         gfs_buf_init(&w->tail, GFS_CHANGE_LOG_TAIL_MAX + 1);
         if (tail->records.len > 0 &&
             gfs_buf_append(&w->tail, tail->records.data, tail->records.len) != 0) {
             w->reported = 0; /* all workers are asked again */
             w->fenced_ms = 0;
+            w->sound_length = 0;
             return;
         }
         w->tail_offset = tail->offset;
-        w->log_length = tail->length;
+        w->tail_end = end;
+    }
+
+    w->has_doubt = w->has_doubt || tail->in_doubt;
+    if (!tail->in_doubt && tail->length > w->sound_length) {
+        w->sound_length = tail->length;
     }
 
     w->reported |= bit_of(w, worker);
@@ -172,8 +192,11 @@ static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntr
             continue;
         }
 
+        /* A fence makes an empty log where a worker has none. */
+        batch->incomplete = w->sound_length == 0 || w->sound_length < w->delegation.applied;
+
         const uint32_t client = (uint32_t)(w->delegation.first_writer >> 32);
-        if (w->fenced_ms == 0) {
+        if (w->fenced_ms == 0 || (batch->incomplete && w->has_doubt)) {
             all->given_up[client % GFSI_GIVEN_UP_PLACES] = client;
         }
 
@@ -182,8 +205,6 @@ static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntr
         batch->offset = w->tail_offset;
         batch->records = (ProtobufCBinaryData){tail->len, (uint8_t *)tail->data};
         batch->ends = true;
-        /* A fence makes an empty log where a worker has none. */
-        batch->incomplete = w->log_length == 0 || w->log_length < w->delegation.applied;
         return true;
     }
     return false;

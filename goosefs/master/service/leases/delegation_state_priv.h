@@ -25,10 +25,12 @@ struct gfsi_master_watch {
     bool abandoned;      /* its holder answers for nothing */
     bool in_journal;     /* the thread's own */
 
-    int64_t fenced_ms;   /* when the first tail came; 0: none has */
-    int64_t retry_ms;    /* the last batch is not proposed again before */
-    unsigned reported;   /* a bit for each of the workers */
-    uint64_t log_length; /* the longest that a worker has */
+    int64_t fenced_ms;     /* when the first tail came; 0: none has */
+    int64_t retry_ms;      /* the last batch is not proposed again before */
+    unsigned reported;     /* a bit for each of the workers */
+    uint64_t sound_length; /* of the longest log that is not in doubt */
+    bool has_doubt;        /* a reboot may have cut a worker's log */
+    uint64_t tail_end;     /* of the last valid record of `tail`, in the log */
     uint64_t tail_offset;
     struct gfs_buf tail;
 };
