@@ -62,7 +62,7 @@ gfs_test(master_ns_test
             namespace/ns_sync_test.cc namespace/ns_test.cc namespace/ns_version_test.cc
             namespace/ns_walk_test.cc namespace/ns_work_test.cc
             namespace/ns_batch_test.cc namespace/ns_depth_test.cc
-            namespace/ns_holes_test.cc namespace/ns_removed_test.cc
+            namespace/ns_forced_close_test.cc namespace/ns_holes_test.cc namespace/ns_removed_test.cc
             namespace/ns_dates_test.cc
     DEPS gfs_master_ns gfs_ticket gfs_dep_lmdb)
 target_link_options(master_ns_test PRIVATE -Wl,--wrap=calloc)

@@ -513,6 +513,7 @@ int64_t gfsi_master_apply_write(struct gfsi_master_view *tx, const Goosefs__V1__
     if ((inode->flags & GFSI_OPEN) != 0) {
         rc = gfsi_master_view_mark(tx, inode->id, &mark);
         rc = rc == 0 && mark.writer != entry->writer ? GFS_EPRECONDITION : rc;
+        rc = rc == 0 && entry->mark != 0 && entry->mark != mark.number ? GFS_EPRECONDITION : rc;
     } else {
         rc = entry->opens ? begin_writing(tx, inode, &mark) : GFS_EPRECONDITION;
     }

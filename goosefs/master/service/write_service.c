@@ -362,8 +362,7 @@ static int end_writer(struct gfsi_master_request *r, const struct gfsi_master_in
     Goosefs__V1__WriteEntry write;
 
     gfsi_master_writers_end(r->m->writers, inode->id);
-    gfsi_master_writers_end_entry(r->m, inode, &writer->at, writer, &write);
-    write.keep = gfsi_master_keeps_written(r->m, r->view, inode, &writer->at);
+    gfsi_master_writers_end_entry(r->m, r->view, inode, &writer->at, writer, &write);
     r->ends_other = true;
     return gfsi_master_write_propose(r, &write, NULL, err);
 }

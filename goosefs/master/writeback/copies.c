@@ -54,12 +54,12 @@ static size_t find_present(struct gfsi_master_follow *f, const struct gfsi_maste
 }
 
 /* Where others reach the worker that has the file; "" when it is not known. */
-static void find_address(const workers_list *list, struct gfsi_master_copy *copy)
+static void find_address(const workers_list *list, struct gfsi_master_copy_source *source)
 {
     for (size_t i = 0; i < list->n_workers; i++) {
-        if (list->workers[i]->id == copy->from) {
-            gfs_str_copy(copy->address, sizeof(copy->address), list->workers[i]->data_address);
-            copy->proves = list->workers[i]->proves;
+        if (list->workers[i]->id == source->worker) {
+            gfs_str_copy(source->address, sizeof(source->address), list->workers[i]->data_address);
+            source->proves = list->workers[i]->proves;
         }
     }
 }
@@ -117,10 +117,18 @@ static bool begin(struct gfsi_master_follow *f, const workers_list *list,
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_copy *place = find_place(f);
     const struct gfsi_master_step *step = gfsi_master_steps_find(f, copy->inode_id);
+    const uint64_t damaged = step != NULL && step->work.writer == at->writer ? step->damaged : 0;
 
     /* A copy of damaged bytes would get a checksum that matches them. */
-    if (step != NULL && step->work.writer == at->writer && step->damaged == copy->from) {
+    if (damaged == copy->from.worker) {
         return false;
+    }
+
+    for (size_t i = 0; i < n; i++) {
+        if (workers[i] != copy->from.worker && workers[i] != damaged &&
+            gfsi_master_placement_is_live(f->m->placement, workers[i], gfsi_master_now_ms())) {
+            copy->other.worker = workers[i];
+        }
     }
 
     if (place == NULL || !stays(f, copy->inode_id, at) || find_copy(f, at->writer) != NULL ||
@@ -133,7 +141,8 @@ static bool begin(struct gfsi_master_follow *f, const workers_list *list,
     copy->state = GFSI_COPY_RUNS;
     copy->writer = at->writer;
     copy->to = workers[n - 1];
-    find_address(list, copy);
+    find_address(list, &copy->from);
+    find_address(list, &copy->other);
     *place = *copy;
     return true;
 }
@@ -154,11 +163,12 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
 
         workers[i] = worker;
         copy.replaces = gfsi_master_is_decommissioned(view, worker) ? worker : copy.replaces;
-        copy.from =
-            gfsi_master_placement_is_live(f->m->placement, worker, now_ms) ? worker : copy.from;
+        copy.from.worker = gfsi_master_placement_is_live(f->m->placement, worker, now_ms)
+                               ? worker
+                               : copy.from.worker;
     }
 
-    if (copy.replaces == 0 || copy.from == 0 ||
+    if (copy.replaces == 0 || copy.from.worker == 0 ||
         gfsi_master_has_enough_staying(f->m, view, inode, at) ||
         !begin(f, list, at, workers, at->n, &copy)) {
         return false;
@@ -196,11 +206,11 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         return;
     }
 
-    copy.from = workers[0];
+    copy.from.worker = workers[0];
     if (begin(f, list, &at, workers, n, &copy)) {
         gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
                  "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode_id,
-                 inode.length, copy.from, copy.to);
+                 inode.length, copy.from.worker, copy.to);
     }
 }
 
@@ -321,7 +331,7 @@ static bool next_done(struct gfsi_master_follow *f, struct gfsi_master_copy *out
 
         if ((copy->state == GFSI_COPY_RESTS && copy->rests_ms <= now_ms) ||
             (copy->state == GFSI_COPY_RUNS &&
-             (!gfsi_master_placement_is_live(f->m->placement, copy->from, now_ms) ||
+             (!gfsi_master_placement_is_live(f->m->placement, copy->from.worker, now_ms) ||
               !gfsi_master_placement_is_live(f->m->placement, copy->to, now_ms)))) {
             copy->state = GFSI_COPY_NONE;
         }
@@ -399,10 +409,13 @@ static int fill(const struct gfsi_master_copy *copy, struct gfsi_master_view *vi
     out->length = inode.length;
     out->mount_id = inode.mount_id;
     out->path = gfs_arena_strdup(arena, path);
-    out->address = gfs_arena_strdup(arena, copy->address);
-    out->worker = copy->proves ? copy->from : 0;
-    return out->path == NULL || out->address == NULL ? GFS_ENOMEM
-                                                     : sign(view, &ticket, arena, &out->ticket);
+    out->address = gfs_arena_strdup(arena, copy->from.address);
+    out->worker = copy->from.proves ? copy->from.worker : 0;
+    out->other_address = gfs_arena_strdup(arena, copy->other.address);
+    out->other_worker = copy->other.proves ? copy->other.worker : 0;
+    return out->path == NULL || out->address == NULL || out->other_address == NULL
+               ? GFS_ENOMEM
+               : sign(view, &ticket, arena, &out->ticket);
 }
 
 int gfsi_master_copies_fill(struct gfsi_master_follow *f, struct gfsi_master_view *view,

@@ -131,8 +131,7 @@ static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
     }
 
     if (rc == 0 && !discards) {
-        gfsi_master_writers_end_entry(f->m, &inode, &at, &writer, &write);
-        write.keep = gfsi_master_keeps_written(f->m, view, &inode, &at);
+        gfsi_master_writers_end_entry(f->m, view, &inode, &at, &writer, &write);
         entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
         entry.write = &write;
     }

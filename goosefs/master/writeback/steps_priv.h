@@ -38,15 +38,20 @@ enum gfsi_master_copy_state {
     GFSI_COPY_RESTS, /* until `rests_ms`: is recorded, or has failed */
 };
 
+struct gfsi_master_copy_source {
+    uint64_t worker; /* 0: there is none */
+    char address[GFSI_ADDRESS_MAX + 1];
+    bool proves; /* it can prove who it is */
+};
+
 struct gfsi_master_copy {
     enum gfsi_master_copy_state state;
     uint64_t inode_id;
     uint64_t writer;
-    uint64_t from;
+    struct gfsi_master_copy_source from;
+    struct gfsi_master_copy_source other; /* in case the copy of `from` is in doubt */
     uint64_t to;
     uint64_t replaces; /* a decommissioned worker, whose place `to` takes; 0: one was lost */
-    char address[GFSI_ADDRESS_MAX + 1]; /* of `from` */
-    bool proves;                        /* `from` can prove who it is */
     int64_t rests_ms;
 };
 

@@ -52,7 +52,8 @@ static int fill_task(const struct gfsi_master_follow *f, struct gfs_arena *arena
     task->version_id = step->version_id;
     task->path = gfs_arena_strdup(arena, step->work.to);
     task->expected = gfs_arena_strdup(arena, step->expected);
-    task->upload = gfs_arena_strdup(arena, step->work.expected.upload);
+    /* A damaged copy's parts outlive an abort that fails. */
+    task->upload = gfs_arena_strdup(arena, step->damaged == 0 ? step->work.expected.upload : "");
     task->has_mode = step->access.has_mode;
     task->mode = step->access.mode;
     task->has_owner = step->access.has_uid && step->access.has_gid;

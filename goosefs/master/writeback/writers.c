@@ -12,6 +12,8 @@
 #include <gfs/base/str.h>
 
 #include "master_priv.h"
+#include "namespace/delegation_priv.h"
+#include "quorum/transport_priv.h"
 #include "registry/placement_priv.h"
 
 #define COPIES_OF_MOUNT ".user.file.replication.durable"
@@ -261,49 +263,58 @@ void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint6
     }
 
     if (i < GFSI_HOLDERS_MAX) {
-        writer->has[i] = (struct gfsi_master_written){worker, file->length};
+        writer->has[i] = (struct gfsi_master_written){worker, file->failed ? 0 : file->length,
+                                                      file->failed || file->in_doubt};
         writer->n_has += i == writer->n_has ? 1 : 0;
     }
 }
 
-/* Of the file's workers, or those that live; UINT64_MAX: none has said anything. */
-static uint64_t find_shortest(const struct gfs_master *m, const struct gfsi_master_holders *at,
-                              const struct gfsi_master_writer *writer, bool live)
+static bool is_holder(const struct gfsi_master_holders *at, uint64_t worker)
 {
-    uint64_t length = UINT64_MAX;
-
-    for (size_t i = 0; i < writer->n_has; i++) {
-        const struct gfsi_master_written *has = &writer->has[i];
-        size_t k = 0;
-
-        while (k < at->n && at->workers[k] != has->worker) {
-            k++;
-        }
-
-        if (k < at->n && has->length < length &&
-            (!live ||
-             gfsi_master_placement_is_live(m->placement, has->worker, gfsi_master_now_ms()))) {
-            length = has->length;
+    for (size_t i = 0; i < at->n; i++) {
+        if (at->workers[i] == worker) {
+            return true;
         }
     }
 
-    return length;
+    return false;
 }
 
-/* Each worker of the file has all that was acknowledged, and one may have a part of what was not. So the shortest is right.
- * A worker that was lost with the writer did not live to say how much it has. What was reported counts in any case: a
- * worker may have lost bytes. */
+/* Each sound copy has all that was acknowledged, and may have a part of what was not. So the shortest is right. Without one,
+ * the longest copy in doubt has lost least. `live`: only such workers count. UINT64_MAX: none has said anything. */
+static uint64_t find_held(const struct gfs_master *m, const struct gfsi_master_holders *at,
+                          const struct gfsi_master_writer *writer, bool live)
+{
+    struct gfsi_master_written best = {.length = UINT64_MAX};
+
+    for (size_t i = 0; i < writer->n_has; i++) {
+        const struct gfsi_master_written *has = &writer->has[i];
+        const bool better = has->in_doubt ? best.in_doubt && has->length > best.length
+                                          : best.in_doubt || has->length < best.length;
+
+        if ((best.worker == 0 || better) && is_holder(at, has->worker) &&
+            (!live ||
+             gfsi_master_placement_is_live(m->placement, has->worker, gfsi_master_now_ms()))) {
+            best = *has;
+        }
+    }
+
+    return best.length;
+}
+
+/* A worker that was lost with the writer did not live to say how much it has. What was reported counts in any case: a
+ * worker may have lost bytes, and a writer reports a truncation before its workers get it. */
 static uint64_t find_length(const struct gfs_master *m, const struct gfsi_master_inode *inode,
                             const struct gfsi_master_holders *at,
                             const struct gfsi_master_writer *writer)
 {
-    uint64_t length = writer == NULL ? UINT64_MAX : find_shortest(m, at, writer, true);
+    uint64_t length = find_held(m, at, writer, true);
 
-    length = writer == NULL || length != UINT64_MAX ? length : find_shortest(m, at, writer, false);
+    length = length != UINT64_MAX ? length : find_held(m, at, writer, false);
     return length == UINT64_MAX || length < inode->length ? inode->length : length;
 }
 
-void gfsi_master_writers_end_entry(const struct gfs_master *m,
+void gfsi_master_writers_end_entry(const struct gfs_master *m, struct gfsi_master_view *view,
                                    const struct gfsi_master_inode *inode,
                                    const struct gfsi_master_holders *at,
                                    const struct gfsi_master_writer *writer,
@@ -324,6 +335,13 @@ void gfsi_master_writers_end_entry(const struct gfs_master *m,
     out->mtime_ns = inode->mtime_ns;
     out->workers = (uint64_t *)(uintptr_t)at->workers;
     out->n_workers = at->n;
+    out->keep = gfsi_master_keeps_written(m, view, inode, at);
+
+    /* Masters that apply no batches would ignore the mark, and diverge. */
+    if (gfsi_master_view_has_delegated(view) ||
+        gfsi_master_transport_all_apply_batches(m->transport)) {
+        out->mark = at->mark;
+    }
 }
 
 size_t gfsi_master_copies_of(const struct gfs_master *m, struct gfsi_master_view *view,

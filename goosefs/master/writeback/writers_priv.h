@@ -30,6 +30,7 @@ struct gfsi_master_writers;
 struct gfsi_master_written {
     uint64_t worker;
     uint64_t length;
+    bool in_doubt;
 };
 
 struct gfsi_master_writer {
@@ -92,8 +93,9 @@ void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint6
                              const Goosefs__V1__WrittenFile *file);
 
 /* The entry that ends the writer of a file, with all that its workers have: write(2) has returned for that, also if the
- * writer did not live to report it. `writer` may be NULL; `at` has to live as long as the entry. */
-void gfsi_master_writers_end_entry(const struct gfs_master *m,
+ * writer did not live to report it. The entry is refused if the writer has reported since `view`.
+ * `at` has to live as long as the entry. */
+void gfsi_master_writers_end_entry(const struct gfs_master *m, struct gfsi_master_view *view,
                                    const struct gfsi_master_inode *inode,
                                    const struct gfsi_master_holders *at,
                                    const struct gfsi_master_writer *writer,

@@ -291,6 +291,7 @@ class WritableMount : public testing::Test
             files[i].writer = written[i].second;
             files[i].length = written_length;
             files[i].version_id = written_version;
+            files[i].in_doubt = written_in_doubt;
             list.push_back(&files[i]);
         }
         q.written = list.data();
@@ -323,6 +324,7 @@ class WritableMount : public testing::Test
     std::vector<std::pair<uint64_t, uint64_t>> written; // inode and writer, on every worker
     uint64_t written_length = 0;                        // of each
     uint64_t written_version = 0;                       // the same
+    bool written_in_doubt = false;                      // the same
     bool short_of_room = false;                         // says each worker
     uint64_t sequence = 0; // of each beat; 0: the worker has just been started
     Editor edit{

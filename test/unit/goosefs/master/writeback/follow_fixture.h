@@ -80,6 +80,7 @@ class Follow : public WritableMount
         std::string path, expected;
         uint32_t mode, uid; // 0: the file keeps its own
         bool has_other = false;
+        std::string upload = {};
     };
     std::vector<Task> Tasks(uint64_t worker)
     {
@@ -91,16 +92,17 @@ class Follow : public WritableMount
                 const auto *t = answer->uploads[i];
                 tasks.push_back({t->inode_id, t->writer, t->mark, t->path, t->expected,
                                  t->has_mode ? t->mode : 0, t->has_owner ? t->uid : 0,
-                                 t->has_other != 0});
+                                 t->has_other != 0, t->upload});
                 ids[t->writer] = t->id;
             }
         }
         return tasks;
     }
     void Report(const Task &task, const std::string &version, int error = 0,
-                const std::string &text = "")
+                const std::string &text = "", const char *upload = "")
     {
         Goosefs__V1__ReportUploadRequest q = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
+        q.upload = const_cast<char *>(upload);
         q.inode_id = task.inode;
         q.mark = task.mark;
         q.version = const_cast<char *>(version.c_str());

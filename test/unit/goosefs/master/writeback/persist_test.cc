@@ -256,6 +256,50 @@ TEST_F(Copies, a_copy_that_has_failed_its_checksum_is_not_replicated)
     }));
 }
 
+TEST_F(Copies, the_parts_of_a_damaged_copy_are_not_completed)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
+    const auto next = [&](uint64_t worker) {
+        std::vector<Task> tasks;
+        EXPECT_TRUE(Eventually([&] {
+            Jump(1000);
+            Beat(stays + lost - worker);
+            return !(tasks = Tasks(worker)).empty();
+        }));
+        return tasks.at(0);
+    };
+    Report(next(stays), "", 0, "", "id/parts");
+    const Task begun = next(stays);
+    EXPECT_EQ(begun.upload, "id/parts");
+    Report(begun, "", GFS_ECORRUPT);
+    EXPECT_EQ(next(lost).upload, "");
+}
+
+TEST_F(Copies, a_short_copy_in_doubt_does_not_cut_the_file_of_a_silent_writer)
+{
+    Beat(1);
+    Beat(2);
+    for (const bool both : {false, true}) {
+        const std::string name = both ? "both" : "one";
+        const Reply made = edit.Create(dir, name, 7);
+        const auto *created = made.As<Goosefs__V1__CreateResponse>();
+        const auto is_closed = [&] {
+            return !Stat("/m/" + name).As<Goosefs__V1__GetStatusResponse>()->info->open;
+        };
+        written = {{created->info->id, created->write->writer}};
+        ASSERT_TRUE(Eventually([&] {
+            for (const uint64_t worker : {1, 2}) {
+                written_length = 5 * worker;
+                written_in_doubt = both || worker == 1;
+                Beat(worker);
+            }
+            Jump(1000);
+            return is_closed();
+        }));
+        EXPECT_EQ(Stat("/m/" + name).As<Goosefs__V1__GetStatusResponse>()->info->length, 10u);
+    }
+}
+
 TEST_F(Copies, one_that_fails_is_tried_again)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
