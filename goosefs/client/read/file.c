@@ -148,7 +148,8 @@ static size_t find_writtens(const struct gfsi_client_workers *workers,
     return n;
 }
 
-/* Asks one worker after the other. *out_permanent: all of them gave an error that will not pass. */
+/* Asks one worker after the other. *out_permanent: all of them gave an error that will not pass.
+ * GFS_EUNKNOWN: only a copy in doubt could answer. */
 static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_workers *workers,
                        const struct gfsi_client_ask *ask, struct gfsi_client_chunk *chunks,
                        size_t n, int64_t deadline, bool *out_permanent, struct gfs_err *err)
@@ -165,6 +166,7 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
         return 0;
     }
     int rc = gfs_err_set(err, GFS_EUNAVAIL, "the workers that have the file are away");
+    bool in_doubt = false;
     *out_permanent = n_order > 0;
     for (size_t i = 0; i < n_order; i++) {
         struct gfs_err one = GFS_ERR_INIT;
@@ -191,11 +193,29 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
             *out_permanent = final;
             return rc;
         }
+        in_doubt = in_doubt || (rc == GFS_EUNKNOWN && (ask->flags & GFS_DATA_NO_DOUBT) != 0);
         *out_permanent = *out_permanent && !gfs_err_retryable(rc);
         gfs_debug("client", "worker failed", "worker=%s error=%s next=%s", order[i]->address,
                   GFS_Q(gfs_err_text(&one, rc)), i + 1 < n_order ? order[i + 1]->address : "-");
     }
-    return rc;
+    return in_doubt ? GFS_EUNKNOWN : rc;
+}
+
+/* A copy in doubt is the last resort. */
+static int ask_sound_first(struct gfs_client_file *file, const struct gfsi_client_workers *workers,
+                           const struct gfsi_client_ask *ask, struct gfsi_client_chunk *chunks,
+                           size_t n, int64_t deadline, bool *out_permanent, struct gfs_err *err)
+{
+    struct gfsi_client_ask strict = *ask;
+
+    strict.flags |=
+        ask->type == GFS_DATA_READ && ask->ticket->n_workers > 1 ? GFS_DATA_NO_DOUBT : 0;
+
+    const int rc = ask_in_turn(file, workers, &strict, chunks, n, deadline, out_permanent, err);
+
+    return rc == GFS_EUNKNOWN && strict.flags != ask->flags
+               ? ask_in_turn(file, workers, ask, chunks, n, deadline, out_permanent, err)
+               : rc;
 }
 
 /* Until it is done or the deadline, with one ticket. *out_moved: other workers may have the file by now, which the
@@ -213,7 +233,7 @@ static int ask_with_ticket(struct gfs_client_file *file, const struct gfsi_clien
             return gfs_err_set(err, now.code, "%s", now.text);
         }
         bool permanent = false;
-        const int rc = ask_in_turn(file, workers, ask, chunks, n, deadline, &permanent, &now);
+        const int rc = ask_sound_first(file, workers, ask, chunks, n, deadline, &permanent, &now);
         gfsi_client_workers_release(client, workers);
         if (rc == 0) {
             return 0;

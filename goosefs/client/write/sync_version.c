@@ -29,6 +29,7 @@ static int sync_copies(struct gfs_client *client, const struct gfsi_client_worke
     const struct gfsi_write_request request = {.client = client, .type = GFS_DATA_SYNC};
     struct gfsi_client_ticket *ticket gfs_auto_free = gfsi_client_ticket_of(info);
     struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
+    size_t in_doubt = 0;
     int rc = 0;
 
     if (ticket == NULL) {
@@ -49,8 +50,13 @@ static int sync_copies(struct gfs_client *client, const struct gfsi_client_worke
 
     for (size_t i = 0; rc == 0 && i < ticket->n_workers; i++) {
         rc = check_lane(&lanes[i], ticket->workers[i], info, err);
+        in_doubt += gfsi_write_lane_has_rebooted(&lanes[i]);
     }
-    return rc;
+
+    /* A new writer repairs that. An open file is left to its own. */
+    return rc == 0 && !info->open && in_doubt > 0 && in_doubt < ticket->n_workers
+               ? gfs_err_set(err, GFS_ESTALE, "a reboot may have lost unsynced bytes of one copy")
+               : rc;
 }
 
 int gfs_client_sync_version(struct gfs_client *client, const Goosefs__V1__FileInfo *info,

@@ -43,17 +43,45 @@ static int drop_rebooted(struct gfs_writer *w, int64_t deadline, struct gfs_err 
     return rc;
 }
 
+/* What has to precede the next request to the workers. */
+static int prepare_change(struct gfs_writer *w, const struct gfsi_write_request *request,
+                          int64_t deadline, struct gfs_err *err)
+{
+    int rc = 0;
+
+    /* The first bytes of a refill end a copy's doubt, so the journal must not name that copy by then. */
+    if (request->fills && w->untold) {
+        rc = gfsi_writer_report(w, GFSI_REPORT_REPLACE, deadline, err);
+        w->untold = rc < 0;
+    }
+    if (rc == 0 && w->unfenced) {
+        rc = gfsi_writer_raise_session(w, deadline, err);
+        rc = rc == GFS_ESTALE ? 0 : rc; /* a removed file gets no tickets */
+        w->unfenced = rc < 0;
+    }
+    if (rc == 0 && w->renewed) {
+        rc = drop_rebooted(w, deadline, err);
+        w->renewed = rc < 0;
+    }
+    return rc;
+}
+
 static int try_change(struct gfs_writer *w, const struct gfsi_write_request *request,
                       int64_t deadline, bool *out_dropped, struct gfs_err *err)
 {
-    const int rc = atomic_exchange(&w->renewed, false) ? drop_rebooted(w, deadline, err) : 0;
-    if (rc < 0) {
-        w->renewed = true;
-        return rc;
-    }
     struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
-    const int n = gfsi_writer_ask_all(w, request, lanes, deadline, err);
-    return n < 0 ? n : gfsi_writer_settle(w, request, lanes, (size_t)n, out_dropped, err);
+    int rc = prepare_change(w, request, deadline, err);
+    const int n = rc < 0 ? rc : gfsi_writer_ask_all(w, request, lanes, deadline, err);
+
+    rc = n < 0 ? n : gfsi_writer_settle(w, request, lanes, (size_t)n, out_dropped, err);
+    w->begun = w->begun || (rc == 0 && !request->fills);
+
+    /* After a success such a worker is no copy any more, and returns with a higher session. */
+    for (int i = 0; rc < 0 && i < n; i++) {
+        w->unfenced |= lanes[i].rc == GFS_ETIMEOUT &&
+                       (request->type == GFS_DATA_WRITE || request->type == GFS_DATA_TRUNCATE);
+    }
+    return rc;
 }
 
 /* Whether an error says that bytes are gone, or that somebody else writes the file. All others are about the request, or
@@ -243,6 +271,30 @@ int gfs_writer_pwrite(struct gfs_writer *w, const void *buf, size_t size, uint64
     return 0;
 }
 
+/* With `turn`. Masters that know of a greater length hear of the new one first: if this node were lost, they would close the
+ * file at a length that no worker has, and write-back could never begin. */
+static int shrink(struct gfs_writer *w, struct gfsi_write_request *request, int64_t deadline,
+                  struct gfs_err *err)
+{
+    pthread_mutex_lock(&w->mutex);
+    const uint64_t before = w->state.length;
+    const bool tells = request->offset < w->told_length && w->lost == 0;
+    note_change(w, request->offset);
+    pthread_mutex_unlock(&w->mutex);
+
+    int rc = tells ? gfsi_writer_report(w, GFSI_REPORT_LENGTH, deadline, err) : 0;
+    rc = rc == 0 || rc == GFS_ESTALE ? gfsi_writer_change(w, request, deadline, err)
+                                     : lose(w, rc, err);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    if (rc < 0) {
+        note_change(w, before);
+    } else {
+        gfsi_holes_truncate(&w->holes, request->offset);
+    }
+    return rc;
+}
+
 int gfs_writer_truncate(struct gfs_writer *w, uint64_t length, int64_t deadline,
                         struct gfs_err *err)
 {
@@ -252,6 +304,9 @@ int gfs_writer_truncate(struct gfs_writer *w, uint64_t length, int64_t deadline,
     atomic_fetch_sub(&w->callers, 1);
     struct gfsi_write_request request = {
         .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = length};
+    if (length <= w->state.length) {
+        return shrink(w, &request, deadline, err);
+    }
     int rc = check_room(w, length, deadline, err);
     rc = rc < 0 ? rc : cut_ragged(w, length, deadline, err);
     rc = rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);
@@ -278,8 +333,10 @@ static int read_piece(struct gfs_writer *w, struct gfsi_client_chunk *chunk, int
     const size_t n = gfsi_writer_sources(w, workers, from, tickets);
     int rc = gfs_err_set(err, GFS_EUNAVAIL, "no worker that has the file can be reached");
     for (size_t i = 0; i < n; i++) {
-        const struct gfsi_client_ask ask = {
-            .client = w->client, .ticket = tickets[i], .type = GFS_DATA_READ};
+        const struct gfsi_client_ask ask = {.client = w->client,
+                                            .ticket = tickets[i],
+                                            .type = GFS_DATA_READ,
+                                            .flags = w->renewed ? GFS_DATA_NO_DOUBT : 0};
         if (rc != 0 && rc != GFS_ERANGE) {
             const int now =
                 gfsi_client_request(&ask, from[i], chunk, 1, w->client->retry_ns, deadline, err);

@@ -23,6 +23,7 @@ static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__Fil
         w->client = client;
         w->inode_id = info->id;
         w->refs = 1;
+        w->told_length = info->length;
         w->told = gfs_clock_mono();
         w->state = (struct gfs_writer_state){.node = info->node,
                                              .length = info->length,
@@ -39,14 +40,19 @@ static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__Fil
     return w;
 }
 
-/* A copy from before a reboot may lack unsynced bytes, so it counts only if no other one goes on. */
+/* Copies in doubt may lack unsynced bytes, each different ones. So one of them counts, the longest, and only if no sound copy
+ * has answered. */
 static bool counts(const struct gfsi_write_lane *lanes, size_t n, size_t i)
 {
-    bool one_goes_on = false;
-    for (size_t k = 0; k < n; k++) {
-        one_goes_on = one_goes_on || (lanes[k].rc == 0 && !gfsi_write_lane_has_rebooted(&lanes[k]));
+    for (size_t k = 0; gfsi_write_lane_has_rebooted(&lanes[i]) && k < n; k++) {
+        const uint64_t own = lanes[i].written.length, other = lanes[k].written.length;
+
+        if (lanes[k].rc == 0 &&
+            (!gfsi_write_lane_has_rebooted(&lanes[k]) || other > own || (other == own && k < i))) {
+            return false;
+        }
     }
-    return lanes[i].rc == 0 && !(one_goes_on && gfsi_write_lane_has_rebooted(&lanes[i]));
+    return lanes[i].rc == 0;
 }
 
 /* With `turn`. What the workers have, from a session before. The longest is right: all of them have what was answered.
@@ -182,7 +188,7 @@ static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, 
         gfs_debug("client", "a worker was asked to inherit a file",
                   "inode=%" PRIu64 " worker=%016" PRIx64 " error=%s", w->inode_id, grant->heirs[i],
                   GFS_Q(lanes[i].rc < 0 ? gfs_err_text(&lanes[i].err, lanes[i].rc) : ""));
-        if (lanes[i].rc == 0) {
+        if (counts(lanes, n, i)) {
             heirs[n_heirs++] = grant->heirs[i];
         }
     }

@@ -94,12 +94,14 @@ struct gfs_writer {
     pthread_mutex_t telling;
     atomic_uint callers; /* that wait for `turn` */
     atomic_bool renewed; /* the copies have tickets of a session that no worker has begun */
+    atomic_bool begun;   /* they have begun one before, so a doubt about a copy is news */
     int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
     bool untold;         /* the same: the masters don't know that a copy lacks something */
     bool ragged;         /* the same: copies may have bytes of a failed write behind the end */
-    bool brings;         /* the same: the file's present bytes are on their way to the workers */
-    bool brought;        /* the same: the workers have some of these bytes */
-    bool anew;           /* the same: others get them now, from the beginning */
+    bool unfenced; /* the same: a copy's worker may still carry out a change that has timed out */
+    bool brings;   /* the same: the file's present bytes are on their way to the workers */
+    bool brought;  /* the same: the workers have some of these bytes */
+    bool anew;     /* the same: others get them now, from the beginning */
 
     pthread_mutex_t mutex; /* all below */
     struct gfsi_client_ticket *ticket;
@@ -116,17 +118,18 @@ struct gfs_writer {
     uint64_t completions;          /* counts the copies that were filled */
     struct gfs_writer_state state; /* but for hole_bytes */
     struct gfsi_holes holes;
-    bool tells_holes;  /* reports have them: from a flush until the next write */
-    bool told_holes;   /* the masters may have some */
-    uint64_t changes;  /* counts them ... */
-    uint64_t reported; /* ... and up to which one the masters know */
-    uint64_t synced;   /* ... the last before a sync */
-    uint64_t vital;    /* ... the last of length or workers: they know it when a sync returns */
-    bool late;         /* a sync has left it to the keeper to tell them the date */
-    uint64_t holders;  /* the sum of the ids of the workers that they know to have all bytes */
-    int64_t told;      /* when they heard of it last, monotonic ns */
-    int64_t ask_again; /* for another worker, not before */
-    int lost;          /* why it can't be written any more; 0: it can */
+    bool tells_holes;     /* reports have them: from a flush until the next write */
+    bool told_holes;      /* the masters may have some */
+    uint64_t changes;     /* counts them ... */
+    uint64_t reported;    /* ... and up to which one the masters know */
+    uint64_t told_length; /* the masters know of no greater length */
+    uint64_t synced;      /* ... the last before a sync */
+    uint64_t vital;       /* ... the last of length or workers: they know it when a sync returns */
+    bool late;            /* a sync has left it to the keeper to tell them the date */
+    uint64_t holders;     /* the sum of the ids of the workers that they know to have all bytes */
+    int64_t told;         /* when they heard of it last, monotonic ns */
+    int64_t ask_again;    /* for another worker, not before */
+    int lost;             /* why it can't be written any more; 0: it can */
 
     unsigned refs; /* under the client's mutex, as: */
     bool listed;
@@ -200,6 +203,8 @@ int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t dead
                        struct gfs_err *err);
 /* The ticket has expired: a new one. */
 int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *err);
+/* The copies get a higher session, with which their workers refuse what is left of earlier requests. */
+int gfsi_writer_raise_session(struct gfs_writer *w, int64_t deadline, struct gfs_err *err);
 /* With `mutex`. `begins`: of a writer that begins. */
 int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, bool begins);
 

@@ -108,6 +108,7 @@ static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRe
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
     w->reported = changes;
+    w->told_length = request->length;
     w->late = false;
     w->told_holes = request->n_holes > 0;
     if (response == NULL) {
@@ -136,6 +137,7 @@ int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t dead
     pthread_mutex_lock(&w->mutex);
     const uint64_t changes = fill(w, what, &request, workers, without);
     add_holes(w, &request);
+    w->told_length = request.length > w->told_length ? request.length : w->told_length;
     const bool may_log = fits_log(w, what, &request);
     pthread_mutex_unlock(&w->mutex);
     gfs_client_operation_id(id);
@@ -155,12 +157,36 @@ int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t dead
     return rc;
 }
 
+/* With `mutex`. */
+static void renew_copies(struct gfs_writer *w)
+{
+    for (size_t i = 0; i < w->n_copies; i++) {
+        w->renewed = w->begun;
+        gfsi_writer_renew_copy(w, &w->copies[i]);
+    }
+}
+
+int gfsi_writer_raise_session(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    const int rc = gfsi_writer_report(w, GFSI_REPORT_REPLACE, deadline, err);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    if (rc == 0) {
+        renew_copies(w);
+    }
+    return rc;
+}
+
 /* As after a restart: who writes the file gets its grant again. */
 int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
     Goosefs__V1__OpenWriteRequest request = GOOSEFS__V1__OPEN_WRITE_REQUEST__INIT;
     Goosefs__V1__OpenWriteResponse *response = NULL;
     uint8_t id[GFS_CLIENT_OPERATION_ID];
+
+    if (!w->opened) { /* OpenWrite would begin another copy */
+        return gfsi_writer_raise_session(w, deadline, err);
+    }
 
     gfs_client_operation_id(id);
     request.id = w->inode_id;
@@ -174,9 +200,8 @@ int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *er
     rc = response->write != NULL && response->write->writer == w->number
              ? gfsi_writer_take_grant(w, response->write, false)
              : GFS_EPRECONDITION;
-    for (size_t i = 0; rc == 0 && i < w->n_copies; i++) {
-        w->renewed = true;
-        gfsi_writer_renew_copy(w, &w->copies[i]);
+    if (rc == 0) {
+        renew_copies(w);
     }
     pthread_mutex_unlock(&w->mutex);
     goosefs__v1__open_write_response__free_unpacked(response, NULL);

@@ -552,7 +552,11 @@ void FakeWorker::Serve(int fd)
             waiting.emplace_back(header, target);
             continue;
         }
-        if (!Answer(fd, header, target, judge ? judge(ticket) : 0, caches && ticket == "ticket")) {
+        int refused = judge ? judge(ticket) : 0;
+        if (refused == 0 && rebooted && (target.flags & GFS_DATA_NO_DOUBT) != 0) {
+            refused = GFS_EUNKNOWN;
+        }
+        if (!Answer(fd, header, target, refused, caches && ticket == "ticket")) {
             return;
         }
     }

@@ -73,7 +73,8 @@ struct FakeCluster {
         bool left;
     };
     std::vector<Progress> progress;
-    int refused_closes = 0; // so many of the next ones find that the file is not open
+    int refused_closes = 0;               // so many of the next ones find that the file is not open
+    std::string replace_ticket = "write"; // of the session that `replace` begins
     std::vector<uint64_t> replacements;
     std::vector<uint64_t> written_on; // says GetStatus
     std::atomic<int> lists{0};        // of workers that were asked for

@@ -15,10 +15,11 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
     Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
     Goosefs__V1__WriteGrant grant = GOOSEFS__V1__WRITE_GRANT__INIT;
     Goosefs__V1__WriteProgressResponse response = GOOSEFS__V1__WRITE_PROGRESS_RESPONSE__INIT;
-    std::string ticket = "write";
+    std::string ticket;
     std::vector<uint64_t> workers;
     {
         std::lock_guard<std::mutex> guard(self->cluster_->mutex);
+        ticket = self->cluster_->replace_ticket;
         if (r->closes && self->cluster_->refused_closes > 0) {
             self->cluster_->refused_closes--;
             gfs_rpc_fail(call, GFS_EPRECONDITION, "the file is not open");

@@ -13,6 +13,11 @@ class WriteFaultsTest : public WriteTest
         EXPECT_EQ(workers_[0]->Written(), bytes);
         EXPECT_EQ(workers_[1]->Written(), bytes);
     }
+    void SetReplaceTicket(const char *ticket)
+    {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.replace_ticket = ticket;
+    }
 };
 
 TEST_F(WriteFaultsTest, ASuccessorCompletesACopyThatMissedTheLastAppend)
@@ -33,6 +38,89 @@ TEST_F(WriteFaultsTest, ASuccessorRefillsARebootedWorker)
     ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
     ASSERT_EQ(Write("!", 3), 0) << err_.text;
     ExpectBoth("new!");
+}
+
+TEST_F(WriteFaultsTest, ASuccessorMakesTwoRebootedCopiesEqual)
+{
+    workers_[0]->SetWritten("one");
+    workers_[1]->SetWritten("two");
+    workers_[0]->rebooted = workers_[1]->rebooted = true;
+    workers_[1]->fails = [this](uint16_t type) {
+        EXPECT_TRUE(type != GFS_DATA_WRITE || !Progress().empty())
+            << "the journal names a half copy";
+        return 0;
+    };
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
+    ExpectBoth("one");
+}
+
+TEST_F(WriteFaultsTest, AReadWithARenewedTicketAvoidsARebootedCopy)
+{
+    for (const auto &worker : workers_) {
+        worker->judge = [this](const std::string &ticket) {
+            return workers_[0]->rebooted && ticket != "fresh" ? GFS_EUNAUTH : 0;
+        };
+    }
+    SetReplaceTicket("fresh");
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("new", 0), 0) << err_.text;
+    Sync();
+    workers_[0]->SetWritten("old");
+    workers_[0]->rebooted = true;
+    EXPECT_EQ(Read(3, 0), "new");
+}
+
+TEST_F(WriteFaultsTest, MastersHearOfAShorterLengthBeforeTheWorkers)
+{
+    const auto known = std::make_shared<std::atomic<uint64_t>>(0);
+
+    workers_[0]->fails = workers_[1]->fails = [this, known](uint16_t type) {
+        *known = type == GFS_DATA_TRUNCATE ? Progress().back().length : known->load();
+        return 0;
+    };
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abcdef", 0), 0) << err_.text;
+    Sync();
+    ASSERT_EQ(gfs_writer_truncate(writer_, 2, 0, &err_), 0) << err_.text;
+    EXPECT_EQ(*known, 2U);
+    ExpectBoth("ab");
+
+    workers_[0]->write_status = workers_[1]->write_status = GFS_EROFS;
+    EXPECT_EQ(gfs_writer_truncate(writer_, 1, 0, &err_), GFS_EROFS);
+    workers_[0]->write_status = workers_[1]->write_status = 0;
+    ExpectBoth("ab");
+    EXPECT_EQ(Progress().back().length, 2U);
+}
+
+TEST_F(WriteFaultsTest, AWriteThatHasTimedOutIsRepeatedInAHigherSession)
+{
+    const auto hung = std::make_shared<std::atomic<bool>>(false);
+
+    workers_[0]->judge = workers_[1]->judge = [hung](const std::string &ticket) {
+        return *hung && ticket != "higher" ? GFS_ETIMEOUT : 0;
+    };
+    SetReplaceTicket("higher");
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("old", 0), 0) << err_.text;
+    *hung = true;
+    ASSERT_EQ(Write("new", 0), 0) << err_.text;
+    ExpectBoth("new");
+}
+
+TEST_F(WriteFaultsTest, ACopyOutlivesItsTicket)
+{
+    for (const auto &worker : workers_) {
+        worker->caches = true;
+        worker->judge = [](const std::string &ticket) {
+            return ticket == "write" ? GFS_EUNAUTH : 0;
+        };
+    }
+    SetReplaceTicket("higher");
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 1000, true), 0) << err_.text;
+    EXPECT_EQ(Read(2000, 0).size(), 1000U);
+
+    const std::lock_guard<std::mutex> guard(cluster_.mutex);
+    EXPECT_EQ(cluster_.grants, 0) << "OpenWrite begins another copy";
 }
 
 TEST_F(WriteFaultsTest, ARebootIsRememberedWhenTheWorkersReturnFails)
