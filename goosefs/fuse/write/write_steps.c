@@ -132,6 +132,10 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
 
     t->writing->stat(t->backend->ctx, writer, &now);
     gfsi_fuse_pages_go_on(t, w->inode, attr->version, now.version);
+    /* For an empty file the masters name only the new version. */
+    if (now.size == 0 && w->inode->pages_length == 0) {
+        gfsi_fuse_pages_created(t, w->inode, now.version);
+    }
     /* A predecessor's buffer, of a file that another machine has written since, or that the masters have cut. */
     if (w->buffer != NULL &&
         (w->buffer->version != attr->version || w->buffer->offset > now.size)) {
