@@ -53,7 +53,7 @@ static int sync_copies(struct gfs_client *client, const struct gfsi_client_worke
         in_doubt += gfsi_write_lane_has_rebooted(&lanes[i]);
     }
 
-    /* A new writer repairs that. An open file is left to its own. */
+    /* On this error the caller opens a writer, which refills the copy in doubt. An open file has a writer already. */
     return rc == 0 && !info->open && in_doubt > 0 && in_doubt < ticket->n_workers
                ? gfs_err_set(err, GFS_ESTALE, "a reboot may have lost unsynced bytes of one copy")
                : rc;

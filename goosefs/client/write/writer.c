@@ -76,7 +76,7 @@ static int try_change(struct gfs_writer *w, const struct gfsi_write_request *req
     rc = n < 0 ? n : gfsi_writer_settle(w, request, lanes, (size_t)n, out_dropped, err);
     w->begun = w->begun || (rc == 0 && !request->fills);
 
-    /* After a success such a worker is no copy any more, and returns with a higher session. */
+    /* If the change succeeded elsewhere, a timed-out worker was dropped, and is fenced when it rejoins. */
     for (int i = 0; rc < 0 && i < n; i++) {
         w->unfenced |= lanes[i].rc == GFS_ETIMEOUT &&
                        (request->type == GFS_DATA_WRITE || request->type == GFS_DATA_TRUNCATE);

@@ -94,7 +94,7 @@ struct gfs_writer {
     pthread_mutex_t telling;
     atomic_uint callers; /* that wait for `turn` */
     atomic_bool renewed; /* the copies have tickets of a session that no worker has begun */
-    atomic_bool begun;   /* they have begun one before, so a doubt about a copy is news */
+    atomic_bool begun;   /* a change has succeeded, so a copy in doubt means a later reboot */
     int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
     bool untold;         /* the same: the masters don't know that a copy lacks something */
     bool ragged;         /* the same: copies may have bytes of a failed write behind the end */
@@ -118,11 +118,11 @@ struct gfs_writer {
     uint64_t completions;          /* counts the copies that were filled */
     struct gfs_writer_state state; /* but for hole_bytes */
     struct gfsi_holes holes;
+    uint64_t told_length; /* the masters know of no greater length */
     bool tells_holes;     /* reports have them: from a flush until the next write */
     bool told_holes;      /* the masters may have some */
     uint64_t changes;     /* counts them ... */
     uint64_t reported;    /* ... and up to which one the masters know */
-    uint64_t told_length; /* the masters know of no greater length */
     uint64_t synced;      /* ... the last before a sync */
     uint64_t vital;       /* ... the last of length or workers: they know it when a sync returns */
     bool late;            /* a sync has left it to the keeper to tell them the date */

@@ -472,10 +472,8 @@ bool gfsi_master_copies_has_too_many(struct gfsi_master_follow *f, struct gfsi_m
 {
     struct gfsi_master_inode inode;
 
-    for (size_t i = 0; i < at->n; i++) {
-        if (at->workers[i] == worker) {
-            return false;
-        }
+    if (gfsi_master_is_holder(at, worker)) {
+        return false;
     }
 
     /* It may be the one that copies. */

@@ -107,17 +107,6 @@ static bool parse_id(struct gfsi_master_str text, uint32_t *out)
     return true;
 }
 
-static bool is_holder(const struct gfsi_master_holders *at, uint64_t worker)
-{
-    for (size_t i = 0; i < at->n; i++) {
-        if (at->workers[i] == worker) {
-            return true;
-        }
-    }
-
-    return false;
-}
-
 int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
                            const struct gfsi_master_inode *inode, uint64_t writer, uint64_t worker,
                            struct gfs_label *out, char path[GFSI_PATH_MAX])
@@ -159,7 +148,7 @@ int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
 
     /* Length and date of an open file change all the time, and are left out. */
     out->flags |= GFS_LABEL_CURRENT;
-    if ((inode->flags & GFSI_OPEN) == 0 && is_holder(&at, worker)) {
+    if ((inode->flags & GFSI_OPEN) == 0 && gfsi_master_is_holder(&at, worker)) {
         out->flags |= GFS_LABEL_CLOSED;
         out->length = inode->length;
         out->mtime_ms = inode->mtime_ms;

@@ -269,7 +269,7 @@ void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint6
     }
 }
 
-static bool is_holder(const struct gfsi_master_holders *at, uint64_t worker)
+bool gfsi_master_is_holder(const struct gfsi_master_holders *at, uint64_t worker)
 {
     for (size_t i = 0; i < at->n; i++) {
         if (at->workers[i] == worker) {
@@ -292,7 +292,7 @@ static uint64_t find_held(const struct gfs_master *m, const struct gfsi_master_h
         const bool better = has->in_doubt ? best.in_doubt && has->length > best.length
                                           : best.in_doubt || has->length < best.length;
 
-        if ((best.worker == 0 || better) && is_holder(at, has->worker) &&
+        if ((best.worker == 0 || better) && gfsi_master_is_holder(at, has->worker) &&
             (!live ||
              gfsi_master_placement_is_live(m->placement, has->worker, gfsi_master_now_ms()))) {
             best = *has;

@@ -88,6 +88,9 @@ void gfsi_master_writers_grant(struct gfsi_master_writers *w, uint64_t inode_id,
  * twice soon. */
 uint32_t gfsi_master_writers_number(struct gfsi_master_writers *w, uint32_t count);
 
+/* Whether the journal names the worker as having a copy of the file. */
+bool gfsi_master_is_holder(const struct gfsi_master_holders *at, uint64_t worker);
+
 /* A worker says how much it has of a file. Without effect if the writer is another one by now. */
 void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint64_t worker,
                              const Goosefs__V1__WrittenFile *file);
