@@ -70,10 +70,12 @@ struct gfs_fuse {
     struct gfsi_fuse_locks *locks; /* NULL: the kernel keeps them */
     struct gfsi_fuse_lock_owners lock_owners;
     struct gfsi_fuse_removed *removed;
-    atomic_uint forgets;           /* calls of gfs_fuse_forget */
-    bool splice;                   /* replies may come straight from a worker's file */
-    struct gfsi_fuse_worker *pool; /* GFS_FUSE_THREADS_MAX */
-    pthread_mutex_t pool_mutex;    /* of starting one more */
+    atomic_uint forgets;             /* calls of gfs_fuse_forget */
+    bool splice;                     /* replies may come straight from a worker's file */
+    struct gfsi_fuse_worker *pool;   /* GFS_FUSE_THREADS_MAX */
+    pthread_mutex_t pool_mutex;      /* of starting, parking and resuming threads */
+    struct gfsi_fuse_worker *parked; /* a stack, under pool_mutex */
+    atomic_llong short_at;           /* when no thread was left to read the device, monotonic ns */
     atomic_uint pool_started;
     struct gfsi_fuse_drain *drain; /* NULL: the kernel resends requests, or there is no keeper */
     atomic_uint recovering;        /* threads that have not served a predecessor's requests yet */
@@ -111,9 +113,11 @@ struct gfsi_fuse_worker {
     bool again;                    /* the request being served was served before, perhaps */
     atomic_llong since;            /* when it was read, monotonic ns; 0: none is being served */
     const void *locked; /* the request buffer, once its pages were to be locked in memory */
-    bool stays;         /* ... and they are */
     int64_t touched;    /* when they were written to, monotonic ns */
-    uint32_t op;        /* the request: its operation code and node */
+    bool parked;        /* under the pool's mutex, as are the next two */
+    struct gfsi_fuse_worker *next_parked;
+    pthread_cond_t resumed;
+    uint32_t op; /* the request: its operation code and node */
     uint64_t node;
     int error;               /* the answer's errno, or 0 and: */
     uint64_t result;         /* bytes, or the node or version that was found */

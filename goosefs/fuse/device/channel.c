@@ -67,7 +67,8 @@ static struct gfs_session_slot *own_slot(const struct gfs_fuse *fuse)
  * mount are smaller than a page, so two pages are all. Locking keeps them while the thread waits
  * for a request, perhaps for hours; where the limit does not allow it they are at least there now. A mount that
  * can be written has requests of up to 1 MiB: to touch all of these pages takes longer than most requests, so there once
- * a second has to do. Locking alone does not: sanitizers replace mlock() by a function that does nothing.
+ * a second has to do, also for the threads beyond RLIMIT_MEMLOCK. Locking alone does not: sanitizers replace mlock() by a
+ * function that does nothing.
  */
 static void make_present(void *buf, size_t size, bool writes)
 {
@@ -78,11 +79,11 @@ static void make_present(void *buf, size_t size, bool writes)
 
     /* A thread's buffer is the same for all its life. */
     if (w != NULL && w->locked != buf) {
-        w->stays = mlock(buf, last + 1) == 0;
+        (void)mlock(buf, last + 1);
         w->locked = buf;
         w->touched = -TOUCH_NS;
     }
-    if (w != NULL && writes && w->stays) {
+    if (w != NULL && writes) {
         const int64_t now = gfs_clock_mono();
 
         if (now - w->touched < TOUCH_NS) {

@@ -1,7 +1,10 @@
 /* The pool: each thread reads a request, serves it and reads the next, until the device says that
  * the mount is gone. The pool begins with the configured number of threads. When the last idle
  * thread takes a request another one is started, up to GFS_FUSE_THREADS_MAX: one thread must be
- * free to read interrupts while the others wait for the backend. */
+ * free to read interrupts while the others wait for the backend.
+ *
+ * The kernel gives each request to the thread that has waited longest, whose stack and buffers have left the CPU caches. So
+ * spare threads park, and are resumed before a new one is started. */
 #include "drain.h"
 #include "fuse_priv.h"
 
@@ -14,6 +17,8 @@
 #include <gfs/base/log.h>
 
 #define STACK_SIZE ((size_t)256 << 10)
+#define READERS    3 /* threads that stay at the device: RELEASE overlaps a program's next request */
+#define SPARE_NS   (20 * GFS_NS_PER_MS) /* without a shortage of readers, before threads park */
 
 static __thread struct gfsi_fuse_worker *self;
 
@@ -23,6 +28,43 @@ struct gfsi_fuse_worker *gfsi_fuse_worker_self(void)
 }
 
 static int start_one(struct gfs_fuse *fuse);
+
+static void park_if_spare(struct gfsi_fuse_worker *w)
+{
+    struct gfs_fuse *fuse = w->fuse;
+
+    if (atomic_load(&fuse->waiting) < READERS ||
+        gfs_clock_mono() - atomic_load(&fuse->short_at) < SPARE_NS) {
+        return;
+    }
+    gfsi_fuse_drain_after_read(w, 0);
+
+    /* Checked again under the lock, which the last reader takes after it has left the device. */
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&fuse->pool_mutex);
+    if (atomic_load(&fuse->waiting) >= READERS) {
+        w->parked = true;
+        w->next_parked = fuse->parked;
+        fuse->parked = w;
+    }
+    while (w->parked) {
+        pthread_cond_wait(&w->resumed, &fuse->pool_mutex);
+    }
+}
+
+/* False: no thread is parked. */
+static bool resume_one(struct gfs_fuse *fuse)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&fuse->pool_mutex);
+    struct gfsi_fuse_worker *w = fuse->parked;
+
+    atomic_store(&fuse->short_at, gfs_clock_mono());
+    if (w != NULL) {
+        fuse->parked = w->next_parked;
+        w->parked = false;
+        pthread_cond_signal(&w->resumed);
+    }
+    return w != NULL;
+}
 
 static void serve(struct gfsi_fuse_worker *w)
 {
@@ -37,7 +79,7 @@ static void serve(struct gfsi_fuse_worker *w)
         gfs_spin_for_input(&fuse->spin, fuse_session_fd(fuse->session));
         n = fuse_session_receive_buf(fuse->session, &buf);
         gfsi_fuse_drain_after_read(w, n);
-        if (atomic_fetch_sub(&fuse->waiting, 1) == 1 && n > 0) {
+        if (atomic_fetch_sub(&fuse->waiting, 1) == 1 && n > 0 && !resume_one(fuse)) {
             start_one(fuse);
         }
         if (n == -EINTR || n == -EAGAIN || n == -ENOENT) {
@@ -52,7 +94,9 @@ static void serve(struct gfsi_fuse_worker *w)
         if (!gfsi_fuse_interrupt_take(fuse, &buf)) {
             gfsi_fuse_serve_request(w, &buf);
         }
+        park_if_spare(w);
     }
+    resume_one(fuse); /* which ends in its turn */
     free(buf.mem);
 }
 
@@ -94,6 +138,7 @@ static int start_one(struct gfs_fuse *fuse)
     w->index = n;
     pthread_mutex_init(&w->telling, NULL);
     pthread_mutex_init(&w->writing.mutex, NULL);
+    pthread_cond_init(&w->resumed, NULL);
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_SIZE);
     atomic_fetch_add(&fuse->workers, 1);
