@@ -50,9 +50,10 @@ struct gfs_arena *gfs_arena_free(struct gfs_arena *arena)
 static struct gfs_arena_block *add_block(struct gfs_arena *arena, size_t need)
 {
     size_t size = need > BLOCK_BYTES ? need : BLOCK_BYTES;
-    struct gfs_arena_block *block = calloc(1, sizeof(*block) + size);
+    struct gfs_arena_block *block = malloc(sizeof(*block) + size);
 
     if (block != NULL) {
+        block->used = 0;
         block->size = size;
         block->next = arena->blocks;
         arena->blocks = block;
@@ -82,7 +83,7 @@ void *gfs_arena_alloc(struct gfs_arena *arena, size_t size)
 
     block->used += need;
     arena->total += need;
-    return p;
+    return memset(p, 0, need);
 }
 
 char *gfs_arena_dup(struct gfs_arena *arena, const char *s, size_t len)

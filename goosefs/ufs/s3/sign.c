@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <openssl/core_names.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <openssl/sha.h>
 
 #include <gfs/base/auto.h>
@@ -92,22 +92,20 @@ static int hash_request(const struct gfsi_s3_signing *s, char out[GFSI_S3_HASH_M
     return text.error;
 }
 
-/* The next key of the chain, in place. */
-static void derive(uint8_t key[SHA256_DIGEST_LENGTH], const char *text, size_t len)
-{
-    uint8_t next[SHA256_DIGEST_LENGTH];
-
-    HMAC(EVP_sha256(), key, SHA256_DIGEST_LENGTH, (const uint8_t *)text, len, next, NULL);
-    memcpy(key, next, sizeof(next));
-}
-
 static const char *service_of(const struct gfsi_s3_signing *s)
 {
     return s->service != NULL ? s->service : "s3";
 }
 
-static int signing_key(const struct gfsi_s3_signing *s, uint8_t key[SHA256_DIGEST_LENGTH])
+/* One context serves the whole chain of keys: to look the algorithms up costs more than to hash. */
+static int make_signature(const struct gfsi_s3_signing *s, const char *text,
+                          char out[GFSI_S3_HASH_MAX])
 {
+    const char *const chain[] = {s->time, s->region, service_of(s), "aws4_request", text};
+    char digest[] = "SHA256";
+    const OSSL_PARAM params[] = {OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest, 0),
+                                 OSSL_PARAM_construct_end()};
+    uint8_t key[SHA256_DIGEST_LENGTH] = {0};
     struct gfs_buf secret gfs_auto_buf;
 
     gfs_buf_init(&secret, CANONICAL_MAX);
@@ -115,18 +113,33 @@ static int signing_key(const struct gfsi_s3_signing *s, uint8_t key[SHA256_DIGES
     if (secret.error < 0) {
         return secret.error;
     }
-    HMAC(EVP_sha256(), secret.data, (int)secret.len, (const uint8_t *)s->time, DATE_LEN, key, NULL);
+
+    EVP_MAC *mac = EVP_MAC_fetch(NULL, "HMAC", NULL);
+    EVP_MAC_CTX *context = mac != NULL ? EVP_MAC_CTX_new(mac) : NULL;
+    bool ok = context != NULL &&
+              EVP_MAC_init(context, (const uint8_t *)secret.data, secret.len, params) == 1;
+
+    for (size_t i = 0; ok && i < sizeof(chain) / sizeof(chain[0]); i++) {
+        size_t len = i == 0 ? DATE_LEN : strlen(chain[i]);
+
+        ok = (i == 0 || EVP_MAC_init(context, key, sizeof(key), NULL) == 1) &&
+             EVP_MAC_update(context, (const uint8_t *)chain[i], len) == 1 &&
+             EVP_MAC_final(context, key, &len, sizeof(key)) == 1;
+    }
+    if (ok) {
+        to_hex(key, out);
+    }
+
+    explicit_bzero(key, sizeof(key));
     explicit_bzero(secret.data, secret.len);
-    derive(key, s->region, strlen(s->region));
-    derive(key, service_of(s), strlen(service_of(s)));
-    derive(key, "aws4_request", 12);
-    return 0;
+    EVP_MAC_CTX_free(context);
+    EVP_MAC_free(mac);
+    return ok ? 0 : GFS_ENOMEM;
 }
 
 int gfsi_s3_sign(struct gfsi_s3_signing *s, struct gfs_buf *out)
 {
     char hash[GFSI_S3_HASH_MAX];
-    uint8_t key[SHA256_DIGEST_LENGTH];
     struct gfs_buf text gfs_auto_buf;
 
     gfs_buf_init(&text, CANONICAL_MAX);
@@ -134,19 +147,19 @@ int gfsi_s3_sign(struct gfsi_s3_signing *s, struct gfs_buf *out)
 
     int rc = hash_request(s, hash);
 
-    rc = rc < 0 ? rc : signing_key(s, key);
     if (rc < 0) {
         return rc;
     }
     gfs_buf_printf(&text, "AWS4-HMAC-SHA256\n%s\n%.*s/%s/%s/aws4_request\n%s", s->time, DATE_LEN,
                    s->time, s->region, service_of(s), hash);
-    derive(key, gfs_buf_str(&text), text.len);
-    to_hex(key, hash);
-    explicit_bzero(key, sizeof(key));
+    rc = text.error < 0 ? text.error : make_signature(s, gfs_buf_str(&text), hash);
+    if (rc < 0) {
+        return rc;
+    }
 
     gfs_buf_printf(out, "AWS4-HMAC-SHA256 Credential=%s/%.*s/%s/%s/aws4_request,SignedHeaders=",
                    s->key_id, DATE_LEN, s->time, s->region, service_of(s));
     append_names(s, out);
     gfs_buf_printf(out, ",Signature=%s", hash);
-    return text.error < 0 ? text.error : out->error;
+    return out->error;
 }

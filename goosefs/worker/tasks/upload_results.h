@@ -14,10 +14,9 @@ struct gfsi_worker_upload_results *gfsi_worker_upload_results_new(const struct g
 /* Drops what was not sent. Accepts NULL. */
 void gfsi_worker_upload_results_free(struct gfsi_worker_upload_results *results);
 
-/* Copies the report. `more_follow`: it may wait a moment for others. */
+/* Copies the report. It may wait a moment for the results of the `pending` uploads. */
 void gfsi_worker_upload_results_add(struct gfsi_worker_upload_results *results,
-                                    const Goosefs__V1__ReportUploadRequest *report,
-                                    bool more_follow);
+                                    const Goosefs__V1__ReportUploadRequest *report, size_t pending);
 /* Returns when all were sent, or at the deadline. */
 void gfsi_worker_upload_results_drain(struct gfsi_worker_upload_results *results, int64_t deadline);
 

@@ -97,7 +97,7 @@ struct attempt {
 };
 
 static void report(const struct gfsi_worker_uploads *uploads, const struct job *job, uint64_t mark,
-                   const struct attempt *a, int rc, const struct gfs_err *why, bool more_follow)
+                   const struct attempt *a, int rc, const struct gfs_err *why, size_t pending)
 {
     Goosefs__V1__ReportUploadRequest request = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
 
@@ -106,7 +106,7 @@ static void report(const struct gfsi_worker_uploads *uploads, const struct job *
     request.error = rc;
     request.version = (char *)(uintptr_t)a->version;
     request.text = (char *)(uintptr_t)gfs_err_text(why, rc);
-    gfsi_worker_upload_results_add(uploads->results, &request, more_follow);
+    gfsi_worker_upload_results_add(uploads->results, &request, pending);
 }
 
 /* If this worker is lost, another one goes on with the upload. */
@@ -206,14 +206,14 @@ static bool run(struct gfsi_worker_uploads *uploads, struct job *job)
 
     uint64_t mark = job->mark;
     bool stopping = uploads->stopping;
-    bool more_follow = uploads->n > 1;
+    size_t pending = uploads->n - 1;
 
     pthread_mutex_unlock(&uploads->mutex);
     gfs_debug("worker", "upload ended", "inode=%" PRIu64 " bytes=%" PRIu64 " error=%s",
               job->inode_id, job->length, GFS_Q(rc < 0 ? gfs_err_text(&err, rc) : ""));
     gfs_metric_add(rc < 0 ? uploads->m_failed : uploads->m_done, 1);
     if (!stopping) {
-        report(uploads, job, mark, &a, rc, &err, more_follow);
+        report(uploads, job, mark, &a, rc, &err, pending);
     }
     if (rc == 0) {
         gfsi_worker_written_remember(gfsi_worker_store_written(uploads->worker->store),
