@@ -23,7 +23,6 @@
 #include "fetch/peer_client.h"
 
 #define CHUNK   (UINT32_C(1) << 20)
-#define PER_S   (UINT64_C(64) << 20) /* bytes */
 #define TIMEOUT (5 * GFS_NS_PER_S)
 #define MAX     64
 
@@ -35,28 +34,19 @@ struct gfsi_worker_copies {
     struct gfs_ticker *ticker;
 };
 
-/* Waits until `bytes` may have been copied since `begin`. False: the worker stops. */
-static bool pace(struct gfsi_worker_copies *copies, int64_t begin, uint64_t bytes)
-{
-    const int64_t left =
-        begin + (int64_t)(bytes / (PER_S / 1000)) * GFS_NS_PER_MS - gfs_clock_mono();
-
-    return gfs_ticker_sleep(copies->ticker, left > 0 ? left : 0);
-}
-
 static int copy_bytes(struct gfsi_worker_copies *copies, struct gfsi_worker_written_file *file,
                       const struct gfs_write_ticket *ticket, struct gfsi_worker_peer *peer,
                       struct gfs_err *err)
 {
     char *buffer gfs_auto_free = malloc(CHUNK);
-    int64_t begin = gfs_clock_mono();
+    struct gfsi_worker_pace pace = {.ticker = copies->ticker};
     int rc = buffer != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 
     for (uint64_t at = 0; rc == 0 && at < ticket->length_max; at += CHUNK) {
         uint64_t left = ticket->length_max - at;
         uint32_t len = left < CHUNK ? (uint32_t)left : CHUNK;
 
-        if (!pace(copies, begin, at)) {
+        if (!gfsi_worker_pace_wait(&pace, len)) {
             return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
         }
         rc = gfsi_worker_peer_read(peer, at, buffer, len, err);
@@ -80,8 +70,10 @@ static int is_there(struct gfsi_worker_copies *copies, const struct gfs_write_ti
                 gfsi_worker_written_find(written, ticket, &file, NULL) == 0;
 
     if (there && entry.session != GFSI_WRITTEN_COPY) {
+        struct gfsi_worker_pace pace = {.ticker = copies->ticker};
+
         there = (entry.label.flags & GFS_LABEL_CLOSED) != 0
-                    ? gfsi_worker_recheck_file(copies->ticker, file, &entry, err)
+                    ? gfsi_worker_recheck_file(&pace, file, &entry, err)
                     : 0;
     }
     gfsi_worker_written_unref(file);

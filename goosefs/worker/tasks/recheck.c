@@ -11,7 +11,7 @@
 #define CHUNK (UINT32_C(1) << 20)
 #define PAGE  64
 
-int gfsi_worker_recheck_file(struct gfs_ticker *ticker, struct gfsi_worker_written_file *file,
+int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,
                              const struct gfsi_worker_written_entry *entry, struct gfs_err *err)
 {
     if (!entry->ended || entry->crc_length != entry->length) {
@@ -27,7 +27,7 @@ int gfsi_worker_recheck_file(struct gfs_ticker *ticker, struct gfsi_worker_writt
     for (uint64_t at = 0; at < entry->length; at += CHUNK) {
         const size_t len = entry->length - at < CHUNK ? (size_t)(entry->length - at) : CHUNK;
 
-        if (!gfs_ticker_sleep(ticker, 0)) {
+        if (!gfsi_worker_pace_wait(pace, (uint32_t)len)) {
             return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
         }
         if (gfsi_worker_written_read(file, at, buffer, len, NULL) < 0) {
@@ -39,7 +39,7 @@ int gfsi_worker_recheck_file(struct gfs_ticker *ticker, struct gfsi_worker_writt
 }
 
 /* An empty file may have lost all its bytes, and had no checksum. */
-static bool end_doubt(const struct gfs_worker *worker,
+static bool end_doubt(const struct gfs_worker *worker, struct gfsi_worker_pace *pace,
                       const struct gfsi_worker_written_entry *entry)
 {
     const struct gfs_write_ticket ticket = {.inode_id = entry->inode_id, .file_id = entry->file_id};
@@ -47,7 +47,7 @@ static bool end_doubt(const struct gfs_worker *worker,
     const bool intact = entry->length > 0 &&
                         gfsi_worker_written_find(gfsi_worker_store_written(worker->store), &ticket,
                                                  &file, NULL) == 0 &&
-                        gfsi_worker_recheck_file(worker->recheck, file, entry, NULL) == 1 &&
+                        gfsi_worker_recheck_file(pace, file, entry, NULL) == 1 &&
                         gfsi_worker_written_end_doubt(file);
 
     gfsi_worker_written_unref(file);
@@ -59,6 +59,7 @@ int64_t gfsi_worker_recheck_tick(void *arg)
     const struct gfs_worker *worker = arg;
     struct gfsi_worker_written_entry entries[PAGE];
     struct gfsi_worker_written_page page = {.entries = entries, .max = PAGE};
+    struct gfsi_worker_pace pace = {.ticker = worker->recheck};
     size_t found = 0;
     size_t intact = 0;
 
@@ -67,7 +68,7 @@ int64_t gfsi_worker_recheck_tick(void *arg)
 
         for (size_t i = 0; i < n; i++) {
             found += entries[i].in_doubt;
-            intact += entries[i].in_doubt && end_doubt(worker, &entries[i]);
+            intact += entries[i].in_doubt && end_doubt(worker, &pace, &entries[i]);
         }
     } while (page.at != 0 && gfs_ticker_sleep(worker->recheck, 0));
 

@@ -2,13 +2,12 @@
 #ifndef GFSI_WORKER_RECHECK_H
 #define GFSI_WORKER_RECHECK_H
 
-#include <gfs/base/ticker.h>
-
 #include "store/written.h"
+#include "tasks/pace.h"
 
-/* 1: the bytes on the disk have the entry's checksum. 0: they don't, or there is none. GFS_ECANCELLED: `ticker`, on whose
- * thread this runs, stops. */
-int gfsi_worker_recheck_file(struct gfs_ticker *ticker, struct gfsi_worker_written_file *file,
+/* 1: the bytes on the disk have the entry's checksum. 0: they don't, or there is none. GFS_ECANCELLED: the pace's
+ * ticker stops. */
+int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,
                              const struct gfsi_worker_written_entry *entry, struct gfs_err *err);
 
 /* For the worker's ticker `recheck`: one pass through the files that are in doubt. */

@@ -330,7 +330,7 @@ static int begin(struct gfsi_worker_upload_job *job, struct gfs_err *err)
     job->session = state.session;
     job->crc = file->record.crc;
     job->has_crc = state.length > 0 && file->record.crc_length == state.length;
-    job->rebooted = file->record.boot != file->all->boot;
+    job->in_doubt = state.in_doubt;
     if (state.in_doubt && !job->has_crc && state.length > 0 && job->what->has_other) {
         return gfs_err_set(err, GFS_EUNKNOWN,
                            "this worker's machine was rebooted, so another copy is tried first");
@@ -386,7 +386,7 @@ static int upload(struct gfsi_worker_upload_job *job, char *version, struct gfs_
     gfsi_worker_written_serve(job->file, job->what->version_id);
     if (limits.parts_max > 0 && job->what->length > part_size) {
         /* Another worker would go on with damaged parts. */
-        rc = job->rebooted ? gfsi_worker_upload_check_range(&all, err) : 0;
+        rc = job->in_doubt ? gfsi_worker_upload_check_range(&all, err) : 0;
         free(all.window.data);
         return rc < 0 ? rc : upload_parts(job, part_size, version, err);
     }

@@ -15,7 +15,7 @@ struct gfsi_worker_upload_job {
     uint64_t session; /* the last one: a higher one changes the bytes */
     uint32_t crc;     /* of all, if `has_crc` */
     bool has_crc;
-    bool rebooted; /* since the file was written: unsynced bytes may be lost */
+    bool in_doubt; /* a reboot may have lost unsynced bytes */
     uint64_t key;  /* of an upload in parts */
     char upload[GFS_UFS_UPLOAD_MAX + 1];
 };

@@ -189,7 +189,6 @@ TEST_F(Written, a_closed_session_writes_no_more_but_a_higher_one_does)
     EXPECT_EQ("done!", Content(1));
 }
 
-// Its writer can't know whether the machine lost what it did not sync.
 TEST_F(Written, a_boot_puts_a_file_in_doubt_unless_it_was_synced_when_it_ended)
 {
     Open();
@@ -213,6 +212,7 @@ TEST_F(Written, a_boot_puts_a_file_in_doubt_unless_it_was_synced_when_it_ended)
     }
 }
 
+// Its writer can't know whether the machine lost what it did not sync.
 TEST_F(Written, a_boot_ends_the_session)
 {
     Open();
