@@ -6,9 +6,11 @@
 static bool are(struct gfsi_fuse_inode *inode, uint64_t version)
 {
     const bool same = version != 0 && version <= inode->pages_version;
+    const bool stale = inode->pages_stale;
 
     inode->pages_version = same ? inode->pages_version : version;
-    return same;
+    inode->pages_stale = false;
+    return same && !stale;
 }
 
 bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
@@ -103,7 +105,10 @@ void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *i
     const uint64_t node = inode->link.key;
     const struct gfs_session_told *told = told_of(t, node);
 
-    inode->pages_version = inode->pages_version == from ? to : inode->pages_version;
+    if (inode->pages_version != 0 && inode->pages_version < to) {
+        inode->pages_stale |= inode->pages_version != from;
+        inode->pages_version = to;
+    }
     if (told->node == node && told->version == from) {
         tell(t, node, to);
     }

@@ -28,10 +28,11 @@ void gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
 void gfsi_fuse_pages_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
-/* With the lock: the file was just created here or is empty, so the kernel has no pages. */
+/* With the lock: the file was just created here, so the kernel has no pages. */
 void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
                              uint64_t version);
-/* With the lock: a writer begins `to` with the bytes of `from`. */
+/* With the lock: a writer begins `to` with the bytes of `from`. Open readers go on in `to`, because they must see this
+ * node's changes. If the pages are older than `from`, the next open drops them. */
 void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode, uint64_t from,
                            uint64_t to);
 #endif

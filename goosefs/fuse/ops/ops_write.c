@@ -305,9 +305,6 @@ static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
         through = w->through;
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
         rc = size > 0 ? gfsi_fuse_writer_truncate(&fuse->inodes, w, size) : 0;
-        if (size == 0) { /* the kernel drops all pages, so readers go on in this version */
-            gfsi_fuse_pages_are(&fuse->inodes, node, w->attr.version);
-        }
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }
     /* truncate(2) is an open, a change and a close: all see it now. */

@@ -124,7 +124,6 @@ static void go_on(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w,
     }
 }
 
-/* The kernel's pages go on with the writer, if they are of the version that it begins with. */
 void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
                            const struct gfs_fuse_attr *attr, void *writer)
 {
@@ -132,10 +131,6 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
 
     t->writing->stat(t->backend->ctx, writer, &now);
     gfsi_fuse_pages_go_on(t, w->inode, attr->version, now.version);
-    /* For an empty file the masters name only the new version. */
-    if (now.size == 0 && w->inode->pages_length == 0) {
-        gfsi_fuse_pages_created(t, w->inode, now.version);
-    }
     /* A predecessor's buffer, of a file that another machine has written since, or that the masters have cut. */
     if (w->buffer != NULL &&
         (w->buffer->version != attr->version || w->buffer->offset > now.size)) {
