@@ -234,6 +234,7 @@ int gfsi_master_write_propose(struct gfsi_master_request *r, Goosefs__V1__WriteE
 
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
     entry.write = write;
+    write->keeps_ctime = gfsi_master_all_apply_batches(r->m, r->view);
     if (operation_id != NULL) {
         entry.operation_id = *operation_id;
     }

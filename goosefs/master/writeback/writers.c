@@ -336,12 +336,16 @@ void gfsi_master_writers_end_entry(const struct gfs_master *m, struct gfsi_maste
     out->workers = (uint64_t *)(uintptr_t)at->workers;
     out->n_workers = at->n;
     out->keep = gfsi_master_keeps_written(m, view, inode, at);
-
-    /* Masters that apply no batches would ignore the mark, and diverge. */
-    if (gfsi_master_view_has_delegated(view) ||
-        gfsi_master_transport_all_apply_batches(m->transport)) {
+    if (gfsi_master_all_apply_batches(m, view)) {
         out->mark = at->mark;
+        out->keeps_ctime = true;
     }
+}
+
+bool gfsi_master_all_apply_batches(const struct gfs_master *m, struct gfsi_master_view *view)
+{
+    return gfsi_master_view_has_delegated(view) ||
+           gfsi_master_transport_all_apply_batches(m->transport);
 }
 
 size_t gfsi_master_copies_of(const struct gfs_master *m, struct gfsi_master_view *view,

@@ -35,6 +35,24 @@ is_kept() { [ "$(stat -L -c %Z /proc/$$/fd/5)" -gt $((BEGIN + 12)) ]; }
 wait_for 60 "a client that keeps the file" is_kept
 expect "all of the file" cmp "$STATE/held" - <&5
 
+# The leader sweeps by now. An old mtime must not make an open file look abandoned.
+exec 6<>"$STATE/mnt/dated"
+rm "$STATE/mnt/dated"
+expect "a removed file with an old mtime" timeout 120 python3 - <<'PYTHON'
+import os, time
+
+while os.fstat(6).st_size < 3:
+    os.write(6, b"x")
+    os.utime(6, (1, 1))
+    os.close(os.dup(6))  # ends the writer
+    closed = time.time()
+    while os.fstat(6).st_ctime <= closed:  # until the client's next touch
+        time.sleep(0.1)
+os.posix_fadvise(6, 0, 0, os.POSIX_FADV_DONTNEED)
+assert os.pread(6, 9, 0) == b"xxx"
+PYTHON
+exec 6<&-
+
 mapfile -t LOST < <(pgrep -f -- "(fuse-keeper|goosefs-fuse) --properties $GOOSEFS_STATE_DIR/")
 expect "a keeper and a client" test ${#LOST[@]} -ge 2
 kill -KILL "${LOST[@]}"

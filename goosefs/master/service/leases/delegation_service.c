@@ -10,7 +10,6 @@
 #include "writeback/follow_priv.h"
 #include "writeback/timeline_priv.h"
 #include "writeback/writers_priv.h"
-#include "quorum/transport_priv.h"
 #include "service/change_priv.h"
 #include "service/leases/lease_priv.h"
 
@@ -52,8 +51,7 @@ static const char *find_objection(struct gfsi_master_request *r,
     struct gfsi_master_state state;
 
     gfsi_master_view_state(r->view, &state);
-    if (!gfsi_master_view_has_delegated(r->view) &&
-        !gfsi_master_transport_all_apply_batches(r->m->transport)) {
+    if (!gfsi_master_all_apply_batches(r->m, r->view)) {
         return "a master is of an earlier release, or has not been reached yet";
     }
     if ((dir->flags & (GFSI_DIRECTORY | GFSI_LOADED)) != (GFSI_DIRECTORY | GFSI_LOADED) ||
