@@ -9,7 +9,7 @@ static bool are(struct gfsi_fuse_inode *inode, uint64_t version)
     const bool stale = inode->pages_stale;
 
     inode->pages_version = same ? inode->pages_version : version;
-    inode->pages_stale = false;
+    inode->pages_stale = stale && version < inode->pages_version;
     return same && !stale;
 }
 
@@ -27,6 +27,14 @@ uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node)
     const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
 
     return inode != NULL ? inode->pages_version : 0;
+}
+
+uint64_t gfsi_fuse_pages_stale(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    return inode != NULL && inode->pages_stale ? inode->pages_version : 0;
 }
 
 bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
@@ -106,7 +114,7 @@ void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *i
     const struct gfs_session_told *told = told_of(t, node);
 
     if (inode->pages_version != 0 && inode->pages_version < to) {
-        inode->pages_stale |= inode->pages_version != from;
+        inode->pages_stale |= inode->pages_version != from && inode->pages_length != 0;
         inode->pages_version = to;
     }
     if (told->node == node && told->version == from) {

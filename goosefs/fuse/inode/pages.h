@@ -15,6 +15,9 @@ bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ver
 /* The version that the pages are of. Reads that fill more of them may answer from no later one. 0: any may do. */
 uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node);
 
+/* Not 0: some pages are older than this version, which readers get. They count as dropped after gfsi_fuse_pages_are() with it. */
+uint64_t gfsi_fuse_pages_stale(struct gfsi_fuse_inodes *t, uint64_t node);
+
 /* Whether `version` is later than that of the pages. Then *out is the length that the kernel was told with these. */
 bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                             uint64_t *out);
@@ -32,7 +35,7 @@ bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t
 void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
                              uint64_t version);
 /* With the lock: a writer begins `to` with the bytes of `from`. Open readers go on in `to`, because they must see this
- * node's changes. If the pages are older than `from`, the next open drops them. */
+ * node's changes. If the pages are older than `from`, they are stale. */
 void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode, uint64_t from,
                            uint64_t to);
 #endif

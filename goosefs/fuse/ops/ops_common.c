@@ -46,7 +46,7 @@ void gfsi_fuse_stat_from_attr(const struct gfs_fuse *fuse, const struct gfs_fuse
     bool read = attr->atime_ms != 0;
 
     /* Of a file that is written here, only the size and the date of the last write are the latest. */
-    if (attr->open && ctime_ms < attr->mtime_ms) {
+    if (attr->open && ctime_ms < attr->mtime_ms && attr->mtime_ms <= gfs_clock_wall_ms()) {
         ctime_ms = attr->mtime_ms;
     }
 

@@ -16,6 +16,7 @@ for _ in ("delegated", "recalled"):
         with open(f"{sys.argv[1]}/dated-{number}", "ab", buffering=0) as file:
             file.write(b"as cp -p")
             os.utime(file.fileno(), (mtime, mtime))
+            assert begin < os.fstat(file.fileno()).st_ctime < time.time() + 1, mtime
     for mount in sys.argv[1:]:
         for number, mtime in enumerate(mtimes):
             found = os.stat(f"{mount}/dated-{number}")
@@ -23,7 +24,7 @@ for _ in ("delegated", "recalled"):
 PYTHON
 
 expect "the present content" timeout 300 python3 - "$STATE/first" "$STATE/second" <<'PYTHON'
-import itertools, os, pathlib, sys
+import itertools, os, pathlib, sys, time
 
 def change(fd, how, text):
     if how == "rewrite":
@@ -48,9 +49,9 @@ for number, case in enumerate(itertools.product(changes, changes, (False, True))
             reader.read()
             change(open_for(second, remote), remote, b"abcdefghij")
             change(writer, local, b"XY")
-            if not reopens:
-                os.posix_fadvise(reader.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-                assert os.pread(reader.fileno(), 99, 0) == model.read_bytes(), case
+            deadline = time.monotonic() + 30  # old pages are dropped after the change has returned
+            while not reopens and os.pread(reader.fileno(), 99, 0) != model.read_bytes():
+                assert time.monotonic() < deadline, case
             assert first.read_bytes() == second.read_bytes() == model.read_bytes(), case
 PYTHON
 expect "an end" goosefs down --volumes --discard-unsaved
