@@ -38,6 +38,7 @@ struct gfsi_fuse_inode {
 
     uint64_t pages_version; /* 0: unknown */
     uint64_t pages_length;  /* that the kernel was told last; UINT64_MAX: unknown */
+    uint64_t pages_partial; /* that writes here have left incomplete, roughly */
     bool pages_stale;       /* some may be older than `pages_version` */
 
     uint64_t rights;

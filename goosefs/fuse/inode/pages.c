@@ -1,6 +1,14 @@
 #include "inode/pages.h"
 
+#include <unistd.h>
+
 #include <gfs/base/auto.h>
+
+#include "write/writer.h"
+
+#define PARTIAL_MIN 16
+#define READ_COST                                                                                  \
+    (UINT64_C(64) << 10) /* bytes that readahead brings in the time of one small READ */
 
 /* An answer can be older than what a writer here has begun since. */
 static bool are(struct gfsi_fuse_inode *inode, uint64_t version)
@@ -19,6 +27,37 @@ bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ver
     struct gfsi_fuse_inode *inode = gfsi_fuse_inode_get(t, node);
 
     return inode != NULL && are(inode, version);
+}
+
+void gfsi_fuse_pages_written(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t offset,
+                             size_t size)
+{
+    const uint64_t tail = (offset + size) % (uint64_t)getpagesize();
+
+    /* A page counts for the write that begins it and does not end it. */
+    if (tail == 0 || tail > size) {
+        return;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode != NULL) {
+        inode->pages_partial++;
+    }
+}
+
+bool gfsi_fuse_pages_take_partial(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode == NULL || (inode->writer != NULL && inode->writer->handles > 0) ||
+        inode->pages_partial < PARTIAL_MIN + inode->pages_length / READ_COST) {
+        return false;
+    }
+    inode->pages_partial = 0;
+    return true;
 }
 
 uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node)

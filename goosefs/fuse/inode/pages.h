@@ -12,6 +12,13 @@
  * others. */
 bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
+/* A write that fills only part of an uncached page leaves the page in the kernel's cache, but invalid. Readahead skips it, and
+ * it costs a READ of its own later. This counts such pages. */
+void gfsi_fuse_pages_written(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t offset,
+                             size_t size);
+/* Whether they are so many that an open had better drop all pages; the count then begins anew. Never beside a write handle. */
+bool gfsi_fuse_pages_take_partial(struct gfsi_fuse_inodes *t, uint64_t node);
+
 /* The version that the pages are of. Reads that fill more of them may answer from no later one. 0: any may do. */
 uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node);
 

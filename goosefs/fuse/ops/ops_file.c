@@ -220,7 +220,8 @@ static void open_reader(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
         gfsi_fuse_new_handle(gfsi_fuse_count_cached(fuse, node)) | (elsewhere ? 0 : ONE_VERSION);
     fi->direct_io = elsewhere || other_length ? 1 : 0;
     fi->keep_cache =
-        gfsi_fuse_keeps_pages(fuse, node, attr.version & GFSI_VERSION_BITS, elsewhere) ? 1 : 0;
+        gfsi_fuse_keeps_pages(fuse, node, attr.version & GFSI_VERSION_BITS, elsewhere) &&
+        (elsewhere || !gfsi_fuse_pages_take_partial(&fuse->inodes, node));
     gfsi_fuse_answer_is(0, attr.version, NULL);
     if (fuse_reply_open(req, fi) != 0) {
         release(fuse, node, fi->fh);

@@ -225,6 +225,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
         offset = appends ? find_end(fuse, w, buf, size, offset) : offset;
         rc = gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
+        gfsi_fuse_pages_written(&fuse->inodes, node, offset, uncached ? 0 : size);
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }
     gfsi_fuse_write_ends();

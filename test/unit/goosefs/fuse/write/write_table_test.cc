@@ -218,6 +218,7 @@ TEST_F(Writers, PagesStayWhenTheFileIsWrittenHereAndGoWhenItWasWrittenElsewhere)
 TEST_F(Writers, ReadersFollowAWriterHereAfterAChangeElsewhereAndTheNextOpenDropsThePages)
 {
     gfsi_fuse_pages_are(&t_, 7, file_.version);
+    gfsi_fuse_pages_length(&t_, 7, file_.version, 10);
     file_.version += 4;
     for (int writers = 0; writers < 2; writers++) {
         OpenHandle(&t_, 7);
@@ -226,6 +227,23 @@ TEST_F(Writers, ReadersFollowAWriterHereAfterAChangeElsewhereAndTheNextOpenDrops
     }
     EXPECT_FALSE(gfsi_fuse_pages_are(&t_, 7, file_.version));
     EXPECT_TRUE(gfsi_fuse_pages_are(&t_, 7, file_.version));
+}
+
+TEST_F(Writers, ManyPartialPagesAreDroppedOnceAndNotBesideAWriteHandle)
+{
+    const uint64_t length = 8 << 20;
+
+    for (const size_t size : {1000U, 65536U, 1000000U}) {
+        OpenHandle(&t_, 7);
+        for (uint64_t at = 0; at < length; at += size) {
+            gfsi_fuse_pages_written(&t_, 7, at, size);
+        }
+        gfsi_fuse_pages_length(&t_, 7, 0, length / 2);
+        EXPECT_FALSE(gfsi_fuse_pages_take_partial(&t_, 7));
+        gfsi_fuse_writer_release(&t_, 7);
+        EXPECT_EQ(gfsi_fuse_pages_take_partial(&t_, 7), size == 1000) << size;
+        EXPECT_FALSE(gfsi_fuse_pages_take_partial(&t_, 7));
+    }
 }
 
 TEST_F(Writers, TheVersionOfAnOpenFilesPagesOutlastsAnyNumberOfOtherFiles)
