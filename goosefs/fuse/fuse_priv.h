@@ -117,7 +117,9 @@ struct gfsi_fuse_worker {
     bool parked;        /* under the pool's mutex, as are the next two */
     struct gfsi_fuse_worker *next_parked;
     pthread_cond_t resumed;
-    uint32_t op; /* the request: its operation code and node */
+    pthread_mutex_t releasing; /* held while it serves a RELEASE ... */
+    atomic_ullong released;    /* ... of this node; else 0 */
+    uint32_t op;               /* the request: its operation code and node */
     uint64_t node;
     int error;               /* the answer's errno, or 0 and: */
     uint64_t result;         /* bytes, or the node or version that was found */
@@ -271,6 +273,11 @@ void gfsi_fuse_op_listxattr(fuse_req_t req, fuse_ino_t node, size_t size);
 void gfsi_fuse_write_begins(uint64_t node, uint64_t offset, size_t size);
 void gfsi_fuse_write_ends(void);
 void gfsi_fuse_await_writes(struct gfs_fuse *fuse, uint64_t node, uint64_t offset, size_t size);
+
+/* release_order.c: around a RELEASE; and a short wait for the node's that are being served. */
+void gfsi_fuse_release_begins(uint64_t node);
+void gfsi_fuse_release_ends(void);
+void gfsi_fuse_await_releases(struct gfs_fuse *fuse, uint64_t node);
 
 /* ops_lock.c */
 void gfsi_fuse_op_getlk(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi,

@@ -138,6 +138,7 @@ static int start_one(struct gfs_fuse *fuse)
     w->index = n;
     pthread_mutex_init(&w->telling, NULL);
     pthread_mutex_init(&w->writing.mutex, NULL);
+    pthread_mutex_init(&w->releasing, NULL);
     pthread_cond_init(&w->resumed, NULL);
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_SIZE);

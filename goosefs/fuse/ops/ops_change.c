@@ -103,6 +103,7 @@ static uint64_t find_open(struct gfs_fuse *fuse, uint64_t dir, const char *name,
         !S_ISREG(attr.mode)) {
         return 0;
     }
+    gfsi_fuse_await_releases(fuse, attr.node);
     if (!gfsi_fuse_mode_is_open(&fuse->inodes, attr.node)) {
         return 0;
     }

@@ -405,11 +405,13 @@ void gfsi_fuse_op_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info
     if (gfsi_fuse_stat_release(req, node)) {
         return;
     }
+    gfsi_fuse_release_begins(node);
     gfsi_fuse_unlock_released(fuse, node, fi);
     if (fuse->config.backend.ops->writing != NULL && gfsi_fuse_handle_writes(fi->fh)) {
         gfsi_fuse_release_writer(fuse, node);
     } else {
         release(fuse, node, fi->fh);
     }
+    gfsi_fuse_release_ends();
     gfsi_fuse_reply_errno(req, 0);
 }
