@@ -147,9 +147,18 @@ static bool record(struct change *c, Goosefs__V1__JournalEntry *entry,
            gfs_change_log_is_date(c->time_ms, 0) && gfsi_delegation_append(c->d, &entry->base);
 }
 
+/* For each inode that the last record changes. NULL is fine. */
+static void note_changed(struct change *c, const info_t *info)
+{
+    if (info != NULL) {
+        c->d->changed_to[info->id % GFSI_DELEGATION_INODES] = c->d->length;
+    }
+}
+
 /* Names were added to a directory, or removed; `directories` of them are directories. */
 static void touch(struct change *c, info_t *dir, int added, int directories)
 {
+    note_changed(c, dir);
     dir->child_count += (uint64_t)(int64_t)added;
     dir->links += dir->counts_links ? (uint32_t)directories : 0;
     dir->mtime_ms = dir->ctime_ms = c->time_ms;
@@ -178,7 +187,7 @@ static info_t new_info(const struct change *c, const Goosefs__V1__CreateRequest 
     info.group = inherits ? dir->group : number_text(text[1], q->gid);
     info.mtime_ms = info.ctime_ms = c->time_ms;
     info.mount_id = dir->mount_id;
-    info.own = info.written = info.writable = true;
+    info.own = info.written = info.writable = info.no_xattrs = true;
     info.open = q->client != 0;
     set_rights(&info);
     return info;
@@ -251,6 +260,7 @@ static bool create(struct change *c, const Goosefs__V1__CreateRequest *q)
     const uint64_t index = gfsi_names_predict(c->names, dir->id, q->name, &info);
     ((Goosefs__V1__CreateResponse *)(void *)c->answer)->index = index;
     d->n_created++;
+    note_changed(c, &info);
     touch(c, dir, 1, q->directory ? 1 : 0);
     if (q->directory) {
         gfsi_delegation_add(d, info.id, GFS_TAKE_PTR(kept_path), d->length);
@@ -297,6 +307,7 @@ static bool remove_name(struct change *c, const Goosefs__V1__RemoveRequest *q)
     }
 
     gfsi_names_predict(c->names, dir->id, q->name, NULL);
+    note_changed(c, gone);
     touch(c, dir, -1, gone->directory ? -1 : 0);
     if (gone->directory) {
         gfsi_names_predict_dir(c->names, gone); /* no answer on its way brings it back */
@@ -312,11 +323,14 @@ static bool rename_file(struct change *c, const Goosefs__V1__RenameRequest *q)
     Goosefs__V1__RenameEntry entry = GOOSEFS__V1__RENAME_ENTRY__INIT;
     const bool plain = !q->exchange && q->keep_as[0] == '\0' && !gfs_name_is_hidden(q->name) &&
                        !gfs_name_is_hidden(q->to_name);
-    info_t *from = plain ? find_parent(c, q->parent_id, q->rights) : NULL;
     bool absent = false;
-    info_t *file = from != NULL ? look_up(c, from->id, q->name, &absent) : NULL;
+    info_t *file = plain ? look_up(c, q->parent_id, q->name, &absent) : NULL;
+    /* A directory's rename would only end the delegation that was asked for. */
+    info_t *from = plain && (file == NULL || !file->directory)
+                       ? find_parent(c, q->parent_id, q->rights)
+                       : NULL;
     info_t *to =
-        file != NULL && !file->directory ? find_parent(c, q->to_parent_id, q->to_rights) : NULL;
+        from != NULL && file != NULL ? find_parent(c, q->to_parent_id, q->to_rights) : NULL;
     const info_t *replaced = to != NULL ? look_up(c, to->id, q->to_name, &absent) : NULL;
 
     if (to == NULL || may_have_to_wait(c, file) || may_have_to_wait(c, replaced) ||
@@ -336,6 +350,8 @@ static bool rename_file(struct change *c, const Goosefs__V1__RenameRequest *q)
         return false;
     }
 
+    note_changed(c, file);
+    note_changed(c, replaced);
     file->moved = true; /* also a dirty file: its upload may have ended */
     file->parent_id = to->id;
     file->name = q->to_name;
@@ -412,6 +428,7 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
         return false;
     }
 
+    note_changed(c, info);
     ((Goosefs__V1__SetAttributesResponse *)(void *)c->answer)->index =
         info->directory ? gfsi_names_predict_dir(c->names, info)
                         : gfsi_names_predict(c->names, info->parent_id, info->name, info);
@@ -442,6 +459,7 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
         return false;
     }
 
+    note_changed(c, info);
     info->open = !q->closes;
     info->length = q->length;
     info->hole_bytes = 0;

@@ -48,6 +48,7 @@ void gfsi_delegation_reset(struct gfsi_delegation *d)
     d->n_dirs = d->n_unleased = 0;
     d->n_created = d->n_emptied = 0;
     d->applied = d->logged = d->length = 0;
+    memset(d->changed_to, 0, sizeof(d->changed_to));
     memset(d->tried, 0, sizeof(d->tried));
 }
 

@@ -22,6 +22,7 @@
 #define GFSI_NOT_DELEGATED     1 /* a result: the masters have to be asked */
 #define GFSI_DELEGATION_PLACES (2 * (size_t)GFS_DELEGATION_DIRS_MAX)
 #define GFSI_DELEGATION_TRIED  251
+#define GFSI_DELEGATION_INODES 4093 /* a prime: the ids of delegations are a power of two apart */
 
 struct gfsi_delegated_dir {
     uint64_t id; /* 0: the place is free */
@@ -67,6 +68,8 @@ struct gfsi_delegation {
     uint64_t applied; /* bytes of the log that the journal has */
     uint64_t logged;  /* ... that the journal or all workers have */
     uint64_t length;
+    /* `length` after the last record that changes an inode. By its id; some share a place. */
+    uint64_t changed_to[GFSI_DELEGATION_INODES];
 
     int64_t began;
     int64_t used;
@@ -97,10 +100,15 @@ static inline bool gfsi_delegation_has(const struct gfsi_delegation *d, uint64_t
     return gfsi_delegation_find(d, dir) != NULL;
 }
 
-/* Whether the masters may lack a change: any; one in this directory. */
+/* Whether the masters may lack a change: any; one of this inode; one in this directory. */
 static inline bool gfsi_delegation_is_pending(const struct gfsi_delegation *d)
 {
     return d->inherited || d->applied < d->length;
+}
+
+static inline bool gfsi_delegation_may_change(const struct gfsi_delegation *d, uint64_t inode_id)
+{
+    return d->inherited || d->applied < d->changed_to[inode_id % GFSI_DELEGATION_INODES];
 }
 
 static inline bool gfsi_delegation_may_have(const struct gfsi_delegation *d, uint64_t dir)

@@ -233,14 +233,19 @@ static bool needs_log(struct gfsi_lease *lease, enum gfs_client_method method, c
 {
     const Goosefs__V1__LookupRequest *lookup = request;
     const Goosefs__V1__ListStatusRequest *list = request;
+    const Goosefs__V1__GetStatusRequest *status = request;
+    const struct gfsi_delegation *d = lease->delegation;
 
-    if (method == GFS_CLIENT_METHOD_lookup) {
-        return gfsi_delegation_may_have(lease->delegation, lookup->parent_id);
+    switch (method) {
+    case GFS_CLIENT_METHOD_lookup: return gfsi_delegation_may_have(d, lookup->parent_id);
+    case GFS_CLIENT_METHOD_list_status:
+        return list->target == NULL || list->target->id == 0 || list->recursive ||
+               gfsi_delegation_may_have(d, list->target->id);
+    case GFS_CLIENT_METHOD_get_status:
+        return status->target == NULL || status->target->id == 0 || !status->target->inode ||
+               gfsi_delegation_may_change(d, status->target->id);
+    default: return true;
     }
-
-    return method != GFS_CLIENT_METHOD_list_status || list->target == NULL ||
-           list->target->id == 0 || list->recursive ||
-           gfsi_delegation_may_have(lease->delegation, list->target->id);
 }
 
 /* The same afterwards: it has the attributes of a delegated directory. */
@@ -255,7 +260,7 @@ static bool shows_delegated(struct gfsi_lease *lease, enum gfs_client_method met
         return found->info != NULL && gfsi_delegation_has(lease->delegation, found->info->id);
     }
 
-    for (size_t i = 0; i < page->n_entries; i++) {
+    for (size_t i = 0; method == GFS_CLIENT_METHOD_list_status && i < page->n_entries; i++) {
         if (page->entries[i]->directory &&
             gfsi_delegation_has(lease->delegation, page->entries[i]->id)) {
             return true;
@@ -395,6 +400,9 @@ static bool begin(struct gfsi_lease *lease, enum gfs_client_method method, const
         gfsi_names_touch_node(names, change,
                               ((const Goosefs__V1__SetAttributesRequest *)request)->id);
         return true;
+    case GFS_CLIENT_METHOD_set_xattr:
+        gfsi_names_touch_node(names, change, ((const Goosefs__V1__SetXattrRequest *)request)->id);
+        return true;
     default: return false;
     }
 }
@@ -424,6 +432,7 @@ static struct said said_by(enum gfs_client_method method, const void *response)
     case GFS_CLIENT_METHOD_write_progress:
         SAID(WriteProgress, .info = r->info, .writes = r->write != NULL)
     case GFS_CLIENT_METHOD_set_attributes: SAID(SetAttributes, .info = r->info)
+    case GFS_CLIENT_METHOD_set_xattr: SAID(SetXattr, .info = r->info)
     default: return (struct said){.index = 0};
     }
 #undef SAID
@@ -475,12 +484,34 @@ static bool is_open(int rc)
            rc == GFS_ENOTLEADER || rc == GFS_EABORTED || rc == GFS_EPROTO;
 }
 
+/* The version of a file that this client writes, if the names cache knows; else 0. */
+static uint64_t own_version(struct gfsi_lease *lease, uint64_t id)
+{
+    struct gfs_buf buf gfs_auto_buf;
+    uint64_t index;
+
+    gfs_buf_init(&buf, GFSI_NAMES_INFO_MAX);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
+    Goosefs__V1__FileInfo *info =
+        gfsi_names_find(lease->names, gfs_clock_mono(), id, &buf, &index) == 1
+            ? goosefs__v1__file_info__unpack(NULL, buf.len, (const uint8_t *)buf.data)
+            : NULL;
+    const uint64_t version = info != NULL && info->open ? info->node : 0;
+
+    goosefs__v1__file_info__free_unpacked(info, NULL);
+    return version;
+}
+
+/* `own`: this version stays in the names cache although it is open, so that its close can be delegated. */
 static void end(struct gfsi_lease *lease, enum gfs_client_method method, const void *request,
-                struct gfsi_names_change *change, int rc, const ProtobufCMessage *response)
+                struct gfsi_names_change *change, uint64_t own, int rc,
+                const ProtobufCMessage *response)
 {
     const struct said said = rc == 0 ? said_by(method, response) : (struct said){.index = 0};
-    /* Masters do not tell a client of its own changes. So one that is made later must be that of another session. */
-    const bool lost = is_open(rc) || (rc == 0 && said.index == 0);
+    /* Masters do not tell a client of its own changes. So one that is made later must be that of another session.
+     * Those that give SetXattr no index let nothing be cached about extended attributes. */
+    const bool lost =
+        is_open(rc) || (rc == 0 && said.index == 0 && method != GFS_CLIENT_METHOD_set_xattr);
 
     pthread_mutex_lock(&lease->mutex);
     gfsi_names_changed(lease->names, change, said.index);
@@ -489,7 +520,9 @@ static void end(struct gfsi_lease *lease, enum gfs_client_method method, const v
         gfsi_names_recall(lease->names, 0, gfs_clock_mono());
         pthread_cond_signal(&lease->changed);
     } else if (rc == 0) {
-        change->writes = said.writes && lease->opts.delegates;
+        change->writes =
+            (said.writes || (said.info != NULL && own != 0 && said.info->node == own)) &&
+            lease->opts.delegates;
         take_result(lease, method, request, change, &said);
         gfsi_names_trim(lease->names, gfs_clock_mono());
     }
@@ -522,6 +555,9 @@ int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,
         return rc;
     }
 
+    const Goosefs__V1__SetXattrRequest *set = (const void *)request;
+    const uint64_t own = method == GFS_CLIENT_METHOD_set_xattr ? own_version(lease, set->id) : 0;
+
     /* Once the change has begun, nothing that it touches is changed under the delegation. */
     pthread_mutex_lock(&lease->mutex);
     const bool changes = begin(lease, method, request, &change);
@@ -530,7 +566,7 @@ int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,
     rc = gfsi_delegation_flush(lease->delegation, deadline, err);
     rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
     if (changes) {
-        end(lease, method, request, &change, rc, rc == 0 ? *out : NULL);
+        end(lease, method, request, &change, own, rc, rc == 0 ? *out : NULL);
     }
 
     return rc;

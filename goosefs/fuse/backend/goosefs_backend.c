@@ -73,6 +73,7 @@ void gfsi_fuse_goosefs_attr(const struct gfsi_fuse_goosefs_backend *b,
         .writable = info->writable,
         .edit_of = by_inode ? gfsi_fuse_goosefs_version(info->edit_of) : 0,
         .hole_bytes = info->hole_bytes,
+        .no_xattrs = info->no_xattrs,
     };
 }
 

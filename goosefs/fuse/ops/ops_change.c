@@ -334,11 +334,19 @@ static void get_xattr(fuse_req_t req, fuse_ino_t node, const char *name, size_t 
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     char *buf = size > 0 && size <= XATTR_MAX ? malloc(size) : NULL;
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    const uint64_t id = gfsi_fuse_backend_node(fuse, node);
+    struct gfs_fuse_attr attr = {.no_xattrs = false};
     ssize_t n = GFS_ENOMEM;
 
-    if (size == 0 || buf != NULL) {
-        n = fuse->inodes.writing->get_xattr(fuse->config.backend.ctx,
-                                            gfsi_fuse_backend_node(fuse, node), name, buf, size);
+    /* `cp -a`, and `ls -l` of newer coreutils, ask for each file. The backend caches attributes. */
+    const int rc = b->ops->getattr(b->ctx, id, &attr);
+    if (gfs_err_retryable(rc)) {
+        n = rc;
+    } else if (rc == 0 && attr.no_xattrs) {
+        n = name != NULL ? GFS_ENODATA : 0;
+    } else if (size == 0 || buf != NULL) {
+        n = b->ops->writing->get_xattr(b->ctx, id, name, buf, size);
     }
     if (n < 0) {
         gfsi_fuse_reply_error(req, (int)n);

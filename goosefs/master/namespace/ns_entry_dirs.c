@@ -118,6 +118,8 @@ int gfsi_master_view_entry_dirs(struct gfsi_master_view *view,
         return rc != 0 ? rc : add(out, entry->link->to_parent_id);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_ATTRIBUTES:
         return gfsi_master_view_inode_dirs(view, entry->set_attributes->inode_id, out);
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_XATTR:
+        return gfsi_master_view_inode_dirs(view, entry->set_xattr->inode_id, out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE:
         return gfsi_master_view_inode_dirs(view, entry->write->inode_id, out);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_DELEGATE:

@@ -8,6 +8,7 @@
 
 #include "namespace/holes_priv.h"
 #include "writeback/timeline_priv.h"
+#include "writeback/writers_priv.h"
 #include "namespace/dates_priv.h"
 #include "origin/default_access_priv.h"
 #include "registry/placement_priv.h"
@@ -126,6 +127,8 @@ static bool is_writable(struct gfsi_master_request *r, uint32_t mount_id)
         r->last_mount.id = mount_id;
         r->last_mount.writable =
             gfsi_master_view_mount(r->view, mount_id, &mount) == 0 && mount.writable;
+        r->last_mount.tells_xattrs =
+            r->last_mount.writable && gfsi_master_all_apply_batches(r->m, r->view);
     }
 
     return r->last_mount.writable;
@@ -170,6 +173,9 @@ int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_maste
     out->version_exact = (inode->flags & GFSI_VERSION_EXACT) != 0;
     out->mount_id = inode->mount_id;
     out->writable = is_writable(r, inode->mount_id);
+    out->no_xattrs =
+        r->last_mount.tells_xattrs &&
+        gfsi_master_view_next_xattr(r->view, inode->id, &(struct gfsi_master_str){"", 0}) == 0;
     out->edit_of = (inode->flags & GFSI_DIRECTORY) == 0 ? inode->edit_of : 0;
     out->ufs_path = borrow(ufs_path);
     out->child_count = inode->child_count;

@@ -65,7 +65,8 @@ struct gfsi_master_request {
     struct {
         uint32_t id;
         bool writable;
-    } last_mount; /* that an inode of the reply was in */
+        bool tells_xattrs; /* ... and any leader recalls leases when they change, as since 0.3.0 */
+    } last_mount;          /* that an inode of the reply was in */
 
     uint64_t load;
     struct gfsi_master_waiter waiter;

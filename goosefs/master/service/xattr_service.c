@@ -13,6 +13,13 @@ int gfsi_master_run_set_xattr(struct gfsi_master_request *r, struct gfs_err *err
     int rc = gfsi_master_edit_begin(r, &q->operation_id, err);
 
     if (rc == 0 && r->edited) {
+        Goosefs__V1__FileInfo info;
+
+        if (gfsi_master_view_inode(r->view, (uint64_t)r->result, &inode) == 0 &&
+            gfsi_master_info_entry(r, &inode, &info, NULL) == 0) {
+            response.info = &info;
+        }
+        response.index = gfsi_master_view_index(r->view);
         gfs_rpc_reply(r->call, &response.base);
         return 0;
     }

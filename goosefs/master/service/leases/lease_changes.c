@@ -20,14 +20,22 @@ static int add_dir(void *change, uint64_t dir)
     return gfsi_lease_change_add(change, dir);
 }
 
+/* 0: the entry changes names, or nothing that clients cache. */
+static uint64_t changed_inode(const Goosefs__V1__JournalEntry *entry)
+{
+    switch (entry->body_case) {
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE: return entry->write->inode_id;
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_ATTRIBUTES: return entry->set_attributes->inode_id;
+    case GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_XATTR: return entry->set_xattr->inode_id;
+    default: return 0;
+    }
+}
+
 int gfsi_master_lease_note(struct gfsi_master_request *r, const Goosefs__V1__JournalEntry *entry)
 {
     struct gfsi_master_inode inode;
 
-    r->file = entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE ? entry->write->inode_id
-              : entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_ATTRIBUTES
-                  ? entry->set_attributes->inode_id
-                  : 0;
+    r->file = changed_inode(entry);
     if (r->file != 0 && gfsi_master_view_inode(r->view, r->file, &inode) == 0) {
         r->parent = inode.parent_id;
         r->links = inode.links;

@@ -47,6 +47,7 @@ struct gfs_fuse_attr {
     uint64_t
         edit_of; /* the oldest version that became this one by appends and writes in place, or 0 */
     uint64_t hole_bytes; /* of `size`, those known to lie in holes; 0 without `next_hole` */
+    bool no_xattrs;      /* it is known to have no extended attributes */
 };
 
 struct gfs_fuse_hole {

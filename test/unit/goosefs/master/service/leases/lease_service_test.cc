@@ -259,7 +259,7 @@ TEST_F(LeaseService, each_directory_that_a_change_concerns_is_recalled)
     recalled([&] { return edit.Remove(e, "link"); }, {d, e});
     recalled([&] { return edit.Rename(d, "new", e, "new"); }, {d, e});
     recalled([&] { return edit.Rename(root, "d", root, "dd"); }, {root, d});
-    recalled([&] { return edit.SetXattr(e, "user.a", "b"); }, {});
+    recalled([&] { return edit.SetXattr(e, "user.a", "b"); }, {root, e});
     recalled([&] { return edit.Remove(root, "dd", true); }, {root, d});
 }
 

@@ -1,0 +1,109 @@
+"""master_calls.py STATE: counts the first mount's calls to the masters, by its debug log."""
+
+import errno
+import os
+import sys
+from pathlib import Path
+
+STATE = Path(sys.argv[1])
+FIRST, SECOND = STATE / "first", STATE / "second"
+FILES = 40
+ATTEMPTS = 20  # on a starved machine leases and delegations run out
+
+
+def calls(method):
+    return (STATE / "first.log").read_text().count(f"master answered method={method} ")
+
+
+def expect_few(method, pattern):
+    """`pattern` gets each of the files of a new directory."""
+    for attempt in range(ATTEMPTS):
+        directory = FIRST / f"{pattern.__name__}-{attempt}"
+        directory.mkdir()
+        files = [directory / str(n) for n in range(FILES)]
+        for file in files:
+            file.write_text(file.name)
+        before = calls(method)
+        for file in files:
+            pattern(file)
+        count = calls(method) - before
+        if count < FILES // 2:
+            return
+    sys.exit(f"{pattern.__name__}: {count} calls of {method} for {FILES} files")
+
+
+def lock(file):
+    file.with_name("lock").touch(exist_ok=False)
+    file.with_name("lock").unlink()
+
+
+def copy(file):
+    file.with_suffix(".copy").write_text(file.read_text())
+
+
+def has_no_xattrs(file):
+    assert os.listxattr(file) == [], file
+    try:
+        os.getxattr(file, "user.a")
+        sys.exit(f"{file} has an attribute")
+    except OSError as error:
+        assert error.errno == errno.ENODATA, error
+
+
+def read_and_list(file):
+    file.read_text()  # the masters' answer replaces the client's prediction
+    has_no_xattrs(file)
+
+
+def copy_with_xattr(file):
+    with open(file.with_suffix(".copy"), "w") as writer:
+        os.setxattr(writer.fileno(), "user.a", b"value")
+        os.chmod(writer.fileno(), 0o600)
+        assert os.listxattr(writer.fileno()) == ["user.a"]
+
+
+def pending_changes_show_in_an_open():
+    path = FIRST / "pending"
+    path.mkdir()
+    for n in range(FILES):
+        file, moved = path / f"{n}", path / f"{n}.moved"
+        with open(file, "w") as writer:
+            os.fsync(writer)
+            writer.write("text")
+            if n % 3:
+                writer.close()
+                directory = os.open(path, os.O_RDONLY)
+                os.fsync(directory)
+                os.close(directory)
+        if n % 3 == 1:
+            file.chmod(0o601)
+        elif n % 3 == 2:
+            file = file.rename(moved)
+        assert file.read_text() == "text"
+        assert n % 3 != 1 or file.stat().st_mode & 0o777 == 0o601
+        assert len(os.listdir(path)) == n + 1
+
+
+def xattrs_show_at_once():
+    (FIRST / "marked").mkdir()
+    (FIRST / "marked/file").write_text("text")
+    for name in ("marked/file", "marked") * 5:
+        for changer in (FIRST, SECOND):
+            for mount in (FIRST, SECOND) * 5:
+                has_no_xattrs(mount / name)
+            os.setxattr(changer / name, "user.a", b"value")
+            for mount in (FIRST, SECOND):
+                assert os.listxattr(mount / name) == ["user.a"], (changer, mount, name)
+            assert (FIRST / name).stat().st_ctime == (SECOND / name).stat().st_ctime
+            os.removexattr(changer / name, "user.a")
+
+
+expect_few("Rename", lock)
+expect_few("Batch", copy)
+expect_few("GetXattr", has_no_xattrs)
+expect_few("GetXattr", read_and_list)
+expect_few("SetAttributes", copy_with_xattr)
+pending_changes_show_in_an_open()
+xattrs_show_at_once()
+(FIRST / "marked").rename(FIRST / "renamed")
+assert all(map(calls, ("Rename", "Batch", "GetXattr"))), "the log does not show calls"
