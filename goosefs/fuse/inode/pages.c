@@ -4,6 +4,7 @@
 
 #include <gfs/base/auto.h>
 
+#include "inode/readers.h"
 #include "write/writer.h"
 
 #define PARTIAL_MIN 16
@@ -66,14 +67,6 @@ uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node)
     const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
 
     return inode != NULL ? inode->pages_version : 0;
-}
-
-uint64_t gfsi_fuse_pages_stale(struct gfsi_fuse_inodes *t, uint64_t node)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
-
-    return inode != NULL && inode->pages_stale ? inode->pages_version : 0;
 }
 
 bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
@@ -146,17 +139,22 @@ void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode 
     tell(t, inode->link.key, version);
 }
 
-void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode, uint64_t from,
-                           uint64_t to)
+void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
+                           const struct gfs_fuse_attr *from, uint64_t to)
 {
     const uint64_t node = inode->link.key;
     const struct gfs_session_told *told = told_of(t, node);
 
     if (inode->pages_version != 0 && inode->pages_version < to) {
-        inode->pages_stale |= inode->pages_version != from && inode->pages_length != 0;
-        inode->pages_version = to;
+        const bool current =
+            inode->pages_version == from->version || (inode->pages_length == 0 && from->size == 0);
+
+        if (current || gfsi_fuse_file_continues(from, inode->pages_version)) {
+            inode->pages_stale |= !current;
+            inode->pages_version = to;
+        }
     }
-    if (told->node == node && told->version == from) {
+    if (told->node == node && told->version == from->version) {
         tell(t, node, to);
     }
 }

@@ -22,9 +22,6 @@ bool gfsi_fuse_pages_take_partial(struct gfsi_fuse_inodes *t, uint64_t node);
 /* The version that the pages are of. Reads that fill more of them may answer from no later one. 0: any may do. */
 uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node);
 
-/* Not 0: some pages are older than this version, which readers get. They count as dropped after gfsi_fuse_pages_are() with it. */
-uint64_t gfsi_fuse_pages_stale(struct gfsi_fuse_inodes *t, uint64_t node);
-
 /* Whether `version` is later than that of the pages. Then *out is the length that the kernel was told with these. */
 bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                             uint64_t *out);
@@ -41,8 +38,9 @@ bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t
 /* With the lock: the file was just created here, so the kernel has no pages. */
 void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
                              uint64_t version);
-/* With the lock: a writer begins `to` with the bytes of `from`. Open readers go on in `to`, because they must see this
- * node's changes. If the pages are older than `from`, they are stale. */
-void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode, uint64_t from,
-                           uint64_t to);
+/* With the lock: a writer begins `to` with the bytes of `from`. Open readers go on in `to` if `from` is the pages' version
+ * or an edit of it; after an edit the next open drops the pages. To drop them at once would wait for page locks, and a client
+ * that is killed then can't exit. */
+void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
+                           const struct gfs_fuse_attr *from, uint64_t to);
 #endif

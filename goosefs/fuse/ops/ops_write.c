@@ -198,17 +198,6 @@ static void correct_end(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t end, ch
     fuse_lowlevel_notify_store(fuse->session, node, (off_t)(end - 1), &bytes, 0);
 }
 
-/* For a change on top of another node's. After the answer: until then the kernel has pages locked. */
-static void drop_stale_pages(struct gfs_fuse *fuse, fuse_ino_t node)
-{
-    const uint64_t version = gfsi_fuse_pages_stale(&fuse->inodes, node);
-
-    if (version != 0) {
-        fuse_lowlevel_notify_inval_inode(fuse->session, node, 0, 0);
-        gfsi_fuse_pages_are(&fuse->inodes, node, version);
-    }
-}
-
 void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,
                         struct fuse_file_info *fi)
 {
@@ -250,7 +239,6 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     if (offset != (uint64_t)off && size > 0) {
         correct_end(fuse, node, offset + size, last);
     }
-    drop_stale_pages(fuse, node);
 }
 
 bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t off)
@@ -302,7 +290,6 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }
     gfsi_fuse_reply_result(req, rc);
-    drop_stale_pages(fuse, node);
 }
 
 /* ---- attributes ----------------------------------------------------------------------------- */
@@ -319,7 +306,7 @@ static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
         through = w->through;
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
         rc = size > 0 ? gfsi_fuse_writer_truncate(&fuse->inodes, w, size) : 0;
-        if (size == 0) { /* the kernel drops all pages by itself */
+        if (size == 0) { /* the kernel drops all pages, so readers go on in this version */
             gfsi_fuse_pages_are(&fuse->inodes, node, w->attr.version);
         }
         gfsi_fuse_writer_put(&fuse->inodes, w);
@@ -417,5 +404,4 @@ void gfsi_fuse_op_setattr(fuse_req_t req, fuse_ino_t node, struct stat *st, int 
     } else {
         gfsi_fuse_op_getattr(req, node, fi);
     }
-    drop_stale_pages(fuse, node);
 }

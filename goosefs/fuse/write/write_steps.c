@@ -130,7 +130,7 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     struct gfs_fuse_attr now = *attr;
 
     t->writing->stat(t->backend->ctx, writer, &now);
-    gfsi_fuse_pages_go_on(t, w->inode, attr->version, now.version);
+    gfsi_fuse_pages_go_on(t, w->inode, attr, now.version);
     /* A predecessor's buffer, of a file that another machine has written since, or that the masters have cut. */
     if (w->buffer != NULL &&
         (w->buffer->version != attr->version || w->buffer->offset > now.size)) {

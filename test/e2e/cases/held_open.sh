@@ -1,4 +1,4 @@
-# Two nodes: an open reader sees its own node's change on top of the other node's, and both nodes see a true ctime.
+# Two nodes: an open reader sees its own node's change on top of the other node's edit, and both nodes see a true ctime.
 # shellcheck shell=bash
 
 . script/lib/writable.sh
@@ -24,7 +24,7 @@ for _ in ("delegated", "recalled"):
 PYTHON
 
 expect "the present content" timeout 300 python3 - "$STATE/first" "$STATE/second" <<'PYTHON'
-import itertools, os, pathlib, sys, time
+import errno, itertools, os, pathlib, sys
 
 def change(fd, how, text):
     if how == "rewrite":
@@ -49,9 +49,14 @@ for number, case in enumerate(itertools.product(changes, changes, (False, True))
             reader.read()
             change(open_for(second, remote), remote, b"abcdefghij")
             change(writer, local, b"XY")
-            deadline = time.monotonic() + 30  # old pages are dropped after the change has returned
-            while not reopens and os.pread(reader.fileno(), 99, 0) != model.read_bytes():
-                assert time.monotonic() < deadline, case
+            if not reopens:
+                os.posix_fadvise(reader.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+                try:
+                    found = os.pread(reader.fileno(), 99, 0)
+                except OSError as error:
+                    found = error.errno
+                replaced = remote in ("rewrite", 0, 5) and found in (errno.ESTALE, b"0123456789")
+                assert found == model.read_bytes() or replaced, (case, found)
             assert first.read_bytes() == second.read_bytes() == model.read_bytes(), case
 PYTHON
 expect "an end" goosefs down --volumes --discard-unsaved

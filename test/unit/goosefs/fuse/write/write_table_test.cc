@@ -16,6 +16,8 @@ namespace
 struct Backend {
     std::atomic<int> open{0}, opened{0}, most{0};
     uint64_t version = 4; // of the only file
+    uint64_t size = 1;
+    uint64_t edit_of = 0;
     std::atomic<bool> through{false};
     int close = 0; // its result
 };
@@ -26,6 +28,8 @@ int GetAttr(void *ctx, uint64_t node, gfs_fuse_attr *out)
     *out = {};
     out->ino = out->node = node;
     out->version = b->version;
+    out->size = b->size;
+    out->edit_of = b->edit_of;
     out->open = b->open > 0;
     return 0;
 }
@@ -215,10 +219,22 @@ TEST_F(Writers, PagesStayWhenTheFileIsWrittenHereAndGoWhenItWasWrittenElsewhere)
     gfsi_fuse_writer_release(&t_, 7);
 }
 
-TEST_F(Writers, ReadersFollowAWriterHereAfterAChangeElsewhereAndTheNextOpenDropsThePages)
+TEST_F(Writers, ReadersOfAnEmptyFileGoOnWithItsNextWriter)
+{
+    file_.size = 0;
+    OpenHandle(&t_, 7);
+    gfsi_fuse_pages_are(&t_, 7, file_.version);
+    gfsi_fuse_writer_release(&t_, 7);
+    file_.version += 4;
+    OpenHandle(&t_, 7);
+    EXPECT_EQ(gfsi_fuse_pages_version(&t_, 7), file_.version);
+    gfsi_fuse_writer_release(&t_, 7);
+}
+
+TEST_F(Writers, ReadersFollowAWriterHereAfterAnEditElsewhereAndTheNextOpenDropsThePages)
 {
     gfsi_fuse_pages_are(&t_, 7, file_.version);
-    gfsi_fuse_pages_length(&t_, 7, file_.version, 10);
+    file_.edit_of = file_.version;
     file_.version += 4;
     for (int writers = 0; writers < 2; writers++) {
         OpenHandle(&t_, 7);
