@@ -117,6 +117,7 @@ struct gfsi_fuse_worker {
     bool parked;        /* under the pool's mutex, as are the next two */
     struct gfsi_fuse_worker *next_parked;
     pthread_cond_t resumed;
+    bool expected;             /* `waiting` has counted it since it was resumed or added */
     pthread_mutex_t releasing; /* held while it serves a RELEASE ... */
     atomic_ullong released;    /* ... of this node; else 0 */
     uint32_t op;               /* the request: its operation code and node */

@@ -51,6 +51,13 @@ static void park_if_spare(struct gfsi_fuse_worker *w)
     }
 }
 
+/* A thread counts as a reader before it runs. Else each request would add one while the processors are busy. */
+static void expect(struct gfsi_fuse_worker *w)
+{
+    w->expected = true;
+    atomic_fetch_add(&w->fuse->waiting, 1);
+}
+
 /* False: no thread is parked. */
 static bool resume_one(struct gfs_fuse *fuse)
 {
@@ -61,6 +68,7 @@ static bool resume_one(struct gfs_fuse *fuse)
     if (w != NULL) {
         fuse->parked = w->next_parked;
         w->parked = false;
+        expect(w);
         pthread_cond_signal(&w->resumed);
     }
     return w != NULL;
@@ -75,7 +83,8 @@ static void serve(struct gfsi_fuse_worker *w)
         int n;
 
         gfsi_fuse_drain_before_read(w);
-        atomic_fetch_add(&fuse->waiting, 1);
+        atomic_fetch_add(&fuse->waiting, w->expected ? 0 : 1);
+        w->expected = false;
         gfs_spin_for_input(&fuse->spin, fuse_session_fd(fuse->session));
         n = fuse_session_receive_buf(fuse->session, &buf);
         gfsi_fuse_drain_after_read(w, n);
@@ -96,6 +105,7 @@ static void serve(struct gfsi_fuse_worker *w)
         }
         park_if_spare(w);
     }
+    atomic_fetch_sub(&fuse->waiting, w->expected ? 1 : 0);
     resume_one(fuse); /* which ends in its turn */
     free(buf.mem);
 }
@@ -143,8 +153,12 @@ static int start_one(struct gfs_fuse *fuse)
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_SIZE);
     atomic_fetch_add(&fuse->workers, 1);
+    if (n >= fuse->config.threads) { /* the others first serve a predecessor's requests */
+        expect(w);
+    }
     int rc = pthread_create(&w->thread, &attr, run, w);
     if (rc != 0) {
+        atomic_fetch_sub(&fuse->waiting, w->expected ? 1 : 0);
         atomic_fetch_sub(&fuse->workers, 1);
     } else {
         atomic_store(&fuse->pool_started, n + 1);
