@@ -320,8 +320,12 @@ static bool read_copied(struct gfs_fuse *fuse, fuse_req_t req, uint64_t node, ui
     if (buf != NULL) {
         n = gfsi_fuse_file_read(&fuse->inodes, node, version, buf, size, offset);
     }
+    /* If the kernel has learned a later version's length meanwhile, it would pad a short answer with zeros up to there. */
+    const bool outgrown = n >= 0 && (size_t)n < size && version != 0 &&
+                          gfsi_fuse_pages_version(&fuse->inodes, node) > version;
     const bool again =
-        (n == GFS_ESTALE || n == GFS_ECHANGED) && !last && has_moved_on(fuse, node, version);
+        !last &&
+        (outgrown || ((n == GFS_ESTALE || n == GFS_ECHANGED) && has_moved_on(fuse, node, version)));
 
     if (again) {
         gfsi_fuse_reply_bufs_give(&fuse->reply_bufs, buf);
