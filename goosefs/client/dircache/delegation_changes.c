@@ -450,7 +450,8 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
     entry.inode_id = q->id;
     entry.writer = q->writer;
     entry.closes = q->closes;
-    entry.keeps_ctime = true;
+    info->ctime_ms = gfs_change_log_ctime(info->ctime_ms, info->mtime_ms, q->mtime_ms, c->time_ms);
+    entry.keeps_ctime = info->ctime_ms != q->mtime_ms;
     entry.length = q->length;
     entry.mtime_ms = q->mtime_ms;
     entry.mtime_ns = q->mtime_ns;
@@ -463,7 +464,6 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
     info->open = !q->closes;
     info->length = q->length;
     info->hole_bytes = 0;
-    info->ctime_ms = gfs_change_log_ctime(info->ctime_ms, info->mtime_ms, q->mtime_ms);
     info->mtime_ms = q->mtime_ms;
     info->mtime_ns = q->mtime_ns;
     info->ticket.len = 0; /* a reader gets one that says that the file is closed */

@@ -7,8 +7,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include <gfs/ticket/change_log.h>
-
 #include "namespace/holes_priv.h"
 #include "namespace/dates_priv.h"
 
@@ -527,11 +525,9 @@ int64_t gfsi_master_apply_write(struct gfsi_master_view *tx, const Goosefs__V1__
     inode->flags &= entry->closes ? ~(uint32_t)GFSI_OPEN : UINT32_MAX;
     inode->edit_of = entry->length < inode->length ? 0 : inode->edit_of;
     inode->length = entry->length;
-    inode->ctime_ms = entry->keeps_ctime
-                          ? gfs_change_log_ctime(inode->ctime_ms, inode->mtime_ms, entry->mtime_ms)
-                          : entry->mtime_ms;
     inode->mtime_ms = entry->mtime_ms;
     inode->mtime_ns = entry->mtime_ns;
+    inode->ctime_ms = entry->keeps_ctime ? inode->ctime_ms : entry->mtime_ms;
     mark.flags &= ~(uint32_t)GFSI_MARK_KEPT;
     mark.flags |= entry->closes && entry->keep ? GFSI_MARK_KEPT : 0;
     mark.writer = entry->writer;

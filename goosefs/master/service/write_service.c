@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include <gfs/sdk/model.h>
+#include <gfs/ticket/change_log.h>
 
 #include "namespace/holes_priv.h"
 #include "writeback/decommission_priv.h"
@@ -231,10 +232,14 @@ int gfsi_master_write_propose(struct gfsi_master_request *r, Goosefs__V1__WriteE
                               const ProtobufCBinaryData *operation_id, struct gfs_err *err)
 {
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    struct gfsi_master_inode inode;
 
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
     entry.write = write;
-    write->keeps_ctime = gfsi_master_all_apply_batches(r->m, r->view);
+    write->keeps_ctime = gfsi_master_all_apply_batches(r->m, r->view) &&
+                         gfsi_master_view_inode(r->view, write->inode_id, &inode) == 0 &&
+                         gfs_change_log_ctime(inode.ctime_ms, inode.mtime_ms, write->mtime_ms,
+                                              gfs_clock_wall_ms()) != write->mtime_ms;
     if (operation_id != NULL) {
         entry.operation_id = *operation_id;
     }

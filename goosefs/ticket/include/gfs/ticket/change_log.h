@@ -42,11 +42,16 @@ bool gfs_change_log_next(const uint8_t *log, size_t len, size_t *at, const uint8
 uint64_t gfs_rights_number(const char *owner, size_t owner_len, const char *group, size_t group_len,
                            uint32_t mode);
 
-/* A file's ctime after its writer has reported an mtime. That may be a date which utimensat(2) has chosen, and not the time of a
- * write: then the file has it already. */
-static inline int64_t gfs_change_log_ctime(int64_t ctime_ms, int64_t mtime_ms, int64_t reported_ms)
+/* A file's ctime after its writer has reported an mtime, for the proposer of the entry. An unchanged date, an earlier one, and
+ * one beyond any skew of clocks were chosen by utimensat(2), and are not the time of a write. */
+static inline int64_t gfs_change_log_ctime(int64_t ctime_ms, int64_t mtime_ms, int64_t reported_ms,
+                                           int64_t now_ms)
 {
-    return reported_ms != mtime_ms && reported_ms > ctime_ms ? reported_ms : ctime_ms;
+    const int64_t skew_ms = 60000;
+
+    return reported_ms != mtime_ms && reported_ms > ctime_ms && reported_ms < now_ms + skew_ms
+               ? reported_ms
+               : ctime_ms;
 }
 
 #ifdef __cplusplus
