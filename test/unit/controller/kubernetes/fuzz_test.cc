@@ -4,8 +4,8 @@
 //
 // GFS_FUZZ_SEEDS=N: N more seeds for each density, GFS_FUZZ_FIRST=S from S on.
 //
-// The limit is every third request. A round ends at its first failed request, and a write needs the
-// read before it, so with every second request failing a round succeeds only by chance. Meanwhile
+// The limit is every fifth request. A round ends at its first failed request, and a new claim needs
+// two reads before it, so with every third request failing a round succeeds only by chance. Meanwhile
 // the pause between rounds grows to 30 s, as it should with an API server in that state.
 #include "unit/controller/kubernetes/run.h"
 
@@ -168,7 +168,7 @@ TEST_P(KubernetesFuzz, AllEndsAsItDoesInPeace)
     }
 }
 
-const Density DENSITIES[] = {{3, false}, {5, false}, {7, false}, {4, true}};
+const Density DENSITIES[] = {{5, false}, {7, false}, {4, true}};
 
 INSTANTIATE_TEST_SUITE_P(Failures, KubernetesFuzz, testing::ValuesIn(DENSITIES));
 
