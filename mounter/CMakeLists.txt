@@ -6,7 +6,7 @@ gfs_component(mounttable
 
 # The keeper's protocol and the client to it; libc only.
 gfs_component(keeper_client
-    SOURCES keeper_proto.c keeper_spec.c keeper_client.c client_exec.c packet.c
+    SOURCES keeper_proto.c keeper_spec.c keeper_client.c client_exec.c packet.c stuck_exit.c
     DEPS gfs_base)
 
 # The keeper's partner in another container: starts clients there and holds their devices.

@@ -70,6 +70,7 @@ struct gfs_fuse {
     struct gfsi_fuse_locks *locks; /* NULL: the kernel keeps them */
     struct gfsi_fuse_lock_owners lock_owners;
     struct gfsi_fuse_removed *removed;
+    atomic_uint notifying;           /* page_notify.c */
     atomic_uint forgets;             /* calls of gfs_fuse_forget */
     bool splice;                     /* replies may come straight from a worker's file */
     struct gfsi_fuse_worker *pool;   /* GFS_FUSE_THREADS_MAX */
@@ -195,6 +196,16 @@ int gfsi_fuse_channel_handshake(struct gfs_fuse *fuse, struct gfs_err *err);
 bool gfsi_fuse_channel_negotiated(const struct gfs_fuse *fuse, uint64_t flag, bool fallback);
 /* Executes again what a predecessor left in the slots that fall to this worker. */
 void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w);
+
+/* page_notify.c: the caller's request must hold no page of the node. `length` 0: to the end. Returns 0 or -errno. */
+int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t offset,
+                                uint64_t length);
+/* Raises the kernel's length of a file, by storing the `last` byte. */
+void gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last);
+unsigned gfsi_fuse_notify_in_flight(const struct gfs_fuse *fuse);
+/* Before the process ends: later notifications never return. */
+void gfsi_fuse_notify_stop(struct gfs_fuse *fuse);
+bool gfsi_fuse_notify_stop_if_idle(struct gfs_fuse *fuse);
 
 /* control.c: the keeper. */
 void gfsi_fuse_control_send(uint16_t type, int status, uint64_t value, const char *text);

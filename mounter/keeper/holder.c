@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/signalfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <gfs/base/buf.h>
@@ -215,8 +216,25 @@ static void signal_ready(struct gfsi_keeper_source *source, uint32_t events)
     }
 }
 
+/* Clients that were replaced before they could exit. A present client is reaped by its pidfd. */
+static void reap_replaced(const struct gfsi_holder *h)
+{
+    siginfo_t child = {.si_pid = 0};
+
+    if (waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) != 0 || child.si_pid == 0) {
+        return;
+    }
+    for (const struct gfsi_keeper_mount *m = h->mounts; m != NULL; m = m->next) {
+        if (m->client.pid == child.si_pid) {
+            return;
+        }
+    }
+    waitpid(child.si_pid, NULL, WNOHANG);
+}
+
 static void tick_all(struct gfsi_holder *h, int64_t now)
 {
+    reap_replaced(h);
     for (struct gfsi_keeper_mount *m = h->mounts; m != NULL; m = m->next) {
         if (!m->removed) {
             gfsi_keeper_mount_tick(m, now);

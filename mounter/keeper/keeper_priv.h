@@ -12,6 +12,7 @@
 #include <gfs/base/err.h>
 #include <gfs/mounter/keeper_proto.h>
 #include <gfs/mounter/session.h>
+#include <gfs/mounter/stuck_exit.h>
 
 #include "backing.h"
 #include "fusedev.h"
@@ -35,6 +36,7 @@ struct gfsi_keeper_client {
     pid_t pid;
     int pidfd;
     int control_fd;
+    struct gfs_stuck_exit stuck; /* a launcher watches its own clients */
 };
 
 /* A mount and its client. In the keeper's list until nothing of it is left. */

@@ -226,6 +226,12 @@ void gfsi_keeper_mount_tick(struct gfsi_keeper_mount *m, int64_t now)
     if (m->spawning && now - m->spawned_at >= GFSI_STARTED_NS) {
         gfsi_keeper_launch_lost(m->launch, "it starts nothing");
     }
+    if (m->life.running && m->launch == NULL &&
+        gfs_stuck_exit_check(&m->client.stuck, m->client.pid, now)) {
+        gfsi_keeper_mount_kill(m, SIGKILL);
+        gfsi_keeper_client_ended(m, "died with a thread stuck in the kernel");
+        return;
+    }
     gfsi_keeper_client_act(
         m, gfsi_keeper_life_tick(&m->life, now, gfsi_keeper_fusedev_alive(&m->dev)));
 }

@@ -229,6 +229,39 @@ void gfsi_launcher_clients_drop(struct gfsi_launcher *l)
     }
 }
 
+static void ended(struct gfsi_launcher *l, struct gfsi_launcher_client *c, int status)
+{
+    const pid_t pid = c->pid;
+
+    gfs_info("launcher", "client ended", "id=%s pid=%d signal=%d status=%d", c->id, pid,
+             WIFSIGNALED(status) ? WTERMSIG(status) : 0,
+             WIFEXITED(status) ? WEXITSTATUS(status) : 0);
+    close_fd(&c->pidfd);
+    c->pid = 0;
+    tell_exited(l, c->id, c->seq, pid, status, NULL);
+    if (c->fuse_fd < 0) {
+        clear(c);
+    }
+}
+
+int64_t gfsi_launcher_clients_end_stuck(struct gfsi_launcher *l, int64_t now)
+{
+    int64_t next = INT64_MAX;
+
+    for (size_t i = 0; i < GFS_LAUNCH_MOUNTS_MAX; i++) {
+        struct gfsi_launcher_client *c = &l->clients[i];
+
+        if (c->pid != 0 && gfs_stuck_exit_check(&c->stuck, c->pid, now)) {
+            gfs_warn("launcher", "client died with a thread stuck in the kernel", "id=%s pid=%d",
+                     c->id, c->pid);
+            kill(c->pid, SIGKILL);
+            ended(l, c, W_EXITCODE(0, SIGKILL));
+        }
+        next = c->pid != 0 && c->stuck.check_at < next ? c->stuck.check_at : next;
+    }
+    return next;
+}
+
 void gfsi_launcher_clients_reap(struct gfsi_launcher *l)
 {
     int status;
@@ -243,14 +276,6 @@ void gfsi_launcher_clients_reap(struct gfsi_launcher *l)
         if (c == l->clients + GFS_LAUNCH_MOUNTS_MAX) {
             continue; /* as process 1 we inherit orphans */
         }
-        gfs_info("launcher", "client ended", "id=%s pid=%d signal=%d status=%d", c->id, pid,
-                 WIFSIGNALED(status) ? WTERMSIG(status) : 0,
-                 WIFEXITED(status) ? WEXITSTATUS(status) : 0);
-        close_fd(&c->pidfd);
-        c->pid = 0;
-        tell_exited(l, c->id, c->seq, pid, status, NULL);
-        if (c->fuse_fd < 0) {
-            clear(c);
-        }
+        ended(l, c, status);
     }
 }

@@ -228,10 +228,11 @@ static void tell_settled(struct gfsi_launcher *l)
     l->settled = settled;
 }
 
-static int wait_ms(const struct gfsi_launcher *l)
+static int wait_ms(const struct gfsi_launcher *l, int64_t check_at)
 {
     int64_t at = l->settled ? INT64_MAX : gfsi_launcher_clients_settle_at(l);
 
+    at = check_at < at ? check_at : at;
     if (l->leave_until != 0 && l->leave_until < at) {
         at = l->leave_until;
     }
@@ -252,6 +253,9 @@ static int wait_ms(const struct gfsi_launcher *l)
 static int loop(struct gfsi_launcher *l, struct gfs_err *err)
 {
     while (!l->stopping || gfsi_launcher_clients_any(l)) {
+        /* A launcher that leaves starts no successor. The keeper then aborts the connection of a stuck client. */
+        const int64_t check_at =
+            l->leave_until == 0 ? gfsi_launcher_clients_end_stuck(l, gfs_clock_mono()) : INT64_MAX;
         struct pollfd fds[] = {
             {.fd = l->signal_fd, .events = POLLIN},
             {.fd = l->fd < 0 && !l->stopping ? l->inotify_fd : -1, .events = POLLIN},
@@ -259,7 +263,7 @@ static int loop(struct gfsi_launcher *l, struct gfs_err *err)
         };
 
         tell_settled(l);
-        if (poll(fds, sizeof(fds) / sizeof(fds[0]), wait_ms(l)) < 0 && errno != EINTR) {
+        if (poll(fds, sizeof(fds) / sizeof(fds[0]), wait_ms(l, check_at)) < 0 && errno != EINTR) {
             return gfs_err_set_errno(err, errno, "poll");
         }
         if (fds[2].revents != 0) {

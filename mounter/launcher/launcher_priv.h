@@ -12,6 +12,7 @@
 #include <gfs/base/err.h>
 #include <gfs/mounter/launcher.h>
 #include <gfs/mounter/launch_proto.h>
+#include <gfs/mounter/stuck_exit.h>
 
 /* A client that can't work with its configuration has ended by then. */
 #define GFSI_LAUNCHER_SETTLE_NS (3 * GFS_NS_PER_S)
@@ -26,6 +27,7 @@ struct gfsi_launcher_client {
     pid_t pid; /* 0: no client runs */
     int64_t started_at;
     uint32_t seq; /* of the SPAWN it came from */
+    struct gfs_stuck_exit stuck;
 };
 
 struct gfsi_launcher {
@@ -64,6 +66,8 @@ void gfsi_launcher_clients_drop(struct gfsi_launcher *l);
 void gfsi_launcher_clients_tell(struct gfsi_launcher *l);
 /* Waits for those that have ended. */
 void gfsi_launcher_clients_reap(struct gfsi_launcher *l);
+/* Reports dead clients that cannot exit as ended. Returns when to call again; INT64_MAX: no client runs. */
+int64_t gfsi_launcher_clients_end_stuck(struct gfsi_launcher *l, int64_t now);
 void gfsi_launcher_clients_signal_all(struct gfsi_launcher *l, int signal);
 /* When the launcher and each of its clients will have run for GFSI_LAUNCHER_SETTLE_NS; INT64_MAX: a mount has
  * no client. */

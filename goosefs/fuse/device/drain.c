@@ -149,7 +149,8 @@ bool gfsi_fuse_drain_step(struct gfs_fuse *fuse, int64_t now)
     unsigned count[N_STATES] = {0};
 
     if (d == NULL) {
-        return true;
+        gfsi_fuse_notify_stop(fuse);
+        return gfsi_fuse_notify_in_flight(fuse) == 0;
     }
     if (d->deadline == 0) {
         d->deadline = now + GFS_SESSION_DRAIN_S * GFS_NS_PER_S;
@@ -167,8 +168,9 @@ bool gfsi_fuse_drain_step(struct gfs_fuse *fuse, int64_t now)
     }
 
     wake_and_count(fuse, count);
+    count[SERVING_LARGE] += gfsi_fuse_notify_in_flight(fuse);
     if (count[READING] + count[SERVING_LARGE] == 0) {
-        return count[SERVING] == 0 || now >= d->phase_end;
+        return (count[SERVING] == 0 || now >= d->phase_end) && gfsi_fuse_notify_stop_if_idle(fuse);
     }
     if (count[SERVING_LARGE] > 0 && now >= d->phase_end) {
         gfs_warn("fuse", "serving on until writes in flight finish", "writes=%u",

@@ -9,7 +9,9 @@
  *                 '------------- after a second, for twice as long -------------'
  *
  * The pool serves in between, because the request may wait for a later one, and readers should not wait for a slow writer. After
- * GFS_SESSION_DRAIN_S the process leaves in any state. */
+ * GFS_SESSION_DRAIN_S the process leaves in any state.
+ *
+ * A notification in flight (page_notify.c) counts as a larger request, and is waited for on all kernels. */
 #ifndef GFSI_FUSE_DRAIN_H
 #define GFSI_FUSE_DRAIN_H
 

@@ -57,11 +57,10 @@ static void tell_length(struct gfs_fuse *fuse, uint64_t node)
     const struct gfs_fuse_backend *b = &fuse->config.backend;
     struct gfs_fuse_attr attr;
     char last;
-    struct fuse_bufvec bytes = {.count = 1, .buf = {{.size = 1, .mem = &last}}};
 
     if (b->ops->getattr(b->ctx, gfsi_fuse_backend_node(fuse, node), &attr) == 0 && attr.size > 0 &&
         gfsi_fuse_file_read(&fuse->inodes, node, 0, &last, 1, attr.size - 1) == 1) {
-        fuse_lowlevel_notify_store(fuse->session, node, (off_t)(attr.size - 1), &bytes, 0);
+        gfsi_fuse_notify_length(fuse, node, attr.size, last);
     }
 }
 
@@ -77,7 +76,7 @@ void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node)
     }
     gfsi_fuse_file_outdated(&fuse->inodes, node);
     gfsi_fuse_pages_are(&fuse->inodes, node, 0);
-    fuse_lowlevel_notify_inval_inode(fuse->session, node, 0, 0);
+    gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
     tell_length(fuse, node);
 }
 

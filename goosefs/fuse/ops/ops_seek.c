@@ -82,8 +82,7 @@ static int flush_mappings(struct gfs_fuse *fuse, uint64_t node, const struct fus
         const uint64_t from = inout->hole.start > clean_to ? inout->hole.start : clean_to;
 
         clean_to = inout->hole.end;
-        if (!waits || fuse_lowlevel_notify_inval_inode(fuse->session, node, (off_t)from,
-                                                       (off_t)(clean_to - from)) != 0) {
+        if (!waits || gfsi_fuse_notify_drop_pages(fuse, node, from, clean_to - from) != 0) {
             inout->hole = (struct gfs_fuse_hole){0, 0};
             return 0;
         }

@@ -192,10 +192,8 @@ static uint64_t find_end(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, cons
  * page for the request any more, which was answered. */
 static void correct_end(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t end, char last)
 {
-    struct fuse_bufvec bytes = {.count = 1, .buf = {{.size = 1, .mem = &last}}};
-
-    fuse_lowlevel_notify_inval_inode(fuse->session, node, 0, 0);
-    fuse_lowlevel_notify_store(fuse->session, node, (off_t)(end - 1), &bytes, 0);
+    gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
+    gfsi_fuse_notify_length(fuse, node, end, last);
 }
 
 void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,
@@ -220,7 +218,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     gfsi_fuse_write_ends();
     /* Before Linux 6.6 such a write leaves the old bytes in the pages of other handles. Cluster locks need a later kernel. */
     if (rc == 0 && uncached && fuse->locks == NULL && size > 0) {
-        fuse_lowlevel_notify_inval_inode(fuse->session, node, (off_t)offset, (off_t)size);
+        gfsi_fuse_notify_drop_pages(fuse, node, offset, size);
     }
     /* The kernel sends FSYNC after a write with O_SYNC or O_DSYNC only for a handle that has the page cache. */
     if (rc == 0 && uncached && (fi->flags & O_DSYNC) != 0) {

@@ -1,0 +1,56 @@
+/* Notifications that change the kernel's page cache. They wait uninterruptibly for page locks, which unanswered READ and WRITE
+ * requests hold. A process that ends meanwhile cannot exit (<gfs/mounter/stuck_exit.h>), and neither can its container. So after
+ * SIGTERM the client serves on until no notification is in flight. */
+#include "fuse_priv.h"
+
+#include <unistd.h>
+
+#define STOPPED (1u << 31) /* in `notifying` */
+
+static void begin(struct gfs_fuse *fuse)
+{
+    if ((atomic_fetch_add(&fuse->notifying, 1) & STOPPED) == 0) {
+        return;
+    }
+    atomic_fetch_sub(&fuse->notifying, 1);
+    for (;;) {
+        pause(); /* the process is about to end, and its successor repeats the request */
+    }
+}
+
+int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t offset,
+                                uint64_t length)
+{
+    begin(fuse);
+    const int rc =
+        fuse_lowlevel_notify_inval_inode(fuse->session, node, (off_t)offset, (off_t)length);
+
+    atomic_fetch_sub(&fuse->notifying, 1);
+    return rc;
+}
+
+void gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last)
+{
+    struct fuse_bufvec bytes = {.count = 1, .buf = {{.size = 1, .mem = &last}}};
+
+    begin(fuse);
+    fuse_lowlevel_notify_store(fuse->session, node, (off_t)(length - 1), &bytes, 0);
+    atomic_fetch_sub(&fuse->notifying, 1);
+}
+
+unsigned gfsi_fuse_notify_in_flight(const struct gfs_fuse *fuse)
+{
+    return atomic_load(&fuse->notifying) & ~STOPPED;
+}
+
+void gfsi_fuse_notify_stop(struct gfs_fuse *fuse)
+{
+    atomic_fetch_or(&fuse->notifying, STOPPED);
+}
+
+bool gfsi_fuse_notify_stop_if_idle(struct gfs_fuse *fuse)
+{
+    unsigned idle = 0;
+
+    return atomic_compare_exchange_strong(&fuse->notifying, &idle, STOPPED);
+}
