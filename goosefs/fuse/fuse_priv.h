@@ -202,9 +202,11 @@ int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t
                                 uint64_t length);
 /* Raises the kernel's length of a file, by storing the `last` byte. */
 void gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last);
+/* Count as a notification in flight: around a reply that notifications must follow. */
+void gfsi_fuse_notify_hold(struct gfs_fuse *fuse);
+void gfsi_fuse_notify_release(struct gfs_fuse *fuse);
 unsigned gfsi_fuse_notify_in_flight(const struct gfs_fuse *fuse);
-/* Before the process ends: later notifications never return. */
-void gfsi_fuse_notify_stop(struct gfs_fuse *fuse);
+/* True: none is in flight, and later ones never return, so the process must end now. */
 bool gfsi_fuse_notify_stop_if_idle(struct gfs_fuse *fuse);
 
 /* control.c: the keeper. */

@@ -13,6 +13,7 @@
 #include <gfs/base/log.h>
 #include <gfs/base/metrics.h>
 #include <gfs/base/str.h>
+#include <gfs/base/ticker.h>
 #include <gfs/client/client.h>
 #include <gfs/client/lease.h>
 #include <gfs/fuse/confine.h>
@@ -40,6 +41,7 @@ struct app {
     struct gfs_cfg *cfg;
     struct gfs_metrics *metrics;
     struct gfs_http *http;
+    struct gfs_ticker *web_retry;
     struct gfs_client *client;
     struct gfs_ahead *ahead;
     struct gfsi_fuse_goosefs_backend backend;
@@ -51,6 +53,7 @@ struct app {
 
 static void app_fini(struct app *app)
 {
+    gfs_ticker_free(app->web_retry);
     gfs_http_free(app->http);
     if (app->client != NULL) {
         gfs_client_close(app->client);
@@ -76,6 +79,15 @@ static bool is_healthy(struct gfs_buf *reason, void *user)
     return true;
 }
 
+/* A dead predecessor may keep the port until this client serves (<gfs/mounter/stuck_exit.h>). */
+static int64_t retry_web(void *arg)
+{
+    const struct app *app = arg;
+    const char *address = gfs_cfg_str(app->cfg, "goosefs.fuse.web.address");
+
+    return gfs_http_start(app->http, address, NULL) == 0 ? GFS_TICKER_IDLE : GFS_NS_PER_S;
+}
+
 static int start_web(struct app *app, struct gfs_err *err)
 {
     const char *address = gfs_cfg_str(app->cfg, "goosefs.fuse.web.address");
@@ -94,7 +106,11 @@ static int start_web(struct app *app, struct gfs_err *err)
     if (rc != 0) {
         return gfs_err_set(err, rc, "web server");
     }
-    return gfs_http_start(app->http, address, err);
+    rc = gfs_http_start(app->http, address, err);
+    if (rc != 0 && gfs_fuse_generation() > 1) {
+        (void)gfs_ticker_start("web-retry", retry_web, app, &app->web_retry, NULL);
+    }
+    return rc;
 }
 
 /* A first client that finds no master fails instead of showing a mount that hangs. A successor has

@@ -185,6 +185,12 @@ static void serve_exited(struct gfsi_keeper_mount *m, const struct gfs_keeper_ms
     gfsi_keeper_client_ended(m, "could not be started");
 }
 
+/* An adopted client was spawned under a number that this keeper does not have. */
+static bool is_of_client(const struct gfsi_keeper_mount *m, const struct gfs_keeper_msg *msg)
+{
+    return m->spawn_seq != 0 ? m->spawn_seq == msg->seq : m->client.pid == (pid_t)msg->pid;
+}
+
 int gfsi_keeper_launch_message(struct gfsi_keeper_launch *l, int *fds, size_t n_fds,
                                struct gfs_err *err)
 {
@@ -204,7 +210,7 @@ int gfsi_keeper_launch_message(struct gfsi_keeper_launch *l, int *fds, size_t n_
     struct gfsi_keeper_mount *m = l->holder->mounts;
 
     /* Of the client asked for last; what is said of earlier ones is known from their pidfds. */
-    while (m != NULL && (m->launch != l || m->removed || m->spawn_seq != msg->seq ||
+    while (m != NULL && (m->launch != l || m->removed || !is_of_client(m, msg) ||
                          !m->life.running || strcmp(m->spec->id, msg->spec.id) != 0)) {
         m = m->next;
     }

@@ -347,14 +347,11 @@ static bool is_unanswered(const struct fuse_in_header *h)
            (write(GFS_SESSION_FUSE_FD, &out, sizeof(out)) >= 0 || errno != ENOENT);
 }
 
-void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w)
+static void recover_slots(struct gfsi_fuse_worker *w, bool only_reads)
 {
     struct gfs_fuse *fuse = w->fuse;
     unsigned char copy[GFS_SESSION_SLOT_SIZE];
 
-    if (!fuse->use_slots) {
-        return;
-    }
     for (unsigned i = w->index; i < GFS_SESSION_SLOTS; i += fuse->config.threads) {
         struct gfs_session_slot *slot = &fuse->state->slots[i];
         struct fuse_buf buf = {.mem = copy};
@@ -362,6 +359,9 @@ void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w)
 
         memcpy(copy, slot->data, sizeof(copy));
         h = load_header(copy);
+        if (only_reads && h.opcode != FUSE_READ) {
+            continue;
+        }
         if (h.len >= sizeof(h) && h.len <= sizeof(copy) && is_unanswered(&h)) {
             __atomic_add_fetch(&fuse->state->resent, 1, __ATOMIC_RELAXED);
             gfs_metric_add(fuse->resent, 1);
@@ -372,5 +372,14 @@ void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w)
             refuse(h.unique);
         }
         memset(slot->data, 0, sizeof(uint32_t));
+    }
+}
+
+/* Reads first: another request may invalidate the pages that a READ has locked. */
+void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w)
+{
+    if (w->fuse->use_slots) {
+        recover_slots(w, true);
+        recover_slots(w, false);
     }
 }

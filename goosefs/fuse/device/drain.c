@@ -149,8 +149,7 @@ bool gfsi_fuse_drain_step(struct gfs_fuse *fuse, int64_t now)
     unsigned count[N_STATES] = {0};
 
     if (d == NULL) {
-        gfsi_fuse_notify_stop(fuse);
-        return gfsi_fuse_notify_in_flight(fuse) == 0;
+        return gfsi_fuse_notify_stop_if_idle(fuse);
     }
     if (d->deadline == 0) {
         d->deadline = now + GFS_SESSION_DRAIN_S * GFS_NS_PER_S;

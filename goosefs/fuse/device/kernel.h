@@ -7,7 +7,8 @@
 #include <stdint.h>
 
 enum {
-    FUSE_INTERRUPT = 36,    /* an operation code; request.c has the others */
+    FUSE_READ = 15, /* operation codes; request.c has the others */
+    FUSE_INTERRUPT = 36,
     FUSE_TMPFILE = 51,      /* the same; kernel 6.1 */
     FUSE_NOTIFY_RESEND = 7, /* kernel 6.9 */
     FUSE_OPS_MAX = 64,      /* above all operation codes */

@@ -3,29 +3,33 @@
  * SIGTERM the client serves on until no notification is in flight. */
 #include "fuse_priv.h"
 
-#include <unistd.h>
+#include <poll.h>
 
 #define STOPPED (1u << 31) /* in `notifying` */
 
-static void begin(struct gfs_fuse *fuse)
+void gfsi_fuse_notify_hold(struct gfs_fuse *fuse)
 {
     if ((atomic_fetch_add(&fuse->notifying, 1) & STOPPED) == 0) {
         return;
     }
-    atomic_fetch_sub(&fuse->notifying, 1);
     for (;;) {
-        pause(); /* the process is about to end, and its successor repeats the request */
+        poll(NULL, 0, -1); /* the process is about to end, and its successor repeats the request */
     }
+}
+
+void gfsi_fuse_notify_release(struct gfs_fuse *fuse)
+{
+    atomic_fetch_sub(&fuse->notifying, 1);
 }
 
 int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t offset,
                                 uint64_t length)
 {
-    begin(fuse);
+    gfsi_fuse_notify_hold(fuse);
     const int rc =
         fuse_lowlevel_notify_inval_inode(fuse->session, node, (off_t)offset, (off_t)length);
 
-    atomic_fetch_sub(&fuse->notifying, 1);
+    gfsi_fuse_notify_release(fuse);
     return rc;
 }
 
@@ -33,19 +37,14 @@ void gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t le
 {
     struct fuse_bufvec bytes = {.count = 1, .buf = {{.size = 1, .mem = &last}}};
 
-    begin(fuse);
+    gfsi_fuse_notify_hold(fuse);
     fuse_lowlevel_notify_store(fuse->session, node, (off_t)(length - 1), &bytes, 0);
-    atomic_fetch_sub(&fuse->notifying, 1);
+    gfsi_fuse_notify_release(fuse);
 }
 
 unsigned gfsi_fuse_notify_in_flight(const struct gfs_fuse *fuse)
 {
     return atomic_load(&fuse->notifying) & ~STOPPED;
-}
-
-void gfsi_fuse_notify_stop(struct gfs_fuse *fuse)
-{
-    atomic_fetch_or(&fuse->notifying, STOPPED);
 }
 
 bool gfsi_fuse_notify_stop_if_idle(struct gfs_fuse *fuse)

@@ -382,6 +382,8 @@ static bool wait_for_end(struct gfs_fuse *fuse, int signal_fd)
         }
         if (n > 0 && fds[1].revents != 0) {
             fds[1].fd = -1;
+            gfs_info("fuse", "asked to leave", "pid=%d invalidations=%u", getpid(),
+                     gfsi_fuse_notify_in_flight(fuse));
             draining = fuse->mountpoint == NULL;
             if (!draining) {
                 unmount(fuse->mountpoint);

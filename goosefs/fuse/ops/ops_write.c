@@ -188,12 +188,18 @@ static uint64_t find_end(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, cons
                                                                               : now.size;
 }
 
-/* The kernel has put the bytes where it believed the end to be. Storing the last one tells it where that is. It holds no
- * page for the request any more, which was answered. */
-static void correct_end(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t end, char last)
+/* The kernel has put the bytes where it believed the end to be, and holds their pages until the reply. No successor repeats
+ * an answered request, so SIGTERM waits for the correction. */
+static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, uint64_t end,
+                                  char last)
 {
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+
+    gfsi_fuse_notify_hold(fuse);
+    fuse_reply_write(req, size);
     gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
     gfsi_fuse_notify_length(fuse, node, end, last);
+    gfsi_fuse_notify_release(fuse);
 }
 
 void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,
@@ -229,13 +235,12 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         return;
     }
 
-    const char last = size > 0 ? buf[size - 1] : 0;
-
     gfsi_fuse_answer_is(0, size, NULL);
     gfs_metric_add(fuse->written_bytes, (int64_t)size);
-    fuse_reply_write(req, size);
     if (offset != (uint64_t)off && size > 0) {
-        correct_end(fuse, node, offset + size, last);
+        reply_and_correct_end(req, node, size, offset + size, buf[size - 1]);
+    } else {
+        fuse_reply_write(req, size);
     }
 }
 
