@@ -201,7 +201,7 @@ void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w);
 int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t offset,
                                 uint64_t length);
 /* Raises the kernel's length of a file, by storing the `last` byte. */
-void gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last);
+int gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last);
 /* Count as a notification in flight: around a reply that notifications must follow. */
 void gfsi_fuse_notify_hold(struct gfs_fuse *fuse);
 void gfsi_fuse_notify_release(struct gfs_fuse *fuse);

@@ -33,13 +33,15 @@ int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t
     return rc;
 }
 
-void gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last)
+int gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last)
 {
     struct fuse_bufvec bytes = {.count = 1, .buf = {{.size = 1, .mem = &last}}};
 
     gfsi_fuse_notify_hold(fuse);
-    fuse_lowlevel_notify_store(fuse->session, node, (off_t)(length - 1), &bytes, 0);
+    const int rc = fuse_lowlevel_notify_store(fuse->session, node, (off_t)(length - 1), &bytes, 0);
+
     gfsi_fuse_notify_release(fuse);
+    return rc;
 }
 
 unsigned gfsi_fuse_notify_in_flight(const struct gfs_fuse *fuse)

@@ -36,10 +36,11 @@ struct gfsi_fuse_inode {
     bool idle;
     uint32_t outdated; /* counts gfsi_fuse_file_outdated() */
 
-    uint64_t pages_version; /* 0: unknown */
-    uint64_t pages_length;  /* that the kernel was told last; UINT64_MAX: unknown */
-    uint64_t pages_partial; /* that writes here have left incomplete, roughly */
-    bool pages_stale;       /* some may be older than `pages_version` */
+    uint64_t pages_version;   /* 0: unknown */
+    uint64_t pages_length;    /* that the kernel was told last; UINT64_MAX: unknown */
+    uint64_t pages_partial;   /* that writes here have left incomplete, roughly */
+    uint64_t pages_refreshed; /* see gfsi_fuse_pages_refreshed() */
+    bool pages_stale;         /* some may be older than `pages_version` */
 
     uint64_t rights;
     int64_t compare_from; /* monotonic ns; the kernel has just been told to ask again */

@@ -132,6 +132,24 @@ bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t
     return at->node == node && at->version == version;
 }
 
+void gfsi_fuse_pages_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode != NULL) {
+        inode->pages_refreshed = version;
+    }
+}
+
+bool gfsi_fuse_pages_is_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    return version != 0 && inode != NULL && inode->pages_refreshed == version;
+}
+
 void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
                              uint64_t version)
 {

@@ -35,6 +35,11 @@ void gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
 void gfsi_fuse_pages_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
+/* For cluster locks: the kernel has finished dropping all pages and has the length of `version`, which has no writer.
+ * Until the file has another version, no page can be stale. 0 matches nothing. */
+void gfsi_fuse_pages_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
+bool gfsi_fuse_pages_is_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
+
 /* With the lock: the file was just created here, so the kernel has no pages. */
 void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
                              uint64_t version);

@@ -52,16 +52,12 @@ struct gfsi_fuse_locks {
 
 /* Who appends does so where the kernel believes the end to be, and the kernel does not ask. Storing the last byte tells
  * it that the file is longer. */
-static void tell_length(struct gfs_fuse *fuse, uint64_t node)
+static bool tell_length(struct gfs_fuse *fuse, uint64_t node, uint64_t length)
 {
-    const struct gfs_fuse_backend *b = &fuse->config.backend;
-    struct gfs_fuse_attr attr;
     char last;
 
-    if (b->ops->getattr(b->ctx, gfsi_fuse_backend_node(fuse, node), &attr) == 0 && attr.size > 0 &&
-        gfsi_fuse_file_read(&fuse->inodes, node, 0, &last, 1, attr.size - 1) == 1) {
-        gfsi_fuse_notify_length(fuse, node, attr.size, last);
-    }
+    return length == 0 || (gfsi_fuse_file_read(&fuse->inodes, node, 0, &last, 1, length - 1) == 1 &&
+                           gfsi_fuse_notify_length(fuse, node, length, last) == 0);
 }
 
 /* What the kernel and this process have of the file may be older than the lock. The kernel holds nothing for a
@@ -74,10 +70,21 @@ void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node)
         gfsi_fuse_writer_put(&fuse->inodes, w);
         return; /* nobody else writes the file */
     }
+
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+    const bool known = b->ops->getattr(b->ctx, gfsi_fuse_backend_node(fuse, node), &attr) == 0;
+    const uint64_t closed = known && !attr.open ? attr.version : 0;
+
     gfsi_fuse_file_outdated(&fuse->inodes, node);
     gfsi_fuse_pages_are(&fuse->inodes, node, 0);
-    gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
-    tell_length(fuse, node);
+    if (gfsi_fuse_pages_is_refreshed(&fuse->inodes, node, closed)) {
+        return;
+    }
+    const bool dropped = gfsi_fuse_notify_drop_pages(fuse, node, 0, 0) == 0;
+    if (known && tell_length(fuse, node, attr.size) && dropped) {
+        gfsi_fuse_pages_refreshed(&fuse->inodes, node, closed);
+    }
 }
 
 static void begin(struct gfsi_fuse_locks *l, uint64_t node, bool takes)

@@ -46,6 +46,36 @@ done
 exec 8>&- 9>&-
 expect "all lines" test "$(sort "$STATE/first/log" | uniq -c | tr -s ' \n' ' ')" = " 5 first 5 second "
 
+# ---- the page cache of a reader that stays open ------------------------------------------------------
+
+expect "pages that last until the file changes" timeout 300 python3 - "$STATE/first" "$STATE/second" <<'PYTHON'
+import fcntl, os, pathlib, re, sys
+
+def served():
+    text = pathlib.Path(sys.argv[1], ".goosefs.stat").read_text()
+    return int(re.search(r"^goosefs_fuse_read_bytes_total (\d+)", text, re.M)[1])
+
+def locked_read():
+    fcntl.flock(reader, fcntl.LOCK_SH)
+    found = os.pread(reader, 2 * size, 0)
+    fcntl.flock(reader, fcntl.LOCK_UN)
+    return found
+
+size = 100_000
+pathlib.Path(sys.argv[1], "table").write_bytes(bytes(size))
+reader = os.open(f"{sys.argv[1]}/table", os.O_RDONLY)
+for mount in sys.argv[1:] * 2:
+    with open(f"{mount}/table", "r+b", 0) as writer:
+        for content in (os.urandom(size), os.urandom(size)):
+            fcntl.flock(writer, fcntl.LOCK_EX)
+            os.pwrite(writer.fileno(), content, 0)
+            fcntl.flock(writer, fcntl.LOCK_UN)
+            before = served()
+            for _ in range(10):
+                assert locked_read() == content, mount
+            assert served() - before < 5 * size, served() - before
+PYTHON
+
 # ---- a lock outlives its client and the leader -------------------------------------------------------
 
 is_free() {
