@@ -40,6 +40,7 @@ struct gfsi_fuse_inode {
     uint64_t pages_length;    /* that the kernel was told last; UINT64_MAX: unknown */
     uint64_t pages_partial;   /* that writes here have left incomplete, roughly */
     uint64_t pages_refreshed; /* see gfsi_fuse_pages_refreshed() */
+    uint32_t pages_epoch;     /* likewise */
     bool pages_stale;         /* some may be older than `pages_version` */
 
     uint64_t rights;

@@ -132,13 +132,26 @@ bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t
     return at->node == node && at->version == version;
 }
 
-void gfsi_fuse_pages_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
+uint32_t gfsi_fuse_pages_distrust(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_get(t, node);
+
+    if (inode == NULL) {
+        return 0;
+    }
+    inode->pages_refreshed = 0;
+    return ++inode->pages_epoch;
+}
+
+void gfsi_fuse_pages_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint32_t epoch,
+                               uint64_t version)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
 
     if (inode != NULL) {
-        inode->pages_refreshed = version;
+        inode->pages_refreshed = inode->pages_epoch++ == epoch ? version : 0;
     }
 }
 

@@ -35,9 +35,13 @@ void gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
 void gfsi_fuse_pages_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
+/* Pages may differ from the file, whatever its version: the next cluster lock drops them. */
+uint32_t gfsi_fuse_pages_distrust(struct gfsi_fuse_inodes *t, uint64_t node);
 /* For cluster locks: the kernel has finished dropping all pages and has the length of `version`, which has no writer.
- * Until the file has another version, no page can be stale. 0 matches nothing. */
-void gfsi_fuse_pages_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
+ * Until the file has another version, no page can be stale. 0 matches nothing.
+ * `epoch` is from gfsi_fuse_pages_distrust() before the drop; if either call came in between, the refresh does not count. */
+void gfsi_fuse_pages_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint32_t epoch,
+                               uint64_t version);
 bool gfsi_fuse_pages_is_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
 /* With the lock: the file was just created here, so the kernel has no pages. */

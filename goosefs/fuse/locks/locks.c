@@ -61,8 +61,9 @@ static bool tell_length(struct gfs_fuse *fuse, uint64_t node, uint64_t length)
 }
 
 /* What the kernel and this process have of the file may be older than the lock. The kernel holds nothing for a
- * request of a lock that this could wait for. */
-void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node)
+ * request of a lock that this could wait for. Only a `granted` lock spares later refreshes: an open may see a delegated close that
+ * is not journaled yet, or reply with older attributes. */
+static void refresh(struct gfs_fuse *fuse, uint64_t node, bool granted)
 {
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
 
@@ -79,12 +80,20 @@ void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node)
     gfsi_fuse_file_outdated(&fuse->inodes, node);
     gfsi_fuse_pages_are(&fuse->inodes, node, 0);
     if (gfsi_fuse_pages_is_refreshed(&fuse->inodes, node, closed)) {
+        fuse_lowlevel_notify_inval_inode(fuse->session, node, -1, 0); /* attributes only */
         return;
     }
+
+    const uint32_t epoch = gfsi_fuse_pages_distrust(&fuse->inodes, node);
     const bool dropped = gfsi_fuse_notify_drop_pages(fuse, node, 0, 0) == 0;
-    if (known && tell_length(fuse, node, attr.size) && dropped) {
-        gfsi_fuse_pages_refreshed(&fuse->inodes, node, closed);
-    }
+    const bool told = known && tell_length(fuse, node, attr.size);
+
+    gfsi_fuse_pages_refreshed(&fuse->inodes, node, epoch, granted && dropped && told ? closed : 0);
+}
+
+void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node)
+{
+    refresh(fuse, node, false);
 }
 
 static void begin(struct gfsi_fuse_locks *l, uint64_t node, bool takes)
@@ -143,7 +152,7 @@ int gfsi_fuse_locks_ask(struct gfsi_fuse_locks *l, uint64_t node, const struct g
     end(l, !takes && rc == 0);
     if (takes && rc == 0) {
         note_shared(l, want);
-        gfsi_fuse_locks_refresh(fuse, node);
+        refresh(fuse, node, true);
     }
     return rc;
 }

@@ -200,6 +200,7 @@ static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, 
     gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
     gfsi_fuse_notify_length(fuse, node, end, last);
     gfsi_fuse_notify_release(fuse);
+    gfsi_fuse_pages_distrust(&fuse->inodes, node); /* a later change may have overtaken that byte */
 }
 
 void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,
@@ -231,6 +232,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         rc = gfsi_fuse_sync(fuse, node, fi->fh);
     }
     if (rc != 0) {
+        gfsi_fuse_pages_distrust(&fuse->inodes, node); /* a mapping keeps the refused bytes */
         gfsi_fuse_reply_error(req, rc);
         return;
     }

@@ -262,6 +262,22 @@ TEST_F(Writers, ManyPartialPagesAreDroppedOnceAndNotBesideAWriteHandle)
     }
 }
 
+TEST_F(Writers, ARefreshCountsForItsVersionUnlessAnotherOverlapsIt)
+{
+    gfsi_fuse_pages_refreshed(&t_, 9, gfsi_fuse_pages_distrust(&t_, 9), 4);
+    EXPECT_TRUE(gfsi_fuse_pages_is_refreshed(&t_, 9, 4));
+    EXPECT_FALSE(gfsi_fuse_pages_is_refreshed(&t_, 9, 8));
+
+    const uint32_t slow = gfsi_fuse_pages_distrust(&t_, 9);
+    EXPECT_FALSE(gfsi_fuse_pages_is_refreshed(&t_, 9, 4));
+    EXPECT_FALSE(gfsi_fuse_pages_is_refreshed(&t_, 9, 0));
+
+    const uint32_t later = gfsi_fuse_pages_distrust(&t_, 9);
+    gfsi_fuse_pages_refreshed(&t_, 9, slow, 4);
+    gfsi_fuse_pages_refreshed(&t_, 9, later, 8);
+    EXPECT_FALSE(gfsi_fuse_pages_is_refreshed(&t_, 9, 8));
+}
+
 TEST_F(Writers, TheVersionOfAnOpenFilesPagesOutlastsAnyNumberOfOtherFiles)
 {
     gfsi_fuse_pages_are(&t_, 6, 4);
