@@ -14,13 +14,25 @@ static bool is_silent(const struct gfsi_master_writer *writer)
     return gfsi_master_now_ms() - writer->heard_ms > gfsi_master_writer_patience(writer);
 }
 
+/* A writer that only the journal knows: its minute begins with this leader. BUSY: at a later look. */
+static int adopt(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id,
+                 uint64_t number)
+{
+    const uint64_t index = gfsi_master_view_index(view);
+    struct gfsi_master_writer writer = {
+        .inode_id = inode_id, .session = index << 16, .heard_ms = gfsi_master_now_ms()};
+
+    (void)gfsi_master_view_holders(view, inode_id, &writer.at);
+    writer.at.writer = number;
+    return gfsi_master_writers_put_as_of(f->m->writers, f->term, &writer, f->m->ns, index);
+}
+
 void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                              const struct gfsi_master_work *work)
 {
     struct gfsi_master_writers *writers = f->m->writers;
     struct gfsi_master_writer writer;
     struct gfsi_master_inode inode;
-    struct gfsi_master_state state;
 
     if (work->kind != GFSI_WORK_WAITS || work->writer == 0 || f->n_silent == GFSI_SILENT_MAX ||
         gfsi_master_view_inode(view, work->inode_id, &inode) != 0 ||
@@ -30,14 +42,9 @@ void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_vi
 
     if (!gfsi_master_writers_get(writers, f->term, inode.id, &writer) ||
         writer.at.writer != work->writer) {
-        /* Its minute begins with this leader. */
-        gfsi_master_view_state(view, &state);
-        writer = (struct gfsi_master_writer){.inode_id = inode.id,
-                                             .session = state.applied_index << 16,
-                                             .heard_ms = gfsi_master_now_ms()};
-        (void)gfsi_master_view_holders(view, inode.id, &writer.at);
-        writer.at.writer = work->writer;
-        (void)gfsi_master_writers_put(writers, f->term, &writer); /* BUSY: later */
+        if (adopt(f, view, inode.id, work->writer) == GFS_ECHANGED) {
+            f->silent[f->n_silent++] = inode.id; /* end_writer() has a fresh view */
+        }
     } else if (is_silent(&writer)) {
         f->silent[f->n_silent++] = inode.id;
     }
@@ -122,7 +129,12 @@ static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
     rc = rc != 0 ? rc : gfsi_master_view_holders(view, inode_id, &at);
     /* Since the look it may have reported, or another client may have taken the file over. */
     if (rc == 0 && (!gfsi_master_writers_get(f->m->writers, f->term, inode_id, &writer) ||
-                    writer.at.writer != at.writer || !is_silent(&writer))) {
+                    writer.at.writer != at.writer)) {
+        if ((inode.flags & GFSI_OPEN) != 0) {
+            (void)adopt(f, view, inode_id, at.writer);
+        }
+        rc = GFS_EABORTED;
+    } else if (rc == 0 && !is_silent(&writer)) {
         rc = GFS_EABORTED;
     }
 

@@ -198,10 +198,9 @@ static int add(struct gfsi_master_writers *w, const struct gfsi_master_writer *w
     return 0;
 }
 
-int gfsi_master_writers_put(struct gfsi_master_writers *w, uint64_t term,
-                            const struct gfsi_master_writer *writer)
+static int put(struct gfsi_master_writers *w, uint64_t term,
+               const struct gfsi_master_writer *writer)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     uint64_t granted = 0;
     struct row *row;
 
@@ -222,6 +221,23 @@ int gfsi_master_writers_put(struct gfsi_master_writers *w, uint64_t term,
     row->writer = *writer;
     row->writer.length_max = granted > writer->length_max ? granted : writer->length_max;
     return 0;
+}
+
+int gfsi_master_writers_put(struct gfsi_master_writers *w, uint64_t term,
+                            const struct gfsi_master_writer *writer)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return put(w, term, writer);
+}
+
+int gfsi_master_writers_put_as_of(struct gfsi_master_writers *w, uint64_t term,
+                                  const struct gfsi_master_writer *writer,
+                                  struct gfsi_master_ns *ns, uint64_t index)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return gfsi_master_ns_applied(ns) > index ? GFS_ECHANGED : put(w, term, writer);
 }
 
 void gfsi_master_writers_grant(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer,

@@ -80,6 +80,11 @@ bool gfsi_master_writers_is_new(struct gfsi_master_writers *w, uint64_t term);
 int gfsi_master_writers_put(struct gfsi_master_writers *w, uint64_t term,
                             const struct gfsi_master_writer *writer);
 
+/* The same for a writer from a view at `index`. CHANGED: later entries were applied, which may have closed the file. */
+int gfsi_master_writers_put_as_of(struct gfsi_master_writers *w, uint64_t term,
+                                  const struct gfsi_master_writer *writer,
+                                  struct gfsi_master_ns *ns, uint64_t index);
+
 /* The writer of a file was told how long it may become. */
 void gfsi_master_writers_grant(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer,
                                uint64_t length_max);

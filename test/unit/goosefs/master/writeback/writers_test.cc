@@ -6,6 +6,8 @@ extern "C" {
 }
 #include <gfs/base/err.h>
 
+#include "unit/goosefs/master/namespace/ns_fixture.h"
+
 namespace
 {
 
@@ -38,6 +40,22 @@ class WriterTable : public testing::Test
     }
     gfsi_master_writers *w = nullptr;
 };
+
+TEST_F(WriterTable, an_old_view_does_not_revive_a_closed_writer)
+{
+    TempDir tmp;
+    gfs_test::Namespace names{tmp.path()};
+    const uint64_t index = gfsi_master_ns_applied(names.ns);
+    gfsi_master_writer writer = {};
+    writer.inode_id = 7;
+    ASSERT_EQ(gfsi_master_writers_put_as_of(w, 1, &writer, names.ns, index), 0);
+    EXPECT_TRUE(gfsi_master_writers_get(w, 1, 7, &writer));
+
+    names.Apply(gfs_test::KeyEntry('k'));
+    gfsi_master_writers_end(w, 7);
+    EXPECT_EQ(gfsi_master_writers_put_as_of(w, 1, &writer, names.ns, index), GFS_ECHANGED);
+    EXPECT_FALSE(gfsi_master_writers_get(w, 1, 7, &writer));
+}
 
 TEST_F(WriterTable, a_host_that_wants_all_places_leaves_half_to_others)
 {
