@@ -373,10 +373,6 @@ TEST_F(UpMount, TheMountOfAnotherDataSetIsLeftAlone)
     EXPECT_EQ(refusal(dir + "/mnt"), "") << "the other one does not run";
 
     // Any program is one of its processes that is called like one.
-    int tell[2];
-
-    ASSERT_EQ(pipe2(tell, O_CLOEXEC), 0);
-
     pid_t pid = fork();
 
     if (pid == 0) {
@@ -385,11 +381,10 @@ TEST_F(UpMount, TheMountOfAnotherDataSetIsLeftAlone)
         _exit(127);
     }
 
-    char c;
+    int status = 0;
 
-    close(tell[1]);
-    EXPECT_EQ(read(tell[0], &c, 1), 0) << "the program runs";
-    close(tell[0]);
+    ASSERT_EQ(waitpid(pid, &status, WUNTRACED), pid);
+    ASSERT_TRUE(WIFSTOPPED(status)) << "the program runs";
     EXPECT_NE(refusal(dir + "/mnt").find("'goosefs down other'"), std::string::npos) << err.text;
     EXPECT_EQ(refusal(dir + "/mnt", "other"), "");
     kill(pid, SIGKILL);
