@@ -4,6 +4,15 @@
 
 FSX_VERSION=0.3.2
 
+keeperctl() {
+    fuse-keeperctl --socket "$STATE/node/up/keeper.sock" "$@"
+}
+
+# client_of MOUNT: the process that serves it; fails while there is none.
+client_of() {
+    keeperctl --json stat "$1" | grep '"state": *"serving"' | grep -oP '"pid": *\K[0-9]+'
+}
+
 # start_writable [OPTION...] ORIGIN
 start_writable() {
     mkdir -p "$STATE/up"
@@ -23,7 +32,7 @@ mount_twice() {
     # They end with the keeper, and that with the data set.
     local name
     for name in first second; do
-        expect "the $name mount" fuse-keeperctl --socket "$STATE/node/up/keeper.sock" mount --writable \
+        expect "the $name mount" keeperctl mount --writable \
             --log "$STATE/$name.log" "$name" "$STATE/$name" -- "$(command -v goosefs-fuse)" \
             --properties "$STATE/mount.properties" "$STATE/$name"
     done

@@ -4,15 +4,6 @@
 
 . script/lib/writable.sh
 
-keeperctl() {
-    fuse-keeperctl --socket "$STATE/node/up/keeper.sock" "$@"
-}
-
-# client_of MOUNT: the process that serves it; fails while there is none.
-client_of() {
-    keeperctl --json stat "$1" | grep '"state": *"serving"' | grep -oP '"pid": *\K[0-9]+'
-}
-
 is_replaced() {
     local pid
     pid=$(client_of "$1") && [ "$pid" != "$2" ]

@@ -7,10 +7,6 @@
 FUSE_FD=4
 WEB=127.0.0.1:9400
 
-keeperctl() {
-    fuse-keeperctl --socket "$STATE/node/up/keeper.sock" "$@"
-}
-
 stop_more() {
     if [ -n "${launcher:-}" ]; then
         kill -KILL "$launcher"
@@ -25,10 +21,6 @@ is_blocked_on() {
         grep -qs '^State:.D' "$task/status" && grep -qsE "^[0-9]+ 0x$2 " "$task/syscall" && return
     done
     return 1
-}
-
-client_of() {
-    keeperctl --json stat "$1" | grep '"state": *"serving"' | grep -oP '"pid": *\K[0-9]+'
 }
 
 # end_while_invalidating MOUNT SIGNAL DIRECTORY
