@@ -200,6 +200,8 @@ void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w);
 /* page_notify.c: the caller's request must hold no page of the node. `length` 0: to the end. Returns 0 or -errno. */
 int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t offset,
                                 uint64_t length);
+/* Takes no kernel lock, so any request may call it. */
+void gfsi_fuse_notify_drop_attributes(struct gfs_fuse *fuse, fuse_ino_t node);
 /* Raises the kernel's length of a file, by storing the `last` byte. */
 int gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last);
 /* Count as a notification in flight: around a reply that notifications must follow. */

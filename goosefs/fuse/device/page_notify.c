@@ -33,6 +33,11 @@ int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t
     return rc;
 }
 
+void gfsi_fuse_notify_drop_attributes(struct gfs_fuse *fuse, fuse_ino_t node)
+{
+    fuse_lowlevel_notify_inval_inode(fuse->session, node, -1, 0); /* a negative offset: no pages */
+}
+
 int gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t length, char last)
 {
     struct fuse_bufvec bytes = {.count = 1, .buf = {{.size = 1, .mem = &last}}};

@@ -211,7 +211,7 @@ uint64_t gfs_fuse_opens_again(void)
 void gfsi_fuse_renew(struct gfs_fuse *fuse, fuse_ino_t node)
 {
     gfsi_fuse_judged_renew(&fuse->inodes, gfsi_fuse_backend_node(fuse, node), gfs_clock_mono());
-    fuse_lowlevel_notify_inval_inode(fuse->session, node, -1, 0); /* attributes only */
+    gfsi_fuse_notify_drop_attributes(fuse, node);
 }
 
 bool gfsi_fuse_is_in_removed(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse_attr *out)

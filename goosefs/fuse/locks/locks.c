@@ -80,7 +80,7 @@ static void refresh(struct gfs_fuse *fuse, uint64_t node, bool granted)
     gfsi_fuse_file_outdated(&fuse->inodes, node);
     gfsi_fuse_pages_are(&fuse->inodes, node, 0);
     if (gfsi_fuse_pages_is_refreshed(&fuse->inodes, node, closed)) {
-        fuse_lowlevel_notify_inval_inode(fuse->session, node, -1, 0); /* attributes only */
+        gfsi_fuse_notify_drop_attributes(fuse, node);
         return;
     }
 

@@ -138,12 +138,6 @@ static void release(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
     gfsi_fuse_leave_mode(fuse, node, mode_of(handle));
 }
 
-/* Attributes only (negative offset): that takes no lock an open could hold. */
-static void drop_attributes(struct gfs_fuse *fuse, fuse_ino_t node)
-{
-    fuse_lowlevel_notify_inval_inode(fuse->session, node, -1, 0);
-}
-
 bool gfsi_fuse_keeps_pages(struct gfs_fuse *fuse, uint64_t node, uint64_t version, bool elsewhere)
 {
     /* Who reads what another machine writes uses no pages. The writer may turn out to be one of ours, which has
@@ -151,7 +145,7 @@ bool gfsi_fuse_keeps_pages(struct gfs_fuse *fuse, uint64_t node, uint64_t versio
     const bool same = !elsewhere && gfsi_fuse_pages_are(&fuse->inodes, node, version);
 
     if (!same) {
-        drop_attributes(fuse, node);
+        gfsi_fuse_notify_drop_attributes(fuse, node);
     }
     return same || elsewhere;
 }
@@ -171,7 +165,7 @@ static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
     fi->keep_cache = mode == GFSI_IO_CACHED && !shared ? 1 : 0;
     gfsi_fuse_answer_is(0, version, mode == GFSI_IO_PASSTHROUGH ? "passthrough" : NULL);
     if (shared) {
-        drop_attributes(fuse, node);
+        gfsi_fuse_notify_drop_attributes(fuse, node);
     }
     if (mode == GFSI_IO_PASSTHROUGH) {
         gfs_metric_add(fuse->passthrough_opens, 1);
@@ -332,7 +326,8 @@ static bool read_copied(struct gfs_fuse *fuse, fuse_req_t req, uint64_t node, ui
         return false;
     }
     if ((n == GFS_ESTALE || n == GFS_ECHANGED) && gfsi_fuse_skips_open(fuse)) {
-        drop_attributes(fuse, node); /* the next open(2) asks, and finds the new version */
+        /* The next open(2) asks, and finds the new version. */
+        gfsi_fuse_notify_drop_attributes(fuse, node);
     }
     if (n < 0) {
         gfsi_fuse_reply_error(req, (int)n);

@@ -108,7 +108,7 @@ static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t version
         return false;
     }
     if (gfsi_fuse_worker_self()->back) {
-        fuse_lowlevel_notify_inval_inode(fuse->session, node, -1, 0); /* attributes only */
+        gfsi_fuse_notify_drop_attributes(fuse, node);
         return false;
     }
     return true;

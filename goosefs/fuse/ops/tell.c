@@ -167,7 +167,7 @@ void gfsi_fuse_reply_entries(fuse_req_t req, char *buf, size_t size, unsigned fo
 /* Takes no lock that a change may hold here while it waits for another machine. */
 static void drop_attributes(struct gfs_fuse *fuse, uint64_t node)
 {
-    fuse_lowlevel_notify_inval_inode(fuse->session, latest_node(fuse, node), -1, 0);
+    gfsi_fuse_notify_drop_attributes(fuse, latest_node(fuse, node));
 }
 
 void gfs_fuse_forget(struct gfs_fuse *fuse, const uint64_t *nodes, size_t n)
