@@ -115,7 +115,7 @@ static int progress_of_copy(struct gfsi_master_request *r, const struct gfsi_mas
 {
     const Goosefs__V1__WriteProgressRequest *q =
         (const Goosefs__V1__WriteProgressRequest *)r->message;
-    struct gfsi_master_writer writer = {.inode_id = inode->id, .copies = true};
+    struct gfsi_master_writer writer = {.inode_id = inode->id};
     bool known =
         gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &writer);
     int rc;
@@ -134,15 +134,13 @@ static int progress_of_copy(struct gfsi_master_request *r, const struct gfsi_mas
     }
 
     if (q->closes) { /* it could not copy the file, and nobody has to wait for it */
-        gfsi_master_writers_end(r->m->writers, inode->id);
+        gfsi_master_writers_closed(r->m->writers, inode->id, q->writer);
         return reply_progress(r, inode, NULL, err);
     }
 
     if (!known) {
-        struct gfsi_master_state state;
-
-        gfsi_master_view_state(r->view, &state);
-        writer.session = state.applied_index << 16;
+        writer = gfsi_master_writer_begin(r->view, inode->id, &writer.at);
+        writer.copies = true;
         writer.at.writer = q->writer;
         writer.at.proof = gfsi_master_proof(q->proof);
         writer.at.n = q->n_workers;
@@ -164,7 +162,7 @@ static int answer_applied(struct gfsi_master_request *r, struct gfsi_master_inod
     if (q->closes || (inode->flags & GFSI_OPEN) == 0) {
         if (gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &writer) &&
             is_writer(r, &writer.at)) {
-            gfsi_master_writers_end(r->m->writers, inode->id);
+            gfsi_master_writers_closed(r->m->writers, inode->id, q->writer);
         }
 
         return reply_progress(r, inode, NULL, err);

@@ -87,7 +87,6 @@ int gfsi_master_write_get(struct gfsi_master_request *r, const struct gfsi_maste
                           struct gfsi_master_writer *out)
 {
     struct gfsi_master_holders at;
-    struct gfsi_master_state state;
     uint64_t term = gfsi_master_write_term(r);
     int rc = gfsi_master_view_holders(r->view, inode->id, &at);
 
@@ -97,18 +96,18 @@ int gfsi_master_write_get(struct gfsi_master_request *r, const struct gfsi_maste
 
     if (!gfsi_master_writers_get(r->m->writers, term, inode->id, out) ||
         out->at.writer != at.writer) {
-        gfsi_master_view_state(r->view, &state);
-        *out = (struct gfsi_master_writer){.inode_id = inode->id,
-                                           .session = state.applied_index << 16,
-                                           .heard_ms = gfsi_master_now_ms()};
-        out->at = at;
-        return gfsi_master_writers_put(r->m->writers, term, out);
+        *out = gfsi_master_writer_begin(r->view, inode->id, &at);
+        rc = gfsi_master_writers_adopt(r->m->writers, term, out, r->m->ns);
+        return rc == GFS_ECHANGED
+                   ? 0
+                   : rc; /* its own report, or the scan for silent writers, adopts it */
     }
 
     /* A writer that has copied keeps its session: a higher one costs its workers an fdatasync. */
     const bool copied = out->copies;
 
     out->at = at;
+    out->index = gfsi_master_view_index(r->view);
     out->copies = false;
     return copied ? gfsi_master_writers_put(r->m->writers, term, out) : 0;
 }
@@ -367,7 +366,7 @@ static int end_writer(struct gfsi_master_request *r, const struct gfsi_master_in
 {
     Goosefs__V1__WriteEntry write;
 
-    gfsi_master_writers_end(r->m->writers, inode->id);
+    gfsi_master_writers_closed(r->m->writers, inode->id, writer->at.writer);
     gfsi_master_writers_end_entry(r->m, r->view, inode, &writer->at, writer, &write);
     r->ends_other = true;
     return gfsi_master_write_propose(r, &write, NULL, err);
@@ -378,10 +377,9 @@ static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_ino
                      struct gfs_err *err)
 {
     const Goosefs__V1__OpenWriteRequest *q = (const Goosefs__V1__OpenWriteRequest *)r->message;
-    struct gfsi_master_writer writer = {.inode_id = inode->id, .copies = true};
+    struct gfsi_master_writer writer = {.inode_id = inode->id};
     struct gfsi_master_writer other;
     Goosefs__V1__WriteEntry write = GOOSEFS__V1__WRITE_ENTRY__INIT;
-    struct gfsi_master_state state;
     int rc;
 
     if (gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &other) &&
@@ -396,8 +394,8 @@ static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_ino
     }
 
     if (!q->truncate && inode->length > 0) {
-        gfsi_master_view_state(r->view, &state);
-        writer.session = state.applied_index << 16;
+        writer = gfsi_master_writer_begin(r->view, inode->id, &writer.at);
+        writer.copies = true;
         rc = gfsi_master_write_hear(r, &writer, true);
         return rc != 0 ? rc : reply_open(r, inode, &writer, err);
     }

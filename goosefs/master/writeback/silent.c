@@ -18,13 +18,13 @@ static bool is_silent(const struct gfsi_master_writer *writer)
 static int adopt(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id,
                  uint64_t number)
 {
-    const uint64_t index = gfsi_master_view_index(view);
-    struct gfsi_master_writer writer = {
-        .inode_id = inode_id, .session = index << 16, .heard_ms = gfsi_master_now_ms()};
+    struct gfsi_master_holders at = {.n = 0};
 
-    (void)gfsi_master_view_holders(view, inode_id, &writer.at);
-    writer.at.writer = number;
-    return gfsi_master_writers_put_as_of(f->m->writers, f->term, &writer, f->m->ns, index);
+    (void)gfsi_master_view_holders(view, inode_id, &at);
+    at.writer = number;
+
+    const struct gfsi_master_writer writer = gfsi_master_writer_begin(view, inode_id, &at);
+    return gfsi_master_writers_adopt(f->m->writers, f->term, &writer, f->m->ns);
 }
 
 void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_view *view,

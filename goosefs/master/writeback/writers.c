@@ -38,6 +38,19 @@ struct gfsi_master_writers {
     struct gfs_map rows;
 };
 
+struct gfsi_master_writer gfsi_master_writer_begin(const struct gfsi_master_view *view,
+                                                   uint64_t inode_id,
+                                                   const struct gfsi_master_holders *at)
+{
+    const uint64_t index = gfsi_master_view_index(view);
+
+    return (struct gfsi_master_writer){.inode_id = inode_id,
+                                       .session = index << 16,
+                                       .index = index,
+                                       .heard_ms = gfsi_master_now_ms(),
+                                       .at = *at};
+}
+
 int gfsi_master_writers_new(size_t max, struct gfsi_master_writers **out)
 {
     struct gfsi_master_writers *w = calloc(1, sizeof(*w));
@@ -206,6 +219,11 @@ static int put(struct gfsi_master_writers *w, uint64_t term,
 
     enter_term(w, term);
     row = find(w, writer->inode_id);
+    if (row != NULL && row->writer.at.writer != writer->at.writer &&
+        row->writer.index > writer->index) {
+        return 0;
+    }
+
     if (row != NULL) {
         *rows_of_host(w, row->writer.host) -= 1;
         granted = row->writer.at.writer == writer->at.writer ? row->writer.length_max : 0;
@@ -231,13 +249,12 @@ int gfsi_master_writers_put(struct gfsi_master_writers *w, uint64_t term,
     return put(w, term, writer);
 }
 
-int gfsi_master_writers_put_as_of(struct gfsi_master_writers *w, uint64_t term,
-                                  const struct gfsi_master_writer *writer,
-                                  struct gfsi_master_ns *ns, uint64_t index)
+int gfsi_master_writers_adopt(struct gfsi_master_writers *w, uint64_t term,
+                              const struct gfsi_master_writer *writer, struct gfsi_master_ns *ns)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    return gfsi_master_ns_applied(ns) > index ? GFS_ECHANGED : put(w, term, writer);
+    return gfsi_master_ns_applied(ns) > writer->index ? GFS_ECHANGED : put(w, term, writer);
 }
 
 void gfsi_master_writers_grant(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer,
@@ -378,16 +395,6 @@ size_t gfsi_master_copies_of(const struct gfs_master *m, struct gfsi_master_view
     }
 
     return n < GFSI_HOLDERS_MAX ? (size_t)n : GFSI_HOLDERS_MAX;
-}
-
-void gfsi_master_writers_end(struct gfsi_master_writers *w, uint64_t inode_id)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    struct row *row = find(w, inode_id);
-
-    if (row != NULL) {
-        forget(w, row);
-    }
 }
 
 void gfsi_master_writers_closed(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer)

@@ -37,6 +37,7 @@ struct gfsi_master_writer {
     uint64_t inode_id;
     uint64_t
         session; /* in its tickets: a later one with a higher number ends it (gfs/ticket/ticket.h) */
+    uint64_t index;   /* of the latest view in which it was the file's writer */
     int64_t heard_ms; /* monotonic */
     uint64_t client;  /* session of its leases, which tells earlier that it is gone; 0: not known */
     uint64_t host;    /* from which we heard of it; 0: from none yet */
@@ -48,6 +49,11 @@ struct gfsi_master_writer {
     struct gfsi_master_written has[GFSI_HOLDERS_MAX];
     size_t n_has;
 };
+
+/* A writer that this leader first hears of now, in `view`. */
+struct gfsi_master_writer gfsi_master_writer_begin(const struct gfsi_master_view *view,
+                                                   uint64_t inode_id,
+                                                   const struct gfsi_master_holders *at);
 
 /* After so much silence, in ms, a writer counts as gone. */
 static inline int64_t gfsi_master_writer_patience(const struct gfsi_master_writer *writer)
@@ -76,14 +82,14 @@ void gfsi_master_writers_each(struct gfsi_master_writers *w, uint64_t term,
 /* Whether this leader is so new that a writer which it has not heard of may be one of the leader before. */
 bool gfsi_master_writers_is_new(struct gfsi_master_writers *w, uint64_t term);
 
-/* Keeps it, in place of what was known of the file. BUSY: too many, all in all or of its host; NOMEM. */
+/* Keeps it, in place of what was known of the file, unless that is another writer with a later `index`.
+ * BUSY: too many, all in all or of its host; NOMEM. */
 int gfsi_master_writers_put(struct gfsi_master_writers *w, uint64_t term,
                             const struct gfsi_master_writer *writer);
 
-/* The same for a writer from a view at `index`. CHANGED: later entries were applied, which may have closed the file. */
-int gfsi_master_writers_put_as_of(struct gfsi_master_writers *w, uint64_t term,
-                                  const struct gfsi_master_writer *writer,
-                                  struct gfsi_master_ns *ns, uint64_t index);
+/* The same for a writer that only the journal knows. CHANGED: entries after its `index` may have closed the file. */
+int gfsi_master_writers_adopt(struct gfsi_master_writers *w, uint64_t term,
+                              const struct gfsi_master_writer *writer, struct gfsi_master_ns *ns);
 
 /* The writer of a file was told how long it may become. */
 void gfsi_master_writers_grant(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer,
@@ -126,9 +132,7 @@ bool gfsi_master_all_apply_batches(const struct gfs_master *m, struct gfsi_maste
 size_t gfsi_master_copies_of(const struct gfs_master *m, struct gfsi_master_view *view,
                              uint32_t mount_id);
 
-/* The file has no writer any more. */
-void gfsi_master_writers_end(struct gfsi_master_writers *w, uint64_t inode_id);
-/* The same, unless the file has another writer by now. */
+/* The file has no writer any more, unless it has another one by now. */
 void gfsi_master_writers_closed(struct gfsi_master_writers *w, uint64_t inode_id, uint64_t writer);
 
 #endif

@@ -45,16 +45,36 @@ TEST_F(WriterTable, an_old_view_does_not_revive_a_closed_writer)
 {
     TempDir tmp;
     gfs_test::Namespace names{tmp.path()};
-    const uint64_t index = gfsi_master_ns_applied(names.ns);
     gfsi_master_writer writer = {};
     writer.inode_id = 7;
-    ASSERT_EQ(gfsi_master_writers_put_as_of(w, 1, &writer, names.ns, index), 0);
+    writer.index = gfsi_master_ns_applied(names.ns);
+    ASSERT_EQ(gfsi_master_writers_adopt(w, 1, &writer, names.ns), 0);
     EXPECT_TRUE(gfsi_master_writers_get(w, 1, 7, &writer));
 
     names.Apply(gfs_test::KeyEntry('k'));
-    gfsi_master_writers_end(w, 7);
-    EXPECT_EQ(gfsi_master_writers_put_as_of(w, 1, &writer, names.ns, index), GFS_ECHANGED);
+    gfsi_master_writers_closed(w, 7, 0);
+    EXPECT_EQ(gfsi_master_writers_adopt(w, 1, &writer, names.ns), GFS_ECHANGED);
     EXPECT_FALSE(gfsi_master_writers_get(w, 1, 7, &writer));
+}
+
+TEST_F(WriterTable, a_late_request_neither_replaces_nor_ends_the_next_writer)
+{
+    gfsi_master_writer former = {};
+    former.inode_id = 7;
+    former.at.writer = 1;
+    former.index = 10;
+    gfsi_master_writer next = former;
+    next.at.writer = 2;
+    next.index = 11;
+    ASSERT_EQ(gfsi_master_writers_put(w, 1, &former), 0);
+    ASSERT_EQ(gfsi_master_writers_put(w, 1, &next), 0);
+
+    ASSERT_EQ(gfsi_master_writers_put(w, 1, &former), 0);
+    gfsi_master_writers_closed(w, 7, former.at.writer);
+
+    gfsi_master_writer found = {};
+    ASSERT_TRUE(gfsi_master_writers_get(w, 1, 7, &found));
+    EXPECT_EQ(found.at.writer, next.at.writer);
 }
 
 TEST_F(WriterTable, a_host_that_wants_all_places_leaves_half_to_others)
@@ -63,7 +83,7 @@ TEST_F(WriterTable, a_host_that_wants_all_places_leaves_half_to_others)
     EXPECT_EQ(Put(10'000, 1), 0) << "it has this one";
     EXPECT_EQ(Fill(2, 20'000), 250);
     EXPECT_EQ(Put(1, 3), 0);
-    gfsi_master_writers_end(w, 10'000);
+    gfsi_master_writers_closed(w, 10'000, 0);
     EXPECT_EQ(Put(2, 1), GFS_EBUSY) << "others have what was free";
 }
 
@@ -73,7 +93,7 @@ TEST_F(WriterTable, that_are_gone_make_room_long_before_the_table_is_full)
     for (uint64_t i = 0; i < 1024; i++) {
         const int64_t now = 2 * GFSI_WRITER_SILENT + 1;
         ASSERT_EQ(Put(i % 100, 2, now), 0);
-        gfsi_master_writers_end(w, i % 100);
+        gfsi_master_writers_closed(w, i % 100, 0);
     }
     EXPECT_EQ(Fill(1, 20'000), 500);
 }
