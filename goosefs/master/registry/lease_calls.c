@@ -148,10 +148,13 @@ static bool may_get(const struct gfsi_leases *l, const struct gfsi_lease_session
            l->hosts[host].leases <= l->limits.all / 8;
 }
 
-static bool is_quiet_for(const struct gfsi_lease_dir *dir, uint64_t session, int64_t now_ms)
+/* Whether the directory is at rest, which begins at `quiet_from`, or only this session has changed it lately. */
+static bool is_quiet_for(const struct gfsi_lease_dir *dir, uint64_t session, int64_t quiet_from,
+                         int64_t now_ms)
 {
-    return (dir->changing == 0 && (!dir->is_hot || dir->hot_until <= now_ms)) ||
-           dir->owner == session;
+    return (dir->changing == 0 && quiet_from <= now_ms) ||
+           (dir->run.session == session && dir->run.n_earlier == 0 &&
+            dir->run.alone_from <= now_ms);
 }
 
 bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uint64_t session,
@@ -164,7 +167,7 @@ bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uin
         return false;
     }
 
-    return dir == NULL || (is_quiet_for(dir, session, now_ms) &&
+    return dir == NULL || (is_quiet_for(dir, session, dir->changed_until, now_ms) &&
                            dir->n_holds == (gfsi_lease_hold_find(l, s, id) != NULL ? 1u : 0u));
 }
 
@@ -193,7 +196,7 @@ static bool give(struct gfsi_leases *l, struct gfsi_lease_session *s, uint64_t i
         return false;
     }
 
-    given = is_quiet_for(dir, s->id, now_ms) && gfsi_lease_hold_add(l, s, dir);
+    given = is_quiet_for(dir, s->id, dir->hot_until, now_ms) && gfsi_lease_hold_add(l, s, dir);
     gfsi_lease_dir_tidy(l, dir);
     return given;
 }
@@ -232,6 +235,11 @@ int gfsi_leases_ask(struct gfsi_leases *l, int64_t now_ms, const struct gfsi_lea
 
     if (s->call != NULL) {
         answer(l, s, now_ms, former);
+    }
+
+    /* A client caches half as many directories, and does not say which ones it has forgotten. */
+    if (ask->n > 0 && s->n_holds >= l->limits.of_session) {
+        gfsi_lease_recall_session(l, s, now_ms);
     }
 
     for (size_t i = 0; i < ask->n; i++) {

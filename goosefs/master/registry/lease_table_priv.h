@@ -17,11 +17,18 @@ struct gfsi_lease_dir {
     TAILQ_ENTRY(gfsi_lease_dir) in_hot;
     LIST_HEAD(, gfsi_lease_hold) holds;
     uint64_t id;
-    uint64_t owner; /* the only session that changes it, or has lately; 0: several */
     size_t n_holds;
-    size_t changing; /* changes that have begun and not ended */
-    int64_t hot_until;
-    bool is_hot; /* in that list */
+    size_t changing;       /* changes that have begun and not ended */
+    int64_t changed_until; /* GFSI_LEASE_HOT after the end of the last one */
+    /* The latest run of changes by one session. */
+    struct gfsi_lease_run {
+        uint64_t session;
+        uint64_t first;     /* number of its first change */
+        size_t n_earlier;   /* of `changing`, from before the run */
+        int64_t alone_from; /* GFSI_LEASE_HOT after the end of the last earlier change */
+    } run;
+    int64_t hot_until; /* as `changed_until`, but changes from the origin count, too */
+    bool is_hot;       /* in that list */
 };
 
 /* A session answers for a directory, or has not yet said that it no longer does. */
@@ -74,6 +81,7 @@ struct gfsi_leases {
     bool look;       /* a change may be possible now */
     int64_t tick;    /* the last one */
     size_t n_calls;
+    uint64_t n_changes; /* that were counted */
 
     struct gfsi_lease_sessions sessions; /* the most silent first */
     struct gfsi_lease_sessions owing;    /* have not answered a recall */

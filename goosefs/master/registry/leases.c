@@ -148,7 +148,6 @@ void gfsi_leases_recall(struct gfsi_leases *l, int64_t now_ms, uint64_t id)
     struct gfsi_lease_session *s;
 
     if (dir != NULL) {
-        dir->owner = 0;
         recall_dir(l, dir, 0, now_ms);
         gfsi_lease_dir_heat(l, dir, now_ms);
     }
@@ -231,6 +230,7 @@ static int count(struct gfsi_leases *l, int64_t now_ms, struct gfsi_lease_change
 {
     const uint64_t *dirs = gfsi_lease_change_dirs(change);
 
+    change->number = ++l->n_changes;
     for (size_t i = 0; i < change->n; i++) {
         struct gfsi_lease_dir *dir = gfsi_lease_dir_get(l, dirs[i]);
 
@@ -244,10 +244,11 @@ static int count(struct gfsi_leases *l, int64_t now_ms, struct gfsi_lease_change
             return GFS_ENOMEM;
         }
 
-        if (dir->changing == 0 && (!dir->is_hot || dir->hot_until <= now_ms)) {
-            dir->owner = change->session;
-        } else if (dir->owner != change->session) {
-            dir->owner = 0;
+        if (dir->run.session != change->session) {
+            dir->run = (struct gfsi_lease_run){.session = change->session,
+                                               .first = change->number,
+                                               .n_earlier = dir->changing,
+                                               .alone_from = dir->changed_until};
         }
 
         dir->changing++;
@@ -285,6 +286,11 @@ void gfsi_leases_end(struct gfsi_leases *l, int64_t now_ms, struct gfsi_lease_ch
         struct gfsi_lease_dir *dir = gfsi_lease_dir_find(l, dirs[i]);
 
         dir->changing--;
+        dir->changed_until = now_ms + GFSI_LEASE_HOT;
+        if (change->number < dir->run.first) {
+            dir->run.n_earlier--;
+            dir->run.alone_from = dir->changed_until;
+        }
         gfsi_lease_dir_heat(l, dir, now_ms);
     }
 

@@ -114,10 +114,11 @@ struct gfsi_lease_change {
     uint64_t session; /* whose leases are not recalled; 0: nobody's */
     size_t n;
     uint64_t few[GFSI_LEASE_FEW];
-    uint64_t *more; /* NULL, or all of them */
-    uint64_t term;  /* in which it is counted; 0: it is not */
-    bool early;     /* waits only until the sessions are known */
-    int rc;         /* when it comes out: 0, or it may not be made */
+    uint64_t *more;  /* NULL, or all of them */
+    uint64_t term;   /* in which it is counted; 0: it is not */
+    uint64_t number; /* rises in the order of counting */
+    bool early;      /* waits only until the sessions are known */
+    int rc;          /* when it comes out: 0, or it may not be made */
     TAILQ_ENTRY(gfsi_lease_change) next;
 };
 

@@ -152,6 +152,37 @@ TEST_F(Leases, who_changes_a_directory_keeps_it_and_gets_it)
     EXPECT_EQ(Ask(B, {5}).granted.size(), 0u);
 }
 
+TEST_F(Leases, a_steady_writer_is_alone_again_a_second_after_the_other_one)
+{
+    gfsi_lease_change other = {};
+    gfsi_lease_change own[2] = {};
+    Add(A);
+    ASSERT_EQ(Begin(&own[0], A, {5}), 1);
+    ASSERT_EQ(Begin(&other, B, {5}), 1);
+
+    // The writer's changes overlap, so the directory is never at rest.
+    for (int i = 1; i <= 40; i++) {
+        Pass(100);
+        ASSERT_EQ(Begin(&own[i % 2], A, {5, 5}), 1);
+        gfsi_leases_end(l, now, &own[1 - i % 2]);
+        if (i == 20) {
+            gfsi_leases_end(l, now, &other);
+        }
+        EXPECT_EQ(gfsi_leases_is_uncontended(l, now, A, 5), i >= 30) << i;
+        EXPECT_EQ(Ask(A, {5}).granted.size(), i >= 30 ? 1u : 0u) << i;
+    }
+    gfsi_leases_end(l, now, &own[0]);
+}
+
+TEST_F(Leases, a_listing_of_the_origin_does_not_delay_a_delegation)
+{
+    Add(A);
+    ASSERT_EQ(Ask(A, {5}).granted.size(), 1u);
+    gfsi_leases_recall(l, now, 5);
+    EXPECT_EQ(Ask(A, {5}, Ask(A).answer.recall).granted.size(), 0u);
+    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5));
+}
+
 TEST_F(Leases, a_client_that_does_not_answer_delays_one_change)
 {
     gfsi_lease_change change = {};
@@ -334,12 +365,24 @@ TEST_F(FewLeases, what_does_not_fit_is_not_given)
         Add(100 + i);
         EXPECT_EQ(Ask(100 + i, {1, 2, 3}).granted.size(), i < 3 ? 3u : 1u);
     }
-    EXPECT_EQ(Ask(A, {1}).granted.size(), 1u) << "it has that one";
+    EXPECT_EQ(Ask(103, {1}).granted.size(), 1u) << "it has that one";
     for (uint64_t i = 0; i < GFSI_LEASE_OF_HOST_MAX; i++) {
         Add(1000 + i, 7);
     }
     EXPECT_EQ(gfsi_leases_add(l, now, 2000, 7), GFS_EBUSY);
     EXPECT_EQ(gfsi_leases_add(l, now, 2000, 8), 0) << "another host";
+}
+
+TEST_F(FewLeases, a_session_at_its_limit_starts_over)
+{
+    Add(A);
+    ASSERT_EQ(Ask(A, {1, 2, 3}).granted.size(), 3u);
+    EXPECT_EQ(Ask(A).rc, 0) << "nothing is recalled while it wants no more";
+
+    const Said said = Ask(A, {4});
+    EXPECT_EQ(said.answer.n, 3u);
+    EXPECT_EQ(Ask(A, {4}, said.answer.recall).granted.size(), 1u);
+    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5));
 }
 
 TEST_F(Leases, of_many_recalls_the_answer_says_all)
