@@ -42,6 +42,7 @@ gfs_component(master
             registry/registry.c registry/zones.c registry/load.c registry/load_parts.c
             service/backup_service.c service/restore.c service/change_service.c service/count_service.c service/cpu_budget.c service/find.c service/fs_service.c service/info.c service/block_service.c
             service/leases/delegation_recall.c service/leases/delegation_recovery.c service/leases/delegation_service.c
+            service/leases/holdoff.c
             service/leases/lease_changes.c service/leases/lease_service.c service/leases/lease_thread.c
             service/loads/load_job.c service/loads/load_list.c service/loads/load_record.c service/loads/load_service.c service/loads/load_thread.c
             service/loads/load_walk.c service/loads/load_place.c service/loads/load_work.c service/loads/load_pinned.c service/policy.c service/ttl.c service/ttl_end.c
@@ -107,7 +108,7 @@ target_link_options(master_lock_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms
                     -Wl,--wrap=gfsi_master_now_ms)
 
 gfs_test(master_lease_test
-    SOURCES inside.c registry/leases_test.cc service/leases/lease_service_test.cc
+    SOURCES inside.c registry/leases_test.cc service/leases/holdoff_test.cc service/leases/lease_service_test.cc
     DEPS gfs_master gfs_master_ns gfs_ticket gfs_raft_node gfs_rpc_tls gfs_http gfs_proto_goosefs
     TIMEOUT 300)
 target_link_options(master_lease_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms

@@ -15,8 +15,7 @@
 
 #define TICK_MS      50
 #define IDLE_TICK_MS 500
-#define SILENT_MS    5000  /* a holder sends a batch, or ends its delegation, every 2 s */
-#define SHARED_MS    10000 /* after a recall, the directory is not delegated for so long */
+#define SILENT_MS    5000 /* a holder sends a batch, or ends its delegation, every 2 s */
 #define MAKE_WAY_MS  5000
 #define NUDGES_MAX   256 /* sessions in one tick */
 
@@ -149,8 +148,7 @@ bool gfsi_master_delegations_is_shared(struct gfsi_master_delegations *all, uint
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
 
-    return all->shared[dir % GFSI_SHARED_DIRS].dir == dir &&
-           all->shared[dir % GFSI_SHARED_DIRS].until_ms > gfsi_master_now_ms();
+    return gfsi_master_holdoff_lasts(&all->holdoffs, gfsi_master_now_ms(), dir);
 }
 
 /* What the services do beside the journal after a single change. */
@@ -202,11 +200,8 @@ void gfsi_master_delegations_wait(struct gfsi_master_delegations *all,
 
     pthread_mutex_lock(&all->mutex);
     const bool waits = leads && !all->stopped;
-    if (waits && r->recall_dir != 0) {
-        all->shared[r->recall_dir % GFSI_SHARED_DIRS].dir = r->recall_dir;
-        all->shared[r->recall_dir % GFSI_SHARED_DIRS].until_ms = gfsi_master_now_ms() + SHARED_MS;
-    }
     if (waits) {
+        gfsi_master_holdoff_recall(&all->holdoffs, gfsi_master_now_ms(), r->recall_dir);
         STAILQ_INSERT_TAIL(&all->waiting, r, in_recall);
         gfs_ticker_wake(all->ticker);
     }
@@ -240,6 +235,8 @@ void gfsi_master_delegations_make_way(struct gfsi_master_delegations *all,
 
         pthread_mutex_lock(&all->mutex);
         need_end(all, &d);
+        gfsi_master_holdoff_recall(&all->holdoffs, gfsi_master_now_ms(), dir);
+        gfsi_master_holdoff_resume(&all->holdoffs, gfsi_master_now_ms(), dir);
         pthread_mutex_unlock(&all->mutex);
         nanosleep(&moment, NULL);
     }
@@ -331,6 +328,9 @@ static void take_turn(struct gfsi_master_delegations *all)
 
         STAILQ_REMOVE_HEAD(&asked, in_recall);
         STAILQ_INSERT_TAIL(to, r, in_recall);
+        if (to == &ready) {
+            gfsi_master_holdoff_resume(&all->holdoffs, gfsi_master_now_ms(), r->recall_dir);
+        }
     }
     const size_t n = find_recalled(all, sessions);
     pthread_mutex_unlock(&all->mutex);

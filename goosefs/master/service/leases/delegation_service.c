@@ -66,7 +66,7 @@ static const char *find_objection(struct gfsi_master_request *r,
     }
     if (gfsi_master_delegations_is_shared(r->m->delegations, dir->id) ||
         !gfsi_master_lease_is_uncontended(r->m->leases, q->session, dir->id)) {
-        return "other clients use it";
+        return "other clients use it, or this client gets no leases at present";
     }
     return gfsi_master_lease_fresh_ms(r, dir->id) < GFS_DELEGATION_TRUST_MS
                ? "it is delegated, or is about to be compared with the origin"
@@ -184,6 +184,9 @@ static int propose_delegate(struct gfsi_master_request *r, const struct gfsi_mas
         if (gfsi_master_view_delegation(r->view, q->delegation, &d) != 0 ||
             !is_of(&d, q->client, q->proof)) {
             return refuse(r, "the delegation has ended");
+        }
+        if (d.mount_id != dir->mount_id) {
+            return refuse(r, "the client's delegation is of another origin");
         }
     } else if (find_of_client(r->view, q->client, q->proof, &d) != 0) {
         return refuse(r, "the client's former delegation has not ended yet");

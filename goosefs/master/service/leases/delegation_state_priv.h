@@ -10,9 +10,9 @@
 
 #include "registry/registry_priv.h"
 #include "service/leases/delegation_priv.h"
+#include "service/leases/holdoff_priv.h"
 
 #define GFSI_GIVEN_UP_PLACES 251
-#define GFSI_SHARED_DIRS     4093
 
 /* What the leader knows of one delegation. Times are monotonic ms. */
 struct gfsi_master_watch {
@@ -45,10 +45,7 @@ struct gfsi_master_delegations {
     bool stopped;
     struct gfs_map watches;
     struct gfsi_master_requests waiting;
-    struct {
-        uint64_t dir;
-        int64_t until_ms;
-    } shared[GFSI_SHARED_DIRS];             /* by directory; one may displace another */
+    struct gfsi_master_holdoffs holdoffs;
     uint64_t log_keepers[GFSI_WORKERS_MAX]; /* a ring of workers */
     size_t n_log_keepers;
 };
