@@ -18,9 +18,6 @@ start_writable "file://$ORIGIN"
     echo goosefs.fuse.open.skip=always
 } >"$STATE/reader.properties"
 chmod 644 "$STATE/reader.properties"
-keeperctl() {
-    fuse-keeperctl --socket "$STATE/node/up/keeper.sock" "$@"
-}
 expect "a mount that is only read" keeperctl mount --log "$STATE/reader.log" reader "$STATE/reader" -- \
     "$(command -v goosefs-fuse)" --properties "$STATE/reader.properties" "$STATE/reader"
 
