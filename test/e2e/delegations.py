@@ -21,6 +21,7 @@ STATE, ORIGIN = map(Path, sys.argv[1:3])
 FIRST, SECOND = STATE / "first", STATE / "second"
 ATTEMPTS = 60
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
+LISTED = 20000  # names of a directory that a client lists for a delegation
 HEADER = 16384  # of a written file on a worker
 FROZEN_S = 0.8  # below the time for which a client trusts a delegation without a lease
 
@@ -55,6 +56,19 @@ def eventually(what, check):
     while not check():
         assert time.monotonic() < deadline, f"never: {what}"
         time.sleep(0.1)
+
+
+def returns_without_masters(work):
+    """The masters stay frozen if so."""
+    send(signal.SIGSTOP, masters())
+    thread = threading.Thread(target=work)
+    thread.start()
+    thread.join(FROZEN_S)
+    waits = thread.is_alive()
+    if waits:
+        send(signal.SIGCONT, masters())
+        thread.join()
+    return not waits
 
 
 class Tree:
@@ -94,16 +108,9 @@ class Tree:
         for _ in range(ATTEMPTS):
             self.change()
             self.change()
-            send(signal.SIGSTOP, masters())
-            rounds = self.rounds
-            thread = threading.Thread(target=self.change)
-            thread.start()
-            thread.join(FROZEN_S)
-            if not thread.is_alive():
-                assert f"d{rounds + 1}/link" in self.seen, "a change has failed"
+            if returns_without_masters(self.change):
+                assert f"d{self.rounds}/link" in self.seen, "a change has failed"
                 return
-            send(signal.SIGCONT, masters())
-            thread.join()
         sys.exit("no change returns without the masters")
 
     def is_at(self, top):
@@ -210,17 +217,9 @@ def remove_without_masters(top):
     assert len(list(top.rglob("file"))) == len(leaves)
     for leaf in leaves[:6]:
         shutil.rmtree(leaf.parent)
-    send(signal.SIGSTOP, masters())
-    thread = threading.Thread(
-        target=lambda: [shutil.rmtree(leaf.parent) for leaf in leaves[6:]]
+    return returns_without_masters(
+        lambda: [shutil.rmtree(leaf.parent) for leaf in leaves[6:]]
     )
-    thread.start()
-    thread.join(FROZEN_S)
-    waits = thread.is_alive()
-    if waits:
-        send(signal.SIGCONT, masters())
-        thread.join()
-    return not waits
 
 
 def removed_tree(tree):
@@ -233,6 +232,44 @@ def removed_tree(tree):
     send(signal.SIGKILL, masters())
     assert os.listdir(SECOND / name) == []
     eventually("an empty tree", lambda: not list((ORIGIN / name).rglob("file")))
+
+
+def change_looked_up_names(top, n):
+    """Whether names that were only looked up change while the masters are frozen."""
+
+    def change():
+        (top / f"new{n}").write_bytes(b"new")
+        (top / f"old{n}").unlink()
+
+    for _ in range(2):
+        (top / "probe").mkdir()
+        (top / "probe").rmdir()
+    assert (top / f"old{n}").exists()
+    assert not (top / f"new{n}").exists()
+    return returns_without_masters(change)
+
+
+def large_directory(_tree):
+    """A directory that is too large to list is delegated, too."""
+    send(signal.SIGCONT, masters())
+    names = {f"old{n}" for n in range(LISTED + 100)}
+    (STATE / "large").mkdir()
+    for name in names:
+        (STATE / "large" / name).touch()
+    (STATE / "large").rename(ORIGIN / "large")
+    eventually("the directory appears", (FIRST / "large").exists)
+
+    for n in range(ATTEMPTS):
+        names ^= {f"old{n}", f"new{n}"}
+        if change_looked_up_names(FIRST / "large", n):
+            break
+    else:
+        sys.exit("each change waits for the masters")
+    send(signal.SIGKILL, client())
+    send(signal.SIGKILL, masters())
+    assert set(os.listdir(SECOND / "large")) == names
+    assert (SECOND / f"large/new{n}").read_bytes() == b"new"
+    eventually("the origin follows", lambda: set(os.listdir(ORIGIN / "large")) == names)
 
 
 def cut_off_node(tree):

@@ -12,16 +12,15 @@
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
 
-#define TRUST_NS   (GFS_DELEGATION_TRUST_MS * GFS_NS_PER_MS)
-#define BURST_NS   GFS_NS_PER_S        /* two changes within so long begin a delegation */
-#define REFUSED_NS GFS_NS_PER_S        /* before a directory is asked for again */
-#define IDLE_NS    (2 * GFS_NS_PER_S)  /* without a change, a delegation ends */
-#define AGE_NS     (30 * GFS_NS_PER_S) /* the next one may get other workers */
-#define RETRY_NS   (100 * GFS_NS_PER_MS)
-#define STOP_NS    (2 * GFS_NS_PER_S)
-#define LOG_MAX    (UINT64_C(16) << 20)
-#define LISTING_MAX                                                                                \
-    20000 /* names that a change waits for; a larger directory has to be known already */
+#define TRUST_NS    (GFS_DELEGATION_TRUST_MS * GFS_NS_PER_MS)
+#define BURST_NS    GFS_NS_PER_S          /* two changes within so long begin a delegation */
+#define AGAIN_NS    (125 * GFS_NS_PER_MS) /* before a directory is asked for again */
+#define FAILED_NS   GFS_NS_PER_S          /* ... or any, after a failed call */
+#define IDLE_NS     (2 * GFS_NS_PER_S)    /* without a change, a delegation ends */
+#define AGE_NS      (30 * GFS_NS_PER_S)   /* the next one may get other workers */
+#define RETRY_NS    (100 * GFS_NS_PER_MS)
+#define STOP_NS     (2 * GFS_NS_PER_S)
+#define LOG_MAX     (UINT64_C(16) << 20)
 #define EMPTIED_MIN 3 /* removals in so many directories are taken for the removal of a tree */
 #define PAGE        1000
 #define LISTINGS    3 /* changes that end meanwhile spoil one */
@@ -79,7 +78,7 @@ static bool is_worth_asking(struct gfsi_delegation *d, uint64_t dir, int64_t now
     }
 
     d->tried[at].dir = dir;
-    d->tried[at].again = now + REFUSED_NS;
+    d->tried[at].again = now + AGAIN_NS;
     return true;
 }
 
@@ -173,12 +172,13 @@ static bool take_directory(struct gfsi_delegation *d, const Goosefs__V1__Delegat
         return false;
     }
 
+    gfsi_lease_want(lease, dir.id, now); /* first: trust prolongs an expired lease */
+
     const bool unchanged = stamp == gfsi_names_stamp(lease->names);
     gfsi_names_answer_is_of(lease->names, stamp);
     gfsi_names_trust(lease->names, now, &dir, response->index, asked + TRUST_NS,
                      dir.child_count == 0 && unchanged);
     gfsi_names_answer_is_of(lease->names, UINT64_MAX);
-    gfsi_lease_want(lease, dir.id, now);
     return true;
 }
 
@@ -258,14 +258,18 @@ bool gfsi_delegation_acquire(struct gfsi_delegation *d, uint64_t dir, bool remov
     for (size_t i = 0; has && i < response->n_more; i++) {
         take_directory(d, response, response->more[i], asked, stamp);
     }
-    d->not_before = rc != 0 ? gfs_clock_mono() + REFUSED_NS : d->not_before;
+    d->not_before = rc != 0 ? gfs_clock_mono() + FAILED_NS : d->not_before;
     pthread_mutex_unlock(&lease->mutex);
 
-    const bool lists = has && response->directory->child_count <= LISTING_MAX;
+    const bool lists = has && response->directory->child_count <= GFSI_DELEGATION_LISTED;
     goosefs__v1__delegate_response__free_unpacked(response, NULL);
     for (int i = 0; lists && i < LISTINGS && !is_complete(d, dir); i++) {
         list(d, dir, asked + TRUST_NS);
     }
+
+    /* A directory that keeps losing its listing spends at most half of the time here. */
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
+    d->tried[dir % GFSI_DELEGATION_TRIED].again += 2 * (gfs_clock_mono() - asked);
     return has;
 }
 

@@ -71,10 +71,17 @@ static info_t *look_up(struct change *c, uint64_t dir, const char *name, bool *o
     return rc == 1 ? unpack(c, &buf) : NULL;
 }
 
+static bool is_too_large_to_list(struct change *c, uint64_t id)
+{
+    const info_t *dir = find(c, id);
+
+    return dir != NULL && dir->child_count > GFSI_DELEGATION_LISTED;
+}
+
 static bool holds(struct change *c, uint64_t dir)
 {
     if (c->d->state == GFSI_DELEGATION_HELD && gfsi_delegation_has(c->d, dir) &&
-        gfsi_names_is_complete(c->names, c->now, dir)) {
+        (gfsi_names_is_complete(c->names, c->now, dir) || is_too_large_to_list(c, dir))) {
         return true;
     }
     c->lacks = dir;
@@ -153,6 +160,13 @@ static void note_changed(struct change *c, const info_t *info)
     if (info != NULL) {
         c->d->changed_to[info->id % GFSI_DELEGATION_INODES] = c->d->length;
     }
+}
+
+/* For each name that the last record changes, or whose file it changes. As gfsi_names_predict. */
+static uint64_t predict(struct change *c, uint64_t dir, const char *name, const info_t *info)
+{
+    c->d->changed_to[gfsi_names_hash(dir, name) % GFSI_DELEGATION_INODES] = c->d->length;
+    return gfsi_names_predict(c->names, dir, name, info);
 }
 
 /* Names were added to a directory, or removed; `directories` of them are directories. */
@@ -257,7 +271,7 @@ static bool create(struct change *c, const Goosefs__V1__CreateRequest *q)
         return false;
     }
 
-    const uint64_t index = gfsi_names_predict(c->names, dir->id, q->name, &info);
+    const uint64_t index = predict(c, dir->id, q->name, &info);
     ((Goosefs__V1__CreateResponse *)(void *)c->answer)->index = index;
     d->n_created++;
     note_changed(c, &info);
@@ -306,7 +320,7 @@ static bool remove_name(struct change *c, const Goosefs__V1__RemoveRequest *q)
         return false;
     }
 
-    gfsi_names_predict(c->names, dir->id, q->name, NULL);
+    predict(c, dir->id, q->name, NULL);
     note_changed(c, gone);
     touch(c, dir, -1, gone->directory ? -1 : 0);
     if (gone->directory) {
@@ -356,8 +370,8 @@ static bool rename_file(struct change *c, const Goosefs__V1__RenameRequest *q)
     file->parent_id = to->id;
     file->name = q->to_name;
     file->ctime_ms = c->time_ms;
-    gfsi_names_predict(c->names, from->id, q->name, NULL);
-    gfsi_names_predict(c->names, to->id, q->to_name, file);
+    predict(c, from->id, q->name, NULL);
+    predict(c, to->id, q->to_name, file);
     touch(c, from, -1, 0);
     touch(c, to->id == from->id ? from : to, replaced == NULL ? 1 : 0, 0);
     return true;
@@ -431,7 +445,7 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
     note_changed(c, info);
     ((Goosefs__V1__SetAttributesResponse *)(void *)c->answer)->index =
         info->directory ? gfsi_names_predict_dir(c->names, info)
-                        : gfsi_names_predict(c->names, info->parent_id, info->name, info);
+                        : predict(c, info->parent_id, info->name, info);
     return true;
 }
 
@@ -467,7 +481,7 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
     info->mtime_ms = q->mtime_ms;
     info->mtime_ns = q->mtime_ns;
     info->ticket.len = 0; /* a reader gets one that says that the file is closed */
-    gfsi_names_predict(c->names, info->parent_id, info->name, info);
+    predict(c, info->parent_id, info->name, info);
     return true;
 }
 

@@ -21,8 +21,9 @@
 
 #define GFSI_NOT_DELEGATED     1 /* a result: the masters have to be asked */
 #define GFSI_DELEGATION_PLACES (2 * (size_t)GFS_DELEGATION_DIRS_MAX)
+#define GFSI_DELEGATION_LISTED 20000 /* names that a change waits for; beyond, each is looked up */
 #define GFSI_DELEGATION_TRIED  251
-#define GFSI_DELEGATION_INODES 4093 /* a prime: the ids of delegations are a power of two apart */
+#define GFSI_DELEGATION_INODES 16381 /* a prime: the ids of delegations are a power of two apart */
 
 struct gfsi_delegated_dir {
     uint64_t id; /* 0: the place is free */
@@ -68,7 +69,7 @@ struct gfsi_delegation {
     uint64_t applied; /* bytes of the log that the journal has */
     uint64_t logged;  /* ... that the journal or all workers have */
     uint64_t length;
-    /* `length` after the last record that changes an inode. By its id; some share a place. */
+    /* `length` after the last record that changes an inode or a name. By id or gfsi_names_hash; some share a place. */
     uint64_t changed_to[GFSI_DELEGATION_INODES];
 
     int64_t began;
@@ -100,7 +101,7 @@ static inline bool gfsi_delegation_has(const struct gfsi_delegation *d, uint64_t
     return gfsi_delegation_find(d, dir) != NULL;
 }
 
-/* Whether the masters may lack a change: any; one of this inode; one in this directory. */
+/* Whether the masters may lack a change: any; one of this inode; one in this directory; one of this name. */
 static inline bool gfsi_delegation_is_pending(const struct gfsi_delegation *d)
 {
     return d->inherited || d->applied < d->length;
@@ -114,6 +115,16 @@ static inline bool gfsi_delegation_may_change(const struct gfsi_delegation *d, u
 static inline bool gfsi_delegation_may_have(const struct gfsi_delegation *d, uint64_t dir)
 {
     return d->inherited || gfsi_delegation_has(d, dir);
+}
+
+static inline bool gfsi_delegation_may_change_name(const struct gfsi_delegation *d, uint64_t dir,
+                                                   const char *name)
+{
+    const struct gfsi_delegated_dir *held = gfsi_delegation_find(d, dir);
+
+    return d->inherited ||
+           (held != NULL && (d->applied < held->created ||
+                             gfsi_delegation_may_change(d, gfsi_names_hash(dir, name))));
 }
 
 /* Without the mutex, before a change in a directory: asks for it if that is worth a call. True: it is delegated now, and was not

@@ -145,6 +145,9 @@ static void learn_lookup(struct gfsi_lease *lease, const Goosefs__V1__LookupRequ
                          const Goosefs__V1__LookupResponse *r)
 {
     gfsi_lease_want(lease, q->parent_id, gfs_clock_mono());
+    if (gfsi_delegation_has(lease->delegation, q->parent_id)) {
+        gfsi_names_evict(lease->names, q->parent_id); /* a change of the name needs this answer */
+    }
     gfsi_names_learn(lease->names, q->parent_id, q->name, r->info, r->index);
     if (r->info != NULL && r->info->directory) {
         learn_info(lease, r->info, r->index);
@@ -237,7 +240,8 @@ static bool needs_log(struct gfsi_lease *lease, enum gfs_client_method method, c
     const struct gfsi_delegation *d = lease->delegation;
 
     switch (method) {
-    case GFS_CLIENT_METHOD_lookup: return gfsi_delegation_may_have(d, lookup->parent_id);
+    case GFS_CLIENT_METHOD_lookup:
+        return gfsi_delegation_may_change_name(d, lookup->parent_id, lookup->name);
     case GFS_CLIENT_METHOD_list_status:
         return list->target == NULL || list->target->id == 0 || list->recursive ||
                gfsi_delegation_may_have(d, list->target->id);
@@ -248,14 +252,17 @@ static bool needs_log(struct gfsi_lease *lease, enum gfs_client_method method, c
     }
 }
 
-/* The same afterwards: it has the attributes of a delegated directory. */
-static bool shows_delegated(struct gfsi_lease *lease, enum gfs_client_method method,
+/* The same afterwards: it may have the attributes of a directory of delegation `id`. */
+static bool shows_delegated(struct gfsi_lease *lease, uint64_t id, enum gfs_client_method method,
                             const void *response)
 {
     const Goosefs__V1__LookupResponse *found = response;
     const Goosefs__V1__ListStatusResponse *page = response;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
 
+    if (lease->delegation->grant.id != id) {
+        return true; /* it has ended, and its directories are not known any more */
+    }
     if (method == GFS_CLIENT_METHOD_lookup) {
         return found->info != NULL && gfsi_delegation_has(lease->delegation, found->info->id);
     }
@@ -276,13 +283,14 @@ static int ask_and_learn(struct gfsi_lease *lease, enum gfs_client_method method
 {
     pthread_mutex_lock(&lease->mutex);
     const uint64_t stamp = gfsi_names_stamp(lease->names);
+    const uint64_t id = lease->delegation->grant.id;
     const bool pending = gfsi_delegation_is_pending(lease->delegation);
     const bool flushes = pending && needs_log(lease, method, request);
     pthread_mutex_unlock(&lease->mutex);
 
     int rc = flushes ? gfsi_delegation_flush(lease->delegation, deadline, err) : 0;
     rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
-    if (rc == 0 && pending && !flushes && shows_delegated(lease, method, *out)) {
+    if (rc == 0 && pending && !flushes && shows_delegated(lease, id, method, *out)) {
         protobuf_c_message_free_unpacked(*out, NULL);
         *out = NULL;
         rc = gfsi_delegation_flush(lease->delegation, deadline, err);

@@ -10,6 +10,8 @@
 
 #define KERNEL_TICKS_NS (20 * GFS_NS_PER_MS) /* the kernel rounds a timeout up to its ticks */
 #define MALLOC_BYTES    16                   /* that each allocation costs in addition */
+#define FILTER_SHARE    8                    /* of `dir_max` */
+#define EVICTED_SHARE   16                   /* of a full directory's names go at a time */
 
 int gfsi_names_new(const struct gfsi_names_opts *opts, struct gfsi_names **out)
 {
@@ -46,11 +48,16 @@ size_t gfsi_names_bytes(const struct gfsi_names *t)
     return t->bytes;
 }
 
-struct gfsi_names_slot *gfsi_names_slot_of(struct gfsi_names *t, uint64_t dir, const char *name)
+uint64_t gfsi_names_hash(uint64_t dir, const char *name)
 {
     const uint64_t hash = gfs_hash_text(gfs_hash_bytes(GFS_HASH_INIT, &dir, sizeof(dir)), name);
 
-    return &t->slots[(hash ^ hash >> 32) % GFSI_NAMES_SLOTS];
+    return hash ^ hash >> 32;
+}
+
+struct gfsi_names_slot *gfsi_names_slot_of(struct gfsi_names *t, uint64_t dir, const char *name)
+{
+    return &t->slots[gfsi_names_hash(dir, name) % GFSI_NAMES_SLOTS];
 }
 
 struct gfsi_names_slot *gfsi_names_slot_node(struct gfsi_names *t, uint64_t node)
@@ -158,8 +165,10 @@ size_t gfsi_names_at(const struct gfsi_names_dir *dir, const char *name, bool *o
 
 bool gfsi_names_is_covered(const struct gfsi_names_dir *dir, const char *name)
 {
-    return dir->complete || (strcmp(name, dir->covered) <= 0 &&
-                             (dir->window == NULL || strcmp(name, dir->window->after) > 0));
+    return dir->complete ||
+           (dir->evicted != NULL && !gfsi_name_filter_may_have(dir->evicted, name)) ||
+           (strcmp(name, dir->covered) <= 0 &&
+            (dir->window == NULL || strcmp(name, dir->window->after) > 0));
 }
 
 bool gfsi_names_goes_on(const struct gfsi_names_dir *dir, const char *after)
@@ -173,6 +182,13 @@ static void uncover(struct gfsi_names_dir *dir)
 {
     dir->complete = false;
     dir->covered[0] = '\0';
+}
+
+static void drop_filter(struct gfsi_names *t, struct gfsi_names_dir *dir)
+{
+    t->bytes -= dir->evicted != NULL ? dir->evicted->size : 0;
+    free(dir->evicted);
+    dir->evicted = NULL;
 }
 
 static bool make_room(struct gfsi_names *t, struct gfsi_names_dir *dir)
@@ -232,6 +248,7 @@ void gfsi_names_put(struct gfsi_names *t, struct gfsi_names_dir *dir, const char
     }
     if (wanted) {
         uncover(dir);
+        drop_filter(t, dir);
     }
 }
 
@@ -263,10 +280,29 @@ void gfsi_names_unknow(struct gfsi_names *t, struct gfsi_name *name)
 static void drop_first(struct gfsi_names *t, struct gfsi_names_dir *dir, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
+        if (dir->evicted != NULL && dir->names[i]->kind != GFSI_NAME_ABSENT) {
+            gfsi_name_filter_add(dir->evicted, dir->names[i]->bytes);
+        }
         drop(t, dir->names[i]);
     }
     dir->n -= n;
     memmove((void *)dir->names, (void *)(dir->names + n), dir->n * sizeof(*dir->names));
+}
+
+void gfsi_names_evict(struct gfsi_names *t, uint64_t id)
+{
+    struct gfsi_names_dir *dir = gfsi_names_dir_find(t, id);
+
+    if (dir == NULL || dir->n == 0 || dir->bytes <= t->opts.dir_max) {
+        return;
+    }
+
+    if (dir->complete && dir->evicted == NULL) {
+        dir->evicted = gfsi_name_filter_new(t->opts.dir_max / FILTER_SHARE + 1);
+        t->bytes += dir->evicted != NULL ? dir->evicted->size : 0;
+    }
+    drop_first(t, dir, dir->n / EVICTED_SHARE + 1);
+    uncover(dir);
 }
 
 bool gfsi_names_make_window(struct gfsi_names *t, struct gfsi_names_dir *dir, const char *after)
@@ -345,6 +381,7 @@ static void dir_free(struct gfsi_names *t, struct gfsi_names_dir *dir)
     }
     t->bytes -= dir->room * sizeof(*dir->names) + sizeof(*dir) + MALLOC_BYTES;
     t->bytes -= dir->window != NULL ? sizeof(*dir->window) : 0;
+    drop_filter(t, dir);
     free(dir->window);
     free((void *)dir->names);
     free(dir);

@@ -11,13 +11,14 @@
 #define TICKETS                                                                                    \
     8 /* the same for tickets: `ls` has made the names known, and now somebody reads the files */
 
-/* An answer may be of before something that is known already. */
-static struct gfsi_names_dir *dir_for(struct gfsi_names *t, uint64_t id, uint64_t index)
+/* An answer may be of before something that is known already. `name` "": it is about all names. */
+static struct gfsi_names_dir *dir_for(struct gfsi_names *t, uint64_t id, const char *name,
+                                      uint64_t index)
 {
     struct gfsi_names_dir *dir = gfsi_names_dir_find(t, id);
 
     return dir != NULL && index != 0 && index >= dir->floor &&
-                   gfsi_names_slot_of(t, id, "")->predicted <= t->asked
+                   gfsi_names_slot_of(t, id, name)->predicted <= t->asked
                ? dir
                : NULL;
 }
@@ -91,7 +92,7 @@ static void put(struct gfsi_names *t, struct gfsi_names_dir *dir, const char *na
 void gfsi_names_learn(struct gfsi_names *t, uint64_t id, const char *name,
                       const Goosefs__V1__FileInfo *info, uint64_t index)
 {
-    struct gfsi_names_dir *dir = dir_for(t, id, index);
+    struct gfsi_names_dir *dir = dir_for(t, id, name, index);
 
     if (dir != NULL) {
         put(t, dir, name, info, index, false);
@@ -120,7 +121,7 @@ void gfsi_names_learn_page(struct gfsi_names *t, uint64_t id, const char *after,
         return;
     }
     dir->ticketless = 0;
-    if (dir_for(t, id, page->index) == NULL || !gfsi_names_make_window(t, dir, after)) {
+    if (dir_for(t, id, "", page->index) == NULL || !gfsi_names_make_window(t, dir, after)) {
         dir->misses = 0;
         return;
     }

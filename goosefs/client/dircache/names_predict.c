@@ -15,9 +15,11 @@ void gfsi_names_answer_is_of(struct gfsi_names *t, uint64_t stamp)
 void gfsi_names_trust(struct gfsi_names *t, int64_t now, const Goosefs__V1__FileInfo *info,
                       uint64_t index, int64_t until, bool empty)
 {
-    struct gfsi_names_dir *dir = gfsi_names_dir_use(t, info->id, now);
+    struct gfsi_names_dir *dir = gfsi_names_dir_find(t, info->id);
 
-    if (dir == NULL) {
+    /* A lease is recalled for any change, also after `fresh_until`. */
+    t->now = now;
+    if (dir == NULL || now >= t->until || (dir->unleased && now >= dir->fresh_until)) {
         gfsi_names_recall(t, info->id, now);
         gfsi_names_grant(t, info->id, index, until);
         dir = gfsi_names_dir_find(t, info->id);
@@ -27,7 +29,7 @@ void gfsi_names_trust(struct gfsi_names *t, int64_t now, const Goosefs__V1__File
         dir->unleased = true;
     }
 
-    dir->fresh_until = dir->unleased && until > dir->fresh_until ? until : dir->fresh_until;
+    dir->fresh_until = until > dir->fresh_until ? until : dir->fresh_until;
     dir->complete = dir->complete || (empty && dir->n == 0);
     gfsi_names_learn_dir(t, info, index);
 }
@@ -81,9 +83,12 @@ uint64_t gfsi_names_predict(struct gfsi_names *t, uint64_t id, const char *name,
     struct gfsi_names_dir *dir = gfsi_names_dir_find(t, id);
 
     gfsi_names_slot_of(t, id, "")->predicted = ++t->stamps;
+    gfsi_names_slot_of(t, id, name)->predicted = t->stamps;
     if (dir == NULL) {
         return 0;
     }
+
+    gfsi_names_evict(t, id);
     gfsi_names_put(t, dir, name, gfsi_names_kind_of(info, true), info, dir->floor);
     return dir->floor;
 }

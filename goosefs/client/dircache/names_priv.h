@@ -35,6 +35,9 @@ int gfsi_names_new(const struct gfsi_names_opts *opts, struct gfsi_names **out);
 void gfsi_names_free(struct gfsi_names *t);
 size_t gfsi_names_bytes(const struct gfsi_names *t);
 
+/* For tables by name. */
+uint64_t gfsi_names_hash(uint64_t dir, const char *name);
+
 /* ---- the lease ---- */
 
 /* Nothing is answered from `until` on. It never comes nearer. */
@@ -144,6 +147,10 @@ void gfsi_names_trust(struct gfsi_names *t, int64_t now, const Goosefs__V1__File
                       uint64_t index, int64_t until, bool empty);
 /* Forgets the directories that only a delegation vouches for. */
 void gfsi_names_distrust(struct gfsi_names *t, int64_t now);
+
+/* Makes room for more names in a directory that has reached `dir_max`. If all of its names were known, nearly every other name is
+ * still known to be absent. */
+void gfsi_names_evict(struct gfsi_names *t, uint64_t id);
 
 /* Whether all names of a directory are known; whether it has none; whether a change of one is on its way to the masters. */
 bool gfsi_names_is_complete(struct gfsi_names *t, int64_t now, uint64_t id);

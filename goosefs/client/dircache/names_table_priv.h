@@ -7,6 +7,7 @@
 
 #include <gfs/base/map.h>
 
+#include "dircache/name_filter_priv.h"
 #include "dircache/names_priv.h"
 
 #define GFSI_NAMES_SLOTS 4096 /* names that meet in one are only asked for too often */
@@ -61,6 +62,8 @@ struct gfsi_names_dir {
     char covered[NAME_MAX + 1]; /* as far as this name it is complete ... */
     struct gfsi_names_window
         *window; /* ... but for what is before this window; NULL: that is nothing */
+    /* Of a directory that was complete: a name that is neither in `names` nor in this filter does not exist. Or NULL. */
+    struct gfsi_name_filter *evicted;
 };
 
 struct gfsi_names {

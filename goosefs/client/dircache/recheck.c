@@ -2,22 +2,16 @@
 #include "dircache/recheck_priv.h"
 
 #include <gfs/base/clock.h>
-#include <gfs/base/hash.h>
+
+#include "dircache/names_priv.h"
 
 #define GAP_NS GFS_NS_PER_S          /* between two asks for one directory, or one repeated name */
 #define ASK_NS (250 * GFS_NS_PER_MS) /* the same for all asks of one kind, ... */
 #define BURST  20                    /* ... after so many at once */
 
-static uint64_t hash_of(uint64_t dir, const char *name)
-{
-    const uint64_t hash = gfs_hash_text(gfs_hash_bytes(GFS_HASH_INIT, &dir, sizeof(dir)), name);
-
-    return hash ^ hash >> 32;
-}
-
 void gfsi_recheck_missed(struct gfsi_recheck *t, int64_t now, uint64_t dir, const char *name)
 {
-    const uint64_t hash = hash_of(dir, name);
+    const uint64_t hash = gfsi_names_hash(dir, name);
     struct gfsi_recheck_name *slot = &t->names[hash % GFSI_RECHECK_NAMES];
 
     if (slot->hash != hash) {
@@ -27,7 +21,7 @@ void gfsi_recheck_missed(struct gfsi_recheck *t, int64_t now, uint64_t dir, cons
 
 bool gfsi_recheck_take_again(struct gfsi_recheck *t, int64_t now, uint64_t dir, const char *name)
 {
-    const uint64_t hash = hash_of(dir, name);
+    const uint64_t hash = gfsi_names_hash(dir, name);
     struct gfsi_recheck_name *slot = &t->names[hash % GFSI_RECHECK_NAMES];
 
     if (slot->hash != hash || now - slot->since < GAP_NS) {

@@ -1,0 +1,8 @@
+# A client dies while it holds changes of a directory that it has never listed.
+# shellcheck shell=bash
+# shellcheck source=test/e2e/delegations.sh
+. test/e2e/delegations.sh
+
+expect "all that was acknowledged" run_steps large_directory
+! grep "had no effect" "$STATE"/node/up/log/up-master-*.log || fail "the masters have refused acknowledged changes"
+expect "an end" goosefs down --volumes
