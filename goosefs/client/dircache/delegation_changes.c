@@ -159,6 +159,7 @@ static void note_changed(struct change *c, const info_t *info)
 {
     if (info != NULL) {
         c->d->changed_to[info->id % GFSI_DELEGATION_INODES] = c->d->length;
+        c->d->lease->changed_at[info->id % GFSI_LEASE_CHANGED] = c->now;
     }
 }
 

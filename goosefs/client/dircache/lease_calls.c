@@ -457,6 +457,9 @@ static void take_result(struct gfsi_lease *lease, enum gfs_client_method method,
     struct gfsi_names *names = lease->names;
     const Goosefs__V1__FileInfo *info = said->info;
 
+    if (info != NULL) {
+        lease->changed_at[info->id % GFSI_LEASE_CHANGED] = gfs_clock_mono();
+    }
     if (said->parent != NULL) {
         gfsi_names_learn_dir(names, said->parent, said->index);
     }
@@ -594,46 +597,4 @@ int gfs_client_flush(struct gfs_client *client, int64_t deadline, struct gfs_err
 
     lease->delegation->lost = false;
     return lost ? gfs_err_set(err, GFS_EIO, "changes under a delegation are lost") : 0;
-}
-
-/* ---- for kernels ---------------------------------------------------------------------------- */
-
-bool gfs_client_tell(struct gfs_client *client, uint64_t node, uint64_t index,
-                     struct gfs_lease_told *out)
-{
-    struct gfsi_lease *lease = client->lease;
-
-    if (lease == NULL) {
-        return false;
-    }
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
-    gfsi_names_tell(lease->names, gfs_clock_mono(), node, index, &out->name_ns, &out->attr_ns);
-    return lease->works;
-}
-
-int64_t gfs_client_tell_name(struct gfs_client *client, uint64_t node, uint64_t index)
-{
-    if (client->lease == NULL) {
-        return 0;
-    }
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->lease->mutex);
-    return gfsi_names_tell_name(client->lease->names, gfs_clock_mono(), node, index);
-}
-
-int64_t gfs_client_watch(struct gfs_client *client, uint64_t node, uint64_t index, int64_t ns)
-{
-    if (client->lease == NULL) {
-        return 0;
-    }
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->lease->mutex);
-    return gfsi_names_watch(client->lease->names, gfs_clock_mono(), node, index, ns);
-}
-
-void gfs_client_forget(struct gfs_client *client, uint64_t node)
-{
-    if (client->lease != NULL) {
-        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->lease->mutex);
-        gfsi_names_forget(client->lease->names, node);
-    }
 }

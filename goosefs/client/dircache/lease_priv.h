@@ -13,6 +13,8 @@
 #define GFSI_LEASE_ASKED                                                                           \
     1024 /* that are remembered: what was refused is asked for again after a second */
 
+#define GFSI_LEASE_CHANGED 4093
+
 struct gfsi_lease_call;
 
 struct gfsi_lease {
@@ -40,6 +42,8 @@ struct gfsi_lease {
     } asked[GFSI_LEASE_ASKED];
     uint64_t to_list; /* a directory that is to be known completely */
     struct gfsi_recheck recheck;
+    /* When this client last changed an inode, monotonic ns. By its id; some share a place. */
+    int64_t changed_at[GFSI_LEASE_CHANGED];
 
     uint64_t *lost; /* nodes for opts.forget */
     size_t n_lost, lost_room;

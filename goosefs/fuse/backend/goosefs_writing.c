@@ -350,6 +350,13 @@ static int64_t backend_tell_name(void *ctx, const struct gfs_fuse_attr *attr)
     return gfs_client_tell_name(b->client, attr->node, attr->index);
 }
 
+static bool backend_changed_since(void *ctx, uint64_t node, int64_t since)
+{
+    const struct gfsi_fuse_goosefs_backend *b = ctx;
+
+    return gfs_client_changed_since(b->client, node, since);
+}
+
 /* ---- attributes ----------------------------------------------------------------------------- */
 
 static int backend_change(void *ctx, uint64_t node, const struct gfs_fuse_change *change,
@@ -476,6 +483,7 @@ const struct gfs_fuse_write_ops gfsi_fuse_goosefs_write_ops = {
     .keep_locks = gfsi_fuse_goosefs_keep_locks,
     .sync_file = gfsi_fuse_goosefs_sync_file,
     .sync_names = backend_sync_names,
+    .changed_since = backend_changed_since,
     .tell_name = backend_tell_name,
     .next_hole = backend_next_hole_written,
 };

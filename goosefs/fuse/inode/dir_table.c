@@ -25,7 +25,7 @@ struct gfsi_fuse_dir {
     struct gfsi_fuse_dir_user *owner;
     TAILQ_ENTRY(gfsi_fuse_dir) in_windows;
     bool inherited; /* a predecessor has opened it: finding its position is never refused */
-    int64_t listed_ns;
+    int64_t asked_ns, listed_ns;
     uint64_t read_to; /* the position that the kernel is likely to ask for next */
     unsigned users;   /* the table's one while the handle is open, and one per call in progress */
     pthread_mutex_t mutex;
@@ -296,6 +296,7 @@ static int next_page(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
     d->count = 0;
     d->error = 0;
     gfs_buf_clear(&d->names);
+    d->asked_ns = gfs_clock_mono();
     rc = t->backend->ops->list(t->backend->ctx, d->ino, d->after, GFSI_DIR_PAGE, take_entry, d,
                                &d->end);
     rc = rc != 0 ? rc : d->error;
@@ -405,6 +406,7 @@ int gfsi_fuse_dir_at(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, u
         .name = dir->names.data + dir->slots[position - dir->base].name,
         .attr = dir->slots[position - dir->base].attr,
         .listed_ns = dir->listed_ns,
+        .asked_ns = dir->asked_ns,
     };
     return 1;
 }

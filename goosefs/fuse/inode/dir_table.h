@@ -52,6 +52,7 @@ struct gfsi_fuse_dir_entry {
     const char *name; /* valid until the handle is used again */
     struct gfs_fuse_attr attr;
     int64_t listed_ns; /* when the backend said so, monotonic */
+    int64_t asked_ns;  /* ... and when it was asked */
 };
 
 /* `first_id`: handles of different generations of a mount must not be the same numbers. */

@@ -58,6 +58,17 @@ struct filler {
     uint64_t next; /* the position behind the last entry */
 };
 
+/* The kernel takes an entry for newer than every change before its request. It would link the old name of a renamed file again. */
+static bool is_current(const struct filler *f, const struct gfsi_fuse_dir_entry *listed)
+{
+    const struct gfs_fuse_backend *b = &f->fuse->config.backend;
+    const struct gfs_fuse_write_ops *writing = b->ops->writing;
+
+    return f->now - listed->listed_ns < FRESH_NS &&
+           (writing == NULL || writing->changed_since == NULL ||
+            !writing->changed_since(b->ctx, listed->attr.node, listed->asked_ns));
+}
+
 /* False when it does not fit any more. `next` is the position behind the entry. */
 static bool add_entry(struct filler *f, const char *name, const struct gfsi_fuse_dir_entry *listed,
                       uint64_t next)
@@ -70,7 +81,7 @@ static bool add_entry(struct filler *f, const char *name, const struct gfsi_fuse
         struct gfs_fuse_attr now = listed->attr;
 
         gfsi_fuse_writer_overlay(&f->fuse->inodes, &now);
-        if (f->plus && f->now - listed->listed_ns < FRESH_NS) {
+        if (f->plus && is_current(f, listed)) {
             gfsi_fuse_entry_from_attr(f->fuse, &now, &entry);
             if (S_ISDIR(now.mode) && now.node != 0) {
                 entry.ino =

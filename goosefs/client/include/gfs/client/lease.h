@@ -70,6 +70,10 @@ bool gfs_client_tell(struct gfs_client *client, uint64_t node, uint64_t index,
  * a recall waits until that time has passed. */
 int64_t gfs_client_tell_name(struct gfs_client *client, uint64_t node, uint64_t index);
 
+/* Whether this client may have changed the inode, or its name, since that time (monotonic ns). A caller that has kept an answer
+ * has to ask: a change under a delegation has no index, so the two functions above take the answer for current. */
+bool gfs_client_changed_since(struct gfs_client *client, uint64_t inode_id, int64_t since);
+
 /* Returns when the masters' journal has all changes that were made under a delegation. `deadline` as for calls.
  * GFS_EIO, once: some of them are lost. */
 int gfs_client_flush(struct gfs_client *client, int64_t deadline, struct gfs_err *err);

@@ -154,6 +154,8 @@ struct gfs_fuse_write_ops {
     void (*next_hole)(void *ctx, void *writer, uint64_t offset, struct gfs_fuse_hole *out);
     /* NULL, or: syncs a file that has no writer here. After an error the server opens a writer, and syncs that. */
     int (*sync_file)(void *ctx, uint64_t node);
+    /* NULL, or: whether this mount may have changed the node or its name since then, in monotonic ns. Must not wait. */
+    bool (*changed_since)(void *ctx, uint64_t node, int64_t since);
 };
 
 struct gfs_fuse_backend_ops {
