@@ -15,7 +15,7 @@
 #define TRUST_NS    (GFS_DELEGATION_TRUST_MS * GFS_NS_PER_MS)
 #define BURST_NS    GFS_NS_PER_S          /* two changes within so long begin a delegation */
 #define AGAIN_NS    (125 * GFS_NS_PER_MS) /* before a directory is asked for again */
-#define FAILED_NS   GFS_NS_PER_S          /* ... or any, after a failed call */
+#define NO_REPLY_NS GFS_NS_PER_S          /* ... or any, after a failed call */
 #define IDLE_NS     (2 * GFS_NS_PER_S)    /* without a change, a delegation ends */
 #define AGE_NS      (30 * GFS_NS_PER_S)   /* the next one may get other workers */
 #define RETRY_NS    (100 * GFS_NS_PER_MS)
@@ -172,6 +172,9 @@ static bool take_directory(struct gfsi_delegation *d, const Goosefs__V1__Delegat
         return false;
     }
 
+    if (response->recalled) {
+        gfsi_names_recall(lease->names, dir.id, now);
+    }
     gfsi_lease_want(lease, dir.id, now); /* first: trust prolongs an expired lease */
 
     const bool unchanged = stamp == gfsi_names_stamp(lease->names);
@@ -258,7 +261,7 @@ bool gfsi_delegation_acquire(struct gfsi_delegation *d, uint64_t dir, bool remov
     for (size_t i = 0; has && i < response->n_more; i++) {
         take_directory(d, response, response->more[i], asked, stamp);
     }
-    d->not_before = rc != 0 ? gfs_clock_mono() + FAILED_NS : d->not_before;
+    d->not_before = rc != 0 ? gfs_clock_mono() + NO_REPLY_NS : d->not_before;
     pthread_mutex_unlock(&lease->mutex);
 
     const bool lists = has && response->directory->child_count <= GFSI_DELEGATION_LISTED;

@@ -158,7 +158,7 @@ static bool record(struct change *c, Goosefs__V1__JournalEntry *entry,
 static void note_changed(struct change *c, const info_t *info)
 {
     if (info != NULL) {
-        c->d->changed_to[info->id % GFSI_DELEGATION_INODES] = c->d->length;
+        c->d->changed_to[info->id % GFSI_DELEGATION_CHANGED] = c->d->length;
         c->d->lease->changed_at[info->id % GFSI_LEASE_CHANGED] = c->now;
     }
 }
@@ -166,7 +166,7 @@ static void note_changed(struct change *c, const info_t *info)
 /* For each name that the last record changes, or whose file it changes. As gfsi_names_predict. */
 static uint64_t predict(struct change *c, uint64_t dir, const char *name, const info_t *info)
 {
-    c->d->changed_to[gfsi_names_hash(dir, name) % GFSI_DELEGATION_INODES] = c->d->length;
+    c->d->changed_to[gfsi_names_hash(dir, name) % GFSI_DELEGATION_CHANGED] = c->d->length;
     return gfsi_names_predict(c->names, dir, name, info);
 }
 

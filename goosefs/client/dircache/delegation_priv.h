@@ -19,11 +19,11 @@
 #include "dircache/lease_priv.h"
 #include "write/writer_priv.h"
 
-#define GFSI_NOT_DELEGATED     1 /* a result: the masters have to be asked */
-#define GFSI_DELEGATION_PLACES (2 * (size_t)GFS_DELEGATION_DIRS_MAX)
-#define GFSI_DELEGATION_LISTED 20000 /* names that a change waits for; beyond, each is looked up */
-#define GFSI_DELEGATION_TRIED  251
-#define GFSI_DELEGATION_INODES 16381 /* a prime: the ids of delegations are a power of two apart */
+#define GFSI_NOT_DELEGATED      1 /* a result: the masters have to be asked */
+#define GFSI_DELEGATION_PLACES  (2 * (size_t)GFS_DELEGATION_DIRS_MAX)
+#define GFSI_DELEGATION_LISTED  20000 /* names that a change waits for; beyond, each is looked up */
+#define GFSI_DELEGATION_TRIED   251
+#define GFSI_DELEGATION_CHANGED 16381 /* a prime: the ids of delegations are a power of two apart */
 
 struct gfsi_delegated_dir {
     uint64_t id; /* 0: the place is free */
@@ -70,7 +70,7 @@ struct gfsi_delegation {
     uint64_t logged;  /* ... that the journal or all workers have */
     uint64_t length;
     /* `length` after the last record that changes an inode or a name. By id or gfsi_names_hash; some share a place. */
-    uint64_t changed_to[GFSI_DELEGATION_INODES];
+    uint64_t changed_to[GFSI_DELEGATION_CHANGED];
 
     int64_t began;
     int64_t used;
@@ -109,7 +109,7 @@ static inline bool gfsi_delegation_is_pending(const struct gfsi_delegation *d)
 
 static inline bool gfsi_delegation_may_change(const struct gfsi_delegation *d, uint64_t inode_id)
 {
-    return d->inherited || d->applied < d->changed_to[inode_id % GFSI_DELEGATION_INODES];
+    return d->inherited || d->applied < d->changed_to[inode_id % GFSI_DELEGATION_CHANGED];
 }
 
 static inline bool gfsi_delegation_may_have(const struct gfsi_delegation *d, uint64_t dir)

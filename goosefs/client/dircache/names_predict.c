@@ -17,7 +17,7 @@ void gfsi_names_trust(struct gfsi_names *t, int64_t now, const Goosefs__V1__File
 {
     struct gfsi_names_dir *dir = gfsi_names_dir_find(t, info->id);
 
-    /* A lease is recalled for any change, also after `fresh_until`. */
+    /* The leader still recalls a lease after `fresh_until`, so its names hold. */
     t->now = now;
     if (dir == NULL || now >= t->until || (dir->unleased && now >= dir->fresh_until)) {
         gfsi_names_recall(t, info->id, now);

@@ -137,6 +137,12 @@ static void confirm(struct gfsi_leases *l, struct gfsi_lease_session *s, uint64_
     }
 }
 
+static bool has_room(const struct gfsi_leases *l, const struct gfsi_lease_session *s)
+{
+    return s->n_holds < l->limits.of_session && l->stats.leases < l->limits.all &&
+           l->hosts[s->host % GFSI_LEASE_HOSTS].leases <= l->limits.all / 8;
+}
+
 /* What does not answer, or has a lot, gets no more: the others are not to suffer for it. */
 static bool may_get(const struct gfsi_leases *l, const struct gfsi_lease_session *s, int64_t now_ms)
 {
@@ -144,11 +150,10 @@ static bool may_get(const struct gfsi_leases *l, const struct gfsi_lease_session
     bool late = l->hosts[host].late >= GFSI_LEASE_LATE_MAX && l->hosts[host].late_until > now_ms;
 
     return s->all == 0 && s->n_recalled <= GFSI_LEASE_TOLD_MAX && s->banned_until <= now_ms &&
-           !late && s->n_holds < l->limits.of_session && l->stats.leases < l->limits.all &&
-           l->hosts[host].leases <= l->limits.all / 8;
+           !late && has_room(l, s);
 }
 
-/* Whether the directory is at rest, which begins at `quiet_from`, or only this session has changed it lately. */
+/* Whether the directory is at rest, which begins at `quiet_from`, or this session was the last to change it, and alone. */
 static bool is_quiet_for(const struct gfsi_lease_dir *dir, uint64_t session, int64_t quiet_from,
                          int64_t now_ms)
 {
@@ -169,6 +174,14 @@ bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uin
 
     return dir == NULL || (is_quiet_for(dir, session, dir->changed_until, now_ms) &&
                            dir->n_holds == (gfsi_lease_hold_find(l, s, id) != NULL ? 1u : 0u));
+}
+
+bool gfsi_leases_is_recalled(const struct gfsi_leases *l, uint64_t session, uint64_t id)
+{
+    const struct gfsi_lease_session *s = gfsi_lease_session_find(l, session);
+    const struct gfsi_lease_hold *hold = s != NULL ? gfsi_lease_hold_find(l, s, id) : NULL;
+
+    return s == NULL || s->all != 0 || (hold != NULL && hold->recall != 0);
 }
 
 void gfsi_leases_end_delegation(struct gfsi_leases *l, uint64_t session)
@@ -237,8 +250,8 @@ int gfsi_leases_ask(struct gfsi_leases *l, int64_t now_ms, const struct gfsi_lea
         answer(l, s, now_ms, former);
     }
 
-    /* A client caches half as many directories, and does not say which ones it has forgotten. */
-    if (ask->n > 0 && s->n_holds >= l->limits.of_session) {
+    /* A client caches half of its limit, and does not say which ones it has forgotten. */
+    if (ask->n > 0 && !has_room(l, s) && s->n_holds > l->limits.of_session / 2) {
         gfsi_lease_recall_session(l, s, now_ms);
     }
 

@@ -27,7 +27,7 @@ struct gfsi_lease_dir {
         size_t n_earlier;   /* of `changing`, from before the run */
         int64_t alone_from; /* GFSI_LEASE_HOT after the end of the last earlier change */
     } run;
-    int64_t hot_until; /* as `changed_until`, but changes from the origin count, too */
+    int64_t hot_until; /* as `changed_until`, but every recall counts */
     bool is_hot;       /* in that list */
 };
 

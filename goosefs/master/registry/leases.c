@@ -160,6 +160,15 @@ void gfsi_leases_recall(struct gfsi_leases *l, int64_t now_ms, uint64_t id)
     }
 }
 
+void gfsi_leases_contend(struct gfsi_leases *l, int64_t now_ms, uint64_t id)
+{
+    struct gfsi_lease_dir *dir = gfsi_lease_dir_find(l, id);
+
+    if (dir != NULL) {
+        dir->run.alone_from = dir->changed_until = now_ms + GFSI_LEASE_HOT;
+    }
+}
+
 /* ---- changes -------------------------------------------------------------------------------- */
 
 int gfsi_lease_change_add(struct gfsi_lease_change *change, uint64_t dir)

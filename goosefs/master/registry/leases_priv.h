@@ -96,9 +96,11 @@ struct gfsi_lease_answer {
  * the answer of the one before, or has no call. */
 int gfsi_leases_ask(struct gfsi_leases *l, int64_t now_ms, const struct gfsi_lease_ask *ask,
                     struct gfsi_lease_answer *out, struct gfsi_lease_answer *former);
-/* Whether the session could have a lease on the directory, and no other session has one. */
+/* Whether the session gets leases, and nobody else has one on the directory or has changed it lately. */
 bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uint64_t session,
                                 uint64_t id);
+/* Whether the session has yet to confirm a recall of the directory. */
+bool gfsi_leases_is_recalled(const struct gfsi_leases *l, uint64_t session, uint64_t id);
 /* The session's next answer comes at once, and asks the client to end its delegation. Nothing confirms that. */
 void gfsi_leases_end_delegation(struct gfsi_leases *l, uint64_t session);
 
@@ -117,6 +119,7 @@ struct gfsi_lease_change {
     uint64_t *more;  /* NULL, or all of them */
     uint64_t term;   /* in which it is counted; 0: it is not */
     uint64_t number; /* rises in the order of counting */
+    bool contends;   /* of the leader's own: see gfsi_leases_contend */
     bool early;      /* waits only until the sessions are known */
     int rc;          /* when it comes out: 0, or it may not be made */
     TAILQ_ENTRY(gfsi_lease_change) next;
@@ -146,6 +149,8 @@ size_t gfsi_leases_next_dirs(const struct gfsi_leases *l, uint64_t *at,
 
 /* Something has changed already: recalls the directory, and nobody waits. 0: all directories. */
 void gfsi_leases_recall(struct gfsi_leases *l, int64_t now_ms, uint64_t id);
+/* After that, if more changes may follow, which a delegation would refuse: it counts as another client's change. */
+void gfsi_leases_contend(struct gfsi_leases *l, int64_t now_ms, uint64_t id);
 
 /* ---- time ----------------------------------------------------------------------------------- */
 

@@ -98,9 +98,8 @@ int gfsi_master_write_get(struct gfsi_master_request *r, const struct gfsi_maste
         out->at.writer != at.writer) {
         *out = gfsi_master_writer_begin(r->view, inode->id, &at);
         rc = gfsi_master_writers_adopt(r->m->writers, term, out, r->m->ns);
-        return rc == GFS_ECHANGED
-                   ? 0
-                   : rc; /* its own report, or the scan for silent writers, adopts it */
+        /* CHANGED: its own report adopts it, or the scan for silent writers. */
+        return rc == GFS_ECHANGED ? 0 : rc;
     }
 
     /* A writer that has copied keeps its session: a higher one costs its workers an fdatasync. */

@@ -11,8 +11,10 @@ import os, sys, time
 
 begin = time.time() - 1
 mtimes = [1, 4_000_000_000] * 5
-for _ in ("delegated", "recalled"):
+for delegated in (True, False):
     for number, mtime in enumerate(mtimes):
+        if not delegated:
+            open(f"{sys.argv[2]}/contender-{number}", "x").close()
         with open(f"{sys.argv[1]}/dated-{number}", "ab", buffering=0) as file:
             file.write(b"as cp -p")
             os.utime(file.fileno(), (mtime, mtime))

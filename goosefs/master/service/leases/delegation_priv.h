@@ -34,8 +34,8 @@ int gfsi_master_delegation_guard_all(struct gfsi_master_request *r);
 void gfsi_master_delegations_wait(struct gfsi_master_delegations *all,
                                   struct gfsi_master_request *r);
 
-/* Whether a directory was recalled so recently that it is not delegated again. */
-bool gfsi_master_delegations_is_shared(struct gfsi_master_delegations *all, uint64_t dir);
+/* Before a directory is delegated. False: it was recalled too recently (holdoff_priv.h). */
+bool gfsi_master_delegations_admit(struct gfsi_master_delegations *all, uint64_t dir);
 
 /* The holder is alive. Returns whether the delegation is recalled. */
 bool gfsi_master_delegations_heard(struct gfsi_master_delegations *all,

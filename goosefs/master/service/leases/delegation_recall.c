@@ -144,11 +144,11 @@ void gfsi_master_delegations_abandon(struct gfsi_master_delegations *all,
     }
 }
 
-bool gfsi_master_delegations_is_shared(struct gfsi_master_delegations *all, uint64_t dir)
+bool gfsi_master_delegations_admit(struct gfsi_master_delegations *all, uint64_t dir)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
 
-    return gfsi_master_holdoff_lasts(&all->holdoffs, gfsi_master_now_ms(), dir);
+    return gfsi_master_holdoff_admit(&all->holdoffs, gfsi_master_now_ms(), dir);
 }
 
 /* What the services do beside the journal after a single change. */
@@ -235,6 +235,7 @@ void gfsi_master_delegations_make_way(struct gfsi_master_delegations *all,
 
         pthread_mutex_lock(&all->mutex);
         need_end(all, &d);
+        /* Each round renews the hold-off, so the entry gets in before the next delegation. */
         gfsi_master_holdoff_recall(&all->holdoffs, gfsi_master_now_ms(), dir);
         gfsi_master_holdoff_resume(&all->holdoffs, gfsi_master_now_ms(), dir);
         pthread_mutex_unlock(&all->mutex);

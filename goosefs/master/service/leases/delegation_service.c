@@ -64,8 +64,8 @@ static const char *find_objection(struct gfsi_master_request *r,
     if (gfsi_master_view_write_type(r->view, dir, otherwise) != GFSI_ASYNC_THROUGH) {
         return "its write type is not ASYNC_THROUGH";
     }
-    if (gfsi_master_delegations_is_shared(r->m->delegations, dir->id) ||
-        !gfsi_master_lease_is_uncontended(r->m->leases, q->session, dir->id)) {
+    if (!gfsi_master_lease_is_uncontended(r->m->leases, q->session, dir->id) ||
+        !gfsi_master_delegations_admit(r->m->delegations, dir->id)) {
         return "other clients use it, or this client gets no leases at present";
     }
     return gfsi_master_lease_fresh_ms(r, dir->id) < GFS_DELEGATION_TRUST_MS
@@ -127,6 +127,7 @@ static int fill_more(struct gfsi_master_request *r, const struct gfsi_master_del
         rc = info != NULL && kept != NULL ? gfsi_master_info_file(r, &dir, kept, "", info)
                                           : GFS_ENOMEM;
         out->more[out->n_more++] = info;
+        out->recalled |= gfsi_master_lease_is_recalled(r->m->leases, q->session, dir.id);
     }
     return out->more != NULL ? rc : GFS_ENOMEM;
 }
@@ -161,6 +162,7 @@ static int reply_delegated(struct gfsi_master_request *r, struct gfsi_master_del
     grant.n_workers = d->n_workers;
     response.delegation = d->id;
     response.directory = &info;
+    response.recalled |= gfsi_master_lease_is_recalled(r->m->leases, q->session, dir->id);
     response.index = gfsi_master_view_index(r->view);
     response.path_max = (uint32_t)(path_max < GFSI_PATH_MAX ? path_max : GFSI_PATH_MAX - 1);
     response.origin_renames = gfsi_master_origin_renames(r->m, &mount);

@@ -27,9 +27,17 @@ void gfsi_master_holdoff_resume(struct gfsi_master_holdoffs *t, int64_t now_ms, 
     }
 }
 
-bool gfsi_master_holdoff_lasts(const struct gfsi_master_holdoffs *t, int64_t now_ms, uint64_t dir)
+bool gfsi_master_holdoff_admit(struct gfsi_master_holdoffs *t, int64_t now_ms, uint64_t dir)
 {
-    const struct gfsi_master_holdoff *h = &t->dirs[dir % GFSI_HOLDOFF_DIRS];
+    struct gfsi_master_holdoff *h = &t->dirs[dir % GFSI_HOLDOFF_DIRS];
 
-    return h->dir == dir && now_ms < h->until_ms;
+    if (h->dir != dir || now_ms >= h->until_ms + GFSI_HOLDOFF_UNUSED_MS) {
+        return true;
+    }
+    if (now_ms < h->until_ms) {
+        return false;
+    }
+
+    h->until_ms = now_ms;
+    return true;
 }

@@ -8,11 +8,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define GFSI_HOLDOFF_MIN_MS 100
-#define GFSI_HOLDOFF_MAX_MS 10000
-#define GFSI_HOLDOFF_CALM_MS                                                                       \
-    400 /* without a recall after a hold-off; then the next one is the shortest again */
-#define GFSI_HOLDOFF_DIRS 4093
+#define GFSI_HOLDOFF_MIN_MS    100
+#define GFSI_HOLDOFF_MAX_MS    10000
+#define GFSI_HOLDOFF_CALM_MS   400  /* a delegation that lasts so long resets the time ... */
+#define GFSI_HOLDOFF_UNUSED_MS 2000 /* ... and so does this long without one */
+#define GFSI_HOLDOFF_DIRS      4093
 
 /* Begins as all zero. One directory may displace another. */
 struct gfsi_master_holdoffs {
@@ -27,6 +27,7 @@ struct gfsi_master_holdoffs {
 void gfsi_master_holdoff_recall(struct gfsi_master_holdoffs *t, int64_t now_ms, uint64_t dir);
 /* The request goes on. The hold-off counts from now, however long the recall took. */
 void gfsi_master_holdoff_resume(struct gfsi_master_holdoffs *t, int64_t now_ms, uint64_t dir);
-bool gfsi_master_holdoff_lasts(const struct gfsi_master_holdoffs *t, int64_t now_ms, uint64_t dir);
+/* False: the hold-off lasts. Else a delegation counts as beginning now. */
+bool gfsi_master_holdoff_admit(struct gfsi_master_holdoffs *t, int64_t now_ms, uint64_t dir);
 
 #endif

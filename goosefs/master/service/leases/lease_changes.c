@@ -101,6 +101,18 @@ void gfsi_master_lease_end(struct gfsi_master_request *r)
     }
 }
 
+/* A comparison with the origin may take many entries. No delegation is in the way of write-back, or of a first listing. */
+static bool contends(struct gfsi_master_view *view, const Goosefs__V1__JournalEntry *entry)
+{
+    struct gfsi_master_inode dir;
+
+    if (entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY) {
+        return gfsi_master_view_inode(view, entry->sync_directory->directory_id, &dir) == 0 &&
+               (dir.flags & GFSI_LOADED) != 0;
+    }
+    return entry->body_case != GOOSEFS__V1__JOURNAL_ENTRY__BODY_ORIGIN_STEPS;
+}
+
 struct gfsi_lease_change *gfsi_master_leases_touch(struct gfs_master *m,
                                                    const Goosefs__V1__JournalEntry *entry)
 {
@@ -109,6 +121,7 @@ struct gfsi_lease_change *gfsi_master_leases_touch(struct gfs_master *m,
 
     if (dirs != NULL && gfsi_master_view_open(m->ns, &view, NULL) == 0) {
         (void)gfsi_master_view_entry_dirs(view, entry, &(struct gfsi_master_dirs){add_dir, dirs});
+        dirs->contends = contends(view, entry);
     }
 
     if (dirs != NULL && dirs->n == 0) {
@@ -133,6 +146,9 @@ void gfsi_master_leases_touched(struct gfs_master *m, struct gfsi_lease_change *
     /* 0: a listing that has shown nothing new. */
     for (size_t i = 0; result > 0 && i < dirs->n; i++) {
         gfsi_leases_recall(l->table, gfsi_master_now_ms(), gfsi_lease_change_dirs(dirs)[i]);
+        if (dirs->contends) {
+            gfsi_leases_contend(l->table, gfsi_master_now_ms(), gfsi_lease_change_dirs(dirs)[i]);
+        }
     }
 
     news = gfsi_leases_has_news(l->table);
@@ -171,6 +187,13 @@ bool gfsi_master_lease_is_uncontended(struct gfsi_master_leases *l, uint64_t ses
 
     return gfsi_master_leases_leads(l) &&
            gfsi_leases_is_uncontended(l->table, gfsi_master_now_ms(), session, dir);
+}
+
+bool gfsi_master_lease_is_recalled(struct gfsi_master_leases *l, uint64_t session, uint64_t dir)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    return gfsi_leases_is_recalled(l->table, session, dir);
 }
 
 void gfsi_master_lease_end_delegation(struct gfsi_master_leases *l, uint64_t session)

@@ -122,6 +122,21 @@ TEST_F(NamesEviction, AnUnlistedDirectoryKeepsEachLookupAndGuessesNothing)
     }
 }
 
+TEST_F(NamesEviction, OnlyALeaseKeepsTheNamesFromOneDelegationToTheNext)
+{
+    Delegate(false);
+    for (const bool leased : {false, true}) {
+        gfsi_names_recall(names, kDir, 1);
+        gfsi_names_trust(names, 1, Info(kDir), kIndex, 10, true);
+        if (leased) {
+            gfsi_names_grant(names, kDir, kIndex, 10);
+        }
+
+        gfsi_names_trust(names, 20, Info(kDir), kIndex, 30, false);
+        EXPECT_EQ(gfsi_names_is_complete(names, 20, kDir), leased);
+    }
+}
+
 TEST_F(NamesEviction, OnlyAChangeOfItsOwnNameOutdatesALookup)
 {
     Delegate(false);

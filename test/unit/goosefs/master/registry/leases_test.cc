@@ -174,12 +174,19 @@ TEST_F(Leases, a_steady_writer_is_alone_again_a_second_after_the_other_one)
     gfsi_leases_end(l, now, &own[0]);
 }
 
-TEST_F(Leases, a_listing_of_the_origin_does_not_delay_a_delegation)
+TEST_F(Leases, a_comparison_with_the_origin_delays_a_delegation_and_a_first_listing_does_not)
 {
     Add(A);
     ASSERT_EQ(Ask(A, {5}).granted.size(), 1u);
     gfsi_leases_recall(l, now, 5);
+    EXPECT_TRUE(gfsi_leases_is_recalled(l, A, 5));
     EXPECT_EQ(Ask(A, {5}, Ask(A).answer.recall).granted.size(), 0u);
+    EXPECT_FALSE(gfsi_leases_is_recalled(l, A, 5));
+    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5));
+
+    gfsi_leases_contend(l, now, 5);
+    EXPECT_FALSE(gfsi_leases_is_uncontended(l, now, A, 5));
+    Pass(GFSI_LEASE_HOT);
     EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5));
 }
 

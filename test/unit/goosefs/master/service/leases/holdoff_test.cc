@@ -20,12 +20,12 @@ class Holdoff : public testing::Test
             gfsi_master_holdoff_recall(&table, now_ms, kDir);
         }
         now_ms += takes_ms;
-        EXPECT_TRUE(gfsi_master_holdoff_lasts(&table, now_ms, kDir));
-        EXPECT_FALSE(gfsi_master_holdoff_lasts(&table, now_ms, kDir + GFSI_HOLDOFF_DIRS));
+        EXPECT_FALSE(gfsi_master_holdoff_admit(&table, now_ms, kDir));
+        EXPECT_TRUE(gfsi_master_holdoff_admit(&table, now_ms, kDir + GFSI_HOLDOFF_DIRS));
         gfsi_master_holdoff_resume(&table, now_ms, kDir);
 
         const int64_t from_ms = now_ms;
-        while (gfsi_master_holdoff_lasts(&table, now_ms, kDir)) {
+        while (!gfsi_master_holdoff_admit(&table, now_ms, kDir)) {
             now_ms++;
         }
         return now_ms - from_ms;
@@ -50,6 +50,18 @@ TEST_F(Holdoff, doubles_while_recalls_follow_each_other)
         now_ms += 200;
     }
     now_ms += 200;
+    EXPECT_EQ(Recall(), 100);
+}
+
+TEST_F(Holdoff, doubles_for_a_slow_writer_whose_delegations_are_recalled_at_once)
+{
+    for (const int64_t length_ms : {100, 200, 400}) {
+        now_ms += 900;
+        ASSERT_TRUE(gfsi_master_holdoff_admit(&table, now_ms, kDir));
+        EXPECT_EQ(Recall(), length_ms);
+    }
+    now_ms += 2000;
+    ASSERT_TRUE(gfsi_master_holdoff_admit(&table, now_ms, kDir));
     EXPECT_EQ(Recall(), 100);
 }
 
