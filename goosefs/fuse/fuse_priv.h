@@ -260,7 +260,8 @@ bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t 
 void gfsi_fuse_release_writer(struct gfs_fuse *fuse, uint64_t node);
 /* Answers and returns true when a client may not give this name. */
 bool gfsi_fuse_refuse_name(fuse_req_t req, const char *name);
-void gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir);
+/* False: the file does not have its hidden name, or not yet. */
+bool gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir);
 void gfsi_fuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
                          struct fuse_file_info *fi);
 void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,

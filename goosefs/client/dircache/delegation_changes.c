@@ -380,6 +380,14 @@ static bool rename_file(struct change *c, const Goosefs__V1__RenameRequest *q)
 
 /* ---- attributes and content ----------------------------------------------------------------- */
 
+/* Not a file that was removed while it is open: the masters move it away when its directory goes, and no answer says so. */
+static info_t *find_named(struct change *c, uint64_t id)
+{
+    info_t *info = find(c, id);
+
+    return info != NULL && !gfs_name_is_hidden(info->name) ? info : NULL;
+}
+
 /* As set_times() of goosefs/master/service/change_service.c. */
 static void fill_attributes(const struct change *c, const Goosefs__V1__SetAttributesRequest *q,
                             const info_t *info, Goosefs__V1__SetAttributesEntry *out)
@@ -421,7 +429,7 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
 {
     Goosefs__V1__SetAttributesResponse answer = GOOSEFS__V1__SET_ATTRIBUTES_RESPONSE__INIT;
     Goosefs__V1__SetAttributesEntry entry = GOOSEFS__V1__SET_ATTRIBUTES_ENTRY__INIT;
-    info_t *info = q->dated ? find(c, q->id) : NULL;
+    info_t *info = q->dated ? find_named(c, q->id) : NULL;
     char text[2][16];
 
     /* Other clients find a directory's attributes by way of its parent. */
@@ -454,7 +462,7 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
 static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressRequest *q)
 {
     Goosefs__V1__WriteEntry entry = GOOSEFS__V1__WRITE_ENTRY__INIT;
-    info_t *info = find(c, q->id);
+    info_t *info = find_named(c, q->id);
 
     if (info == NULL || !info->open || info->node != q->node || !holds(c, info->parent_id) ||
         !gfs_change_log_is_date(q->mtime_ms, q->mtime_ns)) {

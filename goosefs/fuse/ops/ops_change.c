@@ -145,7 +145,7 @@ static int hide(struct gfs_fuse *fuse, uint64_t dir, const char *name, uint64_t 
     return rc;
 }
 
-void gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir)
+bool gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir)
 {
     char hidden[GFS_NAME_HIDDEN_SIZE];
 
@@ -155,6 +155,7 @@ void gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir)
         gfs_warn("fuse", "a removed file stays under its hidden name", "name=%s error=%s", hidden,
                  gfs_err_name(rc));
     }
+    return rc != GFS_ENOENT;
 }
 
 /* Each of these is one change at the backend, which carries it out once: a successor that repeats it gets the result

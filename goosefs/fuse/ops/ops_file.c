@@ -118,12 +118,12 @@ void gfsi_fuse_leave_mode(struct gfs_fuse *fuse, uint64_t node, enum gfsi_fuse_i
     }
     /* Before it is counted: if this process is killed, the next one does it. */
     const uint64_t last = gfsi_fuse_mode_last_hidden(&fuse->inodes, node);
-    if (last != 0) {
-        gfsi_fuse_remove_hidden(fuse, node, last);
-    }
+    const bool removed = last != 0 && gfsi_fuse_remove_hidden(fuse, node, last);
+
     gfsi_fuse_note_counted(fuse);
     gfsi_fuse_mode_leave(&fuse->inodes, node, &id, &hidden);
-    if (hidden != 0 && last == 0) { /* it was not the last one a moment ago */
+    /* A moment ago it was not the last handle, or the rename that hides the file was still on its way. */
+    if (hidden != 0 && !removed) {
         gfsi_fuse_remove_hidden(fuse, node, hidden);
     }
     if (id != 0) {
