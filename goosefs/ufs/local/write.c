@@ -317,6 +317,16 @@ static int local_put_link(void *mount, const struct gfs_ufs_target *target, cons
                              target->path);
 }
 
+/* A listed file that is linked, or edited and renamed, has no file under its new name to take the mode from. */
+static mode_t first_mode(const struct gfs_ufs_access *access)
+{
+    if (has_mode(access)) {
+        return 0600;
+    }
+    return access != NULL && access->type == 0 && access->mode != 0 ? (access->mode & 0777) | 0600
+                                                                    : 0666;
+}
+
 static int local_put(void *mount, const struct gfs_ufs_target *target,
                      const struct gfs_ufs_source *source, char version[GFS_UFS_VERSION_MAX + 1],
                      struct gfs_err *err)
@@ -337,8 +347,8 @@ static int local_put(void *mount, const struct gfs_ufs_target *target,
     }
     gfsi_ufs_temp_name(temp);
 
-    int fd gfs_auto_fd = openat(dir, temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                                has_mode(target->access) ? 0600 : 0666);
+    int fd gfs_auto_fd =
+        openat(dir, temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, first_mode(target->access));
 
     if (fd < 0) {
         return fail(local, target->path, errno, err);
