@@ -55,8 +55,9 @@ void Report(const soak::Origin &origin, const soak::Counts &c)
     for (size_t i = 0; i < std::size(c.whole); i++) {
         std::cout << " " << soak::kWays[i] << "=" << c.whole[i];
     }
-    std::cout << " stale=" << c.stale << " absent=" << c.absent << " longest=" << c.longest_ms
-              << "ms " << origin.Report() << " WRONG=" << c.wrong << std::endl;
+    std::cout << " stale=" << c.stale << " absent=" << c.absent
+              << " longest_absent=" << c.longest_absent_ms << "ms longest=" << c.longest_ms << "ms "
+              << origin.Report() << " WRONG=" << c.wrong << std::endl;
 }
 
 // Files change in bursts, so that one changes twice within a second, and others stay for a while.

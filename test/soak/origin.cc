@@ -56,6 +56,13 @@ std::string Date(uint32_t seconds, bool header)
 
 } // namespace
 
+int64_t NowMs()
+{
+    timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
+}
+
 uint64_t SizeOf(uint32_t file, uint32_t version)
 {
     const uint64_t x = Mix(uint64_t{file} << 32 | version / 2);
@@ -139,6 +146,9 @@ std::string Origin::NameOf(uint32_t file)
 
 void Origin::Change(uint32_t file)
 {
+    if (IsDeleted(file, VersionOf(file))) {
+        state_->recreated_ms[file] = NowMs();
+    }
     state_->versions[file] = Version{VersionOf(file) + 1, NowSeconds()};
     state_->changes++;
 }

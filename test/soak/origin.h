@@ -23,6 +23,8 @@ bool IsDeleted(uint32_t file, uint32_t version);
 void Fill(uint32_t file, uint32_t version, uint64_t offset, char *buf, size_t size);
 uint32_t VersionAt(const char *unit); // of bytes at a multiple of kUnit
 
+int64_t NowMs(); // monotonic
+
 constexpr uint32_t kFilesMax = 1024;
 
 // The state is shared by two processes, one that serves and one that changes and reads. In one, a reader
@@ -46,6 +48,11 @@ class Origin
         return state_->versions[file].load().number;
     }
 
+    int64_t RecreatedAtMs(uint32_t file) const // by NowMs(); 0: never
+    {
+        return state_->recreated_ms[file];
+    }
+
     void Change(uint32_t file); // another file is renamed to its place, or it is deleted
     void Behave();              // no more trouble
     std::string Report() const;
@@ -57,6 +64,7 @@ class Origin
     };
     struct State {
         std::atomic<Version> versions[kFilesMax];
+        std::atomic<int64_t> recreated_ms[kFilesMax];
         std::atomic<bool> trouble;
         std::atomic<uint16_t> port;
         std::atomic<uint64_t> changes, requests, cut, failed, ranges_ignored;

@@ -23,11 +23,16 @@ namespace
 
 constexpr size_t kBuf = 1 << 20;
 
-int64_t NowMs()
+// How long a recreated file may seem absent: the negative cache (1 s), the sync interval, a slow origin, and
+// processes on the answer's path that are stopped for 3 s each.
+constexpr int64_t kAbsentMs = 10000;
+
+void Raise(std::atomic<int64_t> *maximum, int64_t value)
 {
-    timespec t;
-    clock_gettime(CLOCK_MONOTONIC, &t);
-    return t.tv_sec * 1000 + t.tv_nsec / 1000000;
+    int64_t known = *maximum;
+
+    while (value > known && !maximum->compare_exchange_weak(known, value)) {
+    }
 }
 
 } // namespace
@@ -77,35 +82,28 @@ bool Reader::Failed(const Handle &h, const char *what, int error)
 
 void Reader::Took(int64_t from_ms)
 {
-    const int64_t ms = NowMs() - from_ms;
-    int64_t known = shared_->counts.longest_ms;
-
-    while (ms > known && !shared_->counts.longest_ms.compare_exchange_weak(known, ms)) {
-    }
+    Raise(&shared_->counts.longest_ms, NowMs() - from_ms);
 }
 
-// The mount may remember an absent name for a second, in which the file changes a few times.
 bool Reader::MayBeAbsent(const Handle &h)
 {
-    for (uint32_t v = h.before > 4 ? h.before - 4 : 1; v <= h.newest; v++) {
-        if (IsDeleted(h.file, v)) {
-            shared_->counts.absent++;
-            return true;
-        }
-    }
-    return false;
+    const int64_t present_ms =
+        IsDeleted(h.file, h.newest) ? 0 : h.opened_ms - shared_->origin.RecreatedAtMs(h.file);
+
+    Raise(&shared_->counts.longest_absent_ms, present_ms);
+    shared_->counts.absent++;
+    return present_ms <= kAbsentMs;
 }
 
 bool Reader::Open(Handle *h, Way way)
 {
     const std::string path = shared_->mount + "/" + Origin::NameOf(h->file);
-    const int64_t from = NowMs();
 
+    h->opened_ms = NowMs();
     h->floor = shared_->seen[h->file];
-    h->before = shared_->origin.VersionOf(h->file);
     h->fd = open(path.c_str(), O_RDONLY | O_CLOEXEC | (way == Way::Direct ? O_DIRECT : 0));
     const int error = errno;
-    Took(from);
+    Took(h->opened_ms);
     h->newest = shared_->origin.VersionOf(h->file);
     if (h->fd >= 0) {
         return true;
@@ -296,7 +294,7 @@ bool Reader::Read(Handle *h, Way way)
 void Reader::Round()
 {
     const Way way = static_cast<Way>(random_() % static_cast<uint64_t>(Way::N));
-    Handle h = {static_cast<uint32_t>(random_() % shared_->origin.files()), 0, 0, 0};
+    Handle h = {static_cast<uint32_t>(random_() % shared_->origin.files()), 0, 0};
 
     if (!Open(&h, way)) {
         return;
@@ -316,7 +314,7 @@ bool Reader::IsPresent(uint32_t file)
 {
     const std::string path = shared_->mount + "/" + Origin::NameOf(file);
     const uint32_t version = shared_->origin.VersionOf(file);
-    Handle h = {file, version, version, version, version};
+    Handle h = {file, version, version, version};
 
     h.fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (h.fd < 0) {

@@ -19,7 +19,8 @@ constexpr const char *kWays[] = {"read", "random", "mapped", "direct", "copy"};
 struct Counts {
     std::atomic<uint64_t> bytes{0}, whole[static_cast<size_t>(Way::N)]{}, stale{0}, absent{0},
         wrong{0};
-    std::atomic<int64_t> longest_ms{0}; // of one open or read
+    std::atomic<int64_t> longest_ms{0};        // of one open or read
+    std::atomic<int64_t> longest_absent_ms{0}; // of ENOENT for a recreated file
 };
 
 // What all readers of one mount know together.
@@ -53,10 +54,10 @@ class Reader
     struct Handle {
         uint32_t file;
         uint32_t floor;       // no older version may come
-        uint32_t before;      // of the origin, before it was opened
-        uint32_t newest;      // ... and after
+        uint32_t newest;      // of the origin, after the open
         uint32_t version = 0; // 0: no byte has been read
         int fd = -1;
+        int64_t opened_ms = 0;
     };
 
     bool Open(Handle *h, Way way);
