@@ -94,8 +94,14 @@ class Caller
     {
         ProtobufCMessage *response = nullptr;
         gfs_rpc_result result{};
-        gfs_rpc_call_sync_result(channel_, &service, method, request, &response,
-                                 gfs_clock_mono() + kLong, &result, nullptr);
+        const int64_t deadline = gfs_clock_mono() + kLong;
+        // A first connection can take seconds under a sanitizer. Nothing was sent then.
+        do {
+            result = {};
+            gfs_rpc_call_sync_result(channel_, &service, method, request, &response, deadline,
+                                     &result, nullptr);
+        } while (strstr(result.text, "no connection yet") != nullptr &&
+                 gfs_clock_mono() < deadline);
         Reply reply;
         reply.code = result.code;
         reply.text = result.text;
