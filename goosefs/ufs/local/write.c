@@ -208,6 +208,12 @@ static int local_set_access(void *mount, const struct gfs_ufs_target *target,
                : fail(mount, path, errno, err);
 }
 
+/* Whether the mode is from a listing. A file that was linked, or edited and renamed, has another name by now. */
+static bool has_listed_mode(const struct gfs_ufs_access *access)
+{
+    return access != NULL && !access->has_mode && access->type == 0 && access->mode != 0;
+}
+
 /* Who could not read the file before can't read it now. */
 static int keep_access(int dir, const char *name, int fd, const struct gfs_ufs_access *access)
 {
@@ -222,7 +228,7 @@ static int keep_access(int dir, const char *name, int fd, const struct gfs_ufs_a
     if (fchown(fd, st.st_uid, st.st_gid) != 0 && errno != EPERM) {
         return -1;
     }
-    return fchmod(fd, st.st_mode & 07777);
+    return fchmod(fd, st.st_mode & (has_listed_mode(access) ? access->mode | 0700 : 07777));
 }
 
 /* Copies the attributes "user.*" of the file that is replaced, as far as this process may read them. */
@@ -317,14 +323,12 @@ static int local_put_link(void *mount, const struct gfs_ufs_target *target, cons
                              target->path);
 }
 
-/* A listed file that is linked, or edited and renamed, has no file under its new name to take the mode from. */
 static mode_t first_mode(const struct gfs_ufs_access *access)
 {
-    if (has_mode(access)) {
-        return 0600;
+    if (has_listed_mode(access)) {
+        return (access->mode & 0777) | 0600;
     }
-    return access != NULL && access->type == 0 && access->mode != 0 ? (access->mode & 0777) | 0600
-                                                                    : 0666;
+    return has_mode(access) ? 0600 : 0666;
 }
 
 static int local_put(void *mount, const struct gfs_ufs_target *target,

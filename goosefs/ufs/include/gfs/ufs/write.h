@@ -49,7 +49,7 @@ struct gfs_ufs_target {
      * NULL: the write is not repeated by others. */
     const char *id;
     /* Of the new file, as far as gfs_ufs_set_access says. A missing mode or owner is that of the file which is replaced, or
-     * what files of this process have; a `mode` without `has_mode` then takes the place of 0666. May be NULL. */
+     * what files of this process have; a `mode` without `has_mode` limits what other users may do. May be NULL. */
     const struct gfs_ufs_access *access;
 };
 
