@@ -214,6 +214,18 @@ static bool give(struct gfsi_leases *l, struct gfsi_lease_session *s, uint64_t i
     return given;
 }
 
+static bool wants_more(const struct gfsi_leases *l, const struct gfsi_lease_session *s,
+                       const struct gfsi_lease_ask *ask)
+{
+    for (size_t i = 0; i < ask->n; i++) {
+        if (gfsi_lease_hold_find(l, s, ask->dirs[i]) == NULL) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
 static void park(struct gfsi_leases *l, struct gfsi_lease_session *s, int64_t now_ms,
                  uint32_t wait_ms)
 {
@@ -251,7 +263,7 @@ int gfsi_leases_ask(struct gfsi_leases *l, int64_t now_ms, const struct gfsi_lea
     }
 
     /* A client caches half of its limit, and does not say which ones it has forgotten. */
-    if (ask->n > 0 && !has_room(l, s) && s->n_holds > l->limits.of_session / 2) {
+    if (!has_room(l, s) && s->n_holds > l->limits.of_session / 2 && wants_more(l, s, ask)) {
         gfsi_lease_recall_session(l, s, now_ms);
     }
 

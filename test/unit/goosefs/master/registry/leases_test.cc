@@ -372,7 +372,7 @@ TEST_F(FewLeases, what_does_not_fit_is_not_given)
         Add(100 + i);
         EXPECT_EQ(Ask(100 + i, {1, 2, 3}).granted.size(), i < 3 ? 3u : 1u);
     }
-    EXPECT_EQ(Ask(103, {1}).granted.size(), 1u) << "it has that one";
+    EXPECT_EQ(Ask(A, {1}).granted.size(), 1u) << "it has that one";
     for (uint64_t i = 0; i < GFSI_LEASE_OF_HOST_MAX; i++) {
         Add(1000 + i, 7);
     }
