@@ -2,13 +2,17 @@
  * checked here, and gets its writer and workers from the delegation. */
 #include "namespace/delegation_priv.h"
 
+#include <inttypes.h>
 #include <string.h>
 
+#include <gfs/base/log.h>
 #include <gfs/base/name.h>
 #include <gfs/ticket/change_log.h>
 
 #include "namespace/journal_priv.h"
 #include "namespace/ns_store_priv.h"
+
+#define LOGGED_MAX 8 /* refused records of one batch */
 
 /* ---- what a record may say ------------------------------------------------------------------ */
 
@@ -134,6 +138,20 @@ static int64_t apply_record(struct gfsi_master_view *tx, struct gfsi_master_dele
     return rc != 0 ? rc : result;
 }
 
+static void log_refused(const Goosefs__V1__JournalEntry *record, int rc)
+{
+    const ProtobufCFieldDescriptor *body =
+        protobuf_c_message_descriptor_get_field(record->base.descriptor, record->body_case);
+    const uint64_t inode = record->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE
+                               ? record->write->inode_id
+                           : record->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_ATTRIBUTES
+                               ? record->set_attributes->inode_id
+                               : 0;
+
+    gfs_info("master", "a delegated change was refused", "change=%s inode=%" PRIu64 " error=%s",
+             body != NULL ? body->name : "none", inode, gfs_err_name(rc));
+}
+
 /* Returns how many records have failed. *out_waits: the next one has to wait for a rename at the origin. */
 static int64_t apply_records(struct gfsi_master_view *tx, struct gfsi_master_delegation *d,
                              const Goosefs__V1__BatchEntry *batch, bool *out_waits)
@@ -148,6 +166,9 @@ static int64_t apply_records(struct gfsi_master_view *tx, struct gfsi_master_del
         const int rc = gfsi_master_journal_decode(body, len, &record, NULL);
         const int64_t result = rc != 0 ? rc : apply_record(tx, d, record);
 
+        if (rc == 0 && result < 0 && result != GFS_EABORTED && failed < LOGGED_MAX) {
+            log_refused(record, (int)result);
+        }
         gfsi_master_journal_free(record);
         if (result == GFS_EIO || result == GFS_ENOMEM) {
             return result;

@@ -236,7 +236,8 @@ bool gfsi_master_delegations_recover(struct gfsi_master_delegations *all)
     entry.batch = &batch;
     if (gfsi_master_propose(all->m, &entry, &failed, NULL) == 0) {
         GFS_LOG_(batch.incomplete ? GFS_LOG_WARN : GFS_LOG_INFO, GFSI_LOG,
-                 "applied the log of a delegation whose client did not end it",
+                 batch.incomplete ? "ended a delegation without its whole log; changes may be lost"
+                                  : "applied the log of a delegation whose client did not end it",
                  "delegation=%" PRIu64 " bytes=%zu failed=%" PRId64 " log_found=%d",
                  batch.delegation, tail.len, failed, !batch.incomplete);
         gfs_metric_add(all->m->count.recoveries, 1);
