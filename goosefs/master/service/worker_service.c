@@ -6,6 +6,7 @@
 
 #include "writeback/decommission_priv.h"
 #include "writeback/follow_priv.h"
+#include "writeback/writers_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 #include "registry/zones_priv.h"
@@ -43,6 +44,7 @@ static int beat(struct gfs_master *m, uint64_t host, const Goosefs__V1__WorkerHe
     worker = *q->worker;
     worker.decommissioned = gfsi_master_is_decommissioned(view, worker.id);
     gfsi_master_placement_beat(m->placement, &worker, host, gfsi_master_now_ms());
+    gfsi_master_writers_beat(m->writers, mono_ms());
     rc = gfsi_master_delegations_beat(m->delegations, q, arena, response);
     rc = rc != 0 ? rc : gfsi_master_follow_uploads(m->follow, view, q, arena, response);
     rc = rc != 0 ? rc : gfsi_master_follow_drops(m->follow, view, q, arena, response);

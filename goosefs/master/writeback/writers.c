@@ -6,6 +6,7 @@
 #include <sys/random.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/hash.h>
 #include <gfs/base/log.h>
 #include <gfs/base/map.h>
@@ -17,6 +18,8 @@
 #include "registry/placement_priv.h"
 
 #define COPIES_OF_MOUNT ".user.file.replication.durable"
+
+#define DEAF_MS (GFSI_WRITER_SILENT / 2) /* without a heartbeat of any worker */
 
 #define HOSTS 4096
 #define LOOK  (GFS_MAP_SCAN_END / 1024) /* the share of the table that each new row looks through */
@@ -30,6 +33,8 @@ struct gfsi_master_writers {
     pthread_mutex_t mutex;
     uint64_t term;
     int64_t term_ms; /* when it began, monotonic */
+    int64_t beat_ms; /* the last heartbeat of any worker */
+    int64_t deaf_ms; /* the end of the last long time without one */
     uint32_t number;
     size_t max;
     uint64_t look_at;          /* a cursor of `rows` */
@@ -60,6 +65,8 @@ int gfsi_master_writers_new(size_t max, struct gfsi_master_writers **out)
     }
 
     w->max = max;
+    w->beat_ms = gfs_clock_mono() / GFS_NS_PER_MS;
+    w->deaf_ms = INT64_MIN;
     if (getrandom(&w->number, sizeof(w->number), 0) < 0 || gfs_hash_secret_init(&w->secret) != 0) {
         free(w);
         return GFS_EIO;
@@ -114,6 +121,27 @@ static struct row *find(struct gfsi_master_writers *w, uint64_t inode_id)
     return GFS_MAP_FIND(&w->rows, inode_id, struct row, link);
 }
 
+static int64_t deaf_until(const struct gfsi_master_writers *w, int64_t now_ms)
+{
+    return now_ms - w->beat_ms > DEAF_MS ? now_ms : w->deaf_ms;
+}
+
+void gfsi_master_writers_beat(struct gfsi_master_writers *w, int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    w->deaf_ms = deaf_until(w, now_ms);
+    w->beat_ms = now_ms;
+}
+
+/* Silence says nothing while this master hears no worker either. */
+static int64_t silent_since(const struct gfsi_master_writers *w, const struct row *row)
+{
+    const int64_t deaf_ms = deaf_until(w, gfs_clock_mono() / GFS_NS_PER_MS);
+
+    return row->writer.heard_ms > deaf_ms ? row->writer.heard_ms : deaf_ms;
+}
+
 void gfsi_master_writers_each(struct gfsi_master_writers *w, uint64_t term,
                               void (*each)(void *arg, const struct gfsi_master_writer *writer),
                               void *arg)
@@ -123,7 +151,7 @@ void gfsi_master_writers_each(struct gfsi_master_writers *w, uint64_t term,
 
     enter_term(w, term);
     GFS_MAP_EACH (row, &w->rows, struct row, link) {
-        if (now_ms - row->writer.heard_ms <= gfsi_master_writer_patience(&row->writer)) {
+        if (now_ms - silent_since(w, row) <= gfsi_master_writer_patience(&row->writer)) {
             each(arg, &row->writer);
         }
     }
@@ -139,6 +167,7 @@ bool gfsi_master_writers_get(struct gfsi_master_writers *w, uint64_t term, uint6
     row = find(w, inode_id);
     if (row != NULL) {
         *out = row->writer;
+        out->heard_ms = silent_since(w, row);
     }
 
     return row != NULL;
@@ -183,7 +212,7 @@ static void forget_silent(struct gfsi_master_writers *w, int64_t now_ms)
             struct row *row = GFS_MAP_ENTRY(at, struct row, link);
 
             at = at->next;
-            if (now_ms - row->writer.heard_ms > 2 * gfsi_master_writer_patience(&row->writer)) {
+            if (now_ms - silent_since(w, row) > 2 * gfsi_master_writer_patience(&row->writer)) {
                 forget(w, row);
             }
         }

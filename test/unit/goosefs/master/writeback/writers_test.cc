@@ -1,6 +1,8 @@
 // What a leader remembers of writers.
 #include <gtest/gtest.h>
 
+#include <gfs/base/clock.h>
+
 extern "C" {
 #include "writeback/writers_priv.h"
 }
@@ -40,6 +42,25 @@ class WriterTable : public testing::Test
     }
     gfsi_master_writers *w = nullptr;
 };
+
+TEST_F(WriterTable, silence_does_not_count_while_no_worker_is_heard)
+{
+    const int64_t now_ms = gfs_clock_mono() / GFS_NS_PER_MS;
+    const int64_t long_ago_ms = now_ms - 2 * GFSI_WRITER_SILENT;
+    gfsi_master_writer writer = {};
+    ASSERT_EQ(Put(7, 1, long_ago_ms), 0);
+    ASSERT_TRUE(gfsi_master_writers_get(w, 1, 7, &writer));
+    EXPECT_EQ(writer.heard_ms, long_ago_ms);
+
+    gfsi_master_writers_beat(w, long_ago_ms);
+    ASSERT_TRUE(gfsi_master_writers_get(w, 1, 7, &writer));
+    EXPECT_GE(writer.heard_ms, now_ms);
+
+    gfsi_master_writers_beat(w, now_ms - 1000);
+    gfsi_master_writers_beat(w, now_ms);
+    ASSERT_TRUE(gfsi_master_writers_get(w, 1, 7, &writer));
+    EXPECT_EQ(writer.heard_ms, now_ms - 1000);
+}
 
 TEST_F(WriterTable, an_old_view_does_not_revive_a_closed_writer)
 {
