@@ -574,10 +574,14 @@ int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,
     const bool changes = begin(lease, method, request, &change);
     pthread_mutex_unlock(&lease->mutex);
 
+    deadline = gfsi_client_deadline(lease->client, deadline);
     rc = gfsi_delegation_flush(lease->delegation, deadline, err);
     rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
     if (changes) {
-        end(lease, method, request, &change, own, rc, rc == 0 ? *out : NULL);
+        /* An earlier try's refusal is reported for one that the deadline has cut short. */
+        const int outcome = rc == GFS_EBUSY && gfs_clock_mono() >= deadline ? GFS_ETIMEOUT : rc;
+
+        end(lease, method, request, &change, own, outcome, rc == 0 ? *out : NULL);
     }
 
     return rc;

@@ -267,6 +267,21 @@ static void changed_node(struct gfsi_names *t, uint64_t node, uint64_t index)
     }
 }
 
+/* A directory that has lost its name has a lease of its own, which nothing recalls. */
+static void changed_name(struct gfsi_names *t, struct gfsi_names_dir *dir, const char *name,
+                         uint64_t index)
+{
+    bool found;
+    const size_t at = gfsi_names_at(dir, name, &found);
+    struct gfsi_names_dir *child = found ? gfsi_names_dir_find(t, dir->names[at]->node.key) : NULL;
+
+    if (child != NULL) {
+        raise_floor(child, index);
+    }
+    gfsi_names_put(t, dir, name, GFSI_NAME_UNKNOWN, NULL, 0);
+    raise_floor(dir, index);
+}
+
 void gfsi_names_changed(struct gfsi_names *t, struct gfsi_names_change *change, uint64_t index)
 {
     for (unsigned i = 0; i < change->n; i++) {
@@ -283,8 +298,7 @@ void gfsi_names_changed(struct gfsi_names *t, struct gfsi_names_change *change, 
         if (index != 0 && id == 0) {
             changed_node(t, change->touched[i].node, index);
         } else if (index != 0 && dir != NULL) {
-            gfsi_names_put(t, dir, change->touched[i].name, GFSI_NAME_UNKNOWN, NULL, 0);
-            raise_floor(dir, index);
+            changed_name(t, dir, change->touched[i].name, index);
         }
     }
 }
