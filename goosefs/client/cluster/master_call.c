@@ -5,6 +5,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
+#include <gfs/client/write.h>
 
 /* How long reads go to the leader after a follower sent one there. */
 #define FOLLOWER_REST_NS (5 * GFS_NS_PER_S)
@@ -36,6 +37,9 @@ struct method {
 static const struct method methods[GFS_CLIENT_N_METHODS] = {GFS_CLIENT_METHODS(ROW)};
 #undef ROW
 
+/* During gfs_client_open_write_unless(), whose call passes through the lease's code. */
+static __thread bool (*caller_gives_up)(void);
+
 /* The state of one call. */
 struct attempt {
     struct gfs_client *client;
@@ -47,6 +51,7 @@ struct attempt {
     const char *reason; /* for the last choice of a target, for the log */
     unsigned refused;   /* tries in a row that failed over certificates */
     int64_t refused_since;
+    bool may_apply; /* a try has failed without a master's refusal */
 };
 
 static unsigned first_target(struct attempt *a)
@@ -148,6 +153,15 @@ static bool is_refused(struct attempt *a, const struct gfs_rpc_result *result)
     return a->client->hasty;
 }
 
+/* Only while it is certain that no try takes effect. */
+static bool gives_up(struct attempt *a, int code)
+{
+    a->may_apply |= code != GFS_EBUSY && code != GFS_ENOTLEADER;
+    return code == GFS_EBUSY && !a->may_apply &&
+           a->method == &methods[GFS_CLIENT_METHOD_open_write] && caller_gives_up != NULL &&
+           caller_gives_up();
+}
+
 static int try_once(struct attempt *a, const ProtobufCMessage *request, ProtobufCMessage **out,
                     struct gfs_rpc_result *result, struct gfs_err *err)
 {
@@ -200,7 +214,7 @@ int gfsi_client_ask_masters(struct gfs_client *client, enum gfs_client_method me
         if (gfsi_client_closed(client)) {
             return gfs_err_set(err, GFS_ECANCELLED, "the client is closed");
         }
-        if (!is_temporary(rc)) {
+        if (!is_temporary(rc) || gives_up(&a, rc)) {
             return gfs_err_set(err, rc, "%s", gfs_err_text(&now, rc));
         }
 
@@ -277,6 +291,16 @@ int gfs_client_call(struct gfs_client *client, enum gfs_client_method method,
     request = prove(client, method, request, &copy);
     return lease != NULL ? gfsi_lease_call(lease, method, request, out, deadline, err)
                          : gfsi_client_ask_masters(client, method, request, out, deadline, err);
+}
+
+int gfs_client_open_write_unless(struct gfs_client *client,
+                                 const Goosefs__V1__OpenWriteRequest *request, bool (*stop)(void),
+                                 Goosefs__V1__OpenWriteResponse **out, struct gfs_err *err)
+{
+    caller_gives_up = stop;
+    const int rc = gfs_client_open_write(client, request, out, 0, err);
+    caller_gives_up = NULL;
+    return rc;
 }
 
 int gfs_client_call_master(struct gfs_client *client, size_t i, enum gfs_client_method method,

@@ -218,8 +218,7 @@ static int fill_holes(struct gfs_writer *w, uint64_t from, uint64_t to, int64_t 
     return rc == 0 || rc == GFS_ESTALE ? 0 : lose(w, rc, err); /* a removed file has no readers */
 }
 
-/* With `turn`, before the file gets zeros up to `to`. */
-static int cut_ragged(struct gfs_writer *w, uint64_t to, int64_t deadline, struct gfs_err *err)
+int gfsi_writer_cut_ragged(struct gfs_writer *w, uint64_t to, int64_t deadline, struct gfs_err *err)
 {
     struct gfsi_write_request request = {
         .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = w->state.length};
@@ -245,7 +244,7 @@ int gfs_writer_pwrite(struct gfs_writer *w, const void *buf, size_t size, uint64
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     atomic_fetch_sub(&w->callers, 1);
     int rc = check_room(w, offset + size, deadline, err);
-    rc = rc < 0 ? rc : cut_ragged(w, offset, deadline, err);
+    rc = rc < 0 ? rc : gfsi_writer_cut_ragged(w, offset, deadline, err);
     rc = rc < 0 ? rc : fill_holes(w, offset, offset + size, deadline, err);
     if (rc < 0) {
         return rc;
@@ -283,11 +282,15 @@ static int shrink(struct gfs_writer *w, struct gfsi_write_request *request, int6
     pthread_mutex_unlock(&w->mutex);
 
     int rc = tells ? gfsi_writer_report(w, GFSI_REPORT_LENGTH, deadline, err) : 0;
-    rc = rc == 0 || rc == GFS_ESTALE ? gfsi_writer_change(w, request, deadline, err)
-                                     : lose(w, rc, err);
+    const bool sends = rc == 0 || rc == GFS_ESTALE;
+    rc = sends ? gfsi_writer_change(w, request, deadline, err) : lose(w, rc, err);
+
+    /* After a timeout the workers may still cut the file, so its former end can't be promised any more. */
+    const bool in_doubt = sends && rc != GFS_ENOSPC && (gfs_err_retryable(rc) || rc == GFS_EPROTO);
+    w->ragged |= in_doubt;
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    if (rc < 0) {
+    if (rc < 0 && !in_doubt) {
         note_change(w, before);
     } else {
         gfsi_holes_truncate(&w->holes, request->offset);
@@ -308,8 +311,9 @@ int gfs_writer_truncate(struct gfs_writer *w, uint64_t length, int64_t deadline,
         return shrink(w, &request, deadline, err);
     }
     int rc = check_room(w, length, deadline, err);
-    rc = rc < 0 ? rc : cut_ragged(w, length, deadline, err);
+    rc = rc < 0 ? rc : gfsi_writer_cut_ragged(w, length, deadline, err);
     rc = rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);
+    w->ragged = rc < 0;
     if (rc == 0) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
         note_change(w, length);

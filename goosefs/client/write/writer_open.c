@@ -28,7 +28,8 @@ static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__Fil
         w->state = (struct gfs_writer_state){.node = info->node,
                                              .length = info->length,
                                              .mtime_ms = info->mtime_ms,
-                                             .mtime_ns = info->mtime_ns};
+                                             .mtime_ns = info->mtime_ns,
+                                             .inode_id = info->id};
         gfsi_holes_init(&w->holes, grant->holes, grant->n_holes, info->length);
         /* The entry that begins a new version drops those of the former one. */
         w->told_holes = w->tells_holes = grant->n_holes > 0 && !grant->copy;

@@ -97,7 +97,7 @@ struct gfs_writer {
     atomic_bool begun;   /* a change has succeeded, so a copy in doubt means a later reboot */
     int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
     bool untold;         /* the same: the masters don't know that a copy lacks something */
-    bool ragged;         /* the same: copies may have bytes of a failed write behind the end */
+    bool ragged;         /* the same: copies may have bytes of a failed change behind the end */
     bool unfenced; /* the same: a copy's worker may still carry out a change that has timed out */
     bool brings;   /* the same: the file's present bytes are on their way to the workers */
     bool brought;  /* the same: the workers have some of these bytes */
@@ -142,6 +142,9 @@ bool gfsi_writer_may_pass(int code);
 /* With `turn`. Carries a change out on all copies; see gfs_writer_pwrite. */
 int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request, int64_t deadline,
                        struct gfs_err *err);
+/* With `turn`, before the file gets zeros up to `to`: removes what a failed change may have left behind its end. */
+int gfsi_writer_cut_ragged(struct gfs_writer *w, uint64_t to, int64_t deadline,
+                           struct gfs_err *err);
 /* With `turn`. Files that nothing was written to are made, so that the workers have something to upload. */
 int gfsi_writer_make_all(struct gfs_writer *w, int64_t deadline, struct gfs_err *err);
 

@@ -234,7 +234,10 @@ static int finish(struct gfs_writer *w, enum gfs_data_type type, int64_t deadlin
 {
     struct gfsi_write_request request = {.client = w->client, .type = type};
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
-    const int rc = gfsi_writer_make_all(w, deadline, err);
+    int rc = gfsi_writer_make_all(w, deadline, err);
+    if (rc == 0 && type == GFS_DATA_SYNC) { /* a successor adopts the workers' length */
+        rc = gfsi_writer_cut_ragged(w, UINT64_MAX, deadline, err);
+    }
     return rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);
 }
 

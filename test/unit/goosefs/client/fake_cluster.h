@@ -247,12 +247,12 @@ class FakeWorker
     // The file that is written; none: it was not made.
     std::optional<std::string> Written()
     {
-        std::lock_guard<std::mutex> guard(mutex_);
+        std::lock_guard<std::mutex> guard(file_mutex_);
         return written_;
     }
     void SetWritten(std::optional<std::string> bytes)
     {
-        std::lock_guard<std::mutex> guard(mutex_);
+        std::lock_guard<std::mutex> guard(file_mutex_);
         written_ = std::move(bytes);
     }
     std::atomic<int> write_status{0}; // answer each change so
@@ -279,6 +279,8 @@ class FakeWorker
     std::mutex mutex_;
     std::vector<std::thread> threads_;
     std::set<int> fds_;
-    std::optional<std::string> written_;
     std::string proven_; // the last answer
+    // Pings don't wait for it: under a sanitizer, a large change takes longer than a client waits for a ping.
+    std::mutex file_mutex_;
+    std::optional<std::string> written_;
 };

@@ -121,7 +121,7 @@ bool FakeWorker::Change(int fd, const gfs_data_header &request, const gfs_data_t
         header.status = static_cast<int16_t>(fails ? fails(request.type) : 0);
     }
     {
-        std::lock_guard<std::mutex> guard(mutex_);
+        std::lock_guard<std::mutex> guard(file_mutex_);
         if (header.status == 0 && request.type == GFS_DATA_SNAPSHOT) {
             written_ = !written_
                            ? ""

@@ -186,4 +186,30 @@ TEST_F(WriteFaultsTest, BytesOfAFailedWriteDoNotAppearWhenTheFileGrows)
     }
 }
 
+TEST_F(WriteFaultsTest, ASyncRemovesWhatAFailedChangeHasLeftBehindTheEnd)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("ab", 0), 0) << err_.text;
+    for (const bool by_truncate : {false, true}) {
+        workers_[0]->write_status = workers_[1]->write_status = GFS_EFBIG;
+        EXPECT_EQ(by_truncate ? gfs_writer_truncate(writer_, 9, 0, &err_) : Write("refused", 2),
+                  GFS_EFBIG);
+        workers_[0]->write_status = workers_[1]->write_status = 0;
+        workers_[1]->SetWritten("abref");
+        ExpectBoth("ab");
+    }
+}
+
+TEST_F(WriteFaultsTest, ATruncationThatHasTimedOutLeavesALengthThatAllWorkersHave)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abcdef", 0), 0) << err_.text;
+    workers_[0]->write_status = workers_[1]->write_status = GFS_EUNAVAIL;
+    EXPECT_LT(gfs_writer_truncate(writer_, 2, In(kSecond), &err_), 0);
+    workers_[0]->write_status = workers_[1]->write_status = 0;
+    workers_[0]->SetWritten("ab");
+    ExpectBoth("ab");
+    EXPECT_EQ(Progress().back().length, 2U);
+}
+
 } // namespace

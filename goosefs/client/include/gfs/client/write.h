@@ -31,6 +31,7 @@ struct gfs_writer_state {
     int64_t mtime_ms;    /* of the last change */
     uint32_t mtime_ns;   /* behind it, less than a million */
     uint64_t hole_bytes; /* of `length`, those that are known never to have been written */
+    uint64_t inode_id;
 };
 
 enum gfs_writer_from {
@@ -54,6 +55,7 @@ int gfs_writer_pwrite(struct gfs_writer *writer, const void *buf, size_t size, u
 ssize_t gfs_writer_pread(struct gfs_writer *writer, void *buf, size_t size, uint64_t offset,
                          int64_t deadline, struct gfs_err *err);
 
+/* If the workers do not answer, the call fails and this writer goes on with the shorter file. */
 int gfs_writer_truncate(struct gfs_writer *writer, uint64_t length, int64_t deadline,
                         struct gfs_err *err);
 
@@ -98,6 +100,12 @@ int gfs_client_sync_version(struct gfs_client *client, const Goosefs__V1__FileIn
 /* Returns when the origin has a file that was closed. GFS_EIO: it refuses the file, or nothing has succeeded for the time
  * that other calls have. The workers keep the file, and go on trying. A large one takes as long as it takes. */
 int gfs_client_wait_for_origin(struct gfs_client *client, uint64_t inode_id, struct gfs_err *err);
+
+/* gfs_client_open_write(), which waits while another client writes the file. The calling thread polls `stop` meanwhile. Once that
+ * returns true, the result is GFS_EBUSY, and the request has no effect, now or later. */
+int gfs_client_open_write_unless(struct gfs_client *client,
+                                 const Goosefs__V1__OpenWriteRequest *request, bool (*stop)(void),
+                                 Goosefs__V1__OpenWriteResponse **out, struct gfs_err *err);
 
 #ifdef __cplusplus
 }
