@@ -23,6 +23,7 @@
 #include "inode/pages.h"
 #include "inode/readers.h"
 #include "inode/removed.h"
+#include "inode/tombstone.h"
 #include "locks/lock_owners.h"
 #include "locks/locks.h"
 #include "ops/sent_back.h"
@@ -71,6 +72,7 @@ struct gfs_fuse {
     struct gfsi_fuse_lock_owners lock_owners;
     struct gfsi_fuse_removed *removed;
     atomic_uint notifying;           /* page_notify.c */
+    atomic_bool shutting_down;       /* new requests get ENOTCONN */
     atomic_uint forgets;             /* calls of gfs_fuse_forget */
     bool splice;                     /* replies may come straight from a worker's file */
     struct gfsi_fuse_worker *pool;   /* GFS_FUSE_THREADS_MAX */
@@ -113,9 +115,10 @@ struct gfsi_fuse_worker {
     struct gfs_session_slot *slot; /* that has the request; NULL if the kernel resends */
     bool again;                    /* the request being served was served before, perhaps */
     atomic_llong since;            /* when it was read, monotonic ns; 0: none is being served */
-    const void *locked; /* the request buffer, once its pages were to be locked in memory */
-    int64_t touched;    /* when they were written to, monotonic ns */
-    bool parked;        /* under the pool's mutex, as are the next two */
+    char *locked; /* the request buffer, once its pages were to be locked in memory */
+    size_t locked_size;
+    int64_t touched; /* when they were written to, monotonic ns */
+    bool parked;     /* under the pool's mutex, as are the next two */
     struct gfsi_fuse_worker *next_parked;
     pthread_cond_t resumed;
     bool expected;             /* `waiting` has counted it since it was resumed or added */
@@ -140,6 +143,8 @@ struct gfsi_fuse_worker {
 
     _Atomic uint64_t unique;      /* the kernel's number of the request it has; 0: none */
     _Atomic uint64_t interrupted; /* the request whose caller got a signal */
+    _Atomic uint64_t abandonable; /* the latest request that changes nothing */
+    bool cancellable, cancelled;  /* its wait for another machine's writer */
 };
 
 /* worker.c: the calling thread's, NULL outside the pool. */
@@ -150,8 +155,15 @@ void gfsi_fuse_pool_join(struct gfs_fuse *fuse);
  */
 unsigned gfsi_fuse_pool_load(const struct gfs_fuse *fuse, int64_t *out_oldest_ns);
 
-/* interrupt.c. True when the request is an interrupt: then it has been answered. */
+/* shutdown.c. For a pool thread that has ended; the first one closes the open files. */
+void gfsi_fuse_shutdown_if_disconnected(struct gfs_fuse *fuse);
+/* Main thread, while the pool still serves. Ends the process if the files are not closed within 20 s. */
+void gfsi_fuse_shutdown_now(struct gfs_fuse *fuse);
+
+/* interrupt.c. True when the request is an interrupt, or comes during the shutdown: then it has been answered. */
 bool gfsi_fuse_interrupt_take(struct gfs_fuse *fuse, const struct fuse_buf *buf);
+/* The calling thread's request changes nothing, so it may go on after its caller has got EINTR. */
+void gfsi_fuse_interrupt_allow(void);
 /* Main thread: answers the requests that have waited long enough. Milliseconds to the next look, or
  * -1. */
 int gfsi_fuse_interrupt_look(struct gfs_fuse *fuse);
@@ -196,6 +208,8 @@ int gfsi_fuse_channel_handshake(struct gfs_fuse *fuse, struct gfs_err *err);
 bool gfsi_fuse_channel_negotiated(const struct gfs_fuse *fuse, uint64_t flag, bool fallback);
 /* Executes again what a predecessor left in the slots that fall to this worker. */
 void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w);
+/* Between two requests: frees the pages of the calling thread's request buffer. */
+void gfsi_fuse_channel_release_buffer(struct gfsi_fuse_worker *w);
 
 /* page_notify.c: the caller's request must hold no page of the node. `length` 0: to the end. Returns 0 or -errno. */
 int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t offset,
@@ -243,14 +257,14 @@ void gfsi_fuse_op_readdirplus(fuse_req_t req, fuse_ino_t node, size_t size, off_
                               struct fuse_file_info *fi);
 void gfsi_fuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 
-/* ops_write.c, ops_change.c: for backends that can write. */
+/* ops_write.c, ops_change.c, ops_remove.c: for backends that can write. */
 extern const struct fuse_lowlevel_ops gfsi_fuse_write_ops;
 bool gfsi_fuse_handle_writes(uint64_t handle);
 int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
                           const struct gfs_fuse_change *change);
 /* Others than size and date of a file that may be open here. */
 void gfsi_fuse_attr_changed(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr);
-void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi);
+int gfsi_fuse_open_writer(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_info *fi);
 /* Makes a handle for writing. `w`: the file's writer, which is given back, or NULL: the first change opens one.
  * `version`: of which the kernel may keep pages, or 0. */
 int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
@@ -260,8 +274,9 @@ bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t 
 void gfsi_fuse_release_writer(struct gfs_fuse *fuse, uint64_t node);
 /* Answers and returns true when a client may not give this name. */
 bool gfsi_fuse_refuse_name(fuse_req_t req, const char *name);
-/* False: the file does not have its hidden name, or not yet. */
-bool gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir);
+/* False: the file does not have its hidden name yet, or is in use beyond the caller's `handles`. */
+bool gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir, uint32_t handles);
+void gfsi_fuse_op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t lookups);
 void gfsi_fuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode,
                          struct fuse_file_info *fi);
 void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,
@@ -370,7 +385,7 @@ void gfsi_fuse_reply_result(fuse_req_t req, int rc);   /* 0, or an error */
 void gfsi_fuse_reply_errno(fuse_req_t req, int error); /* 0: success */
 /* A backend has answered GFS_ESTALE to a change of this node of the kernel, which then asks for its attributes. */
 void gfsi_fuse_renew(struct gfs_fuse *fuse, fuse_ino_t node);
-/* Whether the caller is in a directory that was removed: see gfsi_fuse_judged_gone. */
+/* After GFS_ESTALE: whether the node was removed here, or is a removed directory that the caller is in (gfsi_fuse_judged_gone). */
 bool gfsi_fuse_is_in_removed(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse_attr *out);
 /* After `rc` for this name. Others have removed the directory twice while its path was looked up: then there is no such file, as
  * on a local disk. */

@@ -1,6 +1,7 @@
 /* goosefs-fuse: shows a GooseFS namespace as a mount. */
 #include <errno.h>
 #include <limits.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -293,6 +294,11 @@ static int run_mount(struct app *app, const char *mountpoint, const char *path)
     app->mountpoint = mountpoint;
     app->kernel = gfs_kernel_running();
     gethostname(app->host, sizeof(app->host) - 1);
+
+    /* One thread fills the caches and another evicts. With an arena for each, a writer would exceed its memory budget. */
+    if (gfs_cfg_bool(app->cfg, "goosefs.fuse.writable")) {
+        mallopt(M_ARENA_MAX, 2);
+    }
 
     int rc = set_up(app, path, &err);
 

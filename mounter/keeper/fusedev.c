@@ -319,3 +319,11 @@ int gfsi_keeper_fusedev_abort(uint32_t minor, struct gfs_err *err)
                ? 0
                : gfs_err_set_errno(err, errno, "aborting connection %u", minor);
 }
+
+bool gfsi_keeper_fusedev_disconnect(const struct gfsi_keeper_fusedev *dev)
+{
+    /* The control file is this connection's if the device is still alive afterwards. */
+    int fd gfs_auto_fd = dev->fd >= 0 ? open_control(dev->minor, "abort", O_WRONLY) : -1;
+
+    return !gfsi_keeper_fusedev_alive(dev) || (fd >= 0 && write(fd, "1", 1) == 1);
+}

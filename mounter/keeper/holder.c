@@ -193,8 +193,8 @@ static void begin_stop(struct gfsi_holder *h)
             gfsi_keeper_client_act(m, gfsi_keeper_life_unmounted(&m->life));
         }
         gfsi_keeper_conn_answer(h, m, ~0U, GFS_EABORTED, "the keeper is stopping");
-        /* Files that are still open there are lost: no client will serve them. */
-        if (gfsi_keeper_fusedev_alive(&m->dev)) {
+        /* If files are still open there, the client then commits what was written to them, and exits. */
+        if (!gfsi_keeper_fusedev_disconnect(&m->dev)) {
             gfsi_keeper_mount_kill(m, SIGKILL);
         }
     }

@@ -38,6 +38,14 @@ mount_twice() {
     done
 }
 
+expect_all_records_applied() {
+    ! grep "had no effect" "$STATE"/node/up/log/up-master-*.log || fail "the masters have refused acknowledged changes"
+}
+
+has_no_hidden_names() {
+    goosefs fs persist / && [ -z "$(find "$ORIGIN" -name '.goosefs.open-*')" ]
+}
+
 # victims_of KIND: one of the processes of that kind, or all masters.
 victims_of() {
     local found=()

@@ -231,7 +231,7 @@ def removed_tree(tree):
     send(signal.SIGKILL, client())
     send(signal.SIGKILL, masters())
     assert os.listdir(SECOND / name) == []
-    eventually("an empty tree", lambda: not list((ORIGIN / name).rglob("file")))
+    eventually("an empty tree", lambda: not os.listdir(ORIGIN / name))
 
 
 def change_looked_up_names(top, n):

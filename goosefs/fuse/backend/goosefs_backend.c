@@ -177,10 +177,11 @@ static int backend_lookup(void *ctx, uint64_t parent, const char *name, struct g
     }
     gfsi_fuse_goosefs_attr(b, response->info, out);
     out->index = response->index;
-    if (opener != 0) {
-        gfsi_fuse_looked_up_put(b->looked_up, node_of(b, response->info), opener, response);
-    } else if (response->info->open ||
-               b->number != 0) { /* it may be another one when it is opened */
+    if (b->number != 0 && !response->info->directory) {
+        gfsi_fuse_looked_up_keep(b->looked_up, response->info->id, opener != 0, response);
+    } else if (opener != 0) {
+        gfsi_fuse_looked_up_put(b->looked_up, response->info->node, opener, response);
+    } else if (response->info->open) { /* it may be another one when it is opened */
         goosefs__v1__lookup_response__free_unpacked(response, NULL);
     } else {
         gfsi_fuse_looked_up_put(b->looked_up, response->info->node, 0, response);
@@ -202,6 +203,19 @@ static bool recall(const struct gfsi_fuse_goosefs_backend *b, uint64_t node,
     gfsi_fuse_goosefs_attr(b, known->info, out);
     out->index = known->index;
     gfsi_fuse_looked_up_put(b->looked_up, node, opener, known); /* for the open */
+    return true;
+}
+
+static bool backend_last_attr(void *ctx, uint64_t node, struct gfs_fuse_attr *out)
+{
+    const struct gfsi_fuse_goosefs_backend *b = ctx;
+    Goosefs__V1__LookupResponse *last = gfsi_fuse_looked_up_dup_last(b->looked_up, node);
+
+    if (last == NULL) {
+        return false;
+    }
+    gfsi_fuse_goosefs_attr(b, last->info, out);
+    goosefs__v1__lookup_response__free_unpacked(last, NULL);
     return true;
 }
 
@@ -283,6 +297,11 @@ static int backend_open(void *ctx, uint64_t node, struct gfs_fuse_attr *out, voi
     struct gfs_client_file *file = NULL;
     struct gfs_err err = GFS_ERR_INIT;
     int rc = known != NULL ? 0 : get_ticket(b, node, &response, &err);
+
+    if (rc == GFS_ESTALE && gfs_fuse_is_opening()) {
+        known = gfsi_fuse_looked_up_dup_last(b->looked_up, node);
+        rc = known != NULL && known->info->ticket.len > 0 ? 0 : rc;
+    }
     const Goosefs__V1__FileInfo *info = known != NULL ? known->info
                                         : rc == 0     ? response->info
                                                       : NULL;
@@ -412,10 +431,14 @@ static int backend_readlink(void *ctx, uint64_t node, char *out, size_t size)
     struct gfs_err err = GFS_ERR_INIT;
     int rc = get_status(b->client, "", node, b->number != 0, false, 0, &response, &err);
 
-    if (rc != 0) {
+    Goosefs__V1__LookupResponse *last =
+        rc == GFS_ESTALE ? gfsi_fuse_looked_up_dup_last(b->looked_up, node) : NULL;
+
+    if (rc != 0 && last == NULL) {
         return fail("readlink", rc, &err);
     }
-    rc = gfs_str_copy(out, size, response->info->link);
+    rc = gfs_str_copy(out, size, (last != NULL ? last->info : response->info)->link);
+    goosefs__v1__lookup_response__free_unpacked(last, NULL);
     goosefs__v1__get_status_response__free_unpacked(response, NULL);
     return rc;
 }
@@ -443,7 +466,7 @@ static void backend_tell(void *ctx, const struct gfs_fuse_attr *attr, int64_t *a
 
 const struct gfs_fuse_backend_ops gfsi_fuse_goosefs_backend_ops = {READING};
 const struct gfs_fuse_backend_ops gfsi_fuse_goosefs_writable_ops = {
-    READING, .writing = &gfsi_fuse_goosefs_write_ops};
+    READING, .last_attr = backend_last_attr, .writing = &gfsi_fuse_goosefs_write_ops};
 
 int gfsi_fuse_goosefs_resolve(struct gfs_client *client, const char *path, int64_t deadline,
                               uint64_t *out_ino, struct gfs_err *err)

@@ -16,7 +16,12 @@ int gfsi_fuse_goosefs_lock(void *ctx, uint64_t node, const struct gfs_fuse_lock 
     struct gfs_err err = GFS_ERR_INIT;
     uint8_t id[16];
 
-    gfs_fuse_operation_id(id);
+    /* A retry is no part of the kernel's present request: a successor would take its result for that request's. */
+    if (want->again) {
+        gfs_client_operation_id(id);
+    } else {
+        gfs_fuse_operation_id(id);
+    }
     request.operation_id = (ProtobufCBinaryData){.data = id, .len = sizeof(id)};
     request.id = node;
     request.client = b->number;

@@ -39,10 +39,16 @@ static int fail(const char *op, int rc, const struct gfs_err *err)
     return rc;
 }
 
+/* The masters refuse the report of a writer that they have given up. */
+static int fail_report(const char *op, int rc, const struct gfs_err *err)
+{
+    return fail(op, rc == GFS_EPRECONDITION ? GFS_EIO : rc, err);
+}
+
 /* open(2) has waited for nothing, or bytes are gone: an operator has to find out why. */
 static int fail_open(uint64_t id, int rc, const struct gfs_err *err)
 {
-    if (gfs_err_retryable(rc) || rc == GFS_EIO) {
+    if ((gfs_err_retryable(rc) || rc == GFS_EIO) && !gfs_fuse_is_cancelled()) {
         gfs_warn("fuse", "a file can't be opened to write", "inode=%llu error=%s",
                  (unsigned long long)id, GFS_Q(gfs_err_text(err, rc)));
         return rc;
@@ -124,7 +130,7 @@ static int open_once(const struct gfsi_fuse_goosefs_backend *b,
     bool copies = false;
 
     request->operation_id = new_operation(&op);
-    int rc = gfs_client_open_write(b->client, request, &response, 0, err);
+    int rc = gfs_client_open_write_unless(b->client, request, gfs_fuse_try_cancel, &response, err);
     if (rc == 0 && (response->info == NULL || response->write == NULL)) {
         rc = GFS_EPROTO;
     } else if (rc == 0) {
@@ -196,7 +202,7 @@ static int backend_flush(void *ctx, void *writer)
     int rc = gfs_writer_flush(writer, 0, &err);
 
     (void)ctx;
-    return rc == 0 ? 0 : fail("flush", rc, &err);
+    return rc == 0 ? 0 : fail_report("flush", rc, &err);
 }
 
 static int backend_sync(void *ctx, void *writer)
@@ -205,7 +211,7 @@ static int backend_sync(void *ctx, void *writer)
     int rc = gfs_writer_sync(writer, 0, &err);
 
     (void)ctx;
-    return rc >= 0 ? rc : fail("sync", rc, &err);
+    return rc >= 0 ? rc : fail_report("sync", rc, &err);
 }
 
 static void backend_stat(void *ctx, void *writer, struct gfs_fuse_attr *inout)
@@ -236,11 +242,15 @@ static void backend_set_mtime(void *ctx, void *writer, int64_t mtime_ms, uint32_
 
 static int backend_close_writer(void *ctx, void *writer)
 {
+    const struct gfsi_fuse_goosefs_backend *b = ctx;
     struct gfs_err err = GFS_ERR_INIT;
-    int rc = gfs_writer_close(writer, 0, &err);
+    struct gfs_writer_state state;
 
-    (void)ctx;
-    return rc == 0 ? 0 : fail("close", rc, &err);
+    gfs_writer_stat(writer, &state);
+    gfsi_fuse_looked_up_drop(b->looked_up, state.inode_id);
+
+    const int rc = gfs_writer_close(writer, 0, &err);
+    return rc == 0 ? 0 : fail_report("close", rc, &err);
 }
 
 static bool backend_is_through(void *ctx, void *writer)

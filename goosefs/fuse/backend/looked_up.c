@@ -8,7 +8,8 @@
 
 #define PLACES  256 /* a newer answer takes the place of an older one */
 #define SOON_NS (50 * GFS_NS_PER_MS)
-#define KEPT_NS (2 * GFS_NS_PER_S) /* for one opener */
+#define KEPT_NS (2 * GFS_NS_PER_S) /* for one opener, or all */
+#define ALL     UINT64_MAX
 
 struct place {
     Goosefs__V1__LookupResponse *response;
@@ -19,6 +20,7 @@ struct place {
 struct gfsi_fuse_looked_up {
     pthread_mutex_t mutex;
     struct place places[PLACES];
+    int64_t keep_until;
 };
 
 struct gfsi_fuse_looked_up *gfsi_fuse_looked_up_new(void)
@@ -85,4 +87,66 @@ Goosefs__V1__LookupResponse *gfsi_fuse_looked_up_take(struct gfsi_fuse_looked_up
     }
     place->response = NULL;
     return response;
+}
+
+/* An answer from a listing has no ticket. */
+static bool adds_nothing(const Goosefs__V1__FileInfo *info, const Goosefs__V1__FileInfo *kept)
+{
+    return info->ticket.len == 0 && kept->ticket.len > 0 && info->node == kept->node &&
+           info->length == kept->length && info->rights == kept->rights;
+}
+
+static bool is_kept(const struct place *place, uint64_t node, int64_t now)
+{
+    return place->response != NULL && place->node == node && place->opener == ALL &&
+           now - place->at <= KEPT_NS;
+}
+
+void gfsi_fuse_looked_up_keep(struct gfsi_fuse_looked_up *table, uint64_t node, bool wanted,
+                              Goosefs__V1__LookupResponse *response)
+{
+    const struct place now = {response, node, ALL, gfs_clock_mono()};
+
+    if (table != NULL) {
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
+        struct place *place = place_of(table, node, ALL);
+
+        if (is_kept(place, node, now.at) ? !adds_nothing(response->info, place->response->info)
+                                         : wanted || now.at < table->keep_until) {
+            response = place->response;
+            *place = now;
+        }
+    }
+    goosefs__v1__lookup_response__free_unpacked(response, NULL);
+}
+
+void gfsi_fuse_looked_up_drop(struct gfsi_fuse_looked_up *table, uint64_t node)
+{
+    goosefs__v1__lookup_response__free_unpacked(gfsi_fuse_looked_up_take(table, node, ALL), NULL);
+}
+
+Goosefs__V1__LookupResponse *gfsi_fuse_looked_up_dup_last(struct gfsi_fuse_looked_up *table,
+                                                          uint64_t node)
+{
+    if (table == NULL) {
+        return NULL;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
+    const struct place *place = place_of(table, node, ALL);
+    const int64_t now = gfs_clock_mono();
+
+    table->keep_until = now + KEPT_NS;
+    if (!is_kept(place, node, now)) {
+        return NULL;
+    }
+
+    const size_t size = goosefs__v1__lookup_response__get_packed_size(place->response);
+    uint8_t *packed gfs_auto_free = malloc(size);
+
+    if (packed == NULL) {
+        return NULL;
+    }
+    goosefs__v1__lookup_response__pack(place->response, packed);
+    return goosefs__v1__lookup_response__unpack(NULL, size, packed);
 }

@@ -6,6 +6,7 @@
 #ifndef GFSI_LOOKED_UP_H
 #define GFSI_LOOKED_UP_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "goosefs_master.pb-c.h"
@@ -23,5 +24,17 @@ void gfsi_fuse_looked_up_put(struct gfsi_fuse_looked_up *table, uint64_t node, u
 /* The answer that was put for this node and opener, the caller's to free; NULL: there is none. */
 Goosefs__V1__LookupResponse *gfsi_fuse_looked_up_take(struct gfsi_fuse_looked_up *table,
                                                       uint64_t node, uint64_t opener);
+
+/* On a writable mount, a call by path finds its node gone only if it overlaps the removal. So the node's last lookup is as good an
+ * answer for any caller. A lookup is kept for two seconds, if a request has asked for one within that time or if it replaces one.
+ *
+ * Takes the response. `wanted`: it is kept in any case. */
+void gfsi_fuse_looked_up_keep(struct gfsi_fuse_looked_up *table, uint64_t node, bool wanted,
+                              Goosefs__V1__LookupResponse *response);
+/* The file was written here. */
+void gfsi_fuse_looked_up_drop(struct gfsi_fuse_looked_up *table, uint64_t node);
+/* A copy, the caller's to free; NULL: none is kept. */
+Goosefs__V1__LookupResponse *gfsi_fuse_looked_up_dup_last(struct gfsi_fuse_looked_up *table,
+                                                          uint64_t node);
 
 #endif

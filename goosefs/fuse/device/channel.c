@@ -81,6 +81,7 @@ static void make_present(void *buf, size_t size, bool writes)
     if (w != NULL && w->locked != buf) {
         (void)mlock(buf, last + 1);
         w->locked = buf;
+        w->locked_size = last + 1;
         w->touched = -TOUCH_NS;
     }
     if (w != NULL && writes) {
@@ -95,6 +96,20 @@ static void make_present(void *buf, size_t size, bool writes)
         bytes[i] = 0;
     }
     bytes[last] = 0;
+}
+
+void gfsi_fuse_channel_release_buffer(struct gfsi_fuse_worker *w)
+{
+    const size_t page = (size_t)getpagesize();
+    const size_t head = -(uintptr_t)w->locked % page; /* partial pages have other data, too */
+
+    if (w->locked != NULL && w->locked_size >= head + page) {
+        const size_t size = (w->locked_size - head) / page * page;
+
+        (void)munlock(w->locked + head, size);
+        (void)madvise(w->locked + head, size, MADV_DONTNEED);
+        w->locked = NULL;
+    }
 }
 
 static void make_slot_present(struct gfs_session_slot *slot)

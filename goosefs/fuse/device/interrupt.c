@@ -1,9 +1,11 @@
-/* FUSE_INTERRUPT: a process that waits for a reply got a signal, perhaps SIGKILL. The kernel keeps
- * it waiting once a client has taken its request, so the request is answered with EINTR when the
- * backend has worked at it for the grace time. (Not at once: a program that gets signals all the
- * time would see EINTR, which other file systems do not return.) The backend call goes on in its
- * thread until it ends; its reply finds no request any more (ENOENT) and is dropped. The pool grows
- * meanwhile (worker.c).
+/* FUSE_INTERRUPT: a process that waits for a reply got a signal, perhaps SIGKILL. The kernel keeps it waiting once a client has
+ * taken its request, and does not say which signal it was. Nothing happens before the request is as old as the grace time, or a
+ * program that gets signals all the time would see EINTR, which other file systems do not return. Then:
+ *
+ * - A request that changes nothing is *abandoned*: the main thread answers EINTR. The backend call goes on in its thread until it
+ *   ends; its reply finds no request any more (ENOENT) and is dropped. The pool grows meanwhile (worker.c).
+ * - A change that still waits for another machine's writer is *cancelled*: its own thread stops, and answers EINTR.
+ * - Any other change runs to its end, as on a local disk. Behind an EINTR, it would overtake what its caller does next.
  *
  * The library's own handling is not used: it takes one lock for all requests, and its callback runs
  * under it. */
@@ -45,6 +47,11 @@ bool gfsi_fuse_interrupt_take(struct gfs_fuse *fuse, const struct fuse_buf *buf)
     } in;
     uint64_t one = 1;
 
+    if (atomic_load(&fuse->shutting_down)) {
+        memcpy(&in.header, buf->mem, sizeof(in.header));
+        answer(fuse, in.header.unique, ENOTCONN);
+        return true;
+    }
     if (buf->size < sizeof(in)) {
         return false;
     }
@@ -68,10 +75,39 @@ bool gfsi_fuse_interrupt_take(struct gfs_fuse *fuse, const struct fuse_buf *buf)
     return true;
 }
 
+void gfsi_fuse_interrupt_allow(void)
+{
+    struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
+
+    atomic_store(&w->abandonable, atomic_load(&w->unique));
+}
+
+static bool is_in_grace(const struct gfsi_fuse_worker *w)
+{
+    return gfs_clock_mono() - atomic_load(&w->since) < w->fuse->config.interrupt_grace_ns;
+}
+
+bool gfs_fuse_try_cancel(void)
+{
+    struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
+
+    if (w == NULL || !w->cancellable) {
+        return false;
+    }
+    w->cancelled = atomic_load(&w->interrupted) == atomic_load(&w->unique) && !is_in_grace(w);
+    return w->cancelled;
+}
+
+bool gfs_fuse_is_cancelled(void)
+{
+    const struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
+
+    return w != NULL && w->cancelled;
+}
+
 int gfsi_fuse_interrupt_look(struct gfs_fuse *fuse)
 {
     unsigned n = atomic_load(&fuse->pool_started);
-    int64_t now = gfs_clock_mono();
     int timeout = -1;
     uint64_t count;
 
@@ -83,7 +119,7 @@ int gfsi_fuse_interrupt_look(struct gfs_fuse *fuse)
         if (unique == 0 || atomic_load(&w->interrupted) != unique) {
             continue;
         }
-        if (now - atomic_load(&w->since) < fuse->config.interrupt_grace_ns) {
+        if (is_in_grace(w) || atomic_load(&w->abandonable) != unique) {
             timeout = LOOK_MS;
             continue;
         }

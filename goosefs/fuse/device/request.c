@@ -67,6 +67,22 @@ static const struct op {
     [51] = {"TMPFILE", "denied", NOTHING},
 };
 
+/* Requests that change nothing (interrupt.c). OPEN decides by its flags. */
+static const bool only_reads[FUSE_OPS_MAX] = {
+    [1] = true,  /* LOOKUP */
+    [3] = true,  /* GETATTR */
+    [5] = true,  /* READLINK */
+    [15] = true, /* READ */
+    [17] = true, /* STATFS */
+    [22] = true, /* GETXATTR */
+    [23] = true, /* LISTXATTR */
+    [27] = true, /* OPENDIR */
+    [28] = true, /* READDIR */
+    [31] = true, /* GETLK */
+    [44] = true, /* READDIRPLUS */
+    [46] = true, /* LSEEK */
+};
+
 /* How the kernel found out whether the caller may do it: with a path, or perhaps with a descriptor. */
 enum judged { NOT, BY_PATH, BY_EITHER };
 static const enum judged judged[FUSE_OPS_MAX] = {
@@ -184,7 +200,17 @@ uint64_t gfs_fuse_judged_by(uint64_t node)
 }
 
 /* The kernel asks for attributes between the look-up and the open, if it may not believe them. */
-enum { LOOKUP = 1, GETATTR = 3, OPEN = 14, READ = 15, CREATE = 35 };
+enum {
+    LOOKUP = 1,
+    GETATTR = 3,
+    SETATTR = 4,
+    OPEN = 14,
+    READ = 15,
+    WRITE = 16,
+    FSYNC = 20,
+    FLUSH = 25,
+    CREATE = 35
+};
 
 /* Whether the open(2) that this request belongs to was sent back before. */
 static bool comes_back(struct gfs_fuse *fuse, const struct gfsi_fuse_worker *w, int64_t now)
@@ -208,6 +234,13 @@ uint64_t gfs_fuse_opens_again(void)
     return w != NULL && w->back ? UINT64_C(1) + w->caller : 0;
 }
 
+bool gfs_fuse_is_opening(void)
+{
+    const struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
+
+    return w != NULL && w->op == OPEN;
+}
+
 void gfsi_fuse_renew(struct gfs_fuse *fuse, fuse_ino_t node)
 {
     gfsi_fuse_judged_renew(&fuse->inodes, gfsi_fuse_backend_node(fuse, node), gfs_clock_mono());
@@ -216,7 +249,8 @@ void gfsi_fuse_renew(struct gfs_fuse *fuse, fuse_ino_t node)
 
 bool gfsi_fuse_is_in_removed(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse_attr *out)
 {
-    return gfsi_fuse_judged_gone(&fuse->inodes, node, gfsi_fuse_worker_self()->caller, out);
+    return gfsi_fuse_tombstone_attr(&fuse->inodes, node, out) ||
+           gfsi_fuse_judged_gone(&fuse->inodes, node, gfsi_fuse_worker_self()->caller, out);
 }
 
 /* Requests for a name in the directory that is their node. */
@@ -242,6 +276,19 @@ static bool is_for_removed(struct gfs_fuse *fuse, const struct gfsi_fuse_worker 
            gfsi_fuse_is_in_removed(fuse, dir, &attr);
 }
 
+/* A writer notices in several ways that another machine has removed its file. Only ESTALE makes the kernel repeat an open. */
+static bool has_lost_file(struct gfs_fuse *fuse, const struct gfsi_fuse_worker *w, int code)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    const bool opens = w->op == OPEN || w->op == SETATTR;
+    const bool writes = opens || w->op == WRITE || w->op == FSYNC || w->op == FLUSH;
+    struct gfs_fuse_attr attr;
+
+    return ((writes && code == GFS_ENOENT) || (opens && code == GFS_EIO)) &&
+           b->ops->writing != NULL &&
+           b->ops->getattr(b->ctx, gfsi_fuse_backend_node(fuse, w->node), &attr) == GFS_ESTALE;
+}
+
 /* For gfs_err_is_ordinary(). */
 static const bool changes_names[FUSE_OPS_MAX] = {
     [10] = true, /* UNLINK */
@@ -259,6 +306,13 @@ void gfsi_fuse_reply_error(fuse_req_t req, int code)
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     const struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
 
+    if (code == GFS_EBUSY && w->cancelled) {
+        gfs_metric_add(fuse->interrupts, 1);
+        gfsi_fuse_reply_errno(req, EINTR);
+        return;
+    }
+
+    code = has_lost_file(fuse, w, code) ? GFS_ESTALE : code;
     code = code == GFS_ESTALE && is_for_removed(fuse, w) ? GFS_ENOENT : code;
     if (code == GFS_ESTALE && judged[w->op] != NOT && fuse->config.backend.ops->writing != NULL) {
         gfsi_fuse_renew(fuse, w->node);
@@ -266,6 +320,7 @@ void gfsi_fuse_reply_error(fuse_req_t req, int code)
 
     if (gfs_err_to_errno(code) == ESTALE) {
         gfsi_fuse_skip_forgo(fuse, "a file has changed");
+        gfsi_fuse_tombstone_contend(&fuse->inodes, w->node);
     }
     if (gfs_err_to_errno(code) == ESTALE && !w->back &&
         (w->op == LOOKUP || w->op == GETATTR || w->op == OPEN || w->op == CREATE)) {
@@ -346,12 +401,15 @@ void gfsi_fuse_serve_request(struct gfsi_fuse_worker *w, const struct fuse_buf *
     w->changes = 0;
     w->caller = header.pid;
     w->uid = header.uid;
-    w->by_handle = false;
+    w->by_handle = w->cancelled = false;
     w->back = comes_back(fuse, w, started);
     w->clears = gfsi_fuse_request_clears(header.opcode, buf);
     gfsi_fuse_answer_is(0, 0, NULL);
     atomic_store(&w->since, started);
     atomic_store(&w->unique, header.unique);
+    if (only_reads[w->op]) {
+        gfsi_fuse_interrupt_allow();
+    }
     gfs_log_set_request(request_id(fuse, header.unique));
 
     /* TMPFILE has the form of a CREATE, and libfuse 3.14 does not know it. */

@@ -410,6 +410,7 @@ static int adopt(struct gfs_fuse *fuse)
         gfsi_fuse_dir_nodes_adopt(&fuse->dir_nodes,
                                   GFS_SESSION_HAS(state, dir_nodes) ? &state->dir_nodes : NULL);
     }
+    fuse->inodes.acked = GFS_SESSION_HAS(state, acked) ? state->acked : NULL;
     fuse->dirs.notes = GFS_SESSION_HAS(state, dirs) ? state->dirs : NULL;
 
     const int rc = GFS_SESSION_HAS(state, writers)
@@ -474,6 +475,9 @@ int gfs_fuse_run(struct gfs_fuse *fuse, struct gfs_err *err)
     if (!wait_for_end(fuse, signal_fd)) {
         /* The threads wait for requests or for the backend, and cannot be joined; everything that
          * matters outlives this process. */
+        if (fuse->mountpoint != NULL) {
+            gfsi_fuse_shutdown_now(fuse);
+        }
         gfsi_fuse_buffers_stop(&fuse->inodes);
         gfs_info("fuse", "leaving", "pid=%d", getpid());
         _exit(0);

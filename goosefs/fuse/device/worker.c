@@ -14,11 +14,13 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 
 #define STACK_SIZE ((size_t)256 << 10)
 #define READERS    3 /* threads that stay at the device: RELEASE overlaps a program's next request */
 #define SPARE_NS   (20 * GFS_NS_PER_MS) /* without a shortage of readers, before threads park */
+#define PARKED_NS  GFS_NS_PER_S /* before a thread frees its request buffer, which has up to 1 MiB */
 
 static __thread struct gfsi_fuse_worker *self;
 
@@ -46,8 +48,13 @@ static void park_if_spare(struct gfsi_fuse_worker *w)
         w->next_parked = fuse->parked;
         fuse->parked = w;
     }
-    while (w->parked) {
-        pthread_cond_wait(&w->resumed, &fuse->pool_mutex);
+    for (int64_t until = gfs_clock_mono() + PARKED_NS; w->parked;) {
+        if (!gfs_cond_wait(&w->resumed, &fuse->pool_mutex, until)) {
+            pthread_mutex_unlock(&fuse->pool_mutex);
+            gfsi_fuse_channel_release_buffer(w);
+            pthread_mutex_lock(&fuse->pool_mutex);
+            until = INT64_MAX;
+        }
     }
 }
 
@@ -125,6 +132,8 @@ static void *run(void *arg)
         atomic_fetch_sub(&fuse->recovering, 1);
     }
     serve(w);
+    self = NULL; /* or what follows would get its last request's operation ids */
+    gfsi_fuse_shutdown_if_disconnected(fuse);
     if (atomic_fetch_sub(&fuse->workers, 1) == 1) {
         (void)!write(fuse->wake_fd, &one, sizeof(one));
     }
@@ -149,7 +158,7 @@ static int start_one(struct gfs_fuse *fuse)
     pthread_mutex_init(&w->telling, NULL);
     pthread_mutex_init(&w->writing.mutex, NULL);
     pthread_mutex_init(&w->releasing, NULL);
-    pthread_cond_init(&w->resumed, NULL);
+    gfs_cond_init(&w->resumed);
     pthread_attr_init(&attr);
     pthread_attr_setstacksize(&attr, STACK_SIZE);
     atomic_fetch_add(&fuse->workers, 1);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/cond.h>
 
 /* For a mount without a keeper. */
@@ -38,6 +39,7 @@ void gfsi_fuse_inodes_fini(struct gfsi_fuse_inodes *t)
     }
 
     GFS_MAP_EACH (inode, &t->map, struct gfsi_fuse_inode, link) {
+        free(inode->tombstone);
         free(inode);
     }
     gfs_map_fini(&t->map);
@@ -50,6 +52,21 @@ void gfsi_fuse_inodes_fini(struct gfsi_fuse_inodes *t)
 struct gfsi_fuse_inode *gfsi_fuse_inode_find(const struct gfsi_fuse_inodes *t, uint64_t node)
 {
     return GFS_MAP_FIND(&t->map, node, struct gfsi_fuse_inode, link);
+}
+
+bool gfsi_fuse_inode_count_lookups(struct gfsi_fuse_inodes *t, uint64_t node, int64_t n)
+{
+    if (t->writing == NULL) {
+        return false;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode != NULL) {
+        inode->lookups = inode->lookups + n > 0 ? (uint32_t)(inode->lookups + n) : 0;
+    }
+    return inode != NULL && inode->lookups > 0;
 }
 
 static void set_idle(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode, bool idle)
@@ -69,6 +86,7 @@ static void forget(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode)
 {
     set_idle(t, inode, false);
     gfs_map_remove(&t->map, &inode->link);
+    free(inode->tombstone);
     free(inode);
 }
 

@@ -4,6 +4,7 @@
  *   writer    the backend's writer, shared by all handles                      write/writer.h
  *   pages     the version and length of the kernel's page cache                pages.h
  *   judged    the mode and owner by which the kernel checks permissions        judged.h
+ *   tombstone what is left after its last name was removed here                tombstone.h
  *
  * A record with readers or a writer stays. On a writable mount, GFSI_INODES_IDLE_MAX others are kept by last use, for what the
  * kernel was told. A node without a record is treated as a successor treats all nodes: its pages are dropped at the next open,
@@ -25,6 +26,7 @@
 #include <gfs/mounter/session.h>
 
 #define GFSI_INODES_IDLE_MAX 65536
+#define GFSI_REMOVAL_SLOTS   251
 
 struct gfsi_fuse_inode {
     struct gfs_map_node link; /* the key is the node */
@@ -32,6 +34,8 @@ struct gfsi_fuse_inode {
 
     LIST_HEAD(, gfsi_fuse_file) files;
     struct gfsi_fuse_writer *writer;
+    struct gfsi_fuse_tombstone *tombstone;
+    uint32_t lookups; /* that the kernel has yet to forget, at least */
     uint16_t opening; /* threads that wait for the backend to open a file */
     bool idle;
     uint32_t outdated; /* counts gfsi_fuse_file_outdated() */
@@ -41,7 +45,7 @@ struct gfsi_fuse_inode {
     uint64_t pages_partial;   /* that writes here have left incomplete, roughly */
     uint64_t pages_refreshed; /* see gfsi_fuse_pages_refreshed() */
     uint32_t pages_epoch;     /* likewise */
-    bool pages_stale;         /* some may be older than `pages_version` */
+    bool pages_stale;         /* some may differ from `pages_version` */
 
     uint64_t rights;
     int64_t compare_from; /* monotonic ns; the kernel has just been told to ask again */
@@ -65,7 +69,12 @@ struct gfsi_fuse_inodes {
     struct gfs_session_open *opens; /* GFS_SESSION_OPENS_MAX */
     struct gfs_session_told *told;  /* GFS_SESSION_TOLD_MAX */
     struct gfsi_fuse_own_tables *own;
-    size_t n_opens; /* entries that this process has made */
+
+    /* tombstone.c, by the hash of a name */
+    struct gfsi_fuse_removals {
+        int64_t contended_until; /* monotonic ns */
+        unsigned deleting;       /* calls of the backend; `settled` tells of their end */
+    } removals[GFSI_REMOVAL_SLOTS];
 
     /* readers.c */
     size_t n_files, n_idle_files, n_locals;
@@ -76,6 +85,7 @@ struct gfsi_fuse_inodes {
     size_t n_writers;
     pthread_cond_t settled;             /* a writer is open, has ended, or is not in use any more */
     struct gfs_session_writer *notes;   /* GFS_SESSION_WRITERS_MAX, or NULL */
+    struct gfs_session_acked *acked;    /* the same; set before gfsi_fuse_writers_adopt() */
     size_t next_note;                   /* where to look for a free one */
     struct gfs_session_buffer *buffers; /* GFS_SESSION_BUFFERS_MAX, or NULL */
     int64_t drain_at; /* monotonic ns; INT64_MAX: no buffer was taken since the last drain */
@@ -86,6 +96,9 @@ struct gfsi_fuse_inodes {
 int gfsi_fuse_inodes_init(struct gfsi_fuse_inodes *t, const struct gfs_fuse_backend *backend);
 /* After gfsi_fuse_writers_end() and gfsi_fuse_files_close(). A zeroed table is fine. */
 void gfsi_fuse_inodes_fini(struct gfsi_fuse_inodes *t);
+
+/* On a writable mount: adds to the node's `lookups`, or subtracts. False: none is left. */
+bool gfsi_fuse_inode_count_lookups(struct gfsi_fuse_inodes *t, uint64_t node, int64_t n);
 
 /* With the lock. A record is valid until the next gfsi_fuse_inode_get() or _put(), unless it has readers or a writer. */
 

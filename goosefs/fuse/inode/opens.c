@@ -65,7 +65,6 @@ bool gfsi_fuse_mode_decide(struct gfsi_fuse_inodes *t, uint64_t node, uint32_t b
         room->opens = 1;
         room->hidden = 0;
         __atomic_store_n(&room->ino, node, __ATOMIC_RELEASE);
-        t->n_opens++;
         *out_mode = backing_id != 0 ? GFSI_IO_PASSTHROUGH : GFSI_IO_CACHED;
         *out_backing_id = backing_id;
     }
@@ -73,12 +72,12 @@ bool gfsi_fuse_mode_decide(struct gfsi_fuse_inodes *t, uint64_t node, uint32_t b
     return taken;
 }
 
-bool gfsi_fuse_mode_is_used(struct gfsi_fuse_inodes *t)
+uint32_t gfsi_fuse_mode_handles_locked(const struct gfsi_fuse_inodes *t, uint64_t node)
 {
-    pthread_mutex_lock(&t->mutex);
-    bool used = t->n_opens > 0 || t->inherited;
-    pthread_mutex_unlock(&t->mutex);
-    return used;
+    struct gfs_session_open *room;
+    const struct gfs_session_open *e = find(t, node, &room);
+
+    return e != NULL ? e->opens : 0;
 }
 
 bool gfsi_fuse_mode_is_open(struct gfsi_fuse_inodes *t, uint64_t node)
@@ -166,7 +165,6 @@ void gfsi_fuse_mode_leave(struct gfsi_fuse_inodes *t, uint64_t node, uint32_t *o
         *out_backing_id = e->backing_id;
         *out_hidden = hidden_of(t, e);
         __atomic_store_n(&e->ino, (uint64_t)0, __ATOMIC_RELEASE);
-        t->n_opens -= t->n_opens > 0 ? 1 : 0;
     }
     pthread_mutex_unlock(&t->mutex);
 }

@@ -45,8 +45,9 @@ void gfsi_fuse_mode_leave(struct gfsi_fuse_inodes *t, uint64_t node, uint32_t *o
 /* The directory that has the node's hidden name, if it is open only once; else 0. */
 uint64_t gfsi_fuse_mode_last_hidden(struct gfsi_fuse_inodes *t, uint64_t node);
 
-/* False: no node has an entry. */
-bool gfsi_fuse_mode_is_used(struct gfsi_fuse_inodes *t);
+/* With the table's lock. */
+uint32_t gfsi_fuse_mode_handles_locked(const struct gfsi_fuse_inodes *t, uint64_t node);
+
 bool gfsi_fuse_mode_is_open(struct gfsi_fuse_inodes *t, uint64_t node);
 /* The directory that has the node's hidden name; 0: it has none. */
 uint64_t gfsi_fuse_mode_hidden_in(struct gfsi_fuse_inodes *t, uint64_t node);

@@ -102,7 +102,8 @@ void gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
 
 static struct gfs_session_told *told_of(struct gfsi_fuse_inodes *t, uint64_t node)
 {
-    return &t->told[node % GFS_SESSION_TOLD_MAX];
+    /* Most nodes keep the place that a predecessor of release c1dc7b61 gave them. */
+    return &t->told[(uint16_t)node % GFS_SESSION_TOLD_MAX];
 }
 
 /* With the lock. This process may be killed between any two lines. */
@@ -142,6 +143,18 @@ uint32_t gfsi_fuse_pages_distrust(struct gfsi_fuse_inodes *t, uint64_t node)
     }
     inode->pages_refreshed = 0;
     return ++inode->pages_epoch;
+}
+
+void gfsi_fuse_pages_refused(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    gfsi_fuse_pages_distrust(t, node);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode != NULL) {
+        inode->pages_stale = true;
+    }
 }
 
 void gfsi_fuse_pages_refreshed(struct gfsi_fuse_inodes *t, uint64_t node, uint32_t epoch,

@@ -52,4 +52,7 @@ void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode 
  * that is killed then can't exit. */
 void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
                            const struct gfs_fuse_attr *from, uint64_t to);
+/* The pages have bytes of a failed write: the next open or lock drops them. */
+void gfsi_fuse_pages_refused(struct gfsi_fuse_inodes *t, uint64_t node);
+
 #endif

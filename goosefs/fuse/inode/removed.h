@@ -1,4 +1,4 @@
-/* Files that were removed while they are open here. Each has a hidden name until it is closed (ops_change.c), and the masters
+/* Files that were removed while they are open here. Each has a hidden name until it is closed (ops_remove.c), and the masters
  * remove those that nobody has touched for long: their clients are gone. So a thread touches this client's from time to
  * time. */
 #ifndef GFSI_FUSE_REMOVED_H

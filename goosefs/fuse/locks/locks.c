@@ -31,8 +31,18 @@ struct waiting {
     bool interrupted;
 };
 
+/* The unlock of a closed file that has failed. No program would repeat it. */
+struct failed_unlock {
+    struct failed_unlock *next;
+    uint64_t node;
+    struct gfs_fuse_lock unlock;
+};
+
 struct gfsi_fuse_locks {
     struct gfs_fuse *fuse;
+    pthread_mutex_t retrying; /* the next two, also while the backend is asked */
+    struct failed_unlock *failed;
+    size_t n_failed;
     pthread_mutex_t mutex; /* all below */
     TAILQ_HEAD(, waiting) list;
     size_t n;
@@ -134,6 +144,43 @@ static void note_shared(struct gfsi_fuse_locks *l, const struct gfs_fuse_lock *w
     }
 }
 
+/* Also before each new lock, which a late unlock of the same owner would end. */
+static int retry_unlocks(struct gfsi_fuse_locks *l)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->retrying);
+    struct gfs_fuse_lock by;
+
+    for (struct failed_unlock *o; (o = l->failed) != NULL; l->n_failed--) {
+        const int rc =
+            l->fuse->inodes.writing->lock(l->fuse->config.backend.ctx, o->node, &o->unlock, &by);
+
+        if (gfs_err_retryable(rc)) {
+            return rc;
+        }
+        l->failed = o->next;
+        free(o);
+    }
+    return 0;
+}
+
+void gfsi_fuse_locks_retry_unlock(struct gfsi_fuse_locks *l, uint64_t node,
+                                  const struct gfs_fuse_lock *unlock)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->retrying);
+    struct failed_unlock *o = l->n_failed < GFS_SESSION_OWNERS_MAX ? malloc(sizeof(*o)) : NULL;
+
+    if (o == NULL) {
+        gfs_warn("fuse", "a closed file stays locked", "inode=%llu", (unsigned long long)node);
+        return;
+    }
+    gfs_warn("fuse", "unlocking a closed file failed; retrying", "inode=%llu kind=%s",
+             (unsigned long long)node, unlock->whole ? "flock" : "fcntl");
+    *o = (struct failed_unlock){l->failed, gfsi_fuse_backend_node(l->fuse, node), *unlock};
+    o->unlock.again = true;
+    l->failed = o;
+    l->n_failed++;
+}
+
 int gfsi_fuse_locks_ask(struct gfsi_fuse_locks *l, uint64_t node, const struct gfs_fuse_lock *want,
                         struct gfs_fuse_lock *out_by)
 {
@@ -145,6 +192,10 @@ int gfsi_fuse_locks_ask(struct gfsi_fuse_locks *l, uint64_t node, const struct g
     if (rc != 0 && !takes) {
         gfs_warn("fuse", "a file is unlocked that could not be written to its end", "error=%s",
                  GFS_Q(gfs_err_string(rc)));
+    }
+    rc = takes ? retry_unlocks(l) : 0;
+    if (rc != 0) {
+        return rc;
     }
     begin(l, node, takes);
     rc = l->fuse->inodes.writing->lock(fuse->config.backend.ctx, gfsi_fuse_backend_node(fuse, node),
@@ -353,6 +404,9 @@ static int64_t keep(void *arg)
     if (l->any) {
         pthread_mutex_unlock(&l->mutex);
         int rc = l->fuse->inodes.writing->keep_locks(l->fuse->config.backend.ctx);
+        if (rc > 0) {
+            retry_unlocks(l);
+        }
         pthread_mutex_lock(&l->mutex);
         if (rc == 0 && quiet && asked == l->asked) {
             l->any = false;
@@ -375,6 +429,7 @@ struct gfsi_fuse_locks *gfsi_fuse_locks_new(struct gfs_fuse *fuse, bool inherite
     memset(l->shares, inherited ? 0xff : 0, sizeof(l->shares));
     TAILQ_INIT(&l->list);
     pthread_mutex_init(&l->mutex, NULL);
+    pthread_mutex_init(&l->retrying, NULL);
     gfs_cond_init(&l->released);
     if (gfs_ticker_start("lock-waits", serve_waiting, l, &l->waiter, NULL) != 0 ||
         gfs_ticker_start("lock-renewal", keep, l, &l->keeper, NULL) != 0) {
@@ -398,6 +453,10 @@ void gfsi_fuse_locks_free(struct gfsi_fuse_locks *l)
         fuse_reply_err(w->req, ENODEV); /* frees the request: the mount is gone */
         free(w);
     }
+    for (struct failed_unlock *o; (o = l->failed) != NULL; free(o)) {
+        l->failed = o->next;
+    }
+    pthread_mutex_destroy(&l->retrying);
     pthread_cond_destroy(&l->released);
     pthread_mutex_destroy(&l->mutex);
     free(l);

@@ -49,4 +49,8 @@ bool gfsi_fuse_locks_wait(struct gfsi_fuse_locks *l, struct fuse_req *req, uint6
 /* Its caller got a signal. False: no such request waits. */
 bool gfsi_fuse_locks_interrupt(struct gfsi_fuse_locks *l, uint64_t unique);
 
+/* The unlock of a closed file has failed. It is repeated until the backend answers, as long as this process lives. */
+void gfsi_fuse_locks_retry_unlock(struct gfsi_fuse_locks *l, uint64_t node,
+                                  const struct gfs_fuse_lock *unlock);
+
 #endif

@@ -1,7 +1,4 @@
-/* Names that are made, moved and removed, and extended attributes.
- *
- * A file that is removed while it is open here gets a hidden name in its directory. So it can be read and
- * written until its last handle is closed, by a successor, too: session.h has the node and the directory. */
+/* Names that are made, and extended attributes. */
 #include "fuse_priv.h"
 
 #include <errno.h>
@@ -10,7 +7,6 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 
-#include <gfs/base/log.h>
 #include <gfs/base/name.h>
 
 #define XATTR_MAX 65536 /* bytes of a value, or of all names: as in Linux */
@@ -83,172 +79,14 @@ void gfsi_fuse_op_readlink(fuse_req_t req, fuse_ino_t node)
     int rc =
         b->ops->readlink != NULL ? b->ops->readlink(b->ctx, node, link, sizeof(link)) : GFS_EINVAL;
 
+    if (rc == GFS_ESTALE && gfsi_fuse_tombstone_link(&fuse->inodes, node, link, sizeof(link))) {
+        rc = 0;
+    }
     if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
     } else {
         fuse_reply_readlink(req, link);
     }
-}
-
-/* ---- names that go -------------------------------------------------------------------------- */
-
-/* The node of a file that is open here; 0: it is not, or it is no file. */
-static uint64_t find_open(struct gfs_fuse *fuse, uint64_t dir, const char *name, bool *linked)
-{
-    const struct gfs_fuse_backend *b = &fuse->config.backend;
-    struct gfs_fuse_attr attr;
-
-    *linked = false;
-    if (!gfsi_fuse_mode_is_used(&fuse->inodes) || b->ops->lookup(b->ctx, dir, name, &attr) != 0 ||
-        !S_ISREG(attr.mode)) {
-        return 0;
-    }
-    gfsi_fuse_await_releases(fuse, attr.node);
-    if (!gfsi_fuse_mode_is_open(&fuse->inodes, attr.node)) {
-        return 0;
-    }
-    *linked = attr.links > 0;
-    return attr.node;
-}
-
-/* An open file has one name less, and is still there under another one. */
-static void lost_name(struct gfs_fuse *fuse, uint64_t node)
-{
-    const struct gfs_fuse_backend *b = &fuse->config.backend;
-    struct gfs_fuse_attr attr;
-
-    if (b->ops->getattr(b->ctx, node, &attr) == 0) {
-        gfsi_fuse_attr_changed(fuse, &attr);
-    }
-}
-
-/* After a rename to the hidden name. */
-static void after_hiding(struct gfs_fuse *fuse, uint64_t node, uint64_t dir)
-{
-    if (!gfsi_fuse_mode_is_open(&fuse->inodes, node)) {
-        gfsi_fuse_remove_hidden(fuse, node, dir); /* it was closed meanwhile */
-    }
-}
-
-/* What is noted before the rename holds for a successor that finds it done. */
-static int hide(struct gfs_fuse *fuse, uint64_t dir, const char *name, uint64_t node)
-{
-    char hidden[GFS_NAME_HIDDEN_SIZE];
-
-    gfs_name_hidden(node, hidden);
-    gfsi_fuse_mode_hide(&fuse->inodes, node, dir);
-    int rc =
-        fuse->inodes.writing->rename(fuse->config.backend.ctx, dir, name, dir, hidden, 0, NULL);
-    if (rc == 0) {
-        after_hiding(fuse, node, dir);
-    }
-    return rc;
-}
-
-bool gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir)
-{
-    char hidden[GFS_NAME_HIDDEN_SIZE];
-
-    gfs_name_hidden(node, hidden);
-    int rc = fuse->inodes.writing->remove(fuse->config.backend.ctx, dir, hidden, false);
-    if (rc != 0 && rc != GFS_ENOENT && rc != GFS_ESTALE) {
-        gfs_warn("fuse", "a removed file stays under its hidden name", "name=%s error=%s", hidden,
-                 gfs_err_name(rc));
-    }
-    return rc != GFS_ENOENT;
-}
-
-/* Each of these is one change at the backend, which carries it out once: a successor that repeats it gets the result
- * that its predecessor did not tell, whatever it finds now. */
-void gfsi_fuse_op_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
-{
-    struct gfs_fuse *fuse = fuse_req_userdata(req);
-    uint64_t dir = gfsi_fuse_backend_node(fuse, parent);
-    bool linked;
-    uint64_t node = find_open(fuse, dir, name, &linked);
-    int rc = node != 0 && !linked
-                 ? hide(fuse, dir, name, node)
-                 : fuse->inodes.writing->remove(fuse->config.backend.ctx, dir, name, false);
-
-    if (rc == 0 && linked) {
-        lost_name(fuse, node);
-    }
-    gfsi_fuse_reply_result(req, rc);
-}
-
-void gfsi_fuse_op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
-{
-    struct gfs_fuse *fuse = fuse_req_userdata(req);
-    uint64_t dir = gfsi_fuse_backend_node(fuse, parent);
-
-    gfsi_fuse_reply_result(req,
-                           fuse->inodes.writing->remove(fuse->config.backend.ctx, dir, name, true));
-}
-
-/* An open file is not lost when another one takes its name. */
-static int rename_over(struct gfs_fuse *fuse, uint64_t dir, const char *name, uint64_t to,
-                       const char *to_name, uint64_t node)
-{
-    char hidden[GFS_NAME_HIDDEN_SIZE];
-
-    gfs_name_hidden(node, hidden);
-    gfsi_fuse_mode_hide(&fuse->inodes, node, to);
-    int rc =
-        fuse->inodes.writing->rename(fuse->config.backend.ctx, dir, name, to, to_name, 0, hidden);
-    if (rc == 0) {
-        after_hiding(fuse, node, to);
-    }
-    return rc;
-}
-
-struct place {
-    fuse_ino_t parent;
-    const char *name;
-};
-
-/* The kernel will have the directories at their new places. */
-static int rename_noted(struct gfs_fuse *fuse, const struct place *from, const struct place *to,
-                        unsigned flags, uint64_t replaced)
-{
-    struct gfsi_fuse_dir_nodes *nodes = &fuse->dir_nodes;
-    const uint64_t dir = gfsi_fuse_backend_node(fuse, from->parent);
-    const uint64_t to_dir = gfsi_fuse_backend_node(fuse, to->parent);
-    const bool exchange = (flags & RENAME_EXCHANGE) != 0;
-    const uint64_t there = gfsi_fuse_dir_nodes_leave(nodes, from->parent, from->name);
-    const uint64_t back = exchange ? gfsi_fuse_dir_nodes_leave(nodes, to->parent, to->name) : 0;
-    int rc = replaced != 0 ? rename_over(fuse, dir, from->name, to_dir, to->name, replaced)
-                           : fuse->inodes.writing->rename(fuse->config.backend.ctx, dir, from->name,
-                                                          to_dir, to->name, flags, NULL);
-
-    gfsi_fuse_dir_nodes_arrive(nodes, there, to->parent, rc == 0 ? to->name : NULL);
-    gfsi_fuse_dir_nodes_arrive(nodes, back, from->parent, rc == 0 ? from->name : NULL);
-    return rc;
-}
-
-void gfsi_fuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t to_parent,
-                         const char *to_name, unsigned int flags)
-{
-    struct gfs_fuse *fuse = fuse_req_userdata(req);
-    const struct place from = {parent, name}, to = {to_parent, to_name};
-
-    if ((flags & ~(unsigned)(RENAME_EXCHANGE | RENAME_NOREPLACE)) != 0) {
-        gfsi_fuse_reply_errno(req, EINVAL);
-        return;
-    }
-    if (gfsi_fuse_refuse_name(req, to_name)) {
-        return;
-    }
-    bool linked = false;
-    uint64_t node =
-        flags == 0 ? find_open(fuse, gfsi_fuse_backend_node(fuse, to_parent), to_name, &linked) : 0;
-    int rc = rename_noted(fuse, &from, &to, flags, linked ? 0 : node);
-    if (rc == 0 && linked) {
-        lost_name(fuse, node);
-    }
-    if (rc == GFS_ESTALE) {
-        gfsi_fuse_renew(fuse, to_parent);
-    }
-    gfsi_fuse_reply_result(req, rc);
 }
 
 /* The first name of a file of O_TMPFILE replaces its hidden one. The kernel refuses to link other files without a name. A

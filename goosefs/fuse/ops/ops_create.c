@@ -61,7 +61,7 @@ static int hide_unnamed(struct gfs_fuse *fuse, uint64_t node, uint64_t dir, int 
             GFS_EBUSY; /* the table of open files has no room, so nothing would tell of the last handle */
     }
     if (rc != 0) {
-        gfsi_fuse_remove_hidden(fuse, node, dir);
+        gfsi_fuse_remove_hidden(fuse, node, dir, 1);
     }
     return rc;
 }

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
@@ -118,13 +119,13 @@ void gfsi_fuse_leave_mode(struct gfs_fuse *fuse, uint64_t node, enum gfsi_fuse_i
     }
     /* Before it is counted: if this process is killed, the next one does it. */
     const uint64_t last = gfsi_fuse_mode_last_hidden(&fuse->inodes, node);
-    const bool removed = last != 0 && gfsi_fuse_remove_hidden(fuse, node, last);
+    const bool removed = last != 0 && gfsi_fuse_remove_hidden(fuse, node, last, 1);
 
     gfsi_fuse_note_counted(fuse);
     gfsi_fuse_mode_leave(&fuse->inodes, node, &id, &hidden);
     /* A moment ago it was not the last handle, or the rename that hides the file was still on its way. */
     if (hidden != 0 && !removed) {
-        gfsi_fuse_remove_hidden(fuse, node, hidden);
+        gfsi_fuse_remove_hidden(fuse, node, hidden, 0);
     }
     if (id != 0) {
         gfsi_fuse_backing_close(fuse, node, id);
@@ -186,8 +187,7 @@ uint64_t gfsi_fuse_new_handle(enum gfsi_fuse_io_mode mode)
 }
 
 /* On a mount that can be written. The handle reads whatever there is. */
-static void open_reader(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
-                        struct fuse_file_info *fi)
+static int open_reader(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_info *fi)
 {
     struct gfs_fuse_attr attr;
     const bool here = gfsi_fuse_writer_attr(&fuse->inodes, node, &attr);
@@ -198,8 +198,7 @@ static void open_reader(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
         rc = GFS_ESTALE;
     }
     if (rc != 0) {
-        gfsi_fuse_reply_error(req, rc);
-        return;
+        return rc;
     }
     /* Pages of a file that is written on another machine would get old. */
     const bool elsewhere = attr.open && !here;
@@ -217,8 +216,46 @@ static void open_reader(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
         gfsi_fuse_keeps_pages(fuse, node, attr.version & GFSI_VERSION_BITS, elsewhere) &&
         (elsewhere || !gfsi_fuse_pages_take_partial(&fuse->inodes, node));
     gfsi_fuse_answer_is(0, attr.version, NULL);
-    if (fuse_reply_open(req, fi) != 0) {
-        release(fuse, node, fi->fh);
+    return 0;
+}
+
+static void close_handle(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
+{
+    if (fuse->config.backend.ops->writing != NULL && gfsi_fuse_handle_writes(handle)) {
+        gfsi_fuse_release_writer(fuse, node);
+    } else {
+        release(fuse, node, handle);
+    }
+}
+
+/* The kernel checks whether a file runs before it opens it to write, but for O_RDONLY | O_TRUNC only after OPEN has emptied it. */
+static bool may_empty_a_running_program(struct gfs_fuse *fuse, fuse_ino_t node, int flags)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+
+    return (flags & O_ACCMODE) == O_RDONLY && gfsi_fuse_mode_is_open(&fuse->inodes, node) &&
+           b->ops->getattr(b->ctx, node, &attr) == 0 &&
+           (attr.mode & (S_IXUSR | S_IXGRP | S_IXOTH)) != 0;
+}
+
+static void open_on_writable(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node, bool writes,
+                             struct fuse_file_info *fi)
+{
+    if (writes && may_empty_a_running_program(fuse, node, fi->flags)) {
+        gfsi_fuse_reply_errno(req, ETXTBSY);
+        return;
+    }
+
+    int rc = gfsi_fuse_tombstone_begin_open(&fuse->inodes, node);
+    if (rc == 0) {
+        rc = writes ? gfsi_fuse_open_writer(fuse, node, fi) : open_reader(fuse, node, fi);
+        gfsi_fuse_tombstone_end_open(&fuse->inodes, node);
+    }
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+    } else if (fuse_reply_open(req, fi) != 0) {
+        close_handle(fuse, node, fi->fh); /* the opener was killed meanwhile */
     }
 }
 
@@ -235,12 +272,11 @@ void gfsi_fuse_op_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
         return;
     }
     const bool writes = (fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC) != 0;
+    if (!writes) {
+        gfsi_fuse_interrupt_allow();
+    }
     if (fuse->config.backend.ops->writing != NULL) {
-        if (writes) {
-            gfsi_fuse_open_writer(req, node, fi);
-        } else {
-            open_reader(fuse, req, node, fi);
-        }
+        open_on_writable(fuse, req, node, writes, fi);
         return;
     }
     if (writes || (fi->flags & O_APPEND) != 0) {
@@ -406,11 +442,7 @@ void gfsi_fuse_op_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info
     }
     gfsi_fuse_release_begins(node);
     gfsi_fuse_unlock_released(fuse, node, fi);
-    if (fuse->config.backend.ops->writing != NULL && gfsi_fuse_handle_writes(fi->fh)) {
-        gfsi_fuse_release_writer(fuse, node);
-    } else {
-        release(fuse, node, fi->fh);
-    }
+    close_handle(fuse, node, fi->fh);
     gfsi_fuse_release_ends();
     gfsi_fuse_reply_errno(req, 0);
 }

@@ -120,7 +120,9 @@ static void unlock_all(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t owner, b
         .owner = owner, .end = INT64_MAX, .whole = whole, .type = GFS_FUSE_UNLOCK};
     struct gfs_fuse_lock by;
 
-    (void)gfsi_fuse_locks_ask(fuse->locks, node, &all, &by);
+    if (gfs_err_retryable(gfsi_fuse_locks_ask(fuse->locks, node, &all, &by))) {
+        gfsi_fuse_locks_retry_unlock(fuse->locks, node, &all);
+    }
 }
 
 void gfsi_fuse_unlock_closed(struct gfs_fuse *fuse, fuse_ino_t node,

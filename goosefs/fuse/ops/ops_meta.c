@@ -190,6 +190,14 @@ int gfsi_fuse_present_attr(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse
     return known && rc == GFS_ESTALE ? 0 : rc;
 }
 
+static bool attr_of_removed(struct gfs_fuse *fuse, uint64_t id, struct gfs_fuse_attr *out)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+
+    return gfsi_fuse_is_in_removed(fuse, id, out) ||
+           (b->ops->last_attr != NULL && b->ops->last_attr(b->ctx, id, out));
+}
+
 void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
@@ -215,7 +223,7 @@ void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info
     } else if (fi == NULL) {
         refresh_written(fuse, id, &attr);
     }
-    if (rc == GFS_ESTALE && gfsi_fuse_is_in_removed(fuse, id, &attr)) {
+    if (rc == GFS_ESTALE && fi == NULL && attr_of_removed(fuse, id, &attr)) {
         gfsi_fuse_stat_from_attr(fuse, &attr, &gone);
         gone.st_nlink = 0;
         fuse_reply_attr(req, &gone, 0);

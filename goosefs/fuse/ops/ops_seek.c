@@ -57,6 +57,9 @@ static int find_layout(struct gfs_fuse *fuse, uint64_t node, const struct fuse_f
     if (ask_writer(fuse, node, offset, out)) {
         return 0;
     }
+    if (gfsi_fuse_writer_awaits_takeover(&fuse->inodes, node)) {
+        return GFS_EUNAVAIL;
+    }
 
     const int rc = gfsi_fuse_present_attr(fuse, node, &attr);
     if (rc != 0) {

@@ -83,7 +83,10 @@ int gfsi_fuse_sync(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t handle)
     const bool writes = gfsi_fuse_handle_writes(handle);
     int rc = gfsi_fuse_stat_is(fuse, node) ? 0 : sync_content(fuse, node, writes);
 
-    rc = rc == 0 && writes ? gfsi_fuse_writer_take_lost(&fuse->inodes, node) : rc;
+    if (rc == 0) {
+        rc = writes ? gfsi_fuse_writer_take_lost(&fuse->inodes, node)
+                    : gfsi_fuse_writer_peek_lost(&fuse->inodes, node);
+    }
     return rc == 0 ? sync_names(fuse) : rc;
 }
 

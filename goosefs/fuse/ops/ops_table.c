@@ -1,7 +1,7 @@
 /* The operations. On a read-only mount, those that would change something are answered here, with EROFS. (With MS_RDONLY
  * the kernel does so itself; this is for a mount that was made writable.)
  *
- * Left out on purpose: forget (nodes are the masters', so there is nothing to forget), and those
+ * Left out there on purpose: forget (nodes are the masters', so there is nothing to forget), and those
  * that the library answers with ENOSYS, which the kernel remembers: flush and fsync (nothing to
  * write), extended attributes (there are none: EOPNOTSUPP to callers), locks (the kernel keeps them
  * itself). TMPFILE is served as a CREATE (request.c). */
@@ -76,6 +76,7 @@ const struct fuse_lowlevel_ops gfsi_fuse_write_ops = {
     .readdirplus = gfsi_fuse_op_readdirplus,
     .releasedir = gfsi_fuse_op_releasedir,
     .readlink = gfsi_fuse_op_readlink,
+    .forget = gfsi_fuse_op_forget,
     .setattr = gfsi_fuse_op_setattr,
     .mknod = gfsi_fuse_op_mknod,
     .mkdir = gfsi_fuse_op_mkdir,

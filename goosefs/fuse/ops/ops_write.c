@@ -23,6 +23,23 @@ bool gfsi_fuse_handle_writes(uint64_t handle)
 
 /* ---- opening -------------------------------------------------------------------------------- */
 
+/* Only before a request has changed anything. A predecessor may have got further with it. */
+static void set_cancellable(bool on)
+{
+    struct gfsi_fuse_worker *self = gfsi_fuse_worker_self();
+
+    self->cancellable = on && !self->again;
+}
+
+static int open_cancellably(struct gfs_fuse *fuse, uint64_t node, bool truncate,
+                            struct gfsi_fuse_writer **out)
+{
+    set_cancellable(true);
+    const int rc = gfsi_fuse_writer_open(&fuse->inodes, node, truncate, out);
+    set_cancellable(false);
+    return rc;
+}
+
 /* Whether a handle can do without a writer until it changes something, so that an open alone makes no new version. While
  * another machine writes the file, that holds only for O_RDWR: two machines can have one lock file or database open, but a
  * program that opens a file only to write, or to append, waits at once. */
@@ -62,7 +79,7 @@ static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
         return gfsi_fuse_judged_is(&fuse->inodes, &attr, gfs_clock_mono()) ? 0 : GFS_ESTALE;
     }
 
-    const int rc = gfsi_fuse_writer_open(&fuse->inodes, node, (flags & O_TRUNC) != 0, out);
+    const int rc = open_cancellably(fuse, node, (flags & O_TRUNC) != 0, out);
 
     *out_version = rc == 0 ? (*out)->attr.version : 0;
     return rc;
@@ -72,7 +89,10 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
                           uint64_t version, struct fuse_file_info *fi)
 {
     const bool uncached = w == NULL && version == 0;
+
+    set_cancellable(w == NULL);
     int rc = gfsi_fuse_writer_hold(&fuse->inodes, node, gfsi_fuse_worker_self()->again);
+    set_cancellable(false);
 
     if (w != NULL) {
         gfsi_fuse_writer_put(&fuse->inodes, w);
@@ -114,27 +134,10 @@ static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t version
     return true;
 }
 
-/* The kernel checks whether a file runs before it opens it to write, but for O_RDONLY | O_TRUNC only after OPEN has emptied it. */
-static bool may_empty_a_running_program(struct gfs_fuse *fuse, fuse_ino_t node, int flags)
+int gfsi_fuse_open_writer(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_info *fi)
 {
-    const struct gfs_fuse_backend *b = &fuse->config.backend;
-    struct gfs_fuse_attr attr;
-
-    return (flags & O_ACCMODE) == O_RDONLY && gfsi_fuse_mode_is_open(&fuse->inodes, node) &&
-           b->ops->getattr(b->ctx, node, &attr) == 0 &&
-           (attr.mode & (S_IXUSR | S_IXGRP | S_IXOTH)) != 0;
-}
-
-void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
-{
-    struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct gfsi_fuse_writer *w;
     uint64_t version;
-
-    if (may_empty_a_running_program(fuse, node, fi->flags)) {
-        gfsi_fuse_reply_errno(req, ETXTBSY);
-        return;
-    }
 
     int rc = find_writer(fuse, node, fi->flags, &w, &version);
     if (rc == 0 && has_to_look(fuse, node, version, fi->flags)) {
@@ -146,12 +149,7 @@ void gfsi_fuse_open_writer(fuse_req_t req, fuse_ino_t node, struct fuse_file_inf
     if (rc == 0 && w != NULL) {
         gfsi_fuse_clear_rights(fuse, node, w); /* with O_TRUNC */
     }
-    rc = rc != 0 ? rc : gfsi_fuse_fill_handle(fuse, node, w, version, fi);
-    if (rc != 0) {
-        gfsi_fuse_reply_error(req, rc);
-    } else if (fuse_reply_open(req, fi) != 0) {
-        gfsi_fuse_release_writer(fuse, node); /* the opener was killed meanwhile */
-    }
+    return rc != 0 ? rc : gfsi_fuse_fill_handle(fuse, node, w, version, fi);
 }
 
 /* ---- bytes ---------------------------------------------------------------------------------- */
@@ -203,6 +201,21 @@ static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, 
     gfsi_fuse_pages_distrust(&fuse->inodes, node); /* a later change may have overtaken that byte */
 }
 
+/* The kernel keeps the refused bytes in its pages, and may hold those until the reply. `size` bytes are dropped afterwards. A
+ * mapping has its bytes until the next open or lock. */
+static void refuse_write(fuse_req_t req, fuse_ino_t node, uint64_t offset, size_t size, int error)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+
+    gfsi_fuse_pages_refused(&fuse->inodes, node);
+    gfsi_fuse_notify_hold(fuse);
+    gfsi_fuse_reply_error(req, error);
+    if (size > 0) {
+        gfsi_fuse_notify_drop_pages(fuse, node, offset, size);
+    }
+    gfsi_fuse_notify_release(fuse);
+}
+
 void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t size, off_t off,
                         struct fuse_file_info *fi)
 {
@@ -213,7 +226,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     struct gfsi_fuse_writer *w;
 
     gfsi_fuse_write_begins(node, offset, size);
-    int rc = gfsi_fuse_writer_open(&fuse->inodes, node, false, &w);
+    int rc = open_cancellably(fuse, node, false, &w);
     if (rc == 0) {
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
@@ -232,8 +245,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         rc = gfsi_fuse_sync(fuse, node, fi->fh);
     }
     if (rc != 0) {
-        gfsi_fuse_pages_distrust(&fuse->inodes, node); /* a mapping keeps the refused bytes */
-        gfsi_fuse_reply_error(req, rc);
+        refuse_write(req, node, (uint64_t)off, fi->writepage || uncached ? 0 : size, rc);
         return;
     }
 
@@ -252,6 +264,10 @@ bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t 
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
     ssize_t n = GFS_ENOMEM;
 
+    if (w == NULL && gfsi_fuse_writer_awaits_takeover(&fuse->inodes, node)) {
+        gfsi_fuse_reply_error(req, GFS_EUNAVAIL);
+        return true;
+    }
     if (w == NULL) {
         return false;
     }
@@ -284,7 +300,7 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
         gfsi_fuse_reply_errno(req, EOPNOTSUPP);
         return;
     }
-    int rc = gfsi_fuse_writer_open(&fuse->inodes, node, false, &w);
+    int rc = open_cancellably(fuse, node, false, &w);
     if (rc == 0) {
         attr = w->attr;
         gfsi_fuse_writer_stat(&fuse->inodes, w, &attr);
@@ -305,7 +321,7 @@ static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
     const bool by_handle = fi != NULL && gfsi_fuse_handle_writes(fi->fh);
     struct gfsi_fuse_writer *w;
     bool through = false;
-    int rc = gfsi_fuse_writer_open(&fuse->inodes, node, size == 0, &w);
+    int rc = open_cancellably(fuse, node, size == 0, &w);
 
     if (rc == 0) {
         through = w->through;
@@ -404,7 +420,9 @@ void gfsi_fuse_op_setattr(fuse_req_t req, fuse_ino_t node, struct stat *st, int 
                     change.set_atime)) {
         rc = gfsi_fuse_change_attr(fuse, node, &change);
     }
-    if (rc != 0) {
+    if ((to_set & FUSE_SET_ATTR_SIZE) != 0 && gfs_err_retryable(rc)) { /* it may be shorter */
+        refuse_write(req, node, (uint64_t)st->st_size, (size_t)(INT64_MAX - st->st_size), rc);
+    } else if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
     } else {
         gfsi_fuse_op_getattr(req, node, fi);

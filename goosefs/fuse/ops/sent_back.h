@@ -1,7 +1,8 @@
 /* Whose open(2) was answered with ESTALE a moment ago. The kernel looks the whole path up once more then, and a second ESTALE
  * is for its caller. So the second time an open makes do with what the first one has sent back.
  *
- * Callers share places: one that is forgotten here is sent back once more. Thread: any. */
+ * Callers share places: one that is forgotten here is sent back once more. All pods have process id 0, and so one
+ * place. Thread: any. */
 #ifndef GFSI_SENT_BACK_H
 #define GFSI_SENT_BACK_H
 

@@ -110,18 +110,28 @@ void gfsi_fuse_reply_entry(fuse_req_t req, fuse_ino_t parent, const char *name,
         entry.ino = gfsi_fuse_dir_nodes_found(&fuse->dir_nodes, parent, name, attr->node, moves);
     }
     gfsi_fuse_answer_is(0, entry.ino, NULL);
-    fuse_reply_entry(req, &entry);
+    gfsi_fuse_inode_count_lookups(&fuse->inodes, attr->node, 1);
+    if (fuse_reply_entry(req, &entry) != 0) {
+        gfsi_fuse_inode_count_lookups(&fuse->inodes, attr->node, -1);
+    }
 }
 
 int gfsi_fuse_reply_create(fuse_req_t req, const struct gfs_fuse_attr *attr,
                            const struct fuse_file_info *fi, bool hidden)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&gfsi_fuse_worker_self()->telling);
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct fuse_entry_param entry;
 
-    gfsi_fuse_entry_from_attr(fuse_req_userdata(req), attr, &entry);
+    gfsi_fuse_entry_from_attr(fuse, attr, &entry);
     entry.attr.st_nlink = hidden ? 0 : entry.attr.st_nlink;
-    return fuse_reply_create(req, &entry, fi);
+    gfsi_fuse_inode_count_lookups(&fuse->inodes, attr->node, 1);
+
+    const int rc = fuse_reply_create(req, &entry, fi);
+    if (rc != 0) {
+        gfsi_fuse_inode_count_lookups(&fuse->inodes, attr->node, -1);
+    }
+    return rc;
 }
 
 void gfsi_fuse_reply_attr(fuse_req_t req, const struct gfs_fuse_attr *attr, bool hidden)

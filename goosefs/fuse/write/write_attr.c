@@ -6,6 +6,7 @@
 #include <gfs/base/auto.h>
 
 #include "write/write_buffer.h"
+#include "write/write_steps.h"
 
 /* Size, date and version, for an answer to the kernel. */
 static void tell(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, struct gfs_fuse_attr *out)
@@ -15,6 +16,19 @@ static void tell(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, struct 
     gfsi_fuse_pages_length(t, w->node, 0, out->size);
     gfsi_fuse_pages_told(t, w->node, out->version);
     gfsi_fuse_writer_put(t, w);
+}
+
+/* With the masters' earlier length, the kernel would cut mappings off, and seek to a wrong end. */
+static bool attr_at_timeout(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_fuse_attr *out)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    if (w == NULL || !w->timed_out) {
+        return false;
+    }
+    *out = w->attr;
+    return true;
 }
 
 void gfsi_fuse_writer_changed(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
@@ -37,7 +51,7 @@ bool gfsi_fuse_writer_attr(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(t, node);
 
     if (w == NULL) {
-        return false;
+        return t->writing != NULL && attr_at_timeout(t, node, out);
     }
     pthread_mutex_lock(&t->mutex);
     *out = w->attr;
@@ -69,10 +83,14 @@ void gfsi_fuse_writer_overlay(struct gfsi_fuse_inodes *t, struct gfs_fuse_attr *
         tell(t, w, attr);
         return;
     }
-    /* Its writer may have been here, and ended after the backend's answer. The next one says how long the file is
-     * now. */
     struct gfs_fuse_attr now;
 
+    if (attr->open && attr_at_timeout(t, attr->node, &now)) {
+        attr->size = now.size;
+        return;
+    }
+    /* Its writer may have been here, and ended after the backend's answer. The next one says how long the file is
+     * now. */
     if (attr->open && t->backend->ops->getattr(t->backend->ctx, attr->node, &now) == 0) {
         *attr = now;
     }

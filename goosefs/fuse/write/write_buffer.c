@@ -42,6 +42,17 @@ static void give_back(struct gfsi_fuse_writer *w)
     w->refused = false;
 }
 
+static int write_out(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
+                     size_t size, uint64_t offset)
+{
+    const int rc = t->writing->pwrite(t->backend->ctx, w->writer, buf, size, offset);
+
+    if (rc == 0 && size > 0 && offset + size > w->acked->length) {
+        STORE(&w->acked->length, offset + size);
+    }
+    return rc;
+}
+
 static int drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
 {
     const struct gfs_session_buffer *b = w->buffer;
@@ -50,7 +61,7 @@ static int drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
         return 0;
     }
 
-    const int rc = t->writing->pwrite(t->backend->ctx, w->writer, b->bytes, b->length, b->offset);
+    const int rc = write_out(t, w, b->bytes, b->length, b->offset);
     if (rc != 0) {
         w->refused = true;
         return rc;
@@ -123,7 +134,7 @@ int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer 
     if (rc == 0 && (fits || (gathers && take_buffer(t, w, offset)))) {
         append(w, buf, size);
     } else if (rc == 0) {
-        rc = t->writing->pwrite(t->backend->ctx, w->writer, buf, size, offset);
+        rc = write_out(t, w, buf, size, offset);
     }
 
     w->wrote_to = offset + size;
@@ -158,9 +169,18 @@ int gfsi_fuse_writer_truncate(struct gfsi_fuse_inodes *t, struct gfsi_fuse_write
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
     int rc = w->buffer != NULL && size > w->buffer->offset ? drain(t, w) : 0;
+    struct gfs_fuse_attr before = {.size = 0}, after = {.size = 0};
 
+    t->writing->stat(t->backend->ctx, w->writer, &before);
+    STORE(&w->acked->length, size < before.size ? size : before.size);
     rc = rc != 0 ? rc : t->writing->truncate(t->backend->ctx, w->writer, size);
-    if (rc == 0 && w->buffer != NULL) {
+    /* After a timeout the file is shorter all the same. */
+    t->writing->stat(t->backend->ctx, w->writer, &after);
+    STORE(&w->acked->length, after.size);
+    if (rc != 0) {
+        gfsi_fuse_pages_refused(t, w->node);
+    }
+    if (w->buffer != NULL && (rc == 0 || after.size < before.size)) {
         give_back(w);
     }
     return rc;
@@ -200,7 +220,7 @@ void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_w
     if (w->buffer != NULL) {
         gfs_warn("fuse", "buffered writes are lost", "inode=%" PRIu64 " bytes=%" PRIu32 " error=%s",
                  w->node, w->buffer->length, gfs_err_name(error));
-        w->buffer_lost = w->handles > 0;
+        w->lost = w->handles > 0;
         gfsi_fuse_writer_note(t, w);
         give_back(w);
     }

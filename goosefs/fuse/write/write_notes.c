@@ -3,13 +3,27 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 
+static void take_place(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                       struct gfs_session_writer *note, bool has_acked)
+{
+    w->note = note;
+    if (t->acked != NULL) {
+        w->acked = &t->acked[note - t->notes];
+    }
+    if (!has_acked) {
+        *w->acked = w->own_acked;
+    }
+}
+
 static void find_place(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
 {
     /* There are as many as entries. */
     for (size_t i = 0; t->notes != NULL && w->note == NULL && i < GFSI_WRITERS_MAX; i++) {
         struct gfs_session_writer *at = &t->notes[t->next_note++ % GFSI_WRITERS_MAX];
 
-        w->note = at->node == 0 ? at : NULL;
+        if (at->node == 0) {
+            take_place(t, w, at, false);
+        }
     }
 }
 
@@ -21,11 +35,17 @@ void gfsi_fuse_writer_note(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
             (w->state != GFSI_WRITER_NONE || w->inherited ? GFS_SESSION_WRITER_OPEN : 0) |
             (w->through ? GFS_SESSION_WRITER_THROUGH : 0) |
             (w->changed ? GFS_SESSION_WRITER_CHANGED : 0) |
-            (w->dated ? GFS_SESSION_WRITER_DATED : 0) |
-            (w->buffer_lost ? GFS_SESSION_WRITER_LOST : 0);
+            (w->dated ? GFS_SESSION_WRITER_DATED : 0) | (w->lost ? GFS_SESSION_WRITER_LOST : 0) |
+            (w->closing ? GFS_SESSION_WRITER_CLOSING : 0) | GFS_SESSION_WRITER_ACKED;
         w->note->handles = (uint32_t)w->handles;
         __atomic_store_n(&w->note->node, w->node, __ATOMIC_RELEASE);
     }
+}
+
+void gfsi_fuse_writer_note_acked(struct gfsi_fuse_writer *w, uint64_t version, uint64_t length)
+{
+    __atomic_store_n(&w->acked->length, length, __ATOMIC_RELEASE);
+    __atomic_store_n(&w->acked->version, version, __ATOMIC_RELEASE);
 }
 
 void gfsi_fuse_writer_changes(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool date)
@@ -59,15 +79,17 @@ void gfsi_fuse_writer_forget(struct gfsi_fuse_writer *w)
     }
 }
 
-void gfsi_fuse_writer_recall(struct gfsi_fuse_writer *w, struct gfs_session_writer *note)
+void gfsi_fuse_writer_recall(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                             struct gfs_session_writer *note)
 {
     w->inherited = (note->open & GFS_SESSION_WRITER_OPEN) != 0;
     w->through = (note->open & GFS_SESSION_WRITER_THROUGH) != 0;
     w->changed = (note->open & GFS_SESSION_WRITER_CHANGED) != 0;
     w->dated = (note->open & GFS_SESSION_WRITER_DATED) != 0;
-    w->buffer_lost = (note->open & GFS_SESSION_WRITER_LOST) != 0;
+    w->lost = (note->open & GFS_SESSION_WRITER_LOST) != 0;
+    w->closing = (note->open & GFS_SESSION_WRITER_CLOSING) != 0;
     w->handles = note->handles;
     w->mappable = w->handles > 0;
     w->used = gfs_clock_mono();
-    w->note = note;
+    take_place(t, w, note, (note->open & GFS_SESSION_WRITER_ACKED) != 0);
 }

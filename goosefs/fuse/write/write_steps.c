@@ -6,7 +6,10 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#include "fuse_priv.h"
 #include "write/write_buffer.h"
+
+#define RETRY_NS (200 * GFS_NS_PER_MS) /* so that a request waits for one failed takeover only */
 
 struct gfsi_fuse_writer *gfsi_fuse_writer_find(struct gfsi_fuse_inodes *t, uint64_t node)
 {
@@ -23,6 +26,7 @@ struct gfsi_fuse_writer *gfsi_fuse_writer_new(struct gfsi_fuse_inodes *t, uint64
     if (w != NULL) {
         w->inode = inode;
         w->node = node;
+        w->acked = &w->own_acked;
         pthread_mutex_init(&w->buffering, NULL);
         TAILQ_INSERT_TAIL(&t->writers, w, link);
         t->n_writers++;
@@ -79,10 +83,13 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     const bool has_handles = w->handles > 0;
 
     w->state = GFSI_WRITER_ENDING;
+    w->closing = true;
+    gfsi_fuse_writer_note(t, w);
     pthread_mutex_unlock(&t->mutex);
     const int drained = gfsi_fuse_writer_drain(t, w);
     if (drained != 0 && has_handles) { /* the program may go on, and would leave a hole */
         pthread_mutex_lock(&t->mutex);
+        w->closing = false;
         gfsi_fuse_writer_settle(t, w, GFSI_WRITER_OPEN);
         return drained;
     }
@@ -98,11 +105,16 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     pthread_mutex_lock(&t->mutex);
     w->writer = NULL;
     gfsi_fuse_writer_lose_buffer(t, w, drained);
-    /* After a timeout the masters close the file, with as much as they can learn of. */
-    if (rc == GFS_EPRECONDITION || rc == GFS_EIO || (w->changed && gfs_err_retryable(rc))) {
-        w->lost = GFS_EIO;
-    }
+    w->closing = false;
+    const bool gone = rc == GFS_EPRECONDITION || rc == GFS_EIO;
     w->changed = w->changed && rc != 0;
+    w->in_doubt |= gone;
+    w->lost |= gone && w->changed && has_handles;
+    /* Without a handle the masters close the file, with as much as they can learn of. */
+    if (w->changed && has_handles && gfs_err_retryable(rc)) {
+        w->inherited = w->timed_out = true;
+        w->attr = last;
+    }
     gfsi_fuse_writer_settle(t, w, GFSI_WRITER_NONE);
     return rc;
 }
@@ -115,9 +127,9 @@ static void go_on(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w,
     struct timespec now;
 
     clock_gettime(CLOCK_REALTIME, &now);
-    if (w->inherited && w->changed && w->dated) {
+    if (gfsi_fuse_writer_inherits_changes(w) && w->dated) {
         t->writing->set_mtime(t->backend->ctx, writer, attr->mtime_ms, attr->mtime_ns);
-    } else if (w->inherited && w->changed) {
+    } else if (gfsi_fuse_writer_inherits_changes(w)) {
         t->writing->set_mtime(t->backend->ctx, writer,
                               now.tv_sec * 1000 + now.tv_nsec / GFS_NS_PER_MS,
                               (uint32_t)(now.tv_nsec % GFS_NS_PER_MS));
@@ -135,40 +147,110 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     if (w->buffer != NULL &&
         (w->buffer->version != attr->version || w->buffer->offset > now.size)) {
         gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
+    } else if (w->buffer != NULL) {
+        w->buffer->version = now.version;
     }
     w->attr = *attr;
     w->attr.version = now.version;
+    gfsi_fuse_writer_note_acked(w, now.version, now.size);
     w->writer = writer;
     w->wrote_at = 0;
     w->began = gfs_clock_mono();
     w->through = t->writing->is_through != NULL && t->writing->is_through(t->backend->ctx, writer);
-    w->inherited = false;
+    w->inherited = w->timed_out = w->closing = false;
+}
+
+/* The backend has given no writer; `rc` 0: the file is closed already. A failed takeover is repeated, but not for ever after this
+ * process's own timeout: each try holds up the file's other calls. */
+static void stay_without(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, int rc)
+{
+    if (w->inherited && gfs_err_retryable(rc) && (!w->timed_out || w->handles > 0)) {
+        w->retry_at = gfs_clock_mono() + RETRY_NS;
+        return;
+    }
+
+    /* A file that another machine has removed has no bytes to lose. */
+    w->lost |= gfsi_fuse_writer_inherits_changes(w) && w->handles > 0 && rc != 0 &&
+               rc != GFS_ESTALE && rc != GFS_ENOENT;
+    w->inherited = w->timed_out = false;
+    gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
+}
+
+/* A takeover serves the handles that are open, whichever request causes it. So a chmod on another machine does not refuse it. */
+static int open_writer(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w, bool truncate,
+                       struct gfs_fuse_attr *out, void **out_writer)
+{
+    struct gfsi_fuse_worker *self = gfsi_fuse_worker_self();
+    const bool exempts =
+        gfsi_fuse_writer_inherits_changes(w) && !truncate && self != NULL && !self->by_handle;
+
+    if (exempts) {
+        self->by_handle = true;
+    }
+    const int rc = t->writing->open(t->backend->ctx, w->node, truncate, out, out_writer);
+    if (exempts) {
+        self->by_handle = false;
+    }
+    return rc;
+}
+
+/* The masters close a silent writer's file at the length that they know, and a worker's reboot cuts unsynced bytes off. */
+static void detect_loss(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                        const struct gfs_fuse_attr *found, void *writer)
+{
+    struct gfs_fuse_attr now = *found;
+
+    if (writer != NULL) {
+        t->writing->stat(t->backend->ctx, writer, &now);
+    }
+
+    const bool same = found->version == w->acked->version;
+    /* After a close that was in flight, another machine's version is no sign of a loss. */
+    const bool replaced = !same && w->changed && !w->closing;
+    const bool shorter = (same || replaced) && now.size < w->acked->length;
+
+    w->in_doubt |= replaced || (w->timed_out && now.size != w->attr.size);
+    if (shorter || (replaced && !w->timed_out)) {
+        gfs_warn("fuse", "an open file was cut short or taken over",
+                 "inode=%llu acknowledged=%llu length=%llu", (unsigned long long)w->node,
+                 (unsigned long long)w->acked->length, (unsigned long long)now.size);
+        w->lost |= w->handles > 0;
+        gfsi_fuse_writer_note(t, w);
+    }
 }
 
 int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool truncate)
 {
+    const struct gfs_session_acked acked = *w->acked;
+
+    if (truncate) { /* a successor must not take the truncation for a loss */
+        gfsi_fuse_writer_note_acked(w, 0, 0);
+    }
+
+    const bool asks = w->inherited && !truncate && w->buffer == NULL;
+    const bool compares = w->inherited && w->acked->version != 0;
     struct gfs_fuse_attr attr = {.open = true};
     void *writer = NULL;
-    int rc = 0;
 
     w->state = GFSI_WRITER_OPENING;
     pthread_mutex_unlock(&t->mutex);
-    if (w->inherited && !truncate && w->buffer == NULL) {
-        rc = t->backend->ops->getattr(t->backend->ctx, w->node, &attr);
-    }
-    /* A predecessor may have ended it: then another one would be for nothing, unless somebody wants to write. */
-    if (rc == 0 && (attr.open || !w->inherited)) {
-        rc = t->writing->open(t->backend->ctx, w->node, truncate, &attr, &writer);
+    int rc = asks ? t->backend->ops->getattr(t->backend->ctx, w->node, &attr) : 0;
+    /* A file that is closed, or another machine's, has nothing to take over. */
+    if (rc == 0 && attr.open && !(asks && compares && attr.version != acked.version)) {
+        rc = open_writer(t, w, truncate, &attr, &writer);
     }
     pthread_mutex_lock(&t->mutex);
+    if (rc == 0 && compares) {
+        detect_loss(t, w, &attr, writer);
+    }
     if (writer != NULL) {
         go_on(t, w, &attr, writer);
         gfsi_fuse_writer_take(t, w, &attr, writer);
     } else {
-        w->inherited = w->inherited && rc != 0 && gfs_err_retryable(rc);
-        if (!w->inherited) {
-            gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
-        }
+        /* A truncation that has timed out may still take effect. */
+        gfsi_fuse_writer_note_acked(w, acked.version,
+                                    truncate && gfs_err_retryable(rc) ? 0 : acked.length);
+        stay_without(t, w, rc);
     }
     gfsi_fuse_writer_settle(t, w, writer != NULL ? GFSI_WRITER_OPEN : GFSI_WRITER_NONE);
     return rc;

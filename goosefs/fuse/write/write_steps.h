@@ -29,9 +29,18 @@ int gfsi_fuse_writer_end_unused(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* write_notes.c: what the session memfd has of each writer, for a successor. */
 void gfsi_fuse_writer_note(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w);
+/* `version` 0: a takeover compares nothing. */
+void gfsi_fuse_writer_note_acked(struct gfsi_fuse_writer *w, uint64_t version, uint64_t length);
 /* After its end: a client that is killed before leaves the end to its successor. */
 void gfsi_fuse_writer_forget(struct gfsi_fuse_writer *w);
 /* Fills a new entry with a predecessor's note; its writer is not open here yet. */
-void gfsi_fuse_writer_recall(struct gfsi_fuse_writer *w, struct gfs_session_writer *note);
+void gfsi_fuse_writer_recall(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                             struct gfs_session_writer *note);
+
+/* A former writer's changes, which the masters may not know, are yet to be taken over. */
+static inline bool gfsi_fuse_writer_inherits_changes(const struct gfsi_fuse_writer *w)
+{
+    return w->inherited && w->changed;
+}
 
 #endif

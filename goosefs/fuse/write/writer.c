@@ -3,6 +3,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
+#include <gfs/fuse/server.h>
 
 #include "write/write_buffer.h"
 #include "write/write_steps.h"
@@ -14,7 +15,8 @@
 #define LOOK_NS   (1 * GFS_NS_PER_S) /* how often idle ones are looked for */
 #define BEGIN_NS  (1 * GFS_NS_PER_S) /* a reader waits for a writer that begins */
 #define IDLE_MAX  (64 << 20)         /* a larger file stays open in a pause, to spare its upload */
-#define OTHERS_NS (5 * GFS_NS_PER_S) /* close(2) waits for writes by others at the same moment */
+#define CANCEL_NS (100 * GFS_NS_PER_MS) /* between looks for a signal */
+#define OTHERS_NS (5 * GFS_NS_PER_S)    /* close(2) waits for writes by others at the same moment */
 
 /* ---- the thread that ends what is not used -------------------------------------------------- */
 
@@ -26,7 +28,8 @@ static bool may_end(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_wri
     if (!gfsi_fuse_writer_is_settled(w) || w->uses > 0) {
         return false;
     }
-    if (w->handles == 0 || w->inherited) {
+    /* A file whose workers are gone must not occupy this thread. */
+    if (w->handles == 0 || (w->inherited && !w->timed_out)) {
         return true;
     }
     if (w->state == GFSI_WRITER_OPEN) {
@@ -97,6 +100,25 @@ void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t)
     }
 }
 
+void gfsi_fuse_writers_yield(struct gfsi_fuse_inodes *t)
+{
+    uint64_t nodes[GFSI_WRITERS_MAX];
+
+    pthread_mutex_lock(&t->mutex);
+    const size_t n = t->n_writers;
+    size_t unused = 0, used = n;
+    for (struct gfsi_fuse_writer *w = TAILQ_FIRST(&t->writers); w != NULL;
+         w = TAILQ_NEXT(w, link)) {
+        nodes[w->uses == 0 && gfsi_fuse_writer_is_settled(w) ? unused++ : --used] = w->node;
+    }
+    pthread_mutex_unlock(&t->mutex);
+
+    for (size_t i = 0; i < n; i++) {
+        gfsi_fuse_writer_wait_begun(t, nodes[i]);
+        gfsi_fuse_writer_yield(t, nodes[i]);
+    }
+}
+
 int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_writer *notes)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
@@ -111,7 +133,7 @@ int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_write
         if (w == NULL) {
             return GFS_ENOMEM;
         }
-        gfsi_fuse_writer_recall(w, &notes[i]);
+        gfsi_fuse_writer_recall(t, w, &notes[i]);
     }
     return t->n_writers > 0 ? start_closer(t) : 0;
 }
@@ -121,8 +143,15 @@ int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_write
 /* With the lock: the file's entry, a new one if it has none. */
 static int enter(struct gfsi_fuse_inodes *t, uint64_t node, struct gfsi_fuse_writer **out)
 {
-    struct gfsi_fuse_writer *w = gfsi_fuse_writer_settled(t, node);
+    struct gfsi_fuse_writer *w;
 
+    /* The thread that opens the file may wait for another machine. */
+    while ((w = gfsi_fuse_writer_find(t, node)) != NULL && !gfsi_fuse_writer_is_settled(w)) {
+        if (w->state == GFSI_WRITER_OPENING && !w->inherited && gfs_fuse_try_cancel()) {
+            return GFS_EBUSY;
+        }
+        gfs_cond_wait(&t->settled, &t->mutex, gfs_clock_mono() + CANCEL_NS);
+    }
     if (w == NULL) {
         if (t->n_writers >= GFSI_WRITERS_MAX) {
             return GFS_EBUSY;
@@ -149,7 +178,7 @@ struct gfsi_fuse_writer *gfsi_fuse_writer_get(struct gfsi_fuse_inodes *t, uint64
         return NULL;
     }
     w = gfsi_fuse_writer_settled(t, node);
-    if (w != NULL && w->inherited) {
+    if (w != NULL && w->inherited && gfs_clock_mono() >= w->retry_at) {
         gfsi_fuse_writer_begin(t, w, false);
     }
     if (w == NULL || w->state != GFSI_WRITER_OPEN) {
@@ -286,7 +315,7 @@ int gfsi_fuse_writer_release(struct gfsi_fuse_inodes *t, uint64_t node)
     }
     if (w->handles > 0) {
         w->handles--;
-        w->buffer_lost = w->buffer_lost && w->handles > 0;
+        w->lost = w->lost && w->handles > 0;
         w->mappable = w->mappable && w->handles > 0;
         gfsi_fuse_writer_note(t, w);
     }
@@ -381,14 +410,38 @@ bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *
     return ends;
 }
 
+bool gfsi_fuse_writer_awaits_takeover(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    if (t->writing == NULL) {
+        return false;
+    }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    return w != NULL && gfsi_fuse_writer_inherits_changes(w);
+}
+
+static int loss_of(const struct gfsi_fuse_writer *w)
+{
+    return w != NULL && (w->lost || w->in_doubt || gfsi_fuse_writer_inherits_changes(w)) ? GFS_EIO
+                                                                                         : 0;
+}
+
+int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    return loss_of(gfsi_fuse_writer_find(t, node));
+}
+
 int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
-    int rc = w == NULL ? 0 : w->buffer_lost ? GFS_EIO : w->lost;
+    const int rc = loss_of(w);
 
     if (w != NULL) {
-        w->lost = 0;
+        w->in_doubt = false;
     }
     return rc;
 }

@@ -12,7 +12,8 @@
  *
  * A successor goes on with all writers: they are noted in the session memfd, so that what they wrote gets its length
  * at the masters, and an end, also when no request for them comes any more. It opens each again when it is needed, or
- * else after a moment: first come the requests that the predecessor did not answer.
+ * else after a moment: first come the requests that the predecessor did not answer. A writer whose end times out is
+ * taken over in the same way by the next request, because the masters may have an earlier length.
  *
  * Thread: any; one more ends what is not used. */
 #ifndef GFSI_FUSE_WRITER_H
@@ -38,19 +39,25 @@ struct gfsi_fuse_writer {
     struct gfs_fuse_attr attr; /* as it was opened; valid while it is open */
     void *writer;              /* the backend's, while it is open */
     bool inherited; /* a predecessor had it open: NONE, but there is something to go on with */
+    bool timed_out; /* ... or this process had; `attr` is as of the failed end */
+    bool closing;   /* an end is in flight, or was when a predecessor was killed */
     bool through;   /* close(2) waits until the origin has what the last writer wrote */
     bool changed;   /* something was written, and perhaps the masters have not heard of it */
     bool dated;     /* ... and then the file's date was set */
-    int lost; /* a writer has ended with this, and its bytes are gone: gfsi_fuse_writer_take_lost */
+    bool in_doubt;  /* a writer's end has failed, perhaps without a loss */
     bool
-        buffer_lost; /* each fsync(2) and close(2) fails until the last handle is gone: the first close may be a child's */
+        lost; /* each fsync(2) and close(2) fails until the last handle is gone: the first close may be a child's */
     uint64_t changes;
-    size_t handles; /* that may write */
-    bool mappable;  /* one of them has had O_RDWR, or is a predecessor's */
-    size_t uses;    /* at this moment */
-    int64_t used;   /* last, monotonic ns */
-    int64_t began;  /* when the writer was opened */
+    size_t handles;   /* that may write */
+    bool mappable;    /* one of them has had O_RDWR, or is a predecessor's */
+    size_t uses;      /* at this moment */
+    int64_t used;     /* last, monotonic ns */
+    int64_t began;    /* when the writer was opened */
+    int64_t retry_at; /* after a failed takeover */
     struct gfs_session_writer *note;
+    /* In the session memfd, or else `own_acked`. Under `buffering` while the writer is open. */
+    struct gfs_session_acked *acked;
+    struct gfs_session_acked own_acked;
 
     /* write_buffer.c. Under `buffering`, which is taken before the table's lock. */
     pthread_mutex_t buffering;
@@ -63,6 +70,9 @@ struct gfsi_fuse_writer {
 
 /* Ends all writers and their threads. May be repeated. */
 void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t);
+
+/* gfsi_fuse_writer_yield() for all files, while requests may still be in flight. Files in use come last. */
+void gfsi_fuse_writers_yield(struct gfsi_fuse_inodes *t);
 
 /* Goes on with what is noted in the session memfd, and notes there from now on. Before any other use. */
 int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_writer *notes);
@@ -98,10 +108,14 @@ int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node);
 bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *out_rc,
                                 bool *out_through);
 
-/* A writer also ends when it was not used for a moment, and nobody waits for that. If bytes were lost then, because another
- * machine has written the file meanwhile, or may be lost after a timeout, the next fsync(2) or close(2) fails:
- * with the returned error, once. */
+/* After gfsi_fuse_writer_get() has returned NULL: whether a takeover has failed, so that the backend's file may lack changes. */
+bool gfsi_fuse_writer_awaits_takeover(struct gfsi_fuse_inodes *t, uint64_t node);
+
+/* For fsync(2) and close(2). A writer also ends, or is taken over from a predecessor, when no program waits for the result.
+ * GFS_EIO: bytes were lost then, or the takeover has not succeeded yet. Also once if bytes may be lost. */
 int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node);
+/* The same for a handle that only reads, which leaves the one-time error to a writer. */
+int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* Before something is written, or after the date was set (`date`): a successor has to tell the masters. */
 void gfsi_fuse_writer_changes(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool date);

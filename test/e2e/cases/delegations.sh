@@ -6,5 +6,5 @@
 expect "all that was acknowledged" run_steps synced_directory killed_client frozen_client killed_keeper \
     refused_rename removed_tree killed_node
 expect "a leader that has read a log" grep -q "applied the log of a delegation" "$STATE"/node/up/log/up-master-*.log
-! grep "had no effect" "$STATE"/node/up/log/up-master-*.log || fail "the masters have refused acknowledged changes"
+expect_all_records_applied
 expect "an end" goosefs down --volumes

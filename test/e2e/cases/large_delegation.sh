@@ -4,5 +4,5 @@
 . test/e2e/delegations.sh
 
 expect "all that was acknowledged" run_steps large_directory
-! grep "had no effect" "$STATE"/node/up/log/up-master-*.log || fail "the masters have refused acknowledged changes"
+expect_all_records_applied
 expect "an end" goosefs down --volumes

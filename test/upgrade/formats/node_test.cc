@@ -39,6 +39,7 @@ TEST(Formats, KeeperState)
 #define SESSION(member) PLACE(gfs_session, member)
 
 // Tables may be appended under the same GFS_SESSION_VERSION, so the size is part of the version.
+// The table `acked` is marked by a flag in each writer's entry.
 TEST(Formats, Session)
 {
     const std::string head = SESSION(magic) + SESSION(version) + SESSION(size) +
@@ -53,7 +54,8 @@ TEST(Formats, Session)
         SESSION(opens[1].hidden) + SESSION(opens[1].backing_id) + SESSION(opens[1].opens) +
         SESSION(writers) + SESSION(writers[1].node) + SESSION(writers[1].handles) +
         SESSION(writers[1].open) + SESSION(told) + SESSION(told[1].node) +
-        SESSION(told[1].version) + SESSION(dirs) + SESSION(dirs[1].id) +
+        SESSION(told[1].version) + SESSION(acked) + SESSION(acked[1].version) +
+        SESSION(acked[1].length) + SESSION(dirs) + SESSION(dirs[1].id) +
         SESSION(dirs[1].at[1].position) + SESSION(dirs[1].at[1].name) + SESSION(owners) +
         SESSION(owners[1].handle) + SESSION(owners[1].node) + SESSION(owners[1].owner) +
         SESSION(dir_nodes.base) + SESSION(dir_nodes.given) + SESSION(dir_nodes.known[1].id) +
@@ -63,7 +65,8 @@ TEST(Formats, Session)
                                  PLACE(gfs_control_msg, text);
 
     ExpectKnown("session",
-                std::to_string(GFS_SESSION_VERSION) + "/" + std::to_string(sizeof(gfs_session)),
+                std::to_string(GFS_SESSION_VERSION) + "/" + std::to_string(sizeof(gfs_session)) +
+                    "+acked",
                 head + tables + messages + std::to_string(gfs_session_bucket(123456789)));
 }
 

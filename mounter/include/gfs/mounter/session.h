@@ -67,7 +67,7 @@ enum gfs_session_init_state {
 #define GFS_SESSION_OPENS_MAX    8192  /* nodes whose I/O mode is known; then direct I/O */
 #define GFS_SESSION_OPENS_BUCKET 8     /* a node's entry is within its bucket of so many */
 #define GFS_SESSION_WRITERS_MAX  4096  /* files that are written at the same time */
-#define GFS_SESSION_TOLD_MAX     65536 /* places, each shared by many files */
+#define GFS_SESSION_TOLD_MAX     61440 /* places, each shared by many files */
 #define GFS_SESSION_DIRS_MAX     1024  /* places, each shared by many open directories */
 #define GFS_SESSION_OWNERS_MAX   8192  /* who has locks, once for each file; beyond: ENOLCK */
 #define GFS_SESSION_KNOWN_MAX    16384 /* directories; the latest are known */
@@ -109,8 +109,16 @@ struct gfs_session_writer {
 #define GFS_SESSION_WRITER_THROUGH 2 /* close(2) waits for the origin */
 #define GFS_SESSION_WRITER_CHANGED                                                                 \
     4 /* something was written, and perhaps the masters have not heard of it */
-#define GFS_SESSION_WRITER_DATED 8  /* ... and then the file's date was set */
-#define GFS_SESSION_WRITER_LOST  16 /* its write buffer could not be written */
+#define GFS_SESSION_WRITER_DATED   8  /* ... and then the file's date was set */
+#define GFS_SESSION_WRITER_LOST    16 /* acknowledged writes are lost */
+#define GFS_SESSION_WRITER_ACKED   32 /* its entry in `acked` is valid */
+#define GFS_SESSION_WRITER_CLOSING 64 /* the masters may have committed the writer's own close */
+
+/* What the workers have acknowledged of a written file. A successor that finds less reports the loss. */
+struct gfs_session_acked {
+    uint64_t version;
+    uint64_t length; /* a lower bound: raised after a write, lowered before a truncation */
+};
 
 /* Of which version of a file the kernel knows the length. open(2) with O_APPEND depends on it, and the kernel takes only one
  * refusal. `version` is 0 while the place passes from one file to another. */
@@ -208,6 +216,8 @@ struct gfs_session {
     struct gfs_session_open opens[GFS_SESSION_OPENS_MAX];
     struct gfs_session_writer writers[GFS_SESSION_WRITERS_MAX];
     struct gfs_session_told told[GFS_SESSION_TOLD_MAX];
+    /* By the index in `writers`. For clients of release c1dc7b61, this is the end of `told`. */
+    struct gfs_session_acked acked[GFS_SESSION_WRITERS_MAX];
     struct gfs_session_dir dirs[GFS_SESSION_DIRS_MAX];
     /* A mount has locks between nodes for its whole life, or never. Write buffers take the place of that table, because a
      * keeper of release c1dc7b61 does not take over a larger memfd. */

@@ -194,6 +194,9 @@ struct gfs_fuse_backend_ops {
      * *out stays untouched if there is none, or if that is not certain. */
     void (*next_hole)(void *ctx, const struct gfs_fuse_attr *attr, uint64_t offset,
                       struct gfs_fuse_hole *out);
+
+    /* May be NULL. What a look-up said a moment ago of a file or link that is gone now. False: not known. */
+    bool (*last_attr)(void *ctx, uint64_t node, struct gfs_fuse_attr *out);
 };
 
 struct gfs_fuse_backend {

@@ -103,6 +103,15 @@ uint64_t gfs_fuse_judged_by(uint64_t node);
  * is for the caller. */
 uint64_t gfs_fuse_opens_again(void);
 
+/* Within the backend's `open`: whether it is for open(2), and not for a read of a file that is open already. */
+bool gfs_fuse_is_opening(void);
+
+/* Within the `open` of a writer: whether a signal ends the wait for another machine. If so, `open` may change nothing and return
+ * GFS_EBUSY, which the caller gets as EINTR. */
+bool gfs_fuse_try_cancel(void);
+/* Whether that has returned true for this request. */
+bool gfs_fuse_is_cancelled(void);
+
 /* Within `tell`: not 0 where the kernel skips OPEN, or soon will. It may then believe a file's attributes for so long, if the
  * backend calls gfs_fuse_forget before a change. No successor has to do that: the file's name does not hold for longer. */
 int64_t gfs_fuse_watch_ns(void);
@@ -122,7 +131,7 @@ void gfs_fuse_report_failure(int code, const char *text);
 /* Mounts at `mountpoint` (not under a keeper). */
 int gfs_fuse_mount(struct gfs_fuse *fuse, const char *mountpoint, struct gfs_err *err);
 
-/* Serves until the mount is gone, or SIGTERM or SIGINT: on its own it then unmounts first; under a
+/* Serves until the mount is gone, or SIGTERM or SIGINT: on its own it then unmounts, and closes open files; under a
  * keeper it just returns, the keeper's next client takes over. Failures before the first request
  * are reported to the keeper. */
 int gfs_fuse_run(struct gfs_fuse *fuse, struct gfs_err *err);

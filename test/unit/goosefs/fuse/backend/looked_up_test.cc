@@ -25,6 +25,29 @@ Goosefs__V1__LookupResponse *Response(uint64_t node, const char *ticket = "signe
     return goosefs__v1__lookup_response__unpack(nullptr, len, bytes);
 }
 
+TEST(LookedUp, AfterALostRaceTheLastLookupServesEveryCaller)
+{
+    gfsi_fuse_looked_up *table = gfsi_fuse_looked_up_new();
+
+    gfsi_fuse_looked_up_keep(table, 5, false, Response(50));
+    EXPECT_EQ(nullptr, gfsi_fuse_looked_up_dup_last(table, 5)) << "no request had asked";
+    gfsi_fuse_looked_up_keep(table, 5, false, Response(51));
+    gfsi_fuse_looked_up_keep(table, 5, false, Response(52));
+    gfsi_fuse_looked_up_keep(table, 5, false, Response(52, ""));
+    for (int caller = 0; caller < 2; caller++) {
+        Goosefs__V1__LookupResponse *last = gfsi_fuse_looked_up_dup_last(table, 5);
+        ASSERT_NE(nullptr, last);
+        EXPECT_EQ(52u, last->info->node);
+        EXPECT_GT(last->info->ticket.len, 0u);
+        goosefs__v1__lookup_response__free_unpacked(last, nullptr);
+    }
+    EXPECT_EQ(nullptr, gfsi_fuse_looked_up_dup_last(table, 5 + 256)) << "another file in its place";
+    EXPECT_EQ(nullptr, gfsi_fuse_looked_up_take(table, 5, 0)) << "the masters are asked first";
+    gfsi_fuse_looked_up_drop(table, 5);
+    EXPECT_EQ(nullptr, gfsi_fuse_looked_up_dup_last(table, 5));
+    gfsi_fuse_looked_up_free(table);
+}
+
 TEST(LookedUp, ServesOneOpen)
 {
     gfsi_fuse_looked_up *table = gfsi_fuse_looked_up_new();

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstring>
+#include <functional>
 #include <mutex>
 #include <random>
 #include <string>
@@ -28,6 +29,7 @@ struct File {
     int64_t mtime_ms = 0;
     std::atomic<int> error{0};
     std::atomic<uint64_t> version{4};
+    std::function<void()> on_close = [] {};
 };
 
 File &FileOf(void *ctx)
@@ -86,7 +88,7 @@ int Truncate(void *ctx, void * /*writer*/, uint64_t size)
 {
     const std::lock_guard<std::mutex> lock(FileOf(ctx).mutex);
     FileOf(ctx).bytes.resize(size);
-    return 0;
+    return FileOf(ctx).error == GFS_ETIMEOUT ? GFS_ETIMEOUT : 0;
 }
 
 void SetMtime(void *ctx, void * /*writer*/, int64_t mtime_ms, uint32_t /*mtime_ns*/)
@@ -101,7 +103,10 @@ class WriteBuffer : public ::testing::Test
     void SetUp() override
     {
         writing_.open = Open;
-        writing_.close = [](void *, void *) { return 0; };
+        writing_.close = [](void *ctx, void *) {
+            FileOf(ctx).on_close();
+            return 0;
+        };
         writing_.stat = Stat;
         writing_.pwrite = Write;
         writing_.pread = Read;
@@ -119,6 +124,7 @@ class WriteBuffer : public ::testing::Test
     void Start()
     {
         ASSERT_EQ(gfsi_fuse_inodes_init(&t_, &backend_), 0);
+        t_.acked = acked_.data();
         ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
         ASSERT_EQ(gfsi_fuse_buffers_start(&t_, buffers_.data()), 0);
         ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, false, &w_), 0);
@@ -153,6 +159,16 @@ class WriteBuffer : public ::testing::Test
         want_ += rc == 0 ? text : "";
         return rc;
     }
+    void WriteUnreported()
+    {
+        gfsi_fuse_writer_changes(&t_, w_, false);
+        ASSERT_EQ(Append("acknowledged"), 0);
+    }
+    int CloseInSuccessor()
+    {
+        Start();
+        return gfsi_fuse_writer_take_lost(&t_, kNode);
+    }
     // Appends until bytes are in a buffer that the backend refuses with `error`. A pause makes a write unbuffered.
     void BufferAndRefuse(int error)
     {
@@ -177,6 +193,7 @@ class WriteBuffer : public ::testing::Test
 
     std::vector<gfs_session_writer> notes_{GFS_SESSION_WRITERS_MAX};
     std::vector<gfs_session_buffer> buffers_{GFS_SESSION_BUFFERS_MAX};
+    std::vector<gfs_session_acked> acked_{GFS_SESSION_WRITERS_MAX};
     File file_;
     std::string want_;
     gfs_fuse_write_ops writing_ = {};
@@ -275,6 +292,15 @@ TEST_F(WriteBuffer, AFileCanBeEmptiedWhileItsBufferIsRefused)
     EXPECT_EQ(Attr().size, 0U);
 }
 
+TEST_F(WriteBuffer, ATruncationThatTimesOutAndTakesEffectLeavesNoHoleBeforeTheBuffer)
+{
+    BufferAndRefuse(GFS_ETIMEOUT);
+    EXPECT_EQ(gfsi_fuse_writer_truncate(&t_, w_, 0), GFS_ETIMEOUT);
+    file_.error = 0;
+    EXPECT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Stored(), "");
+}
+
 TEST_F(WriteBuffer, ADateThatWasSetOutlastsTheDrain)
 {
     BufferAndRefuse(GFS_EUNAVAIL);
@@ -310,6 +336,70 @@ TEST_F(WriteBuffer, ASuccessorWritesNothingIntoAnotherVersionAndSaysSo)
     Kill();
     Start();
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), GFS_EIO) << "until the last handle is gone";
+}
+
+TEST_F(WriteBuffer, ASuccessorReportsAFileThatIsShorterThanAcknowledged)
+{
+    WriteUnreported();
+    Kill();
+    file_.bytes.pop_back();
+    EXPECT_EQ(CloseInSuccessor(), GFS_EIO);
+    Kill();
+    EXPECT_EQ(CloseInSuccessor(), GFS_EIO) << "until the last handle is gone";
+}
+
+TEST_F(WriteBuffer, ASuccessorReportsBytesThatWereLostAfterAFlush)
+{
+    WriteUnreported();
+    gfsi_fuse_writer_reported(&t_, w_, w_->changes);
+    Kill();
+    file_.bytes.pop_back();
+    EXPECT_EQ(CloseInSuccessor(), GFS_EIO);
+}
+
+TEST_F(WriteBuffer, ASuccessorReportsAnotherMachinesTakeover)
+{
+    WriteUnreported();
+    Kill();
+    file_.version += 4;
+    EXPECT_EQ(CloseInSuccessor(), GFS_EIO);
+}
+
+TEST_F(WriteBuffer, AWriteOrTruncationInFlightIsNoLoss)
+{
+    WriteUnreported();
+    Kill();
+    file_.bytes += "in flight";
+    EXPECT_EQ(CloseInSuccessor(), 0);
+
+    file_.error = GFS_ETIMEOUT;
+    ASSERT_EQ(gfsi_fuse_writer_truncate(&t_, w_, 1), GFS_ETIMEOUT);
+    Kill();
+    EXPECT_EQ(CloseInSuccessor(), 0);
+}
+
+TEST_F(WriteBuffer, AnotherMachinesVersionAfterACloseInFlightIsNoLoss)
+{
+    auto at_close = notes_;
+    file_.on_close = [&] { at_close = notes_; };
+    WriteUnreported();
+    Put();
+    ASSERT_EQ(gfsi_fuse_writer_yield(&t_, kNode), 0);
+    file_.on_close = [] {};
+    Kill();
+    notes_ = at_close;
+    file_.version += 4;
+    file_.bytes.clear();
+    EXPECT_EQ(CloseInSuccessor(), 0);
+}
+
+TEST_F(WriteBuffer, ANoteOfAnOlderReleaseHasNoLength)
+{
+    WriteUnreported();
+    Kill();
+    notes_[0].open = GFS_SESSION_WRITER_OPEN | GFS_SESSION_WRITER_CHANGED;
+    acked_[0] = {61440, 1000}; // an entry of its longer table `told`
+    EXPECT_EQ(CloseInSuccessor(), 0);
 }
 
 TEST_F(WriteBuffer, AfterTheStopTheBackendHasAllAndNothingIsGathered)

@@ -20,6 +20,7 @@ struct Backend {
     uint64_t edit_of = 0;
     std::atomic<bool> through{false};
     int close = 0; // its result
+    std::atomic<int> open_error{0};
 };
 
 int GetAttr(void *ctx, uint64_t node, gfs_fuse_attr *out)
@@ -37,6 +38,9 @@ int GetAttr(void *ctx, uint64_t node, gfs_fuse_attr *out)
 int Open(void *ctx, uint64_t node, bool, gfs_fuse_attr *out, void **writer)
 {
     auto *b = static_cast<Backend *>(ctx);
+    if (b->open_error != 0) {
+        return b->open_error;
+    }
     GetAttr(ctx, node, out);
     b->version += 4;
     b->opened++;
@@ -71,6 +75,7 @@ class Writers : public ::testing::Test
         writing_.open = Open;
         writing_.close = Close;
         writing_.stat = Stat;
+        writing_.set_mtime = [](void *, void *, int64_t, uint32_t) {};
         writing_.is_through = IsThrough;
         ops_.getattr = GetAttr;
         ops_.writing = &writing_;
@@ -87,6 +92,12 @@ class Writers : public ::testing::Test
         ASSERT_EQ(gfsi_fuse_writer_open(t, node, false, &w), 0);
         EXPECT_EQ(gfsi_fuse_writer_hold(t, node, false), 0);
         gfsi_fuse_writer_put(t, w);
+    }
+    void Change(uint64_t node)
+    {
+        gfsi_fuse_writer *w = gfsi_fuse_writer_get(&t_, node);
+        gfsi_fuse_writer_changes(&t_, w, false);
+        gfsi_fuse_writer_put(&t_, w);
     }
 
     std::vector<gfs_session_writer> notes_{GFS_SESSION_WRITERS_MAX};
@@ -136,13 +147,123 @@ TEST_F(Writers, AnEndThatTimesOutWithUnreportedChangesShowsAtTheNextClose)
     for (const bool changed : {false, true}) {
         OpenHandle(&t_, 7);
         if (changed) {
-            gfsi_fuse_writer *w = gfsi_fuse_writer_get(&t_, 7);
-            gfsi_fuse_writer_changes(&t_, w, false);
-            gfsi_fuse_writer_put(&t_, w);
+            Change(7);
         }
         EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
         EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), changed ? GFS_EIO : 0);
         EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+    }
+}
+
+TEST_F(Writers, AfterATimeoutTheLengthAtTheMastersSaysWhetherBytesAreLost)
+{
+    file_.close = GFS_ETIMEOUT;
+    for (const uint64_t closed_at : {1U, 0U}) {
+        OpenHandle(&t_, 7);
+        Change(7);
+        EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
+        file_.size = closed_at;
+        EXPECT_EQ(gfsi_fuse_writer_get(&t_, 7), nullptr);
+        EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), closed_at == 1 ? 0 : GFS_EIO);
+        EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+    }
+}
+
+TEST_F(Writers, AnotherMachinesVersionOfTheSameLengthShowsAfterATimeout)
+{
+    file_.close = GFS_ETIMEOUT;
+    OpenHandle(&t_, 7);
+    Change(7);
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
+    file_.version += 4;
+    file_.open = 1;
+    EXPECT_EQ(gfsi_fuse_writer_get(&t_, 7), nullptr);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
+}
+
+TEST_F(Writers, AFileKeepsItsLengthAfterATimeoutAndIsGivenUpWithItsLastHandle)
+{
+    gfs_fuse_attr attr = {};
+    OpenHandle(&t_, 7);
+    Change(7);
+    file_.open_error = file_.close = GFS_ETIMEOUT;
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
+    file_.open = 1;
+    file_.size = 0;
+
+    ASSERT_TRUE(gfsi_fuse_writer_attr(&t_, 7, &attr));
+    EXPECT_EQ(attr.size, 1U);
+    EXPECT_TRUE(gfsi_fuse_writer_awaits_takeover(&t_, 7));
+    EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), GFS_ETIMEOUT);
+    EXPECT_EQ(t_.n_writers, 0U);
+}
+
+TEST_F(Writers, ATruncationThatTimesOutDuringATakeoverIsNoLastingLoss)
+{
+    gfsi_fuse_writer *w = nullptr;
+    OpenHandle(&t_, 7);
+    Change(7);
+    file_.open_error = file_.close = GFS_ETIMEOUT;
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
+    EXPECT_EQ(gfsi_fuse_writer_open(&t_, 7, true, &w), GFS_ETIMEOUT);
+    file_.open_error = file_.close = 0;
+    file_.size = 0;
+
+    OpenHandle(&t_, 7);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+}
+
+TEST_F(Writers, ASuccessorDoesNotWaitForTheMachineThatOpenedTheFileAfterItsClose)
+{
+    std::vector<gfs_session_acked> acked(GFS_SESSION_WRITERS_MAX);
+    notes_[0] = {7, 1,
+                 GFS_SESSION_WRITER_OPEN | GFS_SESSION_WRITER_CHANGED | GFS_SESSION_WRITER_ACKED |
+                     GFS_SESSION_WRITER_CLOSING};
+    acked[0] = {file_.version, file_.size};
+    file_.version += 4;
+    file_.open = 1;
+    file_.open_error = GFS_EBUSY;
+    t_.acked = acked.data();
+    ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
+
+    EXPECT_EQ(gfsi_fuse_writer_get(&t_, 7), nullptr);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+    gfsi_fuse_writers_end(&t_);
+}
+
+TEST_F(Writers, LostChangesFailEachCloseUntilTheLastHandleIsGone)
+{
+    OpenHandle(&t_, 7);
+    Change(7);
+    file_.close = GFS_EPRECONDITION;
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EPRECONDITION);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO) << "a child's, at exec";
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+}
+
+TEST_F(Writers, CloseFailsWhileAPredecessorsChangesAreNotTakenOver)
+{
+    ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
+    OpenHandle(&t_, 7);
+    Change(7);
+
+    for (const int error : {GFS_ETIMEOUT, GFS_EIO}) {
+        auto notes = notes_;
+        gfsi_fuse_inodes successor;
+        ASSERT_EQ(gfsi_fuse_inodes_init(&successor, &backend_), 0);
+        file_.open_error = error;
+        ASSERT_EQ(gfsi_fuse_writers_adopt(&successor, notes.data()), 0);
+        EXPECT_EQ(gfsi_fuse_writer_get(&successor, 7), nullptr);
+        EXPECT_EQ(gfsi_fuse_writer_take_lost(&successor, 7), GFS_EIO);
+
+        file_.open_error = 0;
+        OpenHandle(&successor, 7);
+        EXPECT_EQ(gfsi_fuse_writer_take_lost(&successor, 7), error == GFS_EIO ? GFS_EIO : 0);
+        gfsi_fuse_writers_end(&successor);
+        gfsi_fuse_inodes_fini(&successor);
     }
 }
 

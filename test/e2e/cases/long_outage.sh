@@ -1,0 +1,9 @@
+# An open file keeps its length when the end of its idle writer times out, and does not show the bytes of a failed write.
+# shellcheck shell=bash
+
+. script/lib/writable.sh
+
+mkdir -p "$ORIGIN"
+start_writable --property goosefs.user.rpc.retry.max.duration=10s "file://$ORIGIN"
+expect "all acknowledged bytes" python3 -B test/e2e/long_outage.py "$STATE" masters_away workers_away refused_write deaf_leader taken_over
+expect "an end" goosefs down --volumes
