@@ -290,7 +290,8 @@ static void look_at(struct gfsi_keeper *k, struct gfsi_keeper_child *c, int64_t 
 
     gfs_error("keeper", "holder can't be killed, aborting its connection", "id=%s pid=%d", c->id,
               c->pid);
-    if (gfsi_keeper_fusedev_abort(c->page->minor, &err) != 0) {
+    const struct gfsi_keeper_fusedev dev = {.fd = -1, .minor = c->page->minor};
+    if (gfsi_keeper_fusedev_abort(&dev, &err) != 0) {
         gfs_error("keeper", "connection not aborted", "id=%s error=%s", c->id, GFS_Q(err.text));
     }
 }

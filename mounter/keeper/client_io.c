@@ -192,7 +192,7 @@ static void abort_connection(struct gfsi_keeper_mount *m)
     gfs_error("keeper", "no client can be had, aborting the connection",
               "id=%s failures=%u last_error=%s", m->spec->id, m->life.failures,
               GFS_Q(m->fail.text));
-    if (gfsi_keeper_fusedev_abort(m->dev.minor, &err) != 0) {
+    if (gfsi_keeper_fusedev_abort(&m->dev, &err) != 0) {
         gfs_error("keeper", "connection not aborted", "id=%s error=%s", m->spec->id,
                   GFS_Q(err.text));
     }

@@ -311,19 +311,15 @@ int64_t gfsi_keeper_fusedev_waiting(uint32_t minor)
     return gfs_parse_i64(text, 0, UINT32_MAX, &waiting) == 0 ? waiting : -1;
 }
 
-int gfsi_keeper_fusedev_abort(uint32_t minor, struct gfs_err *err)
+int gfsi_keeper_fusedev_abort(const struct gfsi_keeper_fusedev *dev, struct gfs_err *err)
 {
-    int fd gfs_auto_fd = open_control(minor, "abort", O_WRONLY);
+    int fd gfs_auto_fd = open_control(dev->minor, "abort", O_WRONLY);
 
+    /* Another mount may have the minor by now, unless the device is still alive after the open. */
+    if (!gfsi_keeper_fusedev_alive(dev)) {
+        return 0;
+    }
     return fd >= 0 && write(fd, "1", 1) == 1
                ? 0
-               : gfs_err_set_errno(err, errno, "aborting connection %u", minor);
-}
-
-bool gfsi_keeper_fusedev_disconnect(const struct gfsi_keeper_fusedev *dev)
-{
-    /* The control file is this connection's if the device is still alive afterwards. */
-    int fd gfs_auto_fd = dev->fd >= 0 ? open_control(dev->minor, "abort", O_WRONLY) : -1;
-
-    return !gfsi_keeper_fusedev_alive(dev) || (fd >= 0 && write(fd, "1", 1) == 1);
+               : gfs_err_set_errno(err, errno, "aborting connection %u", dev->minor);
 }

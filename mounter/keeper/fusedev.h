@@ -38,9 +38,8 @@ int64_t gfsi_keeper_fusedev_waiting(uint32_t minor);
  * can change that. Served or not, the mount goes on when this fails. */
 int gfsi_keeper_fusedev_read_ahead(uint32_t minor, uint32_t kb, struct gfs_err *err);
 
-/* Ends the connection: callers that wait get an error, the mount stays and answers ENOTCONN. */
-int gfsi_keeper_fusedev_abort(uint32_t minor, struct gfs_err *err);
-/* The same after an unmount, when another mount may have the minor. False: the connection may live on. */
-bool gfsi_keeper_fusedev_disconnect(const struct gfsi_keeper_fusedev *dev);
+/* Ends the connection: callers that wait get an error, the mount stays and answers ENOTCONN. Without `fd`, it ends
+ * whichever connection has the minor. */
+int gfsi_keeper_fusedev_abort(const struct gfsi_keeper_fusedev *dev, struct gfs_err *err);
 
 #endif

@@ -20,7 +20,7 @@
 #include "socket.h"
 
 #define EVENTS_PER_ROUND 64
-#define STOP_KILL_NS     (3 * GFS_NS_PER_S) /* from SIGTERM to SIGKILL of clients still there */
+#define STOP_KILL_NS     (8 * GFS_NS_PER_S) /* until SIGKILL of clients; `goosefs down` waits 10 s */
 
 int gfsi_keeper_watch(struct gfsi_holder *h, int fd, uint32_t events,
                       struct gfsi_keeper_source *source, struct gfs_err *err)
@@ -194,7 +194,9 @@ static void begin_stop(struct gfsi_holder *h)
         }
         gfsi_keeper_conn_answer(h, m, ~0U, GFS_EABORTED, "the keeper is stopping");
         /* If files are still open there, the client then commits what was written to them, and exits. */
-        if (!gfsi_keeper_fusedev_disconnect(&m->dev)) {
+        if (m->dev.fd >= 0 && gfsi_keeper_fusedev_abort(&m->dev, NULL) == 0) {
+            gfsi_keeper_life_await_exit(&m->life, h->stop_deadline);
+        } else {
             gfsi_keeper_mount_kill(m, SIGKILL);
         }
     }

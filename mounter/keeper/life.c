@@ -298,6 +298,13 @@ unsigned gfsi_keeper_life_unmounted(struct gfsi_keeper_life *l)
     return l->running || l->spawn_at != 0 || l->parked ? 0 : GFSI_LIFE_GONE;
 }
 
+void gfsi_keeper_life_await_exit(struct gfsi_keeper_life *l, int64_t deadline)
+{
+    if (l->running && !l->dying) {
+        l->deadline = deadline;
+    }
+}
+
 /* A client that was sent SIGKILL is not waited for any longer: a launcher's may not even exist. */
 static bool is_given_up(struct gfsi_keeper_life *l, int64_t now)
 {

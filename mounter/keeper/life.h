@@ -99,6 +99,8 @@ unsigned gfsi_keeper_life_exited(struct gfsi_keeper_life *l, int64_t now, bool a
 /* A client that is ready gets SIGTERM, and SIGKILL if it hangs or outlasts GFS_SESSION_KILL_S. */
 unsigned gfsi_keeper_life_restart(struct gfsi_keeper_life *l, int64_t now, bool new_argv);
 unsigned gfsi_keeper_life_unmounted(struct gfsi_keeper_life *l);
+/* The unmounted connection was aborted. Its client may commit open files until `deadline`. */
+void gfsi_keeper_life_await_exit(struct gfsi_keeper_life *l, int64_t deadline);
 unsigned gfsi_keeper_life_tick(struct gfsi_keeper_life *l, int64_t now, bool alive);
 /* The client answers, and has worked for `oldest` ns at the oldest of its requests. */
 unsigned gfsi_keeper_life_pong(struct gfsi_keeper_life *l, int64_t now, int64_t oldest);

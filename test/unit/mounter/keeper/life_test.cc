@@ -225,6 +225,16 @@ TEST_F(Life, AClientThatStaysAfterTheUnmountIsKilled)
     EXPECT_EQ(Exited(false), (unsigned)GFSI_LIFE_GONE);
 }
 
+TEST_F(Life, TheClientOfAnAbortedMountHasUntilTheDeadlineToCommit)
+{
+    Serve();
+    gfsi_keeper_life_unmounted(&l_);
+    gfsi_keeper_life_await_exit(&l_, now_ + 2500 * GFS_NS_PER_MS);
+    EXPECT_EQ(Tick(10, false), 0u);
+    EXPECT_EQ(Tick(2489, false) & GFSI_LIFE_KILL, 0u);
+    EXPECT_EQ(Tick(1, false) & GFSI_LIFE_KILL, (unsigned)GFSI_LIFE_KILL);
+}
+
 TEST_F(Life, WithoutALauncherTheFirstClientIsWaitedForAndThenGivenUp)
 {
     gfsi_keeper_life_launcher(&l_, now_, false);
