@@ -159,8 +159,10 @@ unsigned gfsi_fuse_pool_load(const struct gfs_fuse *fuse, int64_t *out_oldest_ns
 void gfsi_fuse_shutdown_if_disconnected(struct gfs_fuse *fuse);
 /* Main thread, while the pool still serves. Ends the process if the files are not closed within 20 s. */
 void gfsi_fuse_shutdown_now(struct gfs_fuse *fuse);
+/* True when the request comes during the shutdown: then it has got ENOTCONN. */
+bool gfsi_fuse_shutdown_refuses(struct gfs_fuse *fuse, const struct fuse_buf *buf);
 
-/* interrupt.c. True when the request is an interrupt, or comes during the shutdown: then it has been answered. */
+/* interrupt.c. True when the request is an interrupt: then it has been answered. */
 bool gfsi_fuse_interrupt_take(struct gfs_fuse *fuse, const struct fuse_buf *buf);
 /* The calling thread's request changes nothing, so it may go on after its caller has got EINTR. */
 void gfsi_fuse_interrupt_allow(void);
@@ -210,6 +212,8 @@ bool gfsi_fuse_channel_negotiated(const struct gfs_fuse *fuse, uint64_t flag, bo
 void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w);
 /* Between two requests: frees the pages of the calling thread's request buffer. */
 void gfsi_fuse_channel_release_buffer(struct gfsi_fuse_worker *w);
+/* Answers with an errno, past the library and the slots. False: the request has been answered before. */
+bool gfsi_fuse_channel_refuse(const struct gfs_fuse *fuse, uint64_t unique, int error);
 
 /* page_notify.c: the caller's request must hold no page of the node. `length` 0: to the end. Returns 0 or -errno. */
 int gfsi_fuse_notify_drop_pages(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t offset,

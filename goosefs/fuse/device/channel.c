@@ -398,3 +398,10 @@ void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w)
         recover_slots(w, false);
     }
 }
+
+bool gfsi_fuse_channel_refuse(const struct gfs_fuse *fuse, uint64_t unique, int error)
+{
+    struct fuse_out_header h = {.len = sizeof(h), .error = -error, .unique = unique};
+
+    return write(fuse_session_fd(fuse->session), &h, sizeof(h)) > 0;
+}

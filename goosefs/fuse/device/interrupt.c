@@ -19,13 +19,6 @@
 
 #define LOOK_MS 50 /* between looks, while an interrupted request waits */
 
-static ssize_t answer(const struct gfs_fuse *fuse, uint64_t unique, int error)
-{
-    struct fuse_out_header h = {.len = sizeof(h), .error = -error, .unique = unique};
-
-    return write(fuse_session_fd(fuse->session), &h, sizeof(h));
-}
-
 /* The worker that has the request, NULL when none has it (any more, or yet). */
 static struct gfsi_fuse_worker *find_worker(struct gfs_fuse *fuse, uint64_t unique)
 {
@@ -47,11 +40,6 @@ bool gfsi_fuse_interrupt_take(struct gfs_fuse *fuse, const struct fuse_buf *buf)
     } in;
     uint64_t one = 1;
 
-    if (atomic_load(&fuse->shutting_down)) {
-        memcpy(&in.header, buf->mem, sizeof(in.header));
-        answer(fuse, in.header.unique, ENOTCONN);
-        return true;
-    }
     if (buf->size < sizeof(in)) {
         return false;
     }
@@ -68,7 +56,7 @@ bool gfsi_fuse_interrupt_take(struct gfs_fuse *fuse, const struct fuse_buf *buf)
     }
     if (w == NULL) {
         /* The kernel sends it again, unless the request was answered meanwhile (ENOENT). */
-        answer(fuse, in.header.unique, EAGAIN);
+        gfsi_fuse_channel_refuse(fuse, in.header.unique, EAGAIN);
         return true;
     }
     (void)!write(fuse->interrupt_fd, &one, sizeof(one));
@@ -125,7 +113,7 @@ int gfsi_fuse_interrupt_look(struct gfs_fuse *fuse)
         }
         /* A thread that went on to its next request since: the number says which one is meant. */
         atomic_compare_exchange_strong(&w->interrupted, &unique, 0);
-        if (answer(fuse, unique, EINTR) > 0) {
+        if (gfsi_fuse_channel_refuse(fuse, unique, EINTR)) {
             gfs_metric_add(fuse->interrupts, 1);
         }
     }

@@ -477,8 +477,9 @@ int gfs_fuse_run(struct gfs_fuse *fuse, struct gfs_err *err)
          * matters outlives this process. */
         if (fuse->mountpoint != NULL) {
             gfsi_fuse_shutdown_now(fuse);
+        } else {
+            gfsi_fuse_buffers_stop(&fuse->inodes);
         }
-        gfsi_fuse_buffers_stop(&fuse->inodes);
         gfs_info("fuse", "leaving", "pid=%d", getpid());
         _exit(0);
     }

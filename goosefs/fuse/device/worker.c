@@ -107,7 +107,7 @@ static void serve(struct gfsi_fuse_worker *w)
             }
             break;
         }
-        if (!gfsi_fuse_interrupt_take(fuse, &buf)) {
+        if (!gfsi_fuse_shutdown_refuses(fuse, &buf) && !gfsi_fuse_interrupt_take(fuse, &buf)) {
             gfsi_fuse_serve_request(w, &buf);
         }
         park_if_spare(w);

@@ -83,16 +83,16 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     const bool has_handles = w->handles > 0;
 
     w->state = GFSI_WRITER_ENDING;
-    w->closing = true;
-    gfsi_fuse_writer_note(t, w);
     pthread_mutex_unlock(&t->mutex);
     const int drained = gfsi_fuse_writer_drain(t, w);
+    pthread_mutex_lock(&t->mutex);
     if (drained != 0 && has_handles) { /* the program may go on, and would leave a hole */
-        pthread_mutex_lock(&t->mutex);
-        w->closing = false;
         gfsi_fuse_writer_settle(t, w, GFSI_WRITER_OPEN);
         return drained;
     }
+    w->closing = true;
+    gfsi_fuse_writer_note(t, w);
+    pthread_mutex_unlock(&t->mutex);
 
     gfsi_fuse_writer_stat(t, w, &last);
     gfsi_fuse_pages_length(t, w->node, 0, last.size);
@@ -106,7 +106,7 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     w->writer = NULL;
     gfsi_fuse_writer_lose_buffer(t, w, drained);
     w->closing = false;
-    const bool gone = rc == GFS_EPRECONDITION || rc == GFS_EIO;
+    const bool gone = rc == GFS_EIO;
     w->changed = w->changed && rc != 0;
     w->in_doubt |= gone;
     w->lost |= gone && w->changed && has_handles;

@@ -100,23 +100,16 @@ void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t)
     }
 }
 
-void gfsi_fuse_writers_yield(struct gfsi_fuse_inodes *t)
+size_t gfsi_fuse_writers_list(struct gfsi_fuse_inodes *t, uint64_t out[GFSI_WRITERS_MAX])
 {
-    uint64_t nodes[GFSI_WRITERS_MAX];
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    size_t unused = 0, used = t->n_writers;
 
-    pthread_mutex_lock(&t->mutex);
-    const size_t n = t->n_writers;
-    size_t unused = 0, used = n;
     for (struct gfsi_fuse_writer *w = TAILQ_FIRST(&t->writers); w != NULL;
          w = TAILQ_NEXT(w, link)) {
-        nodes[w->uses == 0 && gfsi_fuse_writer_is_settled(w) ? unused++ : --used] = w->node;
+        out[w->uses == 0 && gfsi_fuse_writer_is_settled(w) ? unused++ : --used] = w->node;
     }
-    pthread_mutex_unlock(&t->mutex);
-
-    for (size_t i = 0; i < n; i++) {
-        gfsi_fuse_writer_wait_begun(t, nodes[i]);
-        gfsi_fuse_writer_yield(t, nodes[i]);
-    }
+    return t->n_writers;
 }
 
 int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_writer *notes)

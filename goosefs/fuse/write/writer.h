@@ -71,8 +71,8 @@ struct gfsi_fuse_writer {
 /* Ends all writers and their threads. May be repeated. */
 void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t);
 
-/* gfsi_fuse_writer_yield() for all files, while requests may still be in flight. Files in use come last. */
-void gfsi_fuse_writers_yield(struct gfsi_fuse_inodes *t);
+/* The nodes that have a writer, and their number. Files in use come last. */
+size_t gfsi_fuse_writers_list(struct gfsi_fuse_inodes *t, uint64_t out[GFSI_WRITERS_MAX]);
 
 /* Goes on with what is noted in the session memfd, and notes there from now on. Before any other use. */
 int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_writer *notes);

@@ -117,7 +117,7 @@ struct gfs_fuse_write_ops {
     void (*stat)(void *ctx, void *writer,
                  struct gfs_fuse_attr *inout); /* size, hole_bytes, date and version; no waiting */
     void (*set_mtime)(void *ctx, void *writer, int64_t mtime_ms, uint32_t mtime_ns);
-    int (*close)(void *ctx, void *writer); /* also frees it when it fails */
+    int (*close)(void *ctx, void *writer); /* always frees it; EIO: the writer was given up */
     /* Whether close(2) has to wait until the origin has the file, and that wait. May be NULL. */
     bool (*is_through)(void *ctx, void *writer);
     int (*wait_for_origin)(void *ctx, uint64_t ino);

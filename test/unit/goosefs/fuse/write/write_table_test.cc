@@ -131,8 +131,8 @@ TEST_F(Writers, WhatIsLostWhenNobodyWaitsShowsOnceAtTheNextClose)
 {
     OpenHandle(&t_, 7);
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
-    file_.close = GFS_EPRECONDITION; // another machine has written the file since
-    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EPRECONDITION);
+    file_.close = GFS_EIO; // another machine has written the file since
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EIO);
     file_.close = 0;
     OpenHandle(&t_, 7); // the next write opens another one
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
@@ -236,8 +236,8 @@ TEST_F(Writers, LostChangesFailEachCloseUntilTheLastHandleIsGone)
 {
     OpenHandle(&t_, 7);
     Change(7);
-    file_.close = GFS_EPRECONDITION;
-    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EPRECONDITION);
+    file_.close = GFS_EIO;
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EIO);
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO) << "a child's, at exec";
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
     EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
