@@ -168,7 +168,8 @@ struct gfs_client *gfs_client_free(struct gfs_client *client)
         return NULL;
     }
     gfs_client_close(client);
-    gfs_ticker_free(client->keeper);
+    gfs_ticker_free(client->filler); /* it wakes the reporter */
+    gfs_ticker_free(client->reporter);
     free(client->fill_buf);
     gfsi_client_workers_stop(client);
     for (unsigned i = 0; i < client->n_masters; i++) {

@@ -120,8 +120,8 @@ struct gfs_client {
 
     TAILQ_HEAD(, gfs_writer) writers; /* files that are open for writing */
     bool short_of_workers;            /* they have fewer than are configured, and the log says so */
-    struct gfs_ticker *keeper;        /* looks after them */
-    char *fill_buf;                   /* the keeper's own */
+    struct gfs_ticker *reporter, *filler; /* writer_keep.c */
+    char *fill_buf;                       /* the filler's own */
 
     struct gfsi_lease *lease; /* NULL: the masters are asked each time */
 };

@@ -17,8 +17,8 @@
 #define LISTED_NS     (1 * GFS_NS_PER_S)    /* until the list has a worker that was named */
 #define SILENT_NS     (1 * GFS_NS_PER_S)    /* after that it is not asked */
 
-/* A caller holds `turn` for minutes while it waits for room. The thread that looks after all writers must not wait that long:
- * the masters would take them all for dead. NULL: not `patient`, and the mutex was not free within LOCK_MS. */
+/* A caller holds `turn` for minutes while it waits for room. The thread that fills copies for all writers must not wait
+ * that long. NULL: not `patient`, and the mutex was not free within LOCK_MS. */
 static pthread_mutex_t *lock_within(pthread_mutex_t *mutex, bool patient)
 {
     const int64_t until_ms = gfs_clock_wall_ms() + LOCK_MS;

@@ -1,5 +1,5 @@
-/* One thread for all writers of a client. It tells the masters of those that are silent, so that they are not
- * replaced, and brings files to new workers (writer_fill.c): a step of each in turn. */
+/* Two threads for all writers of a client. One tells the masters of those that are silent, so that they are not replaced; it
+ * never waits for a worker. The other brings files to new workers (writer_fill.c): a step of each in turn. */
 #include "write/writer_priv.h"
 
 #include <inttypes.h>
@@ -32,36 +32,40 @@ void gfsi_writer_unref(struct gfs_writer *w)
     }
 }
 
-/* Whether there is more to do at once. */
-static bool look_after(struct gfs_writer *w, char *buf)
+static void report_if_due(struct gfs_writer *w)
 {
     const int64_t now = gfs_clock_mono();
-    pthread_mutex_lock(&w->mutex);
-    const bool lost = w->lost != 0;
-    const bool opened = w->opened; /* until then it holds `turn`, for as long as a copy takes */
-    pthread_mutex_unlock(&w->mutex);
-    if (lost) {
-        return false;
-    }
-    const bool more = opened && gfsi_writer_fill(w, buf, false);
-
     pthread_mutex_lock(&w->mutex);
     /* Where room is limited, others have to know soon how much of it is taken. */
     const bool limited = w->length_max != 0 && w->reported != w->changes;
     const bool silent = now - w->told >= (limited || w->late ? GFSI_DATE_NS : TELL_NS);
-    const bool completed = w->completed;
+    const bool due = w->lost == 0 && (silent || w->completed);
     w->completed = false;
     pthread_mutex_unlock(&w->mutex);
     struct gfs_err err = GFS_ERR_INIT;
-    const int rc =
-        silent || completed ? gfsi_writer_report(w, GFSI_REPORT_STATE, now + PATIENCE, &err) : 0;
+    const int rc = due ? gfsi_writer_report(w, GFSI_REPORT_STATE, now + PATIENCE, &err) : 0;
     if (rc < 0 && rc != GFS_ESTALE) { /* any program may remove a file that another one writes */
         gfs_warn("client", "the masters were not told of a writer", "inode=%" PRIu64 " error=%s",
                  w->inode_id, GFS_Q(gfs_err_text(&err, rc)));
     }
-    if (rc < 0) {
+    if (rc < 0 && !gfs_err_retryable(rc)) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-        w->lost = gfs_err_retryable(rc) ? 0 : rc; /* it was removed, or another one writes it */
+        w->lost = rc; /* it was removed, or another one writes it */
+    }
+}
+
+/* Whether there is more to do at once. */
+static bool fill_step(struct gfs_writer *w, char *buf)
+{
+    pthread_mutex_lock(&w->mutex);
+    /* Until it is opened it holds `turn`, for as long as a copy takes. */
+    const bool fills = w->lost == 0 && w->opened && !w->ends;
+    pthread_mutex_unlock(&w->mutex);
+    const bool more = fills && gfsi_writer_fill(w, buf, false);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    if (w->completed) {
+        gfs_ticker_wake(w->client->reporter);
     }
     return more;
 }
@@ -85,10 +89,22 @@ static struct gfs_writer *next(struct gfs_client *client, struct gfs_writer *w)
 void gfsi_writers_hurry(struct gfs_client *client)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
-    gfs_ticker_wake(client->keeper);
+    gfs_ticker_wake(client->filler);
 }
 
-static int64_t keep(void *arg)
+static int64_t report_all(void *arg)
+{
+    struct gfs_client *client = arg;
+    if (gfsi_client_closed(client)) {
+        return LOOK_NS;
+    }
+    for (struct gfs_writer *w = next(client, NULL); w != NULL; w = next(client, w)) {
+        report_if_due(w);
+    }
+    return LOOK_NS;
+}
+
+static int64_t fill_all(void *arg)
 {
     struct gfs_client *client = arg;
     bool more = false;
@@ -97,22 +113,28 @@ static int64_t keep(void *arg)
         return LOOK_NS;
     }
     for (struct gfs_writer *w = next(client, NULL); w != NULL; w = next(client, w)) {
-        more = look_after(w, client->fill_buf) || more;
+        more = fill_step(w, client->fill_buf) || more;
     }
     return more ? 0 : LOOK_NS;
+}
+
+/* With the client's mutex. */
+static int start_threads(struct gfs_client *client, struct gfs_err *err)
+{
+    int rc = client->closed ? gfs_err_set(err, GFS_ECANCELLED, "the client is closed") : 0;
+    if (rc == 0 && client->reporter == NULL) {
+        rc = gfs_ticker_start("writer-reports", report_all, client, &client->reporter, err);
+    }
+    return rc != 0 ? rc : gfs_ticker_start("writer-copies", fill_all, client, &client->filler, err);
 }
 
 int gfsi_writers_add(struct gfs_writer *w, struct gfs_err *err)
 {
     struct gfs_client *client = w->client;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
-    if (client->keeper == NULL) {
-        const int rc = client->closed
-                           ? gfs_err_set(err, GFS_ECANCELLED, "the client is closed")
-                           : gfs_ticker_start("writer-reports", keep, client, &client->keeper, err);
-        if (rc != 0) {
-            return rc;
-        }
+    const int rc = client->filler == NULL ? start_threads(client, err) : 0;
+    if (rc != 0) {
+        return rc;
     }
     TAILQ_INSERT_TAIL(&client->writers, w, link);
     w->listed = true;

@@ -108,6 +108,7 @@ struct gfs_writer {
     uint64_t length_max; /* by the quota of the namespace; 0: there is none */
     bool through;        /* the origin has the file when it is closed */
     bool opened;         /* the masters know it as the writer: it brings no bytes any more */
+    bool ends;           /* it is being closed, and gets no further copies */
     struct gfsi_write_copy copies[GFSI_COPIES_MAX];
     size_t n_copies;
     struct gfsi_write_candidate candidates[GFSI_COPIES_MAX];
@@ -125,11 +126,11 @@ struct gfs_writer {
     uint64_t reported;    /* ... and up to which one the masters know */
     uint64_t synced;      /* ... the last before a sync */
     uint64_t vital;       /* ... the last of length or workers: they know it when a sync returns */
-    bool late;            /* a sync has left it to the keeper to tell them the date */
+    bool late;            /* a sync has left it to the reporter to tell them the date */
     uint64_t holders;     /* the sum of the ids of the workers that they know to have all bytes */
     int64_t told;         /* when they heard of it last, monotonic ns */
     int64_t ask_again;    /* for another worker, not before */
-    int lost;             /* why it can't be written any more; 0: it can */
+    atomic_int lost;      /* why it can't be written any more; 0: it can */
 
     unsigned refs; /* under the client's mutex, as: */
     bool listed;
@@ -211,7 +212,7 @@ int gfsi_writer_raise_session(struct gfs_writer *w, int64_t deadline, struct gfs
 /* With `mutex`. `begins`: of a writer that begins. */
 int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, bool begins);
 
-/* writer_keep.c: the thread that reports for writers which are silent, and fills new copies. */
+/* writer_keep.c: the threads that report for writers which are silent, and fill new copies. */
 int gfsi_writers_add(struct gfs_writer *w, struct gfs_err *err);
 void gfsi_writers_remove(struct gfs_writer *w);
 void gfsi_writer_unref(struct gfs_writer *w);

@@ -242,7 +242,7 @@ static int finish(struct gfs_writer *w, enum gfs_data_type type, int64_t deadlin
 }
 
 /* Databases sync many times a second and change no length. Then only the date is new. The masters hear of it from
- * the keeper, which spares their journals an entry for each sync. */
+ * the reporter, which spares their journals an entry for each sync. */
 static bool may_tell_later(struct gfs_writer *w)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
@@ -303,17 +303,26 @@ bool gfs_writer_is_through(struct gfs_writer *w)
     return w->through;
 }
 
+/* The writer stays listed while its end waits for workers, or the masters would give it up after a minute. */
+static void begin_end(struct gfs_writer *w)
+{
+    gfsi_writer_fill_all(w);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    w->ends = true;
+    w->completed = false; /* the last report has the new copies */
+}
+
 int gfs_writer_leave(struct gfs_writer *w, bool broken, int64_t deadline, struct gfs_err *err)
 {
     if (w == NULL) {
         return 0;
     }
-    gfsi_writer_fill_all(w);
-    gfsi_writers_remove(w);
+    begin_end(w);
     deadline = gfsi_client_deadline(w->client, deadline);
     pthread_mutex_lock(&w->turn);
     int rc = gfsi_writer_make_all(w, deadline, err);
     pthread_mutex_unlock(&w->turn);
+    gfsi_writers_remove(w);
     if (broken) { /* also if workers lack bytes */
         rc = gfsi_writer_report(w, GFSI_REPORT_LEFT, deadline, err);
     }
@@ -336,10 +345,10 @@ int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err
     if (w == NULL) {
         return 0;
     }
-    gfsi_writer_fill_all(w);
-    gfsi_writers_remove(w); /* nothing is reported for it any more but: */
+    begin_end(w);
     deadline = gfsi_client_deadline(w->client, deadline);
     int rc = finish(w, GFS_DATA_CLOSE, deadline, err);
+    gfsi_writers_remove(w); /* nothing is reported for it any more but: */
     rc = rc < 0 ? rc : report_close(w, deadline, err);
     gfsi_writer_unref(w);
     return rc;

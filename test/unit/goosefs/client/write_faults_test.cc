@@ -107,6 +107,21 @@ TEST_F(WriteFaultsTest, AWriteThatHasTimedOutIsRepeatedInAHigherSession)
     ExpectBoth("new");
 }
 
+TEST_F(WriteFaultsTest, MastersHearOfAWriterWhileItsCloseWaitsForWorkers)
+{
+    length_max_ = 1000; // reports are due after a second
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    workers_[0]->write_status = workers_[1]->write_status = GFS_EBUSY;
+    std::thread closes([&] { EXPECT_EQ(gfs_writer_close(writer_, 0, &err_), 0) << err_.text; });
+    EXPECT_TRUE(Eventually([&] { return !Progress().empty(); }, 20));
+    workers_[0]->write_status = workers_[1]->write_status = 0;
+    closes.join();
+    writer_ = nullptr;
+    ASSERT_GE(Progress().size(), 2U);
+    EXPECT_FALSE(Progress().front().closes);
+}
+
 TEST_F(WriteFaultsTest, ACopyOutlivesItsTicket)
 {
     for (const auto &worker : workers_) {
