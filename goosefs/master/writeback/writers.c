@@ -134,6 +134,13 @@ void gfsi_master_writers_beat(struct gfsi_master_writers *w, int64_t now_ms)
     w->beat_ms = now_ms;
 }
 
+int64_t gfsi_master_writers_deaf_until(struct gfsi_master_writers *w, int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return deaf_until(w, now_ms);
+}
+
 /* Silence says nothing while this master hears no worker either. */
 static int64_t silent_since(const struct gfsi_master_writers *w, const struct row *row)
 {

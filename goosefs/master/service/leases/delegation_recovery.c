@@ -10,10 +10,12 @@
 
 #include "quorum/quorum_priv.h"
 #include "writeback/follow_priv.h"
+#include "writeback/writers_priv.h"
 
 #define HOLDER_MS  1000 /* that a holder has to end a recalled delegation */
 #define FENCED_MS  (GFS_DELEGATION_TRUST_MS + 100)
-#define GIVE_UP_MS 60000 /* that requests wait without a tail */
+#define GIVE_UP_MS 60000        /* that requests wait without a tail */
+#define CUT_OFF_MS (15 * 60000) /* ... while the leader hears no worker at all */
 
 /* ---- heartbeats ----------------------------------------------------------------------------- */
 
@@ -170,10 +172,11 @@ int gfsi_master_delegations_beat(struct gfsi_master_delegations *all,
 
 /* ---- the last batch ------------------------------------------------------------------------- */
 
-static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms)
+static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms, bool hears_workers)
 {
     if (w->fenced_ms == 0) {
-        return w->needed_ms != 0 && now_ms - w->needed_ms >= GIVE_UP_MS;
+        return w->needed_ms != 0 &&
+               now_ms - w->needed_ms >= (hears_workers ? GIVE_UP_MS : CUT_OFF_MS);
     }
     return now_ms - w->fenced_ms >= FENCED_MS ||
            (w->abandoned && w->reported + 1 == 1u << w->delegation.n_workers);
@@ -183,11 +186,13 @@ static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms)
 static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntry *batch,
                      struct gfs_buf *tail)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
     const int64_t now_ms = gfsi_master_now_ms();
+    const bool hears_workers =
+        gfsi_master_writers_deaf_until(all->m->writers, now_ms) <= now_ms - GIVE_UP_MS;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
 
     GFS_MAP_EACH (w, &all->watches, struct gfsi_master_watch, link) {
-        if (!is_due(w, now_ms) || w->retry_ms > now_ms ||
+        if (!is_due(w, now_ms, hears_workers) || w->retry_ms > now_ms ||
             (w->tail.len > 0 && gfs_buf_append(tail, w->tail.data, w->tail.len) != 0)) {
             continue;
         }
