@@ -7,7 +7,9 @@ import functools
 import os
 import subprocess
 import sys
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 from frozen import Frozen
@@ -86,6 +88,65 @@ def deaf_leader(name):
     assert (SECOND / name).read_bytes() == b"synced" + DATA + b"more"
 
 
+def deaf_leader_with_batch(name):
+    """Closed files are only in a delegation's log, and a request waits for them for over a minute."""
+    directory, client = FIRST / name, Frozen(STATE, "fuse", FIRST)
+    directory.mkdir()
+
+    def create(attempt):
+        (directory / f"sent-{attempt}").touch()
+        time.sleep(0.1)  # a batch waits in the leader's socket, ahead of the next
+        (directory / f"logged-{attempt}").write_bytes(DATA)
+
+    for attempt in range(10):  # a delegation is trusted for one second without masters
+        for i in range(100):
+            (directory / f"early-{attempt}-{i}").touch()
+        with ThreadPoolExecutor() as pool, MASTERS:
+            if wait([pool.submit(create, attempt)], timeout=3).not_done:
+                continue
+            with WORKERS:
+                client.kill()
+                MASTERS.resume()
+                read = pool.submit((SECOND / name / f"logged-{attempt}").read_bytes)
+                time.sleep(SILENT_S + 5)
+        assert read.result() == DATA
+        return
+    sys.exit("the client has got no delegation")
+
+
+def begin_call(pool, fd, function, *args):
+    """Returns once the call has finished, or sleeps in the kernel."""
+    threads = []
+
+    def run():
+        threads.append(threading.get_native_id())
+        return function(fd, *args)
+
+    def sleeps(thread):
+        words = Path(f"/proc/self/task/{thread}/syscall").read_text().split()
+        return words[1:2] == [hex(fd)]
+
+    call = pool.submit(run)
+    eventually("a call", lambda: call.done() or any(map(sleeps, threads)))
+    return call
+
+
+def read_beside_append(name):
+    """The kernel ignores another node's size while an append of its own waits."""
+    (FIRST / name).touch()
+    subprocess.run(["goosefs", "fs", "persist", f"/{name}"], check=True)  # it is closed
+    appender = os.open(FIRST / name, os.O_WRONLY | os.O_APPEND)
+    (SECOND / name).write_bytes(b"closed")
+    with ThreadPoolExecutor() as pool, WORKERS:
+        append = begin_call(pool, appender, os.write, DATA)
+        time.sleep(0.2)  # for the client to take the request
+        reader = os.open(FIRST / name, os.O_RDONLY)
+        read = begin_call(pool, reader, os.read, 6)
+    assert (append.result(), read.result()) == (len(DATA), b"closed")
+    os.close(reader)
+    os.close(appender)
+
+
 def taken_over(name):
     """Two nodes are away until a third overwrites their files. One of the clients is restarted."""
     mounts = (FIRST, SECOND)
@@ -129,6 +190,8 @@ CASES = {
     "workers_away": lambda name: idle_file(name, WORKERS),
     "refused_write": refused_write,
     "deaf_leader": deaf_leader,
+    "deaf_leader_with_batch": deaf_leader_with_batch,
+    "read_beside_append": read_beside_append,
     "taken_over": taken_over,
     "closed_lock": closed_lock,
 }

@@ -419,6 +419,7 @@ void gfsi_fuse_serve_request(struct gfsi_fuse_worker *w, const struct fuse_buf *
     }
     fuse_session_process_buf(fuse->session, buf);
 
+    atomic_store(&w->pinned_node, 0);
     atomic_store(&w->unique, 0);
     atomic_store(&w->since, 0);
     int64_t ns = gfs_clock_mono() - started;

@@ -204,7 +204,8 @@ static int open_reader(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_
     const bool elsewhere = attr.open && !here;
     /* It has changed since the look-up. Without pages each answer says where the end is. */
     const bool other_length =
-        !here && !gfsi_fuse_pages_is_told(&fuse->inodes, node, attr.version & GFSI_VERSION_BITS);
+        gfsi_fuse_has_pinned_other_size(fuse, node, attr.size) ||
+        (!here && !gfsi_fuse_pages_is_told(&fuse->inodes, node, attr.version & GFSI_VERSION_BITS));
 
     if (!here) {
         find_splice_source(fuse, node, attr.version);

@@ -25,7 +25,7 @@ int gfsi_fuse_wait_for_origin(struct gfs_fuse *fuse, fuse_ino_t node)
 
 /* close(2) returns when readers on other machines see the file as it is, and with some write types when the origin has
  * it. A successor gets a FLUSH again that was waiting. */
-static int flush(struct gfs_fuse *fuse, fuse_ino_t node)
+static int flush(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t handle)
 {
     bool through = false;
     int rc = 0;
@@ -38,14 +38,15 @@ static int flush(struct gfs_fuse *fuse, fuse_ino_t node)
             gfsi_fuse_writer_put(&fuse->inodes, w);
         }
     }
-    rc = rc == 0 ? gfsi_fuse_writer_take_lost(&fuse->inodes, node) : rc;
+    rc = rc == 0 ? gfsi_fuse_writer_take_lost(&fuse->inodes, node, gfsi_fuse_handle_serial(handle))
+                 : rc;
     return rc == 0 && through ? gfsi_fuse_wait_for_origin(fuse, node) : rc;
 }
 
 void gfsi_fuse_op_flush(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
-    int rc = gfsi_fuse_handle_writes(fi->fh) ? flush(fuse, node) : 0;
+    int rc = gfsi_fuse_handle_writes(fi->fh) ? flush(fuse, node, fi->fh) : 0;
 
     gfsi_fuse_unlock_closed(fuse, node, fi);
     gfsi_fuse_reply_result(req, rc);
@@ -84,8 +85,9 @@ int gfsi_fuse_sync(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t handle)
     int rc = gfsi_fuse_stat_is(fuse, node) ? 0 : sync_content(fuse, node, writes);
 
     if (rc == 0) {
-        rc = writes ? gfsi_fuse_writer_take_lost(&fuse->inodes, node)
-                    : gfsi_fuse_writer_peek_lost(&fuse->inodes, node);
+        rc = writes
+                 ? gfsi_fuse_writer_take_lost(&fuse->inodes, node, gfsi_fuse_handle_serial(handle))
+                 : gfsi_fuse_writer_peek_lost(&fuse->inodes, node);
     }
     return rc == 0 ? sync_names(fuse) : rc;
 }

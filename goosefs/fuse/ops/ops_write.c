@@ -21,6 +21,11 @@ bool gfsi_fuse_handle_writes(uint64_t handle)
     return (handle & ~GFSI_VERSION_BITS) == GFSI_IO_WRITTEN;
 }
 
+uint64_t gfsi_fuse_handle_serial(uint64_t handle)
+{
+    return handle & ~UNCACHED;
+}
+
 /* ---- opening -------------------------------------------------------------------------------- */
 
 /* Only before a request has changed anything. A predecessor may have got further with it. */
@@ -89,9 +94,10 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
                           uint64_t version, struct fuse_file_info *fi)
 {
     const bool uncached = w == NULL && version == 0;
+    const uint64_t serial = gfsi_fuse_new_handle(GFSI_IO_WRITTEN);
 
     set_cancellable(w == NULL);
-    int rc = gfsi_fuse_writer_hold(&fuse->inodes, node, gfsi_fuse_worker_self()->again);
+    int rc = gfsi_fuse_writer_hold(&fuse->inodes, node, serial, gfsi_fuse_worker_self()->again);
     set_cancellable(false);
 
     if (w != NULL) {
@@ -104,7 +110,7 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
         gfsi_fuse_writer_allow_mapping(&fuse->inodes, node);
     }
     gfsi_fuse_count_cached(fuse, node);
-    fi->fh = gfsi_fuse_new_handle(GFSI_IO_WRITTEN) | (uncached ? UNCACHED : 0);
+    fi->fh = serial | (uncached ? UNCACHED : 0);
     fi->direct_io = uncached ? 1 : 0;
     /* With a writer, all that changes the file comes from this kernel. */
     fi->keep_cache = gfsi_fuse_keeps_pages(fuse, node, version, uncached) ? 1 : 0;
@@ -231,6 +237,9 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
         offset = appends ? find_end(fuse, w, buf, size, offset) : offset;
+        if (offset != (uint64_t)off) {
+            gfsi_fuse_pin_size(node, (uint64_t)off);
+        }
         rc = gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
         gfsi_fuse_pages_written(&fuse->inodes, node, offset, uncached ? 0 : size);
         gfsi_fuse_writer_put(&fuse->inodes, w);

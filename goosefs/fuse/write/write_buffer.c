@@ -220,7 +220,7 @@ void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_w
     if (w->buffer != NULL) {
         gfs_warn("fuse", "buffered writes are lost", "inode=%" PRIu64 " bytes=%" PRIu32 " error=%s",
                  w->node, w->buffer->length, gfs_err_name(error));
-        w->lost = w->handles > 0;
+        gfsi_fuse_writer_mark_lost(w);
         gfsi_fuse_writer_note(t, w);
         give_back(w);
     }

@@ -86,7 +86,7 @@ void gfsi_fuse_writer_recall(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer
     w->through = (note->open & GFS_SESSION_WRITER_THROUGH) != 0;
     w->changed = (note->open & GFS_SESSION_WRITER_CHANGED) != 0;
     w->dated = (note->open & GFS_SESSION_WRITER_DATED) != 0;
-    w->lost = (note->open & GFS_SESSION_WRITER_LOST) != 0;
+    w->lost = w->in_doubt = (note->open & GFS_SESSION_WRITER_LOST) != 0;
     w->closing = (note->open & GFS_SESSION_WRITER_CLOSING) != 0;
     w->handles = note->handles;
     w->mappable = w->handles > 0;

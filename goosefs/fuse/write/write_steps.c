@@ -61,6 +61,14 @@ void gfsi_fuse_writer_settle(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer
     pthread_cond_broadcast(&t->settled);
 }
 
+void gfsi_fuse_writer_mark_lost(struct gfsi_fuse_writer *w)
+{
+    if (w->handles > 0) {
+        w->lost = w->in_doubt = true;
+        w->first_unharmed = 0;
+    }
+}
+
 void gfsi_fuse_writer_drop_unused(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
 {
     if (w->handles > 0 || w->uses > 0 || w->inherited || w->state != GFSI_WRITER_NONE) {
@@ -109,7 +117,9 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     const bool gone = rc == GFS_EIO;
     w->changed = w->changed && rc != 0;
     w->in_doubt |= gone;
-    w->lost |= gone && w->changed && has_handles;
+    if (gone && w->changed) {
+        gfsi_fuse_writer_mark_lost(w);
+    }
     /* Without a handle the masters close the file, with as much as they can learn of. */
     if (w->changed && has_handles && gfs_err_retryable(rc)) {
         w->inherited = w->timed_out = true;
@@ -170,8 +180,9 @@ static void stay_without(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
     }
 
     /* A file that another machine has removed has no bytes to lose. */
-    w->lost |= gfsi_fuse_writer_inherits_changes(w) && w->handles > 0 && rc != 0 &&
-               rc != GFS_ESTALE && rc != GFS_ENOENT;
+    if (gfsi_fuse_writer_inherits_changes(w) && rc != 0 && rc != GFS_ESTALE && rc != GFS_ENOENT) {
+        gfsi_fuse_writer_mark_lost(w);
+    }
     w->inherited = w->timed_out = false;
     gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
 }
@@ -214,7 +225,7 @@ static void detect_loss(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
         gfs_warn("fuse", "an open file was cut short or taken over",
                  "inode=%llu acknowledged=%llu length=%llu", (unsigned long long)w->node,
                  (unsigned long long)w->acked->length, (unsigned long long)now.size);
-        w->lost |= w->handles > 0;
+        gfsi_fuse_writer_mark_lost(w);
         gfsi_fuse_writer_note(t, w);
     }
 }
@@ -225,6 +236,8 @@ int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
 
     if (truncate) { /* a successor must not take the truncation for a loss */
         gfsi_fuse_writer_note_acked(w, 0, 0);
+    } else if (!w->inherited) {
+        gfsi_fuse_pin_size(w->node, w->inode->pages_length);
     }
 
     const bool asks = w->inherited && !truncate && w->buffer == NULL;

@@ -17,6 +17,9 @@ void gfsi_fuse_writer_drop_unused(struct gfsi_fuse_inodes *t, struct gfsi_fuse_w
 void gfsi_fuse_writer_settle(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
                              enum gfsi_fuse_writer_state state);
 
+/* Acknowledged writes are lost. The handles that are open now get the error. */
+void gfsi_fuse_writer_mark_lost(struct gfsi_fuse_writer *w);
+
 /* Asks the backend. Of one that is inherited and has ended, it finds out only that. */
 int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool truncate);
 /* It is open from now on, with this writer of the backend. */

@@ -257,7 +257,7 @@ void gfsi_fuse_writer_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w
     }
 }
 
-int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, bool again)
+int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool again)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_writer *w;
@@ -265,6 +265,10 @@ int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, bool again)
 
     if (rc != 0) {
         return rc;
+    }
+    if (serial > w->newest_handle) {
+        w->newest_handle = serial;
+        w->first_unharmed = w->first_unharmed == 0 && !again ? serial : w->first_unharmed;
     }
     /* A predecessor may have counted it. One too few costs another open, one too many keeps the file from all
      * others. */
@@ -414,24 +418,28 @@ bool gfsi_fuse_writer_awaits_takeover(struct gfsi_fuse_inodes *t, uint64_t node)
     return w != NULL && gfsi_fuse_writer_inherits_changes(w);
 }
 
-static int loss_of(const struct gfsi_fuse_writer *w)
+static int loss_of(const struct gfsi_fuse_writer *w, uint64_t serial)
 {
-    return w != NULL && (w->lost || w->in_doubt || gfsi_fuse_writer_inherits_changes(w)) ? GFS_EIO
-                                                                                         : 0;
+    if (w == NULL) {
+        return 0;
+    }
+
+    const bool harmed = w->lost && (w->first_unharmed == 0 || serial < w->first_unharmed);
+    return harmed || w->in_doubt || gfsi_fuse_writer_inherits_changes(w) ? GFS_EIO : 0;
 }
 
 int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
 
-    return loss_of(gfsi_fuse_writer_find(t, node));
+    return loss_of(gfsi_fuse_writer_find(t, node), 0);
 }
 
-int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node)
+int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
-    const int rc = loss_of(w);
+    const int rc = loss_of(w, serial);
 
     if (w != NULL) {
         w->in_doubt = false;

@@ -45,8 +45,9 @@ struct gfsi_fuse_writer {
     bool changed;   /* something was written, and perhaps the masters have not heard of it */
     bool dated;     /* ... and then the file's date was set */
     bool in_doubt;  /* a writer's end has failed, perhaps without a loss */
-    bool
-        lost; /* each fsync(2) and close(2) fails until the last handle is gone: the first close may be a child's */
+    bool lost; /* each fsync(2) and close(2) fails, since the first close may be a child's ... */
+    uint64_t first_unharmed; /* ... but not of this handle and later ones; 0: there is none */
+    uint64_t newest_handle;
     uint64_t changes;
     size_t handles;   /* that may write */
     bool mappable;    /* one of them has had O_RDWR, or is a predecessor's */
@@ -93,8 +94,8 @@ bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node);
 void gfsi_fuse_writer_allow_mapping(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* One handle more or less; it needs no writer. With the last one the writer ends. `again`: the request was served
- * before, perhaps. */
-int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, bool again);
+ * before, perhaps. Later handles have a higher `serial`. */
+int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool again);
 int gfsi_fuse_writer_release(struct gfsi_fuse_inodes *t, uint64_t node);
 /* Ends the writer now if no handle has it: the file was changed by its path. */
 int gfsi_fuse_writer_finish(struct gfsi_fuse_inodes *t, uint64_t node);
@@ -112,8 +113,9 @@ bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *
 bool gfsi_fuse_writer_awaits_takeover(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* For fsync(2) and close(2). A writer also ends, or is taken over from a predecessor, when no program waits for the result.
- * GFS_EIO: bytes were lost then, or the takeover has not succeeded yet. Also once if bytes may be lost. */
-int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node);
+ * GFS_EIO: bytes were lost then, or the takeover has not succeeded yet. Also once if bytes may be lost. As on Linux, a handle
+ * that was opened after the loss gets the error only if no other has got it. */
+int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial);
 /* The same for a handle that only reads, which leaves the one-time error to a writer. */
 int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node);
 

@@ -115,7 +115,7 @@ class WriteBuffer : public ::testing::Test
         ops_.getattr = GetAttr;
         ops_.writing = &writing_;
         Start();
-        ASSERT_EQ(gfsi_fuse_writer_hold(&t_, kNode, false), 0);
+        ASSERT_EQ(gfsi_fuse_writer_hold(&t_, kNode, 0, false), 0);
     }
     void TearDown() override
     {
@@ -167,7 +167,7 @@ class WriteBuffer : public ::testing::Test
     int CloseInSuccessor()
     {
         Start();
-        return gfsi_fuse_writer_take_lost(&t_, kNode);
+        return gfsi_fuse_writer_take_lost(&t_, kNode, 0);
     }
     // Appends until bytes are in a buffer that the backend refuses with `error`. A pause makes a write unbuffered.
     void BufferAndRefuse(int error)
@@ -255,7 +255,7 @@ TEST_F(WriteBuffer, ARefusedBufferFailsLaterCallsAndIsWrittenOnceThereIsRoom)
     file_.error = 0;
     EXPECT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
     EXPECT_EQ(Stored(), want_);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode, 0), 0);
 }
 
 // A child closes its copy of the descriptor at exec, and ignores the error.
@@ -331,11 +331,12 @@ TEST_F(WriteBuffer, ASuccessorWritesNothingIntoAnotherVersionAndSaysSo)
     Start();
     ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
     EXPECT_EQ(Stored(), std::string(want_.size(), 'x'));
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode, 0), GFS_EIO);
 
     Kill();
     Start();
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode), GFS_EIO) << "until the last handle is gone";
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode, 0), GFS_EIO)
+        << "until the last handle is gone";
 }
 
 TEST_F(WriteBuffer, ASuccessorReportsAFileThatIsShorterThanAcknowledged)

@@ -86,11 +86,11 @@ class Writers : public ::testing::Test
         gfsi_fuse_writers_end(&t_);
         gfsi_fuse_inodes_fini(&t_);
     }
-    void OpenHandle(gfsi_fuse_inodes *t, uint64_t node)
+    void OpenHandle(gfsi_fuse_inodes *t, uint64_t node, uint64_t serial = 0)
     {
         gfsi_fuse_writer *w = nullptr;
         ASSERT_EQ(gfsi_fuse_writer_open(t, node, false, &w), 0);
-        EXPECT_EQ(gfsi_fuse_writer_hold(t, node, false), 0);
+        EXPECT_EQ(gfsi_fuse_writer_hold(t, node, serial, false), 0);
         gfsi_fuse_writer_put(t, w);
     }
     void Change(uint64_t node)
@@ -130,13 +130,13 @@ TEST_F(Writers, AFileNeverHasTwoHoweverItIsOpenedAndClosed)
 TEST_F(Writers, WhatIsLostWhenNobodyWaitsShowsOnceAtTheNextClose)
 {
     OpenHandle(&t_, 7);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), 0);
     file_.close = GFS_EIO; // another machine has written the file since
     EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EIO);
     file_.close = 0;
     OpenHandle(&t_, 7); // the next write opens another one
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), 0);
     EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
     EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
 }
@@ -150,7 +150,7 @@ TEST_F(Writers, AnEndThatTimesOutWithUnreportedChangesShowsAtTheNextClose)
             Change(7);
         }
         EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
-        EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), changed ? GFS_EIO : 0);
+        EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), changed ? GFS_EIO : 0);
         EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
     }
 }
@@ -164,7 +164,7 @@ TEST_F(Writers, AfterATimeoutTheLengthAtTheMastersSaysWhetherBytesAreLost)
         EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
         file_.size = closed_at;
         EXPECT_EQ(gfsi_fuse_writer_get(&t_, 7), nullptr);
-        EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), closed_at == 1 ? 0 : GFS_EIO);
+        EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), closed_at == 1 ? 0 : GFS_EIO);
         EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
     }
 }
@@ -178,7 +178,7 @@ TEST_F(Writers, AnotherMachinesVersionOfTheSameLengthShowsAfterATimeout)
     file_.version += 4;
     file_.open = 1;
     EXPECT_EQ(gfsi_fuse_writer_get(&t_, 7), nullptr);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), GFS_EIO);
 }
 
 TEST_F(Writers, AFileKeepsItsLengthAfterATimeoutAndIsGivenUpWithItsLastHandle)
@@ -210,8 +210,8 @@ TEST_F(Writers, ATruncationThatTimesOutDuringATakeoverIsNoLastingLoss)
     file_.size = 0;
 
     OpenHandle(&t_, 7);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), 0);
 }
 
 TEST_F(Writers, ASuccessorDoesNotWaitForTheMachineThatOpenedTheFileAfterItsClose)
@@ -228,8 +228,31 @@ TEST_F(Writers, ASuccessorDoesNotWaitForTheMachineThatOpenedTheFileAfterItsClose
     ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
 
     EXPECT_EQ(gfsi_fuse_writer_get(&t_, 7), nullptr);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), 0);
     gfsi_fuse_writers_end(&t_);
+}
+
+TEST_F(Writers, AHandleFromAfterALossGetsOnlyAnUnreportedError)
+{
+    const auto lose = [this] {
+        Change(7);
+        file_.close = GFS_EIO;
+        EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EIO);
+    };
+
+    OpenHandle(&t_, 7, 20);
+    lose();
+    OpenHandle(&t_, 7, 10); // its request was overtaken
+    OpenHandle(&t_, 7, 30);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 30), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 30), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 20), GFS_EIO);
+
+    lose();
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 20), GFS_EIO);
+    OpenHandle(&t_, 7, 40);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 40), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 30), GFS_EIO);
 }
 
 TEST_F(Writers, LostChangesFailEachCloseUntilTheLastHandleIsGone)
@@ -238,10 +261,10 @@ TEST_F(Writers, LostChangesFailEachCloseUntilTheLastHandleIsGone)
     Change(7);
     file_.close = GFS_EIO;
     EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EIO);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO) << "a child's, at exec";
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), GFS_EIO) << "a child's, at exec";
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), GFS_EIO);
     EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
-    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), 0);
 }
 
 TEST_F(Writers, CloseFailsWhileAPredecessorsChangesAreNotTakenOver)
@@ -257,11 +280,11 @@ TEST_F(Writers, CloseFailsWhileAPredecessorsChangesAreNotTakenOver)
         file_.open_error = error;
         ASSERT_EQ(gfsi_fuse_writers_adopt(&successor, notes.data()), 0);
         EXPECT_EQ(gfsi_fuse_writer_get(&successor, 7), nullptr);
-        EXPECT_EQ(gfsi_fuse_writer_take_lost(&successor, 7), GFS_EIO);
+        EXPECT_EQ(gfsi_fuse_writer_take_lost(&successor, 7, 0), GFS_EIO);
 
         file_.open_error = 0;
         OpenHandle(&successor, 7);
-        EXPECT_EQ(gfsi_fuse_writer_take_lost(&successor, 7), error == GFS_EIO ? GFS_EIO : 0);
+        EXPECT_EQ(gfsi_fuse_writer_take_lost(&successor, 7, 0), error == GFS_EIO ? GFS_EIO : 0);
         gfsi_fuse_writers_end(&successor);
         gfsi_fuse_inodes_fini(&successor);
     }
