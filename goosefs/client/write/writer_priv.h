@@ -102,6 +102,7 @@ struct gfs_writer {
     bool brings;   /* the same: the file's present bytes are on their way to the workers */
     bool brought;  /* the same: the workers have some of these bytes */
     bool anew;     /* the same: others get them now, from the beginning */
+    bool told_end; /* under `telling` */
 
     pthread_mutex_t mutex; /* all below */
     struct gfsi_client_ticket *ticket;

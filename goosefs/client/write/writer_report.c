@@ -134,6 +134,10 @@ int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t dead
     uint64_t workers[GFSI_COPIES_MAX], without[GFSI_COPIES_MAX];
 
     pthread_mutex_t *telling gfs_auto_mutex = gfs_lock(&w->telling);
+    if (w->told_end && what == GFSI_REPORT_STATE) { /* the reporter has come late */
+        return 0;
+    }
+    w->told_end |= what == GFSI_REPORT_CLOSES || what == GFSI_REPORT_LEFT;
     pthread_mutex_lock(&w->mutex);
     const uint64_t changes = fill(w, what, &request, workers, without);
     add_holes(w, &request);
@@ -190,7 +194,9 @@ int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *er
 
     gfs_client_operation_id(id);
     request.id = w->inode_id;
+    pthread_mutex_lock(&w->mutex);
     request.client = (uint32_t)(w->number >> 32);
+    pthread_mutex_unlock(&w->mutex);
     request.operation_id = (ProtobufCBinaryData){.data = id, .len = sizeof(id)};
     int rc = gfs_client_open_write(w->client, &request, &response, deadline, err);
     if (rc < 0) {
