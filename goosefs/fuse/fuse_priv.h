@@ -265,7 +265,7 @@ void gfsi_fuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_in
 /* ops_write.c, ops_change.c, ops_remove.c: for backends that can write. */
 extern const struct fuse_lowlevel_ops gfsi_fuse_write_ops;
 bool gfsi_fuse_handle_writes(uint64_t handle);
-uint64_t gfsi_fuse_handle_serial(uint64_t handle); /* of one that writes; later opens have more */
+uint64_t gfsi_fuse_handle_serial(uint64_t handle); /* later opens have higher ones */
 int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
                           const struct gfs_fuse_change *change);
 /* Others than size and date of a file that may be open here. */
@@ -312,9 +312,9 @@ void gfsi_fuse_write_begins(uint64_t node, uint64_t offset, size_t size);
 void gfsi_fuse_write_ends(void);
 void gfsi_fuse_await_writes(struct gfs_fuse *fuse, uint64_t node, uint64_t offset, size_t size);
 /* The kernel ignores a node's new size while a request may change it. So it keeps `size` until the calling thread's request is
- * answered, which would hide another machine's appends from cached reads. */
+ * answered, which would hide another machine's appends from cached reads. UINT64_MAX: the size is unknown or correct. */
 void gfsi_fuse_pin_size(uint64_t node, uint64_t size);
-bool gfsi_fuse_has_pinned_other_size(struct gfs_fuse *fuse, uint64_t node, uint64_t size);
+bool gfsi_fuse_pinned_size(struct gfs_fuse *fuse, uint64_t node, uint64_t *out);
 
 /* release_order.c: around a RELEASE; and a short wait for the node's that are being served. */
 void gfsi_fuse_release_begins(uint64_t node);

@@ -139,7 +139,7 @@ def read_beside_append(name):
     (SECOND / name).write_bytes(b"closed")
     with ThreadPoolExecutor() as pool, WORKERS:
         append = begin_call(pool, appender, os.write, DATA)
-        time.sleep(0.2)  # for the client to take the request
+        time.sleep(1)  # nothing shows that the client has taken the request
         reader = os.open(FIRST / name, os.O_RDONLY)
         read = begin_call(pool, reader, os.read, 6)
     assert (append.result(), read.result()) == (len(DATA), b"closed")

@@ -72,6 +72,7 @@ static void delete_unlinked(struct gfs_fuse *fuse, uint64_t node)
 
 static void close_open_files(struct gfs_fuse *fuse)
 {
+    _Static_assert(GFSI_WRITERS_MAX <= GFS_SESSION_OPENS_MAX, "`nodes` holds either list");
     uint64_t nodes[GFS_SESSION_OPENS_MAX];
     size_t at = 0, n = 0;
 

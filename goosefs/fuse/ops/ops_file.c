@@ -186,6 +186,11 @@ uint64_t gfsi_fuse_new_handle(enum gfsi_fuse_io_mode mode)
     return (unique << 1 & GFSI_VERSION_BITS) | (uint64_t)mode;
 }
 
+uint64_t gfsi_fuse_handle_serial(uint64_t handle)
+{
+    return handle & UINT64_MAX >> 2; /* the highest two bits are flags */
+}
+
 /* On a mount that can be written. The handle reads whatever there is. */
 static int open_reader(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_info *fi)
 {
@@ -202,9 +207,13 @@ static int open_reader(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_
     }
     /* Pages of a file that is written on another machine would get old. */
     const bool elsewhere = attr.open && !here;
+    uint64_t pinned;
+    /* A writer here may have appended since `attr`. */
+    const bool hidden = gfsi_fuse_pinned_size(fuse, node, &pinned) &&
+                        (here ? pinned < attr.size : pinned != attr.size);
     /* It has changed since the look-up. Without pages each answer says where the end is. */
     const bool other_length =
-        gfsi_fuse_has_pinned_other_size(fuse, node, attr.size) ||
+        hidden ||
         (!here && !gfsi_fuse_pages_is_told(&fuse->inodes, node, attr.version & GFSI_VERSION_BITS));
 
     if (!here) {

@@ -85,9 +85,10 @@ int gfsi_fuse_sync(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t handle)
     int rc = gfsi_fuse_stat_is(fuse, node) ? 0 : sync_content(fuse, node, writes);
 
     if (rc == 0) {
-        rc = writes
-                 ? gfsi_fuse_writer_take_lost(&fuse->inodes, node, gfsi_fuse_handle_serial(handle))
-                 : gfsi_fuse_writer_peek_lost(&fuse->inodes, node);
+        const uint64_t serial = gfsi_fuse_handle_serial(handle);
+
+        rc = writes ? gfsi_fuse_writer_take_lost(&fuse->inodes, node, serial)
+                    : gfsi_fuse_writer_peek_lost(&fuse->inodes, node, serial);
     }
     return rc == 0 ? sync_names(fuse) : rc;
 }

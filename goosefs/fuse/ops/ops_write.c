@@ -21,11 +21,6 @@ bool gfsi_fuse_handle_writes(uint64_t handle)
     return (handle & ~GFSI_VERSION_BITS) == GFSI_IO_WRITTEN;
 }
 
-uint64_t gfsi_fuse_handle_serial(uint64_t handle)
-{
-    return handle & ~UNCACHED;
-}
-
 /* ---- opening -------------------------------------------------------------------------------- */
 
 /* Only before a request has changed anything. A predecessor may have got further with it. */
@@ -43,6 +38,47 @@ static int open_cancellably(struct gfs_fuse *fuse, uint64_t node, bool truncate,
     const int rc = gfsi_fuse_writer_open(&fuse->inodes, node, truncate, out);
     set_cancellable(false);
     return rc;
+}
+
+static uint64_t size_of(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w)
+{
+    struct gfs_fuse_attr now = {.size = 0};
+
+    gfsi_fuse_writer_stat(&fuse->inodes, w, &now);
+    return now.size;
+}
+
+/* The writer for a request that may change the size. `kernel_size`: UINT64_MAX unless the request shows it. */
+static int open_to_resize(struct gfs_fuse *fuse, uint64_t node, uint64_t kernel_size,
+                          struct gfsi_fuse_writer **out)
+{
+    if (kernel_size == UINT64_MAX) {
+        kernel_size = gfsi_fuse_writer_size_before(&fuse->inodes, node);
+    }
+    gfsi_fuse_pin_size(node, kernel_size);
+
+    const int rc = open_cancellably(fuse, node, false, out);
+    if (rc == 0 && kernel_size != UINT64_MAX && size_of(fuse, *out) == kernel_size) {
+        gfsi_fuse_pin_size(node, UINT64_MAX);
+    }
+    return rc;
+}
+
+/* Whether cached reads would end before another machine's appends. */
+static bool has_hidden_end(struct gfs_fuse *fuse, uint64_t node)
+{
+    uint64_t pinned;
+    struct gfsi_fuse_writer *w = gfsi_fuse_pinned_size(fuse, node, &pinned)
+                                     ? gfsi_fuse_writer_get(&fuse->inodes, node)
+                                     : NULL;
+
+    if (w == NULL) {
+        return false;
+    }
+    const uint64_t size = size_of(fuse, w);
+    gfsi_fuse_writer_put(&fuse->inodes, w);
+    /* Again: a correct size is unpinned before its request changes the file. */
+    return gfsi_fuse_pinned_size(fuse, node, &pinned) && pinned < size;
 }
 
 /* Whether a handle can do without a writer until it changes something, so that an open alone makes no new version. While
@@ -93,7 +129,7 @@ static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
 int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse_writer *w,
                           uint64_t version, struct fuse_file_info *fi)
 {
-    const bool uncached = w == NULL && version == 0;
+    bool uncached = w == NULL && version == 0;
     const uint64_t serial = gfsi_fuse_new_handle(GFSI_IO_WRITTEN);
 
     set_cancellable(w == NULL);
@@ -108,6 +144,7 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
     }
     if ((fi->flags & O_ACCMODE) == O_RDWR) {
         gfsi_fuse_writer_allow_mapping(&fuse->inodes, node);
+        uncached = uncached || has_hidden_end(fuse, node);
     }
     gfsi_fuse_count_cached(fuse, node);
     fi->fh = serial | (uncached ? UNCACHED : 0);
@@ -178,18 +215,15 @@ static bool has_bytes(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const c
 static uint64_t find_end(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
                          size_t size, uint64_t offset)
 {
-    struct gfs_fuse_attr now = w->attr;
+    const uint64_t end = size_of(fuse, w);
 
-    gfsi_fuse_writer_stat(&fuse->inodes, w, &now);
-    if (now.size == offset || size == 0 || !gfsi_fuse_worker_self()->again) {
-        return now.size;
+    if (end == offset || size == 0 || !gfsi_fuse_worker_self()->again) {
+        return end;
     }
-    if (now.size > offset && now.size - offset <= size &&
-        has_bytes(fuse, w, buf, now.size - offset, offset)) {
+    if (end > offset && end - offset <= size && has_bytes(fuse, w, buf, end - offset, offset)) {
         return offset;
     }
-    return now.size >= size && has_bytes(fuse, w, buf, size, now.size - size) ? now.size - size
-                                                                              : now.size;
+    return end >= size && has_bytes(fuse, w, buf, size, end - size) ? end - size : end;
 }
 
 /* The kernel has put the bytes where it believed the end to be, and holds their pages until the reply. No successor repeats
@@ -232,14 +266,11 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     struct gfsi_fuse_writer *w;
 
     gfsi_fuse_write_begins(node, offset, size);
-    int rc = open_cancellably(fuse, node, false, &w);
+    int rc = open_to_resize(fuse, node, appends ? offset : UINT64_MAX, &w);
     if (rc == 0) {
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
         offset = appends ? find_end(fuse, w, buf, size, offset) : offset;
-        if (offset != (uint64_t)off) {
-            gfsi_fuse_pin_size(node, (uint64_t)off);
-        }
         rc = gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
         gfsi_fuse_pages_written(&fuse->inodes, node, offset, uncached ? 0 : size);
         gfsi_fuse_writer_put(&fuse->inodes, w);
@@ -302,18 +333,15 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct gfsi_fuse_writer *w;
-    struct gfs_fuse_attr attr;
 
     (void)fi;
     if (mode != 0) {
         gfsi_fuse_reply_errno(req, EOPNOTSUPP);
         return;
     }
-    int rc = open_cancellably(fuse, node, false, &w);
+    int rc = open_to_resize(fuse, node, UINT64_MAX, &w);
     if (rc == 0) {
-        attr = w->attr;
-        gfsi_fuse_writer_stat(&fuse->inodes, w, &attr);
-        if ((uint64_t)(offset + length) > attr.size) {
+        if ((uint64_t)(offset + length) > size_of(fuse, w)) {
             gfsi_fuse_writer_changes(&fuse->inodes, w, false);
             rc = gfsi_fuse_writer_truncate(&fuse->inodes, w, (uint64_t)(offset + length));
         }
@@ -330,7 +358,8 @@ static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
     const bool by_handle = fi != NULL && gfsi_fuse_handle_writes(fi->fh);
     struct gfsi_fuse_writer *w;
     bool through = false;
-    int rc = open_cancellably(fuse, node, size == 0, &w);
+    int rc = size == 0 ? open_cancellably(fuse, node, true, &w)
+                       : open_to_resize(fuse, node, UINT64_MAX, &w);
 
     if (rc == 0) {
         through = w->through;

@@ -96,3 +96,13 @@ void gfsi_fuse_writer_overlay(struct gfsi_fuse_inodes *t, struct gfs_fuse_attr *
     }
     gfsi_fuse_writer_told(t, attr);
 }
+
+uint64_t gfsi_fuse_writer_size_before(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+    const struct gfsi_fuse_writer *w = inode != NULL ? inode->writer : NULL;
+    const bool written = w != NULL && (w->writer != NULL || w->inherited);
+
+    return inode != NULL && !written ? inode->pages_length : UINT64_MAX;
+}

@@ -39,21 +39,20 @@ void gfsi_fuse_pin_size(uint64_t node, uint64_t size)
 {
     struct gfsi_fuse_worker *self = gfsi_fuse_worker_self();
 
-    if (self != NULL) {
-        atomic_store(&self->pinned_size, size);
-        atomic_store(&self->pinned_node, node);
-    }
+    atomic_store(&self->pinned_size, size);
+    atomic_store(&self->pinned_node, size != UINT64_MAX ? node : 0);
 }
 
-bool gfsi_fuse_has_pinned_other_size(struct gfs_fuse *fuse, uint64_t node, uint64_t size)
+bool gfsi_fuse_pinned_size(struct gfs_fuse *fuse, uint64_t node, uint64_t *out)
 {
     const unsigned n_workers = atomic_load(&fuse->pool_started);
 
     for (unsigned i = 0; i < n_workers; i++) {
         const struct gfsi_fuse_worker *w = &fuse->pool[i];
 
-        if (atomic_load(&w->pinned_node) == node && atomic_load(&w->pinned_size) != size) {
-            return true;
+        if (atomic_load(&w->pinned_node) == node) {
+            *out = atomic_load(&w->pinned_size);
+            return *out != UINT64_MAX && atomic_load(&w->pinned_node) == node;
         }
     }
     return false;

@@ -65,7 +65,7 @@ void gfsi_fuse_writer_mark_lost(struct gfsi_fuse_writer *w)
 {
     if (w->handles > 0) {
         w->lost = w->in_doubt = true;
-        w->first_unharmed = 0;
+        w->last_harmed = w->newest_handle;
     }
 }
 
@@ -236,8 +236,6 @@ int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
 
     if (truncate) { /* a successor must not take the truncation for a loss */
         gfsi_fuse_writer_note_acked(w, 0, 0);
-    } else if (!w->inherited) {
-        gfsi_fuse_pin_size(w->node, w->inode->pages_length);
     }
 
     const bool asks = w->inherited && !truncate && w->buffer == NULL;

@@ -266,10 +266,10 @@ int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t se
     if (rc != 0) {
         return rc;
     }
-    if (serial > w->newest_handle) {
-        w->newest_handle = serial;
-        w->first_unharmed = w->first_unharmed == 0 && !again ? serial : w->first_unharmed;
+    if (w->newest_handle == UINT64_MAX && !again) { /* the predecessor's are older */
+        w->newest_handle = w->last_harmed = serial - 1;
     }
+    w->newest_handle = serial > w->newest_handle ? serial : w->newest_handle;
     /* A predecessor may have counted it. One too few costs another open, one too many keeps the file from all
      * others. */
     w->handles += again && w->handles > 0 ? 0 : 1;
@@ -424,15 +424,15 @@ static int loss_of(const struct gfsi_fuse_writer *w, uint64_t serial)
         return 0;
     }
 
-    const bool harmed = w->lost && (w->first_unharmed == 0 || serial < w->first_unharmed);
+    const bool harmed = w->lost && serial <= w->last_harmed;
     return harmed || w->in_doubt || gfsi_fuse_writer_inherits_changes(w) ? GFS_EIO : 0;
 }
 
-int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node)
+int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
 
-    return loss_of(gfsi_fuse_writer_find(t, node), 0);
+    return loss_of(gfsi_fuse_writer_find(t, node), serial);
 }
 
 int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)

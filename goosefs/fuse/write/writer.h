@@ -46,8 +46,8 @@ struct gfsi_fuse_writer {
     bool dated;     /* ... and then the file's date was set */
     bool in_doubt;  /* a writer's end has failed, perhaps without a loss */
     bool lost; /* each fsync(2) and close(2) fails, since the first close may be a child's ... */
-    uint64_t first_unharmed; /* ... but not of this handle and later ones; 0: there is none */
-    uint64_t newest_handle;
+    uint64_t last_harmed;   /* ... for handles up to this serial */
+    uint64_t newest_handle; /* UINT64_MAX: a predecessor's, whose serial is unknown */
     uint64_t changes;
     size_t handles;   /* that may write */
     bool mappable;    /* one of them has had O_RDWR, or is a predecessor's */
@@ -88,6 +88,9 @@ int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr 
                          struct gfsi_fuse_writer **out);
 void gfsi_fuse_writer_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w);
 
+/* The size that the kernel was told of a file without a writer here. Else UINT64_MAX. */
+uint64_t gfsi_fuse_writer_size_before(struct gfsi_fuse_inodes *t, uint64_t node);
+
 /* Whether the file may have a shared mapping that can be written, which takes a handle of O_RDWR. */
 bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node);
 /* After gfsi_fuse_writer_hold() for such a handle. */
@@ -117,7 +120,7 @@ bool gfsi_fuse_writer_awaits_takeover(struct gfsi_fuse_inodes *t, uint64_t node)
  * that was opened after the loss gets the error only if no other has got it. */
 int gfsi_fuse_writer_take_lost(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial);
 /* The same for a handle that only reads, which leaves the one-time error to a writer. */
-int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node);
+int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial);
 
 /* Before something is written, or after the date was set (`date`): a successor has to tell the masters. */
 void gfsi_fuse_writer_changes(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool date);

@@ -242,10 +242,12 @@ TEST_F(Writers, AHandleFromAfterALossGetsOnlyAnUnreportedError)
 
     OpenHandle(&t_, 7, 20);
     lose();
-    OpenHandle(&t_, 7, 10); // its request was overtaken
-    OpenHandle(&t_, 7, 30);
+    OpenHandle(&t_, 7, 35);
+    OpenHandle(&t_, 7, 30); // its request was overtaken
+    EXPECT_EQ(gfsi_fuse_writer_peek_lost(&t_, 7, 32), GFS_EIO);
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 30), GFS_EIO);
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 30), 0);
+    EXPECT_EQ(gfsi_fuse_writer_peek_lost(&t_, 7, 32), 0);
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 20), GFS_EIO);
 
     lose();
