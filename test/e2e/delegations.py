@@ -272,9 +272,26 @@ def large_directory(_tree):
     eventually("the origin follows", lambda: set(os.listdir(ORIGIN / "large")) == names)
 
 
+def logs_in(directory, text=b"draft"):
+    for path in directory.glob("*/*"):
+        with contextlib.suppress(FileNotFoundError):  # a running worker drops old logs
+            if text in path.read_bytes()[HEADER:]:
+                yield path
+
+
+def workers_with_last_change(tree):
+    """A record has a name behind its length."""
+    name = b"d%d" % tree.rounds
+    for directory in (STATE / "node").glob("**/goosefsworker/written"):
+        if set(logs_in(directory)) & set(logs_in(directory, bytes([len(name)]) + name)):
+            (properties,) = STATE.glob(f"node/up/run/{directory.parts[-3]}.*")
+            yield from pids("goosefs-worker", str(properties))
+
+
 def cut_off_node(tree):
     """The other node has waited for a minute, so the last changes are given up. fsync has to say so."""
-    frozen = [*client(), *pids("goosefs-worker")]
+    frozen = [*client(), *workers_with_last_change(tree)]
+    assert len(frozen) == 3
     send(signal.SIGSTOP, frozen)
     send(signal.SIGKILL, masters())
     try:
@@ -301,7 +318,7 @@ def lose_power(tree, damaged):
     directories = sorted((STATE / "node").glob("**/goosefsworker/written"))
     assert len(directories) == 2
     for directory in directories[:damaged]:
-        logs = [p for p in directory.glob("*/*") if b"draft" in p.read_bytes()[HEADER:]]
+        logs = list(logs_in(directory))
         assert logs
         for log in logs:
             size = log.stat().st_size

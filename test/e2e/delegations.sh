@@ -1,4 +1,4 @@
-# What the cases on delegations share: two mounts of a directory, two workers, and the steps of delegations.py.
+# What the cases on delegations share: two mounts of a directory, WORKERS [2] workers, and the steps of delegations.py.
 # shellcheck shell=bash
 
 . script/lib/writable.sh
@@ -16,4 +16,4 @@ run_steps() {
 }
 
 mkdir -p "$ORIGIN"
-start_writable --workers 2 "file://$ORIGIN"
+start_writable --workers "${WORKERS:-2}" "file://$ORIGIN"

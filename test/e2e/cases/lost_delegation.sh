@@ -1,5 +1,7 @@
 # A client and its workers are cut off while the client holds changes that no master has.
 # shellcheck shell=bash
+
+WORKERS=3 # a leader that hears no worker waits much longer
 # shellcheck source=test/e2e/delegations.sh
 . test/e2e/delegations.sh
 
