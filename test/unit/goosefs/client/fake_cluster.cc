@@ -424,16 +424,18 @@ bool FakeWorker::Answer(int fd, const gfs_data_header &request, const gfs_data_t
         header.status = static_cast<int16_t>(refused < 0 ? refused : status.load());
         body = "worker told to fail";
     } else if (request.type == GFS_DATA_READ) {
-        body.resize(target.length);
         const auto written = origin ? std::nullopt : Written();
         if (written && target.offset + target.length > written->size()) {
             header.status = GFS_ERANGE;
             body = "not within the file";
         } else if (written) {
             body = written->substr(target.offset, target.length);
-        }
-        for (uint32_t i = 0; i < target.length && !written; i++) {
-            body[i] = target.offset + i < hole ? '\0' : ByteAt(target.offset + i);
+        } else {
+            const uint64_t end =
+                std::clamp<uint64_t>(hole, target.offset, target.offset + target.length);
+
+            body = OriginBytes(target.length, target.offset);
+            memset(body.data(), 0, end - target.offset);
         }
     } else {
         loaded += target.length;

@@ -1,6 +1,7 @@
 // Masters and workers in this process that do as a test tells them.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <functional>
@@ -181,12 +182,22 @@ inline char ByteAt(uint64_t offset)
     return static_cast<char>((offset * 31 + offset / 4096) & 0xff);
 }
 
-inline std::string OriginBytes(uint64_t length)
+// Copied in pieces: byte by byte, megabytes take seconds under a sanitizer or an emulator.
+inline std::string OriginBytes(uint64_t length, uint64_t offset = 0)
 {
-    std::string bytes(length, '\0');
+    constexpr uint64_t kPeriod = 256 * 4096; // of ByteAt()
+    static const char *const period = [] {
+        static char bytes[kPeriod];
+        for (uint64_t i = 0; i < kPeriod; i++) {
+            bytes[i] = ByteAt(i);
+        }
+        return bytes;
+    }();
+    std::string bytes;
 
-    for (uint64_t i = 0; i < length; i++) {
-        bytes[i] = ByteAt(i);
+    bytes.reserve(length);
+    for (uint64_t at = offset % kPeriod; bytes.size() < length; at = 0) {
+        bytes.append(period + at, std::min<uint64_t>(kPeriod - at, length - bytes.size()));
     }
     return bytes;
 }

@@ -47,9 +47,8 @@ class FileTest : public MasterTest
     void ExpectBytes(ssize_t n, uint64_t offset)
     {
         ASSERT_LE(n, static_cast<ssize_t>(buf_.size()));
-        for (ssize_t i = 0; i < n; i++) {
-            ASSERT_EQ(buf_[static_cast<size_t>(i)], ByteAt(offset + static_cast<uint64_t>(i))) << i;
-        }
+        ASSERT_GE(n, 0);
+        ASSERT_TRUE(buf_.substr(0, n) == OriginBytes(n, offset)) << n << " bytes at " << offset;
     }
     // The worker that serves an extent first.
     FakeWorker *Owner(uint64_t extent, uint32_t rank = 0)

@@ -467,9 +467,7 @@ TEST_F(WriteTest, AFileThatTheWorkersLackIsBroughtToThemFirst)
     EXPECT_EQ(Progress()[0].length, 9u << 20);
     const std::string bytes = workers_[0]->Written().value_or("");
     ASSERT_EQ(bytes.size(), 9u << 20);
-    for (size_t i = 0; i < bytes.size(); i++) {
-        ASSERT_EQ(bytes[i], ByteAt(i)) << i;
-    }
+    ASSERT_TRUE(bytes == OriginBytes(bytes.size()));
     gfs_writer_state state;
     gfs_writer_stat(writer_, &state);
     EXPECT_EQ(state.node, 1077u) << "the masters gave the file another node";
