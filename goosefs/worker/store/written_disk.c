@@ -201,8 +201,12 @@ int gfsi_worker_written_create(struct gfsi_worker_written_file *file, struct gfs
         gfsi_worker_written_make_room(file, GFSI_WRITTEN_HEADER);
         rc = create_header(file, &fd, err);
     }
+    if (rc == 0) {
+        return 0;
+    }
+
     gfsi_worker_written_trim(file, fd);
-    if (fd >= 0 && rc < 0) {
+    if (fd >= 0) {
         char path[GFSI_STORE_PATH];
 
         file->object.type->path(&file->object, path);

@@ -195,6 +195,14 @@ static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, i
     return false;
 }
 
+/* Under `io`. Such a write needs exactly the blocks behind the last one, so no fstat has to follow. That call would also make
+ * Linux 6.13 and later log a new timestamp with each write. */
+static bool appends_without_holes(const struct gfsi_worker_written_file *file, uint64_t offset)
+{
+    return offset == file->crc_length && offset == atomic_load(&file->length) &&
+           file->spill == NULL;
+}
+
 static int write_once(struct gfsi_worker_written_file *file, const struct gfs_write_ticket *ticket,
                       uint64_t offset, const void *data, size_t len, struct gfs_err *err)
 {
@@ -205,9 +213,11 @@ static int write_once(struct gfsi_worker_written_file *file, const struct gfs_wr
     rc = rc == 0 ? check_length(ticket, offset, len, err) : rc;
 
     int fd = rc == 0 ? gfsi_worker_written_fd(file, err) : rc;
+    const bool exact = appends_without_holes(file, offset);
+    const uint64_t new_from = exact ? gfsi_worker_space_round(at) : at;
 
     rc = fd >= 0 ? gfsi_worker_written_unspill(file, fd, offset, offset + len, err) : fd;
-    rc = rc == 0 ? gfsi_worker_written_reserve(file, fd, at, at + len, err) : rc;
+    rc = rc == 0 ? gfsi_worker_written_reserve(file, fd, new_from, at + len, err) : rc;
     if (rc < 0) {
         return rc;
     }
@@ -220,7 +230,9 @@ static int write_once(struct gfsi_worker_written_file *file, const struct gfs_wr
 
     changed(file, offset, data, done);
     gfsi_worker_written_push(file, at, at + done);
-    gfsi_worker_written_trim(file, fd);
+    if (!exact || done < len) {
+        gfsi_worker_written_trim(file, fd);
+    }
     return done == len ? 0 : gfs_err_set_errno(err, errnum, "file %" PRIu64, file->id);
 }
 

@@ -44,6 +44,7 @@ int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, u
     const bool pinned = dir->space.bytes[GFSI_PRIORITY_SPARED] > 0;
 
     gfsi_worker_space_charge(&dir->space, &file->object.space, ok ? wanted : 0);
+    gfsi_worker_dir_show_usage(dir);
     pthread_mutex_unlock(&dir->store->mutex);
     if (!ok && !is_there(fd, from, to)) {
         return gfs_err_set(err, uploads_free_room(file->all) ? GFS_EBUSY : GFS_ENOSPC,
