@@ -346,6 +346,7 @@ int gfsi_delegation_new(struct gfsi_lease *lease, struct gfsi_delegation **out)
     pthread_mutex_init(&d->logging, NULL);
     pthread_mutex_init(&d->sending, NULL);
     gfs_cond_init(&d->changed);
+    gfs_buf_init(&d->closes, GFSI_CLOSES_MAX);
     if (lease->opts.delegates) {
         d->dirs = calloc(GFSI_DELEGATION_PLACES, sizeof(*d->dirs));
         d->tail = malloc(GFS_CHANGE_LOG_TAIL_MAX);
@@ -383,6 +384,7 @@ void gfsi_delegation_free(struct gfsi_delegation *d)
     gfsi_delegation_reset(d);
     free(d->dirs);
     free(d->tail);
+    gfs_buf_fini(&d->closes);
     pthread_cond_destroy(&d->changed);
     pthread_mutex_destroy(&d->sending);
     pthread_mutex_destroy(&d->logging);

@@ -49,6 +49,7 @@ void gfsi_delegation_reset(struct gfsi_delegation *d)
     d->n_created = d->n_emptied = 0;
     d->applied = d->logged = d->length = 0;
     memset(d->changed_to, 0, sizeof(d->changed_to));
+    gfs_buf_clear(&d->closes);
     memset(d->tried, 0, sizeof(d->tried));
 }
 
@@ -135,6 +136,49 @@ int gfsi_delegation_open_log(struct gfsi_delegation *d, const struct gfsi_delega
     return rc;
 }
 
+static bool is_with_log(const struct gfsi_delegation_grant *grant, uint64_t writer,
+                        uint64_t holders)
+{
+    return writer - grant->first_writer < grant->count &&
+           holders == gfsi_sum_of_workers(grant->workers, grant->n_workers);
+}
+
+uint64_t gfsi_delegation_queue_close(struct gfsi_delegation *d, uint64_t writer, uint64_t holders,
+                                     struct gfsi_client_ticket *ticket)
+{
+    const struct gfsi_client_ask ask = {
+        .ticket = ticket, .type = GFS_DATA_CLOSE, .flags = GFS_DATA_NO_ANSWER};
+    const size_t size =
+        sizeof(struct gfs_data_header) + sizeof(struct gfs_data_target) + ticket->len;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&d->lease->mutex);
+
+    if (d->state != GFSI_DELEGATION_HELD || !is_with_log(&d->grant, writer, holders) ||
+        gfs_buf_reserve(&d->closes, size) == NULL) {
+        return 0;
+    }
+
+    gfsi_client_request_put(&d->closes, &ask, 0, &(struct gfsi_client_chunk){.offset = 0});
+    return ++d->closes_queued;
+}
+
+bool gfsi_delegation_has_sent_close(struct gfsi_delegation *d, uint64_t number)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&d->lease->mutex);
+
+    return d->closes_sent >= number;
+}
+
+/* With the lease's mutex. */
+static struct gfs_buf take_closes(struct gfsi_delegation *d)
+{
+    _Static_assert(GFS_CHANGE_LOG_TAIL_MAX <= GFSI_PIECE, "the log goes in a single piece");
+    const struct gfs_buf closes = d->closes;
+
+    gfs_buf_init(&d->closes, GFSI_CLOSES_MAX);
+    d->closes_sent = d->closes_queued;
+    return closes;
+}
+
 /* The first thread also sends the records of the threads that wait. False: the workers may lack the record. */
 static bool log_up_to(struct gfsi_delegation *d, uint64_t id, uint64_t length)
 {
@@ -146,11 +190,14 @@ static bool log_up_to(struct gfsi_delegation *d, uint64_t id, uint64_t length)
     const bool done = grant.id == id && d->logged >= length;
     const bool sends = grant.id == id && !done && d->state == GFSI_DELEGATION_HELD;
     uint8_t *bytes gfs_auto_free = sends ? copy_tail(d, d->logged) : NULL;
+    struct gfs_buf closes gfs_auto_buf =
+        bytes != NULL ? take_closes(d) : (struct gfs_buf){.len = 0};
     const struct gfsi_write_request request = {.client = d->lease->client,
                                                .type = GFS_DATA_WRITE,
                                                .data = (const char *)bytes,
                                                .offset = d->logged,
-                                               .length = (size_t)(d->length - d->logged)};
+                                               .length = (size_t)(d->length - d->logged),
+                                               .closes = &closes};
     pthread_mutex_unlock(mutex);
     if (bytes == NULL) {
         return done;

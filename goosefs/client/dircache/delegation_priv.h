@@ -72,6 +72,10 @@ struct gfsi_delegation {
     /* `length` after the last record that changes an inode or a name. By id or gfsi_names_hash; some share a place. */
     uint64_t changed_to[GFSI_DELEGATION_CHANGED];
 
+    struct gfs_buf closes;  /* frames that go to the workers ahead of the next record */
+    uint64_t closes_queued; /* counts them, across delegations ... */
+    uint64_t closes_sent;   /* ... and up to which one an exchange has taken them */
+
     int64_t began;
     int64_t used;
     int64_t send_at;     /* when the oldest record of the tail is due */
@@ -141,6 +145,11 @@ void gfsi_delegation_reset(struct gfsi_delegation *d);
 /* Without the mutex. Makes the log's file on the workers. */
 int gfsi_delegation_open_log(struct gfsi_delegation *d, const struct gfsi_delegation_grant *grant,
                              int64_t deadline);
+/* Lets the next record's exchange end a file's session, which saves a round trip. `holders`: the sum of its workers' ids. Returns a
+ * number for gfsi_delegation_has_sent_close(); 0: the file was not created under this delegation, has moved, or the queue is full. */
+uint64_t gfsi_delegation_queue_close(struct gfsi_delegation *d, uint64_t writer, uint64_t holders,
+                                     struct gfsi_client_ticket *ticket);
+bool gfsi_delegation_has_sent_close(struct gfsi_delegation *d, uint64_t number);
 /* Returns when the log of delegation `id` survives this process up to `length`. GFSI_NOT_DELEGATED: the delegation has ended, and
  * only the masters know whether they have the record. */
 int gfsi_delegation_commit(struct gfsi_delegation *d, uint64_t id, uint64_t length,

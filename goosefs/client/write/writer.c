@@ -75,6 +75,7 @@ static int try_change(struct gfs_writer *w, const struct gfsi_write_request *req
 
     rc = n < 0 ? n : gfsi_writer_settle(w, request, lanes, (size_t)n, out_dropped, err);
     w->begun = w->begun || (rc == 0 && !request->fills);
+    w->acked_at = rc == 0 && !request->fills ? gfs_clock_mono() : 0;
 
     /* If the change succeeded elsewhere, a timed-out worker was dropped, and is fenced when it rejoins. */
     for (int i = 0; rc < 0 && i < n; i++) {

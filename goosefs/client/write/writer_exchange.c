@@ -48,7 +48,11 @@ static int make_heads(const struct exchange *x, struct gfsi_write_lane *lane)
                                         .type = r->type,
                                         .flags = lane->create && makes ? GFS_DATA_CREATE : 0};
     gfs_buf_init(&lane->heads,
-                 GFSI_PIECES_MAX * (sizeof(struct gfs_data_header) + GFS_DATA_BODY_MAX));
+                 GFSI_PIECES_MAX * (sizeof(struct gfs_data_header) + GFS_DATA_BODY_MAX) +
+                     GFSI_CLOSES_MAX);
+    if (r->closes != NULL) {
+        gfs_buf_append(&lane->heads, gfs_buf_str(r->closes), r->closes->len);
+    }
     for (size_t i = 0; i < x->n_pieces; i++) {
         const struct gfsi_client_chunk chunk = {.offset = r->offset + i * GFSI_PIECE,
                                                 .length = (uint32_t)piece_length(x, i)};
@@ -208,7 +212,7 @@ static void serve(struct exchange *x, struct gfsi_write_lane *lane, short events
 /* A socket usually takes a small request whole, and the answer comes sooner than a sleeping thread wakes up. */
 static void send_at_once(struct exchange *x, struct gfsi_write_lane *lanes, size_t n, int64_t limit)
 {
-    const struct gfsi_write_lane *last = NULL;
+    struct gfsi_write_lane *last = NULL;
 
     for (size_t i = 0; i < n; i++) {
         if (lanes[i].conn != NULL && !lanes[i].conn->unproven) {
@@ -216,8 +220,9 @@ static void send_at_once(struct exchange *x, struct gfsi_write_lane *lanes, size
             last = lanes[i].conn != NULL && lanes[i].piece == x->n_pieces ? &lanes[i] : last;
         }
     }
-    if (last != NULL && x->request->type != GFS_DATA_SYNC && x->request->length <= POLLED_MAX) {
-        gfs_spin_for_input(&x->request->client->spin, last->conn->fd);
+    if (last != NULL && x->request->type != GFS_DATA_SYNC && x->request->length <= POLLED_MAX &&
+        gfs_spin_for_input(&x->request->client->spin, last->conn->fd)) {
+        serve(x, last, POLLIN, limit);
     }
 }
 

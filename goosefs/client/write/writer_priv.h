@@ -13,6 +13,7 @@
 #define GFSI_PIECE                                                                                 \
     (UINT64_C(1) << 20)      /* bytes of one WRITE: later ones are sent while it is written */
 #define GFSI_PIECES_MAX   16 /* of one exchange */
+#define GFSI_CLOSES_MAX   (64u << 10)         /* bytes of gfsi_write_request.closes */
 #define GFSI_COPY_STEP    (4 * GFSI_PIECE)    /* what a new worker gets at a time */
 #define GFSI_ASK_AGAIN_NS (2 * GFS_NS_PER_S)  /* after the masters had no other worker */
 #define GFSI_FULL_NS      (15 * GFS_NS_PER_S) /* after a worker had no room */
@@ -53,7 +54,8 @@ struct gfsi_write_request {
     uint64_t offset;
     size_t length;                           /* at most GFSI_PIECES_MAX pieces */
     const struct gfsi_client_ticket *former; /* of GFS_DATA_SNAPSHOT */
-    bool fills;                              /* only for workers that lack something */
+    const struct gfs_buf *closes; /* frames without an answer, ahead of a single piece; or NULL */
+    bool fills;                   /* only for workers that lack something */
 };
 
 /* writer_exchange.c. Returns when each lane has answered or failed. */
@@ -96,6 +98,7 @@ struct gfs_writer {
     atomic_bool renewed; /* the copies have tickets of a session that no worker has begun */
     atomic_bool begun;   /* a change has succeeded, so a copy in doubt means a later reboot */
     int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
+    int64_t acked_at;    /* the same: when the copies last acknowledged a change */
     bool untold;         /* the same: the masters don't know that a copy lacks something */
     bool ragged;         /* the same: copies may have bytes of a failed change behind the end */
     bool unfenced; /* the same: a copy's worker may still carry out a change that has timed out */
@@ -137,6 +140,17 @@ struct gfs_writer {
     bool listed;
     TAILQ_ENTRY(gfs_writer) link;
 };
+
+/* Identifies a set of workers, whose ids are random. */
+static inline uint64_t gfsi_sum_of_workers(const uint64_t *workers, size_t n)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        sum += workers[i];
+    }
+    return sum;
+}
 
 /* writer.c */
 /* Whether a worker may take later what it has refused with this error. */

@@ -11,6 +11,8 @@
 
 #include "dircache/delegation_priv.h"
 
+#define FRESH_NS (100 * GFS_NS_PER_MS) /* since the last change: CLOSE would tell nothing new */
+
 /* Workers that are new get the file from those that have it (writer_fill.c). */
 int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, bool begins)
 {
@@ -81,24 +83,13 @@ static void add_holes(struct gfs_writer *w, Goosefs__V1__WriteProgressRequest *r
     w->told_holes = w->told_holes || request->n_holes > 0; /* also if no answer comes */
 }
 
-static uint64_t sum_of_workers(const Goosefs__V1__WriteProgressRequest *request)
-{
-    uint64_t sum = 0;
-
-    for (size_t i = 0; i < request->n_workers; i++) {
-        sum += request->workers[i];
-    }
-
-    return sum;
-}
-
 /* With `mutex`. A record of a delegation's log has length, date and whether the file is closed, and gets no answer. */
 static bool fits_log(const struct gfs_writer *w, enum gfsi_report what,
                      const Goosefs__V1__WriteProgressRequest *request)
 {
     return (what == GFSI_REPORT_LENGTH || what == GFSI_REPORT_CLOSES) && w->client->lease != NULL &&
            w->opened && !w->through && w->length_max == 0 && request->n_holes == 0 &&
-           sum_of_workers(request) == w->holders;
+           gfsi_sum_of_workers(request->workers, request->n_workers) == w->holders;
 }
 
 /* `response` NULL: the report went to a delegation's log. */
@@ -116,7 +107,8 @@ static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRe
     }
 
     w->told = gfs_clock_mono();
-    w->holders = request->n_workers > 0 ? sum_of_workers(request) : w->holders;
+    w->holders = request->n_workers > 0 ? gfsi_sum_of_workers(request->workers, request->n_workers)
+                                        : w->holders;
     if (response->info != NULL && response->info->node != 0) {
         w->state.node = response->info->node;
     }
@@ -346,6 +338,46 @@ static int report_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *
     return rc == GFS_EPRECONDITION ? gfsi_writer_report(w, GFSI_REPORT_CLOSES, deadline, err) : rc;
 }
 
+/* With `turn` and `mutex`: whether the answer to CLOSE can be spared. The CLOSE of a large or synced file may wait for a disk,
+ * and the log would wait behind it. */
+static bool may_close_unanswered(const struct gfs_writer *w)
+{
+    for (size_t i = 0; i < w->n_copies; i++) {
+        if (!w->copies[i].complete || w->copies[i].ticket != w->ticket) {
+            return false;
+        }
+    }
+    return w->n_copies > 0 && w->client->lease != NULL &&
+           gfs_clock_mono() - w->acked_at < FRESH_NS && w->lost == 0 && !w->untold && !w->renewed &&
+           !w->ragged && !w->through && w->synced == 0 && w->state.length <= GFS_DATA_SMALL_FILE;
+}
+
+/* As gfsi_delegation_queue_close. */
+static uint64_t queue_close(struct gfs_writer *w)
+{
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+
+    pthread_mutex_lock(&w->mutex);
+    /* A copy's ticket changes only under `turn`. */
+    struct gfsi_client_ticket *ticket = may_close_unanswered(w) ? w->copies[0].ticket : NULL;
+    const uint64_t number = w->number, holders = w->holders;
+    pthread_mutex_unlock(&w->mutex);
+
+    return ticket != NULL
+               ? gfsi_delegation_queue_close(w->client->lease->delegation, number, holders, ticket)
+               : 0;
+}
+
+/* The report went to the masters after all. A failure loses nothing: the upload ends the session, as that of a silent writer. */
+static void close_late(struct gfs_writer *w)
+{
+    const struct gfsi_write_request request = {.client = w->client, .type = GFS_DATA_CLOSE};
+    struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+
+    (void)gfsi_writer_ask_all(w, &request, lanes, gfs_clock_mono() + GFS_NS_PER_S, NULL);
+}
+
 int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
     if (w == NULL) {
@@ -353,9 +385,13 @@ int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err
     }
     begin_end(w);
     deadline = gfsi_client_deadline(w->client, deadline);
-    int rc = finish(w, GFS_DATA_CLOSE, deadline, err);
+    const uint64_t queued = queue_close(w);
+    int rc = queued != 0 ? 0 : finish(w, GFS_DATA_CLOSE, deadline, err);
     gfsi_writers_remove(w); /* nothing is reported for it any more but: */
     rc = rc < 0 ? rc : report_close(w, deadline, err);
+    if (queued != 0 && !gfsi_delegation_has_sent_close(w->client->lease->delegation, queued)) {
+        close_late(w);
+    }
     gfsi_writer_unref(w);
     return rc;
 }

@@ -126,7 +126,7 @@ static int handle(struct gfsi_worker_conn *conn, const struct gfs_data_header *h
         struct gfsi_worker_response *small = realloc(r, sizeof(*r));
 
         r = small != NULL ? small : r;
-        r->subject = (struct gfsi_worker_subject){0};
+        r->subject = (struct gfsi_worker_subject){.no_answer = r->subject.no_answer};
     }
     r->conn = conn;
     r->subject.target.client = conn->client;

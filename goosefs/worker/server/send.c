@@ -305,6 +305,9 @@ static ssize_t send_part(struct gfsi_worker_response *r)
 
 static enum sent send_response(struct gfsi_worker_response *r)
 {
+    if (r->subject.no_answer) {
+        return SENT_ALL;
+    }
     if (r->head_len == 0) {
         prepare(r);
     }

@@ -31,6 +31,7 @@ struct gfsi_worker_subject {
     bool is_written;
     bool create;
     bool no_doubt;
+    bool no_answer;                         /* valid even if the ticket is refused */
     bool by_file;                           /* a client here takes a descriptor instead of bytes */
     struct gfsi_worker_chain_member caller; /* SOURCES: the worker that asks */
     struct gfs_write_ticket write;          /* is_written */

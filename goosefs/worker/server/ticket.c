@@ -108,14 +108,22 @@ static bool decode_tail(uint16_t type, const char *tail, size_t len,
     return true;
 }
 
+static uint16_t known_flags(const struct gfsi_worker_conn *conn, uint16_t type)
+{
+    switch (type) {
+    case GFS_DATA_WRITE:
+    case GFS_DATA_TRUNCATE: return GFS_DATA_CREATE;
+    case GFS_DATA_CLOSE: return GFS_DATA_NO_ANSWER;
+    case GFS_DATA_READ: return conn->local ? GFS_DATA_BY_FILE | READ_FLAGS : READ_FLAGS;
+    default: return 0;
+    }
+}
+
 int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, const char *body,
                                size_t len, struct gfsi_worker_subject *out, uint8_t *ticket,
                                struct gfs_err *err)
 {
-    uint16_t known = type == GFS_DATA_WRITE || type == GFS_DATA_TRUNCATE ? GFS_DATA_CREATE
-                     : type != GFS_DATA_READ                             ? 0
-                     : conn->local ? GFS_DATA_BY_FILE | READ_FLAGS
-                                   : READ_FLAGS;
+    const uint16_t known = known_flags(conn, type);
     struct gfsi_worker_chain_member caller = {.worker = 0};
     struct gfs_data_target wire;
     struct gfs_ticket t;
@@ -135,6 +143,7 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
         return GFS_EPROTO;
     }
     memcpy(ticket, body + sizeof(wire), len - sizeof(wire));
+    out->no_answer = (flags & GFS_DATA_NO_ANSWER) != 0;
 
     struct gfs_ticket former = {.path = NULL};
     int rc = check(conn, ticket, ticket_len, err);
@@ -152,6 +161,7 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
         .target = {.offset = le64toh(wire.offset), .length = le32toh(wire.length)},
         .create = (flags & GFS_DATA_CREATE) != 0,
         .by_file = (flags & GFS_DATA_BY_FILE) != 0,
+        .no_answer = out->no_answer,
         .caller = caller,
         .former = former,
     };

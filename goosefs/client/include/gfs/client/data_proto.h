@@ -118,6 +118,9 @@ enum gfs_data_type {
  * it is also answered from a block that is still arriving. */
 #define GFS_DATA_RELAY 16u
 
+/* gfs_data_target.flags of a CLOSE: it gets no answer, not even an error. Only for workers that keep delegations' logs. */
+#define GFS_DATA_NO_ANSWER 32u
+
 struct gfs_data_header {
     uint32_t magic;
     uint16_t type;     /* enum gfs_data_type, the same in the answer */
