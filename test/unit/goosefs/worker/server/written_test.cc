@@ -169,6 +169,32 @@ TEST_F(ServerWritten, a_small_file_goes_in_one_send)
     EXPECT_EQ("small", Read(c, 1, 0, 5));
 }
 
+TEST_F(ServerWritten, a_close_can_go_without_an_answer_even_if_it_fails)
+{
+    Start();
+
+    DataClient c(port_);
+    DataClient::Answer a;
+    const auto unanswered = [&](uint64_t file) {
+        std::string frame = OtherFrame(GFS_DATA_CLOSE, 0, Ticket(file));
+
+        frame[sizeof(gfs_data_header) + offsetof(gfs_data_target, flags)] = GFS_DATA_NO_ANSWER;
+        return frame;
+    };
+    std::string forged = unanswered(1), frames;
+
+    forged.back() ^= 1;
+    for (int i = 0; i < GFS_DATA_PIPELINE_MAX; i++) {
+        frames += forged + unanswered(2);
+    }
+    ASSERT_EQ(0, Call(c, WriteFrame(1, Ticket(1), 0, "small")));
+    ASSERT_EQ(0, Call(c, frames + OtherFrame(GFS_DATA_STAT, 2, Ticket(1)), &a));
+    EXPECT_EQ(0u, State(a).flags);
+    ASSERT_EQ(0, Call(c, unanswered(1) + OtherFrame(GFS_DATA_STAT, 3, Ticket(1)), &a));
+    EXPECT_EQ(3u, a.header.id);
+    EXPECT_EQ(GFS_DATA_ENDED, State(a).flags);
+}
+
 TEST_F(ServerWritten, the_largest_writes_arrive_whole)
 {
     tier_.quota = 256 << 20;
