@@ -112,8 +112,8 @@ void gfsi_fuse_shutdown_now(struct gfs_fuse *fuse)
     atomic_store(&fuse->shutting_down, true);
     if (gfs_ticker_start("shutdown-limit", exit_when_due, &deadline, &watchdog, NULL) == 0) {
         close_open_files(fuse);
-        gfsi_fuse_buffers_stop(&fuse->inodes);
     }
+    gfsi_fuse_buffers_stop(&fuse->inodes);
     gfs_ticker_free(watchdog);
 }
 
