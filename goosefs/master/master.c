@@ -19,6 +19,7 @@
 
 #include "writeback/follow_priv.h"
 #include "registry/lockers_priv.h"
+#include "writeback/contention_priv.h"
 #include "writeback/writers_priv.h"
 #include "namespace/locks_priv.h"
 #include "origin/loader_priv.h"
@@ -239,6 +240,7 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_placement_new(m->opts.worker_timeout_ms, &m->placement);
     rc = rc != 0 ? rc : gfsi_master_zones_new(&m->zones);
     rc = rc != 0 ? rc : gfsi_master_writers_new(GFSI_WRITERS_MAX, &m->writers);
+    rc = rc != 0 ? rc : gfsi_master_contention_new(&m->contention);
     rc = rc != 0 ? rc : gfsi_master_orphans_new(m->placement, &m->orphans);
     rc = rc != 0 ? rc : gfsi_master_lockers_new(GFSI_LOCKED_MAX, &m->lockers);
     rc = rc != 0 ? rc : gfsi_master_pins_new(m, &m->pins);
@@ -446,6 +448,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_registry_free(m->registry);
     gfsi_master_placement_free(m->placement);
     gfsi_master_zones_free(m->zones);
+    gfsi_master_contention_free(m->contention);
     gfsi_master_writers_free(m->writers);
     gfsi_master_orphans_free(m->orphans);
     gfsi_master_lockers_free(m->lockers);

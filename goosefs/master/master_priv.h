@@ -107,6 +107,7 @@ struct gfs_master {
     struct gfsi_master_registry *registry;
     struct gfsi_master_placement *placement;
     struct gfsi_master_zones *zones;
+    struct gfsi_master_contention *contention;
     struct gfsi_master_writers *writers;
     struct gfsi_master_orphans *orphans;
     struct gfsi_master_lockers *lockers;

@@ -23,6 +23,7 @@
 #include "writeback/orphans_priv.h"
 #include "writeback/timeline_priv.h"
 #include "registry/placement_priv.h"
+#include "writeback/contention_priv.h"
 #include "writeback/writers_priv.h"
 #include "registry/registry_priv.h"
 #include "service/leases/lease_priv.h"
@@ -192,6 +193,8 @@ int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_mast
     out->length_max = max == UINT64_MAX ? 0 : max > 0 ? max : 1;
     out->through = waits_for_origin(
         gfsi_master_view_write_type(r->view, inode, (enum gfsi_master_write_type)r->m->write_type));
+    out->may_linger =
+        !gfsi_master_contention_is_shared(r->m->contention, gfsi_master_now_ms(), inode->id);
     out->n_workers = writer->at.n;
     out->workers = gfs_arena_alloc(&r->arena, size);
     if (out->workers == NULL) {
@@ -371,6 +374,16 @@ static int end_writer(struct gfsi_master_request *r, const struct gfsi_master_in
     return gfsi_master_write_propose(r, &write, NULL, err);
 }
 
+/* The caller polls until `holder` has closed the file. */
+static int refuse_for_now(struct gfsi_master_request *r, const struct gfsi_master_writer *holder,
+                          struct gfs_err *err)
+{
+    gfsi_master_contention_wait(r->m->contention, gfsi_master_now_ms(), holder->inode_id,
+                                (uint32_t)(holder->at.writer >> 32));
+    return gfs_err_set(err, GFS_EBUSY, "another client %s the file",
+                       holder->copies ? "is about to write" : "writes");
+}
+
 /* The file has no writer. */
 static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                      struct gfs_err *err)
@@ -384,7 +397,11 @@ static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_ino
     if (gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &other) &&
         other.copies && !is_silent(&other) &&
         !gfsi_master_write_is_of(&other.at, q->client, q->proof)) {
-        return gfs_err_set(err, GFS_EBUSY, "another client is about to write the file");
+        return refuse_for_now(r, &other, err);
+    }
+    if (!gfsi_master_contention_admit(r->m->contention, gfsi_master_now_ms(), inode->id,
+                                      q->client)) {
+        return gfs_err_set(err, GFS_EBUSY, "another client has waited for the file, and is next");
     }
 
     rc = gfsi_master_write_place(r, inode, q->client, q->proof, &writer.at, err);
@@ -491,5 +508,5 @@ int gfsi_master_run_open_write(struct gfsi_master_request *r, struct gfs_err *er
 
     return is_silent(&writer) || (q->truncate && is_away(r, &writer))
                ? end_writer(r, &inode, &writer, err)
-               : gfs_err_set(err, GFS_EBUSY, "another client writes the file");
+               : refuse_for_now(r, &writer, err);
 }
