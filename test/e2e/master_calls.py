@@ -41,6 +41,11 @@ def copy(file):
     file.with_suffix(".copy").write_text(file.read_text())
 
 
+def append_to_log(file):
+    with file.with_name("log").open("a") as log:
+        log.write(file.name)
+
+
 def has_no_xattrs(file):
     assert os.listxattr(file) == [], file
     try:
@@ -100,10 +105,11 @@ def xattrs_show_at_once():
 
 expect_few("Rename", lock)
 expect_few("Batch", copy)
+expect_few("OpenWrite", append_to_log)
 expect_few("GetXattr", has_no_xattrs)
 expect_few("GetXattr", read_and_list)
 expect_few("SetAttributes", copy_with_xattr)
 pending_changes_show_in_an_open()
 xattrs_show_at_once()
 (FIRST / "marked").rename(FIRST / "renamed")
-assert all(map(calls, ("Rename", "Batch", "GetXattr"))), "the log does not show calls"
+assert all(map(calls, ("Rename", "Batch", "GetXattr", "OpenWrite"))), "the log does not show calls"

@@ -111,6 +111,7 @@ struct gfs_writer {
     struct gfsi_client_ticket *ticket;
     uint64_t length_max; /* by the quota of the namespace; 0: there is none */
     bool through;        /* the origin has the file when it is closed */
+    bool may_linger;     /* as of the last grant */
     bool opened;         /* the masters know it as the writer: it brings no bytes any more */
     bool ends;           /* it is being closed, and gets no further copies */
     struct gfsi_write_copy copies[GFSI_COPIES_MAX];

@@ -30,6 +30,7 @@ int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *
     w->number = grant->writer;
     w->length_max = grant->length_max;
     w->through = grant->through;
+    w->may_linger = grant->may_linger;
     for (size_t i = 0; i < grant->n_workers; i++) {
         gfsi_writer_add(w, grant->workers[i], begins);
         w->holders += begins ? grant->workers[i] : 0;
@@ -299,6 +300,13 @@ bool gfs_writer_is_through(struct gfs_writer *w)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
     return w->through;
+}
+
+bool gfs_writer_may_linger(struct gfs_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return w->may_linger;
 }
 
 /* The writer stays listed while its end waits for workers, or the masters would give it up after a minute. */

@@ -38,7 +38,9 @@ struct gfsi_fuse_inode {
     uint32_t lookups; /* that the kernel has yet to forget, at least */
     uint16_t opening; /* threads that wait for the backend to open a file */
     bool idle;
+    uint8_t reopens;   /* writers in a row that began soon after `ended_ms`; see linger.h */
     uint32_t outdated; /* counts gfsi_fuse_file_outdated() */
+    uint32_t ended_ms; /* when its last writer ended; monotonic, and wraps */
 
     uint64_t pages_version;   /* 0: unknown */
     uint64_t pages_length;    /* that the kernel was told last; UINT64_MAX: unknown */
@@ -91,6 +93,7 @@ struct gfsi_fuse_inodes {
     int64_t drain_at; /* monotonic ns; INT64_MAX: no buffer was taken since the last drain */
     bool unbuffered;
     struct gfs_ticker *closer, *drainer;
+    int64_t close_at; /* when `closer` looks next, monotonic ns */
 };
 
 int gfsi_fuse_inodes_init(struct gfsi_fuse_inodes *t, const struct gfs_fuse_backend *backend);

@@ -7,6 +7,7 @@
 #include <gfs/base/log.h>
 
 #include "fuse_priv.h"
+#include "write/linger.h"
 #include "write/write_buffer.h"
 
 #define RETRY_NS (200 * GFS_NS_PER_MS) /* so that a request waits for one failed takeover only */
@@ -112,6 +113,7 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     gfsi_fuse_file_outdated(t, w->node);
     pthread_mutex_lock(&t->mutex);
     w->writer = NULL;
+    gfsi_fuse_linger_note_end(w);
     gfsi_fuse_writer_lose_buffer(t, w, drained);
     w->closing = false;
     const bool gone = rc == GFS_EIO;
@@ -165,7 +167,7 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     gfsi_fuse_writer_note_acked(w, now.version, now.size);
     w->writer = writer;
     w->wrote_at = 0;
-    w->began = gfs_clock_mono();
+    gfsi_fuse_linger_note_begin(w);
     w->through = t->writing->is_through != NULL && t->writing->is_through(t->backend->ctx, writer);
     w->inherited = w->timed_out = w->closing = false;
 }

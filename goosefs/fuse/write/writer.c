@@ -5,13 +5,11 @@
 #include <gfs/base/cond.h>
 #include <gfs/fuse/server.h>
 
+#include "write/linger.h"
 #include "write/write_buffer.h"
 #include "write/write_steps.h"
 
-#define EARLY_MAX (1 << 20) /* bytes that may be copied if the file is written again after all */
 #define IDLE_NS   (5 * GFS_NS_PER_S)
-#define LINGER_NS (1 * GFS_NS_PER_S) /* the same without a handle */
-#define AGE_NS    (5 * GFS_NS_PER_S) /* an older writer does not linger, so the origin gets a turn */
 #define LOOK_NS   (1 * GFS_NS_PER_S) /* how often idle ones are looked for */
 #define BEGIN_NS  (1 * GFS_NS_PER_S) /* a reader waits for a writer that begins */
 #define IDLE_MAX  (64 << 20)         /* a larger file stays open in a pause, to spare its upload */
@@ -38,17 +36,29 @@ static bool may_end(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_wri
     return w->state == GFSI_WRITER_OPEN && now.size <= IDLE_MAX && !w->refused;
 }
 
+/* Readers use a writer, too, and must not prolong its lingering. */
+static int64_t idle_at(const struct gfsi_fuse_writer *w)
+{
+    if (w->handles > 0 || w->inherited) {
+        return w->used + IDLE_NS;
+    }
+    return w->linger_until != 0 ? w->linger_until : w->used + LOOK_NS;
+}
+
+/* NULL: none is due before t->close_at. */
 static struct gfsi_fuse_writer *find_idle(struct gfsi_fuse_inodes *t)
 {
     const int64_t now = gfs_clock_mono();
 
+    t->close_at = now + LOOK_NS;
     for (struct gfsi_fuse_writer *w = TAILQ_FIRST(&t->writers); w != NULL;
          w = TAILQ_NEXT(w, link)) {
-        const int64_t idle_ns = w->handles == 0 && !w->inherited ? LINGER_NS : IDLE_NS;
+        const int64_t due = idle_at(w);
 
-        if (now - w->used >= idle_ns && may_end(t, w)) {
+        if (due <= now && may_end(t, w)) {
             return w;
         }
+        t->close_at = due > now && due < t->close_at ? due : t->close_at;
     }
     return NULL;
 }
@@ -60,7 +70,7 @@ static int64_t end_idle(void *arg)
     struct gfsi_fuse_writer *w = find_idle(t);
 
     if (w == NULL) {
-        return LOOK_NS;
+        return t->close_at - gfs_clock_mono();
     }
     if (w->inherited) { /* it is ended when it was not used for another moment */
         gfsi_fuse_writer_begin(t, w, false);
@@ -296,10 +306,19 @@ bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node)
 }
 
 /* Others see all of the file already: close(2) has reported it. */
-static bool lingers(const struct gfsi_fuse_writer *w)
+static bool begin_lingering(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
 {
-    return w->state == GFSI_WRITER_OPEN && !w->through && !w->changed && w->attr.size > EARLY_MAX &&
-           gfs_clock_mono() - w->began < AGE_NS;
+    const int64_t ns = w->changed ? 0 : gfsi_fuse_linger_ns(t, w);
+
+    if (ns == 0) {
+        return false;
+    }
+    w->linger_until = gfs_clock_mono() + ns;
+    if (w->linger_until < t->close_at) {
+        t->close_at = w->linger_until;
+        gfs_ticker_wake(t->closer);
+    }
+    return true;
 }
 
 int gfsi_fuse_writer_release(struct gfsi_fuse_inodes *t, uint64_t node)
@@ -316,7 +335,7 @@ int gfsi_fuse_writer_release(struct gfsi_fuse_inodes *t, uint64_t node)
         w->mappable = w->mappable && w->handles > 0;
         gfsi_fuse_writer_note(t, w);
     }
-    return lingers(w) ? 0 : gfsi_fuse_writer_end_unused(t, node);
+    return begin_lingering(t, w) ? 0 : gfsi_fuse_writer_end_unused(t, node);
 }
 
 int gfsi_fuse_writer_finish(struct gfsi_fuse_inodes *t, uint64_t node)
@@ -390,7 +409,8 @@ bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *
     /* Nothing was written yet: a shell closes the handle that it has just given to a command. */
     const bool fresh = now.size == w->attr.size && now.mtime_ms == w->attr.mtime_ms &&
                        now.mtime_ns == w->attr.mtime_ns;
-    bool ends = w->uses == 0 && w->handles <= 1 && now.size <= EARLY_MAX && !fresh;
+    bool ends = w->uses == 0 && w->handles <= 1 && now.size <= GFSI_SMALL_FILE_MAX && !fresh &&
+                gfsi_fuse_linger_ns(t, w) == 0;
 
     if (w->through) {
         /* The kernel tells late that another handle is closed. Who has a large one open in truth closes it later, and

@@ -6,7 +6,7 @@
  *
  * An entry exists as long as the file has handles or a writer. The writer of a file that is not large also ends when it
  * was not used for a moment: another machine may wait for it. The next change opens another one, which
- * costs journal entries. So the writer of an edit of a larger file outlives its last handle for a second: logs are opened for each line.
+ * costs journal entries. So the writer of an edit may outlive its last handle (linger.h).
  * Whoever needs the writer
  * waits while another thread opens or ends it, so a file has never two, and a read never misses what was written before.
  *
@@ -49,12 +49,13 @@ struct gfsi_fuse_writer {
     uint64_t last_harmed;   /* ... for handles up to this serial */
     uint64_t newest_handle; /* UINT64_MAX: a predecessor's, whose serial is unknown */
     uint64_t changes;
-    size_t handles;   /* that may write */
-    bool mappable;    /* one of them has had O_RDWR, or is a predecessor's */
-    size_t uses;      /* at this moment */
-    int64_t used;     /* last, monotonic ns */
-    int64_t began;    /* when the writer was opened */
-    int64_t retry_at; /* after a failed takeover */
+    size_t handles;       /* that may write */
+    bool mappable;        /* one of them has had O_RDWR, or is a predecessor's */
+    size_t uses;          /* at this moment */
+    int64_t used;         /* last, monotonic ns */
+    int64_t began;        /* when the writer was opened */
+    int64_t linger_until; /* 0: it has not lingered */
+    int64_t retry_at;     /* after a failed takeover */
     struct gfs_session_writer *note;
     /* In the session memfd, or else `own_acked`. Under `buffering` while the writer is open. */
     struct gfs_session_acked *acked;

@@ -82,6 +82,9 @@ void gfs_writer_set_mtime(struct gfs_writer *writer, int64_t mtime_ms, uint32_t 
 /* Whether the file's write type is CACHE_THROUGH or THROUGH: who closes it waits for the origin. */
 bool gfs_writer_is_through(struct gfs_writer *writer);
 
+/* Whether the leader's last answer says that no other client wants the file. Does not wait. */
+bool gfs_writer_may_linger(struct gfs_writer *writer);
+
 /* Ends the writing and frees the writer, also when it fails. Then the masters end it after a minute of
  * silence. NULL is fine. */
 int gfs_writer_close(struct gfs_writer *writer, int64_t deadline, struct gfs_err *err);

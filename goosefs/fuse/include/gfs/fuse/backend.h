@@ -156,6 +156,8 @@ struct gfs_fuse_write_ops {
     int (*sync_file)(void *ctx, uint64_t node);
     /* NULL, or: whether this mount may have changed the node or its name since then, in monotonic ns. Must not wait. */
     bool (*changed_since)(void *ctx, uint64_t node, int64_t since);
+    /* NULL, or: whether the writer may stay open after close(2), since no other machine wants the file. Must not wait. */
+    bool (*may_linger)(void *ctx, void *writer);
 };
 
 struct gfs_fuse_backend_ops {

@@ -19,6 +19,7 @@ struct Backend {
     uint64_t size = 1;
     uint64_t edit_of = 0;
     std::atomic<bool> through{false};
+    std::atomic<bool> may_linger{false};
     int close = 0; // its result
     std::atomic<int> open_error{0};
 };
@@ -77,6 +78,9 @@ class Writers : public ::testing::Test
         writing_.stat = Stat;
         writing_.set_mtime = [](void *, void *, int64_t, uint32_t) {};
         writing_.is_through = IsThrough;
+        writing_.may_linger = [](void *ctx, void *) {
+            return static_cast<Backend *>(ctx)->may_linger.load();
+        };
         ops_.getattr = GetAttr;
         ops_.writing = &writing_;
         EXPECT_EQ(gfsi_fuse_inodes_init(&t_, &backend_), 0);
@@ -125,6 +129,29 @@ TEST_F(Writers, AFileNeverHasTwoHoweverItIsOpenedAndClosed)
     EXPECT_EQ(file_.most, 1);
     EXPECT_EQ(file_.open, 0);
     EXPECT_EQ(t_.n_writers, 0u);
+}
+
+TEST_F(Writers, AReopenedFileKeepsItsWriterUnlessAnotherMachineWantsIt)
+{
+    const auto writers_for_100_opens = [&](uint64_t size, bool may_linger) {
+        file_.size = size;
+        file_.may_linger = may_linger;
+        file_.opened = 0;
+        for (int i = 0; i < 100; i++) {
+            OpenHandle(&t_, 7);
+            EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+        }
+        while (file_.open > 0) { // it ends by itself
+            std::this_thread::yield();
+        }
+        return file_.opened.load();
+    };
+
+    EXPECT_EQ(writers_for_100_opens(0, true), 100) << "each rewrite is a version";
+    for (const uint64_t size : {1, 2 << 20}) {
+        EXPECT_LT(writers_for_100_opens(size, true), 50);
+        EXPECT_EQ(writers_for_100_opens(size, false), 100);
+    }
 }
 
 TEST_F(Writers, WhatIsLostWhenNobodyWaitsShowsOnceAtTheNextClose)

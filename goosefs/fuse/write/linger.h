@@ -1,0 +1,19 @@
+/* When a writer outlives the last close(2) of its file. Logs are opened for each line, and each new writer costs Raft commits.
+ * Other machines see all bytes meanwhile, but can't write.
+ *
+ * Thread: any, with the table's lock. */
+#ifndef GFSI_FUSE_LINGER_H
+#define GFSI_FUSE_LINGER_H
+
+#include "write/writer.h"
+
+#define GFSI_SMALL_FILE_MAX                                                                        \
+    (1 << 20) /* bytes that may be copied if the file is written again after all */
+
+void gfsi_fuse_linger_note_begin(struct gfsi_fuse_writer *w);
+void gfsi_fuse_linger_note_end(struct gfsi_fuse_writer *w);
+
+/* For how long the writer may stay unused without a handle; 0: it ends with the last one. */
+int64_t gfsi_fuse_linger_ns(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w);
+
+#endif
