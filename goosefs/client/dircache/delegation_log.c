@@ -50,6 +50,7 @@ void gfsi_delegation_reset(struct gfsi_delegation *d)
     d->applied = d->logged = d->length = 0;
     memset(d->changed_to, 0, sizeof(d->changed_to));
     gfs_buf_clear(&d->closes);
+    d->closes_doubted = d->closes_queued;
     memset(d->tried, 0, sizeof(d->tried));
 }
 
@@ -108,6 +109,7 @@ static void give_up(struct gfsi_delegation *d, uint64_t id, int rc)
 {
     gfsi_client_workers_want_refresh(d->lease->client);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&d->lease->mutex);
+    d->closes_doubted = d->closes_queued;
     if (d->grant.id == id) {
         gfsi_delegation_recall(d);
     }
@@ -165,7 +167,7 @@ bool gfsi_delegation_has_sent_close(struct gfsi_delegation *d, uint64_t number)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&d->lease->mutex);
 
-    return d->closes_sent >= number;
+    return number > d->closes_doubted && number <= d->closes_sent;
 }
 
 /* With the lease's mutex. */

@@ -72,9 +72,10 @@ struct gfsi_delegation {
     /* `length` after the last record that changes an inode or a name. By id or gfsi_names_hash; some share a place. */
     uint64_t changed_to[GFSI_DELEGATION_CHANGED];
 
-    struct gfs_buf closes;  /* frames that go to the workers ahead of the next record */
-    uint64_t closes_queued; /* counts them, across delegations ... */
-    uint64_t closes_sent;   /* ... and up to which one an exchange has taken them */
+    struct gfs_buf closes;   /* frames that go to the workers ahead of the next record */
+    uint64_t closes_queued;  /* counts them, across delegations ... */
+    uint64_t closes_sent;    /* ... and up to which one an exchange has taken them */
+    uint64_t closes_doubted; /* ... or they may have been lost */
 
     int64_t began;
     int64_t used;

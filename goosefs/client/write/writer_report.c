@@ -33,8 +33,8 @@ int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *
     w->may_linger = grant->may_linger;
     for (size_t i = 0; i < grant->n_workers; i++) {
         gfsi_writer_add(w, grant->workers[i], begins);
-        w->holders += begins ? grant->workers[i] : 0;
     }
+    w->holders += begins ? gfsi_sum_of_workers(grant->workers, grant->n_workers) : 0;
     w->wanted = grant->copies > 0 ? grant->copies : w->wanted;
     w->wanted = w->wanted < GFSI_COPIES_MAX ? w->wanted : GFSI_COPIES_MAX;
     return 0;

@@ -351,14 +351,15 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 
-    const bool over =
-        file->record.ended || (file->record.sealed && ticket->session != GFSI_WRITTEN_MASTERS);
+    const bool own = ticket->session != 0 && ticket->session == file->record.session;
+    /* A CLOSE without an answer may arrive after the journal's close, and after a reader. */
+    const bool late = own && file->record.sealed && ticket->session != GFSI_WRITTEN_MASTERS;
 
-    if (over && ticket->session != 0 && ticket->session == file->record.session) {
+    if ((own && file->record.ended) || (late && file->record.boot != file->all->boot)) {
         return 0;
     }
 
-    int rc = check_writer(file, ticket, err);
+    int rc = late ? 0 : check_writer(file, ticket, err);
     const bool synced = file->record.synced;
 
     if (rc < 0) {

@@ -195,6 +195,21 @@ TEST_F(ServerWritten, a_close_can_go_without_an_answer_even_if_it_fails)
     EXPECT_EQ(GFS_DATA_ENDED, State(a).flags);
 }
 
+TEST_F(ServerWritten, a_close_that_a_reader_has_overtaken_ends_the_session)
+{
+    Start();
+
+    DataClient c(port_);
+    DataClient::Answer a;
+    gfs_write_ticket closed = Ticket(1, 0);
+
+    closed.length_max = 5;
+    ASSERT_EQ(0, Call(c, WriteFrame(1, Ticket(1), 0, "small")));
+    ASSERT_EQ(0, Call(c, OtherFrame(GFS_DATA_READ, 2, closed, 0, 5)));
+    ASSERT_EQ(0, Call(c, OtherFrame(GFS_DATA_CLOSE, 3, Ticket(1)), &a));
+    EXPECT_EQ(GFS_DATA_ENDED, State(a).flags);
+}
+
 TEST_F(ServerWritten, the_largest_writes_arrive_whole)
 {
     tier_.quota = 256 << 20;
