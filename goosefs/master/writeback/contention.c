@@ -12,6 +12,7 @@ struct file {
     int64_t held_until; /* ... and is forgotten then */
     int64_t turn_until;
     int64_t awaited_until;
+    int64_t shared_since;
     int64_t shared_until;
 };
 
@@ -41,6 +42,12 @@ void gfsi_master_contention_free(struct gfsi_master_contention *t)
     }
 }
 
+static void share(struct file *f, int64_t now_ms)
+{
+    f->shared_since = now_ms < f->shared_until ? f->shared_since : now_ms;
+    f->shared_until = now_ms + GFSI_CONTENTION_SHARED_MS;
+}
+
 /* Records the file's holder. NULL: a file with waiters has the place. */
 static struct file *hold(struct gfsi_master_contention *t, int64_t now_ms, uint64_t inode_id,
                          uint32_t holder)
@@ -53,8 +60,8 @@ static struct file *hold(struct gfsi_master_contention *t, int64_t now_ms, uint6
 
     if (f->inode_id != inode_id) {
         *f = (struct file){.inode_id = inode_id};
-    } else if (f->holder != holder) {
-        f->shared_until = f->held_until;
+    } else if (f->holder != holder && now_ms < f->held_until) {
+        share(f, now_ms);
         f->awaited_until = 0;
     }
     f->holder = holder;
@@ -72,7 +79,7 @@ void gfsi_master_contention_wait(struct gfsi_master_contention *t, int64_t now_m
         f->turn_until =
             now_ms < f->awaited_until ? f->turn_until : now_ms + GFSI_CONTENTION_TURN_MS;
         f->awaited_until = now_ms + GFSI_CONTENTION_GONE_MS;
-        f->shared_until = f->held_until;
+        share(f, now_ms);
     }
 }
 
@@ -83,6 +90,20 @@ bool gfsi_master_contention_admit(struct gfsi_master_contention *t, int64_t now_
     const struct file *f = hold(t, now_ms, inode_id, client);
 
     return f == NULL || now_ms >= f->awaited_until || now_ms < f->turn_until;
+}
+
+bool gfsi_master_contention_want_closed(struct gfsi_master_contention *t, int64_t now_ms,
+                                        uint64_t inode_id)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct file *f = &t->files[inode_id % GFSI_CONTENTION_FILES];
+
+    if (f->inode_id != inode_id || now_ms >= f->held_until) {
+        return false;
+    }
+
+    share(f, now_ms);
+    return now_ms - f->shared_since < GFSI_CONTENTION_LINGER_MS;
 }
 
 bool gfsi_master_contention_is_shared(struct gfsi_master_contention *t, int64_t now_ms,

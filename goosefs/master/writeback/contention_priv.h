@@ -10,6 +10,7 @@
 #define GFSI_CONTENTION_TURN_MS   250   /* that a writer may go on reopening while others wait */
 #define GFSI_CONTENTION_GONE_MS   1000  /* without a poll, nobody waits any more */
 #define GFSI_CONTENTION_SHARED_MS 30000 /* that a file counts as shared */
+#define GFSI_CONTENTION_LINGER_MS 1500  /* until the lingering writer of a shared file has ended */
 #define GFSI_CONTENTION_FILES     4093
 
 struct gfsi_master_contention;
@@ -23,7 +24,10 @@ void gfsi_master_contention_wait(struct gfsi_master_contention *t, int64_t now_m
 /* Whether `client` may open a file that has no writer. False: it had the file last, and its turn is over. */
 bool gfsi_master_contention_admit(struct gfsi_master_contention *t, int64_t now_ms,
                                   uint64_t inode_id, uint32_t client);
-/* Whether two clients have lately written the file, or tried to. */
+/* A reader that needs closed files has found this one open. True: its writer may only be lingering, so a retry is worth while. */
+bool gfsi_master_contention_want_closed(struct gfsi_master_contention *t, int64_t now_ms,
+                                        uint64_t inode_id);
+/* Whether a second client has lately written the file, or waited for it. */
 bool gfsi_master_contention_is_shared(struct gfsi_master_contention *t, int64_t now_ms,
                                       uint64_t inode_id);
 

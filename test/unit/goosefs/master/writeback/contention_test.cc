@@ -78,6 +78,16 @@ TEST_F(Contention, writers_that_alternate_share_the_file_for_a_while)
     EXPECT_FALSE(IsShared());
 }
 
+TEST_F(Contention, a_reader_waits_only_while_a_writer_can_linger)
+{
+    EXPECT_FALSE(gfsi_master_contention_want_closed(t_, now_, FILE_ID)) << "a new file";
+    EXPECT_TRUE(Admit(7));
+    EXPECT_TRUE(gfsi_master_contention_want_closed(t_, now_, FILE_ID));
+    EXPECT_TRUE(IsShared());
+    now_ += GFSI_CONTENTION_LINGER_MS;
+    EXPECT_FALSE(gfsi_master_contention_want_closed(t_, now_, FILE_ID));
+}
+
 TEST_F(Contention, a_file_with_waiters_keeps_its_place)
 {
     WaitFor(7);
