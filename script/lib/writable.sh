@@ -76,3 +76,12 @@ fsx_program() {
     local dir
     dir=$(installed "fsx-$FSX_VERSION" fsx) && echo "$dir/bin/fsx"
 }
+
+# mount_read_only: a third mount, at $STATE/read-only.
+mount_read_only() {
+    mkdir -p "$STATE/read-only"
+    sed '/^goosefs.fuse.writable=/d' "$STATE/mount.properties" >"$STATE/read-only.properties"
+    chmod 644 "$STATE/read-only.properties"
+    expect "a read-only mount" keeperctl mount --log "$STATE/read-only.log" read-only "$STATE/read-only" -- \
+        "$(command -v goosefs-fuse)" --properties "$STATE/read-only.properties" "$STATE/read-only"
+}

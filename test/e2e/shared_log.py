@@ -1,4 +1,4 @@
-"""shared_log.py STATE: the first mount appends in a loop, until the second has had its turns."""
+"""shared_log.py STATE: the first mount reopens files in a loop, while other mounts use them."""
 
 import sys
 import threading
@@ -41,6 +41,26 @@ def share(name, size, hold_s, lead):
         assert found == b"." * size + b"1" * appended.result() + b"2" * TURNS, path
 
 
+def read_after_bursts(size):
+    """Edits that keep the size must not go unnoticed by a mount that has cached the file."""
+    name = f"read-{size}"
+    (STATE / "first" / name).write_bytes(bytes(size))
+    want = bytearray(size)
+
+    def change(mode, data):
+        with (STATE / "first" / name).open(mode) as file:
+            want[file.tell() : file.tell() + len(data)] = data
+            file.write(data)
+
+    for n, mode in enumerate(["ab", "ab", "r+b", "r+b", "ab", "wb", "wb"], 1):
+        for _ in range(6):
+            change(mode, bytes([n]) * (len(want) if mode == "wb" else 1))
+        for mount in ("read-only", "second"):
+            assert (STATE / mount / name).read_bytes() == want, (mount, name, n, mode)
+
+
+read_after_bursts(10)
+read_after_bursts(2 << 20)
 share("large", 2 << 20, 0, 20)
 share("small", 1, 0, 20)
 share("held", 1, 1, 1)

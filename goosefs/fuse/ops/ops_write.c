@@ -12,6 +12,7 @@
 
 #include <gfs/base/clock.h>
 
+#include "write/linger.h"
 #include "write/write_buffer.h"
 
 #define UNCACHED (UINT64_C(1) << 62) /* of a handle whose writes bypass the page cache */
@@ -110,6 +111,9 @@ static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
 
     *out = NULL;
     *out_version = 0;
+    if ((flags & (O_APPEND | O_TRUNC)) != O_APPEND) {
+        gfsi_fuse_linger_stop(&fuse->inodes, node);
+    }
     if (fuse->locks != NULL && (flags & O_TRUNC) == 0) {
         gfsi_fuse_locks_refresh(fuse, node);
         return 0;
@@ -142,8 +146,8 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
     if (rc != 0) {
         return rc;
     }
+    gfsi_fuse_writer_note_flags(&fuse->inodes, node, fi->flags);
     if ((fi->flags & O_ACCMODE) == O_RDWR) {
-        gfsi_fuse_writer_allow_mapping(&fuse->inodes, node);
         uncached = uncached || has_hidden_end(fuse, node);
     }
     gfsi_fuse_count_cached(fuse, node);
@@ -358,6 +362,8 @@ static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
     const bool by_handle = fi != NULL && gfsi_fuse_handle_writes(fi->fh);
     struct gfsi_fuse_writer *w;
     bool through = false;
+
+    gfsi_fuse_linger_stop(&fuse->inodes, node);
     int rc = size == 0 ? open_cancellably(fuse, node, true, &w)
                        : open_to_resize(fuse, node, UINT64_MAX, &w);
 

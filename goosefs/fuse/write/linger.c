@@ -2,6 +2,8 @@
 
 #include <gfs/base/clock.h>
 
+#include "write/write_steps.h"
+
 #define LARGE_NS GFS_NS_PER_S
 #define SMALL_MS 100                /* a slower loop would gain little */
 #define REOPENS  3                  /* before the writer of a small file lingers */
@@ -32,12 +34,26 @@ void gfsi_fuse_linger_note_end(struct gfsi_fuse_writer *w)
 
 int64_t gfsi_fuse_linger_ns(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w)
 {
-    if (w->state != GFSI_WRITER_OPEN || w->through || gfs_clock_mono() - w->began >= AGE_NS ||
-        t->writing->may_linger == NULL || !t->writing->may_linger(t->backend->ctx, w->writer)) {
+    if (w->state != GFSI_WRITER_OPEN || w->through || w->overwrites ||
+        gfs_clock_mono() - w->began >= AGE_NS || t->writing->may_linger == NULL ||
+        !t->writing->may_linger(t->backend->ctx, w->writer)) {
         return 0;
     }
     if (w->attr.size > GFSI_SMALL_FILE_MAX) {
         return LARGE_NS;
     }
     return w->inode->reopens == REOPENS ? SMALL_MS * GFS_NS_PER_MS : 0;
+}
+
+void gfsi_fuse_linger_stop(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_lock(&t->mutex);
+    const struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+    /* The RELEASE that begins the lingering may still be on its way. */
+    const bool lingers = w != NULL && (w->linger_until != 0 || gfsi_fuse_linger_ns(t, w) != 0);
+    pthread_mutex_unlock(&t->mutex);
+
+    if (lingers) {
+        (void)gfsi_fuse_writer_yield(t, node);
+    }
 }

@@ -90,7 +90,7 @@ void gfsi_fuse_writer_recall(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer
     w->closing = (note->open & GFS_SESSION_WRITER_CLOSING) != 0;
     w->handles = note->handles;
     w->newest_handle = w->last_harmed = UINT64_MAX;
-    w->mappable = w->handles > 0;
+    w->mappable = w->overwrites = w->handles > 0;
     w->used = gfs_clock_mono();
     take_place(t, w, note, (note->open & GFS_SESSION_WRITER_ACKED) != 0);
 }

@@ -1,5 +1,7 @@
 #include "write/writer.h"
 
+#include <fcntl.h>
+
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
@@ -264,6 +266,9 @@ void gfsi_fuse_writer_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w
     w->used = gfs_clock_mono();
     if (w->uses == 0) {
         pthread_cond_broadcast(&t->settled);
+        if (idle_at(w) <= w->used) {
+            gfs_ticker_wake(t->closer);
+        }
     }
 }
 
@@ -287,13 +292,14 @@ int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t se
     return 0;
 }
 
-void gfsi_fuse_writer_allow_mapping(struct gfsi_fuse_inodes *t, uint64_t node)
+void gfsi_fuse_writer_note_flags(struct gfsi_fuse_inodes *t, uint64_t node, int flags)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
 
     if (w != NULL) {
-        w->mappable = true;
+        w->mappable |= (flags & O_ACCMODE) == O_RDWR;
+        w->overwrites |= (flags & O_APPEND) == 0;
     }
 }
 

@@ -51,6 +51,7 @@ struct gfsi_fuse_writer {
     uint64_t changes;
     size_t handles;       /* that may write */
     bool mappable;        /* one of them has had O_RDWR, or is a predecessor's */
+    bool overwrites;      /* ... has lacked O_APPEND, or is a predecessor's */
     size_t uses;          /* at this moment */
     int64_t used;         /* last, monotonic ns */
     int64_t began;        /* when the writer was opened */
@@ -94,8 +95,8 @@ uint64_t gfsi_fuse_writer_size_before(struct gfsi_fuse_inodes *t, uint64_t node)
 
 /* Whether the file may have a shared mapping that can be written, which takes a handle of O_RDWR. */
 bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node);
-/* After gfsi_fuse_writer_hold() for such a handle. */
-void gfsi_fuse_writer_allow_mapping(struct gfsi_fuse_inodes *t, uint64_t node);
+/* After gfsi_fuse_writer_hold(), with the flags of open(2). */
+void gfsi_fuse_writer_note_flags(struct gfsi_fuse_inodes *t, uint64_t node, int flags);
 
 /* One handle more or less; it needs no writer. With the last one the writer ends. `again`: the request was served
  * before, perhaps. Later handles have a higher `serial`. */

@@ -3,12 +3,9 @@
 
 . script/lib/writable.sh
 
-mkdir "$ORIGIN" "$STATE/read-only"
+mkdir "$ORIGIN"
 start_writable --workers 2 "file://$ORIGIN"
-sed '/^goosefs.fuse.writable=/d' "$STATE/mount.properties" >"$STATE/read-only.properties"
-chmod 644 "$STATE/read-only.properties"
-expect "a read-only mount" fuse-keeperctl --socket "$STATE/node/up/keeper.sock" mount --log "$STATE/read-only.log" read-only \
-    "$STATE/read-only" -- "$(command -v goosefs-fuse)" --properties "$STATE/read-only.properties" "$STATE/read-only"
+mount_read_only
 expect "holes as on a local disk" timeout 600 python3 -B test/e2e/sparse.py "$STATE/first" "$STATE/second" "$STATE/read-only"
 
 is_sparse_image() {
