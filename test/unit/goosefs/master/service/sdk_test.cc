@@ -427,6 +427,25 @@ TEST_F(SdkMaster, theWriteTypeSaysWhichStreamCountsAndWhereTheFileStays)
     EXPECT_FALSE(Found(FindBlock(id, true, true))->drop);
 }
 
+TEST_F(SdkMaster, aStatusWaitsForAWriterThatMayOnlyBeLingering)
+{
+    Editor mount(
+        [this](const char *method, const ProtobufCMessage *q) { return client.Fs(method, q); });
+    const uint64_t id = Found(FindBlock(Info(Status("/m/old"))->file_id))->info->id;
+    const Reply opened = mount.OpenWrite(id, 9, true);
+    ASSERT_EQ(opened.code, 0) << opened.text;
+    const auto *grant = opened.As<Goosefs__V1__OpenWriteResponse>()->write;
+    EXPECT_TRUE(grant->may_linger);
+
+    const auto began = std::chrono::steady_clock::now();
+    EXPECT_FALSE(Info(Status("/m/old"))->completed) << "this one stays open";
+    EXPECT_GE(std::chrono::steady_clock::now() - began, std::chrono::seconds(1));
+
+    const Reply told = mount.WriteProgress(id, grant->writer, {.length = 1});
+    ASSERT_EQ(told.code, 0) << told.text;
+    EXPECT_FALSE(told.As<Goosefs__V1__WriteProgressResponse>()->write->may_linger);
+}
+
 TEST_F(SdkMaster, workersWriteNothingElse)
 {
     Editor client_edit(

@@ -287,6 +287,21 @@ TEST_F(Written, a_new_file_makes_room_on_a_disk_that_is_full_of_cache)
     EXPECT_EQ(0, umount(disk.c_str()));
 }
 
+TEST_F(Written, appends_are_charged_for_each_block_once)
+{
+    Open();
+    ASSERT_EQ(0, Write(Ticket(1), 0, "x"));
+
+    const uint64_t first = Used();
+    uint64_t length = 1;
+
+    for (const size_t size : {1, 4094, 1, 4096, 100, 9000}) {
+        ASSERT_EQ(0, Write(Ticket(1), length, std::string(size, 'x')));
+        length += size;
+        EXPECT_EQ(first + (length - 1) / 4096 * 4096, Used()) << length;
+    }
+}
+
 TEST_F(Written, a_full_quota_fails_the_write_and_leaves_what_was_there)
 {
     Open();
