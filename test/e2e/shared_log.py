@@ -1,5 +1,6 @@
 """shared_log.py STATE: the first mount reopens files in a loop, while other mounts use them."""
 
+import os
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -59,6 +60,16 @@ def read_after_bursts(size):
             assert (STATE / mount / name).read_bytes() == want, (mount, name, n, mode)
 
 
+def read_before_header():
+    with (STATE / "first/header").open("wb", buffering=0) as file:
+        file.write(b"....body")
+        os.fsync(file.fileno())
+        assert (STATE / "read-only/header").read_bytes() == b"....body"
+        os.pwrite(file.fileno(), b"head", 0)
+    assert (STATE / "read-only/header").read_bytes() == b"headbody"
+
+
+read_before_header()
 read_after_bursts(10)
 read_after_bursts(2 << 20)
 share("large", 2 << 20, 0, 20)

@@ -123,7 +123,7 @@ void gfsi_fuse_inode_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *ino
         return;
     }
 
-    if (t->writing == NULL) {
+    if (t->writing == NULL && !inode->pages_stale) {
         forget(t, inode);
     } else {
         make_room(t);

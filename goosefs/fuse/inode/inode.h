@@ -8,7 +8,7 @@
  *
  * A record with readers or a writer stays. On a writable mount, GFSI_INODES_IDLE_MAX others are kept by last use, for what the
  * kernel was told. A node without a record is treated as a successor treats all nodes: its pages are dropped at the next open,
- * and its permissions are not compared.
+ * and its permissions are not compared. A read-only mount keeps only the records of files that it opened while they had a writer.
  *
  * What a successor needs is in the session memfd, under the same lock. Thread: any. No call of the backend that may wait is made
  * with the lock. */

@@ -202,3 +202,15 @@ void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *i
         tell(t, node, to);
     }
 }
+
+bool gfsi_fuse_pages_are_final(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, attr->node);
+    const bool were_stale = inode != NULL && inode->pages_stale;
+
+    if (inode != NULL) {
+        inode->pages_stale = attr->open;
+    }
+    return !were_stale && !attr->open;
+}

@@ -163,7 +163,8 @@ static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
     fi->fh = version | (uint64_t)mode;
     gfsi_libfuse_set_backing(fi, id);
     fi->direct_io = mode == GFSI_IO_DIRECT || mode == GFSI_IO_DIRECT_HELD ? 1 : 0;
-    fi->keep_cache = mode == GFSI_IO_CACHED && !shared ? 1 : 0;
+    fi->keep_cache =
+        mode == GFSI_IO_CACHED && !shared && gfsi_fuse_pages_are_final(&fuse->inodes, attr);
     gfsi_fuse_answer_is(0, version, mode == GFSI_IO_PASSTHROUGH ? "passthrough" : NULL);
     if (shared) {
         gfsi_fuse_notify_drop_attributes(fuse, node);

@@ -1,7 +1,8 @@
 /* When a writer outlives the last close(2) of its file. Logs are opened for each line, and each new writer costs Raft commits.
  * Other mounts see all bytes meanwhile, but can't write.
  *
- * Only appends share a writer, and so a version, across closes: read-only mounts keep a version's pages while its size stays.
+ * Only appends share a writer, and so a version, across closes: a read-only mount that skips OPEN keeps a version's
+ * pages while its size stays.
  *
  * Thread: any, with the table's lock. */
 #ifndef GFSI_FUSE_LINGER_H
