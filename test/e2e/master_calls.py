@@ -112,4 +112,6 @@ expect_few("SetAttributes", copy_with_xattr)
 pending_changes_show_in_an_open()
 xattrs_show_at_once()
 (FIRST / "marked").rename(FIRST / "renamed")
-assert all(map(calls, ("Rename", "Batch", "GetXattr", "OpenWrite"))), "the log does not show calls"
+assert all(map(calls, ("Rename", "Batch", "GetXattr", "OpenWrite"))), (
+    "the log does not show calls"
+)

@@ -69,6 +69,17 @@ def read_before_header():
     assert (STATE / "read-only/header").read_bytes() == b"headbody"
 
 
+def date_after_last_write():
+    """A writer that ends without another change keeps the date that another node has set."""
+    with (STATE / "first/dated").open("ab", buffering=0) as file:
+        file.write(b"line")
+        os.fsync(file.fileno())
+        os.utime(STATE / "second/dated", (9, 9))
+    for mount in ("first", "second"):
+        assert (STATE / mount / "dated").stat().st_mtime == 9, mount
+
+
+date_after_last_write()
 read_before_header()
 read_after_bursts(10)
 read_after_bursts(2 << 20)

@@ -470,14 +470,18 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
         return false;
     }
 
+    /* As keeps_date() of goosefs/master/service/progress_service.c. */
+    const bool keeps_date = !q->changed && q->length == info->length;
+
     entry.inode_id = q->id;
     entry.writer = q->writer;
     entry.closes = q->closes;
-    info->ctime_ms = gfs_change_log_ctime(info->ctime_ms, info->mtime_ms, q->mtime_ms, c->time_ms);
-    entry.keeps_ctime = info->ctime_ms != q->mtime_ms;
     entry.length = q->length;
-    entry.mtime_ms = q->mtime_ms;
-    entry.mtime_ns = q->mtime_ns;
+    entry.mtime_ms = keeps_date ? info->mtime_ms : q->mtime_ms;
+    entry.mtime_ns = keeps_date ? info->mtime_ns : q->mtime_ns;
+    info->ctime_ms =
+        gfs_change_log_ctime(info->ctime_ms, info->mtime_ms, entry.mtime_ms, c->time_ms);
+    entry.keeps_ctime = info->ctime_ms != entry.mtime_ms;
 
     if (!record(c, ENTRY(WRITE, write, &entry), &q->operation_id, NULL)) {
         return false;
@@ -487,8 +491,8 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
     info->open = !q->closes;
     info->length = q->length;
     info->hole_bytes = 0;
-    info->mtime_ms = q->mtime_ms;
-    info->mtime_ns = q->mtime_ns;
+    info->mtime_ms = entry.mtime_ms;
+    info->mtime_ns = entry.mtime_ns;
     info->ticket.len = 0; /* a reader gets one that says that the file is closed */
     predict(c, info->parent_id, info->name, info);
     return true;

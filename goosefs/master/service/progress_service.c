@@ -72,12 +72,19 @@ static int reply_progress(struct gfsi_master_request *r, const struct gfsi_maste
     return rc;
 }
 
+/* Without a change, the writer only repeats its last date. Another client may have set one since. */
+static bool keeps_date(const Goosefs__V1__WriteProgressRequest *q,
+                       const struct gfsi_master_inode *inode)
+{
+    return q->opened && !q->changed && q->length == inode->length;
+}
+
 static bool says_nothing_new(const Goosefs__V1__WriteProgressRequest *q,
                              const struct gfsi_master_inode *inode,
                              const struct gfsi_master_holders *at)
 {
     return !q->opens && !q->closes && !q->changed && q->length == inode->length &&
-           ((q->mtime_ms == 0 && !q->dated) ||
+           (keeps_date(q, inode) || (q->mtime_ms == 0 && !q->dated) ||
             (gfsi_master_permit_date(q->mtime_ms) == inode->mtime_ms &&
              q->mtime_ns == inode->mtime_ns)) &&
            (q->n_workers == 0 ||
@@ -104,6 +111,10 @@ static int propose_progress(struct gfsi_master_request *r, const struct gfsi_mas
     write.mtime_ms =
         q->mtime_ms != 0 || q->dated ? gfsi_master_permit_date(q->mtime_ms) : gfs_clock_wall_ms();
     write.mtime_ns = q->mtime_ns % GFS_NS_PER_MS;
+    if (keeps_date(q, inode)) {
+        write.mtime_ms = inode->mtime_ms;
+        write.mtime_ns = inode->mtime_ns;
+    }
     write.workers = q->n_workers != 0 ? q->workers : at->workers;
     write.n_workers = q->n_workers != 0 ? q->n_workers : at->n;
     return gfsi_master_write_propose(r, &write, &q->operation_id, err);
