@@ -107,6 +107,7 @@ appends() {
 
 measure_edits() {
     local side=$1 dir=$STATE/$1/round-$2
+    appends "$side" append_1kib_ms "$dir" 1K
     appends "$side" append_ms "$dir" 16M
     appends "$side" append_1gib_ms "$dir" 1G
     timed "$side" small_writes_s dd if=/dev/zero of="$dir/records" bs=512 count=50000 status=none
@@ -159,7 +160,7 @@ report_programs() {
             done
         elif [ "$side" != ours ]; then
             for name in create_1:1/s create_16:1/s create_cpu_us:us all_uploaded_s:s rename_16:1/s untar_s:s rm_tree_s:s \
-                git_clone_s:s append_ms:ms append_1gib_ms:ms small_writes_s:s; do
+                git_clone_s:s append_1kib_ms:ms append_ms:ms append_1gib_ms:ms small_writes_s:s; do
                 beside_side "${name%:*}" "${name#*:}" "$side"
             done
         fi
