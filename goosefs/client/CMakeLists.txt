@@ -3,7 +3,7 @@ gfs_component(client
             dircache/delegation.c dircache/delegation_changes.c dircache/delegation_log.c dircache/lease_kernel.c dircache/name_filter.c dircache/names_predict.c dircache/recheck.c
             read/extra_copy.c read/rereads.c write/sync_version.c
             cluster/proof.c cluster/ticket.c cluster/workers.c write/holes.c write/writer.c write/writer_copies.c write/writer_elsewhere.c write/writer_exchange.c
-            write/writer_fill.c write/writer_keep.c write/writer_open.c write/writer_report.c write/writer_through.c
+            write/writer_fill.c write/writer_keep.c write/writer_open.c write/writer_report.c write/writer_close.c write/writer_through.c
     DEPS gfs_base gfs_rpc_tls gfs_proto_goosefs
     PRIVATE_DEPS gfs_ticket)
 

@@ -221,6 +221,9 @@ enum gfsi_report {
 };
 int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
                        struct gfs_err *err);
+/* All copies, or with CLOSE those that are complete, have carried out the request. */
+int gfsi_writer_finish(struct gfs_writer *w, enum gfs_data_type type, int64_t deadline,
+                       struct gfs_err *err);
 /* The ticket has expired: a new one. */
 int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *err);
 /* The copies get a higher session, with which their workers refuse what is left of earlier requests. */
