@@ -79,6 +79,15 @@ def date_after_last_write():
         assert (STATE / mount / "dated").stat().st_mtime == 9, mount
 
 
+def chmod_after_burst():
+    for _ in range(30):
+        with (STATE / "first/mode").open("ab") as file:
+            file.write(b"line")
+    (STATE / "second/mode").chmod(0o604)
+    assert (STATE / "first/mode").stat().st_mode & 0o777 == 0o604
+
+
+chmod_after_burst()
 date_after_last_write()
 read_before_header()
 read_after_bursts(10)

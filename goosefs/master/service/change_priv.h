@@ -100,6 +100,9 @@ bool gfsi_master_write_is_of(const struct gfsi_master_holders *at, uint32_t clie
 /* Whether the caller goes on with what one of GooseFS's own clients writes: workers do, and this master itself. */
 bool gfsi_master_write_is_sdk(const struct gfsi_master_request *r,
                               const struct gfsi_master_holders *at);
+/* ABORTED, which callers repeat, while the file's writer may only be lingering after close(2). Ends the lingering. */
+int gfsi_master_write_await_lingering(struct gfsi_master_request *r,
+                                      const struct gfsi_master_inode *inode, struct gfs_err *err);
 /* PERM where a worker asks to write anything else. */
 int gfsi_master_write_check_caller(const struct gfsi_master_request *r,
                                    const struct gfsi_master_holders *at, struct gfs_err *err);

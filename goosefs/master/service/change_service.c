@@ -433,6 +433,8 @@ int gfsi_master_run_set_attributes(struct gfsi_master_request *r, struct gfs_err
     rc = rc != 0 ? rc : gfsi_master_find_id(r, q->id, &inode, err);
     rc = rc != 0 ? rc : gfsi_master_edit_check(r, &inode, err);
     rc = rc != 0 ? rc : gfsi_master_permit_owner(&inode, q->rights, err);
+    /* A client answers stat(2) from its writer. */
+    rc = rc != 0 ? rc : gfsi_master_write_await_lingering(r, &inode, err);
     if (rc != 0) {
         return rc;
     }

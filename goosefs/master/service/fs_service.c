@@ -10,7 +10,6 @@
 #include <gfs/ufs/hub.h>
 
 #include "namespace/holes_priv.h"
-#include "writeback/contention_priv.h"
 #include "writeback/follow_priv.h"
 #include "registry/registry_priv.h"
 #include "service/appear_priv.h"
@@ -63,17 +62,6 @@ static int hide(struct gfsi_master_request *r, const struct gfsi_master_inode *a
                : gfs_err_set(err, GFS_EPERM, "not everybody may enter the directory");
 }
 
-/* GooseFS's own clients hold no leases, and look up no names. They can't read an open file, and goosefs/sdk repeats ABORTED. */
-static int note_sdk_reader(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
-                           struct gfs_err *err)
-{
-    gfsi_master_appear_used_file(r, inode);
-    return (inode->flags & GFSI_OPEN) != 0 && gfsi_master_contention_want_closed(
-                                                  r->m->contention, gfsi_master_now_ms(), inode->id)
-               ? gfs_err_set(err, GFS_EABORTED, "the file's writer may be about to end")
-               : 0;
-}
-
 static int run_get_status(struct gfsi_master_request *r, struct gfs_err *err)
 {
     const Goosefs__V1__GetStatusRequest *q = (const Goosefs__V1__GetStatusRequest *)r->message;
@@ -98,7 +86,11 @@ static int run_get_status(struct gfsi_master_request *r, struct gfs_err *err)
         }
     }
 
-    rc = rc != 0 || !q->sdk ? rc : note_sdk_reader(r, &inode, err);
+    if (rc == 0 && q->sdk) { /* these clients hold no leases, and look up no names */
+        gfsi_master_appear_used_file(r, &inode);
+        rc = gfsi_master_write_await_lingering(r, &inode, err); /* nor read open files */
+    }
+
     rc = rc != 0 ? rc : gfsi_master_info_ufs_path(r, &inode, &ufs_path);
     rc = rc != 0 ? rc : gfsi_master_info_file(r, &inode, path, ufs_path, &info);
     rc = rc != 0 ? rc : gfsi_master_info_sign(r, &inode, &info, err);

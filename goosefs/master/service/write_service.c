@@ -374,6 +374,24 @@ static int end_writer(struct gfsi_master_request *r, const struct gfsi_master_in
     return gfsi_master_write_propose(r, &write, NULL, err);
 }
 
+int gfsi_master_write_await_lingering(struct gfsi_master_request *r,
+                                      const struct gfsi_master_inode *inode, struct gfs_err *err)
+{
+    const uint64_t session = gfsi_master_lease_session_of(r->message);
+    struct gfsi_master_writer writer;
+
+    /* A change that may come from the writer's own client does not wait. */
+    if ((inode->flags & GFSI_OPEN) == 0 ||
+        !gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &writer) ||
+        (r->kind == GFSI_EDIT && (writer.client == session || writer.client == 0))) {
+        return 0;
+    }
+
+    return gfsi_master_contention_want_closed(r->m->contention, gfsi_master_now_ms(), inode->id)
+               ? gfs_err_set(err, GFS_EABORTED, "the file's writer may be about to end")
+               : 0;
+}
+
 /* The caller polls until `holder` has closed the file. */
 static int refuse_for_now(struct gfsi_master_request *r, const struct gfsi_master_writer *holder,
                           struct gfs_err *err)

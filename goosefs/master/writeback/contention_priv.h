@@ -24,7 +24,7 @@ void gfsi_master_contention_wait(struct gfsi_master_contention *t, int64_t now_m
 /* Whether `client` may open a file that has no writer. False: it had the file last, and its turn is over. */
 bool gfsi_master_contention_admit(struct gfsi_master_contention *t, int64_t now_ms,
                                   uint64_t inode_id, uint32_t client);
-/* A reader that needs closed files has found this one open. True: its writer may only be lingering, so a retry is worth while. */
+/* A request that needs the file closed has found it open. True: its writer may only be lingering, so a retry is worth while. */
 bool gfsi_master_contention_want_closed(struct gfsi_master_contention *t, int64_t now_ms,
                                         uint64_t inode_id);
 /* Whether a second client has lately written the file, or waited for it. */
