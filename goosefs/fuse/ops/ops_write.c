@@ -137,7 +137,8 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
     const uint64_t serial = gfsi_fuse_new_handle(GFSI_IO_WRITTEN);
 
     set_cancellable(w == NULL);
-    int rc = gfsi_fuse_writer_hold(&fuse->inodes, node, serial, gfsi_fuse_worker_self()->again);
+    int rc = gfsi_fuse_writer_hold(&fuse->inodes, node, serial, fi->flags,
+                                   gfsi_fuse_worker_self()->again);
     set_cancellable(false);
 
     if (w != NULL) {
@@ -146,7 +147,6 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
     if (rc != 0) {
         return rc;
     }
-    gfsi_fuse_writer_note_flags(&fuse->inodes, node, fi->flags);
     if ((fi->flags & O_ACCMODE) == O_RDWR) {
         uncached = uncached || has_hidden_end(fuse, node);
     }

@@ -125,6 +125,7 @@ int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer 
                             size_t size, uint64_t offset)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+    const uint64_t length = w->buffered_end > w->acked->length ? w->buffered_end : w->acked->length;
     const bool gathers = size > 0 && size <= SMALL_MAX && w->wrote_at != 0 &&
                          offset == w->wrote_to && gfs_clock_mono() - w->wrote_at < QUICK_NS;
     const bool fits = gathers && w->buffer != NULL && !w->refused && offset == w->buffered_end &&
@@ -139,6 +140,10 @@ int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer 
 
     w->wrote_to = offset + size;
     w->wrote_at = rc == 0 ? gfs_clock_mono() : 0;
+    w->pattern.in_place |= offset < length;
+    if (rc == 0 && w->wrote_to > length) {
+        gfsi_fuse_open_log_note_growth(&w->pattern, w->wrote_to - length, w->wrote_at);
+    }
     return rc;
 }
 
@@ -177,6 +182,9 @@ int gfsi_fuse_writer_truncate(struct gfsi_fuse_inodes *t, struct gfsi_fuse_write
     /* After a timeout the file is shorter all the same. */
     t->writing->stat(t->backend->ctx, w->writer, &after);
     STORE(&w->acked->length, after.size);
+    if (after.size > before.size) {
+        gfsi_fuse_open_log_note_growth(&w->pattern, after.size - before.size, gfs_clock_mono());
+    }
     if (rc != 0) {
         gfsi_fuse_pages_refused(t, w->node);
     }

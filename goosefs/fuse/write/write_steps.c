@@ -167,6 +167,7 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     gfsi_fuse_writer_note_acked(w, now.version, now.size);
     w->writer = writer;
     w->wrote_at = 0;
+    w->pattern = (struct gfsi_fuse_write_pattern){.bytes = 0};
     gfsi_fuse_linger_note_begin(w);
     w->through = t->writing->is_through != NULL && t->writing->is_through(t->backend->ctx, writer);
     w->inherited = w->timed_out = w->closing = false;

@@ -47,6 +47,12 @@ static int64_t idle_at(const struct gfsi_fuse_writer *w)
     return w->linger_until != 0 ? w->linger_until : w->used + LOOK_NS;
 }
 
+static bool is_due_as_log(const struct gfsi_fuse_writer *w, int64_t now)
+{
+    return w->state == GFSI_WRITER_OPEN && w->uses == 0 && !w->refused &&
+           gfsi_fuse_open_log_is_due(&w->pattern, now - w->began, w->acked->length);
+}
+
 /* NULL: none is due before t->close_at. */
 static struct gfsi_fuse_writer *find_idle(struct gfsi_fuse_inodes *t)
 {
@@ -57,7 +63,7 @@ static struct gfsi_fuse_writer *find_idle(struct gfsi_fuse_inodes *t)
          w = TAILQ_NEXT(w, link)) {
         const int64_t due = idle_at(w);
 
-        if (due <= now && may_end(t, w)) {
+        if ((due <= now && may_end(t, w)) || is_due_as_log(w, now)) {
             return w;
         }
         t->close_at = due > now && due < t->close_at ? due : t->close_at;
@@ -272,7 +278,8 @@ void gfsi_fuse_writer_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w
     }
 }
 
-int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool again)
+int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, int flags,
+                          bool again)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_writer *w;
@@ -288,19 +295,10 @@ int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t se
     /* A predecessor may have counted it. One too few costs another open, one too many keeps the file from all
      * others. */
     w->handles += again && w->handles > 0 ? 0 : 1;
+    w->mappable |= (flags & O_ACCMODE) == O_RDWR;
+    w->overwrites |= (flags & O_APPEND) == 0;
     gfsi_fuse_writer_note(t, w);
     return 0;
-}
-
-void gfsi_fuse_writer_note_flags(struct gfsi_fuse_inodes *t, uint64_t node, int flags)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-    struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
-
-    if (w != NULL) {
-        w->mappable |= (flags & O_ACCMODE) == O_RDWR;
-        w->overwrites |= (flags & O_APPEND) == 0;
-    }
 }
 
 bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node)

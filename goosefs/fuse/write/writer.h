@@ -7,7 +7,7 @@
  * An entry exists as long as the file has handles or a writer. The writer of a file that is not large also ends when it
  * was not used for a moment: another machine may wait for it. The next change opens another one, which
  * costs journal entries. So the writer of an edit may outlive its last handle (linger.h).
- * Whoever needs the writer
+ * The writer of a log that stays open ends now and then (open_log.h). Whoever needs the writer
  * waits while another thread opens or ends it, so a file has never two, and a read never misses what was written before.
  *
  * A successor goes on with all writers: they are noted in the session memfd, so that what they wrote gets its length
@@ -21,6 +21,7 @@
 
 #include "inode/pages.h"
 #include "inode/readers.h"
+#include "write/open_log.h"
 
 #define GFSI_WRITERS_MAX GFS_SESSION_WRITERS_MAX /* beyond: BUSY */
 
@@ -57,6 +58,8 @@ struct gfsi_fuse_writer {
     int64_t began;        /* when the writer was opened */
     int64_t linger_until; /* 0: it has not lingered */
     int64_t retry_at;     /* after a failed takeover */
+    /* Changed under `buffering`; read under the table's lock, when the writer has no use. */
+    struct gfsi_fuse_write_pattern pattern;
     struct gfs_session_writer *note;
     /* In the session memfd, or else `own_acked`. Under `buffering` while the writer is open. */
     struct gfs_session_acked *acked;
@@ -95,12 +98,11 @@ uint64_t gfsi_fuse_writer_size_before(struct gfsi_fuse_inodes *t, uint64_t node)
 
 /* Whether the file may have a shared mapping that can be written, which takes a handle of O_RDWR. */
 bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node);
-/* After gfsi_fuse_writer_hold(), with the flags of open(2). */
-void gfsi_fuse_writer_note_flags(struct gfsi_fuse_inodes *t, uint64_t node, int flags);
 
 /* One handle more or less; it needs no writer. With the last one the writer ends. `again`: the request was served
- * before, perhaps. Later handles have a higher `serial`. */
-int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool again);
+ * before, perhaps. Later handles have a higher `serial`. `flags`: of open(2). */
+int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, int flags,
+                          bool again);
 int gfsi_fuse_writer_release(struct gfsi_fuse_inodes *t, uint64_t node);
 /* Ends the writer now if no handle has it: the file was changed by its path. */
 int gfsi_fuse_writer_finish(struct gfsi_fuse_inodes *t, uint64_t node);

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 
 extern "C" {
@@ -115,7 +116,7 @@ class WriteBuffer : public ::testing::Test
         ops_.getattr = GetAttr;
         ops_.writing = &writing_;
         Start();
-        ASSERT_EQ(gfsi_fuse_writer_hold(&t_, kNode, 0, false), 0);
+        ASSERT_EQ(gfsi_fuse_writer_hold(&t_, kNode, 0, O_WRONLY | O_APPEND, false), 0);
     }
     void TearDown() override
     {

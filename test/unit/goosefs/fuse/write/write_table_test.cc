@@ -3,6 +3,7 @@
 #include <thread>
 #include <vector>
 
+#include <fcntl.h>
 #include <gtest/gtest.h>
 
 extern "C" {
@@ -94,7 +95,7 @@ class Writers : public ::testing::Test
     {
         gfsi_fuse_writer *w = nullptr;
         ASSERT_EQ(gfsi_fuse_writer_open(t, node, false, &w), 0);
-        EXPECT_EQ(gfsi_fuse_writer_hold(t, node, serial, false), 0);
+        EXPECT_EQ(gfsi_fuse_writer_hold(t, node, serial, O_WRONLY | O_APPEND, false), 0);
         gfsi_fuse_writer_put(t, w);
     }
     void Change(uint64_t node)
