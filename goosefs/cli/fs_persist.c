@@ -21,6 +21,7 @@ struct persist {
     int64_t said;  /* when it was told last what is waited for, or the waiting began */
     bool replace;
     enum round round;
+    uint64_t next_id, index; /* of the journal when the wait began; 0: not known */
     uint64_t passed;
     uint64_t files, bytes;
     struct gfsi_cli_progress progress;
@@ -34,6 +35,11 @@ const char *gfsi_cli_persistence(const Goosefs__V1__FileInfo *info)
     case GOOSEFS__V1__PERSISTENCE__LOST: return "LOST";
     default: return "PERSISTED";
     }
+}
+
+static int unless_removed(int rc)
+{
+    return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
 }
 
 static int call(const struct persist *p, Goosefs__V1__PersistRequest request,
@@ -92,22 +98,57 @@ static int pause_for(struct persist *p, const char *path, const char *state, con
     return 0;
 }
 
-static int wait_for(struct persist *p, uint64_t id, const char *path)
+/* A request about the state at the start of the wait. */
+static Goosefs__V1__PersistRequest since_begin(const struct persist *p, uint64_t id)
 {
+    Goosefs__V1__PersistRequest request = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+
+    request.id = id;
+    request.ids_below = p->next_id;
+    request.index_to = p->index;
+    return request;
+}
+
+static int wait_for(struct persist *p, const Goosefs__V1__FileInfo *info, const char *path)
+{
+    Goosefs__V1__PersistRequest request = since_begin(p, info->id);
     int64_t pause = POLL_MIN;
     int rc = 0;
 
+    request.parent_id = info->parent_id;
+    request.name = info->name;
     while (rc == 0) {
         Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
 
-        rc = ask(p, id, false, &answer);
-        if (rc < 0 || !answer->info->written) {
+        rc = call(p, request, &answer);
+        if (rc < 0 || !answer->info->written || answer->uploaded) {
             break;
         }
         rc = pause_for(p, path, gfsi_cli_persistence(answer->info), answer->info->origin_error,
                        &pause);
     }
-    return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc; /* it was removed */
+    return unless_removed(rc);
+}
+
+/* A walk misses files that are renamed meanwhile. */
+static int wait_for_missed(struct persist *p, const Goosefs__V1__FileInfo *top)
+{
+    Goosefs__V1__PersistRequest request = since_begin(p, top->id);
+    int rc = 0;
+
+    request.below = true;
+    request.pending_from = 1;
+    while (rc == 0 && top->directory) {
+        Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
+
+        rc = call(p, request, &answer);
+        if (rc < 0 || answer->pending == NULL) {
+            break;
+        }
+        request.pending_from = answer->pending->id + 1;
+        rc = wait_for(p, answer->pending, answer->pending->path);
+    }
+    return unless_removed(rc);
 }
 
 /* Last of all, since a rename in a bucket leaves its source to be deleted, and an upload its hard links to be copied. */
@@ -131,7 +172,7 @@ static int wait_for_rest(struct persist *p, uint64_t dir)
                  ? pause_for(p, answer->deleting, "to be deleted", answer->delete_error, &pause)
                  : pause_for(p, answer->updating, "to be updated", answer->delete_error, &pause);
     }
-    return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
+    return unless_removed(rc);
 }
 
 /* First all files are asked for, then they are waited for: many go to the origin at the same time. */
@@ -150,12 +191,12 @@ static int on_entry(void *arg, const Goosefs__V1__FileInfo *info, const char *pa
 
         p->files += info->directory ? 0 : 1;
         p->bytes += info->length;
-        return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
+        return unless_removed(rc);
     }
 
-    const bool waits = p->round == WAIT_FOR_ALL || ++p->passed % SAMPLE == 0;
-    const int rc = waits ? wait_for(p, info->id, path) : 0;
-    const bool counts = rc == 0 && (p->round == WAIT_FOR_SOME || p->files <= SAMPLE);
+    const bool waits = p->round == WAIT_FOR_ALL || p->files <= SAMPLE || ++p->passed % SAMPLE == 0;
+    const int rc = waits ? wait_for(p, info, path) : 0;
+    const bool counts = rc == 0 && p->round == WAIT_FOR_SOME;
 
     gfsi_cli_progress_add(&p->progress, counts ? info->length : 0);
     return rc;
@@ -173,25 +214,36 @@ static int walk(struct persist *p, enum round round, const Goosefs__V1__FileInfo
                : gfsi_cli_walk(p->cmd, path, GFSI_CLI_RECURSIVE, on_entry, p);
 }
 
-static int persist_files(struct persist *p, const Goosefs__V1__FileInfo *info, const char *path)
+/* After the first walk, which has recalled all delegations: the journal has every earlier change. */
+static int begin_wait(struct persist *p, uint64_t dir)
 {
     Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
+    const int rc = ask_below(p, dir, 0, 0, &answer);
 
+    p->next_id = rc == 0 ? answer->next_id : 0;
+    p->index = rc == 0 ? answer->index : 0;
+    return unless_removed(rc);
+}
+
+static int persist_files(struct persist *p, const Goosefs__V1__FileInfo *info, const char *path)
+{
     p->files = 0;
     p->bytes = 0;
 
     int rc = walk(p, ASK, info, path);
 
-    if (rc == 0 && info->directory && p->files > 0) {
-        rc = ask_below(p, info->id, 0, 0, &answer);
-        rc = rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : rc;
+    if (rc == 0 && (info->directory || info->written)) {
+        rc = begin_wait(p, info->directory ? info->id : info->parent_id);
     }
     if (rc < 0) {
         return rc;
     }
     gfsi_cli_progress_start(&p->progress, gfsi_cli_raw_err(p->cmd), path, p->bytes);
-    rc = p->files > SAMPLE ? walk(p, WAIT_FOR_SOME, info, path) : 0;
+    rc = p->files > 0 ? walk(p, WAIT_FOR_SOME, info, path) : 0;
+    rc = rc < 0 ? rc : wait_for_missed(p, info);
+    /* Each file from before the wait is uploaded or gone by now. This walk finds the replacements. */
     rc = rc < 0 ? rc : walk(p, WAIT_FOR_ALL, info, path);
+    rc = rc < 0 ? rc : wait_for_missed(p, info);
     gfsi_cli_progress_end(&p->progress);
     return rc;
 }
@@ -208,7 +260,7 @@ static int wait_above(struct persist *p, const char *path)
 
         *slash = '\0';
         rc = gfsi_cli_stat_path(p->cmd, above, false, &answer);
-        rc = rc == 0 && answer->info->written ? wait_for(p, answer->info->id, above) : rc;
+        rc = rc == 0 && answer->info->written ? wait_for(p, answer->info, above) : rc;
     }
     return rc == GFS_ENOENT ? 0 : rc; /* it has moved again */
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "writeback/metadata_priv.h"
+#include "writeback/uploaded_priv.h"
 #include "service/leases/delegation_priv.h"
 
 /* Whether a path is `dir`, or lies below it. */
@@ -112,6 +113,82 @@ static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_
     return 0;
 }
 
+/* A file that is younger than the wait matters only as the replacement of an older one. */
+static bool is_uploaded(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                        const Goosefs__V1__PersistRequest *q)
+{
+    return q->index_to != 0 &&
+           gfsi_master_uploaded_since(r->m->follow, inode, q->index_to, inode->id >= q->ids_below);
+}
+
+/* Leaves `out` alone if there is none. */
+static int find_pending(struct gfsi_master_request *r, const char *dir,
+                        const Goosefs__V1__PersistRequest *q, struct gfsi_master_inode *out)
+{
+    struct gfsi_master_todo at = {0, 0, 0};
+    uint64_t ids_below = q->ids_below;
+    uint64_t outside = 0; /* the last such parent */
+    int rc = 0;
+
+    while ((rc = gfsi_master_view_next_todo(r->view, &at)) == 1) {
+        struct gfsi_master_inode inode;
+        char parent[GFSI_PATH_MAX];
+
+        if (at.inode_id < q->pending_from || at.inode_id >= ids_below ||
+            gfsi_master_view_inode(r->view, at.inode_id, &inode) != 0 ||
+            inode.parent_id == outside || gfsi_master_is_removed(&inode)) {
+            continue;
+        }
+
+        if (gfsi_master_view_path(r->view, inode.parent_id, parent, sizeof(parent)) != 0 ||
+            !is_within(parent, dir)) {
+            outside = inode.parent_id;
+        } else if (!is_uploaded(r, &inode, q)) {
+            *out = inode;
+            ids_below = inode.id;
+        }
+    }
+
+    return rc;
+}
+
+/* From one view, so that no rename hides a file. */
+static int answer_pending(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
+                          const Goosefs__V1__PersistRequest *q, struct gfs_err *err)
+{
+    Goosefs__V1__PersistResponse response = GOOSEFS__V1__PERSIST_RESPONSE__INIT;
+    struct gfsi_master_inode inode = {.id = 0};
+    Goosefs__V1__FileInfo info;
+    char path[GFSI_PATH_MAX];
+    int rc = gfsi_master_view_path(r->view, dir->id, path, sizeof(path));
+
+    rc = rc != 0 ? rc : find_pending(r, path, q, &inode);
+    if (rc == 0 && inode.id != 0) {
+        rc = gfsi_master_view_path(r->view, inode.id, path, sizeof(path));
+        rc = rc != 0 ? rc : gfsi_master_info_entry(r, &inode, &info, err);
+        info.path = path;
+        response.pending = &info;
+    }
+
+    if (rc == 0) {
+        gfs_rpc_reply(r->call, &response.base);
+    }
+
+    return rc;
+}
+
+/* The request's inode, of any version, or its replacement. */
+static int find_inode(struct gfsi_master_view *view, const Goosefs__V1__PersistRequest *q,
+                      struct gfsi_master_inode *out)
+{
+    const int rc = gfsi_master_view_inode(view, q->id, out);
+    const bool removed = rc == GFS_ENOENT || (rc == 0 && gfsi_master_is_removed(out));
+
+    return removed && *q->name != '\0'
+               ? gfsi_master_view_child(view, q->parent_id, q->name, strlen(q->name), out)
+               : rc;
+}
+
 int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
 {
     const Goosefs__V1__PersistRequest *q = (const Goosefs__V1__PersistRequest *)r->message;
@@ -125,14 +202,15 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
     /* Most calls are answered without an entry. */
     int rc = r->sure ? gfsi_master_edit_begin(r, &q->operation_id, err) : GFSI_RUN_SURE;
 
-    rc = rc != 0 ? rc : gfsi_master_view_inode(r->view, q->id, &inode); /* of any version */
+    rc = rc != 0 ? rc : find_inode(r->view, q, &inode);
     rc = rc != 0 ? rc : gfsi_master_delegation_guard(r, &inode);
     if (rc != 0) {
         return rc == GFS_ENOENT ? gfsi_master_not_found(r, GFS_ESTALE, err) : rc;
     }
 
     if (q->below) {
-        return answer_below(r, &inode, q, err);
+        return q->pending_from != 0 ? answer_pending(r, &inode, q, err)
+                                    : answer_below(r, &inode, q, err);
     }
 
     if ((inode.flags & GFSI_MARKS) != 0) {
@@ -156,6 +234,7 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
             }
 
             info.origin_error = trouble;
+            response.uploaded = is_uploaded(r, &inode, q);
             response.info = &info;
             gfs_rpc_reply(r->call, &response.base);
         }

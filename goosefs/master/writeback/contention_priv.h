@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #define GFSI_CONTENTION_TURN_MS   250   /* that a writer may go on reopening while others wait */
-#define GFSI_CONTENTION_GONE_MS   1000  /* without a poll, nobody waits any more */
+#define GFSI_CONTENTION_GONE_MS   1000  /* a waiter expires without a poll */
 #define GFSI_CONTENTION_SHARED_MS 30000 /* that a file counts as shared */
 #define GFSI_CONTENTION_LINGER_MS 1500  /* until the lingering writer of a shared file has ended */
 #define GFSI_CONTENTION_FILES     4093

@@ -32,8 +32,8 @@ static bool is_current(const struct gfsi_master_follow *f, const struct gfsi_mas
     return row->key != 0 && now_ms - row->changed_ms <= lasts_ms;
 }
 
-static void keys_of(const struct gfsi_master_follow *f, const struct gfsi_master_inode *inode,
-                    uint64_t keys[GFSI_DIRTY_KEYS])
+void gfsi_master_rest_keys(const struct gfsi_master_follow *f,
+                           const struct gfsi_master_inode *inode, uint64_t keys[GFSI_DIRTY_KEYS])
 {
     const uint64_t parent = gfs_hash_number(&f->secret, inode->parent_id);
 
@@ -82,7 +82,7 @@ bool gfsi_master_rest_note(struct gfsi_master_follow *f, const struct gfsi_maste
     uint64_t keys[GFSI_DIRTY_KEYS];
     const bool open = (inode->flags & GFSI_OPEN) != 0;
 
-    keys_of(f, inode, keys);
+    gfsi_master_rest_keys(f, inode, keys);
 
     const bool is_new = find(f, keys[0], now_ms) == NULL;
     struct gfsi_master_dirty *row = note(f, keys[0], now_ms, now_ms);
@@ -106,7 +106,7 @@ void gfsi_master_rest_begun(struct gfsi_master_follow *f, struct gfsi_master_ste
 {
     const int64_t now_ms = gfsi_master_now_ms();
 
-    keys_of(f, inode, step->dirty_keys);
+    gfsi_master_rest_keys(f, inode, step->dirty_keys);
     step->dirty_ms = now_ms;
     for (size_t i = 0; i < GFSI_DIRTY_KEYS; i++) {
         struct gfsi_master_dirty *row = find(f, step->dirty_keys[i], now_ms);
@@ -165,7 +165,7 @@ bool gfsi_master_follow_holds(struct gfsi_master_follow *f, struct gfsi_master_v
     const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
     const int64_t now_ms = gfsi_master_now_ms();
 
-    keys_of(f, &inode, keys);
+    gfsi_master_rest_keys(f, &inode, keys);
 
     struct gfsi_master_dirty *row = find(f, keys[0], now_ms);
 
@@ -201,7 +201,7 @@ bool gfsi_master_follow_needs_copy(struct gfsi_master_follow *f,
         return step->needs_copy && step->version_id == inode->version_id;
     }
 
-    keys_of(f, inode, keys);
+    gfsi_master_rest_keys(f, inode, keys);
 
     const struct gfsi_master_dirty *row = find(f, keys[0], now_ms);
 

@@ -7,6 +7,7 @@
 #include <gfs/base/hash.h>
 
 #include "writeback/follow_priv.h"
+#include "writeback/uploaded_priv.h"
 
 #include "goosefs_journal.pb-c.h"
 
@@ -130,6 +131,7 @@ struct gfsi_master_follow {
     struct gfs_map unneeded;
     TAILQ_HEAD(, gfsi_master_unneeded) unneeded_by_seen; /* oldest first */
     struct gfsi_master_dirty dirty[GFSI_DIRTY_MAX];
+    struct gfsi_master_uploaded uploaded[GFSI_UPLOADED_MAX];
 
     /* The thread's own. */
     int64_t begins_ms; /* in this term, nothing begins before */
@@ -195,6 +197,9 @@ void gfsi_master_abandoned_turn(struct gfsi_master_follow *f);
 
 /* ---- rest.c; under the mutex ----------------------------------------------------------------- */
 
+/* Hashes of the file's id, and of its name. */
+void gfsi_master_rest_keys(const struct gfsi_master_follow *f,
+                           const struct gfsi_master_inode *inode, uint64_t keys[GFSI_DIRTY_KEYS]);
 /* A file has changed. Returns whether it is overdue. */
 bool gfsi_master_rest_note(struct gfsi_master_follow *f, const struct gfsi_master_inode *inode);
 /* The step takes the file's unsaved changes over; and gives them back, when it ends without saving them. */

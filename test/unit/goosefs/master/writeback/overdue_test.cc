@@ -83,7 +83,39 @@ class Overdue : public Follow
         EXPECT_NE(HttpGet(1, "/metrics").find("goosefs_master_origin_conflicts_total 0\n"),
                   std::string::npos);
     }
+    // The request of a `fs persist` that begins now, for the file `id`.
+    Goosefs__V1__PersistRequest BeginPersist()
+    {
+        Goosefs__V1__PersistRequest q = GOOSEFS__V1__PERSIST_REQUEST__INIT;
 
+        q.operation_id = Bytes(operation);
+        q.id = dir;
+        q.below = true;
+
+        const Reply begin = OnLeader("Persist", &q.base);
+
+        q.id = id;
+        q.below = false;
+        q.ids_below = begin.As<Goosefs__V1__PersistResponse>()->next_id;
+        q.index_to = begin.As<Goosefs__V1__PersistResponse>()->index;
+        return q;
+    }
+    bool IsUploaded(const Goosefs__V1__PersistRequest &q)
+    {
+        const Reply reply = OnLeader("Persist", &q.base);
+
+        EXPECT_EQ(reply.code, 0) << reply.text;
+        return reply.code == 0 && reply.As<Goosefs__V1__PersistResponse>()->uploaded;
+    }
+    void Create(const std::string &name)
+    {
+        const Reply made = edit.Create(dir, name, 7);
+
+        id = made.As<Goosefs__V1__CreateResponse>()->info->id;
+        writer = made.As<Goosefs__V1__CreateResponse>()->write->writer;
+    }
+
+    const std::string operation = std::string(16, 'p');
     uint64_t id = 0, writer = 0, mark = 0;
     int age = 0;
 };
@@ -112,10 +144,7 @@ TEST_F(Overdue, a_file_that_is_closed_only_for_moments_reaches_the_origin_again_
 TEST_F(Overdue, a_name_that_is_replaced_all_the_time_reaches_the_origin)
 {
     const auto replace = [&](const std::string &content) {
-        const Reply made = edit.Create(dir, "state.tmp", 7);
-
-        id = made.As<Goosefs__V1__CreateResponse>()->info->id;
-        writer = made.As<Goosefs__V1__CreateResponse>()->write->writer;
+        Create("state.tmp");
         ASSERT_EQ(edit.Rename(dir, "state.tmp", dir, "state").code, 0);
         Close(content);
     };
@@ -129,6 +158,54 @@ TEST_F(Overdue, a_name_that_is_replaced_all_the_time_reaches_the_origin)
     EXPECT_EQ(Content("state").rfind("version ", 0), 0u);
     replace("last");
     ExpectInTheEnd("state", "last");
+}
+
+TEST_F(Overdue, persist_counts_only_an_upload_that_begins_after_it)
+{
+    Beat(1);
+    Create("log");
+    Close("first");
+    ASSERT_TRUE(Eventually([&] { return !Tasks(1).empty(); }));
+
+    const Goosefs__V1__PersistRequest q = BeginPersist();
+
+    ExpectInTheEnd("log", "first");
+    Reopen();
+    EXPECT_FALSE(IsUploaded(q));
+    Close("second");
+    ExpectInTheEnd("log", "second");
+    Reopen();
+    EXPECT_TRUE(Eventually([&] { return IsUploaded(q); }));
+    ASSERT_EQ(edit.Rename(dir, "log", dir, "log.1").code, 0);
+    EXPECT_FALSE(IsUploaded(q)) << "the rename deletes the object";
+}
+
+TEST_F(Overdue, persist_waits_for_the_replacement_of_a_file)
+{
+    std::string name = "state";
+
+    Beat(1);
+    Create("older");
+    Create(name);
+
+    Goosefs__V1__PersistRequest q = BeginPersist();
+
+    q.parent_id = dir;
+    q.name = name.data();
+    Create("new");
+    ASSERT_EQ(edit.Rename(dir, "new", dir, name).code, 0);
+    EXPECT_FALSE(IsUploaded(q));
+    Close("new");
+    ASSERT_TRUE(Eventually([&] {
+        Upload(1);
+        return IsUploaded(q);
+    }));
+
+    Create("newer");
+    ASSERT_EQ(edit.Rename(dir, "newer", dir, name).code, 0);
+    EXPECT_TRUE(IsUploaded(q));
+    ASSERT_EQ(edit.Rename(dir, "older", dir, name).code, 0);
+    EXPECT_FALSE(IsUploaded(q)) << "its own bytes are from before the wait";
 }
 
 TEST_F(Overdue, the_next_version_is_a_copy_after_a_write_in_place_has_ended_the_upload)
