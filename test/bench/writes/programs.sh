@@ -114,17 +114,22 @@ measure_edits() {
     timed "$side" sqlite_commits_s sqlite3 "$dir/database" ".read $STATE/commits.sql"
 }
 
-# The time for ten times the files in one directory, uploads included, as a multiple of the time for $FILES.
+# create_and_upload DIR COUNT
+create_and_upload() {
+    mkdir "$1"
+    "$ONE_DIRECTORY" create "$1" 16 "$2"
+    settle ours
+}
+
+# The time for ten times the files in one directory, uploads included, as a multiple of the median time for $FILES.
 measure_tenfold() {
-    local count begin seconds=()
-    for count in "$FILES" $((FILES * 10)); do
-        mkdir "$STATE/ours/$count"
-        begin=$EPOCHREALTIME
-        "$ONE_DIRECTORY" create "$STATE/ours/$count" 16 "$count" >/dev/null
-        settle ours
-        seconds+=("($EPOCHREALTIME - $begin)")
+    local round
+    for round in 1 2 3; do
+        timed ours onefold_s create_and_upload "$STATE/ours/onefold-$round" "$FILES"
     done
-    figure writes tenfold_files_ratio "$(awk "BEGIN { print ${seconds[1]} / ${seconds[0]} }")" ratio
+    timed ours tenfold_s create_and_upload "$STATE/ours/tenfold" $((FILES * 10))
+    figure writes tenfold_files_ratio \
+        "$(awk "BEGIN { print $(value ours programs tenfold_s) / $(value ours programs onefold_s) }")" ratio
 }
 
 # The tree is this project's, without links: rclone's mount has none.
