@@ -56,7 +56,7 @@ bool gfsi_master_uploaded_since(struct gfsi_master_follow *f, const struct gfsi_
     uint64_t keys[GFSI_DIRTY_KEYS];
 
     /* Hard links are copied only from a clean file. */
-    if (inode->links > 0 || (inode->flags & (GFSI_ABSENT | GFSI_MOVED)) != 0) {
+    if (inode->links > 0 || (inode->flags & (GFSI_DIRECTORY | GFSI_ABSENT | GFSI_MOVED)) != 0) {
         return false;
     }
 
