@@ -1,4 +1,4 @@
-/* Recognises a log that its program never closes. Only closed files are written back, so such a writer is ended now and then,
+/* Recognises a log that its program never closes. Only closed files are written back, so such a writer is ended at intervals,
  * and the next write opens another one. A checkpoint must not pass for a log: docs/decisions/048-write-back-bound.md.
  *
  * Pure: no lock, no clock. */

@@ -7,8 +7,9 @@
  * An entry exists as long as the file has handles or a writer. The writer of a file that is not large also ends when it
  * was not used for a moment: another machine may wait for it. The next change opens another one, which
  * costs journal entries. So the writer of an edit may outlive its last handle (linger.h).
- * The writer of a log that stays open ends now and then (open_log.h). Whoever needs the writer
- * waits while another thread opens or ends it, so a file has never two, and a read never misses what was written before.
+ * The writer of a log that stays open ends at intervals (open_log.h).
+ * Whoever needs the writer waits while another thread opens or ends it, so a file has never two, and a
+ * read never misses what was written before.
  *
  * A successor goes on with all writers: they are noted in the session memfd, so that what they wrote gets its length
  * at the masters, and an end, also when no request for them comes any more. It opens each again when it is needed, or
