@@ -613,17 +613,27 @@ size_t gfsi_worker_mounts_origins(struct gfsi_worker_mounts *mounts, struct gfsi
     return n;
 }
 
-bool gfsi_worker_mounts_room(void *arg, uint32_t mount_id)
+/* Whether more than so many eighths of the origin's parallel requests are free. */
+static bool has_free(struct gfsi_worker_mounts *mounts, uint32_t mount_id, uint32_t eighths)
 {
-    struct gfsi_worker_mounts *mounts = arg;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&mounts->mutex);
     const struct mount *m = find(mounts, mount_id);
 
     if (m == NULL || m->ufs == NULL) {
-        return true; /* the fetch ends soon, with the reason */
+        return true; /* the request ends soon, with the reason */
     }
 
     uint32_t parallel = gfs_ufs_parallel(m->ufs);
 
-    return m->refs - 1 < parallel - parallel / 4; /* one reference is the table's */
+    return m->refs - 1 < parallel - parallel * eighths / 8; /* one reference is the table's */
+}
+
+bool gfsi_worker_mounts_room(void *arg, uint32_t mount_id)
+{
+    return has_free(arg, mount_id, 2);
+}
+
+bool gfsi_worker_mounts_spare(struct gfsi_worker_mounts *mounts, uint32_t mount_id)
+{
+    return has_free(mounts, mount_id, 3);
 }

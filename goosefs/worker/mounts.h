@@ -65,6 +65,9 @@ uint32_t gfsi_worker_uri_crc(const struct gfs_ufs *ufs);
  * of what it is asked at the same time is kept for those that wait. */
 bool gfsi_worker_mounts_room(void *arg, uint32_t mount_id);
 
+/* The same for an upload that could wait. Three eighths are kept, so such uploads give way to read-ahead. */
+bool gfsi_worker_mounts_spare(struct gfsi_worker_mounts *mounts, uint32_t mount_id);
+
 /* A mount whose origin does not serve reads. */
 struct gfsi_worker_failing {
     char path[GFSI_FAILING_TEXT];

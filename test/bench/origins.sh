@@ -5,6 +5,7 @@ set -euo pipefail
 . script/lib/bench.sh
 . script/lib/bucket.sh
 . script/lib/mirror.sh
+. script/lib/wire.sh
 . test/bench/origins/drivers.sh
 
 # ORIGINS_BENCH_QUICK=1: a tenth of the objects and bytes. ORIGINS_BENCH_ONLY=drivers: only the comparison of drivers.
@@ -14,7 +15,6 @@ PREFIXES=$([ -n "$QUICK" ] && echo 100 || echo 1000)
 SMALL=$([ -n "$QUICK" ] && echo 1000 || echo 8000)
 KEYS=$([ -n "$QUICK" ] && echo 100000 || echo 1000000)
 BIN=build/release
-WIRE_PID=
 RCLONE_PID=
 WEB_PID=
 
@@ -25,25 +25,6 @@ cleanup() {
     stop_store
     stop_protocols
     rm -rf --one-file-system "$STATE"
-}
-
-# open_wire SERVER ROUND_TRIP_MS [MB_PER_S]: WIRE_URL is the server, so far away.
-open_wire() {
-    local server=${1#http://}
-    shift
-    rm -f "$STATE/wire"
-    "$BIN/test/far" --to "$server" --round-trip-ms "$1" ${2:+--mb-per-s "$2"} >"$STATE/wire" &
-    WIRE_PID=$!
-    wait_for 10 "the wire" test -s "$STATE/wire"
-    WIRE_URL=http://127.0.0.1:$(cat "$STATE/wire")
-}
-
-close_wire() {
-    if [ -n "$WIRE_PID" ]; then
-        kill "$WIRE_PID" 2>/dev/null || true
-        wait "$WIRE_PID" 2>/dev/null || true
-        WIRE_PID=
-    fi
 }
 
 # mount_ours BUCKET: a data set that knows and has nothing yet, at $STATE/ours.

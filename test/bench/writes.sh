@@ -5,10 +5,11 @@ set -euo pipefail
 . script/lib/bench.sh
 . script/lib/bucket.sh
 . script/lib/node.sh
+. script/lib/wire.sh
 
 # WRITES_BENCH_QUICK=1: a quarter of the bytes, and a third of the time. WRITES_BENCH_ONLY="small pauses": these parts.
 QUICK=${WRITES_BENCH_QUICK:-}
-PARTS=${WRITES_BENCH_ONLY:-programs small checkpoints pauses visible}
+PARTS=${WRITES_BENCH_ONLY:-programs distant small checkpoints pauses visible}
 CHECKPOINT_MB=$([ -n "$QUICK" ] && echo 256 || echo 1024)
 SECONDS_EACH=$([ -n "$QUICK" ] && echo 4 || echo 12)
 ROUNDS=$([ -n "$QUICK" ] && echo 2 || echo 5)
@@ -24,6 +25,7 @@ cleanup() {
     leave_s3fs || true
     leave_ours || true
     leave_programs || true
+    close_wire
     stop_store
     rm -rf --one-file-system "$STATE"
 }
@@ -96,6 +98,24 @@ bench_small() {
     many renames_16 rename
     leave_s3fs
     leave_ours
+}
+
+# Small files per second, from the first create until a bucket with a round trip of 40 ms has all.
+bench_distant() {
+    local round begin
+    open_wire "$STORE_URL" 40
+    STORE_URL=$WIRE_URL mount_ours
+    export GOOSEFS_CONF_DIR=$GOOSEFS_STATE_DIR/ours/goosefs/default/ours/conf
+    create_and_upload "$STATE/ours/distant" 200 >/dev/null # a new leader's write-back waits
+    : >"$STATE/mine"
+    for round in $(seq "$PROGRAM_ROUNDS"); do
+        begin=$EPOCHREALTIME
+        create_and_upload "$STATE/ours/distant-$round" "$FILES" >/dev/null
+        awk "BEGIN { print $FILES / ($EPOCHREALTIME - $begin) }" >>"$STATE/mine"
+    done
+    figure writes distant_uploads "$(median <"$STATE/mine")" 1/s
+    leave_ours
+    close_wire
 }
 
 # checkpoints NAME WORKERS: by turns with a file beside the workers' directories.
@@ -176,7 +196,7 @@ bench_visible() {
 
 main() {
     local program part
-    build release programs writes_load writes_one_directory
+    build release programs writes_load writes_one_directory far
     script/setup --for store
     program=$(store_program)
     state_dir writes-bench

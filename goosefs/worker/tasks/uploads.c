@@ -53,11 +53,13 @@ struct gfsi_worker_uploads {
     bool stopping;
     bool leaving;
     struct gfsi_worker_turns jobs;
+    struct gfsi_worker_spare spare;
     struct gfsi_worker_upload_results *results;
     size_t n;
     int64_t busy_ns; /* of the last heartbeat that found jobs */
     pthread_t threads[THREADS];
-    size_t n_threads;
+    size_t n_threads; /* started when jobs wait for one */
+    size_t n_idle;    /* of them, those that wait for a job or have yet to look for one */
     struct gfs_metric *m_done;
     struct gfs_metric *m_failed;
 };
@@ -222,29 +224,57 @@ static bool run(struct gfsi_worker_uploads *uploads, struct job *job)
     return true;
 }
 
+static bool has_spare_connection(void *arg, const struct gfsi_worker_turn *turn)
+{
+    const struct gfsi_worker_uploads *uploads = arg;
+
+    return gfsi_worker_mounts_spare(uploads->worker->mounts, ((const struct job *)turn)->mount_id);
+}
+
+static void *uploads_main(void *arg);
+
+/* Under the mutex. */
+static bool start_thread(struct gfsi_worker_uploads *uploads)
+{
+    if (uploads->stopping || uploads->n_threads == THREADS ||
+        gfs_thread_start(&uploads->threads[uploads->n_threads], "upload", uploads_main, uploads) !=
+            0) {
+        return false;
+    }
+    uploads->n_threads++;
+    uploads->n_idle++;
+    return true;
+}
+
 /* Under the mutex. The thread that is woken wakes the next one in its turn. */
 static void wake_next(struct gfsi_worker_uploads *uploads)
 {
-    if (gfsi_worker_turns_next(&uploads->jobs) != NULL) {
+    if (gfsi_worker_turns_next(&uploads->jobs, &uploads->spare) == NULL) {
+        return;
+    }
+    if (uploads->n_idle > 0) {
         pthread_cond_signal(&uploads->changed);
+    } else {
+        (void)start_thread(uploads); /* else the job waits for a thread that runs */
     }
 }
 
 static void *uploads_main(void *arg)
 {
     struct gfsi_worker_uploads *uploads = arg;
-    bool more_may_run = true; /* the end of a small upload makes room for just one */
+    bool more_may_run = true; /* the end of a tiny upload makes room for just one */
 
     pthread_mutex_lock(&uploads->mutex);
     while (!uploads->stopping) {
         struct gfsi_worker_turn *turn =
-            uploads->leaving ? NULL : gfsi_worker_turns_take(&uploads->jobs);
+            uploads->leaving ? NULL : gfsi_worker_turns_take(&uploads->jobs, &uploads->spare);
 
         if (turn == NULL) {
             pthread_cond_wait(&uploads->changed, &uploads->mutex);
             more_may_run = true;
             continue;
         }
+        uploads->n_idle--;
         if (more_may_run) {
             wake_next(uploads);
         }
@@ -254,7 +284,8 @@ static void *uploads_main(void *arg)
 
         pthread_mutex_lock(&uploads->mutex);
         turn->runs = false;
-        more_may_run = turn->size != GFSI_TURN_SMALL;
+        uploads->n_idle++;
+        more_may_run = turn->size != GFSI_TURN_TINY;
         if (ended) {
             TAILQ_REMOVE(&uploads->jobs, turn, next);
             uploads->n--;
@@ -291,7 +322,6 @@ static void stop(struct gfsi_worker_uploads *uploads, struct job *job)
 {
     if (!atomic_exchange(&job->stopped, true) && !job->turn.runs) {
         gfsi_worker_turns_hurry(&uploads->jobs, &job->turn);
-        pthread_cond_signal(&uploads->changed);
     }
 }
 
@@ -364,7 +394,7 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     job->length = task->length;
     job->version_id = task->version_id;
     job->turn.share = gfsi_worker_share(task->writer, task->has_owner, task->uid);
-    job->turn.size = task->length > GFSI_LARGE ? GFSI_TURN_LARGE : GFSI_TURN_SMALL;
+    job->turn.size = gfsi_worker_turn_size_of(task->length);
     atomic_init(&job->told_ns, asked_ns);
     job->mount_id = task->mount_id;
     job->path = strdup(task->path);
@@ -460,6 +490,7 @@ int gfsi_worker_uploads_start(const struct gfs_worker *worker, struct gfsi_worke
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     uploads->worker = worker;
+    uploads->spare = (struct gfsi_worker_spare){.has = has_spare_connection, .arg = uploads};
     TAILQ_INIT(&uploads->jobs);
     pthread_mutex_init(&uploads->mutex, NULL);
     gfs_cond_init(&uploads->changed);
@@ -468,12 +499,14 @@ int gfsi_worker_uploads_start(const struct gfs_worker *worker, struct gfsi_worke
     uploads->m_failed =
         gfs_metrics_get(worker->metrics, GFS_METRIC_COUNTER, "goosefs_worker_upload_failures_total",
                         "", "Tries to put a file to its origin that failed");
-    for (; uploads->n_threads < THREADS; uploads->n_threads++) {
-        if (gfs_thread_start(&uploads->threads[uploads->n_threads], "upload", uploads_main,
-                             uploads) != 0) {
-            gfsi_worker_uploads_stop(uploads);
-            return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
-        }
+    pthread_mutex_lock(&uploads->mutex);
+
+    const bool started = start_thread(uploads);
+
+    pthread_mutex_unlock(&uploads->mutex);
+    if (!started) {
+        gfsi_worker_uploads_stop(uploads);
+        return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
     }
     *out = uploads;
     return 0;

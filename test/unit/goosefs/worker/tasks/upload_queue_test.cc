@@ -31,7 +31,10 @@ class Turns : public testing::Test
     }
     gfsi_worker_turn *Take()
     {
-        return gfsi_worker_turns_take(&list_);
+        const gfsi_worker_spare spare = {
+            [](void *arg, const gfsi_worker_turn *) { return *static_cast<bool *>(arg); }, &spare_};
+
+        return gfsi_worker_turns_take(&list_, &spare);
     }
     int TakeAll()
     {
@@ -45,6 +48,7 @@ class Turns : public testing::Test
         TAILQ_REMOVE(&list_, turn, next);
     }
 
+    bool spare_ = true;
     gfsi_worker_turns list_;
     std::deque<gfsi_worker_turn> all_;
 };
@@ -72,9 +76,46 @@ TEST_F(Turns, LargeFilesOfOneLeaveThreadsForThoseOfOthers)
 TEST_F(Turns, SmallFilesOfOneLeaveThreadsForThoseOfOthers)
 {
     AddMany(100, 1);
-    EXPECT_EQ(TakeAll(), GFSI_TURNS_SHARE);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_BULKY_SHARE);
     gfsi_worker_turn *other = Add(2);
     EXPECT_EQ(Take(), other);
+}
+
+TEST_F(Turns, TinyFilesOfOneLeaveThreadsForThoseOfOthers)
+{
+    AddMany(100, 1, GFSI_TURN_TINY);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_SHARE);
+    AddMany(100, 2, GFSI_TURN_TINY);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_MAX - GFSI_TURNS_SHARE);
+}
+
+TEST_F(Turns, OnlyTinyFilesGetTheLastThreads)
+{
+    for (uint64_t share = 1; share <= 9; share++) {
+        AddMany(10, share);
+    }
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_BULKY);
+    AddMany(100, 1, GFSI_TURN_TINY);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_MAX - GFSI_TURNS_BULKY);
+}
+
+TEST_F(Turns, WithoutSpareConnectionsTinyFilesHaveTheLimitsOfOthers)
+{
+    spare_ = false;
+    AddMany(100, 1, GFSI_TURN_TINY);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_BULKY_SHARE);
+    AddMany(100, 2, GFSI_TURN_TINY);
+    EXPECT_EQ(TakeAll(), GFSI_TURNS_BULKY - GFSI_TURNS_BULKY_SHARE);
+    gfsi_worker_turn *large = Add(1, GFSI_TURN_LARGE);
+    EXPECT_EQ(Take(), large);
+}
+
+TEST(TurnSize, FollowsTheLength)
+{
+    EXPECT_EQ(gfsi_worker_turn_size_of(GFSI_TINY), GFSI_TURN_TINY);
+    EXPECT_EQ(gfsi_worker_turn_size_of(GFSI_TINY + 1), GFSI_TURN_SMALL);
+    EXPECT_EQ(gfsi_worker_turn_size_of(GFSI_LARGE), GFSI_TURN_SMALL);
+    EXPECT_EQ(gfsi_worker_turn_size_of(GFSI_LARGE + 1), GFSI_TURN_LARGE);
 }
 
 TEST_F(Turns, ThoseWhoHaveFewerOnTheirWayComeFirst)

@@ -177,14 +177,14 @@ TEST_F(SlowBucket, AWorkerLeavesWhenItsUploadsHaveEnded)
 
 TEST_F(SlowBucket, ManySmallFilesAreOnTheirWayAtTheSameTime)
 {
-    for (uint64_t i = 1; i <= 12; i++) {
+    for (uint64_t i = 1; i <= 40; i++) {
         ASSERT_EQ(Call(GFS_DATA_WRITE, i, "hello"), 0);
         ASSERT_EQ(Call(GFS_DATA_CLOSE, i), 0);
         master_.Ask({1000 + i, i, 100 + i, 5, "x" + std::to_string(i), ""});
     }
-    EXPECT_TRUE(Eventually([&] { return puts_ == 12; })) << puts_;
+    EXPECT_TRUE(Eventually([&] { return puts_ == 40; })) << puts_;
     answers_ = true;
-    for (uint64_t i = 1; i <= 12; i++) {
+    for (uint64_t i = 1; i <= 40; i++) {
         EXPECT_EQ(master_.Wait(100 + i).error, 0);
     }
 }
