@@ -181,6 +181,8 @@ static void begin_leases(void *arg)
 {
     struct app *app = arg;
     const bool writable = app->backend.number != 0;
+    size_t deferred_size = 0;
+    void *deferred = gfs_fuse_kept_memory(app->fuse, &deferred_size);
     const struct gfs_lease_opts opts = {
         .by_inode = writable,
         .forget = forget,
@@ -191,12 +193,21 @@ static void begin_leases(void *arg)
         .client = app->backend.number,
         .delegates = writable && gfs_cfg_bool(app->cfg, "goosefs.fuse.delegation.enabled"),
         .succeeds = gfs_fuse_generation() > 1,
+        .deferred = deferred,
+        .deferred_size = deferred_size,
         .kernel_name_ns = writable ? KERNEL_NAME_NS : 0};
     struct gfs_err err = GFS_ERR_INIT;
 
     if (gfs_client_lease(app->client, &opts, &err) != 0) { /* works without, too */
         gfs_warn("fuse", "no leases", "reason=%s", GFS_Q(err.text));
     }
+}
+
+static void leave(void *arg)
+{
+    const struct app *app = arg;
+
+    gfs_client_stop_deferring(app->client);
 }
 
 static enum gfs_fuse_skip_open skip_open(const struct app *app)
@@ -228,6 +239,7 @@ static int set_up(struct app *app, const char *path, struct gfs_err *err)
         .splice = gfs_cfg_bool(app->cfg, "goosefs.fuse.splice.enabled"),
         .skip_open = skip_open(app),
         .begins = gfs_cfg_bool(app->cfg, "goosefs.fuse.leases.enabled") ? begin_leases : NULL,
+        .leaves = leave,
         .arg = app,
         .subtype = "goosefs-fuse",
         .source = "goosefs-fuse",

@@ -4,6 +4,7 @@ The masters are frozen while the first mount makes changes, so each change that 
 killed, and with them whatever the client had sent.
 """
 
+import concurrent.futures
 import contextlib
 import errno
 import os
@@ -51,24 +52,42 @@ def client():
     return pids("goosefs-fuse", str(FIRST))
 
 
-def eventually(what, check):
+def eventually(what, check, pause=0.1):
     deadline = time.monotonic() + 120
     while not check():
         assert time.monotonic() < deadline, f"never: {what}"
-        time.sleep(0.1)
+        time.sleep(pause)
+
+
+def runs(task):
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return (task / "stat").read_text().rpartition(") ")[2][0] not in "TZX"
+    return False
+
+
+def freeze(victims):
+    """kill(2) returns before the threads have stopped."""
+    send(signal.SIGSTOP, victims)
+    for pid in victims:
+        tasks = Path(f"/proc/{pid}/task")
+        eventually("a stop", lambda t=tasks: not any(map(runs, t.glob("*"))), 0.001)
+
+
+def returns_without(processes, work):
+    """The processes stay frozen if so."""
+    processes = list(processes)
+    freeze(processes)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        result = pool.submit(work)
+        waits = not concurrent.futures.wait([result], FROZEN_S).done
+        if waits:
+            send(signal.SIGCONT, processes)
+        result.result()
+    return not waits
 
 
 def returns_without_masters(work):
-    """The masters stay frozen if so."""
-    send(signal.SIGSTOP, masters())
-    thread = threading.Thread(target=work)
-    thread.start()
-    thread.join(FROZEN_S)
-    waits = thread.is_alive()
-    if waits:
-        send(signal.SIGCONT, masters())
-        thread.join()
-    return not waits
+    return returns_without(masters(), work)
 
 
 class Tree:
@@ -156,19 +175,115 @@ def killed_keeper(tree):
 
 
 def frozen_client(tree):
-    frozen = list(client())
-    send(signal.SIGSTOP, frozen)
-    send(signal.SIGKILL, masters())
-    try:
+    with delegation_taken_away():
         tree.check(SECOND)
         (SECOND / tree.name / "d1/file").write_bytes(b"by the other node")
-    finally:
-        send(signal.SIGCONT, frozen)
     tree.files["d1/file"] = b"by the other node"
     del tree.seen["d1/file"]
     tree.change()
     tree.check(FIRST)
     tree.check(SECOND)
+
+
+def workers():
+    return pids("goosefs-worker")
+
+
+def restore_attributes(fd):
+    """As tar(1) and cp(1) do before they close a file. An empty file keeps its date, so that its close has nothing to report."""
+    if os.fstat(fd).st_size > 0:
+        os.utime(fd, ns=(10**18, 10**18 + 7))
+    os.fchown(fd, 1234, 5678)
+    os.fchmod(fd, 0o754)
+
+
+def is_restored(file):
+    s = os.stat(file)
+    dated = s.st_size == 0 or s.st_mtime_ns == 10**18 + 7
+    return dated and (stat.S_IMODE(s.st_mode), s.st_uid, s.st_gid) == (
+        0o754,
+        1234,
+        5678,
+    )
+
+
+def defer_attributes(tree, data=b"data"):
+    """Returns an open file whose attributes only the client has, and its path on the other mount. The masters stay frozen."""
+    send(signal.SIGCONT, masters())
+    top = FIRST / f"{tree.name}.open"
+    top.mkdir(exist_ok=True)
+    for _ in range(ATTEMPTS):
+        for _ in range(2):
+            (top / "probe").mkdir()
+            (top / "probe").rmdir()
+        name = uuid.uuid4().hex
+        fd = os.open(top / name, os.O_WRONLY | os.O_CREAT, 0o600)
+        os.write(fd, data)
+        if returns_without(
+            [*masters(), *workers()], lambda fd=fd: restore_attributes(fd)
+        ):
+            send(signal.SIGCONT, workers())
+            return fd, SECOND / top.name / name
+        os.close(fd)
+    sys.exit("each change of an open file waits")
+
+
+def deferred_killed_client(tree):
+    """The successor repeats the changes."""
+    fd, other = defer_attributes(tree)
+    send(signal.SIGKILL, client())
+    send(signal.SIGKILL, masters())
+    eventually("the other node has the attributes", lambda: is_restored(other))
+    assert is_restored(fd)
+    os.close(fd)
+    assert is_restored(other)
+    assert other.read_bytes() == b"data"
+
+
+@contextlib.contextmanager
+def delegation_taken_away():
+    """The other node finds what the workers' log has, and no more."""
+    frozen = list(client())
+    freeze(frozen)
+    send(signal.SIGKILL, masters())
+    try:
+        yield
+    finally:
+        send(signal.SIGCONT, frozen)
+
+
+def deferred_frozen_client(tree):
+    """A client that has lost its delegation repeats the changes itself."""
+    fd, other = defer_attributes(tree)
+    with delegation_taken_away():
+        assert not is_restored(other)
+    os.close(fd)
+    assert is_restored(other)
+    assert is_restored(FIRST / other.relative_to(SECOND))
+
+
+def deferred_until_close(tree):
+    """close(2) logs the changes, also of a file that has no length to report and stays open."""
+    for _ in range(ATTEMPTS):
+        fd, other = defer_attributes(tree, b"")
+        if returns_without_masters(lambda fd=fd: os.close(os.dup(fd))):
+            break
+        os.close(fd)
+    else:
+        sys.exit("each close waits for the masters")
+    with delegation_taken_away():
+        assert is_restored(other)
+    os.close(fd)
+
+
+def never_deferred(tree):
+    """A secret that is written next must not outlive the change that protects it."""
+    for change in (lambda fd: os.fchmod(fd, 0o700), lambda fd: os.fchown(fd, -1, 99)):
+        fd, _ = defer_attributes(tree)
+        assert not returns_without(
+            [*masters(), *workers()], lambda fd=fd, change=change: change(fd)
+        )
+        os.close(fd)
 
 
 def synced_directory(tree):

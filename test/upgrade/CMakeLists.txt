@@ -3,9 +3,9 @@ if(TARGET gfs_master AND TARGET gfs_worker AND TARGET gfs_keeper AND TARGET gfs_
     gfs_test(formats_test
         SOURCES formats/backup.c formats/known.cc formats/master_test.cc formats/node_test.cc
                 formats/raft_test.cc formats/worker_test.cc
-        DEPS gfs_csi gfs_data_proto gfs_keeper gfs_master gfs_master_ns gfs_proto_goosefs gfs_raft_node
+        DEPS gfs_client gfs_csi gfs_data_proto gfs_keeper gfs_master gfs_master_ns gfs_proto_goosefs gfs_raft_node
              gfs_ticket gfs_ufs gfs_worker gfs_dep_crypto gfs_dep_lmdb gfs_dep_zlib)
-    foreach(dir csi goosefs/master goosefs/worker raft)
+    foreach(dir csi goosefs/client goosefs/master goosefs/worker raft)
         target_include_directories(formats_test PRIVATE ${CMAKE_SOURCE_DIR}/${dir})
     endforeach()
     set_source_files_properties(formats/known.cc PROPERTIES

@@ -296,7 +296,9 @@ static int64_t next_turn(struct gfsi_delegation *d, int64_t now)
     }
 
     if (d->state != GFSI_DELEGATION_HELD) {
-        return d->state == GFSI_DELEGATION_ENDING ? now : INT64_MAX;
+        return d->state == GFSI_DELEGATION_ENDING || gfsi_deferred_is_orphaned(&d->deferred)
+                   ? now
+                   : INT64_MAX;
     }
     return d->applied < d->length ? d->send_at : d->used + IDLE_NS;
 }
@@ -341,7 +343,10 @@ int gfsi_delegation_new(struct gfsi_lease *lease, struct gfsi_delegation **out)
     }
 
     d->lease = lease;
-    d->inherited = lease->opts.succeeds && lease->opts.client != 0;
+    gfsi_deferred_init(&d->deferred, lease->opts.deferred, lease->opts.deferred_size,
+                       gfs_clock_mono());
+    d->inherited = (lease->opts.succeeds && lease->opts.client != 0) ||
+                   gfsi_deferred_is_orphaned(&d->deferred);
     pthread_mutex_init(&d->acquiring, NULL);
     pthread_mutex_init(&d->logging, NULL);
     pthread_mutex_init(&d->sending, NULL);
@@ -372,6 +377,20 @@ void gfsi_delegation_stop(struct gfsi_delegation *d)
     if (joins) {
         pthread_join(d->thread, NULL);
     }
+}
+
+void gfs_client_stop_deferring(struct gfs_client *client)
+{
+    if (client->lease == NULL) {
+        return;
+    }
+
+    struct gfsi_delegation *d = client->lease->delegation;
+
+    pthread_mutex_lock(&d->lease->mutex);
+    d->deferred.stopped = true;
+    pthread_mutex_unlock(&d->lease->mutex);
+    (void)gfsi_delegation_commit_deferred(d, gfs_clock_mono() + STOP_NS, NULL);
 }
 
 void gfsi_delegation_free(struct gfsi_delegation *d)

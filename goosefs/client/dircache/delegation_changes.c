@@ -27,6 +27,7 @@ struct change {
     int64_t time_ms;
     uint64_t lacks;           /* a directory that would have to be delegated; 0: none */
     ProtobufCMessage *answer; /* for the caller */
+    bool defers;              /* the caller allows that; afterwards: the change is deferred */
 };
 
 /* ---- what is known -------------------------------------------------------------------------- */
@@ -440,6 +441,7 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
         return false;
     }
 
+    c->defers = c->defers && gfsi_deferred_is_harmless(info, q);
     fill_attributes(c, q, info, &entry);
     apply_attributes(&entry, text, info);
     answer.info = info;
@@ -451,6 +453,7 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
         return false;
     }
 
+    c->defers = c->defers && gfsi_deferred_add(&c->d->deferred, q, c->d->length, c->now);
     note_changed(c, info);
     ((Goosefs__V1__SetAttributesResponse *)(void *)c->answer)->index =
         info->directory ? gfsi_names_predict_dir(c->names, info)
@@ -514,14 +517,15 @@ static bool make(struct change *c, enum gfs_client_method method, const void *re
 
 /* *out_lacks: the change may be possible once this directory is delegated. */
 static int try_change(struct gfsi_delegation *d, enum gfs_client_method method,
-                      const ProtobufCMessage *request, ProtobufCMessage **out, uint64_t *out_lacks,
-                      int64_t deadline, struct gfs_err *err)
+                      const ProtobufCMessage *request, bool may_defer, ProtobufCMessage **out,
+                      uint64_t *out_lacks, int64_t deadline, struct gfs_err *err)
 {
     struct gfsi_lease *lease = d->lease;
     struct change c = {.d = d,
                        .names = lease->names,
                        .arena = GFS_ARENA_INIT(SIZE_MAX),
-                       .time_ms = gfs_clock_wall_ms()};
+                       .time_ms = gfs_clock_wall_ms(),
+                       .defers = may_defer};
 
     pthread_mutex_lock(&lease->mutex);
     c.now = gfs_clock_mono();
@@ -533,7 +537,9 @@ static int try_change(struct gfsi_delegation *d, enum gfs_client_method method,
     pthread_mutex_unlock(&lease->mutex);
     gfs_arena_fini(&c.arena);
 
-    const int rc = made ? gfsi_delegation_commit(d, id, length, deadline, err) : GFSI_NOT_DELEGATED;
+    const int rc = !made      ? GFSI_NOT_DELEGATED
+                   : c.defers ? 0
+                              : gfsi_delegation_commit(d, id, length, deadline, err);
     if (lost) {
         gfsi_lease_flush(lease);
     }
@@ -556,10 +562,21 @@ int gfsi_delegation_change(struct gfsi_delegation *d, enum gfs_client_method met
 
     /* A rename may need two directories. */
     for (int i = 0; d->lease->opts.delegates && i < 3; i++) {
-        rc = try_change(d, method, request, out, &lacks, deadline, err);
+        rc = try_change(d, method, request, false, out, &lacks, deadline, err);
         if (lacks == 0 || !gfsi_delegation_acquire(d, lacks, method == GFS_CLIENT_METHOD_remove)) {
             break;
         }
     }
     return rc;
+}
+
+int gfsi_delegation_defer(struct gfsi_delegation *d,
+                          const Goosefs__V1__SetAttributesRequest *request,
+                          Goosefs__V1__SetAttributesResponse **out, int64_t deadline,
+                          struct gfs_err *err)
+{
+    uint64_t lacks = 0;
+
+    return try_change(d, GFS_CLIENT_METHOD_set_attributes, &request->base, true,
+                      (ProtobufCMessage **)out, &lacks, deadline, err);
 }

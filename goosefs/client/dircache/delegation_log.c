@@ -54,6 +54,13 @@ void gfsi_delegation_reset(struct gfsi_delegation *d)
     memset(d->tried, 0, sizeof(d->tried));
 }
 
+/* With the lease's mutex. */
+static void note_logged(struct gfsi_delegation *d, uint64_t length)
+{
+    d->logged = length > d->logged ? length : d->logged;
+    gfsi_deferred_logged(&d->deferred, d->logged);
+}
+
 /* With the lease's mutex: a copy of the log from `from` on. NULL: out of memory. */
 static uint8_t *copy_tail(const struct gfsi_delegation *d, uint64_t from)
 {
@@ -212,8 +219,8 @@ static bool log_up_to(struct gfsi_delegation *d, uint64_t id, uint64_t length)
     }
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(mutex);
-    if (d->grant.id == id && request.offset + request.length > d->logged) {
-        d->logged = request.offset + request.length;
+    if (d->grant.id == id) {
+        note_logged(d, request.offset + request.length);
     }
     return true;
 }
@@ -228,6 +235,20 @@ int gfsi_delegation_commit(struct gfsi_delegation *d, uint64_t id, uint64_t leng
     const int rc = gfsi_delegation_flush(d, deadline, err);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&d->lease->mutex);
     return rc != 0 ? rc : d->grant.id == id && d->applied >= length ? 0 : GFSI_NOT_DELEGATED;
+}
+
+int gfsi_delegation_commit_deferred(struct gfsi_delegation *d, int64_t deadline,
+                                    struct gfs_err *err)
+{
+    pthread_mutex_lock(&d->lease->mutex);
+    const uint64_t id = d->grant.id;
+    const uint64_t length = d->deferred.log_end;
+    const bool orphaned = gfsi_deferred_is_orphaned(&d->deferred);
+    pthread_mutex_unlock(&d->lease->mutex);
+
+    return orphaned || (length != 0 && !log_up_to(d, id, length))
+               ? gfsi_delegation_flush(d, deadline, err)
+               : 0;
 }
 
 /* ---- to the leader -------------------------------------------------------------------------- */
@@ -271,6 +292,10 @@ static int take_answer(struct gfsi_delegation *d, const Goosefs__V1__BatchReques
     }
     if (response->ended) {
         gfsi_delegation_reset(d);
+        gfsi_deferred_logged(&d->deferred, response->applied);
+        gfsi_deferred_orphan(&d->deferred);
+        d->inherited = gfsi_deferred_is_orphaned(&d->deferred);
+        pthread_cond_signal(&d->changed);
         return 0;
     }
     if (response->applied < d->applied || response->applied > d->length) {
@@ -280,13 +305,64 @@ static int take_answer(struct gfsi_delegation *d, const Goosefs__V1__BatchReques
     memmove(d->tail, d->tail + (response->applied - d->applied),
             (size_t)(d->length - response->applied));
     d->applied = response->applied;
-    d->logged = d->logged > d->applied ? d->logged : d->applied;
+    note_logged(d, d->applied);
     d->send_at = gfs_clock_mono() + GATHER_NS;
     lease_created(d);
     if (response->recalled) {
         gfsi_delegation_recall(d);
     }
     return 0;
+}
+
+struct repeat {
+    struct gfsi_lease *lease;
+    int64_t deadline;
+    struct gfs_err *err;
+};
+
+static int repeat_change(void *arg, Goosefs__V1__SetAttributesRequest *request)
+{
+    const struct repeat *r = arg;
+    Goosefs__V1__SetAttributesResponse *response = NULL;
+
+    pthread_mutex_lock(&r->lease->mutex);
+    request->session = r->lease->session;
+    pthread_mutex_unlock(&r->lease->mutex);
+
+    const int rc =
+        gfsi_client_ask_masters(r->lease->client, GFS_CLIENT_METHOD_set_attributes, &request->base,
+                                (ProtobufCMessage **)&response, r->deadline, r->err);
+    goosefs__v1__set_attributes_response__free_unpacked(response, NULL);
+    if (rc == 0 || gfs_err_retryable(rc) || rc == GFS_ECANCELLED) {
+        return rc;
+    }
+
+    /* All calls of this client would wait behind a change that is refused for good. A file that is gone, or another owner's by now,
+     * has lost nothing. */
+    if (rc != GFS_ESTALE && rc != GFS_ENOENT) {
+        gfs_warn("client", "a deferred change of attributes was refused",
+                 "inode=%" PRIu64 " error=%s", request->id, GFS_Q(gfs_err_text(r->err, rc)));
+
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->lease->mutex);
+        r->lease->delegation->lost = true;
+    }
+    return 0;
+}
+
+/* With `sending`, when the masters have all that they will get of the last delegation. */
+static int end_inheritance(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err)
+{
+    struct repeat repeat = {.lease = d->lease, .deadline = deadline, .err = err};
+    const int rc = gfsi_deferred_repeat(&d->deferred, repeat_change, &repeat);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&d->lease->mutex);
+
+    if (rc == 0 && gfsi_deferred_is_orphaned(&d->deferred)) {
+        /* The masters recall nothing for a client's own changes. */
+        gfsi_names_recall(d->lease->names, 0, gfs_clock_mono());
+        gfsi_deferred_clear(&d->deferred);
+    }
+    d->inherited = rc != 0;
+    return rc;
 }
 
 /* With `sending`. Without a delegation, it waits for the end of a predecessor's. */
@@ -318,7 +394,6 @@ static int send_batch(struct gfsi_delegation *d, bool ends, int64_t deadline, st
             note_loss(d);
         }
         rc = rc == GFS_EUNSUPPORTED ? 0 : rc; /* such masters have delegated nothing */
-        d->inherited = rc != 0;
     } else if (rc == 0) {
         rc = take_answer(d, &request, response);
     }
@@ -327,6 +402,9 @@ static int send_batch(struct gfsi_delegation *d, bool ends, int64_t deadline, st
     pthread_mutex_unlock(&lease->mutex);
     goosefs__v1__batch_response__free_unpacked(response, NULL);
 
+    if (rc == 0 && request.delegation == 0) {
+        rc = end_inheritance(d, deadline, err);
+    }
     gfsi_lease_flush(lease);
     if (waits && (gfs_clock_mono() >= deadline ||
                   !gfsi_client_sleep(lease->client, gfs_clock_mono() + ORIGIN_NS))) {

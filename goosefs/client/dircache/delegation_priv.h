@@ -5,8 +5,8 @@
  *   HELD     a change that the names cache can decide becomes a record of the log, and its result is predicted there
  *   ENDING   no record is added; the masters may still lack some
  *
- * A record is acknowledged when all workers of the delegation have it, or the journal has. Whatever is asked of the masters
- * waits until they have the records that may matter, so the names cache may forget anything at any time.
+ * A record is acknowledged when all workers of the delegation have it, or the journal has (but see deferred_priv.h). Whatever is
+ * asked of the masters waits until they have the records that may matter, so the names cache may forget anything at any time.
  *
  * Thread: any, and one more that sends batches. Locks are taken in this order: `acquiring`, `logging` or `sending`, the lease's
  * mutex. */
@@ -16,6 +16,7 @@
 #include <gfs/ticket/change_log.h>
 #include <gfs/ticket/range.h>
 
+#include "dircache/deferred_priv.h"
 #include "dircache/lease_priv.h"
 #include "write/writer_priv.h"
 
@@ -55,7 +56,7 @@ struct gfsi_delegation {
     /* Under the lease's mutex. Times are monotonic ns. */
     pthread_cond_t changed;
     enum { GFSI_DELEGATION_NONE, GFSI_DELEGATION_HELD, GFSI_DELEGATION_ENDING } state;
-    bool inherited; /* a predecessor's may not have ended */
+    bool inherited; /* a predecessor's may not have ended, or deferred changes are orphaned */
     bool lost;      /* acknowledged changes are gone, and no sync has failed for that yet */
     bool stop;
     struct gfsi_delegation_grant grant;
@@ -71,6 +72,8 @@ struct gfsi_delegation {
     uint64_t length;
     /* `length` after the last record that changes an inode or a name. By id or gfsi_names_hash; some share a place. */
     uint64_t changed_to[GFSI_DELEGATION_CHANGED];
+
+    struct gfsi_deferred deferred;
 
     struct gfs_buf closes;   /* frames that go to the workers ahead of the next record */
     uint64_t closes_queued;  /* counts them, across delegations ... */
@@ -155,6 +158,9 @@ bool gfsi_delegation_has_sent_close(struct gfsi_delegation *d, uint64_t number);
  * only the masters know whether they have the record. */
 int gfsi_delegation_commit(struct gfsi_delegation *d, uint64_t id, uint64_t length,
                            int64_t deadline, struct gfs_err *err);
+/* The same for all deferred changes, which the masters have if their delegation has ended. */
+int gfsi_delegation_commit_deferred(struct gfsi_delegation *d, int64_t deadline,
+                                    struct gfs_err *err);
 /* Returns when the journal has all records that there are now. */
 int gfsi_delegation_flush(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err);
 /* The same for one that is ending, and ends it. */
@@ -167,5 +173,10 @@ int gfsi_delegation_end(struct gfsi_delegation *d, int64_t deadline, struct gfs_
 int gfsi_delegation_change(struct gfsi_delegation *d, enum gfs_client_method method,
                            const ProtobufCMessage *request, ProtobufCMessage **out,
                            int64_t deadline, struct gfs_err *err);
+/* The same for a file that this client has open and will close, but the change may be deferred. Asks for no directory. */
+int gfsi_delegation_defer(struct gfsi_delegation *d,
+                          const Goosefs__V1__SetAttributesRequest *request,
+                          Goosefs__V1__SetAttributesResponse **out, int64_t deadline,
+                          struct gfs_err *err);
 
 #endif

@@ -97,6 +97,8 @@ struct gfs_writer {
     atomic_uint callers; /* that wait for `turn` */
     atomic_bool renewed; /* the copies have tickets of a session that no worker has begun */
     atomic_bool begun;   /* a change has succeeded, so a copy in doubt means a later reboot */
+    atomic_bool flushed; /* a program has closed the file, and may not do so again */
+    atomic_bool defers;  /* a change of attributes may have been deferred */
     int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
     int64_t acked_at;    /* the same: when the copies last acknowledged a change */
     bool untold;         /* the same: the masters don't know that a copy lacks something */

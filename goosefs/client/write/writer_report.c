@@ -214,15 +214,36 @@ int gfs_writer_report(struct gfs_writer *w, int64_t deadline, struct gfs_err *er
     return known ? 0 : gfsi_writer_report(w, GFSI_REPORT_LENGTH, deadline, err);
 }
 
+int gfs_writer_set_attributes(struct gfs_writer *w,
+                              const Goosefs__V1__SetAttributesRequest *request,
+                              Goosefs__V1__SetAttributesResponse **out, int64_t deadline,
+                              struct gfs_err *err)
+{
+    int rc = GFSI_NOT_DELEGATED;
+
+    if (w->client->lease != NULL && !w->flushed) {
+        w->defers = true;
+        rc = gfsi_delegation_defer(w->client->lease->delegation, request, out, deadline, err);
+    }
+    return rc != GFSI_NOT_DELEGATED
+               ? rc
+               : gfs_client_set_attributes(w->client, request, out, deadline, err);
+}
+
 int gfs_writer_flush(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
+    w->flushed = true;
     pthread_mutex_lock(&w->mutex);
     if (!w->tells_holes && gfsi_holes_bytes(&w->holes, w->state.length) > 0) {
         w->tells_holes = true;
         w->changes++;
     }
     pthread_mutex_unlock(&w->mutex);
-    return gfs_writer_report(w, deadline, err);
+
+    const int rc = gfs_writer_report(w, deadline, err);
+    return rc == 0 && w->defers
+               ? gfsi_delegation_commit_deferred(w->client->lease->delegation, deadline, err)
+               : rc;
 }
 
 int gfsi_writer_finish(struct gfs_writer *w, enum gfs_data_type type, int64_t deadline,

@@ -400,7 +400,9 @@ static int backend_change(void *ctx, uint64_t node, const struct gfs_fuse_change
     request.atime_ns = change->atime_ns;
     request.rights = gfs_fuse_judged_by(node);
     request.operation_id = new_operation(&op);
-    int rc = gfs_client_set_attributes(b->client, &request, &response, 0, &err);
+    int rc = change->writer != NULL
+                 ? gfs_writer_set_attributes(change->writer, &request, &response, 0, &err)
+                 : gfs_client_set_attributes(b->client, &request, &response, 0, &err);
     if (rc == 0 && response->info == NULL) {
         rc = GFS_EPROTO;
     }

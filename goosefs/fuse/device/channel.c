@@ -265,6 +265,16 @@ bool gfs_fuse_kill_fails_writes(const struct gfs_fuse *fuse)
     return fuse->use_slots && fuse->config.backend.ops->writing != NULL;
 }
 
+void *gfs_fuse_kept_memory(const struct gfs_fuse *fuse, size_t *out_size)
+{
+    if (fuse->inodes.buffers == NULL) { /* the table of lock owners may have that place */
+        return NULL;
+    }
+
+    *out_size = sizeof(fuse->state->deferred);
+    return fuse->state->deferred;
+}
+
 int gfsi_fuse_channel_open(struct gfs_fuse *fuse, struct gfs_err *err)
 {
     static const struct fuse_custom_io io = {

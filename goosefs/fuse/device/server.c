@@ -479,6 +479,9 @@ int gfs_fuse_run(struct gfs_fuse *fuse, struct gfs_err *err)
             gfsi_fuse_shutdown_now(fuse);
         } else {
             gfsi_fuse_buffers_stop(&fuse->inodes);
+            if (fuse->config.leaves != NULL) {
+                fuse->config.leaves(fuse->config.arg);
+            }
         }
         gfs_info("fuse", "leaving", "pid=%d", getpid());
         _exit(0);

@@ -433,7 +433,10 @@ int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
     struct gfs_fuse_attr attr;
     /* The kernel closes a file in the background, and with that its writer reports its own date. */
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
-    int rc = fuse->inodes.writing->change(ctx, gfsi_fuse_backend_node(fuse, node), change, &attr);
+    struct gfs_fuse_change asked = *change;
+
+    asked.writer = w != NULL ? w->writer : NULL;
+    int rc = fuse->inodes.writing->change(ctx, gfsi_fuse_backend_node(fuse, node), &asked, &attr);
 
     if (w != NULL) {
         if (rc == 0 && change->set_mtime) {

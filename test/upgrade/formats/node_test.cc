@@ -5,6 +5,7 @@
 #include <gfs/mounter/session.h>
 
 extern "C" {
+#include "dircache/deferred_priv.h"
 #include "mount/journal_record_priv.h"
 #include "state.h"
 }
@@ -77,6 +78,21 @@ TEST(Formats, SessionBuffers)
                     SESSION(buffers[1].offset) + SESSION(buffers[1].mtime_ms) +
                     SESSION(buffers[1].mtime_ns) + SESSION(buffers[1].length) +
                     SESSION(buffers[1].bytes));
+}
+
+TEST(Formats, SessionDeferred)
+{
+    Goosefs__V1__SetAttributesRequest request = GOOSEFS__V1__SET_ATTRIBUTES_REQUEST__INIT;
+    uint64_t memory[16] = {0};
+    gfsi_deferred deferred;
+
+    request.id = 7;
+    request.set_mode = true;
+    request.mode = 0644;
+    gfsi_deferred_init(&deferred, memory, sizeof(memory), 0);
+    ASSERT_TRUE(gfsi_deferred_add(&deferred, &request, 1, 2));
+    ExpectKnown("session-deferred", "1",
+                SESSION(deferred) + std::string(reinterpret_cast<char *>(memory), sizeof(memory)));
 }
 
 TEST(Formats, PluginVolume)

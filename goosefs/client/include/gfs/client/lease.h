@@ -47,6 +47,10 @@ struct gfs_lease_opts {
     uint32_t client; /* its number in requests to write; 0: it writes nothing */
     bool delegates;  /* it asks for them */
     bool succeeds;   /* a process with the same number and proof may have died with one */
+    /* NULL, or memory that outlives the process, for gfs_writer_set_attributes: aligned for a uint64_t, and zeros or as the
+     * predecessor has left it. It is used until gfs_client_close returns. */
+    void *deferred;
+    size_t deferred_size;
     /* For how long a kernel may believe a name (gfs_client_tell_name). Each recall may take that much longer. */
     int64_t kernel_name_ns;
 };
@@ -77,6 +81,10 @@ bool gfs_client_changed_since(struct gfs_client *client, uint64_t inode_id, int6
 /* Returns when the masters' journal has all changes that were made under a delegation. `deadline` as for calls.
  * GFS_EIO, once: some of them are lost. */
 int gfs_client_flush(struct gfs_client *client, int64_t deadline, struct gfs_err *err);
+
+/* Before the process ends, since its successor may be a release that does not know `deferred`. What neither workers nor
+ * masters take stays there. */
+void gfs_client_stop_deferring(struct gfs_client *client);
 
 /* As gfs_client_tell, for a kernel that is to believe a file's attributes beyond the lease: `forget` is called for
  * up to `ns` from now, by this process only. Returns for how long; 0: not at all. */

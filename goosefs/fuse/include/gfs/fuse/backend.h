@@ -78,6 +78,7 @@ struct gfs_fuse_change {
     uint32_t mode, uid, gid;
     int64_t mtime_ms, atime_ms;  /* 0: now */
     uint32_t mtime_ns, atime_ns; /* as in gfs_fuse_attr */
+    void *writer;                /* NULL, or the file's, which a flush or close will follow */
 };
 
 enum gfs_fuse_lock_type {

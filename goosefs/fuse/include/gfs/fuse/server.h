@@ -62,6 +62,8 @@ struct gfs_fuse_config {
     /* NULL, or: called by gfs_fuse_run before the first request is served. The kernel no longer believes what a
      * predecessor told it of open files. */
     void (*begins)(void *arg);
+    /* NULL, or: called before the process makes room for a successor. Requests may still be served. */
+    void (*leaves)(void *arg);
     void *arg;
     bool no_resend; /* behave as on a kernel without FUSE_NOTIFY_RESEND (tests) */
 };
@@ -123,6 +125,10 @@ void gfs_fuse_forget(struct gfs_fuse *fuse, const uint64_t *nodes, size_t n);
 /* Whether a write in flight fails if this process is killed, because the kernel lacks FUSE_NOTIFY_RESEND. Any thread, from the
  * call of `begins` on. */
 bool gfs_fuse_kill_fails_writes(const struct gfs_fuse *fuse);
+
+/* Memory of the backend's own that its successor gets as it was left, zeros at first. NULL: there is no keeper, or the mount has
+ * cluster locks. From the call of `begins` on. */
+void *gfs_fuse_kept_memory(const struct gfs_fuse *fuse, size_t *out_size);
 
 /* Tells the keeper why this process cannot serve; call it instead of gfs_fuse_run. Without a keeper
  * it does nothing. */
