@@ -219,15 +219,22 @@ int gfs_writer_set_attributes(struct gfs_writer *w,
                               Goosefs__V1__SetAttributesResponse **out, int64_t deadline,
                               struct gfs_err *err)
 {
+    /* No report with the former date may follow: a successor takes the masters' date for the one that was set. */
+    const bool dates = request->set_mtime && request->dated;
+    pthread_mutex_t *telling gfs_auto_mutex = dates ? gfs_lock(&w->telling) : NULL;
     int rc = GFSI_NOT_DELEGATED;
 
     if (w->client->lease != NULL && !w->flushed) {
         w->defers = true;
         rc = gfsi_delegation_defer(w->client->lease->delegation, request, out, deadline, err);
     }
-    return rc != GFSI_NOT_DELEGATED
-               ? rc
-               : gfs_client_set_attributes(w->client, request, out, deadline, err);
+    if (rc == GFSI_NOT_DELEGATED) {
+        rc = gfs_client_set_attributes(w->client, request, out, deadline, err);
+    }
+    if (rc == 0 && dates) {
+        gfs_writer_set_mtime(w, request->mtime_ms, request->mtime_ns);
+    }
+    return rc;
 }
 
 int gfs_writer_flush(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)

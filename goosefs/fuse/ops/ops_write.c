@@ -442,6 +442,10 @@ int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
         if (rc == 0 && change->set_mtime) {
             gfsi_fuse_writer_set_mtime(&fuse->inodes, w, change->mtime_ms, change->mtime_ns);
             gfsi_fuse_writer_changes(&fuse->inodes, w, true);
+            /* The takeover may have reported its own date, and the masters do not apply this change twice. */
+            if (gfsi_fuse_worker_self()->again) {
+                (void)fuse->inodes.writing->flush(ctx, w->writer);
+            }
         }
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }

@@ -28,10 +28,15 @@ void FakeMaster::Start()
     ASSERT_EQ(gfs_rpc_server_listen(server_, address.c_str(), nullptr, 0, &port_, &err), 0)
         << err.text;
     const gfs_rpc_method meta[] = {{"GetMasterInfo", GetMasterInfo}, {nullptr, nullptr}};
-    const gfs_rpc_method fs[] = {{"GetStatus", GetStatus}, {"ListStatus", ListStatus},
-                                 {"Mount", Mount},         {"WriteProgress", WriteProgress},
-                                 {"OpenWrite", OpenWrite}, {"Persist", Persist},
-                                 {"Lookup", Lookup},       {"Lease", Lease},
+    const gfs_rpc_method fs[] = {{"GetStatus", GetStatus},
+                                 {"ListStatus", ListStatus},
+                                 {"Mount", Mount},
+                                 {"WriteProgress", WriteProgress},
+                                 {"SetAttributes", SetAttributes},
+                                 {"OpenWrite", OpenWrite},
+                                 {"Persist", Persist},
+                                 {"Lookup", Lookup},
+                                 {"Lease", Lease},
                                  {nullptr, nullptr}};
     const gfs_rpc_method workers[] = {
         {"ListWorkers", ListWorkers}, {"FindBlock", FindBlock}, {nullptr, nullptr}};

@@ -74,8 +74,10 @@ struct FakeCluster {
         bool left;
     };
     std::vector<Progress> progress;
-    int refused_closes = 0;               // so many of the next ones find that the file is not open
-    std::string replace_ticket = "write"; // of the session that `replace` begins
+    int refused_closes = 0; // so many of the next ones find that the file is not open
+    int64_t mtime_ms = 0;   // as last reported or set
+    std::function<void()> on_set_attributes; // before the answer
+    std::string replace_ticket = "write";    // of the session that `replace` begins
     std::vector<uint64_t> replacements;
     std::vector<uint64_t> written_on; // says GetStatus
     std::atomic<int> lists{0};        // of workers that were asked for
@@ -126,6 +128,7 @@ class FakeMaster
     static void WriteProgress(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void OpenWrite(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Persist(gfs_rpc_call *, const ProtobufCMessage *, void *);
+    static void SetAttributes(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Lookup(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Lease(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void ListWorkers(gfs_rpc_call *, const ProtobufCMessage *, void *);

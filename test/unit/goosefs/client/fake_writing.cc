@@ -25,6 +25,7 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
             gfs_rpc_fail(call, GFS_EPRECONDITION, "the file is not open");
             return;
         }
+        self->cluster_->mtime_ms = r->mtime_ms;
         workers.assign(r->workers, r->workers + r->n_workers);
         self->cluster_->progress.push_back(
             {r->opens != 0, r->closes != 0, r->replace != 0, r->length, workers, r->left != 0});
@@ -46,6 +47,26 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
     grant.copies = 2;
     response.info = &info;
     response.write = r->replace ? &grant : nullptr;
+    gfs_rpc_reply(call, &response.base);
+}
+
+void FakeMaster::SetAttributes(gfs_rpc_call *call, const ProtobufCMessage *request, void *user)
+{
+    auto *self = static_cast<FakeMaster *>(user);
+    const auto *r = reinterpret_cast<const Goosefs__V1__SetAttributesRequest *>(request);
+    Goosefs__V1__SetAttributesResponse response = GOOSEFS__V1__SET_ATTRIBUTES_RESPONSE__INIT;
+    std::function<void()> hook;
+    if (self->Refuse(call, true)) {
+        return;
+    }
+    {
+        std::lock_guard<std::mutex> guard(self->cluster_->mutex);
+        self->cluster_->mtime_ms = r->mtime_ms;
+        hook.swap(self->cluster_->on_set_attributes);
+    }
+    if (hook) {
+        hook();
+    }
     gfs_rpc_reply(call, &response.base);
 }
 

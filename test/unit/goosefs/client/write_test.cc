@@ -1,5 +1,8 @@
 #include "unit/goosefs/client/write_fixture.h"
 
+#include <future>
+#include <thread>
+
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -87,6 +90,33 @@ TEST_F(WriteTest, WhatIsWrittenIsAtAllWorkersWhenTheCallReturns)
     gfs_writer_stat(writer_, &state);
     EXPECT_EQ(state.length, 11u);
     EXPECT_GT(state.mtime_ms, 0);
+}
+
+TEST_F(WriteTest, AReportBesideAChangeOfTheDateDoesNotUndoIt)
+{
+    Goosefs__V1__SetAttributesRequest request = GOOSEFS__V1__SET_ATTRIBUTES_REQUEST__INIT;
+    Goosefs__V1__SetAttributesResponse *response = nullptr;
+    std::promise<void> applied;
+    const std::future<void> was_applied = applied.get_future();
+
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("hello", 0), 0) << err_.text;
+    {
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.on_set_attributes = [&] { applied.set_value(); };
+    }
+    std::thread reporter([&] {
+        was_applied.wait_for(std::chrono::minutes(1));
+        EXPECT_EQ(gfs_writer_report(writer_, 0, nullptr), 0);
+    });
+    request.set_mtime = request.dated = true;
+    request.mtime_ms = 1000;
+    EXPECT_EQ(gfs_writer_set_attributes(writer_, &request, &response, 0, &err_), 0) << err_.text;
+    reporter.join();
+    goosefs__v1__set_attributes_response__free_unpacked(response, nullptr);
+
+    std::lock_guard<std::mutex> guard(cluster_.mutex);
+    EXPECT_EQ(cluster_.mtime_ms, 1000);
 }
 
 TEST_F(WriteTest, WorkersThatInheritTheFileGetOnlyWhatIsAppended)
