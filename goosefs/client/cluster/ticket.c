@@ -16,7 +16,9 @@ struct gfsi_client_ticket *gfsi_client_ticket_new(const ProtobufCBinaryData *dat
         ticket->refs = 1;
         ticket->n_workers = 0;
         ticket->len = (uint16_t)data->len;
-        memcpy(ticket->data, data->data, data->len);
+        if (data->len > 0) {
+            memcpy(ticket->data, data->data, data->len);
+        }
     }
     return ticket;
 }

@@ -34,7 +34,9 @@ static int set(struct gfs_arena *arena, Goosefs__V1__MountEntry *entry, const ch
         }
 
         goosefs__v1__mount_entry__properties_entry__init(p);
-        memcpy(all, entry->properties, entry->n_properties * sizeof(property *));
+        if (entry->n_properties > 0) {
+            memcpy(all, entry->properties, entry->n_properties * sizeof(property *));
+        }
         all[entry->n_properties++] = p;
         entry->properties = all;
     }

@@ -155,7 +155,9 @@ static int progress_of_copy(struct gfsi_master_request *r, const struct gfsi_mas
         writer.at.writer = q->writer;
         writer.at.proof = gfsi_master_proof(q->proof);
         writer.at.n = q->n_workers;
-        memcpy(writer.at.workers, q->workers, q->n_workers * sizeof(q->workers[0]));
+        if (q->n_workers > 0) {
+            memcpy(writer.at.workers, q->workers, q->n_workers * sizeof(q->workers[0]));
+        }
     }
 
     rc = gfsi_master_write_hear(r, &writer, q->replace);

@@ -288,7 +288,9 @@ static void take_part(struct gfsi_worker_loads *loads, const Goosefs__V1__LoadPa
     part->spares = given->spares;
     part->at = given->offset;
     part->end = given->offset + given->length;
-    memcpy(part->ticket, given->ticket.data, given->ticket.len);
+    if (given->ticket.len > 0) {
+        memcpy(part->ticket, given->ticket.data, given->ticket.len);
+    }
 
     int rc = read_ticket(loads, part, given->ticket.len, &err);
 

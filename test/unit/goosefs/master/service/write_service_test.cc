@@ -299,6 +299,16 @@ TEST_F(Writers, a_file_of_the_origin_is_copied_before_it_changes)
     EXPECT_FALSE(now->write->copy);
 }
 
+TEST_F(Writers, a_new_leader_finds_workers_for_a_copy_that_has_lost_all)
+{
+    const uint64_t old = Node("/m/old");
+    const Reply heard =
+        edit.WriteProgress(old, UINT64_C(7) << 32 | 5, {.replace = true, .node = old});
+    ASSERT_EQ(heard.code, 0) << heard.text;
+    EXPECT_GT(heard.As<Goosefs__V1__WriteProgressResponse>()->write->n_workers, 0U);
+    EXPECT_EQ(edit.OpenWrite(old, 8).code, GFS_EBUSY);
+}
+
 TEST_F(Writers, who_gives_up_a_copy_lets_the_next_one_write)
 {
     const uint64_t old = Node("/m/old");
