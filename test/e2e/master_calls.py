@@ -2,6 +2,8 @@
 
 import errno
 import os
+import shutil
+import subprocess
 import sys
 from pathlib import Path
 
@@ -89,6 +91,25 @@ def pending_changes_show_in_an_open():
         assert len(os.listdir(path)) == n + 1
 
 
+def removal_asks_for_whole_subtrees():
+    """The tree has more directories than one request gets."""
+    branches = 100
+    for attempt in range(ATTEMPTS):
+        top = FIRST / f"tree-{attempt}"
+        for n in range(branches):
+            (top / f"{n}/include/module").mkdir(parents=True)
+            (top / f"{n}/include/module/header").touch()
+        # This ends the delegation.
+        subprocess.run(["goosefs", "fs", "persist", "/"], check=True)
+        assert len(list(top.rglob("header"))) == branches
+        before = calls("Delegate")
+        shutil.rmtree(top)
+        count = calls("Delegate") - before
+        if 0 < count < branches // 4:
+            return
+    sys.exit(f"{count} calls of Delegate for {branches} branches")
+
+
 def xattrs_show_at_once():
     (FIRST / "marked").mkdir()
     (FIRST / "marked/file").write_text("text")
@@ -110,6 +131,7 @@ expect_few("GetXattr", has_no_xattrs)
 expect_few("GetXattr", read_and_list)
 expect_few("SetAttributes", copy_with_xattr)
 pending_changes_show_in_an_open()
+removal_asks_for_whole_subtrees()
 xattrs_show_at_once()
 (FIRST / "marked").rename(FIRST / "renamed")
 assert all(map(calls, ("Rename", "Batch", "GetXattr", "OpenWrite"))), (

@@ -90,12 +90,14 @@ struct subtree {
     size_t n;
 };
 
+/* Depth first: the limit then leaves a few whole subtrees for later requests, instead of the leaves of all. */
 static bool add_to_subtree(void *arg, uint64_t dir)
 {
     struct subtree *s = arg;
 
     if (s->n < GFS_DELEGATION_MORE_MAX && dir != s->asked && !gfsi_delegation_has(s->d, dir)) {
         s->dirs[s->n++] = dir;
+        gfsi_names_subdirs(s->d->lease->names, dir, add_to_subtree, s);
     }
     return s->n < GFS_DELEGATION_MORE_MAX;
 }
@@ -109,9 +111,6 @@ static void find_subtree(struct gfsi_delegation *d, uint64_t dir, struct subtree
     gfsi_names_subdirs(names, dir, add_to_subtree, out);
     if (gfsi_delegation_has(d, parent)) {
         gfsi_names_subdirs(names, parent, add_to_subtree, out);
-    }
-    for (size_t i = 0; i < out->n && out->n < GFS_DELEGATION_MORE_MAX; i++) {
-        gfsi_names_subdirs(names, out->dirs[i], add_to_subtree, out);
     }
 }
 
