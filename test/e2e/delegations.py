@@ -286,6 +286,39 @@ def never_deferred(tree):
         os.close(fd)
 
 
+def deferred_only_if_created(tree):
+    """Any other writer may be a successor's, for a file that nobody will close."""
+    fd, other = defer_attributes(tree)
+    send(signal.SIGCONT, masters())
+    os.close(fd)
+    file = FIRST / other.relative_to(SECOND)
+    for mode in (0o755, 0o775, 0o777):
+        fd = os.open(file, os.O_WRONLY)
+        os.write(fd, b"edit")
+        for _ in range(2):
+            file.with_name("probe").mkdir()
+            file.with_name("probe").rmdir()
+        os.fstat(fd)
+        assert not returns_without(
+            [*masters(), *workers()], lambda fd=fd, mode=mode: os.fchmod(fd, mode)
+        )
+        os.close(fd)
+
+
+def deferred_beyond_writer(tree):
+    """The idle writer ends during an outage. Needs a short goosefs.user.rpc.retry.max.duration."""
+    fd, other = defer_attributes(tree, b"")
+    log = STATE / "first.log"
+    eventually("the writer ends", lambda: "not closed properly" in log.read_text())
+    try:
+        os.close(fd)
+        sys.exit("close succeeded although only the client has the changes")
+    except OSError as error:
+        assert error.errno in (errno.EHOSTUNREACH, errno.ETIMEDOUT), error
+    send(signal.SIGCONT, masters())
+    eventually("the other node has the attributes", lambda: is_restored(other))
+
+
 def synced_directory(tree):
     thread = threading.Thread(target=os.fsync, args=(tree.fd,))
     thread.start()

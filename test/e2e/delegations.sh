@@ -1,4 +1,5 @@
 # What the cases on delegations share: two mounts of a directory, WORKERS [2] workers, and the steps of delegations.py.
+# RETRY: how long calls wait for the masters.
 # shellcheck shell=bash
 
 . script/lib/writable.sh
@@ -16,4 +17,4 @@ run_steps() {
 }
 
 mkdir -p "$ORIGIN"
-start_writable --workers "${WORKERS:-2}" "file://$ORIGIN"
+start_writable --workers "${WORKERS:-2}" ${RETRY:+--property "goosefs.user.rpc.retry.max.duration=$RETRY"} "file://$ORIGIN"

@@ -21,7 +21,7 @@
  * record, a uint64_t, and then the SetAttributesRequest. */
 struct gfsi_deferred_memory {
     uint64_t bounds;  /* of the entries that count: start << 32 | end. Written last */
-    int64_t added_ns; /* when the last one was; monotonic */
+    int64_t known_ns; /* when a client last knew of them; monotonic */
     uint8_t entries[];
 };
 
@@ -32,11 +32,14 @@ struct gfsi_deferred {
     bool stopped;
 };
 
-/* Older entries have outlived a client that did not know them, and would undo its changes. */
+/* Entries that no client has known for longer have outlived a client of an earlier release, and would undo its changes. */
 #define GFSI_DEFERRED_KEPT_NS (INT64_C(600) * 1000000000)
 
 /* `memory`: NULL, or aligned for a uint64_t, and zeros or as a predecessor has left it. `now`: monotonic ns. */
 void gfsi_deferred_init(struct gfsi_deferred *d, void *memory, size_t size, int64_t now);
+
+/* While the masters are away, at intervals far below GFSI_DEFERRED_KEPT_NS. */
+void gfsi_deferred_renew(struct gfsi_deferred *d, int64_t now);
 
 /* Whether a change may be lost with its node, or come late. It must not protect later writes, nor set a set-ID bit. */
 bool gfsi_deferred_is_harmless(const Goosefs__V1__FileInfo *file,

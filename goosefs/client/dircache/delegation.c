@@ -325,6 +325,7 @@ static void *run(void *arg)
         const int rc = ends ? gfsi_delegation_end(d, now + STOP_NS, NULL)
                             : gfsi_delegation_flush(d, now + STOP_NS, NULL);
         pthread_mutex_lock(mutex);
+        gfsi_deferred_renew(&d->deferred, gfs_clock_mono());
         if (rc != 0 && !d->stop) {
             gfs_cond_wait(&d->changed, mutex, gfs_clock_mono() + RETRY_NS);
         }
@@ -376,6 +377,13 @@ void gfsi_delegation_stop(struct gfsi_delegation *d)
     if (joins) {
         pthread_join(d->thread, NULL);
     }
+}
+
+int gfs_client_flush_deferred(struct gfs_client *client, int64_t deadline, struct gfs_err *err)
+{
+    return client->lease != NULL
+               ? gfsi_delegation_commit_deferred(client->lease->delegation, deadline, err)
+               : 0;
 }
 
 void gfs_client_stop_deferring(struct gfs_client *client)

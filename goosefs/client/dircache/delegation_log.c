@@ -388,7 +388,12 @@ static int send_batch(struct gfsi_delegation *d, bool ends, int64_t deadline, st
     int rc = gfsi_client_ask_masters(lease->client, GFS_CLIENT_METHOD_batch, &request.base,
                                      (ProtobufCMessage **)&response, deadline, err);
 
+    /* An exchange in flight may yet log deferred changes, and acknowledge later ones that their repeat would undo. */
+    pthread_mutex_t *logging = rc == 0 && response->ended ? gfs_lock(&d->logging) : NULL;
     pthread_mutex_lock(&lease->mutex);
+    if (logging != NULL) {
+        pthread_mutex_unlock(logging);
+    }
     if (request.delegation == 0) {
         if (rc == 0 && response->incomplete) {
             note_loss(d);

@@ -8,7 +8,7 @@
  * A record is acknowledged when all workers of the delegation have it, or the journal has (but see deferred_priv.h). Whatever is
  * asked of the masters waits until they have the records that may matter, so the names cache may forget anything at any time.
  *
- * Thread: any, and one more that sends batches. Locks are taken in this order: `acquiring`, `logging` or `sending`, the lease's
+ * Thread: any, and one more that sends batches. Locks are taken in this order: `acquiring`, `sending`, `logging`, the lease's
  * mutex. */
 #ifndef GFSI_DELEGATION_PRIV_H
 #define GFSI_DELEGATION_PRIV_H

@@ -324,6 +324,7 @@ int gfs_writer_open(struct gfs_client *client, const Goosefs__V1__FileInfo *info
     }
 
     w->opened = !grant->copy;
+    w->awaits_close = from == GFS_WRITER_CREATED;
     if (from == GFS_WRITER_CREATED) { /* the masters have just named all that live */
         w->ask_again = gfs_clock_mono() + GFSI_ASK_AGAIN_NS;
     }

@@ -94,15 +94,15 @@ struct gfs_writer {
     pthread_mutex_t filling;
     pthread_mutex_t turn;
     pthread_mutex_t telling;
-    atomic_uint callers; /* that wait for `turn` */
-    atomic_bool renewed; /* the copies have tickets of a session that no worker has begun */
-    atomic_bool begun;   /* a change has succeeded, so a copy in doubt means a later reboot */
-    atomic_bool flushed; /* a program has closed the file, and may not do so again */
-    atomic_bool defers;  /* a change of attributes may have been deferred */
-    int64_t full_until;  /* under `turn`: room was waited for in vain, and is not before */
-    int64_t acked_at;    /* the same: when the copies last acknowledged a change */
-    bool untold;         /* the same: the masters don't know that a copy lacks something */
-    bool ragged;         /* the same: copies may have bytes of a failed change behind the end */
+    atomic_uint callers;      /* that wait for `turn` */
+    atomic_bool renewed;      /* the copies have tickets of a session that no worker has begun */
+    atomic_bool begun;        /* a change has succeeded, so a copy in doubt means a later reboot */
+    atomic_bool awaits_close; /* the program that has created the file has yet to close it */
+    atomic_bool defers;       /* a change of attributes may have been deferred */
+    int64_t full_until;       /* under `turn`: room was waited for in vain, and is not before */
+    int64_t acked_at;         /* the same: when the copies last acknowledged a change */
+    bool untold;              /* the same: the masters don't know that a copy lacks something */
+    bool ragged;   /* the same: copies may have bytes of a failed change behind the end */
     bool unfenced; /* the same: a copy's worker may still carry out a change that has timed out */
     bool brings;   /* the same: the file's present bytes are on their way to the workers */
     bool brought;  /* the same: the workers have some of these bytes */

@@ -224,7 +224,7 @@ int gfs_writer_set_attributes(struct gfs_writer *w,
     pthread_mutex_t *telling gfs_auto_mutex = dates ? gfs_lock(&w->telling) : NULL;
     int rc = GFSI_NOT_DELEGATED;
 
-    if (w->client->lease != NULL && !w->flushed) {
+    if (w->client->lease != NULL && w->awaits_close) {
         w->defers = true;
         rc = gfsi_delegation_defer(w->client->lease->delegation, request, out, deadline, err);
     }
@@ -239,7 +239,7 @@ int gfs_writer_set_attributes(struct gfs_writer *w,
 
 int gfs_writer_flush(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
-    w->flushed = true;
+    w->awaits_close = false;
     pthread_mutex_lock(&w->mutex);
     if (!w->tells_holes && gfsi_holes_bytes(&w->holes, w->state.length) > 0) {
         w->tells_holes = true;
@@ -248,9 +248,7 @@ int gfs_writer_flush(struct gfs_writer *w, int64_t deadline, struct gfs_err *err
     pthread_mutex_unlock(&w->mutex);
 
     const int rc = gfs_writer_report(w, deadline, err);
-    return rc == 0 && w->defers
-               ? gfsi_delegation_commit_deferred(w->client->lease->delegation, deadline, err)
-               : rc;
+    return rc == 0 && w->defers ? gfs_client_flush_deferred(w->client, deadline, err) : rc;
 }
 
 int gfsi_writer_finish(struct gfs_writer *w, enum gfs_data_type type, int64_t deadline,

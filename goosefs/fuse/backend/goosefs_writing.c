@@ -359,6 +359,15 @@ static int backend_sync_names(void *ctx)
     return rc == 0 ? 0 : fail("sync names", rc, &err);
 }
 
+static int backend_flush_attributes(void *ctx)
+{
+    const struct gfsi_fuse_goosefs_backend *b = ctx;
+    struct gfs_err err = GFS_ERR_INIT;
+    int rc = gfs_client_flush_deferred(b->client, 0, &err);
+
+    return rc == 0 ? 0 : fail("flush attributes", rc, &err);
+}
+
 static int64_t backend_tell_name(void *ctx, const struct gfs_fuse_attr *attr)
 {
     const struct gfsi_fuse_goosefs_backend *b = ctx;
@@ -502,6 +511,7 @@ const struct gfs_fuse_write_ops gfsi_fuse_goosefs_write_ops = {
     .keep_locks = gfsi_fuse_goosefs_keep_locks,
     .sync_file = gfsi_fuse_goosefs_sync_file,
     .sync_names = backend_sync_names,
+    .flush_attributes = backend_flush_attributes,
     .changed_since = backend_changed_since,
     .tell_name = backend_tell_name,
     .next_hole = backend_next_hole_written,

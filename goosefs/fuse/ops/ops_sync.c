@@ -36,6 +36,8 @@ static int flush(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t handle)
         if (w != NULL) {
             rc = report(fuse, w, fuse->inodes.writing->flush);
             gfsi_fuse_writer_put(&fuse->inodes, w);
+        } else if (fuse->inodes.writing->flush_attributes != NULL) {
+            rc = fuse->inodes.writing->flush_attributes(fuse->config.backend.ctx);
         }
     }
     rc = rc == 0 ? gfsi_fuse_writer_take_lost(&fuse->inodes, node, gfsi_fuse_handle_serial(handle))

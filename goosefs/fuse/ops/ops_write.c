@@ -435,6 +435,10 @@ int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
     struct gfs_fuse_change asked = *change;
 
+    /* A later drain would date the file anew for a moment, which a report might catch. A refusal reaches the next write or close. */
+    if (w != NULL && change->set_mtime) {
+        (void)gfsi_fuse_writer_drain(&fuse->inodes, w);
+    }
     asked.writer = w != NULL ? w->writer : NULL;
     int rc = fuse->inodes.writing->change(ctx, gfsi_fuse_backend_node(fuse, node), &asked, &attr);
 

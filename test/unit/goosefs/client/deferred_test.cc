@@ -78,8 +78,17 @@ TEST_F(Deferred, AMuchLaterSuccessorDropsThem)
     ASSERT_TRUE(Add(1));
     Restart(GFSI_DEFERRED_KEPT_NS);
     EXPECT_EQ(Repeated(), Ids{1});
-    Restart(GFSI_DEFERRED_KEPT_NS + 1);
+    Restart(2 * GFSI_DEFERRED_KEPT_NS + 1);
     EXPECT_EQ(Repeated(), Ids{});
+}
+
+TEST_F(Deferred, TheyOutlastAnOutageOfAnyLength)
+{
+    ASSERT_TRUE(Add(1));
+    gfsi_deferred_renew(&deferred_, 10 * GFSI_DEFERRED_KEPT_NS);
+    Restart(11 * GFSI_DEFERRED_KEPT_NS);
+    Restart(12 * GFSI_DEFERRED_KEPT_NS);
+    EXPECT_EQ(Repeated(), Ids{1});
 }
 
 TEST_F(Deferred, AnotherLogSaysNothingAboutOrphans)

@@ -82,6 +82,9 @@ bool gfs_client_changed_since(struct gfs_client *client, uint64_t inode_id, int6
  * GFS_EIO, once: some of them are lost. */
 int gfs_client_flush(struct gfs_client *client, int64_t deadline, struct gfs_err *err);
 
+/* Returns when the workers or the masters have all deferred changes of attributes (gfs_writer_set_attributes). */
+int gfs_client_flush_deferred(struct gfs_client *client, int64_t deadline, struct gfs_err *err);
+
 /* Before the process ends, since its successor may be a release that does not know `deferred`. What neither workers nor
  * masters take stays there. */
 void gfs_client_stop_deferring(struct gfs_client *client);

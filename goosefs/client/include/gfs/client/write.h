@@ -76,8 +76,8 @@ void gfs_writer_stat(struct gfs_writer *writer, struct gfs_writer_state *out);
 void gfs_writer_next_hole(struct gfs_writer *writer, uint64_t offset, uint64_t *out_start,
                           uint64_t *out_end);
 
-/* gfs_client_set_attributes for the writer's file. Under a delegation, and before the writer's first flush, the change may not wait
- * for the workers: it survives this process by gfs_lease_opts.deferred, and its machine from the next flush, sync or close on. */
+/* gfs_client_set_attributes for the writer's file. Under a delegation, and before a created file's first flush, the change may not
+ * wait for the workers: it survives this process by gfs_lease_opts.deferred, and its machine from the next flush, sync or close on. */
 int gfs_writer_set_attributes(struct gfs_writer *writer,
                               const Goosefs__V1__SetAttributesRequest *request,
                               Goosefs__V1__SetAttributesResponse **out, int64_t deadline,

@@ -149,6 +149,8 @@ struct gfs_fuse_write_ops {
 
     /* NULL, or: returns when all names and attributes that were changed so far are on disk. */
     int (*sync_names)(void *ctx);
+    /* NULL, or: as `flush`, for changes of attributes that were made through a writer that has ended since. */
+    int (*flush_attributes)(void *ctx);
     /* NULL, or: for how long the kernel may believe the only name of an object that it is about to get. Must not wait. */
     int64_t (*tell_name)(void *ctx, const struct gfs_fuse_attr *attr);
     /* As in gfs_fuse_backend_ops. Must not wait. */
