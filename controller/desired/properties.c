@@ -238,6 +238,10 @@ void gfsi_plan_properties_client(struct gfsi_plan_build *b, struct gfs_kvs *out)
     if (b->plan->writable) {
         gfsi_plan_kvs_put(b, out, "goosefs.fuse.writable", "true");
     }
+    /* No node plugin holds programs back there. Between two attempts to mount, they would write into the bare directory. */
+    if (b->facts->pods_dir[0] != '\0') {
+        gfsi_plan_kvs_put(b, out, "goosefs.fuse.start.masters.required", "false");
+    }
     gfsi_plan_kvs_put(b, out, "goosefs.user.file.replication.max",
                       gfsi_plan_textf(b, "%d", runtime->data_replicas));
     put_owner(b, out);

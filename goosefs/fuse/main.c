@@ -120,16 +120,26 @@ static int find_root(struct app *app, const char *path, uint64_t *out_ino, struc
 {
     int64_t timeout = gfs_cfg_duration(app->cfg, "goosefs.fuse.start.timeout");
     bool first = gfs_fuse_generation() == 1;
+    const bool is_root = strcmp(path, "/") == 0;
 
-    if (!first && strcmp(path, "/") == 0) {
+    if (!first && is_root) {
         *out_ino = 1;
         return 0;
     }
     if (first) {
         gfs_client_want_certificates(app->client);
     }
-    return gfsi_fuse_goosefs_resolve(app->client, path, first ? gfs_clock_mono() + timeout : 0,
-                                     out_ino, err);
+
+    const int rc = gfsi_fuse_goosefs_resolve(app->client, path,
+                                             first ? gfs_clock_mono() + timeout : 0, out_ino, err);
+
+    if (is_root && gfs_err_retryable(rc) &&
+        !gfs_cfg_bool(app->cfg, "goosefs.fuse.start.masters.required")) {
+        gfs_warn("fuse", "serving without masters", "error=%s", GFS_Q(gfs_err_text(err, rc)));
+        *out_ino = 1;
+        return 0;
+    }
+    return rc;
 }
 
 static void forget(void *arg, const uint64_t *nodes, size_t n)
