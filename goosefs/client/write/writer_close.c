@@ -95,6 +95,8 @@ int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err
     deadline = gfsi_client_deadline(w->client, deadline);
     const uint64_t queued = queue_close(w);
     int rc = queued != 0 ? 0 : gfsi_writer_finish(w, GFS_DATA_CLOSE, deadline, err);
+    /* Full workers have all acknowledged bytes, and an empty file needs no copy. The file must not stay open for a minute. */
+    rc = rc == GFS_ENOSPC ? 0 : rc;
     gfsi_writers_remove(w); /* nothing is reported for it any more but: */
     rc = rc < 0 ? rc : report_close(w, deadline, err);
     if (queued != 0 && !gfsi_delegation_has_sent_close(w->client->lease->delegation, queued)) {

@@ -395,6 +395,17 @@ TEST_F(WriteTest, NoSpaceReachesTheCallerAtTheWrite)
     EXPECT_EQ(Read(10, 0), "abcdef");
 }
 
+TEST_F(WriteTest, AFileThatNoWorkerHasRoomForIsClosed)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    workers_[0]->write_status = GFS_ENOSPC;
+    workers_[1]->write_status = GFS_ENOSPC;
+    EXPECT_EQ(Write("abc", 0), GFS_ENOSPC);
+    ASSERT_EQ(Close(), 0) << err_.text;
+    EXPECT_TRUE(Progress().back().closes);
+    EXPECT_EQ(Progress().back().length, 0u);
+}
+
 TEST_F(WriteTest, AWorkerWithoutRoomHoldsNobodyUp)
 {
     ASSERT_EQ(Open(), 0) << err_.text;
