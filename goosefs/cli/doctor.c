@@ -23,6 +23,7 @@
 #define DAY_MS     (24 * INT64_C(3600000))
 #define SHOWN_MAX  20 /* of one kind; the others are counted */
 #define CERT_BYTES 65536
+#define ROOM_MIN   (1 << 20) /* bytes that a worker can take after eviction */
 
 enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
 
@@ -50,6 +51,8 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
       "Correct the Secret or the mount's options.")                                                \
     X(CACHE, STORAGE, "cache-too-small", "The cache is too small",                                 \
       "Enlarge the caches, or add workers.")                                                       \
+    X(FULL, STORAGE, "worker-full", "A worker is full",                                            \
+      "Free space on its disk, enlarge its cache, or let write-back catch up.")                    \
     X(PINS, STORAGE, "pins-not-cached", "Pinned files are not cached",                             \
       "Fix that error, or unpin something.")                                                       \
     X(VERSIONS, CONFIGURATION, "versions-differ", "Versions differ", "Upgrade the older process.") \
@@ -257,6 +260,10 @@ static void check_workers(struct doctor *d, const struct gfsi_cli_cluster *c)
         staying += w->live && !w->decommissioned;
         if (!w->live && !w->leaving && !w->decommissioned) {
             found(d, WORKER, c->workers_ms - w->heartbeat_age_ms, "worker %s is lost", w->host);
+        }
+        if (w->live && w->has_room && w->room < ROOM_MIN) {
+            found(d, FULL, 0, "worker %s has room for %" PRIu64 " KiB of writes", w->host,
+                  w->room >> 10);
         }
         if (w->live && w->kept_s != 0) {
             found(d, CACHE, 0, "worker %s evicts data that was read %u min ago", w->host,
