@@ -22,14 +22,15 @@
 #define HOLE_NS     (5 * GFS_NS_PER_S) /* without an answer, lseek(2) finds no hole */
 #define LOOKS_MAX   16 /* for one open, while others replace the file again and again */
 
-/* Who made a file on a mount that can be written is known by number. */
+/* A stored owner is a number. On a read-only mount, a configured owner overrides it. */
 static uint32_t owner_of(const struct gfsi_fuse_goosefs_backend *b, const char *name,
                          uint32_t otherwise)
 {
     uint64_t number;
 
-    return b->number != 0 && gfs_parse_u64(name, UINT32_MAX, &number) == 0 ? (uint32_t)number
-                                                                           : otherwise;
+    return (b->number != 0 || otherwise == 0) && gfs_parse_u64(name, UINT32_MAX, &number) == 0
+               ? (uint32_t)number
+               : otherwise;
 }
 
 void gfsi_fuse_goosefs_attr(const struct gfsi_fuse_goosefs_backend *b,

@@ -26,3 +26,17 @@ restart --option goosefs.underfs.default.mode=0750 --option goosefs.underfs.defa
 expect "the mode and the owner" test "$(stat -c '%a %u:%g' "$MNT"/{.,tools,tools/say} | sort -u)" = "750 1000:50"
 expect "a program from the bucket" test "$(as_user "$MNT/tools/say")" = hello
 expect "an end" goosefs down --volumes
+
+# A read-only dataset has the stored owners, too, unless it has an owner of its own.
+mock '{"objects": {"private": {"body": "p", "headers": {"x-amz-meta-mode": "33152", "x-amz-meta-uid": "1000", "x-amz-meta-gid": "50"}}}}'
+start_read_only() {
+    expect "a read-only data set" goosefs up --detach --option "fs.s3a.endpoint=$MOCK" --option fs.s3a.access.key=testkey \
+        --option fs.s3a.secret.key=testsecret --option goosefs.underfs.s3.read.attributes=always "$@" s3://data/ "$MNT"
+}
+start_read_only
+expect "the stored owner" test "$(stat -c '%a %u:%g' "$MNT/private")" = "600 1000:50"
+expect "a read by the owner" as_user cat "$MNT/private"
+expect "an end" goosefs down --volumes
+start_read_only --property goosefs.fuse.uid=7 --property goosefs.fuse.gid=8
+expect "the dataset's owner" test "$(stat -c '%a %u:%g' "$MNT/private")" = "600 7:8"
+expect "an end" goosefs down --volumes
