@@ -77,7 +77,8 @@ static int move_is_gone(struct gfsi_master_job *job, bool directory)
     return 0;
 }
 
-/* Whether a file may get its name at the origin. *to: what it replaces; its type is 0 if nothing is there. */
+/* Whether a file may get its name at the origin. *to: what it replaces; its type is 0 if nothing is there. 1: an unknown object
+ * with the file's bytes. */
 static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *from,
                        struct gfs_ufs_stat *to)
 {
@@ -95,9 +96,13 @@ static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *f
 
     rc = is_expected(job, step->work.to, to);
 
-    /* In a bucket, it may be the copy of a master that died before it said so. */
-    if (rc == 0 && step->again && (step->at_bucket || !step->renames)) {
+    /* In a bucket, it may be the copy of a master that died before it said so. Elsewhere a look's copy would take the mode and
+     * owner of the other file. */
+    if (rc == 0 && step->again &&
+        (step->looks ? step->at_bucket && step->policy != GFSI_FAIL
+                     : step->at_bucket || !step->renames)) {
         rc = gfsi_master_same_bytes(job, from, to);
+        return rc != 0 ? rc : gfsi_master_conflict(job, to->version);
     }
 
     return rc != 0 ? (rc < 0 ? rc : 0) : gfsi_master_conflict(job, to->version);
@@ -154,7 +159,8 @@ static int move_file(struct gfsi_master_job *job)
     }
 
     rc = check_place(job, &from, &to);
-    if (rc != 0 || step->looks) {
+    /* The attempt after a look compares no bytes, so the look itself replaces an object that has the same ones. */
+    if (rc < 0 || (rc == 0 && step->looks)) {
         return rc != 0 ? rc : GFS_EABORTED; /* nothing is in the way any more: again */
     }
 
@@ -187,8 +193,8 @@ static int move_rclone_link(struct gfsi_master_job *job)
     struct gfs_ufs_stat to;
     const int rc = check_place(job, &from, &to);
 
-    return rc != 0 ? rc
-                   : gfsi_master_rclone_link_move(job, job->step->work.aside ? NULL : to.version);
+    return rc < 0 ? rc
+                  : gfsi_master_rclone_link_move(job, job->step->work.aside ? NULL : to.version);
 }
 
 static size_t path_max_of(const struct gfs_ufs_write_limits *limits)

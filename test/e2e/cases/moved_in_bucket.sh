@@ -67,3 +67,8 @@ rm "$MNT/ward/sixth/a"
 wait_for 20 "the removal at the old place" lacks fifth/a
 mock '{"faults": []}'
 wait_for 60 "the directory without the removed file" has_objects "$others ward/sixth/z"
+
+# Another program has copied a file to the name that it gets.
+mock '{"objects": {"ward/sixth/y": {"copy_of": "ward/sixth/z"}}}'
+mv "$MNT/ward/sixth/z" "$MNT/ward/sixth/y"
+wait_for 40 "the rename" has_objects "$others ward/sixth/y"

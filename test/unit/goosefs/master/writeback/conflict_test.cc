@@ -208,6 +208,16 @@ TEST_F(Conflict, a_moved_file_gives_way_to_somebody_elses)
     EXPECT_EQ(Content("old"), "-");
 }
 
+TEST_F(Conflict, a_moved_file_gives_way_to_somebody_elses_copy_of_it)
+{
+    origin.Write("x", "12345");
+    ASSERT_EQ(edit.Rename(dir, "old", dir, "x").code, 0);
+    ASSERT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("x"), "12345");
+    EXPECT_EQ(Content(OtherName("x")), "12345");
+    EXPECT_EQ(Content("old"), "-");
+}
+
 TEST_F(Conflict, what_was_removed_here_and_changed_there_stays)
 {
     origin.Write("old", "somebody else's");
