@@ -250,7 +250,8 @@ static int apply_begin(struct gfsi_master_view *tx, const Goosefs__V1__OriginSte
     }
 
     /* One that neither renames nor copies follows an attempt that is known to have changed nothing. */
-    mark->flags &= ~(uint32_t)(GFSI_MARK_RENAMING | GFSI_MARK_ASIDE | GFSI_MARK_COPYING);
+    mark->flags &= ~(uint32_t)(GFSI_MARK_RENAMING | GFSI_MARK_ASIDE |
+                               (step->keeps_copy ? 0 : GFSI_MARK_COPYING));
     if (step->renames && moved) {
         mark->flags |= GFSI_MARK_RENAMING | (step->aside ? GFSI_MARK_ASIDE : 0);
     }

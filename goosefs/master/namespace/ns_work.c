@@ -167,6 +167,18 @@ static int find_from(struct gfsi_master_view *view, const struct gfsi_master_ino
     return work->too_long ? 0 : rc;
 }
 
+/* Whether the delete that followed an earlier stay under `name` is still due. It would take the inode for that leftover, if a
+ * rename brought the inode there again. 1 or 0. */
+static int has_leftover(struct gfsi_master_view *view, const struct gfsi_master_edge_key *name)
+{
+    struct gfsi_master_mark mark;
+    uint64_t id;
+    int rc = gfsi_master_view_hidden(view, name, &id);
+
+    rc = rc != 0 ? rc : gfsi_master_view_mark(view, id, &mark);
+    return rc == 0 ? mark.writer == 0 : rc == GFS_ENOENT ? 0 : rc;
+}
+
 /* An inode whose work can't be done yet. Is it in the way of what it waits for, or on its way aside? */
 static int plan_aside(struct gfsi_master_view *view, const struct gfsi_master_inode *inode,
                       const struct gfsi_master_mark *mark, struct gfsi_master_work *work)
@@ -183,9 +195,10 @@ static int plan_aside(struct gfsi_master_view *view, const struct gfsi_master_in
         return rc < 0 ? rc : 0;
     }
 
-    rc = find_from(view, inode, work);
+    rc = work->renaming ? 0 : has_leftover(view, &name);
+    rc = rc != 0 ? rc : find_from(view, inode, work);
     if (rc != 0 || work->too_long) {
-        return rc;
+        return rc < 0 ? rc : 0;
     }
 
     work->kind = GFSI_WORK_COPY;
@@ -269,7 +282,7 @@ bool gfsi_master_view_has_share(struct gfsi_master_view *view, uint64_t id, uint
            gfsi_master_view_mark(view, id, &mark) == 0 && share_of(&inode, mark.writer) == share;
 }
 
-int gfsi_master_view_work(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_work *work)
+static int plan(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_work *work)
 {
     struct gfsi_master_inode inode;
     struct gfsi_master_mark mark;
@@ -337,6 +350,25 @@ int gfsi_master_view_work(struct gfsi_master_view *view, uint64_t id, struct gfs
     work->to_dir = inode.parent_id;
     work->kind = moved ? GFSI_WORK_COPY : work->directory ? GFSI_WORK_MKDIR : GFSI_WORK_UPLOAD;
     return 0;
+}
+
+/* A rename whose end is unknown is not repeated while that of a directory above either of its paths is unknown, too. It might find
+ * the inode at neither, and take it for deleted. */
+int gfsi_master_view_work(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_work *work)
+{
+    struct gfsi_master_mark mark;
+    uint64_t above;
+    int rc = plan(view, id, work);
+
+    if (rc != 0 || !work->renaming || work->kind != GFSI_WORK_COPY) {
+        return rc;
+    }
+
+    rc = gfsi_master_view_mark(view, id, &mark);
+    rc = rc != 0 ? rc : find_renaming(view, gfsi_master_from_be64(mark.at.bytes), &above);
+    rc = rc != 0 ? rc : find_renaming(view, work->to_dir, &above);
+    work->kind = rc != 0 ? GFSI_WORK_WAITS : work->kind;
+    return rc < 0 ? rc : 0;
 }
 
 int gfsi_master_view_next_left(struct gfsi_master_view *view, struct gfsi_master_todo *at,

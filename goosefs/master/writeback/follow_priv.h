@@ -140,7 +140,8 @@ struct gfsi_master_step {
     /* Somebody else's object was in the way. The step looks whether it still is, and does what the mount wants then.
      * It does not move anything, so that the inode can get another name meanwhile. */
     bool looks;
-    bool again; /* COPY: a former attempt may have done it, or a part of it */
+    bool again;      /* COPY: a former attempt may have done it, or a part of it */
+    bool keeps_copy; /* as in the journal's step */
     enum gfsi_master_policy policy;
     uint32_t mount_id;
     struct gfsi_master_work work;

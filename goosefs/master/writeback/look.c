@@ -11,6 +11,7 @@
 #include <gfs/base/str.h>
 
 #include "writeback/metadata_priv.h"
+#include "writeback/writers_priv.h"
 
 #define LOOK_MAX    2000 /* pieces of work that are looked at in one go */
 #define CROWDED_MS  100  /* between two goes, when most of the list waits for its turn */
@@ -94,8 +95,9 @@ static bool is_ready(struct gfsi_master_follow *f, uint32_t mount_id,
     return !gfsi_master_steps_conflict(f, mount_id, work);
 }
 
-static void choose(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
-                   const struct gfsi_master_work *work, bool only_looks)
+static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                   const struct gfsi_master_mount *mount, const struct gfsi_master_work *work,
+                   bool only_looks)
 {
     const bool has_source = work->kind == GFSI_WORK_COPY || work->kind == GFSI_WORK_DELETE;
     const bool at_bucket = has_source && gfsi_master_origin_is_bucket(f->m, mount);
@@ -138,6 +140,8 @@ static void choose(struct gfsi_master_follow *f, const struct gfsi_master_mount 
     step->at_bucket = at_bucket;
     step->renames = renames && !step->looks;
     step->again = work->renaming || work->copying;
+    step->keeps_copy =
+        work->aside && work->copying && !step->looks && gfsi_master_all_apply_batches(f->m, view);
     step->policy = gfsi_master_policy_of(mount);
     step->mount_id = mount->id;
     step->work = *work;
@@ -155,16 +159,17 @@ bool gfsi_master_follow_is_full(struct gfsi_master_follow *f)
     return f->n_active >= GFSI_STEPS_ACTIVE_MAX;
 }
 
-static void look_at(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
-                    const struct gfsi_master_work *work, bool counts)
+static void look_at(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                    const struct gfsi_master_mount *mount, const struct gfsi_master_work *work,
+                    bool counts)
 {
     const char *refusal = gfsi_master_origin_refusal(f->m, mount, work->to);
 
     if (refusal == NULL && gfsi_master_work_fits(f->m, mount, work)) {
-        choose(f, mount, work, false);
+        choose(f, view, mount, work, false);
     } else if (refusal != NULL && work->renaming) {
         /* An earlier release has begun this rename, which can't have happened. A step that only looks unblocks the inode. */
-        choose(f, mount, work, true);
+        choose(f, view, mount, work, true);
     } else if (counts) {
         gfsi_master_too_long_add(f, mount, work, refusal);
     }
@@ -219,7 +224,7 @@ static bool go_on(struct gfsi_master_follow *f, struct gfsi_master_todo *at, uin
         } else if (!can_pass(f, view, at->inode_id) &&
                    gfsi_master_view_work(view, at->inode_id, &work) == 0) {
             if (!gfsi_master_metadata_holds_up(view, &work)) {
-                look_at(f, &mount, &work, at == &f->all_at);
+                look_at(f, view, &mount, &work, at == &f->all_at);
             }
 
             gfsi_master_silent_look(f, view, &work);
@@ -279,7 +284,7 @@ static void look_for_overdue(struct gfsi_master_follow *f)
         while (gfsi_master_view_next_todo(view, &at) == 1 && at.mount_id == mount.id) {
             if (is_overdue(f, view, at.inode_id) && !gfsi_master_follow_is_full(f) &&
                 gfsi_master_view_work(view, at.inode_id, &work) == 0) {
-                look_at(f, &mount, &work, false);
+                look_at(f, view, &mount, &work, false);
             }
         }
     }

@@ -141,6 +141,7 @@ void gfsi_master_steps_describe(const struct gfsi_master_step *step,
     out->lost = step->lost;
     out->renames = step->renames && step->work.kind == GFSI_WORK_COPY;
     out->copies = !step->renames && !step->looks && step->work.kind == GFSI_WORK_COPY;
+    out->keeps_copy = step->keeps_copy;
     out->write = step->work.kind == GFSI_WORK_UPLOAD
                      ? gfsi_master_write_number(step->work.inode_id, step->work.writer)
                      : 0;

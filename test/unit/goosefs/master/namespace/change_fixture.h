@@ -153,6 +153,7 @@ struct Step {
     std::string version = "";
     bool aside = false, lost = false, renames = false, copies = false;
     uint64_t write = 0;
+    bool keeps_copy = false;
 };
 
 inline std::string Steps(bool done, const Step &one)
@@ -167,6 +168,7 @@ inline std::string Steps(bool done, const Step &one)
     step.renames = one.renames;
     step.copies = one.copies;
     step.write = one.write;
+    step.keeps_copy = one.keeps_copy;
     GFS_TEST_ENTRY(origin_steps, ORIGIN_STEPS, OriginSteps, {
         origin_steps.done = done;
         origin_steps.steps = list;

@@ -73,7 +73,8 @@ class World
     {
         for (auto &i : model_) {
             if (i.second.open) {
-                Apply(Write(i.second.id, i.second.content.size(), false, true));
+                Apply(Write(i.second.id, i.second.content.size(), false, true,
+                            writers_[i.second.id]));
                 model_.Write(i.second.id, i.second.content, false);
             }
         }
@@ -173,7 +174,7 @@ class World
         std::string dir = AnyDirectory(), name = NewName(), path = Join(dir, name);
         Kind kind = static_cast<Kind>(Pick(4));
         bool exclusive = Pick(2) == 0, exists = model_.count(path) != 0;
-        uint64_t writer = Pick(3) == 0 ? 0 : WRITER;
+        uint64_t writer = Pick(3) == 0 ? 0 : ++last_writer_;
         std::string link = Fresh();
         log += "create " + path + " kind=" + std::to_string(kind) + "\n";
         int64_t got = Apply(Create(IdOf(dir), name, kind, exclusive, writer, link));
@@ -182,6 +183,7 @@ class World
             model_[path] = {static_cast<uint64_t>(got), kind, kind == LINK_KIND ? link : "",
                             kind == FILE_KIND && writer != 0, kind == DIRECTORY_KIND};
             bytes_[got] = model_[path].content;
+            writers_[got] = writer;
         } else if (exclusive || kind != FILE_KIND) {
             EXPECT_EQ(got, GFS_EEXIST);
         } else {
@@ -254,7 +256,8 @@ class World
         std::string content = Fresh();
         bool closes = Pick(3) != 0;
         log += "write " + path + " closes=" + std::to_string(closes) + "\n";
-        int64_t got = Apply(Write(node.id, content.size(), !node.open, closes));
+        writers_[node.id] = node.open ? writers_[node.id] : ++last_writer_;
+        int64_t got = Apply(Write(node.id, content.size(), !node.open, closes, writers_[node.id]));
         if (got == GFS_EABORTED && IsRenaming(a_.ns, node.id)) {
             return;
         }
@@ -353,6 +356,9 @@ class World
     bool Overlaps(const gfsi_master_work &w)
     {
         for (const Running &r : running_) {
+            if (r.work.inode_id == w.inode_id) {
+                return true;
+            }
             for (const char *a : {w.from, w.to}) {
                 for (const char *b : {r.work.from, r.work.to}) {
                     if (*a != '\0' && *b != '\0' && (IsWithin(a, b) || IsWithin(b, a))) {
@@ -375,7 +381,8 @@ class World
             gfsi_master_view *view = nullptr;
             gfsi_master_work now{};
             EXPECT_EQ(Apply(Steps(false, {w.inode_id, w.mark, "", w.aside, false, origin_.renames,
-                                          !origin_.renames && w.kind == GFSI_WORK_COPY})),
+                                          !origin_.renames && w.kind == GFSI_WORK_COPY, 0,
+                                          w.aside && w.copying})),
                       1)
                 << Describe(w);
             EXPECT_EQ(gfsi_master_view_open(a_.ns, &view, nullptr), 0);
@@ -383,6 +390,7 @@ class World
             gfsi_master_view_close(view);
             EXPECT_EQ(Describe(w), Describe(now));
             log += "begin " + Describe(now) + "\n";
+            now.copying = w.copying; // whether a former attempt may have copied
             running_.push_back({now, bytes_[now.inode_id], false});
             return true;
         }
@@ -505,10 +513,42 @@ class World
     Model model_;
     std::map<uint64_t, std::string> bytes_;    // on the workers, by inode
     std::map<uint64_t, std::string> versions_; // by node, and by version id
+    std::map<uint64_t, uint64_t> writers_;     // the last one, by inode
+    uint64_t last_writer_ = UINT64_C(1) << 32;
     std::vector<Running> running_;
     std::vector<Listing> listings_;
     uint64_t root_ = 0, listing_ = 0, contents_ = 0, others_ = 0;
 };
+
+void Play(uint64_t seed)
+{
+    World world(seed);
+    for (int i = 0; i < 300 && !testing::Test::HasFailure(); i++) {
+        world.Step();
+    }
+    if (!testing::Test::HasFailure()) {
+        world.Finish();
+    }
+    ASSERT_FALSE(testing::Test::HasFailure()) << "seed " << seed << "\n" << world.log;
+}
+
+// One seed in a thousand reaches such a state. After a change of World, search for new ones with the rule taken out.
+TEST(Work, a_move_aside_keeps_track_of_an_unrecorded_copy)
+{
+    Play(55);
+    Play(963);
+}
+
+TEST(Work, an_unrecorded_rename_waits_for_that_of_a_directory_above)
+{
+    Play(726);
+    Play(1292);
+}
+
+TEST(Work, the_leftover_of_a_move_aside_is_deleted_before_the_next_one)
+{
+    Play(201386);
+}
 
 TEST(Work, the_origin_follows_whatever_happens)
 {
@@ -517,14 +557,7 @@ TEST(Work, the_origin_follows_whatever_happens)
     uint64_t first = text == nullptr ? 1 : strtoull(text, &end, 10);
     uint64_t n = text == nullptr ? 8 : strtoull(end, nullptr, 10);
     for (uint64_t seed = first; seed < first + n; seed++) {
-        World world(seed);
-        for (int i = 0; i < 300 && !HasFailure(); i++) {
-            world.Step();
-        }
-        if (!HasFailure()) {
-            world.Finish();
-        }
-        ASSERT_FALSE(HasFailure()) << "seed " << seed << "\n" << world.log;
+        ASSERT_NO_FATAL_FAILURE(Play(seed));
     }
 }
 
