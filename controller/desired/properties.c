@@ -238,7 +238,7 @@ void gfsi_plan_properties_client(struct gfsi_plan_build *b, struct gfs_kvs *out)
     if (b->plan->writable) {
         gfsi_plan_kvs_put(b, out, "goosefs.fuse.writable", "true");
     }
-    /* No node plugin holds programs back there. Between two attempts to mount, they would write into the bare directory. */
+    /* Under `goosefs up`, programs do not wait for a node plugin. Between two attempts to mount, a program would write into the bare directory. */
     if (b->facts->pods_dir[0] != '\0') {
         gfsi_plan_kvs_put(b, out, "goosefs.fuse.start.masters.required", "false");
     }

@@ -13,11 +13,15 @@ mock() { # mock JSON
     expect "the mock to take $1" curl -fso /dev/null --data-binary "$1" "$MOCK/_mock"
 }
 
+up_on_mock() { # up_on_mock [OPTION...]
+    goosefs up --detach --option "fs.s3a.endpoint=$MOCK" --option fs.s3a.access.key=testkey \
+        --option fs.s3a.secret.key=testsecret "$@" s3://data/ "$MNT"
+}
+
 # shellcheck disable=SC2120 # most cases need no option
 start_on_mock() { # start_on_mock [OPTION...]
     mkdir "$MNT"
-    expect "a writable data set" goosefs up --detach --writable --option "fs.s3a.endpoint=$MOCK" \
-        --option fs.s3a.access.key=testkey --option fs.s3a.secret.key=testsecret "$@" s3://data/ "$MNT"
+    expect "a writable data set" up_on_mock --writable "$@"
 }
 
 has_objects() { # has_objects "KEY...": the bucket has just these, and directory markers

@@ -15,6 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <gfs/base/clock.h>
+
 #include "goosefs_master.pb-c.h"
 
 /* A stored format, `session-deferred`. An entry is framed as in gfs/ticket/change_log.h. Its body is the log's length behind the
@@ -33,7 +35,7 @@ struct gfsi_deferred {
 };
 
 /* Entries that no client has known for longer have outlived a client of an earlier release, and would undo its changes. */
-#define GFSI_DEFERRED_KEPT_NS (INT64_C(600) * 1000000000)
+#define GFSI_DEFERRED_KEPT_NS (600 * GFS_NS_PER_S)
 
 /* `memory`: NULL, or aligned for a uint64_t, and zeros or as a predecessor has left it. `now`: monotonic ns. */
 void gfsi_deferred_init(struct gfsi_deferred *d, void *memory, size_t size, int64_t now);

@@ -138,7 +138,7 @@ struct gfsi_master_step {
     bool renames;   /* the origin can: nothing has to be copied */
     bool at_bucket; /* known for copies and deletes */
     /* Somebody else's object was in the way. The step looks whether it still is, and does what the mount wants then.
-     * It does not move anything, so that the inode can get another name meanwhile. */
+     * It renames nothing and copies only over identical bytes, so that the inode can get another name meanwhile. */
     bool looks;
     bool again;      /* COPY: a former attempt may have done it, or a part of it */
     bool keeps_copy; /* as in the journal's step */

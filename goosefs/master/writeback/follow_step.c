@@ -95,17 +95,17 @@ static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *f
     }
 
     rc = is_expected(job, step->work.to, to);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
 
     /* In a bucket, it may be the copy of a master that died before it said so. Elsewhere a look's copy would take the mode and
      * owner of the other file. */
-    if (rc == 0 && step->again &&
-        (step->looks ? step->at_bucket && step->policy != GFSI_FAIL
-                     : step->at_bucket || !step->renames)) {
-        rc = gfsi_master_same_bytes(job, from, to);
-        return rc != 0 ? rc : gfsi_master_conflict(job, to->version);
-    }
+    const bool compares = step->looks ? step->at_bucket && step->policy != GFSI_FAIL
+                                      : step->at_bucket || !step->renames;
 
-    return rc != 0 ? (rc < 0 ? rc : 0) : gfsi_master_conflict(job, to->version);
+    rc = step->again && compares ? gfsi_master_same_bytes(job, from, to) : 0;
+    return rc != 0 ? rc : gfsi_master_conflict(job, to->version);
 }
 
 /* The usual rename in a bucket: the source has the known version, which the copy checks by itself, and the target is as

@@ -30,8 +30,7 @@ expect "an end" goosefs down --volumes
 # A read-only dataset has the stored owners, too, unless it has an owner of its own.
 mock '{"objects": {"private": {"body": "p", "headers": {"x-amz-meta-mode": "33152", "x-amz-meta-uid": "1000", "x-amz-meta-gid": "50"}}}}'
 start_read_only() {
-    expect "a read-only data set" goosefs up --detach --option "fs.s3a.endpoint=$MOCK" --option fs.s3a.access.key=testkey \
-        --option fs.s3a.secret.key=testsecret --option goosefs.underfs.s3.read.attributes=always "$@" s3://data/ "$MNT"
+    expect "a read-only data set" up_on_mock --option goosefs.underfs.s3.read.attributes=always "$@"
 }
 start_read_only
 expect "the stored owner" test "$(stat -c '%a %u:%g' "$MNT/private")" = "600 1000:50"

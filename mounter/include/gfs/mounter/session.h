@@ -63,17 +63,18 @@ enum gfs_session_init_state {
 #define GFS_SESSION_INIT_MAX 512 /* bytes of an INIT request or reply; the protocol's are < 128 */
 #define GFS_SESSION_SLOTS    128 /* requests in progress: the most threads a client may have */
 /* Bytes kept of a request: those of a read-only mount are no longer. */
-#define GFS_SESSION_SLOT_SIZE     1024
-#define GFS_SESSION_OPENS_MAX     8192  /* nodes whose I/O mode is known; then direct I/O */
-#define GFS_SESSION_OPENS_BUCKET  8     /* a node's entry is within its bucket of so many */
-#define GFS_SESSION_WRITERS_MAX   4096  /* files that are written at the same time */
-#define GFS_SESSION_TOLD_MAX      61440 /* places, each shared by many files */
-#define GFS_SESSION_DIRS_MAX      1024  /* places, each shared by many open directories */
-#define GFS_SESSION_OWNERS_MAX    8192  /* who has locks, once for each file; beyond: ENOLCK */
-#define GFS_SESSION_KNOWN_MAX     16384 /* directories; the latest are known */
-#define GFS_SESSION_BUFFERS_MAX   7     /* files whose small writes are gathered at the same time */
-#define GFS_SESSION_BUFFER_SIZE   24576
-#define GFS_SESSION_DEFERRED_SIZE 8192
+#define GFS_SESSION_SLOT_SIZE    1024
+#define GFS_SESSION_OPENS_MAX    8192  /* nodes whose I/O mode is known; then direct I/O */
+#define GFS_SESSION_OPENS_BUCKET 8     /* a node's entry is within its bucket of so many */
+#define GFS_SESSION_WRITERS_MAX  4096  /* files that are written at the same time */
+#define GFS_SESSION_TOLD_MAX     61440 /* places, each shared by many files */
+#define GFS_SESSION_DIRS_MAX     1024  /* places, each shared by many open directories */
+#define GFS_SESSION_OWNERS_MAX   8192  /* lock owners, once for each file; beyond: ENOLCK */
+#define GFS_SESSION_KNOWN_MAX    16384 /* directories; the latest are known */
+#define GFS_SESSION_BUFFERS_MAX  7     /* files whose small writes are gathered at the same time */
+#define GFS_SESSION_BUFFER_SIZE  24576
+
+#define GFS_SESSION_DEFERRED_SIZE 8192 /* bytes; goosefs/client/dircache/deferred_priv.h */
 
 /* A request between read(2) and the reply. On kernels without FUSE_NOTIFY_RESEND (before 6.9) the
  * successor executes these again: every operation of a read-only client may run twice. The kernel
@@ -226,8 +227,7 @@ struct gfs_session {
         struct gfs_session_owner owners[GFS_SESSION_OWNERS_MAX];
         struct {
             struct gfs_session_buffer buffers[GFS_SESSION_BUFFERS_MAX];
-            uint64_t deferred[GFS_SESSION_DEFERRED_SIZE /
-                              8]; /* goosefs/client/dircache/deferred_priv.h */
+            uint64_t deferred[GFS_SESSION_DEFERRED_SIZE / sizeof(uint64_t)];
         };
     };
     struct gfs_session_dir_nodes dir_nodes;
