@@ -47,7 +47,17 @@ def appended(top):
     assert (top / "log").read_bytes() == b"123", "an append went to the old end"
 
 
-for case in (renamed, changed_mode, removed, appended):
+def read_later(top):
+    """A program opens a directory to lock it, and lists it when it has the lock."""
+    (top / "old").touch()
+    descriptor = os.open(top, os.O_RDONLY)
+    (top / "old").rename(top / "new")
+    names = os.listdir(descriptor)
+    os.close(descriptor)
+    assert names == ["new"], f"the listing is from the time of the open: {names}"
+
+
+for case in (renamed, changed_mode, removed, appended, read_later):
     for n in range(ROUNDS):
         directory = Path(sys.argv[1], f"{case.__name__}{n}")
         directory.mkdir()

@@ -456,9 +456,12 @@ static void take_result(struct gfsi_lease *lease, enum gfs_client_method method,
     const Goosefs__V1__RenameRequest *rename = request;
     struct gfsi_names *names = lease->names;
     const Goosefs__V1__FileInfo *info = said->info;
+    const Goosefs__V1__FileInfo *const changed[] = {info, said->parent, said->to_parent};
 
-    if (info != NULL) {
-        lease->changed_at[info->id % GFSI_LEASE_CHANGED] = gfs_clock_mono();
+    for (size_t i = 0; i < sizeof(changed) / sizeof(changed[0]); i++) {
+        if (changed[i] != NULL) {
+            lease->changed_at[changed[i]->id % GFSI_LEASE_CHANGED] = gfs_clock_mono();
+        }
     }
     if (said->parent != NULL) {
         gfsi_names_learn_dir(names, said->parent, said->index);

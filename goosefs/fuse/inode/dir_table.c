@@ -206,9 +206,22 @@ static void rewind_window(struct gfsi_fuse_dir *d)
     d->after[0] = '\0';
 }
 
-void gfsi_fuse_dir_rewind(struct gfsi_fuse_dir *d)
+static bool is_look_current(const struct gfsi_fuse_dir_table *t, const struct gfsi_fuse_dir *d)
 {
-    if (!d->looked) {
+    const struct gfs_fuse_write_ops *writing = t->backend->ops->writing;
+    const int64_t age = gfs_clock_mono() - d->listed_ns;
+
+    if (writing == NULL) {
+        return age < GFSI_DIR_LOOK_READ_ONLY_NS;
+    }
+    return age < GFSI_DIR_LOOK_NS &&
+           (writing->changed_since == NULL ||
+            !writing->changed_since(t->backend->ctx, d->ino, d->asked_ns));
+}
+
+void gfsi_fuse_dir_rewind(const struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
+{
+    if (!d->looked || !is_look_current(t, d)) {
         rewind_window(d);
     }
     d->looked = false;

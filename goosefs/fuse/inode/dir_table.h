@@ -18,6 +18,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include <gfs/base/clock.h>
 #include <gfs/base/map.h>
 #include <gfs/fuse/backend.h>
 #include <gfs/mounter/session.h>
@@ -28,6 +29,9 @@
 #define GFSI_DIR_USERS   251 /* users whose numbers differ by this count as one */
 #define GFSI_DIR_PAGE    512 /* entries asked for at once */
 #define GFSI_DIR_FIRST   2   /* position of the first real entry: behind "." and ".." */
+
+#define GFSI_DIR_LOOK_NS           (10 * GFS_NS_PER_MS) /* see gfsi_fuse_dir_look */
+#define GFSI_DIR_LOOK_READ_ONLY_NS GFS_NS_PER_S
 
 struct gfsi_fuse_dir;
 
@@ -63,7 +67,8 @@ void gfsi_fuse_dir_table_fini(struct gfsi_fuse_dir_table *t);
 int gfsi_fuse_dir_open(struct gfsi_fuse_dir_table *t, uint64_t ino, uint32_t uid, uint64_t *out_id);
 void gfsi_fuse_dir_release(struct gfsi_fuse_dir_table *t, uint64_t id);
 
-/* Reads the first page of an open directory, which the first rewind keeps. */
+/* Reads the first page of an open directory. The first rewind keeps the page if it is recent, and this client has not changed the
+ * directory since: a program may open a directory, wait for a lock on it, and only then read. */
 int gfsi_fuse_dir_look(struct gfsi_fuse_dir_table *t, uint64_t id, uint64_t ino);
 
 /* Borrows the handle (made anew when unknown, as one of root) and locks it until gfsi_fuse_dir_done. */
@@ -72,7 +77,7 @@ int gfsi_fuse_dir_begin(struct gfsi_fuse_dir_table *t, uint64_t id, uint64_t ino
 void gfsi_fuse_dir_done(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir);
 
 /* Looks at the directory anew from its start. */
-void gfsi_fuse_dir_rewind(struct gfsi_fuse_dir *dir);
+void gfsi_fuse_dir_rewind(const struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir);
 
 /* The entry at `position` (>= GFSI_DIR_FIRST): 1 and *out; 0 behind the last one; or an error. */
 int gfsi_fuse_dir_at(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, uint64_t position,

@@ -143,7 +143,7 @@ static void read_directory(struct filler *f, uint64_t position, uint64_t id)
     }
     if (rc == 0) {
         if (position == 0) {
-            gfsi_fuse_dir_rewind(dir);
+            gfsi_fuse_dir_rewind(&f->fuse->dirs, dir);
         }
         rc = fill(f, dir, position);
         if (rc == 0) {

@@ -355,7 +355,7 @@ TEST_F(Tables, ALookAtADirectoryIsItsFirstPage)
     ASSERT_EQ(gfsi_fuse_dir_look(&dirs_, id, 1), 0);
     for (int lists : {1, 2}) { // once from the look, then anew
         ASSERT_EQ(gfsi_fuse_dir_begin(&dirs_, id, 1, &d), 0);
-        gfsi_fuse_dir_rewind(d);
+        gfsi_fuse_dir_rewind(&dirs_, d);
         EXPECT_EQ(gfsi_fuse_dir_at(&dirs_, d, GFSI_DIR_FIRST, &e), 1);
         gfsi_fuse_dir_done(&dirs_, d);
         EXPECT_EQ(tree_.lists, lists);
