@@ -336,7 +336,12 @@ int gfsi_fuse_goosefs_sync_file(void *ctx, uint64_t node)
             return rc == GFS_ESTALE || rc == GFS_ENOENT ? 0 : fail("sync", rc, &err);
         }
 
-        rc = gfs_client_sync_version(b->client, response->info, 0, &err);
+        /* No worker has unsaved bytes of a renamed object of the origin, or of an empty file. */
+        const Goosefs__V1__FileInfo *info = response->info;
+        const bool has_none =
+            fresh && !info->open && info->n_written_on == 0 && (info->moved || info->length == 0);
+
+        rc = has_none ? 0 : gfs_client_sync_version(b->client, info, 0, &err);
         goosefs__v1__get_status_response__free_unpacked(response, NULL);
         if (rc == 0 || fresh) {
             return rc == 0 ? 0 : fail("sync", rc, &err);

@@ -35,6 +35,9 @@ expect_syncs "a descriptor that has not written" 2 \
 expect "no new version" [ "$(copies)" = "$before" ]
 
 expect_syncs "a file that the origin has" 0 sync "$STATE/first/clean"
+mv "$STATE/first/clean" "$STATE/first/renamed"
+expect_syncs "a file that the origin has under its former name" 0 sync "$STATE/first/renamed"
+mv "$STATE/first/renamed" "$STATE/first/clean"
 expect_syncs "the file of statistics" 0 sync "$STATE/first/.goosefs.stat"
 
 expect_syncs "a reader beside a writer" 2 python3 -c '
