@@ -21,25 +21,25 @@ static const struct {
      1u << 2}, /* WRITE: write_flags, FUSE_WRITE_KILL_SUIDGID */
 };
 
-/* Without FUSE_HANDLE_KILLPRIV_V2 (Linux 5.11, libfuse 3.17) the kernel clears the bits itself, except for O_TRUNC. The request does not
- * say whether the caller has CAP_FSETID, so only root keeps them. */
-static bool is_truncating_open(uint32_t op, const struct fuse_buf *buf)
+/* Without FUSE_HANDLE_KILLPRIV_V2 (Linux 5.11, libfuse 3.17) the kernel clears the bits itself, except for O_TRUNC. With it,
+ * FALLOCATE has no flag. Neither request says whether the caller has CAP_FSETID, so only root keeps the bits. */
+static bool clears_without_flag(uint32_t op, const struct fuse_buf *buf)
 {
     struct {
         struct fuse_in_header header;
         uint32_t flags, open_flags;
     } in;
 
-    if (op != 14 /* OPEN */ || buf->size < sizeof(in)) {
+    if ((op != 14 /* OPEN */ && op != 43 /* FALLOCATE */) || buf->size < sizeof(in)) {
         return false;
     }
     memcpy(&in, buf->mem, sizeof(in));
-    return (in.flags & O_TRUNC) != 0 && in.header.uid != 0;
+    return (op != 14 || (in.flags & O_TRUNC) != 0) && in.header.uid != 0;
 }
 
 bool gfsi_fuse_request_clears(uint32_t op, const struct fuse_buf *buf)
 {
-    if (is_truncating_open(op, buf)) {
+    if (clears_without_flag(op, buf)) {
         return true;
     }
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {

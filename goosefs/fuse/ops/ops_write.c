@@ -345,6 +345,7 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
     }
     int rc = open_to_resize(fuse, node, UINT64_MAX, &w);
     if (rc == 0) {
+        gfsi_fuse_clear_rights(fuse, node, w);
         if ((uint64_t)(offset + length) > size_of(fuse, w)) {
             gfsi_fuse_writer_changes(&fuse->inodes, w, false);
             rc = gfsi_fuse_writer_truncate(&fuse->inodes, w, (uint64_t)(offset + length));
