@@ -497,15 +497,19 @@ void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master
 {
     struct gfsi_master_view *view = NULL;
     struct gfsi_master_inode inode = {.flags = GFSI_MOVED};
+    char path[GFSI_PATH_MAX];
 
     if (step->work.kind != GFSI_WORK_COPY || !step->work.directory ||
         gfsi_master_view_open(m->ns, &view, NULL) != 0) {
         return;
     }
 
-    /* The record has no effect if the directory got another name first. Then the copy is to be deleted by this log. */
+    /* The record has no effect if the directory got another name first, or its old one back. Then the copy is to be deleted by
+     * this log. */
     const bool arrived = gfsi_master_view_inode(view, step->work.inode_id, &inode) == 0 &&
-                         (inode.flags & GFSI_MOVED) == 0;
+                         (inode.flags & GFSI_MOVED) == 0 &&
+                         gfsi_master_view_ufs_path(view, &inode, path, sizeof(path)) == 0 &&
+                         strcmp(path, step->work.to) == 0;
 
     gfsi_master_view_close(view);
     if (arrived) {

@@ -72,3 +72,10 @@ wait_for 60 "the directory without the removed file" has_objects "$others ward/s
 mock '{"objects": {"ward/sixth/y": {"copy_of": "ward/sixth/z"}}}'
 mv "$MNT/ward/sixth/z" "$MNT/ward/sixth/y"
 wait_for 40 "the rename" has_objects "$others ward/sixth/y"
+
+# A directory gets its old name back during its copy, which then succeeds.
+mock '{"faults": [{"operation": "CopyObject", "key": "brief/y", "blanks": 5, "pause": 1}]}'
+mv "$MNT/ward/sixth" "$MNT/brief"
+wait_for 20 "the copy" has_objects "brief/y $others ward/sixth/y"
+mv "$MNT/brief" "$MNT/ward/sixth"
+wait_for 40 "no copy" has_objects "$others ward/sixth/y"
