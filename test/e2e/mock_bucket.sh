@@ -24,6 +24,11 @@ start_on_mock() { # start_on_mock [OPTION...]
     expect "a writable data set" up_on_mock --writable "$@"
 }
 
+has_body() { # has_body KEY BODY; None: there is no such object
+    [ "$(curl -fs "$MOCK/_mock" | python3 -c \
+        'import json, sys; print(json.load(sys.stdin)["objects"].get(sys.argv[1], {}).get("body"))' "$1")" = "$2" ]
+}
+
 has_objects() { # has_objects "KEY...": the bucket has just these, and directory markers
     [ "$(curl -fs "$MOCK/_mock" | python3 -c \
         'import json, sys; print(*sorted(k for k in json.load(sys.stdin)["objects"] if k[-1] != "/"))')" = "$1" ]

@@ -230,6 +230,10 @@ static int check_steps(const Goosefs__V1__OriginStepsEntry *entry, struct gfs_er
         if (strlen(entry->steps[i]->version) > GFSI_VERSION_MAX) {
             return gfs_err_set(err, GFS_EINVAL, "a version that is too long");
         }
+
+        if (entry->steps[i]->name.len > GFSI_NAME_MAX) {
+            return gfs_err_set(err, GFS_EINVAL, "a name that is too long");
+        }
     }
 
     return entry->n_steps <= GFSI_STEPS_MAX ? 0 : gfs_err_set(err, GFS_EINVAL, "too many steps");

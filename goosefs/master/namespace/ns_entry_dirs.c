@@ -58,7 +58,7 @@ static int dirs_of_steps(struct gfsi_master_view *view, const Goosefs__V1__Origi
         struct gfsi_master_inode inode;
 
         rc = gfsi_master_view_inode(view, steps->steps[i]->inode_id, &inode);
-        if (rc == 0 && (inode.flags & GFSI_MOVED) != 0) {
+        if (rc == 0 && (inode.flags & GFSI_MOVED) != 0 && steps->steps[i]->mark != 0) {
             rc = (inode.flags & GFSI_DIRECTORY) != 0
                      ? out->add(out->arg, 0)
                      : gfsi_master_view_inode_dirs(view, inode.id, out);

@@ -3,7 +3,8 @@
  * A file has one first name, whose edge holds its record and under which the origin has its object. An edge
  * of a further name holds the file's id alone. `link` has these names by file, so that another one can take
  * the place of the first when that goes. The origin then follows as after a rename. Under each further name
- * the origin gets a copy (metadata_priv.h). */
+ * the origin gets a copy (metadata_priv.h). Other tools see separate objects, so a name whose object they replace
+ * leaves the file. */
 #include "namespace/ns_store_priv.h"
 
 #include <string.h>
@@ -348,6 +349,85 @@ int gfsi_master_tx_drop_link(struct gfsi_master_view *tx, const struct gfsi_mast
     int rc = gfsi_master_tx_cut(tx, inode);
 
     return rc != 0 ? rc : gfsi_master_tx_count_links(tx, inode->id, -1, 0);
+}
+
+/* ---- names that other tools change ---------------------------------------------------------- */
+
+/* A further name whose object has the file's present bytes. 1, or 0 if there is none. */
+static int find_copied(struct gfsi_master_view *tx, const struct gfsi_master_inode *inode,
+                       struct gfsi_master_edge_key *name, struct gfsi_master_link_object *object)
+{
+    int rc;
+
+    name->len = 0;
+    while ((rc = gfsi_master_view_next_link(tx, inode->id, name)) == 1) {
+        rc = get_object(tx, inode->id, name, object);
+        if (rc != 0 && rc != GFS_ENODATA) {
+            return rc;
+        }
+
+        if (rc == 0 && *object->version != '\0' && object->version_id == inode->version_id) {
+            return 1;
+        }
+    }
+
+    return rc;
+}
+
+int gfsi_master_tx_split_first(struct gfsi_master_view *tx, const struct gfsi_master_inode *inode)
+{
+    struct gfsi_master_inode file = *inode;
+    struct gfsi_master_link_object object;
+    struct gfsi_master_edge_key name;
+    char text[GFSI_INODE_TEXT_MAX];
+
+    if (!tx->splits_links || file.links == 0 ||
+        (file.flags & (GFSI_DIRECTORY | GFSI_LINK | GFSI_MARKS)) != 0) {
+        return 0;
+    }
+
+    gfsi_master_inode_keep(&file, text);
+
+    int rc = find_copied(tx, &file, &name, &object);
+
+    if (rc != 1) {
+        return rc;
+    }
+
+    rc = gfsi_master_tx_cut(tx, &file);
+    rc = rc != 0 ? rc : gfsi_master_tx_del_link(tx, file.id, &name);
+    file.links--;
+    file.flags |= GFSI_VERSION_EXACT;
+    file.version = (struct gfsi_master_str){object.version, strlen(object.version)};
+    file.parent_id = gfsi_master_from_be64(name.bytes);
+    file.name = (struct gfsi_master_str){(const char *)name.bytes + 8, name.len - 8};
+    rc = rc != 0 ? rc : gfsi_master_tx_paste(tx, &file);
+    rc = rc != 0 ? rc : gfsi_master_tx_settle(tx, &name); /* a listing may have passed the name */
+    return rc != 0 ? rc : 1;
+}
+
+/* While the file or the name has unsaved changes, write-back decides: the new version may be its own. */
+int gfsi_master_view_link_is_replaced(struct gfsi_master_view *view,
+                                      const struct gfsi_master_inode *link,
+                                      const Goosefs__V1__InodeEntry *child)
+{
+    struct gfsi_master_metadata unsaved = {.inode_id = link->id, .parent_id = link->parent_id};
+    struct gfsi_master_link_object object;
+
+    if ((link->flags & (GFSI_LINK | GFSI_MARKS)) != GFSI_LINK || child->directory ||
+        !child->version_exact) {
+        return 0;
+    }
+
+    int rc = gfsi_master_view_link_object(view, link, &object);
+
+    if (rc != 0 || *object.version == '\0' || strcmp(object.version, child->version) == 0) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    memcpy(unsaved.name, link->name.s, link->name.len);
+    rc = gfsi_master_view_metadata(view, &unsaved);
+    return rc == GFS_ENOENT ? 1 : rc;
 }
 
 /* ---- new names ------------------------------------------------------------------------------ */

@@ -123,8 +123,8 @@ static int finish_removed(struct gfsi_master_view *tx, uint64_t id,
 
 /* Somebody else has deleted at the origin what was to be moved. A file is gone; a directory is made again,
  * and its next listing tells what is in it. */
-static int lose(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
-                struct gfsi_master_mark *mark)
+static int lose(struct gfsi_master_view *tx, const Goosefs__V1__OriginStepsEntry__Step *step,
+                struct gfsi_master_inode *inode, struct gfsi_master_mark *mark)
 {
     int rc = (inode->flags & GFSI_MOVED) != 0 ? gfsi_master_tx_unhide(tx, &mark->at) : 0;
 
@@ -135,6 +135,11 @@ static int lose(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
     mark->at.len = 0;
     mark->flags &= ~(uint32_t)(GFSI_MARK_RENAMING | GFSI_MARK_ASIDE);
     inode->flags ^= GFSI_MOVED | GFSI_WRITTEN;
+    if (step->untouched) { /* an object under the new name may be the last copy of the file */
+        mark->flags &= ~(uint32_t)GFSI_MARK_COPYING;
+        inode->flags |= *step->version != '\0' ? GFSI_ABSENT : 0;
+    }
+
     rc = gfsi_master_tx_mark(tx, inode->id, mark);
     if (rc == 0 && (inode->flags & GFSI_DIRECTORY) == 0) {
         rc = gfsi_master_tx_leave(tx, inode, true);
@@ -210,30 +215,88 @@ static void note_write(struct gfsi_master_expected *e, uint64_t write)
     e->writes[e->n_writes++] = write;
 }
 
-/* A file was written again before the end of its upload was recorded. That tells what the origin has now. */
-static int end_late(struct gfsi_master_view *tx, const Goosefs__V1__OriginStepsEntry__Step *step,
-                    struct gfsi_master_mark *mark)
+/* False: the name expects no such upload. */
+static bool expect_upload(struct gfsi_master_expected *e,
+                          const Goosefs__V1__OriginStepsEntry__Step *step)
 {
-    struct gfsi_master_expected *e = &mark->expected;
-    size_t len = strlen(step->version);
     size_t i = 0;
-    int rc;
 
     while (i < e->n_writes && e->writes[i] != step->write) {
         i++;
     }
 
-    if (i == e->n_writes || step->write == 0 || len == 0 || len > GFSI_VERSION_MAX) {
-        return 0;
+    if (i == e->n_writes || *step->version == '\0') {
+        return false;
     }
 
     e->n_writes -= i + 1;
     memmove(e->writes, e->writes + i + 1, e->n_writes * sizeof(e->writes[0]));
-    memcpy(e->version, step->version, len + 1);
+    gfs_str_copy(e->version, sizeof(e->version), step->version);
     e->known = true;
     e->deleting = false;
     e->series = e->n_writes == 0 ? 0 : e->series; /* all are known: what comes now is a new one */
-    rc = gfsi_master_tx_amend(tx, step->inode_id, mark);
+    return true;
+}
+
+/* A name that a file leaves during its copy is no longer `known` (gfsi_master_tx_leave), so that the copy can be deleted. The
+ * copy's result ends that doubt, in which another tool's object would be deleted too. False: nothing changes. */
+static bool expect_copy(struct gfsi_master_mark *mark,
+                        const Goosefs__V1__OriginStepsEntry__Step *step)
+{
+    struct gfsi_master_expected *e = &mark->expected;
+    const bool in_doubt = !e->known || (mark->flags & GFSI_MARK_COPYING) != 0;
+    const bool copied = *step->version != '\0' && !step->untouched;
+
+    if (step->name.len == 0 || !(copied || step->untouched) ||
+        !(in_doubt || (copied && strcmp(e->version, step->version) != 0))) {
+        return false;
+    }
+
+    if (copied) {
+        gfs_str_copy(e->version, sizeof(e->version), step->version);
+        e->deleting = false;
+    }
+
+    e->known = true;
+    mark->flags &= ~(uint32_t)GFSI_MARK_COPYING;
+    return true;
+}
+
+/* The id whose mark says what the origin has under the step's name. That of a moved inode is about the inode's new name. */
+static int find_expecting(struct gfsi_master_view *tx,
+                          const Goosefs__V1__OriginStepsEntry__Step *step, uint64_t *out)
+{
+    const char *name = (const char *)step->name.data;
+    struct gfsi_master_inode inode;
+    int rc = gfsi_master_view_at_origin(tx, step->directory_id, name, step->name.len, out);
+
+    rc = rc != 0 ? rc : gfsi_master_view_hides(tx, step->directory_id, name, step->name.len);
+    if (rc != 1) {
+        return rc;
+    }
+
+    rc = gfsi_master_view_inode(tx, *out, &inode);
+    return rc == GFS_ENOENT ? 0 : rc == 0 ? GFS_ENOENT : rc;
+}
+
+/* A file was written, renamed or removed before the end of its step was recorded, or a copy has failed. That still tells what the
+ * origin has under the name. */
+static int end_late(struct gfsi_master_view *tx, const Goosefs__V1__OriginStepsEntry__Step *step)
+{
+    struct gfsi_master_mark mark;
+    uint64_t id = step->inode_id;
+    int rc = step->name.len > 0 ? find_expecting(tx, step, &id) : 0;
+
+    rc = rc != 0 ? rc : gfsi_master_view_mark(tx, id, &mark);
+    if (rc != 0) {
+        return rc == GFS_ENOENT ? 0 : rc; /* done already */
+    }
+
+    if (!(step->write != 0 ? expect_upload(&mark.expected, step) : expect_copy(&mark, step))) {
+        return 0;
+    }
+
+    rc = gfsi_master_tx_amend(tx, id, &mark);
     return rc != 0 ? rc : 1;
 }
 
@@ -279,12 +342,12 @@ static int apply_step(struct gfsi_master_view *tx, bool done,
     struct gfsi_master_mark mark;
     int rc = gfsi_master_view_mark(tx, step->inode_id, &mark);
 
-    if (rc != 0) {
-        return rc == GFS_ENOENT ? 0 : rc; /* done already */
+    if (rc != 0 && rc != GFS_ENOENT) {
+        return rc;
     }
 
-    if (mark.number != step->mark) {
-        return done ? end_late(tx, step, &mark) : 0; /* changed since */
+    if (rc == GFS_ENOENT || mark.number != step->mark) {
+        return done ? end_late(tx, step) : 0; /* changed since */
     }
 
     if ((mark.flags & GFSI_MARK_RENAMING) != 0 && !step->lost &&
@@ -303,7 +366,7 @@ static int apply_step(struct gfsi_master_view *tx, bool done,
     }
 
     if (step->lost) {
-        return lose(tx, &inode, &mark);
+        return lose(tx, step, &inode, &mark);
     }
 
     return step->aside ? finish_aside(tx, step, &inode, &mark) : finish(tx, step, &inode, &mark);

@@ -76,11 +76,12 @@ struct gfsi_master_view {
     struct gfsi_master_state state;
     uint64_t index;       /* of the entry that is applied */
     int64_t time_ms;      /* ... its time ... */
-    bool tracks_metadata; /* ... and its field of this name */
-    int failure;          /* LMDB's code behind a GFS_EIO */
-    uint64_t writes;      /* within the transaction */
-    uint64_t reads;       /* records that were looked up: tests compare what questions cost */
-    bool careful;         /* each entry has a transaction of its own within the batch's */
+    bool tracks_metadata; /* ... and its fields of these names */
+    bool splits_links;
+    int failure;     /* LMDB's code behind a GFS_EIO */
+    uint64_t writes; /* within the transaction */
+    uint64_t reads;  /* records that were looked up: tests compare what questions cost */
+    bool careful;    /* each entry has a transaction of its own within the batch's */
     const Goosefs__V1__JournalEntry *batch; /* whose records are being applied, or NULL */
     bool torn;                              /* an entry has failed halfway: again, carefully */
 };
@@ -352,6 +353,14 @@ int gfsi_master_tx_drop_link(struct gfsi_master_view *tx, const struct gfsi_mast
  * parent's record. Strings of `inode` must not point into the database; its name is gone after it. */
 int gfsi_master_tx_remove_name(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
                                int64_t time_ms);
+
+/* Another tool has replaced or removed the object under the first name, so a further name with an up-to-date object takes its
+ * place. Does not touch the parent's record. 1; 0: there is none, and nothing has changed. */
+int gfsi_master_tx_split_first(struct gfsi_master_view *tx, const struct gfsi_master_inode *inode);
+/* Whether a listing shows that another tool has replaced the object of a further name. 1 or 0. */
+int gfsi_master_view_link_is_replaced(struct gfsi_master_view *view,
+                                      const struct gfsi_master_inode *link,
+                                      const Goosefs__V1__InodeEntry *child);
 
 /* Replaces *name by the next further name of a file; begin with an empty one. 1, 0 at the end, or IO. */
 int gfsi_master_view_next_link(struct gfsi_master_view *view, uint64_t id,

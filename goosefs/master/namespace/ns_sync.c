@@ -169,6 +169,7 @@ static int update_file(struct sync *s, struct gfsi_master_inode *inode,
     bool changed = is_changed(inode, child);
     bool same = is_same_object(inode, numbered, child);
     bool was_link = (inode->flags & GFSI_SYMLINK) != 0;
+    bool relinks = changed && inode->links > 0 && s->tx->splits_links;
     uint64_t id = inode->id;
     int rc = 0;
 
@@ -197,6 +198,7 @@ static int update_file(struct sync *s, struct gfsi_master_inode *inode,
     }
 
     rc = rc != 0 ? rc : put(s, inode, child);
+    rc = rc == 0 && relinks ? gfsi_master_tx_note_links(s->tx, id) : rc;
     return rc == 0 && was_link && changed && child->link.len == 0 ? forget_link(s, id) : rc;
 }
 
@@ -245,6 +247,30 @@ static int64_t result_of(const struct sync *s)
     return (s->added + s->removed + s->changed) | (s->pruned ? GFSI_SYNC_PRUNED : 0);
 }
 
+/* Takes a name from a file with several, if the listing shows another tool's object there. 1: the name is free. */
+static int split(struct sync *s, const struct gfsi_master_inode *inode,
+                 const Goosefs__V1__InodeEntry *child)
+{
+    if (!s->tx->splits_links || child->directory || inode->links == 0) {
+        return 0;
+    }
+
+    if ((inode->flags & GFSI_LINK) == 0) {
+        return is_changed(inode, child) && !is_same_object(inode, true, child)
+                   ? gfsi_master_tx_split_first(s->tx, inode)
+                   : 0;
+    }
+
+    int rc = gfsi_master_view_link_is_replaced(s->tx, inode, child);
+
+    if (rc != 1) {
+        return rc;
+    }
+
+    rc = gfsi_master_tx_drop_link(s->tx, inode);
+    return rc != 0 ? rc : 1;
+}
+
 static int sync_one(struct sync *s, const Goosefs__V1__InodeEntry *child)
 {
     struct gfsi_master_inode inode;
@@ -258,6 +284,12 @@ static int sync_one(struct sync *s, const Goosefs__V1__InodeEntry *child)
                                 &inode);
     if (rc != 0) {
         return rc == GFS_ENOENT ? create(s, child) : rc;
+    }
+
+    rc = split(s, &inode, child);
+    if (rc != 0) {
+        s->removed++;
+        return rc < 0 ? rc : create(s, child);
     }
 
     if ((inode.flags & (GFSI_MOUNT_POINT | GFSI_LOCAL | GFSI_MARKS | GFSI_LINK | GFSI_SPECIAL)) !=

@@ -174,6 +174,11 @@ int gfsi_master_tx_remove(struct gfsi_master_view *tx, const struct gfsi_master_
         return gfsi_master_tx_drop_link(tx, inode);
     }
 
+    rc = gfsi_master_tx_split_first(tx, inode);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+
     gfsi_master_edge_key(&edge, inode->parent_id, inode->name.s, inode->name.len);
     gfsi_master_be64(key, inode->id);
     rc = inode->links > 0 && (inode->flags & GFSI_DIRECTORY) == 0

@@ -50,7 +50,7 @@ int gfsi_master_comparison_note(struct gfsi_master_comparison *c, struct gfsi_ma
         return 0;
     }
 
-    rc = add_seen(c, known.id);
+    rc = (known.flags & GFSI_LINK) == 0 ? add_seen(c, known.id) : 0; /* ids are of first names */
     if (rc != 0 || (known.synced_ms > c->time_ms && known.synced_ms <= gfs_clock_wall_ms())) {
         return rc; /* a later answer of the origin is recorded already */
     }

@@ -367,6 +367,7 @@ int gfsi_master_record_part(struct gfsi_master_record *r, const struct gfs_ufs_l
 
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY;
     entry.sync_directory = &r->sync;
+    entry.splits_links = gfsi_master_transport_all_keep_metadata(r->m->transport);
     while (at < count || (last && !r->sync.last)) {
         int rc = fill_batch(r, part, last, &at, err);
 
@@ -495,5 +496,6 @@ int gfsi_master_record_child(struct gfs_master *m, uint64_t dir, const char *nam
     sync.since = since;
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_CHILD;
     entry.sync_child = &sync;
+    entry.splits_links = gfsi_master_transport_all_keep_metadata(m->transport);
     return gfsi_master_propose(m, &entry, NULL, err);
 }

@@ -121,7 +121,10 @@ static int step_aside(struct gfsi_master_job *job, char to[GFSI_NAME_MAX + 1])
     char name[GFSI_NAME_MAX + 1] = "";
     int rc = gfsi_master_view_open(m->ns, &view, &step->err);
 
-    rc = rc != 0 ? rc : gfsi_master_view_inode(view, step->work.inode_id, &inode);
+    rc = rc != 0 ? rc
+         : step->metadata.inode_id != 0
+             ? gfsi_master_view_metadata_inode(view, &step->metadata, &inode)
+             : gfsi_master_view_inode(view, step->work.inode_id, &inode);
     if (rc != 0) {
         return rc == GFS_ENOENT ? GFS_EABORTED : rc;
     }
@@ -259,6 +262,19 @@ bool gfsi_master_conflict_keeps(struct gfsi_master_job *job, const char *found)
          step->policy == GFSI_OVERWRITE ? "deleted" : "it stays");
     step->stays = step->policy != GFSI_OVERWRITE;
     return step->stays;
+}
+
+void gfsi_master_conflict_lost(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+
+    gfs_metric_add(job->m->count.conflicts, 1);
+    gfs_warn(GFSI_LOG, "another tool has deleted or moved a renamed file before write-back",
+             "inode=%" PRIu64 " path=%s to=%s", step->work.inode_id, GFS_Q(step->work.from),
+             GFS_Q(step->work.to));
+    if (*step->version != '\0') {
+        step->other_dirs[step->n_other_dirs++] = step->work.to_dir;
+    }
 }
 
 void gfsi_master_conflict_end(struct gfs_master *m, const struct gfsi_master_step *step)

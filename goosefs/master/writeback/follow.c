@@ -33,7 +33,7 @@ static uint64_t record(struct gfsi_master_follow *f, struct gfsi_master_step **s
     int rc;
 
     for (size_t i = 0; i < n; i++) {
-        gfsi_master_steps_describe(steps[i], &rows[i]);
+        gfsi_master_steps_describe(steps[i], done, &rows[i]);
         list[i] = &rows[i];
     }
 
@@ -81,8 +81,16 @@ static void end_steps(struct gfsi_master_follow *f)
         }
     }
 
+    size_t n_told = n_done;
+
+    for (size_t i = 0; i < n; i++) {
+        if (ended[i]->rc != 0 && ended[i]->untouched) {
+            done[n_told++] = ended[i];
+        }
+    }
+
     /* Not recorded: whoever leads then begins them again. */
-    recorded = n_done > 0 && record(f, done, n_done, true) != 0;
+    recorded = n_told > 0 && record(f, done, n_told, true) != 0;
     gfs_metric_add(f->m->count.steps, recorded ? (int64_t)n_done : 0);
     for (size_t i = 0; recorded && i < n_done; i++) {
         gfsi_master_uploaded_note(f, done[i]);
@@ -129,7 +137,7 @@ static int take_over(struct gfsi_master_follow *f, struct gfsi_master_step *step
     int rc = gfsi_master_view_open(f->m->ns, &view, &step->err);
 
     rc = rc != 0 ? rc : gfsi_master_view_work(view, step->work.inode_id, &work);
-    if (rc != 0 || work.mark != index) {
+    if (rc != 0 || work.mark != index || work.kind == GFSI_WORK_WAITS) {
         return GFS_EABORTED;
     }
 

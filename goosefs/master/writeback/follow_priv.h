@@ -142,6 +142,8 @@ struct gfsi_master_step {
     bool looks;
     bool again;      /* COPY: a former attempt may have done it, or a part of it */
     bool keeps_copy; /* as in the journal's step */
+    bool by_name;    /* of a file: all masters apply an end that has the name */
+    bool untouched;  /* as in the journal's step */
     enum gfsi_master_policy policy;
     uint32_t mount_id;
     struct gfsi_master_work work;

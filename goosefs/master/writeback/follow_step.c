@@ -58,7 +58,7 @@ static int is_expected(struct gfsi_master_job *job, const char *path,
 
 /* `from` is not there. Either it has been renamed, and the master that did it died before it said so, or
  * somebody else has deleted it. */
-static int move_is_gone(struct gfsi_master_job *job, bool directory)
+static int directory_is_gone(struct gfsi_master_job *job)
 {
     struct gfs_ufs_stat now = {.size = 0};
     int rc = job->step->again && job->step->renames ? gfsi_master_step_look(job, &now) : 0;
@@ -67,11 +67,36 @@ static int move_is_gone(struct gfsi_master_job *job, bool directory)
         return rc;
     }
 
-    job->step->lost = rc == 0 || (now.type == GFS_UFS_DIRECTORY) != directory ||
-                      (*job->known != '\0' && strcmp(job->known, now.version) != 0);
-    gfs_str_copy(job->step->version, sizeof(job->step->version), now.version);
-    if (directory) {
-        gfsi_master_directory_renamed(job->step);
+    job->step->lost = rc == 0 || now.type != GFS_UFS_DIRECTORY;
+    gfsi_master_directory_renamed(job->step);
+    return 0;
+}
+
+/* The same for a file, which another tool may also have given the same new name. Of a lost file's target, only the object that the
+ * rename was to replace is deleted. */
+static int file_is_gone(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    const struct gfsi_master_expected *expected = &step->work.expected;
+    struct gfs_ufs_stat now = {.size = 0};
+    const int found = gfsi_master_step_look(job, &now);
+
+    if (found < 0) {
+        return found;
+    }
+
+    const bool is_file = found == 1 && now.type != GFS_UFS_DIRECTORY;
+    const bool is_source = strcmp(job->known, now.version) == 0;
+    const bool is_replaced = expected->known && strcmp(expected->version, now.version) == 0;
+
+    step->lost = !(is_file && step->again && step->renames && (is_source || *job->known == '\0'));
+    step->untouched = step->by_name;
+    if (!step->lost || (is_file && !step->work.aside && (is_source || !is_replaced))) {
+        gfs_str_copy(step->version, sizeof(step->version), now.version);
+    }
+
+    if (step->lost) {
+        gfsi_master_conflict_lost(job);
     }
 
     return 0;
@@ -104,7 +129,7 @@ static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *f
     const bool compares = step->looks ? step->at_bucket && step->policy != GFSI_FAIL
                                       : step->at_bucket || !step->renames;
 
-    rc = step->again && compares ? gfsi_master_same_bytes(job, from, to) : 0;
+    rc = (step->again || step->looks) && compares ? gfsi_master_same_bytes(job, from, to) : 0;
     return rc != 0 ? rc : gfsi_master_conflict(job, to->version);
 }
 
@@ -155,7 +180,7 @@ static int move_file(struct gfsi_master_job *job)
 
     rc = gfs_ufs_stat_path(job->ufs, step->work.from, &from, &step->err);
     if (rc != 0) {
-        return rc == GFS_ENOENT ? move_is_gone(job, false) : rc;
+        return rc == GFS_ENOENT ? file_is_gone(job) : rc;
     }
 
     rc = check_place(job, &from, &to);
@@ -232,7 +257,7 @@ static int move_directory(struct gfsi_master_job *job)
     rc = rc != 0 ? rc : gfs_ufs_stat_path(job->ufs, step->work.from, &now, &step->err);
 
     if (rc != 0) {
-        return rc == GFS_ENOENT ? move_is_gone(job, true) : rc;
+        return rc == GFS_ENOENT ? directory_is_gone(job) : rc;
     }
 
     if (step->looks) {

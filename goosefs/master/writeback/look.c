@@ -102,6 +102,7 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     const bool has_source = work->kind == GFSI_WORK_COPY || work->kind == GFSI_WORK_DELETE;
     const bool at_bucket = has_source && gfsi_master_origin_is_bucket(f->m, mount);
     const bool renames = work->kind == GFSI_WORK_COPY && gfsi_master_origin_renames(f->m, mount);
+    const bool all_upgraded = gfsi_master_all_apply_batches(f->m, view);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_step *known;
     struct gfsi_master_pause *pause;
@@ -140,8 +141,10 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     step->at_bucket = at_bucket;
     step->renames = renames && !step->looks;
     step->again = work->renaming || work->copying;
-    step->keeps_copy =
-        work->aside && work->copying && !step->looks && gfsi_master_all_apply_batches(f->m, view);
+    step->keeps_copy = work->aside && work->copying && !step->looks && all_upgraded;
+    step->by_name = !work->directory && all_upgraded;
+    step->untouched = step->by_name && work->kind == GFSI_WORK_COPY && !work->aside && !renames &&
+                      !step->looks && !step->again && work->expected.known;
     step->policy = gfsi_master_policy_of(mount);
     step->mount_id = mount->id;
     step->work = *work;

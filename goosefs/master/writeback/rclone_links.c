@@ -37,5 +37,6 @@ int gfsi_master_rclone_link_move(struct gfsi_master_job *job, const char *replac
     const struct gfs_ufs_target target = {
         .path = step->work.to, .replaces = replaces, .access = &step->access};
 
+    step->untouched = false;
     return gfs_ufs_put_link(job->ufs, &target, job->link, step->version, &step->err);
 }

@@ -13,6 +13,8 @@ int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
                           const struct gfs_ufs_stat *stat, const struct gfs_ufs_target *to,
                           bool checked, char *version)
 {
+    job->step->untouched = false;
+
     const int rc = (checked ? gfs_ufs_copy_checked : gfs_ufs_copy_to)(
         job->ufs, from, stat->version_exact ? stat->version : NULL, to, version, &job->step->err);
 

@@ -53,6 +53,8 @@ static int prepare(struct save *s)
     memcpy(s->name, inode.name.s, inode.name.len);
     rc = gfsi_master_view_mount(view, inode.mount_id, &mount);
     s->at_bucket = rc == 0 && gfsi_master_origin_is_bucket(s->job.m, &mount);
+    step->policy = rc == 0 ? gfsi_master_policy_of(&mount) : GFSI_FAIL;
+    step->looks = true; /* the name may change meanwhile */
     return rc != 0 ? rc
                    : gfsi_master_origins_get(s->job.m->origins, &mount, &s->origin, &step->err);
 }
@@ -174,12 +176,17 @@ static int save_link(struct save *s)
         return found;
     }
 
-    if (found == 1 && (there.type != GFS_UFS_FILE || !(recorded || begun || same_etag))) {
+    const bool foreign = found == 1 && !(recorded || begun || same_etag);
+
+    if ((found == 1 && there.type != GFS_UFS_FILE) || (foreign && step->policy == GFSI_FAIL)) {
         return gfs_err_set(&step->err, GFS_EEXIST, "another writer has put an object there");
     }
 
     const bool current = found == 1 && recorded && s->object.version_id == s->version_id;
-    const int rc = current ? 0 : copy_object(s, there.version);
+    int rc = foreign ? gfsi_master_conflict(&s->job, there.version) : 0;
+
+    rc = rc != 0 || current ? rc : copy_object(s, there.version);
+
     char version[GFS_UFS_VERSION_MAX + 1];
 
     gfs_str_copy(version, sizeof(version), current ? there.version : step->version);

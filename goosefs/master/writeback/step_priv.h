@@ -40,6 +40,8 @@ int gfsi_master_conflict_below(struct gfsi_master_job *job, char *path, size_t s
                                const char *found);
 /* Whether somebody else's change is lost when something is deleted: then it stays. */
 bool gfsi_master_conflict_keeps(struct gfsi_master_job *job, const char *found);
+/* The source of a file's rename is gone. Tells the operator, and has the object with step->version listed. */
+void gfsi_master_conflict_lost(struct gfsi_master_job *job);
 /* A directory that readers don't see is where the step would put a file. 0: it held nothing, and is gone. ABORTED, or
  * another error: as above. */
 int gfsi_master_conflict_directory(struct gfsi_master_job *job);

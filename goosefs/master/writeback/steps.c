@@ -131,7 +131,7 @@ bool gfsi_master_steps_conflict(const struct gfsi_master_follow *f, uint32_t mou
     return false;
 }
 
-void gfsi_master_steps_describe(const struct gfsi_master_step *step,
+void gfsi_master_steps_describe(const struct gfsi_master_step *step, bool done,
                                 Goosefs__V1__OriginStepsEntry__Step *out)
 {
     goosefs__v1__origin_steps_entry__step__init(out);
@@ -146,6 +146,17 @@ void gfsi_master_steps_describe(const struct gfsi_master_step *step,
                      ? gfsi_master_write_number(step->work.inode_id, step->work.writer)
                      : 0;
     out->version = (char *)(uintptr_t)step->version;
+    if (done && step->by_name && *step->work.to != '\0' && !step->work.aside &&
+        step->term == step->follow->term) {
+        const char *slash = strrchr(step->work.to, '/');
+        const char *name = slash != NULL ? slash + 1 : step->work.to;
+
+        out->directory_id = step->work.to_dir;
+        out->name = (ProtobufCBinaryData){strlen(name), (uint8_t *)(uintptr_t)name};
+    }
+
+    out->untouched = done && step->untouched;
+    out->mark = done && step->rc != 0 ? 0 : out->mark;
 }
 
 /* ---- on the pool ---------------------------------------------------------------------------- */

@@ -218,7 +218,7 @@ void gfsi_master_let_rest(struct gfsi_master_follow *f);
  * together. */
 void gfsi_master_gather_steps(struct gfsi_master_follow *f);
 /* For the journal. Strings stay the step's. No mutex. */
-void gfsi_master_steps_describe(const struct gfsi_master_step *step,
+void gfsi_master_steps_describe(const struct gfsi_master_step *step, bool done,
                                 Goosefs__V1__OriginStepsEntry__Step *out);
 
 /* ---- pauses.c; under the mutex ---------------------------------------------------------------- */

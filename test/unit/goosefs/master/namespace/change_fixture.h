@@ -154,6 +154,9 @@ struct Step {
     bool aside = false, lost = false, renames = false, copies = false;
     uint64_t write = 0;
     bool keeps_copy = false;
+    uint64_t directory = 0;
+    std::string name = "";
+    bool untouched = false;
 };
 
 inline std::string Steps(bool done, const Step &one)
@@ -169,11 +172,23 @@ inline std::string Steps(bool done, const Step &one)
     step.copies = one.copies;
     step.write = one.write;
     step.keeps_copy = one.keeps_copy;
+    step.directory_id = one.directory;
+    step.name = Bytes(one.name);
+    step.untouched = one.untouched;
     GFS_TEST_ENTRY(origin_steps, ORIGIN_STEPS, OriginSteps, {
         origin_steps.done = done;
         origin_steps.steps = list;
         origin_steps.n_steps = 1;
     });
+}
+
+inline std::string Untouched(uint64_t id, uint64_t directory, const std::string &name)
+{
+    Step step{id, 0};
+    step.directory = directory;
+    step.name = name;
+    step.untouched = true;
+    return Steps(true, step);
 }
 
 inline std::string SetXattr(uint64_t id, const std::string &name, const std::string &value,

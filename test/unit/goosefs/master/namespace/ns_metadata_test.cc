@@ -18,12 +18,14 @@ std::string Tracked(const std::string &bytes)
     Goosefs__V1__JournalEntry *entry = nullptr;
     EXPECT_EQ(gfsi_master_journal_decode(bytes.data(), bytes.size(), &entry, nullptr), 0);
     entry->tracks_metadata = true;
+    entry->splits_links = entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY;
     std::string out = Encode(*entry);
     gfsi_master_journal_free(entry);
     return out;
 }
 
-std::string Saved(const gfsi_master_metadata &of, bool begins, const std::string &version)
+std::string Saved(const gfsi_master_metadata &of, bool begins, const std::string &version,
+                  uint64_t version_id = 0)
 {
     Goosefs__V1__MetadataSaved saved = GOOSEFS__V1__METADATA_SAVED__INIT;
     const std::string name = of.name;
@@ -34,6 +36,7 @@ std::string Saved(const gfsi_master_metadata &of, bool begins, const std::string
     saved.name = Bytes(name);
     saved.begins = begins;
     saved.version = Text(version);
+    saved.version_id = version_id;
     GFS_TEST_ENTRY(pin_versions, PIN_VERSIONS, PinVersions, pin_versions.saved = &saved);
 }
 
@@ -80,7 +83,9 @@ class Metadata : public testing::Test
             if (at.parent_id != 0) {
                 ASSERT_EQ(Apply(Saved(at, true, "")), 1);
             }
-            ASSERT_EQ(Apply(Saved(at, false, at.parent_id != 0 ? "copy" : "")), 1);
+            ASSERT_EQ(Apply(Saved(at, false, at.parent_id != 0 ? "copy" : "",
+                                  ns.Path("/m/f").version_id)),
+                      1);
         }
     }
     void Step(bool done, uint64_t id)
@@ -177,6 +182,62 @@ TEST_F(Metadata, a_further_name_that_becomes_the_first_replaces_its_own_copy)
 }
 
 // Masters of earlier releases apply the same log without any of this.
+TEST_F(Metadata, a_further_name_whose_object_another_tool_replaces_becomes_a_file_of_its_own)
+{
+    Apply(HardLink(f, m, "second"));
+    SaveAll();
+    Apply(SyncEntry(m, {Exact("f", 1, "v1"), Exact("second", 1, "copy")}));
+    EXPECT_EQ(ns.Id("/m/second"), f);
+
+    Apply(SyncEntry(m, {Exact("f", 1, "v1"), Exact("second", 6, "theirs")}));
+    EXPECT_EQ(ns.Id("/m/f"), f);
+    EXPECT_NE(ns.Id("/m/second"), f);
+    EXPECT_EQ(ns.Path("/m/second").version, "theirs");
+    EXPECT_EQ(ns.Path("/m").children, 2u);
+}
+
+TEST_F(Metadata, a_new_version_of_a_further_name_with_unsaved_attributes_may_be_our_own)
+{
+    Apply(HardLink(f, m, "second"));
+    SaveAll();
+    Apply(SetAttributes(f, 0600, 5));
+    Apply(SyncEntry(m, {Exact("f", 1, "v1"), Exact("second", 1, "with a mode")}));
+    EXPECT_EQ(ns.Id("/m/second"), f);
+}
+
+TEST_F(Metadata, a_further_name_keeps_the_file_when_another_tool_replaces_the_first)
+{
+    const uint64_t version_id = ns.Path("/m/f").version_id;
+    Apply(HardLink(f, m, "before"));
+    SaveAll();
+    Apply(SyncEntry(m, {Exact("before", 1, "copy"), Exact("f", 6, "theirs")}, true, true, 8));
+    EXPECT_EQ(ns.Path("/m/f").version, "theirs");
+    EXPECT_EQ(ns.Id("/m/before"), f);
+    EXPECT_EQ(ns.Path("/m/before").version, "copy");
+    EXPECT_EQ(ns.Path("/m/before").version_id, version_id) << "cached bytes stay valid";
+    EXPECT_EQ(ns.Path("/m").children, 2u);
+    EXPECT_EQ(Plan(ns.ns), Names{});
+}
+
+TEST_F(Metadata, a_further_name_keeps_the_file_when_another_tool_removes_the_first)
+{
+    Apply(HardLink(f, m, "second"));
+    SaveAll();
+    Apply(SyncEntry(m, {Exact("second", 1, "copy")}, true, true, 8));
+    EXPECT_EQ(ns.List("/m"), Names{"second"});
+    EXPECT_EQ(ns.Id("/m/second"), f);
+    EXPECT_EQ(ns.Path("/m").children, 1u);
+}
+
+TEST_F(Metadata, a_further_name_without_an_object_follows_the_first)
+{
+    Apply(HardLink(f, m, "second"));
+    Apply(Saved(All().at(1), false, "")); // given up: the source has changed
+    Apply(SyncEntry(m, {Exact("f", 6, "theirs")}));
+    EXPECT_EQ(ns.Path("/m/second").version, "theirs");
+    EXPECT_EQ(Lacking(), (Names{".", "second"}));
+}
+
 TEST_F(Metadata, takes_no_inode_id)
 {
     const int64_t before = Apply(Create(m, "before"));

@@ -397,6 +397,12 @@ class World
         return false;
     }
 
+    bool IsFirstCopy(const gfsi_master_work &w) const
+    {
+        return w.kind == GFSI_WORK_COPY && !w.directory && !w.aside && !origin_.renames &&
+               !w.copying && w.expected.known;
+    }
+
     void GoOn()
     {
         if (running_.empty()) {
@@ -408,6 +414,8 @@ class World
             log += "give up " + Describe(r.work) + "\n";
             if (!r.done && Pick(2) == 0) {
                 origin_.Do(r.work, r.content, Pick(4));
+            } else if (!r.done && IsFirstCopy(r.work)) {
+                Apply(Untouched(r.work.inode_id, r.work.to_dir, Name(r.work.to)));
             }
         } else if (!r.done) {
             log += "do " + Describe(r.work) + "\n";
@@ -423,7 +431,8 @@ class World
                              r.work.aside, false, false, false,
                              r.work.kind == GFSI_WORK_UPLOAD
                                  ? gfsi_master_write_number(r.work.inode_id, r.work.writer)
-                                 : 0});
+                                 : 0,
+                             false, r.work.to_dir, file ? Name(r.work.to) : ""});
             Apply(entry);
             EXPECT_EQ(Apply(entry), 0);
         }
@@ -548,6 +557,11 @@ TEST(Work, an_unrecorded_rename_waits_for_that_of_a_directory_above)
 TEST(Work, the_leftover_of_a_move_aside_is_deleted_before_the_next_one)
 {
     Play(201386);
+}
+
+TEST(Work, a_late_upload_gives_its_version_to_the_name_that_it_was_for)
+{
+    Play(102169);
 }
 
 TEST(Work, the_origin_follows_whatever_happens)
