@@ -45,6 +45,10 @@ struct gfsi_master_link_object {
     char version[GFSI_VERSION_MAX + 1]; /* "": a copy has begun */
 };
 
+/* The series (struct gfsi_master_expected) of a name that has this object of file `id`. It shows the leader that a rename to the
+ * name has nothing to copy, as when the file's first name was removed. */
+uint64_t gfsi_master_link_series(uint64_t id, const struct gfsi_master_link_object *object);
+
 /* What the origin has under the further name of `link`. NOENT: nothing. */
 int gfsi_master_view_link_object(struct gfsi_master_view *view,
                                  const struct gfsi_master_inode *link,

@@ -50,9 +50,7 @@ int gfsi_master_view_listing_changes(struct gfsi_master_view *view, uint64_t dir
         GFSI_MOUNT_POINT | GFSI_LOCAL | GFSI_MARKS | GFSI_LINK | GFSI_SPECIAL;
 
     if (known != NULL && (known->flags & hides_origin) != 0) {
-        const int replaced = gfsi_master_view_link_is_replaced(view, known, child);
-
-        return replaced == 1 ? believes(view, dir, since, known->name) : replaced;
+        return child->replaces_link ? believes(view, dir, since, known->name) : 0;
     }
 
     if (known != NULL && ((known->flags & GFSI_DIRECTORY) != 0) != child->directory) {

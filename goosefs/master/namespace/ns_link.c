@@ -243,6 +243,21 @@ int gfsi_master_tx_link_moved(struct gfsi_master_view *tx, const struct gfsi_mas
     return put_object(tx, link->id, &name, object.version_id, version);
 }
 
+uint64_t gfsi_master_link_series(uint64_t id, const struct gfsi_master_link_object *object)
+{
+    return gfsi_master_version_id(object->version, strlen(object->version), id, object->version_id);
+}
+
+static bool is_saved(struct gfsi_master_view *tx, uint64_t id,
+                     const struct gfsi_master_edge_key *name)
+{
+    struct gfsi_master_metadata unsaved = {.inode_id = id,
+                                           .parent_id = gfsi_master_from_be64(name->bytes)};
+
+    memcpy(unsaved.name, name->bytes + 8, name->len - 8);
+    return gfsi_master_view_metadata(tx, &unsaved) == GFS_ENOENT;
+}
+
 /* Its id is none of the counter's, which has to be the same on masters that know nothing of the object. */
 static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mount_id,
                           const struct gfsi_master_edge_key *name)
@@ -267,6 +282,8 @@ static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mou
     gfsi_master_be64(index, tx->index);
     hash = gfs_hash_bytes(hash, index, sizeof(index));
     mark.expected.known = *object.version != '\0';
+    mark.expected.series =
+        tx->splits_links && is_saved(tx, id, name) ? gfsi_master_link_series(id, &object) : 0;
     gfs_str_copy(mark.expected.version, sizeof(mark.expected.version), object.version);
     return gfsi_master_tx_hide(tx, GFSI_LINK_OBJECT_IDS + hash % GFSI_LINK_OBJECT_IDS, &mark);
 }
@@ -404,30 +421,6 @@ int gfsi_master_tx_split_first(struct gfsi_master_view *tx, const struct gfsi_ma
     rc = rc != 0 ? rc : gfsi_master_tx_paste(tx, &file);
     rc = rc != 0 ? rc : gfsi_master_tx_settle(tx, &name); /* a listing may have passed the name */
     return rc != 0 ? rc : 1;
-}
-
-/* While the file or the name has unsaved changes, write-back decides: the new version may be its own. */
-int gfsi_master_view_link_is_replaced(struct gfsi_master_view *view,
-                                      const struct gfsi_master_inode *link,
-                                      const Goosefs__V1__InodeEntry *child)
-{
-    struct gfsi_master_metadata unsaved = {.inode_id = link->id, .parent_id = link->parent_id};
-    struct gfsi_master_link_object object;
-
-    if ((link->flags & (GFSI_LINK | GFSI_MARKS)) != GFSI_LINK || child->directory ||
-        !child->version_exact) {
-        return 0;
-    }
-
-    int rc = gfsi_master_view_link_object(view, link, &object);
-
-    if (rc != 0 || *object.version == '\0' || strcmp(object.version, child->version) == 0) {
-        return rc == GFS_ENOENT ? 0 : rc;
-    }
-
-    memcpy(unsaved.name, link->name.s, link->name.len);
-    rc = gfsi_master_view_metadata(view, &unsaved);
-    return rc == GFS_ENOENT ? 1 : rc;
 }
 
 /* ---- new names ------------------------------------------------------------------------------ */

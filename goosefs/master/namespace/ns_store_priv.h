@@ -357,10 +357,6 @@ int gfsi_master_tx_remove_name(struct gfsi_master_view *tx, struct gfsi_master_i
 /* Another tool has replaced or removed the object under the first name, so a further name with an up-to-date object takes its
  * place. Does not touch the parent's record. 1; 0: there is none, and nothing has changed. */
 int gfsi_master_tx_split_first(struct gfsi_master_view *tx, const struct gfsi_master_inode *inode);
-/* Whether a listing shows that another tool has replaced the object of a further name. 1 or 0. */
-int gfsi_master_view_link_is_replaced(struct gfsi_master_view *view,
-                                      const struct gfsi_master_inode *link,
-                                      const Goosefs__V1__InodeEntry *child);
 
 /* Replaces *name by the next further name of a file; begin with an empty one. 1, 0 at the end, or IO. */
 int gfsi_master_view_next_link(struct gfsi_master_view *view, uint64_t id,

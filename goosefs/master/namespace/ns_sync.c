@@ -261,13 +261,12 @@ static int split(struct sync *s, const struct gfsi_master_inode *inode,
                    : 0;
     }
 
-    int rc = gfsi_master_view_link_is_replaced(s->tx, inode, child);
-
-    if (rc != 1) {
-        return rc;
+    if (!child->replaces_link || (inode->flags & GFSI_MARKS) != 0) {
+        return 0;
     }
 
-    rc = gfsi_master_tx_drop_link(s->tx, inode);
+    const int rc = gfsi_master_tx_drop_link(s->tx, inode);
+
     return rc != 0 ? rc : 1;
 }
 

@@ -150,7 +150,7 @@ static bool compare_child(struct gfsi_master_view *view, uint64_t dir, const cha
     uint32_t listed_min = row_date(now);
     struct gfsi_master_inode inode;
     const bool found = gfsi_master_view_child(view, dir, name, strlen(name), &inode) == 0;
-    bool known = now->type == GFS_UFS_FILE && found;
+    bool known = now->type == GFS_UFS_FILE && found && (inode.flags & GFSI_LINK) == 0;
     bool same = false;
 
     if (known && (inode.flags & (GFSI_DIRECTORY | GFSI_LENGTH_UNKNOWN)) == 0) {
@@ -181,6 +181,7 @@ static bool compare_child(struct gfsi_master_view *view, uint64_t dir, const cha
     out->mode = known && gfsi_master_is_removed(&inode) ? inode.mode : out->mode; /* access.c */
     out->same_as = same ? inode.version_id : 0;
     out->listed_min = listed_min;
+    out->replaces_link = found && gfsi_master_stored_replaces_link(view, &inode, listed);
     return known && (inode.flags & GFSI_DIRECTORY) != 0;
 }
 
@@ -367,7 +368,6 @@ int gfsi_master_record_part(struct gfsi_master_record *r, const struct gfs_ufs_l
 
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY;
     entry.sync_directory = &r->sync;
-    entry.splits_links = gfsi_master_transport_all_keep_metadata(r->m->transport);
     while (at < count || (last && !r->sync.last)) {
         int rc = fill_batch(r, part, last, &at, err);
 
@@ -496,6 +496,5 @@ int gfsi_master_record_child(struct gfs_master *m, uint64_t dir, const char *nam
     sync.since = since;
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_CHILD;
     entry.sync_child = &sync;
-    entry.splits_links = gfsi_master_transport_all_keep_metadata(m->transport);
     return gfsi_master_propose(m, &entry, NULL, err);
 }

@@ -141,6 +141,7 @@ static void link_up(struct link *link, struct gfs_rpc_stream *stream)
         *slot = gfs_rpc_stream_ref(stream);
         p->applies_batches = link->applies_batches;
         p->keeps_metadata = link->keeps_metadata;
+        p->is_older = !link->keeps_metadata;
         gfs_backoff_reset(&p->backoff);
     }
 

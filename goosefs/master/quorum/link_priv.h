@@ -24,6 +24,7 @@ struct gfsi_master_peer {
     bool dialing;               /* a stream of ours exists, up or not */
     bool applies_batches;       /* by its last hello */
     bool keeps_metadata;        /* the same */
+    bool is_older;              /* ... it has said hello, and does not */
     int64_t next_try;
     struct gfs_backoff backoff;
 };

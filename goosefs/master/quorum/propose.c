@@ -7,6 +7,7 @@
 #include <gfs/base/auto.h>
 
 #include "namespace/journal_priv.h"
+#include "quorum/transport_priv.h"
 
 int gfsi_master_journal_error(int raft_status, struct gfs_err *err)
 {
@@ -103,6 +104,8 @@ int gfsi_master_entry_encode(struct gfs_master *m, const Goosefs__V1__JournalEnt
     stamped.group = raft_node_group(m->node);
     stamped.time_ms = gfs_clock_wall_ms();
     stamped.tracks_metadata = true;
+    /* Hard links have no objects, and so nothing to split, before all masters were seen to be new. */
+    stamped.splits_links = !gfsi_master_transport_has_older(m->transport);
     rc = gfsi_master_journal_encode(&stamped, out);
     rc = rc != 0 ? rc : gfsi_master_journal_decode(out->data, out->len, &decoded, &err);
     gfsi_master_journal_free(decoded);

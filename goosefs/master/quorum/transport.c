@@ -235,6 +235,19 @@ bool gfsi_master_transport_all_apply_batches(struct gfsi_master_transport *t)
     return true;
 }
 
+bool gfsi_master_transport_has_older(struct gfsi_master_transport *t)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    for (size_t i = 0; i < GFSI_TRANSPORT_SLOTS; i++) {
+        if (t->peers[i].id != 0 && t->peers[i].is_older) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
 bool gfsi_master_transport_all_keep_metadata(struct gfsi_master_transport *t)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);

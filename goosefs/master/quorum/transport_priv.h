@@ -51,6 +51,8 @@ void gfsi_master_transport_peers(struct gfsi_master_transport *t, const uint64_t
 bool gfsi_master_transport_all_apply_batches(struct gfsi_master_transport *t);
 /* The same for the dates of directories (namespace/dates_priv.h), and the objects of hard links. */
 bool gfsi_master_transport_all_keep_metadata(struct gfsi_master_transport *t);
+/* Whether a peer is known to keep no metadata. One that has not been reached does not count. */
+bool gfsi_master_transport_has_older(struct gfsi_master_transport *t);
 /* One frame, copied. UNAVAIL: no link; BUSY: its queue is full. Never blocks. Any thread. */
 int gfsi_master_transport_send(struct gfsi_master_transport *t, uint64_t peer,
                                const struct iovec *iov, int iovcnt);

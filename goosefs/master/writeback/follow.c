@@ -94,7 +94,6 @@ static void end_steps(struct gfsi_master_follow *f)
     gfs_metric_add(f->m->count.steps, recorded ? (int64_t)n_done : 0);
     for (size_t i = 0; recorded && i < n_done; i++) {
         gfsi_master_uploaded_note(f, done[i]);
-        gfsi_master_copied_record(f->m, done[i]);
         gfsi_master_directory_copied(f->m, done[i]);
         gfsi_master_conflict_end(f->m, done[i]);
     }

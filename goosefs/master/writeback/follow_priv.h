@@ -255,7 +255,7 @@ void gfsi_master_conflict_end(struct gfs_master *m, const struct gfsi_master_ste
 
 /* Records the versions of copies, after the end of their step. Blocks. */
 void gfsi_master_copied_record(struct gfs_master *m, const struct gfsi_master_step *step);
-/* After the end of a step was recorded: erases the log of a directory's copies. Blocks. */
+/* After the end of a step was recorded: records the versions of a directory's copies, and erases their log. Blocks. */
 void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master_step *step);
 void gfsi_master_copied_forget(struct gfsi_master_step *step);
 

@@ -8,6 +8,7 @@
 #include <gfs/base/str.h>
 #include <gfs/ufs/write.h>
 
+#include "namespace/metadata_priv.h"
 #include "writeback/late_priv.h"
 #include "origin/origin_priv.h"
 
@@ -165,6 +166,38 @@ static int copy_as_expected(struct gfsi_master_job *job)
     return rc < 0 ? rc : 1;
 }
 
+/* A file's first name was removed, and a further name has taken its place. If that name still has its copy, the source does not
+ * matter: another tool may have replaced or deleted it. 1 or 0. */
+static int has_copy(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    const struct gfsi_master_expected *expected = &step->work.expected;
+    struct gfsi_master_link_object object = {.version_id = step->version_id};
+    struct gfs_ufs_stat to;
+
+    memcpy(object.version, expected->version, sizeof(object.version));
+    if (step->work.aside ||
+        expected->series != gfsi_master_link_series(step->work.inode_id, &object)) {
+        return 0;
+    }
+
+    /* A rename costs nothing, and brings the owner, which a copy may lack. */
+    if (step->renames && gfs_ufs_stat_path(job->ufs, step->work.from, &to, NULL) == 0 &&
+        strcmp(to.version, job->known) == 0) {
+        return 0;
+    }
+
+    const int rc = gfsi_master_step_look(job, &to);
+
+    if (rc != 1 || strcmp(to.version, expected->version) != 0) {
+        return rc < 0 ? rc : 0;
+    }
+
+    gfs_str_copy(step->version, sizeof(step->version), to.version);
+    step->untouched = false;
+    return 1;
+}
+
 static int move_file(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
@@ -172,8 +205,9 @@ static int move_file(struct gfsi_master_job *job)
     struct gfs_ufs_stat to;
     const char *version;
     bool same;
-    int rc = copy_as_expected(job);
+    int rc = has_copy(job);
 
+    rc = rc != 0 ? rc : copy_as_expected(job);
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }

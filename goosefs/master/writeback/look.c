@@ -10,6 +10,7 @@
 
 #include <gfs/base/str.h>
 
+#include "quorum/transport_priv.h"
 #include "writeback/metadata_priv.h"
 #include "writeback/writers_priv.h"
 
@@ -102,7 +103,8 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     const bool has_source = work->kind == GFSI_WORK_COPY || work->kind == GFSI_WORK_DELETE;
     const bool at_bucket = has_source && gfsi_master_origin_is_bucket(f->m, mount);
     const bool renames = work->kind == GFSI_WORK_COPY && gfsi_master_origin_renames(f->m, mount);
-    const bool all_upgraded = gfsi_master_all_apply_batches(f->m, view);
+    const bool all_upgraded = gfsi_master_all_apply_batches(f->m, view) &&
+                              !gfsi_master_transport_has_older(f->m->transport);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_step *known;
     struct gfsi_master_pause *pause;

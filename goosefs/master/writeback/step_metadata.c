@@ -12,7 +12,8 @@
 #include "quorum/transport_priv.h"
 #include "writeback/metadata_priv.h"
 
-#define TOUCH_MS 2000 /* between mtime and ctime after touch(1) */
+#define NO_OBJECT "-"  /* a version that none has */
+#define TOUCH_MS  2000 /* between mtime and ctime after touch(1) */
 
 struct save {
     struct gfsi_master_job job;
@@ -49,6 +50,7 @@ static int prepare(struct save *s)
     s->has_object = (inode.flags & GFSI_LINK) != 0 &&
                     gfsi_master_view_link_object(view, &inode, &s->object) == 0;
     s->version_id = inode.version_id;
+    step->length = inode.length;
     s->parent_id = inode.parent_id;
     memcpy(s->name, inode.name.s, inode.name.len);
     rc = gfsi_master_view_mount(view, inode.mount_id, &mount);
@@ -107,6 +109,13 @@ static bool has_all(const struct gfs_ufs_access *have, const struct gfs_ufs_acce
            have->mtime_ms == want->mtime_ms && have->mtime_ns == want->mtime_ns;
 }
 
+/* Whether an object is the result of an attempt whose end was not recorded, in a store where new metadata make a new version. */
+static bool is_saved(const struct save *s, const struct gfs_ufs_stat *now)
+{
+    return s->at_bucket && now->type == GFS_UFS_FILE && now->size == s->job.step->length &&
+           has_all(&now->stored, &s->job.step->access);
+}
+
 /* Of the object with this version. A new one goes to step->version. */
 static int save_attributes(struct save *s, const char *path, const char *version)
 {
@@ -120,6 +129,10 @@ static int save_attributes(struct save *s, const char *path, const char *version
 
     if (rc != 0 || (!s->at_bucket && !step->metadata.access)) {
         return rc;
+    }
+
+    if (is_object && version != NULL && strcmp(version, now.version) != 0 && is_saved(s, &now)) {
+        gfs_str_copy(step->version, sizeof(step->version), now.version);
     }
 
     /* touch(1) is no reason to replace an object that has no time of its own. */
@@ -138,6 +151,14 @@ static int save_attributes(struct save *s, const char *path, const char *version
 
 /* ---- the object of a further name ----------------------------------------------------------- */
 
+/* The origin has refused a copy, so whatever is there is not that copy. The step's record says again what the name had before. */
+static void take_back(struct save *s)
+{
+    gfs_str_copy(s->job.step->version, sizeof(s->job.step->version),
+                 s->has_object ? s->object.version : NO_OBJECT);
+    s->version_id = s->has_object ? s->object.version_id : 0;
+}
+
 static int copy_object(struct save *s, const char *replaces)
 {
     struct gfsi_master_job *job = &s->job;
@@ -146,17 +167,21 @@ static int copy_object(struct save *s, const char *replaces)
         .path = step->work.to, .replaces = replaces, .access = &step->access};
     struct gfs_ufs_stat source = {.version_exact = *job->known != '\0'};
     int64_t begun = 0;
-    const int rc = record(s, true, &begun);
+    int rc = record(s, true, &begun);
 
     if (rc != 0 || begun != 1) {
         return rc != 0 ? rc : GFS_EABORTED;
     }
 
     gfs_str_copy(source.version, sizeof(source.version), job->known);
-    return *job->link != '\0'
-               ? gfs_ufs_put_link(job->ufs, &target, job->link, step->version, &step->err)
-               : gfsi_master_step_copy(job, step->work.from, &source, &target, false,
-                                       step->version);
+    rc = *job->link != '\0'
+             ? gfs_ufs_put_link(job->ufs, &target, job->link, step->version, &step->err)
+             : gfsi_master_step_copy(job, step->work.from, &source, &target, false, step->version);
+    if (rc == GFS_EEXIST || rc == GFS_ECHANGED || rc == GFS_ENOENT) {
+        take_back(s);
+    }
+
+    return rc;
 }
 
 static int save_link(struct save *s)
@@ -176,7 +201,8 @@ static int save_link(struct save *s)
         return found;
     }
 
-    const bool foreign = found == 1 && !(recorded || begun || same_etag);
+    const bool foreign =
+        found == 1 && !(recorded || begun || same_etag || (s->has_object && is_saved(s, &there)));
 
     if ((found == 1 && there.type != GFS_UFS_FILE) || (foreign && step->policy == GFSI_FAIL)) {
         return gfs_err_set(&step->err, GFS_EEXIST, "another writer has put an object there");

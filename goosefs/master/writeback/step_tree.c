@@ -496,7 +496,7 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
 void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master_step *step)
 {
     struct gfsi_master_view *view = NULL;
-    struct gfsi_master_inode inode = {.flags = GFSI_MOVED};
+    struct gfsi_master_inode inode = {.id = step->work.inode_id, .flags = GFSI_MOVED};
     char path[GFSI_PATH_MAX];
 
     if (step->work.kind != GFSI_WORK_COPY || !step->work.directory ||
@@ -505,14 +505,17 @@ void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master
     }
 
     /* The record has no effect if the directory got another name first, or its old one back. Then the copy is to be deleted by
-     * this log. */
-    const bool arrived = gfsi_master_view_inode(view, step->work.inode_id, &inode) == 0 &&
-                         (inode.flags & GFSI_MOVED) == 0 &&
-                         gfsi_master_view_ufs_path(view, &inode, path, sizeof(path)) == 0 &&
+     * this log, and the files keep their versions. A directory that was removed since may have arrived. */
+    const bool exists = gfsi_master_view_inode(view, step->work.inode_id, &inode) == 0;
+    const bool arrived = gfsi_master_view_ufs_path(view, &inode, path, sizeof(path)) == 0 &&
                          strcmp(path, step->work.to) == 0;
 
     gfsi_master_view_close(view);
     if (arrived) {
+        gfsi_master_copied_record(m, step);
+    }
+
+    if (arrived && exists && (inode.flags & GFSI_MOVED) == 0) {
         (void)gfsi_master_moved_erase(
             m, gfsi_master_moved_targets(step->work.to_dir, step->work.to), NULL);
     }

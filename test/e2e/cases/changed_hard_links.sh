@@ -5,7 +5,7 @@
 
 start_on_mock --property goosefs.user.file.metadata.sync.interval=-1
 mkdir "$MNT"/{day1,day2}
-for name in first further removed taken; do
+for name in first further removed unlisted overwritten taken; do
     printf mine >"$MNT/day1/$name"
     [ $name = taken ] || ln "$MNT/day1/$name" "$MNT/day2/$name"
 done
@@ -26,6 +26,22 @@ both_have day1/first theirs+
 both_have day2/first mine
 both_have day1/further mine+
 both_have day2/further theirs
+
+# The first names are removed on the mount before a listing has shown the other tool's change.
+mock '{"objects": {"day1/unlisted": null, "day1/overwritten": {"body": "theirs"}}}'
+rm "$MNT/day1/unlisted" "$MNT/day1/overwritten"
+expect "the removals" goosefs fs persist --timeout 2m /
+both_have day2/unlisted mine
+both_have day2/overwritten mine
+both_have day1/overwritten theirs
+
+# The other tool comes between the look at a link's name and the copy.
+mock '{"faults": [{"operation": "CopyObject", "key": "day2/raced", "objects": {"day2/raced": {"body": "theirs"}}}]}'
+ln "$MNT/day2/first" "$MNT/day2/raced"
+expect "the attempt" goosefs fs persist --timeout 2m /
+rm "$MNT/day2/raced"
+expect "the removal of the link" goosefs fs persist --timeout 2m /
+both_have day2/raced theirs
 
 mock '{"objects": {"day2/taken": {"body": "theirs"}}}'
 ln "$MNT/day1/taken" "$MNT/day2/taken"

@@ -18,7 +18,7 @@ std::string Tracked(const std::string &bytes)
     Goosefs__V1__JournalEntry *entry = nullptr;
     EXPECT_EQ(gfsi_master_journal_decode(bytes.data(), bytes.size(), &entry, nullptr), 0);
     entry->tracks_metadata = true;
-    entry->splits_links = entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY;
+    entry->splits_links = true;
     std::string out = Encode(*entry);
     gfsi_master_journal_free(entry);
     return out;
@@ -182,29 +182,6 @@ TEST_F(Metadata, a_further_name_that_becomes_the_first_replaces_its_own_copy)
 }
 
 // Masters of earlier releases apply the same log without any of this.
-TEST_F(Metadata, a_further_name_whose_object_another_tool_replaces_becomes_a_file_of_its_own)
-{
-    Apply(HardLink(f, m, "second"));
-    SaveAll();
-    Apply(SyncEntry(m, {Exact("f", 1, "v1"), Exact("second", 1, "copy")}));
-    EXPECT_EQ(ns.Id("/m/second"), f);
-
-    Apply(SyncEntry(m, {Exact("f", 1, "v1"), Exact("second", 6, "theirs")}));
-    EXPECT_EQ(ns.Id("/m/f"), f);
-    EXPECT_NE(ns.Id("/m/second"), f);
-    EXPECT_EQ(ns.Path("/m/second").version, "theirs");
-    EXPECT_EQ(ns.Path("/m").children, 2u);
-}
-
-TEST_F(Metadata, a_new_version_of_a_further_name_with_unsaved_attributes_may_be_our_own)
-{
-    Apply(HardLink(f, m, "second"));
-    SaveAll();
-    Apply(SetAttributes(f, 0600, 5));
-    Apply(SyncEntry(m, {Exact("f", 1, "v1"), Exact("second", 1, "with a mode")}));
-    EXPECT_EQ(ns.Id("/m/second"), f);
-}
-
 TEST_F(Metadata, a_further_name_keeps_the_file_when_another_tool_replaces_the_first)
 {
     const uint64_t version_id = ns.Path("/m/f").version_id;
