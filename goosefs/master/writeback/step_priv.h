@@ -49,6 +49,16 @@ int gfsi_master_conflict_directory(struct gfsi_master_job *job);
 /* An object of a directory that moves can't be copied, for the error `rc`, and stays. Tells the operator. */
 void gfsi_master_conflict_uncopied(struct gfsi_master_job *job, const char *path, int rc);
 
+/* `version` is "" when nothing is there. */
+bool gfsi_master_has_version(const struct gfsi_master_expected *e, const char *version);
+/* Whether the masters know what is at `path`, so that it may go. 1 or 0. */
+int gfsi_master_is_expected(struct gfsi_master_job *job, const char *path,
+                            const struct gfs_ufs_stat *now);
+size_t gfsi_master_path_max_of(const struct gfs_ufs_write_limits *limits);
+
+/* step_move.c: a COPY. */
+int gfsi_master_step_move(struct gfsi_master_job *job);
+
 /* Whether something is at the path that the step leads to: 1 or 0. */
 int gfsi_master_step_look(struct gfsi_master_job *job, struct gfs_ufs_stat *out);
 /* Of bytes that are not wanted under this name any more. */

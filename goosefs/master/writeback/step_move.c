@@ -1,0 +1,268 @@
+/* Brings a renamed file or directory to its new name at the origin. A later step deletes what is left under the old name. */
+#include <string.h>
+
+#include <gfs/base/str.h>
+#include <gfs/ufs/write.h>
+
+#include "namespace/metadata_priv.h"
+#include "writeback/step_priv.h"
+
+#define LOOKS_MAX 1000000 /* entries below a directory that moves */
+
+/* `from` is not there. Either it has been renamed, and the master that did it died before it said so, or
+ * somebody else has deleted it. */
+static int directory_is_gone(struct gfsi_master_job *job)
+{
+    struct gfs_ufs_stat now = {.size = 0};
+    int rc = job->step->again && job->step->renames ? gfsi_master_step_look(job, &now) : 0;
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    job->step->lost = rc == 0 || now.type != GFS_UFS_DIRECTORY;
+    gfsi_master_directory_renamed(job->step);
+    return 0;
+}
+
+/* The same for a file, which another tool may also have given the same new name. Of a lost file's target, only the object that the
+ * rename was to replace is deleted. */
+static int file_is_gone(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    const struct gfsi_master_expected *expected = &step->work.expected;
+    struct gfs_ufs_stat now = {.size = 0};
+    const int found = gfsi_master_step_look(job, &now);
+
+    if (found < 0) {
+        return found;
+    }
+
+    const bool is_file = found == 1 && now.type != GFS_UFS_DIRECTORY;
+    const bool is_source = strcmp(job->known, now.version) == 0;
+    const bool is_replaced = expected->known && strcmp(expected->version, now.version) == 0;
+
+    step->lost = !(is_file && step->again && step->renames && (is_source || *job->known == '\0'));
+    step->untouched = step->by_name;
+    if (!step->lost || (is_file && !step->work.aside && (is_source || !is_replaced))) {
+        gfs_str_copy(step->version, sizeof(step->version), now.version);
+    }
+
+    if (step->lost) {
+        gfsi_master_conflict_lost(job);
+    }
+
+    return 0;
+}
+
+/* Whether a file may get its name at the origin. *to: what it replaces; its type is 0 if nothing is there. 1: an unknown object
+ * with the file's bytes. */
+static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *from,
+                       struct gfs_ufs_stat *to)
+{
+    struct gfsi_master_step *step = job->step;
+    int rc = step->work.aside ? 0 : gfsi_master_step_look(job, to); /* that name is nobody else's */
+
+    if (rc == 1 && to->type == GFS_UFS_DIRECTORY) {
+        rc = gfsi_master_conflict_directory(job);
+    }
+
+    if (rc <= 0) {
+        *to = (struct gfs_ufs_stat){.size = 0};
+        return rc;
+    }
+
+    rc = gfsi_master_is_expected(job, step->work.to, to);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+
+    /* In a bucket, it may be the copy of a master that died before it said so. Elsewhere a look's copy would take the mode and
+     * owner of the other file. */
+    const bool compares = step->looks ? step->at_bucket && step->policy != GFSI_FAIL
+                                      : step->at_bucket || !step->renames;
+
+    rc = (step->again || step->looks) && compares ? gfsi_master_same_bytes(job, from, to) : 0;
+    return rc != 0 ? rc : gfsi_master_conflict(job, to->version);
+}
+
+/* The usual rename in a bucket: the source has the known version, which the copy checks by itself, and the target is as
+ * expected. 1: copied. 0: it is not that simple. */
+static int copy_as_expected(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    const struct gfsi_master_expected *expected = &step->work.expected;
+    struct gfs_ufs_stat from = {.version_exact = true};
+    struct gfs_ufs_stat to = {.size = 0};
+
+    if (step->renames || step->looks || step->again || step->work.aside || !expected->known ||
+        *job->known == '\0') {
+        return 0;
+    }
+
+    int rc = gfsi_master_step_look(job, &to);
+
+    if (rc < 0 ||
+        (rc == 1 && (to.type != GFS_UFS_FILE || !gfsi_master_has_version(expected, to.version)))) {
+        return rc < 0 ? rc : 0;
+    }
+
+    const struct gfs_ufs_target target = {.path = step->work.to, .replaces = to.version};
+
+    gfs_str_copy(from.version, sizeof(from.version), job->known);
+    rc = gfsi_master_step_copy(job, step->work.from, &from, &target, true, step->version);
+    if (rc == GFS_ENOENT || rc == GFS_ECHANGED || rc == GFS_EUNSUPPORTED) {
+        step->again = true; /* the source may have changed after it was copied */
+        return 0;
+    }
+
+    return rc < 0 ? rc : 1;
+}
+
+/* A file's first name was removed, and a further name has taken its place. If that name still has its copy, the source does not
+ * matter: another tool may have replaced or deleted it. 1 or 0. */
+static int has_copy(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    const struct gfsi_master_expected *expected = &step->work.expected;
+    struct gfsi_master_link_object object = {.version_id = step->version_id};
+    struct gfs_ufs_stat to;
+
+    memcpy(object.version, expected->version, sizeof(object.version));
+    if (step->work.aside ||
+        expected->series != gfsi_master_link_series(step->work.inode_id, &object)) {
+        return 0;
+    }
+
+    /* A rename costs nothing, and brings the owner, which a copy may lack. */
+    if (step->renames && gfs_ufs_stat_path(job->ufs, step->work.from, &to, NULL) == 0 &&
+        strcmp(to.version, job->known) == 0) {
+        return 0;
+    }
+
+    const int rc = gfsi_master_step_look(job, &to);
+
+    if (rc != 1 || strcmp(to.version, expected->version) != 0) {
+        return rc < 0 ? rc : 0;
+    }
+
+    gfs_str_copy(step->version, sizeof(step->version), to.version);
+    step->untouched = false;
+    return 1;
+}
+
+static int move_file(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    struct gfs_ufs_stat from;
+    struct gfs_ufs_stat to;
+    const char *version;
+    bool same;
+    int rc = has_copy(job);
+
+    rc = rc != 0 ? rc : copy_as_expected(job);
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
+    }
+
+    rc = gfs_ufs_stat_path(job->ufs, step->work.from, &from, &step->err);
+    if (rc != 0) {
+        return rc == GFS_ENOENT ? file_is_gone(job) : rc;
+    }
+
+    rc = check_place(job, &from, &to);
+    /* The attempt after a look compares no bytes, so the look itself replaces an object that has the same ones. */
+    if (rc < 0 || (rc == 0 && step->looks)) {
+        return rc != 0 ? rc : GFS_EABORTED; /* nothing is in the way any more: again */
+    }
+
+    /* What somebody else has made of the file moves with it. The next listing finds that it is another version. */
+    version = from.version_exact ? from.version : NULL;
+    same = *job->known == '\0' || strcmp(job->known, from.version) == 0;
+    gfsi_master_access_close(job);
+    if (!step->renames) {
+        const struct gfs_ufs_stat seen = to;
+        const struct gfs_ufs_target target = {.path = step->work.to,
+                                              .replaces = step->work.aside ? NULL : seen.version};
+
+        rc = gfsi_master_step_copy(job, step->work.from, &from, &target, false, to.version);
+    } else {
+        rc = gfs_ufs_rename(job->ufs, step->work.from, version, step->work.to, &step->err);
+        rc = rc != 0 ? rc : gfsi_master_step_look(job, &to);
+        same = same && rc == 1;
+    }
+
+    if (rc >= 0 && same) {
+        gfs_str_copy(step->version, sizeof(step->version), to.version);
+    }
+
+    return rc < 0 ? rc : 0;
+}
+
+static int move_rclone_link(struct gfsi_master_job *job)
+{
+    const struct gfs_ufs_stat from = {.size = UINT64_MAX}; /* like no object */
+    struct gfs_ufs_stat to;
+    const int rc = check_place(job, &from, &to);
+
+    return rc < 0 ? rc
+                  : gfsi_master_rclone_link_move(job, job->step->work.aside ? NULL : to.version);
+}
+
+/* What has a path that is too long can't be reached any more, or be copied. The directory stays where the origin has it. */
+static int check_below(struct gfsi_master_job *job)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_step *step = job->step;
+    struct gfs_ufs_write_limits limits = {.path_max = 0};
+    size_t len = strlen(step->work.to);
+    size_t max;
+    int rc = gfs_ufs_write_limits_of(job->ufs, &limits, &step->err);
+
+    rc = rc != 0 ? rc : gfsi_master_view_open(job->m->ns, &view, &step->err);
+    max = gfsi_master_path_max_of(&limits);
+    rc = rc != 0 ? rc
+                 : gfsi_master_view_outgrows(view, step->work.inode_id, len < max ? max - len : 0,
+                                             LOOKS_MAX);
+    return rc != 1 ? (rc == GFS_EBUSY ? 0 : rc)
+                   : gfs_err_set(&step->err, GFS_ENAMETOOLONG,
+                                 "something below the directory has a path that is too long for "
+                                 "the origin: rename or remove it");
+}
+
+static int move_directory(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    struct gfs_ufs_stat now;
+    int rc = check_below(job);
+
+    rc = rc != 0 ? rc : gfs_ufs_stat_path(job->ufs, step->work.from, &now, &step->err);
+
+    if (rc != 0) {
+        return rc == GFS_ENOENT ? directory_is_gone(job) : rc;
+    }
+
+    if (step->looks) {
+        rc = gfsi_master_step_look(job, &now) == 1 && now.type != GFS_UFS_DIRECTORY
+                 ? gfsi_master_conflict(job, now.version)
+                 : 0;
+        return rc != 0 ? rc : GFS_EABORTED;
+    }
+
+    if (job->step->renames) {
+        rc = gfs_ufs_rename(job->ufs, step->work.from, NULL, step->work.to, &step->err);
+        if (rc != GFS_EUNSUPPORTED && rc != GFS_ENOTEMPTY && rc != GFS_EEXIST) {
+            gfsi_master_directory_renamed(step);
+            return rc;
+        }
+    }
+
+    return gfsi_master_copy_directory(job);
+}
+
+int gfsi_master_step_move(struct gfsi_master_job *job)
+{
+    return job->step->work.directory            ? move_directory(job)
+           : gfs_ufs_is_rclone_link(job->known) ? move_rclone_link(job)
+                                                : move_file(job);
+}
