@@ -482,7 +482,7 @@ class World
                 EXPECT_EQ(inode.links + 1, model_.Names(inode.id)) << path;
             }
             if ((inode.flags & (GFSI_WRITTEN | GFSI_SPECIAL)) == 0) {
-                auto object = origin_.tree.find(origin_.Where(at, a_.ns));
+                auto object = origin_.tree.find(origin_.Where(at, node.content, a_.ns));
                 ASSERT_TRUE(object != origin_.tree.end()) << path << " is not at " << at << Dump();
                 EXPECT_EQ(object->second.directory, directory) << path;
                 EXPECT_EQ(object->second.content, node.content) << path << " is at " << at;

@@ -118,8 +118,9 @@ class Origin
         return out;
     }
 
-    // Where the origin has it, if that has renamed it, or a directory above it, and the end is not recorded yet.
-    std::string Where(const std::string &at, gfsi_master_ns *ns) const
+    // Where the origin has it, if that has renamed it, or a directory above it, and the end is not recorded yet. A rename
+    // that has not happened may have another file at its target.
+    std::string Where(const std::string &at, const std::string &content, gfsi_master_ns *ns) const
     {
         std::vector<std::string> paths = {at};
         std::vector<gfsi_master_work> all;
@@ -128,7 +129,7 @@ class Origin
         }
         for (size_t i = 0; i < paths.size() && i < 100; i++) {
             const std::string path = paths[i];
-            if (tree.count(path) != 0) {
+            if (tree.count(path) != 0 && tree.at(path).content == content) {
                 return path;
             }
             for (const gfsi_master_work &w : all) {
