@@ -196,9 +196,10 @@ static int tree_create(void *ctx, uint64_t parent, const struct gfs_fuse_creatio
     return unlock(ctx, 0);
 }
 
-static int tree_open_writer(void *ctx, uint64_t id, bool truncate, struct gfs_fuse_attr *out,
+static int tree_open_writer(void *ctx, uint64_t id, uint64_t keep, struct gfs_fuse_attr *out,
                             void **out_writer)
 {
+    const bool truncate = keep == 0;
     const uint32_t client = ((struct writable_tree *)ctx)->client;
     const struct timespec pause = {.tv_nsec = GFS_NS_PER_MS};
     struct names *n = lock(ctx);

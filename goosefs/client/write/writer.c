@@ -173,7 +173,7 @@ int gfsi_writer_make_all(struct gfs_writer *w, int64_t deadline, struct gfs_err 
     return missing ? gfsi_writer_change(w, &request, deadline, err) : 0;
 }
 
-static void note_change(struct gfs_writer *w, uint64_t length)
+void gfsi_writer_note_change(struct gfs_writer *w, uint64_t length)
 {
     struct timespec now;
     const bool vital = w->changes == 0 || length != w->state.length;
@@ -266,7 +266,7 @@ int gfs_writer_pwrite(struct gfs_writer *w, const void *buf, size_t size, uint64
         offset += n;
         size -= n;
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-        note_change(w, offset > w->state.length ? offset : w->state.length);
+        gfsi_writer_note_change(w, offset > w->state.length ? offset : w->state.length);
     }
     return 0;
 }
@@ -279,7 +279,7 @@ static int shrink(struct gfs_writer *w, struct gfsi_write_request *request, int6
     pthread_mutex_lock(&w->mutex);
     const uint64_t before = w->state.length;
     const bool tells = request->offset < w->told_length && w->lost == 0;
-    note_change(w, request->offset);
+    gfsi_writer_note_change(w, request->offset);
     pthread_mutex_unlock(&w->mutex);
 
     int rc = tells ? gfsi_writer_report(w, GFSI_REPORT_LENGTH, deadline, err) : 0;
@@ -292,7 +292,7 @@ static int shrink(struct gfs_writer *w, struct gfsi_write_request *request, int6
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     if (rc < 0 && !in_doubt) {
-        note_change(w, before);
+        gfsi_writer_note_change(w, before);
     } else {
         gfsi_holes_truncate(&w->holes, request->offset);
     }
@@ -317,7 +317,7 @@ int gfs_writer_truncate(struct gfs_writer *w, uint64_t length, int64_t deadline,
     w->ragged = rc < 0;
     if (rc == 0) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-        note_change(w, length);
+        gfsi_writer_note_change(w, length);
         gfsi_holes_truncate(&w->holes, length);
     }
     return rc;

@@ -128,13 +128,14 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *buf,
                      uint64_t snapshot_end, int64_t step_ns, struct gfs_err *err)
 {
-    const uint64_t length = gfs_client_file_length(file);
+    const uint64_t length = w->state.length;
     struct gfsi_write_request request = {.client = w->client, .data = buf};
     uint64_t offset = 0;
     int rc = 0;
     while (rc == 0 && offset < length) {
         const int64_t deadline = gfs_clock_mono() + step_ns;
-        const ssize_t n = gfs_client_file_pread(file, buf, GFSI_COPY_STEP, offset, deadline, err);
+        const size_t len = length - offset < GFSI_COPY_STEP ? length - offset : GFSI_COPY_STEP;
+        const ssize_t n = gfs_client_file_pread(file, buf, len, offset, deadline, err);
         if (n <= 0) {
             return n < 0 ? (int)n : gfs_err_set(err, GFS_ECHANGED, "the file has become shorter");
         }
@@ -267,7 +268,8 @@ static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_
     char *buf = malloc(GFSI_COPY_STEP);
     int rc = buf != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
     rc = rc < 0 || info->length == 0 ? rc : gfs_client_file_open(w->client, info, &file, err);
-    uint64_t snapshot_end = rc == 0 ? take_snapshots(w, info, step_ns) : 0;
+    uint64_t snapshot_end =
+        rc == 0 && w->state.length == info->length ? take_snapshots(w, info, step_ns) : 0;
     int starts = 0;
     w->brought = snapshot_end > 0;
     for (w->anew = rc == 0 && file != NULL; w->anew;) {
@@ -285,12 +287,21 @@ static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_
 
 /* The workers get the file's present bytes; the masters then give the file its new version. */
 static int open_existing(struct gfs_writer *w, const Goosefs__V1__FileInfo *info,
-                         const Goosefs__V1__WriteGrant *grant, int64_t deadline,
+                         const Goosefs__V1__WriteGrant *grant, uint64_t keep, int64_t deadline,
                          struct gfs_err *err)
 {
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     const int64_t step_ns = deadline - gfs_clock_mono();
     const bool inherited = inherit(w, grant, deadline);
+
+    /* Of a larger part, the origin may make a snapshot. */
+    if (!inherited && keep > 0 && keep < info->length / 2) {
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+        gfsi_writer_note_change(w, keep);
+        gfsi_holes_truncate(&w->holes, keep);
+    }
+
     int rc = inherited ? 0 : bring(w, info, step_ns, err);
     rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_OPENS, gfs_clock_mono() + step_ns, err);
 
@@ -308,6 +319,14 @@ static int open_existing(struct gfs_writer *w, const Goosefs__V1__FileInfo *info
 int gfs_writer_open(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
                     const Goosefs__V1__WriteGrant *grant, enum gfs_writer_from from,
                     int64_t deadline, struct gfs_writer **out, struct gfs_err *err)
+{
+    return gfs_writer_open_cut(client, info, grant, from, UINT64_MAX, deadline, out, err);
+}
+
+int gfs_writer_open_cut(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
+                        const Goosefs__V1__WriteGrant *grant, enum gfs_writer_from from,
+                        uint64_t keep, int64_t deadline, struct gfs_writer **out,
+                        struct gfs_err *err)
 {
     deadline = gfsi_client_deadline(client, deadline);
     struct gfs_writer *w = make(client, info, grant);
@@ -330,7 +349,7 @@ int gfs_writer_open(struct gfs_client *client, const Goosefs__V1__FileInfo *info
     }
     rc = gfsi_writers_add(w, err); /* from here on the masters hear of it */
     if (rc == 0 && grant->copy) {
-        rc = open_existing(w, info, grant, deadline, err);
+        rc = open_existing(w, info, grant, keep, deadline, err);
     } else if (rc == 0 && from == GFS_WRITER_OPENED) {
         rc = go_on(w, deadline, err);
     } else if (rc == 0 && from == GFS_WRITER_EMPTIED) {

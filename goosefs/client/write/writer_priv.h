@@ -156,6 +156,8 @@ static inline uint64_t gfsi_sum_of_workers(const uint64_t *workers, size_t n)
 }
 
 /* writer.c */
+/* With `mutex`: the file has changed now, and has this length. */
+void gfsi_writer_note_change(struct gfs_writer *w, uint64_t length);
 /* Whether a worker may take later what it has refused with this error. */
 bool gfsi_writer_may_pass(int code);
 /* With `turn`. Carries a change out on all copies; see gfs_writer_pwrite. */

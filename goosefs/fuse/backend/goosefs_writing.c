@@ -60,12 +60,12 @@ static int fail_open(uint64_t id, int rc, const struct gfs_err *err)
 
 static int begin_writing(const struct gfsi_fuse_goosefs_backend *b,
                          const Goosefs__V1__FileInfo *info, const Goosefs__V1__WriteGrant *grant,
-                         enum gfs_writer_from from, struct gfs_fuse_attr *out, void **out_writer,
-                         struct gfs_err *err)
+                         enum gfs_writer_from from, uint64_t keep, struct gfs_fuse_attr *out,
+                         void **out_writer, struct gfs_err *err)
 {
     struct gfs_writer *writer = NULL;
     struct gfs_writer_state state;
-    int rc = gfs_writer_open(b->client, info, grant, from, 0, &writer, err);
+    int rc = gfs_writer_open_cut(b->client, info, grant, from, keep, 0, &writer, err);
 
     if (rc == 0) {
         gfs_writer_stat(writer, &state);
@@ -110,8 +110,8 @@ static int backend_create(void *ctx, uint64_t parent, const struct gfs_fuse_crea
     if (response->info == NULL || response->info->node == 0) {
         rc = GFS_EPROTO;
     } else if (response->write != NULL && S_ISREG(what->mode)) {
-        rc = begin_writing(b, response->info, response->write, GFS_WRITER_CREATED, out, out_writer,
-                           &err);
+        rc = begin_writing(b, response->info, response->write, GFS_WRITER_CREATED,
+                           GFS_FUSE_KEEP_ALL, out, out_writer, &err);
     } else {
         gfsi_fuse_goosefs_attr(b, response->info, out);
     }
@@ -122,8 +122,9 @@ static int backend_create(void *ctx, uint64_t parent, const struct gfs_fuse_crea
 
 /* One operation. *out_anew: the file has become another one's meanwhile, and the next one waits for that. */
 static int open_once(const struct gfsi_fuse_goosefs_backend *b,
-                     Goosefs__V1__OpenWriteRequest *request, struct gfs_fuse_attr *out,
-                     void **out_writer, bool *out_anew, struct gfs_err *err)
+                     Goosefs__V1__OpenWriteRequest *request, uint64_t keep,
+                     struct gfs_fuse_attr *out, void **out_writer, bool *out_anew,
+                     struct gfs_err *err)
 {
     Goosefs__V1__OpenWriteResponse *response = NULL;
     struct operation op;
@@ -139,7 +140,7 @@ static int open_once(const struct gfsi_fuse_goosefs_backend *b,
                                                                   : GFS_WRITER_OPENED;
 
         copies = response->write->copy;
-        rc = begin_writing(b, response->info, response->write, from, out, out_writer, err);
+        rc = begin_writing(b, response->info, response->write, from, keep, out, out_writer, err);
     }
     goosefs__v1__open_write_response__free_unpacked(response, NULL);
     *out_anew = rc == GFS_ECHANGED || (copies && rc == GFS_EPRECONDITION);
@@ -148,7 +149,7 @@ static int open_once(const struct gfsi_fuse_goosefs_backend *b,
 
 /* A predecessor may have had the file opened for the same request of the kernel, and the masters have closed it, because
  * it was away for too long. Or another machine was faster. Then this is another operation. */
-static int backend_open_writer(void *ctx, uint64_t id, bool truncate, struct gfs_fuse_attr *out,
+static int backend_open_writer(void *ctx, uint64_t id, uint64_t keep, struct gfs_fuse_attr *out,
                                void **out_writer)
 {
     const struct gfsi_fuse_goosefs_backend *b = ctx;
@@ -159,11 +160,11 @@ static int backend_open_writer(void *ctx, uint64_t id, bool truncate, struct gfs
 
     request.id = id;
     request.client = b->number;
-    request.truncate = truncate;
+    request.truncate = keep == 0;
     request.rights = gfs_fuse_judged_by(id);
     for (int i = 0; i < OPENS_MAX && anew; i++) {
         err = (struct gfs_err)GFS_ERR_INIT;
-        rc = open_once(b, &request, out, out_writer, &anew, &err);
+        rc = open_once(b, &request, keep, out, out_writer, &anew, &err);
     }
     return rc == 0 ? 0 : fail_open(id, rc, &err);
 }

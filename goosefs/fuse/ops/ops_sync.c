@@ -65,7 +65,7 @@ static int sync_content(struct gfs_fuse *fuse, fuse_ino_t node, bool writes)
         return 0;
     }
 
-    int rc = w != NULL ? 0 : gfsi_fuse_writer_open(&fuse->inodes, node, false, &w);
+    int rc = w != NULL ? 0 : gfsi_fuse_writer_open(&fuse->inodes, node, GFS_FUSE_KEEP_ALL, &w);
 
     if (rc == 0) {
         rc = report(fuse, w, fuse->inodes.writing->sync);

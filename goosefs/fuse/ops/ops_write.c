@@ -32,11 +32,11 @@ static void set_cancellable(bool on)
     self->cancellable = on && !self->again;
 }
 
-static int open_cancellably(struct gfs_fuse *fuse, uint64_t node, bool truncate,
+static int open_cancellably(struct gfs_fuse *fuse, uint64_t node, uint64_t keep,
                             struct gfsi_fuse_writer **out)
 {
     set_cancellable(true);
-    const int rc = gfsi_fuse_writer_open(&fuse->inodes, node, truncate, out);
+    const int rc = gfsi_fuse_writer_open(&fuse->inodes, node, keep, out);
     set_cancellable(false);
     return rc;
 }
@@ -50,7 +50,7 @@ static uint64_t size_of(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w)
 }
 
 /* The writer for a request that may change the size. `kernel_size`: UINT64_MAX unless the request shows it. */
-static int open_to_resize(struct gfs_fuse *fuse, uint64_t node, uint64_t kernel_size,
+static int open_to_resize(struct gfs_fuse *fuse, uint64_t node, uint64_t kernel_size, uint64_t keep,
                           struct gfsi_fuse_writer **out)
 {
     if (kernel_size == UINT64_MAX) {
@@ -58,7 +58,7 @@ static int open_to_resize(struct gfs_fuse *fuse, uint64_t node, uint64_t kernel_
     }
     gfsi_fuse_pin_size(node, kernel_size);
 
-    const int rc = open_cancellably(fuse, node, false, out);
+    const int rc = open_cancellably(fuse, node, keep, out);
     if (rc == 0 && kernel_size != UINT64_MAX && size_of(fuse, *out) == kernel_size) {
         gfsi_fuse_pin_size(node, UINT64_MAX);
     }
@@ -124,7 +124,8 @@ static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
         return gfsi_fuse_judged_is(&fuse->inodes, &attr, gfs_clock_mono()) ? 0 : GFS_ESTALE;
     }
 
-    const int rc = open_cancellably(fuse, node, (flags & O_TRUNC) != 0, out);
+    const int rc =
+        open_cancellably(fuse, node, (flags & O_TRUNC) != 0 ? 0 : GFS_FUSE_KEEP_ALL, out);
 
     *out_version = rc == 0 ? (*out)->attr.version : 0;
     return rc;
@@ -270,7 +271,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     struct gfsi_fuse_writer *w;
 
     gfsi_fuse_write_begins(node, offset, size);
-    int rc = open_to_resize(fuse, node, appends ? offset : UINT64_MAX, &w);
+    int rc = open_to_resize(fuse, node, appends ? offset : UINT64_MAX, GFS_FUSE_KEEP_ALL, &w);
     if (rc == 0) {
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
@@ -331,6 +332,19 @@ bool gfsi_fuse_read_written(fuse_req_t req, fuse_ino_t node, size_t size, off_t 
     return true;
 }
 
+/* The size of a file that no node writes; else 0. A resize that changes nothing needs no writer, which would copy the file and
+ * upload it again. */
+static uint64_t closed_size(struct gfs_fuse *fuse, uint64_t node)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+
+    return !gfsi_fuse_writer_attr(&fuse->inodes, node, &attr) &&
+                   b->ops->getattr(b->ctx, node, &attr) == 0 && !attr.open && attr.writable
+               ? attr.size
+               : 0;
+}
+
 /* Space is not reserved, but a file can be made longer. Holes can't be punched. */
 void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t offset, off_t length,
                             struct fuse_file_info *fi)
@@ -343,7 +357,15 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
         gfsi_fuse_reply_errno(req, EOPNOTSUPP);
         return;
     }
-    int rc = open_to_resize(fuse, node, UINT64_MAX, &w);
+    if ((uint64_t)(offset + length) <= closed_size(fuse, node)) {
+        struct gfs_fuse_change change = {.set_mode = false};
+
+        gfsi_fuse_clear_with(fuse, node, &change);
+        gfsi_fuse_reply_result(req,
+                               change.set_mode ? gfsi_fuse_change_attr(fuse, node, &change) : 0);
+        return;
+    }
+    int rc = open_to_resize(fuse, node, UINT64_MAX, GFS_FUSE_KEEP_ALL, &w);
     if (rc == 0) {
         gfsi_fuse_clear_rights(fuse, node, w);
         if ((uint64_t)(offset + length) > size_of(fuse, w)) {
@@ -365,8 +387,8 @@ static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
     bool through = false;
 
     gfsi_fuse_linger_stop(&fuse->inodes, node);
-    int rc = size == 0 ? open_cancellably(fuse, node, true, &w)
-                       : open_to_resize(fuse, node, UINT64_MAX, &w);
+    int rc = size == 0 ? open_cancellably(fuse, node, 0, &w)
+                       : open_to_resize(fuse, node, UINT64_MAX, size, &w);
 
     if (rc == 0) {
         through = w->through;
@@ -464,10 +486,17 @@ void gfsi_fuse_op_setattr(fuse_req_t req, fuse_ino_t node, struct stat *st, int 
                           struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
-    struct gfs_fuse_change change = change_of(st, to_set);
     int rc = 0;
 
     gfsi_fuse_worker_self()->by_handle = fi != NULL;
+    if ((to_set & FUSE_SET_ATTR_SIZE) != 0 && st->st_size > 0 &&
+        (uint64_t)st->st_size == closed_size(fuse, node)) {
+        to_set &= ~FUSE_SET_ATTR_SIZE;
+        to_set |= (to_set & FUSE_SET_ATTR_MTIME) == 0 ? FUSE_SET_ATTR_MTIME_NOW : 0;
+    }
+
+    struct gfs_fuse_change change = change_of(st, to_set);
+
     if ((to_set & FUSE_SET_ATTR_SIZE) != 0) {
         rc = set_size(fuse, node, (uint64_t)st->st_size, fi);
     }

@@ -191,17 +191,17 @@ static void stay_without(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
 }
 
 /* A takeover serves the handles that are open, whichever request causes it. So a chmod on another machine does not refuse it. */
-static int open_writer(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w, bool truncate,
+static int open_writer(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w, uint64_t keep,
                        struct gfs_fuse_attr *out, void **out_writer)
 {
     struct gfsi_fuse_worker *self = gfsi_fuse_worker_self();
     const bool exempts =
-        gfsi_fuse_writer_inherits_changes(w) && !truncate && self != NULL && !self->by_handle;
+        gfsi_fuse_writer_inherits_changes(w) && keep != 0 && self != NULL && !self->by_handle;
 
     if (exempts) {
         self->by_handle = true;
     }
-    const int rc = t->writing->open(t->backend->ctx, w->node, truncate, out, out_writer);
+    const int rc = t->writing->open(t->backend->ctx, w->node, keep, out, out_writer);
     if (exempts) {
         self->by_handle = false;
     }
@@ -233,8 +233,9 @@ static void detect_loss(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
     }
 }
 
-int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool truncate)
+int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, uint64_t keep)
 {
+    const bool truncate = keep == 0;
     const struct gfs_session_acked acked = *w->acked;
 
     if (truncate) { /* a successor must not take the truncation for a loss */
@@ -251,7 +252,8 @@ int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     int rc = asks ? t->backend->ops->getattr(t->backend->ctx, w->node, &attr) : 0;
     /* A file that is closed, or another machine's, has nothing to take over. */
     if (rc == 0 && attr.open && !(asks && compares && attr.version != acked.version)) {
-        rc = open_writer(t, w, truncate, &attr, &writer);
+        /* A cut during a takeover would pass for a loss. */
+        rc = open_writer(t, w, compares && !truncate ? GFS_FUSE_KEEP_ALL : keep, &attr, &writer);
     }
     pthread_mutex_lock(&t->mutex);
     if (rc == 0 && compares) {
@@ -283,7 +285,7 @@ int gfsi_fuse_writer_end_unused(struct gfsi_fuse_inodes *t, uint64_t node)
         return 0;
     }
     if (w->inherited) {
-        rc = gfsi_fuse_writer_begin(t, w, false);
+        rc = gfsi_fuse_writer_begin(t, w, GFS_FUSE_KEEP_ALL);
     }
     if (w->state == GFSI_WRITER_OPEN) {
         rc = gfsi_fuse_writer_end(t, w);

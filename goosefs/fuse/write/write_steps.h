@@ -21,7 +21,7 @@ void gfsi_fuse_writer_settle(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer
 void gfsi_fuse_writer_mark_lost(struct gfsi_fuse_writer *w);
 
 /* Asks the backend. Of one that is inherited and has ended, it finds out only that. */
-int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool truncate);
+int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, uint64_t keep);
 /* It is open from now on, with this writer of the backend. */
 void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
                            const struct gfs_fuse_attr *attr, void *writer);

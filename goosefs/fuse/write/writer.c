@@ -81,7 +81,7 @@ static int64_t end_idle(void *arg)
         return t->close_at - gfs_clock_mono();
     }
     if (w->inherited) { /* it is ended when it was not used for another moment */
-        gfsi_fuse_writer_begin(t, w, false);
+        gfsi_fuse_writer_begin(t, w, GFS_FUSE_KEEP_ALL);
         return 0;
     }
     if (w->state == GFSI_WRITER_OPEN) {
@@ -108,7 +108,7 @@ void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t)
     for (struct gfsi_fuse_writer *w; (w = TAILQ_FIRST(&t->writers)) != NULL;) {
         w->handles = 0;
         if (w->inherited) {
-            gfsi_fuse_writer_begin(t, w, false);
+            gfsi_fuse_writer_begin(t, w, GFS_FUSE_KEEP_ALL);
         }
         if (w->state == GFSI_WRITER_OPEN) {
             gfsi_fuse_writer_end(t, w);
@@ -190,7 +190,7 @@ struct gfsi_fuse_writer *gfsi_fuse_writer_get(struct gfsi_fuse_inodes *t, uint64
     }
     w = gfsi_fuse_writer_settled(t, node);
     if (w != NULL && w->inherited && gfs_clock_mono() >= w->retry_at) {
-        gfsi_fuse_writer_begin(t, w, false);
+        gfsi_fuse_writer_begin(t, w, GFS_FUSE_KEEP_ALL);
     }
     if (w == NULL || w->state != GFSI_WRITER_OPEN) {
         return NULL;
@@ -211,7 +211,7 @@ void gfsi_fuse_writer_wait_begun(struct gfsi_fuse_inodes *t, uint64_t node)
     }
 }
 
-int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, bool truncate,
+int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t keep,
                           struct gfsi_fuse_writer **out)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
@@ -225,7 +225,7 @@ int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, bool trunca
     const bool open = w->state == GFSI_WRITER_OPEN || w->buffer != NULL;
     /* One that a predecessor has ended is opened with the second try. */
     for (int i = 0; rc == 0 && i < 2 && w->state != GFSI_WRITER_OPEN; i++) {
-        rc = gfsi_fuse_writer_begin(t, w, truncate && !open);
+        rc = gfsi_fuse_writer_begin(t, w, open ? GFS_FUSE_KEEP_ALL : keep);
     }
     if (rc != 0) {
         gfsi_fuse_writer_drop_unused(t, w);
@@ -233,7 +233,7 @@ int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, bool trunca
     }
     w->uses++;
     *out = w;
-    if (open && truncate) {
+    if (open && keep == 0) {
         pthread_mutex_unlock(&t->mutex);
         rc = gfsi_fuse_writer_truncate(t, w, 0);
         pthread_mutex_lock(&t->mutex);
@@ -360,7 +360,7 @@ int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node)
     }
     w = gfsi_fuse_writer_settled(t, node);
     if (w != NULL && w->inherited) {
-        gfsi_fuse_writer_begin(t, w, false);
+        gfsi_fuse_writer_begin(t, w, GFS_FUSE_KEEP_ALL);
     }
     while (w != NULL && w->state == GFSI_WRITER_OPEN && w->uses > 0) {
         pthread_cond_wait(&t->settled, &t->mutex);

@@ -86,8 +86,8 @@ int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_write
 
 /* The file's writer if it has one, else NULL. Each get, open and add needs a put. */
 struct gfsi_fuse_writer *gfsi_fuse_writer_get(struct gfsi_fuse_inodes *t, uint64_t node);
-/* The same, and opens it when there is none. `truncate`: the file is empty then. */
-int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, bool truncate,
+/* The same, and opens it when there is none. `keep`: as for the backend's `open`. */
+int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t keep,
                           struct gfsi_fuse_writer **out);
 /* Takes the writer of a file that was just made. */
 int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr, void *writer,

@@ -46,6 +46,13 @@ int gfs_writer_open(struct gfs_client *client, const Goosefs__V1__FileInfo *info
                     const Goosefs__V1__WriteGrant *grant, enum gfs_writer_from from,
                     int64_t deadline, struct gfs_writer **out, struct gfs_err *err);
 
+/* The same for a caller that is about to truncate the file to `keep` bytes. If most of a copy would be cut off, the writer begins
+ * with that length instead. */
+int gfs_writer_open_cut(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
+                        const Goosefs__V1__WriteGrant *grant, enum gfs_writer_from from,
+                        uint64_t keep, int64_t deadline, struct gfs_writer **out,
+                        struct gfs_err *err);
+
 /* Writes all, or fails; then nothing is said about the range. GFS_ENOSPC: no worker has room. GFS_EIO: what
  * was written is lost, or another writer has taken over. */
 int gfs_writer_pwrite(struct gfs_writer *writer, const void *buf, size_t size, uint64_t offset,

@@ -99,6 +99,8 @@ struct gfs_fuse_lock {
     bool again; /* the caller will ask once more: no need to try for long */
 };
 
+#define GFS_FUSE_KEEP_ALL UINT64_MAX
+
 /* Changes. One that a predecessor may have made already is made again with the same
  * gfs_fuse_operation_id() (server.h), which lets the backend do it once. */
 struct gfs_fuse_write_ops {
@@ -107,8 +109,9 @@ struct gfs_fuse_write_ops {
                   struct gfs_fuse_attr *out, void **out_writer);
 
     /* Who writes a file already may open it again, also after a restart. out->version is the one whose bytes
-     * the writer begins with. */
-    int (*open)(void *ctx, uint64_t node, bool truncate, struct gfs_fuse_attr *out,
+     * the writer begins with. `keep`: the length to which the caller is about to cut the file. With 0 the file is empty; else
+     * the backend may cut it, to save copying the rest. */
+    int (*open)(void *ctx, uint64_t node, uint64_t keep, struct gfs_fuse_attr *out,
                 void **out_writer);
     int (*pwrite)(void *ctx, void *writer, const void *buf, size_t size, uint64_t offset);
     ssize_t (*pread)(void *ctx, void *writer, void *buf, size_t size, uint64_t offset);

@@ -55,7 +55,7 @@ int GetAttr(void *ctx, uint64_t node, gfs_fuse_attr *out)
     return 0;
 }
 
-int Open(void *ctx, uint64_t node, bool /*truncate*/, gfs_fuse_attr *out, void **writer)
+int Open(void *ctx, uint64_t node, uint64_t /*keep*/, gfs_fuse_attr *out, void **writer)
 {
     *writer = ctx;
     return GetAttr(ctx, node, out);
@@ -128,7 +128,7 @@ class WriteBuffer : public ::testing::Test
         t_.acked = acked_.data();
         ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
         ASSERT_EQ(gfsi_fuse_buffers_start(&t_, buffers_.data()), 0);
-        ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, false, &w_), 0);
+        ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, GFS_FUSE_KEEP_ALL, &w_), 0);
     }
     void Put()
     {
@@ -271,7 +271,7 @@ TEST_F(WriteBuffer, ACloseThatFailsKeepsTheBufferForTheHandleThatLivesOn)
     EXPECT_EQ(rc, GFS_ENOSPC);
 
     file_.error = 0;
-    ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, false, &w_), 0);
+    ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, GFS_FUSE_KEEP_ALL, &w_), 0);
     ASSERT_EQ(Append("more"), 0);
     ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
     EXPECT_EQ(Stored(), want_);

@@ -37,7 +37,7 @@ int GetAttr(void *ctx, uint64_t node, gfs_fuse_attr *out)
     return 0;
 }
 
-int Open(void *ctx, uint64_t node, bool, gfs_fuse_attr *out, void **writer)
+int Open(void *ctx, uint64_t node, uint64_t, gfs_fuse_attr *out, void **writer)
 {
     auto *b = static_cast<Backend *>(ctx);
     if (b->open_error != 0) {
@@ -94,7 +94,7 @@ class Writers : public ::testing::Test
     void OpenHandle(gfsi_fuse_inodes *t, uint64_t node, uint64_t serial = 0)
     {
         gfsi_fuse_writer *w = nullptr;
-        ASSERT_EQ(gfsi_fuse_writer_open(t, node, false, &w), 0);
+        ASSERT_EQ(gfsi_fuse_writer_open(t, node, GFS_FUSE_KEEP_ALL, &w), 0);
         EXPECT_EQ(gfsi_fuse_writer_hold(t, node, serial, O_WRONLY | O_APPEND, false), 0);
         gfsi_fuse_writer_put(t, w);
     }
@@ -233,7 +233,7 @@ TEST_F(Writers, ATruncationThatTimesOutDuringATakeoverIsNoLastingLoss)
     Change(7);
     file_.open_error = file_.close = GFS_ETIMEOUT;
     EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
-    EXPECT_EQ(gfsi_fuse_writer_open(&t_, 7, true, &w), GFS_ETIMEOUT);
+    EXPECT_EQ(gfsi_fuse_writer_open(&t_, 7, 0, &w), GFS_ETIMEOUT);
     file_.open_error = file_.close = 0;
     file_.size = 0;
 
