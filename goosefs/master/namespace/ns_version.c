@@ -83,8 +83,12 @@ static int pin_copy(struct gfsi_master_view *tx, const Goosefs__V1__PinVersionsE
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
+    /* A file that was renamed to this name has yet to replace the object. */
+    const bool left = gfsi_master_view_hides(tx, pin->directory_id, name, pin->name.len) == 1;
+
     rc = gfsi_master_view_inode(tx, id, &inode);
-    if (rc == GFS_ENOENT || (rc == 0 && (inode.flags & GFSI_WRITTEN) != 0)) {
+    if (rc == GFS_ENOENT ||
+        (rc == 0 && (inode.flags & (left ? GFSI_WRITTEN : GFSI_WRITTEN | GFSI_MOVED)) != 0)) {
         return expect_copy(tx, id, pin);
     }
 

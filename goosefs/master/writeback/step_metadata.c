@@ -142,6 +142,13 @@ static int save_attributes(struct save *s, const char *path, const char *version
     }
 
     rc = gfs_ufs_set_access(s->job.ufs, &target, now_version, &step->err);
+
+    /* The repeat of a request whose answer was lost meets that request's version. */
+    if (rc == GFS_ECHANGED && gfs_ufs_stat_path(s->job.ufs, path, &now, NULL) == 0 &&
+        is_saved(s, &now)) {
+        rc = gfs_str_copy(now_version, sizeof(now_version), now.version);
+    }
+
     if (rc == 0 && *now_version != '\0') {
         gfs_str_copy(step->version, sizeof(step->version), now_version);
     }

@@ -89,7 +89,9 @@ class Bucket:
     # ---- what the operations share ----
 
     def new_object(self, content, headers, tags, etag=None):
-        etag = etag or content.md5()
+        etag = etag or (
+            uuid.uuid4().hex if self.switches.random_etags else content.md5()
+        )
         return Object(
             content,
             etag.upper() if self.switches.upper_case_etags else etag,

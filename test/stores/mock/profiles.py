@@ -22,6 +22,7 @@ class Switches:
     forbid_header: str = ""  # its own header for "must be new"
     unquoted_if_match: bool = False  # a PUT compares If-Match with the bare ETag
     upper_case_etags: bool = False
+    random_etags: bool = False  # as with SSE-KMS
     copy: bool = True
     copy_source_ignored: bool = False  # a CopyObject is a PutObject without bytes
     copy_max: int = 5 * GIB  # bytes of one CopyObject; 0: any

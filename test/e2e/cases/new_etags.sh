@@ -1,0 +1,29 @@
+# In a bucket where each copy gets a new ETag, write-back knows its own copies: no conflict, and no removed file comes back.
+# shellcheck shell=bash
+# shellcheck source=test/e2e/mock_bucket.sh
+. test/e2e/mock_bucket.sh
+
+mock '{"set": {"random_etags": true},
+       "objects": {"x": {"body": "x"}, "d/a": {"body": "old"}, "written": {"body": "w"}, "removed": {"body": "r"}}}'
+start_on_mock --property goosefs.user.file.metadata.sync.interval=-1
+expect "the listings" goosefs fs loadMetadata -R /
+
+mv "$MNT/d" "$MNT/e"
+mv "$MNT/x" "$MNT/e/a"
+expect "a rename over a file of a renamed directory" goosefs fs persist --timeout 2m /
+expect "no conflict" has_objects "e/a removed written"
+expect "the renamed file" has_body e/a x
+
+ln "$MNT/e/a" "$MNT/link"
+expect "the link" goosefs fs persist --timeout 2m /
+lost='"operation": "CopyObject", "cut": "before"'
+mock "{\"faults\": [{$lost, \"key\": \"written\"}, {$lost, \"key\": \"removed\"}, {$lost, \"key\": \"link\"}]}"
+chmod 600 "$MNT/written" "$MNT/removed" "$MNT/link"
+expect "modes whose answers are lost" goosefs fs persist --timeout 2m /
+printf new >"$MNT/written"
+rm "$MNT/removed"
+expect "the next changes" goosefs fs persist --timeout 2m /
+expect "no conflict with our own copies" has_objects "e/a link written"
+expect "a refresh" goosefs fs loadMetadata -R -F /
+expect "a link that is still one" test "$(stat -c %h "$MNT/link")" = 2
+expect "an end" goosefs down --volumes
