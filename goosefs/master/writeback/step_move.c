@@ -242,6 +242,11 @@ static int move_directory(struct gfsi_master_job *job)
         return rc == GFS_ENOENT ? directory_is_gone(job) : rc;
     }
 
+    /* Another tool's file. In a bucket, the directory may exist beside it. */
+    if (now.type != GFS_UFS_DIRECTORY && !step->at_bucket) {
+        return directory_is_gone(job);
+    }
+
     if (step->looks) {
         rc = gfsi_master_step_look(job, &now) == 1 && now.type != GFS_UFS_DIRECTORY
                  ? gfsi_master_conflict(job, now.version)

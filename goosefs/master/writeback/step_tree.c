@@ -432,6 +432,19 @@ static int clear_below(struct gfsi_master_job *job, const char *dir)
     return rc;
 }
 
+/* Without a marker, the source would vanish with the removal of its last entry, and prune_former_attempt could not tell that from
+ * another tool's delete. */
+static void mark_source(struct gfsi_master_job *job)
+{
+    struct gfs_ufs_access access;
+
+    if (job->step->at_bucket &&
+        gfs_ufs_directory_access(job->ufs, job->step->work.from, &access, NULL) == 0 &&
+        gfs_ufs_access_is_empty(&access)) {
+        (void)gfs_ufs_make_directory(job->ufs, job->step->work.from, NULL);
+    }
+}
+
 /* Only while the source exists: else the copies may be all that is left of it. */
 static int prune_former_attempt(const struct tree *copy)
 {
@@ -479,6 +492,7 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
 
     const uint64_t log = gfsi_master_moved_sources(step->work.inode_id, step->work.mark);
 
+    mark_source(job);
     rc = gfsi_master_moved_load(job->m, log, &sources, &step->err);
     rc = rc != 0 ? rc : other != 0 ? other : prune_former_attempt(&tree);
     rc = rc != 0 ? rc : copy_tree(&tree);

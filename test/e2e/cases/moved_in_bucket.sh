@@ -79,3 +79,14 @@ mv "$MNT/ward/sixth" "$MNT/brief"
 wait_for 20 "the copy" has_objects "brief/y $others ward/sixth/y"
 mv "$MNT/brief" "$MNT/ward/sixth"
 wait_for 40 "no copy" has_objects "$others ward/sixth/y"
+
+# The only object of a directory without a marker is removed after a copy that was not confirmed.
+mock '{"objects": {"bare/a": {"body": "a"}},
+       "faults": [{"operation": "CopyObject", "key": "emptied/a", "times": -1, "status": 400, "body": "<Error><Code>Nonsense</Code></Error>"}]}'
+expect "the new directory" goosefs fs loadMetadata -R -F /
+mv "$MNT/bare" "$MNT/emptied"
+wait_for 20 "the copy" has_body emptied/a a
+rm "$MNT/emptied/a"
+wait_for 20 "the removal at the old place" lacks bare/a
+mock '{"faults": []}'
+wait_for 60 "no copy of the removed file" has_objects "$others ward/sixth/y"

@@ -245,6 +245,15 @@ TEST_F(Conflict, somebody_elses_file_is_not_taken_for_one_that_was_renamed)
 
 // ---- a directory of the same name ----
 
+TEST_F(Conflict, somebody_elses_file_in_place_of_a_directory_is_not_renamed_with_it)
+{
+    fs::remove_all(origin.Sub("full"));
+    origin.Write("full", "somebody else's");
+    ASSERT_EQ(edit.Rename(dir, "full", dir, "moved").code, 0);
+    EXPECT_TRUE(InTime([&] { return fs::is_directory(origin.Sub("moved")); }));
+    EXPECT_EQ(Content("full"), "somebody else's");
+}
+
 TEST_F(Conflict, a_new_file_takes_the_place_of_an_empty_directory)
 {
     Beat(1);
