@@ -9,6 +9,7 @@
 #include <gfs/base/pool.h>
 #include <gfs/ufs/bulk.h>
 
+#include "writeback/late_priv.h"
 #include "writeback/moved_priv.h"
 #include "origin/origin_priv.h"
 
@@ -54,6 +55,7 @@ static void run_list(void *arg)
     struct gfs_ufs_deletions deletions = {
         .items = items, .may_delete = may_delete, .arg = list->steps[0]->follow};
     struct gfsi_master_origin *origin = NULL;
+    const uint64_t unanswered = gfs_ufs_unanswered();
     const int rc = get_origin(list, &origin);
 
     for (size_t i = 0; i < list->n; i++) {
@@ -77,6 +79,10 @@ static void run_list(void *arg)
     }
 
     for (size_t i = 0; i < deletions.count; i++) {
+        if (gfs_ufs_unanswered() != unanswered) {
+            gfsi_master_late_delete_note(list->steps[i]);
+        }
+
         if (items[i].deleted) {
             gfsi_master_steps_move(list->steps[i], GFSI_STEP_ENDED);
         } else {

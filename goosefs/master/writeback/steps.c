@@ -7,6 +7,9 @@
 
 #include <gfs/base/pool.h>
 #include <gfs/base/str.h>
+#include <gfs/ufs/bulk.h>
+
+#include "writeback/late_priv.h"
 
 #include "writeback/metadata_priv.h"
 
@@ -128,7 +131,7 @@ bool gfsi_master_steps_conflict(const struct gfsi_master_follow *f, uint32_t mou
         }
     }
 
-    return false;
+    return gfsi_master_late_delete_holds(f, mount_id, work->to);
 }
 
 void gfsi_master_steps_describe(const struct gfsi_master_step *step, bool done,
@@ -198,8 +201,13 @@ void gfsi_master_steps_move(struct gfsi_master_step *step, enum gfsi_master_step
 static void run_alone(void *arg)
 {
     struct gfsi_master_step *step = arg;
+    const uint64_t unanswered = gfs_ufs_unanswered();
 
     gfsi_master_step_run(step->follow->m, step);
+    if (step->work.kind == GFSI_WORK_DELETE && gfs_ufs_unanswered() != unanswered) {
+        gfsi_master_late_delete_note(step);
+    }
+
     gfsi_master_steps_move(step, step->rc == 0 && gfsi_master_step_is_upload(step)
                                      ? GFSI_STEP_UPLOADS
                                      : GFSI_STEP_ENDED);

@@ -101,6 +101,15 @@ struct gfsi_master_metadata_steps {
     } pauses[GFSI_METADATA_PAUSES]; /* by inode; some share one */
 };
 
+#define GFSI_LATE_DELETES 4096
+
+/* Until when unanswered deletes may arrive (late_deletes.c). */
+struct gfsi_master_late_deletes {
+    int64_t last_ms;
+    int64_t at_ms[GFSI_LATE_DELETES];    /* by their paths */
+    int64_t below_ms[GFSI_LATE_DELETES]; /* by the directories above */
+};
+
 struct gfsi_master_follow {
     struct gfs_master *m;
     pthread_t thread;
@@ -120,6 +129,7 @@ struct gfsi_master_follow {
     char too_long[GFS_ERR_TEXT_MAX];     /* changes that their origin can't take */
     TAILQ_HEAD(, gfsi_master_late) late; /* the one that was noted first in front */
     size_t n_late;
+    struct gfsi_master_late_deletes late_deletes;
     uint64_t noted;  /* late uploads, ever */
     uint64_t beside; /* steps that the journal knows nothing of, so far */
     struct gfsi_master_metadata_steps metadata;

@@ -11,6 +11,7 @@
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 #include <gfs/base/version.h>
+#include <gfs/ufs/bulk.h>
 
 #include "http/address.h"
 #include "http/client_priv.h"
@@ -37,6 +38,7 @@ struct transfer {
     bool enough;
     bool refused; /* an address that this mount may not reach */
     bool stalled;
+    unsigned sends;   /* libcurl repeats a request whose kept connection ends without an answer */
     curl_off_t moved; /* bytes of both bodies so far */
     int64_t moved_at; /* 0: there is no connection yet */
     int error;
@@ -347,6 +349,19 @@ static void setup_times(const struct transfer *t)
     }
 }
 
+#if CURL_AT_LEAST_VERSION(7, 80, 0)
+// NOLINTNEXTLINE(readability-non-const-parameter): libcurl's signature
+static int on_send(void *arg, char *peer, char *local, int peer_port, int local_port)
+{
+    (void)peer;
+    (void)local;
+    (void)peer_port;
+    (void)local_port;
+    ((struct transfer *)arg)->sends++;
+    return CURL_PREREQFUNC_OK;
+}
+#endif
+
 /* libcurl copies every text but the body and the list of headers. */
 static int setup(struct transfer *t)
 {
@@ -370,6 +385,10 @@ static int setup(struct transfer *t)
     curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(h, CURLOPT_XFERINFODATA, t);
+#if CURL_AT_LEAST_VERSION(7, 80, 0)
+    curl_easy_setopt(h, CURLOPT_PREREQFUNCTION, on_send);
+    curl_easy_setopt(h, CURLOPT_PREREQDATA, t);
+#endif
     gfsi_http_body_setup(h, request, &t->sending);
     setup_security(t);
     return setup_headers(t);
@@ -420,12 +439,33 @@ static int outcome_of(struct transfer *t, CURLcode code)
     return t->request->on_end != NULL ? t->request->on_end(t->request->arg, t->err) : 0;
 }
 
+static _Thread_local uint64_t unanswered;
+
+uint64_t gfs_ufs_unanswered(void)
+{
+    return unanswered;
+}
+
+/* 502 and 504 are a gateway's word that it has no answer. */
+static void count_unanswered(const struct transfer *t)
+{
+    long sent = 0;
+    long status = 0;
+
+    if (t->request->method != GFSI_HTTP_GET && t->request->method != GFSI_HTTP_HEAD) {
+        curl_easy_getinfo(t->handle, CURLINFO_REQUEST_SIZE, &sent);
+        curl_easy_getinfo(t->handle, CURLINFO_RESPONSE_CODE, &status);
+        unanswered += t->sends > 1 || (sent > 0 && status < 200) || status == 502 || status == 504;
+    }
+}
+
 /* Sets t->error, and what the course has to know of this try. */
 static void run(struct transfer *t)
 {
     struct gfsi_http_course *course = t->course;
     CURLcode code = curl_easy_perform(t->handle);
 
+    count_unanswered(t);
     t->error = t->sending.error < 0 ? t->sending.error : t->error;
     if (t->error < 0 || t->enough) {
         return; /* the caller has said how it ends */

@@ -32,6 +32,10 @@ int gfs_ufs_delete_many(struct gfs_ufs *ufs, const struct gfs_ufs_deletions *lis
 int gfs_ufs_copy_checked(struct gfs_ufs *ufs, const char *from, const char *version,
                          const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err);
 
+/* Counts the calling thread's requests, other than reads, that were sent and got no answer from the origin itself. Such a request
+ * may take effect later, also after its repeat has succeeded. */
+uint64_t gfs_ufs_unanswered(void);
+
 #ifdef __cplusplus
 }
 #endif

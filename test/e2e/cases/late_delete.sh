@@ -1,0 +1,26 @@
+# A delete that got no answer may still arrive, so its name is not written again at once. Other names are.
+# shellcheck shell=bash
+# shellcheck source=test/e2e/mock_bucket.sh
+. test/e2e/mock_bucket.sh
+
+mock '{"objects": {"cut": {"body": "c"}, "gateway": {"body": "g"}, "answered": {"body": "a"}}}'
+start_on_mock --property goosefs.user.file.metadata.sync.interval=-1
+expect "the listing" goosefs fs loadMetadata /
+
+# remove KEY FAULT
+remove() {
+    mock "{\"faults\": [{\"operation\": \"DeleteObject\", \"key\": \"$1\", \"applied\": false, $2}]}"
+    rm "$MNT/$1"
+    wait_for 40 "the repeated delete of $1" has_body "$1" None
+}
+remove answered '"status": 503'
+remove cut '"cut": "before"'
+remove gateway '"status": 504'
+
+printf new | tee "$MNT"/{cut,gateway,answered} >/dev/null
+wait_for 20 "the name whose delete was refused" has_body answered new
+refuse goosefs fs persist --timeout 3s /
+expect "no upload that a late delete could hit" has_objects answered
+expect "the uploads in the end" goosefs fs persist --timeout 2m /
+expect "all objects" has_objects "answered cut gateway"
+expect "an end" goosefs down --volumes
