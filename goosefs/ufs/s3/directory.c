@@ -1,6 +1,7 @@
 /* Directories of a bucket. An empty one is kept by its marker, an empty object whose key ends in a
  * slash. Stores that are file systems underneath differ: some make a file of a marker, and some go on
  * listing a directory that has no objects. */
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -282,25 +283,29 @@ static int not_empty(const char *path, struct gfs_err *err)
 
 static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs_err *err);
 
-/* Removes the subdirectories that the store lists without any key below them. Every object but the
- * placeholder of the topmost directory ends this with GFS_ENOTEMPTY. */
+/* A placeholder, or a scratch object that a master could not delete. */
+static bool is_own(const struct gfs_ufs_entry *entry)
+{
+    return strcmp(entry->name, GFSI_UFS_PLACEHOLDER) == 0
+               ? entry->stat.size == 0
+               : gfsi_ufs_is_own_temp(entry->name) &&
+                     entry->stat.size <= strlen(GFSI_S3_PROBE_TEXT);
+}
+
+/* Removes the subdirectories that the store lists without any key below them. Every object but our
+ * own in the topmost directory ends this with GFS_ENOTEMPTY. */
 static int remove_entries(struct gfsi_s3 *s3, const char *path,
                           const struct gfs_ufs_listing *listing, int depth, struct gfs_err *err)
 {
     char below[GFS_UFS_PATH_MAX];
     struct gfsi_s3_reply reply;
-    bool placeholder = false;
     int rc = 0;
 
     for (size_t i = 0; i < listing->count; i++) {
         const struct gfs_ufs_entry *entry = &listing->entries[i];
 
-        if (entry->stat.type == GFS_UFS_FILE) {
-            placeholder = depth == 0 && strcmp(entry->name, GFSI_UFS_PLACEHOLDER) == 0 &&
-                          entry->stat.size == 0;
-            if (!placeholder) {
-                return not_empty(path, err);
-            }
+        if (entry->stat.type == GFS_UFS_FILE && (depth > 0 || !is_own(entry))) {
+            return not_empty(path, err);
         }
     }
     for (size_t i = 0; rc == 0 && i < listing->count; i++) {
@@ -310,9 +315,13 @@ static int remove_entries(struct gfsi_s3 *s3, const char *path,
                      : not_empty(path, err);
         }
     }
-    return rc == 0 && placeholder
-               ? tell_empty(s3, NULL, path, "/" GFSI_UFS_PLACEHOLDER, &reply, err)
-               : rc;
+    for (size_t i = 0; rc == 0 && i < listing->count; i++) {
+        if (listing->entries[i].stat.type == GFS_UFS_FILE) {
+            snprintf(below, sizeof(below), "/%s", listing->entries[i].name);
+            rc = tell_empty(s3, NULL, path, below, &reply, err);
+        }
+    }
+    return rc;
 }
 
 static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs_err *err)

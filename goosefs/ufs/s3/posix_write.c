@@ -10,7 +10,6 @@
 #include "s3/write.h"
 
 #define RCLONE_MD5 GFSI_S3_META_PREFIX "md5chksum" /* of the bytes, where the ETag is none */
-#define PROBE_TEXT "probe"
 
 /* ---- header lines --------------------------------------------------------------------------- */
 
@@ -88,7 +87,7 @@ static int read_probe(void *arg, uint64_t offset, void *buffer, size_t len, stru
 {
     (void)arg;
     (void)err;
-    memcpy(buffer, &PROBE_TEXT[offset], len);
+    memcpy(buffer, &GFSI_S3_PROBE_TEXT[offset], len);
     return 0;
 }
 
@@ -108,7 +107,7 @@ static int copy_probe(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
 
     const int rc = gfsi_ufs_s3.stat(s3, path, &after, copied < 0 ? NULL : err);
 
-    if (rc == 0 && after.size != strlen(PROBE_TEXT)) {
+    if (rc == 0 && after.size != strlen(GFSI_S3_PROBE_TEXT)) {
         return 0;
     }
     if (copied < 0) {
@@ -121,7 +120,7 @@ static int copy_probe(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
  * object, beside the real one: the key may be limited to that prefix. */
 static int check_self_copy(struct gfsi_s3 *s3, const char *beside, struct gfs_err *err)
 {
-    const struct gfs_ufs_source source = {.length = strlen(PROBE_TEXT), .read = read_probe};
+    const struct gfs_ufs_source source = {.length = strlen(GFSI_S3_PROBE_TEXT), .read = read_probe};
     const char *slash = strrchr(beside, '/');
     char name[GFSI_UFS_TEMP_MAX];
     char path[GFS_UFS_PATH_MAX + GFSI_UFS_TEMP_MAX];

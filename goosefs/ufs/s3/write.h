@@ -186,6 +186,8 @@ int gfsi_s3_set_directory_access(struct gfsi_s3 *s3, const char *path,
 
 /* ---- posix_write.c ---- */
 
+#define GFSI_S3_PROBE_TEXT "probe" /* of a scratch object */
+
 int gfsi_s3_set_access(void *mount, const struct gfs_ufs_target *target,
                        char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 

@@ -3,9 +3,13 @@
 # shellcheck source=test/e2e/mock_bucket.sh
 . test/e2e/mock_bucket.sh
 
-mock '{"objects": {"cut": {"body": "c"}, "gateway": {"body": "g"}, "answered": {"body": "a"}}}'
+mock '{"objects": {"cut": {"body": "c"}, "gateway": {"body": "g"}, "answered": {"body": "a"},
+                   "probed/.goosefs-new-0123456789abcdef0123456789abcdef": {"body": "probe"}}}'
 start_on_mock --property goosefs.user.file.metadata.sync.interval=-1
 expect "the listing" goosefs fs loadMetadata /
+
+rmdir "$MNT/probed"
+wait_for 40 "no leftover of a probe in a removed directory" has_objects "answered cut gateway"
 
 # remove KEY FAULT
 remove() {
