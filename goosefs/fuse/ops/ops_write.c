@@ -489,7 +489,8 @@ void gfsi_fuse_op_setattr(fuse_req_t req, fuse_ino_t node, struct stat *st, int 
     int rc = 0;
 
     gfsi_fuse_worker_self()->by_handle = fi != NULL;
-    if ((to_set & FUSE_SET_ATTR_SIZE) != 0 && st->st_size > 0 &&
+    /* A predecessor may have made the change, and not waited for the origin yet. */
+    if ((to_set & FUSE_SET_ATTR_SIZE) != 0 && st->st_size > 0 && !gfsi_fuse_worker_self()->again &&
         (uint64_t)st->st_size == closed_size(fuse, node)) {
         to_set &= ~FUSE_SET_ATTR_SIZE;
         to_set |= (to_set & FUSE_SET_ATTR_MTIME) == 0 ? FUSE_SET_ATTR_MTIME_NOW : 0;

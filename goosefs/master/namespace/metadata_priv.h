@@ -40,6 +40,8 @@ int gfsi_master_view_metadata_inode(struct gfsi_master_view *view,
 int gfsi_master_view_is_in_place(struct gfsi_master_view *view,
                                  const struct gfsi_master_inode *inode);
 
+#define GFSI_LINK_NO_OBJECT "-" /* as a version: the origin has refused the first copy */
+
 struct gfsi_master_link_object {
     uint64_t version_id;                /* of the file when it was copied */
     char version[GFSI_VERSION_MAX + 1]; /* "": a copy has begun */

@@ -284,7 +284,8 @@ static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mou
     mark.expected.known = *object.version != '\0';
     mark.expected.series =
         tx->splits_links && is_saved(tx, id, name) ? gfsi_master_link_series(id, &object) : 0;
-    gfs_str_copy(mark.expected.version, sizeof(mark.expected.version), object.version);
+    gfs_str_copy(mark.expected.version, sizeof(mark.expected.version),
+                 strcmp(object.version, GFSI_LINK_NO_OBJECT) == 0 ? "" : object.version);
     return gfsi_master_tx_hide(tx, GFSI_LINK_OBJECT_IDS + hash % GFSI_LINK_OBJECT_IDS, &mark);
 }
 

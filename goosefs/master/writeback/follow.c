@@ -269,8 +269,10 @@ static bool leads(struct gfsi_master_follow *f)
     }
 
     if (now_ms - f->sure_ms > SURE_EACH && gfsi_master_still_leads(f->m)) {
+        const uint64_t applied = gfsi_master_ns_applied(f->m->ns);
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
 
+        f->metadata.inherited = f->sure_ms == 0 ? applied : f->metadata.inherited;
         f->sure_ms = now_ms;
     }
 

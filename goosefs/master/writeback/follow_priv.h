@@ -140,7 +140,7 @@ struct gfsi_master_step {
     /* Somebody else's object was in the way. The step looks whether it still is, and does what the mount wants then.
      * It renames nothing and copies only over identical bytes, so that the inode can get another name meanwhile. */
     bool looks;
-    bool again;      /* COPY: a former attempt may have done it, or a part of it */
+    bool again;      /* COPY, metadata: a former attempt may have done it, or a part of it */
     bool keeps_copy; /* as in the journal's step */
     bool by_name;    /* of a file: all masters apply an end that has the name */
     bool untouched;  /* as in the journal's step */

@@ -12,8 +12,7 @@
 #include "quorum/transport_priv.h"
 #include "writeback/metadata_priv.h"
 
-#define NO_OBJECT "-"  /* a version that none has */
-#define TOUCH_MS  2000 /* between mtime and ctime after touch(1) */
+#define TOUCH_MS 2000 /* between mtime and ctime after touch(1) */
 
 struct save {
     struct gfsi_master_job job;
@@ -131,7 +130,8 @@ static int save_attributes(struct save *s, const char *path, const char *version
         return rc;
     }
 
-    if (is_object && version != NULL && strcmp(version, now.version) != 0 && is_saved(s, &now)) {
+    if (is_object && version != NULL && strcmp(version, now.version) != 0 && step->again &&
+        is_saved(s, &now)) {
         gfs_str_copy(step->version, sizeof(step->version), now.version);
     }
 
@@ -162,7 +162,7 @@ static int save_attributes(struct save *s, const char *path, const char *version
 static void take_back(struct save *s)
 {
     gfs_str_copy(s->job.step->version, sizeof(s->job.step->version),
-                 s->has_object ? s->object.version : NO_OBJECT);
+                 s->has_object ? s->object.version : GFSI_LINK_NO_OBJECT);
     s->version_id = s->has_object ? s->object.version_id : 0;
 }
 
@@ -208,8 +208,8 @@ static int save_link(struct save *s)
         return found;
     }
 
-    const bool foreign =
-        found == 1 && !(recorded || begun || same_etag || (s->has_object && is_saved(s, &there)));
+    const bool foreign = found == 1 && !(recorded || begun || same_etag ||
+                                         (s->has_object && step->again && is_saved(s, &there)));
 
     if ((found == 1 && there.type != GFS_UFS_FILE) || (foreign && step->policy == GFSI_FAIL)) {
         return gfs_err_set(&step->err, GFS_EEXIST, "another writer has put an object there");

@@ -251,8 +251,17 @@ static int delete_entry(struct tree *tree, const struct gfs_ufs_entry *entry, co
     return rc;
 }
 
+static bool has_deleted(struct gfsi_master_job *job, const char *original)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    const struct gfsi_master_work *work = &job->step->work;
+
+    return gfsi_master_view_open(job->m->ns, &view, NULL) == 0 &&
+           gfsi_master_view_has_deleted(view, work->inode_id, original + strlen(work->from) + 1);
+}
+
 /* Between two attempts to copy a directory, its entries can be removed or moved at the old place. The first attempt's copies
- * of those entries would otherwise come back as files. */
+ * of those entries would otherwise come back as files. If another tool has taken the original away, the copy may be the last. */
 static int prune_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *path)
 {
     struct gfsi_master_job *job = tree->job;
@@ -271,7 +280,8 @@ static int prune_entry(struct tree *tree, const struct gfs_ufs_entry *entry, con
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
-    rc = gfs_ufs_stat_path(job->ufs, original, &stat, &job->step->err);
+    rc = has_deleted(job, original) ? gfs_ufs_stat_path(job->ufs, original, &stat, &job->step->err)
+                                    : 0;
     if (rc != GFS_ENOENT && rc != GFS_ENOTDIR) {
         return rc;
     }
@@ -432,8 +442,8 @@ static int clear_below(struct gfsi_master_job *job, const char *dir)
     return rc;
 }
 
-/* Without a marker, the source would vanish with the removal of its last entry, and prune_former_attempt could not tell that from
- * another tool's delete. */
+/* Without a marker, the source would vanish with the removal of its last entry, and no further attempt would prune that
+ * entry's copy. */
 static void mark_source(struct gfsi_master_job *job)
 {
     struct gfs_ufs_access access;

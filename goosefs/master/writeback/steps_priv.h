@@ -94,7 +94,8 @@ struct gfsi_master_dirty {
 struct gfsi_master_metadata_steps {
     struct gfsi_master_metadata at; /* where the thread's next look at the list goes on */
     uint64_t wanted;                /* changes up to this entry are due */
-    char why[GFS_ERR_TEXT_MAX];     /* the last failure */
+    uint64_t inherited;         /* ... and up to this one, a former leader may have tried them */
+    char why[GFS_ERR_TEXT_MAX]; /* the last failure */
     struct gfsi_master_metadata_pause {
         int64_t next_ms;
         int64_t ms;

@@ -90,3 +90,13 @@ rm "$MNT/emptied/a"
 wait_for 20 "the removal at the old place" lacks bare/a
 mock '{"faults": []}'
 wait_for 60 "no copy of the removed file" has_objects "$others ward/sixth/y"
+
+# Another tool finishes a rename whose first attempt has failed. Its objects are no leftovers of that attempt.
+mock '{"objects": {"zone/a": {"body": "a"}},
+       "faults": [{"operation": "CopyObject", "key": "zero/a", "times": -1, "applied": false, "status": 400, "body": "<Error><Code>Nonsense</Code></Error>"}]}'
+expect "another new directory" goosefs fs loadMetadata -R -F /
+mv "$MNT/zone" "$MNT/zero"
+wait_for 20 "a failed attempt" grep -qs "is tried again.* path=zero " "$STATE"/node/mnt/log/*master*.log
+mock '{"objects": {"zone/a": null, "zero/a": {"body": "a"}}, "faults": []}'
+expect "the end of the rename" goosefs fs persist --timeout 2m /
+expect "the only copy" has_body zero/a a
