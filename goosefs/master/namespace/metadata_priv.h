@@ -51,6 +51,11 @@ struct gfsi_master_link_object {
  * name has nothing to copy, as when the file's first name was removed. */
 uint64_t gfsi_master_link_series(uint64_t id, const struct gfsi_master_link_object *object);
 
+/* Whether an object with `version` under a further name is another tool's. Not while the file or the name has unsaved changes: the
+ * version may be write-back's own. */
+bool gfsi_master_view_link_is_replaced(struct gfsi_master_view *view,
+                                       const struct gfsi_master_inode *link, const char *version);
+
 /* What the origin has under the further name of `link`. NOENT: nothing. */
 int gfsi_master_view_link_object(struct gfsi_master_view *view,
                                  const struct gfsi_master_inode *link,

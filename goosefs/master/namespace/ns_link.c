@@ -248,16 +248,6 @@ uint64_t gfsi_master_link_series(uint64_t id, const struct gfsi_master_link_obje
     return gfsi_master_version_id(object->version, strlen(object->version), id, object->version_id);
 }
 
-static bool is_saved(struct gfsi_master_view *tx, uint64_t id,
-                     const struct gfsi_master_edge_key *name)
-{
-    struct gfsi_master_metadata unsaved = {.inode_id = id,
-                                           .parent_id = gfsi_master_from_be64(name->bytes)};
-
-    memcpy(unsaved.name, name->bytes + 8, name->len - 8);
-    return gfsi_master_view_metadata(tx, &unsaved) == GFS_ENOENT;
-}
-
 /* Its id is none of the counter's, which has to be the same on masters that know nothing of the object. */
 static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mount_id,
                           const struct gfsi_master_edge_key *name)
@@ -282,8 +272,9 @@ static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mou
     gfsi_master_be64(index, tx->index);
     hash = gfs_hash_bytes(hash, index, sizeof(index));
     mark.expected.known = *object.version != '\0';
-    mark.expected.series =
-        tx->splits_links && is_saved(tx, id, name) ? gfsi_master_link_series(id, &object) : 0;
+    mark.expected.series = tx->splits_links && gfsi_master_view_link_is_saved(tx, id, name)
+                               ? gfsi_master_link_series(id, &object)
+                               : 0;
     gfs_str_copy(mark.expected.version, sizeof(mark.expected.version),
                  strcmp(object.version, GFSI_LINK_NO_OBJECT) == 0 ? "" : object.version);
     return gfsi_master_tx_hide(tx, GFSI_LINK_OBJECT_IDS + hash % GFSI_LINK_OBJECT_IDS, &mark);
@@ -370,6 +361,22 @@ int gfsi_master_tx_drop_link(struct gfsi_master_view *tx, const struct gfsi_mast
 }
 
 /* ---- names that other tools change ---------------------------------------------------------- */
+
+bool gfsi_master_view_link_is_replaced(struct gfsi_master_view *view,
+                                       const struct gfsi_master_inode *link, const char *version)
+{
+    struct gfsi_master_link_object object;
+    struct gfsi_master_edge_key name;
+
+    if ((link->flags & (GFSI_LINK | GFSI_MARKS)) != GFSI_LINK) {
+        return false;
+    }
+
+    gfsi_master_edge_key(&name, link->parent_id, link->name.s, link->name.len);
+    return get_object(view, link->id, &name, &object) == 0 && *object.version != '\0' &&
+           strcmp(object.version, version) != 0 &&
+           gfsi_master_view_link_is_saved(view, link->id, &name);
+}
 
 /* A further name whose object has the file's present bytes. 1, or 0 if there is none. */
 static int find_copied(struct gfsi_master_view *tx, const struct gfsi_master_inode *inode,

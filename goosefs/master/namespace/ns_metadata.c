@@ -88,6 +88,14 @@ int gfsi_master_view_metadata(struct gfsi_master_view *view, struct gfsi_master_
     return rc != 0 ? rc : decode(view, &rec, at);
 }
 
+bool gfsi_master_view_link_is_saved(struct gfsi_master_view *view, uint64_t id,
+                                    const struct gfsi_master_edge_key *name)
+{
+    struct gfsi_master_metadata unsaved = name_of(id, name->bytes, name->len);
+
+    return gfsi_master_view_metadata(view, &unsaved) == GFS_ENOENT;
+}
+
 int gfsi_master_view_next_metadata(struct gfsi_master_view *view, struct gfsi_master_metadata *at)
 {
     const struct key after = key_of(at); /* with a NUL behind it */

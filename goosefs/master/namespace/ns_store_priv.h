@@ -372,6 +372,9 @@ int gfsi_master_tx_link_moved(struct gfsi_master_view *tx, const struct gfsi_mas
 
 /* ---- metadata that the origin lacks (ns_metadata.c) -------------------------------------------- */
 
+/* Whether the origin lacks nothing of a further name. */
+bool gfsi_master_view_link_is_saved(struct gfsi_master_view *view, uint64_t id,
+                                    const struct gfsi_master_edge_key *name);
 /* The time of an inode has changed, or with `access` its mode or owner. */
 int gfsi_master_tx_note_attributes(struct gfsi_master_view *tx,
                                    const struct gfsi_master_inode *inode, bool access);

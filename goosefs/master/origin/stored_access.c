@@ -48,17 +48,8 @@ bool gfsi_master_stored_replaces_link(struct gfsi_master_view *view,
                                       const struct gfsi_master_inode *inode,
                                       const struct gfs_ufs_stat *row)
 {
-    struct gfsi_master_metadata unsaved = {.inode_id = inode->id, .parent_id = inode->parent_id};
-    struct gfsi_master_link_object object;
-
-    if ((inode->flags & (GFSI_LINK | GFSI_MARKS)) != GFSI_LINK || row->type != GFS_UFS_FILE ||
-        !row->version_exact || gfsi_master_view_link_object(view, inode, &object) != 0) {
-        return false;
-    }
-
-    memcpy(unsaved.name, inode->name.s, inode->name.len);
-    return *object.version != '\0' && strcmp(object.version, row->version) != 0 &&
-           gfsi_master_view_metadata(view, &unsaved) == GFS_ENOENT;
+    return row->type == GFS_UFS_FILE && row->version_exact &&
+           gfsi_master_view_link_is_replaced(view, inode, row->version);
 }
 
 bool gfsi_master_stored_wanted(struct gfsi_master_view *view, uint64_t dir, const char *name,

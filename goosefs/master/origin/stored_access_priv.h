@@ -29,8 +29,7 @@ bool gfsi_master_stored_is_changing(struct gfsi_master_view *view,
                                     const struct gfsi_master_inode *inode,
                                     const struct gfs_ufs_stat *now);
 
-/* Whether a row shows that another tool has replaced the object of a further name. Not while the file or the name has unsaved
- * changes: the new version may be write-back's own. */
+/* Whether a row shows that another tool has replaced the object of a further name. */
 bool gfsi_master_stored_replaces_link(struct gfsi_master_view *view,
                                       const struct gfsi_master_inode *inode,
                                       const struct gfs_ufs_stat *row);

@@ -1,4 +1,4 @@
-/* Uploads and deletes that may arrive at the origin when nobody waits for them any more. */
+/* Uploads and deletes that may arrive at the origin after the leader has stopped waiting for them. */
 #ifndef GFSI_LATE_PRIV_H
 #define GFSI_LATE_PRIV_H
 

@@ -9,8 +9,7 @@
 
 #define LOOKS_MAX 1000000 /* entries below a directory that moves */
 
-/* `from` is not there. Either it has been renamed, and the master that did it died before it said so, or
- * somebody else has deleted it. */
+/* The source is missing: a leader has renamed it and died before recording that, or another tool has deleted it. */
 static int directory_is_gone(struct gfsi_master_job *job)
 {
     struct gfs_ufs_stat now = {.size = 0};
@@ -61,7 +60,7 @@ static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *f
                        struct gfs_ufs_stat *to)
 {
     struct gfsi_master_step *step = job->step;
-    int rc = step->work.aside ? 0 : gfsi_master_step_look(job, to); /* that name is nobody else's */
+    int rc = step->work.aside ? 0 : gfsi_master_step_look(job, to); /* the aside name is reserved */
 
     if (rc == 1 && to->type == GFS_UFS_DIRECTORY) {
         rc = gfsi_master_conflict_directory(job);
@@ -176,7 +175,7 @@ static int move_file(struct gfsi_master_job *job)
         return rc != 0 ? rc : GFS_EABORTED; /* nothing is in the way any more: again */
     }
 
-    /* What somebody else has made of the file moves with it. The next listing finds that it is another version. */
+    /* A source that another tool has replaced is moved all the same. The next listing finds the new version. */
     version = from.version_exact ? from.version : NULL;
     same = *job->known == '\0' || strcmp(job->known, from.version) == 0;
     gfsi_master_access_close(job);

@@ -351,6 +351,13 @@ static int copy_tree(const struct tree *tree)
     struct gfs_ufs_access access;
     int rc = gfs_ufs_directory_access(tree->job->ufs, tree->from, &access, err);
 
+    /* Without a marker, the renamed directory would vanish with the removal of its last entry, and no further attempt would prune
+     * that entry's copy. */
+    if (rc == 0 && tree->job->step->at_bucket && tree->from[tree->from_len] == '\0' &&
+        gfs_ufs_access_is_empty(&access)) {
+        (void)gfs_ufs_make_directory(tree->job->ufs, tree->from, NULL);
+    }
+
     rc = rc != 0 ? rc : gfs_ufs_make_directory_with(tree->job->ufs, tree->to, &access, err);
     return rc != 0 ? rc : for_each(tree);
 }
@@ -442,19 +449,6 @@ static int clear_below(struct gfsi_master_job *job, const char *dir)
     return rc;
 }
 
-/* Without a marker, the source would vanish with the removal of its last entry, and no further attempt would prune that
- * entry's copy. */
-static void mark_source(struct gfsi_master_job *job)
-{
-    struct gfs_ufs_access access;
-
-    if (job->step->at_bucket &&
-        gfs_ufs_directory_access(job->ufs, job->step->work.from, &access, NULL) == 0 &&
-        gfs_ufs_access_is_empty(&access)) {
-        (void)gfs_ufs_make_directory(job->ufs, job->step->work.from, NULL);
-    }
-}
-
 /* Only while the source exists: else the copies may be all that is left of it. */
 static int prune_former_attempt(const struct tree *copy)
 {
@@ -502,7 +496,6 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
 
     const uint64_t log = gfsi_master_moved_sources(step->work.inode_id, step->work.mark);
 
-    mark_source(job);
     rc = gfsi_master_moved_load(job->m, log, &sources, &step->err);
     rc = rc != 0 ? rc : other != 0 ? other : prune_former_attempt(&tree);
     rc = rc != 0 ? rc : copy_tree(&tree);

@@ -10,7 +10,6 @@
 #include <gfs/ufs/bulk.h>
 
 #include "writeback/late_priv.h"
-
 #include "writeback/metadata_priv.h"
 
 #define PAUSE_MIN 500 /* ms; doubles with each failure */
