@@ -1,5 +1,5 @@
 gfs_component(client
-    SOURCES read/ahead.c client.c client_props.c cluster/data_conn.c cluster/discovery.c read/file.c read/file_extent.c read/file_request.c read/here.c cluster/master_call.c read/model.c dircache/names.c dircache/names_answer.c dircache/names_learn.c dircache/lease.c dircache/lease_calls.c
+    SOURCES read/ahead.c client.c client_props.c cluster/data_conn.c cluster/discovery.c read/file.c read/file_extent.c read/file_request.c read/here.c cluster/master_call.c read/model.c dircache/names.c dircache/names_answer.c dircache/names_learn.c dircache/lease.c dircache/lease_answers.c dircache/lease_calls.c
             dircache/deferred.c dircache/delegation.c dircache/delegation_changes.c dircache/delegation_log.c dircache/lease_kernel.c dircache/name_filter.c dircache/names_predict.c dircache/recheck.c
             read/extra_copy.c read/rereads.c write/sync_version.c
             cluster/proof.c cluster/ticket.c cluster/workers.c write/holes.c write/writer.c write/writer_copies.c write/writer_elsewhere.c write/writer_exchange.c

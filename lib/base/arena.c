@@ -26,6 +26,18 @@ void gfs_arena_fini(struct gfs_arena *arena)
     }
 }
 
+void gfs_arena_clear(struct gfs_arena *arena)
+{
+    if (arena->blocks != NULL) {
+        struct gfs_arena older = {.blocks = arena->blocks->next};
+
+        gfs_arena_fini(&older);
+        arena->blocks->next = NULL;
+        arena->blocks->used = 0;
+    }
+    arena->total = 0;
+}
+
 struct gfs_arena *gfs_arena_new(size_t max)
 {
     struct gfs_arena *arena = malloc(sizeof(*arena));

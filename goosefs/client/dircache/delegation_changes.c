@@ -32,22 +32,9 @@ struct change {
 
 /* ---- what is known -------------------------------------------------------------------------- */
 
-static void *arena_alloc(void *arena, size_t size)
-{
-    return gfs_arena_alloc(arena, size);
-}
-
-static void arena_free(void *arena, void *p)
-{
-    (void)arena;
-    (void)p;
-}
-
 static info_t *unpack(struct change *c, const struct gfs_buf *buf)
 {
-    ProtobufCAllocator allocator = {arena_alloc, arena_free, &c->arena};
-
-    return goosefs__v1__file_info__unpack(&allocator, buf->len, (const uint8_t *)buf->data);
+    return gfsi_lease_unpack(&c->arena, buf->data, buf->len);
 }
 
 /* NULL: it is not known, or a change of it is on its way to the masters. */

@@ -9,111 +9,7 @@
 
 #include "dircache/delegation_priv.h"
 
-#define PAGE       1000 /* of a listing without a limit */
-#define ANSWER_MAX (UINT64_C(64) << 20)
-#define NOT_KNOWN  1
 #define RECHECK_NS GFS_NS_PER_S /* the leader waits half as long for the origin */
-
-/* ---- answers from memory: 0, GFS_ENOENT or NOT_KNOWN ---------------------------------------- */
-
-static int answer_lookup(struct gfsi_lease *lease, const Goosefs__V1__LookupRequest *q,
-                         ProtobufCMessage **out)
-{
-    struct gfs_buf buf gfs_auto_buf;
-    uint64_t index;
-
-    gfs_buf_init(&buf, GFSI_NAMES_INFO_MAX);
-    pthread_mutex_lock(&lease->mutex);
-    const int rc =
-        gfsi_names_lookup(lease->names, gfs_clock_mono(), q->parent_id, q->name, &buf, &index);
-    pthread_mutex_unlock(&lease->mutex);
-    if (rc != 1) {
-        return rc == GFS_ENOENT ? rc : NOT_KNOWN;
-    }
-    Goosefs__V1__LookupResponse *r = malloc(sizeof(*r));
-    if (r != NULL) {
-        goosefs__v1__lookup_response__init(r);
-        r->info = goosefs__v1__file_info__unpack(NULL, buf.len, (const uint8_t *)buf.data);
-        r->index = index;
-        *out = &r->base;
-    }
-    return r != NULL ? 0 : NOT_KNOWN;
-}
-
-static int answer_status(struct gfsi_lease *lease, const Goosefs__V1__GetStatusRequest *q,
-                         ProtobufCMessage **out)
-{
-    struct gfs_buf buf gfs_auto_buf;
-    uint64_t index;
-
-    gfs_buf_init(&buf, GFSI_NAMES_INFO_MAX);
-    if (q->target == NULL || q->target->id == 0 || q->has_sync_interval || q->origin_error ||
-        q->fresh || q->next_hole || (q->target->inode != 0) != lease->opts.by_inode) {
-        return NOT_KNOWN;
-    }
-    pthread_mutex_lock(&lease->mutex);
-    const int rc = gfsi_names_find(lease->names, gfs_clock_mono(), q->target->id, &buf, &index);
-    pthread_mutex_unlock(&lease->mutex);
-    Goosefs__V1__GetStatusResponse *r = rc == 1 ? malloc(sizeof(*r)) : NULL;
-    if (r != NULL) {
-        goosefs__v1__get_status_response__init(r);
-        r->info = goosefs__v1__file_info__unpack(NULL, buf.len, (const uint8_t *)buf.data);
-        r->index = index;
-        *out = &r->base;
-    }
-    return r != NULL ? 0 : NOT_KNOWN;
-}
-
-static bool unpack_page(const struct gfs_buf *buf, size_t max, Goosefs__V1__ListStatusResponse *r)
-{
-    struct gfsi_names_record record;
-
-    r->entries = malloc(max * sizeof(*r->entries));
-    for (size_t at = 0; r->entries != NULL && at < buf->len; at += record.length) {
-        memcpy(&record, buf->data + at, sizeof(record));
-        at += sizeof(record);
-        Goosefs__V1__FileInfo *info =
-            goosefs__v1__file_info__unpack(NULL, record.length, (const uint8_t *)buf->data + at);
-        if (info == NULL) {
-            return false;
-        }
-        info->node = record.partial ? 0 : info->node; /* the name has to be looked up */
-        r->entries[r->n_entries++] = info;
-    }
-    return r->entries != NULL;
-}
-
-static int answer_list(struct gfsi_lease *lease, const Goosefs__V1__ListStatusRequest *q,
-                       ProtobufCMessage **out)
-{
-    struct gfs_buf buf gfs_auto_buf;
-    const size_t max = q->limit != 0 ? q->limit : PAGE;
-    uint64_t index;
-    bool more;
-
-    gfs_buf_init(&buf, ANSWER_MAX);
-    if (q->target == NULL || q->target->id == 0 || q->has_sync_interval || q->recursive ||
-        q->tickets) {
-        return NOT_KNOWN;
-    }
-    pthread_mutex_lock(&lease->mutex);
-    const int rc = gfsi_names_list(lease->names, gfs_clock_mono(), q->target->id, q->after, max,
-                                   &buf, &index, &more);
-    pthread_mutex_unlock(&lease->mutex);
-    Goosefs__V1__ListStatusResponse *r = rc == 1 ? malloc(sizeof(*r)) : NULL;
-    if (r == NULL) {
-        return NOT_KNOWN;
-    }
-    goosefs__v1__list_status_response__init(r);
-    r->index = index;
-    r->more = more;
-    if (!unpack_page(&buf, max, r)) {
-        goosefs__v1__list_status_response__free_unpacked(r, NULL);
-        return NOT_KNOWN;
-    }
-    *out = &r->base;
-    return 0;
-}
 
 /* ---- what the masters' answers add ---------------------------------------------------------- */
 
@@ -354,9 +250,7 @@ static int read_call(struct gfsi_lease *lease, enum gfs_client_method method,
 {
     const void *q = request;
     const bool lookup = method == GFS_CLIENT_METHOD_lookup;
-    const int rc = lookup                                    ? answer_lookup(lease, q, out)
-                   : method == GFS_CLIENT_METHOD_list_status ? answer_list(lease, q, out)
-                                                             : answer_status(lease, q, out);
+    const int rc = gfsi_lease_answer(lease, method, q, out);
 
     if (rc == 0) {
         return 0;

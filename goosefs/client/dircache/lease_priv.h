@@ -3,6 +3,7 @@
 #ifndef GFSI_LEASE_PRIV_H
 #define GFSI_LEASE_PRIV_H
 
+#include <gfs/base/arena.h>
 #include <gfs/client/lease.h>
 
 #include "client_priv.h"
@@ -69,6 +70,14 @@ void gfsi_lease_flush(struct gfsi_lease *lease);
 
 /* The same, and waits until it believes none of those names either: before others may change them. */
 void gfsi_lease_flush_names(struct gfsi_lease *lease);
+
+#define GFSI_NOT_KNOWN 1
+
+/* lease_answers.c: a lookup, get_status or list_status from the names cache. Returns 0, GFS_ENOENT or GFSI_NOT_KNOWN. */
+int gfsi_lease_answer(struct gfsi_lease *lease, enum gfs_client_method method, const void *request,
+                      ProtobufCMessage **out);
+/* A FileInfo of the names cache, in `arena`, or on the heap if that is NULL. Returns NULL when out of memory. */
+Goosefs__V1__FileInfo *gfsi_lease_unpack(struct gfs_arena *arena, const void *bytes, size_t len);
 
 /* lease_calls.c: instead of gfsi_client_ask_masters. */
 int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,

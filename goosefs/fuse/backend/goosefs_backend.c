@@ -239,39 +239,40 @@ static int backend_getattr(void *ctx, uint64_t node, struct gfs_fuse_attr *out)
     return 0;
 }
 
+struct listing {
+    const struct gfsi_fuse_goosefs_backend *b;
+    gfs_fuse_entry_fn each;
+    void *arg;
+};
+
+static bool list_entry(void *arg, const Goosefs__V1__FileInfo *info, uint64_t index)
+{
+    const struct listing *listing = arg;
+    struct gfs_fuse_attr attr;
+
+    gfsi_fuse_goosefs_attr(listing->b, info, &attr);
+    attr.index = index;
+    return info->id == 0 || listing->each(listing->arg, info->name, &attr);
+}
+
 static int backend_list(void *ctx, uint64_t dir, const char *after, size_t max,
                         gfs_fuse_entry_fn each, void *arg, bool *out_end)
 {
-    const struct gfsi_fuse_goosefs_backend *b = ctx;
+    struct listing listing = {.b = ctx, .each = each, .arg = arg};
     Goosefs__V1__ListStatusRequest request = GOOSEFS__V1__LIST_STATUS_REQUEST__INIT;
     Goosefs__V1__PathOrId target = GOOSEFS__V1__PATH_OR_ID__INIT;
-    Goosefs__V1__ListStatusResponse *response = NULL;
     struct gfs_err err = GFS_ERR_INIT;
-    size_t i;
+    bool more = false;
 
     target.id = dir;
     request.target = &target;
     request.after = (char *)(uintptr_t)after;
     request.limit = (uint32_t)max;
-    int rc = gfs_client_list_status(b->client, &request, &response, 0, &err);
+    int rc = gfs_client_list_each(listing.b->client, &request, list_entry, &listing, &more, &err);
     if (rc != 0) {
         return fail("list", rc, &err);
     }
-    for (i = 0; i < response->n_entries; i++) {
-        const Goosefs__V1__FileInfo *info = response->entries[i];
-        struct gfs_fuse_attr attr;
-
-        if (info->id == 0) {
-            continue;
-        }
-        gfsi_fuse_goosefs_attr(b, info, &attr);
-        attr.index = response->index;
-        if (!each(arg, info->name, &attr)) {
-            break;
-        }
-    }
-    *out_end = i == response->n_entries && !response->more;
-    goosefs__v1__list_status_response__free_unpacked(response, NULL);
+    *out_end = !more;
     return 0;
 }
 

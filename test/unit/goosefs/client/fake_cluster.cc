@@ -180,6 +180,7 @@ void FakeMaster::ListStatus(gfs_rpc_call *call, const ProtobufCMessage *request,
     }
     {
         std::lock_guard<std::mutex> guard(self->cluster_->mutex);
+        response.index = self->cluster_->journal;
         for (int i = 0; i < self->cluster_->small_files; i++) {
             if (SmallFile(i) <= r->after) {
                 continue;
@@ -189,7 +190,7 @@ void FakeMaster::ListStatus(gfs_rpc_call *call, const ProtobufCMessage *request,
                 break;
             }
             Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
-            info.id = 1000 + static_cast<uint64_t>(i);
+            info.id = info.node = 1000 + static_cast<uint64_t>(i);
             info.length = kSmallFile;
             info.cached_bytes = self->cluster_->cached_bytes;
             infos.push_back(info);

@@ -66,6 +66,45 @@ TEST_F(LeaseTest, ALeasedDirectoryIsAnsweredForFromMemory)
     EXPECT_EQ(Lookup("none"), GFS_ENOENT);
 }
 
+TEST_F(LeaseTest, AListingByCallbackIsTheSameFromTheMastersAndFromMemory)
+{
+    struct Taken {
+        size_t room;
+        std::string names;
+    };
+    const auto list = [&](const char *after, uint32_t limit, size_t room) {
+        Goosefs__V1__ListStatusRequest request = GOOSEFS__V1__LIST_STATUS_REQUEST__INIT;
+        Goosefs__V1__PathOrId target = GOOSEFS__V1__PATH_OR_ID__INIT;
+        const gfs_client_entry_fn each = [](void *arg, const Goosefs__V1__FileInfo *info,
+                                            uint64_t) {
+            auto *taken = static_cast<Taken *>(arg);
+            taken->names += taken->room > 0 ? std::string(info->name) + " " : "";
+            return taken->room-- > 0;
+        };
+        Taken taken = {room, ""};
+        bool more = false;
+
+        target.id = 7;
+        request.target = &target;
+        request.after = const_cast<char *>(after);
+        request.limit = limit;
+        EXPECT_EQ(gfs_client_list_each(client_, &request, each, &taken, &more, &err_), 0);
+        return taken.names + (more ? "..." : "");
+    };
+    const auto asks_the_masters = [&] {
+        const int before = Calls();
+
+        EXPECT_EQ(list("", 2, 9), "f00000 f00001 ...");
+        EXPECT_EQ(list("f00001", 2, 9), "f00002 ");
+        EXPECT_EQ(list("", 9, 2), "f00000 f00001 ...");
+        return Calls() > before;
+    };
+
+    cluster_.small_files = 3;
+    EXPECT_TRUE(asks_the_masters());
+    EXPECT_TRUE(Eventually([&] { return !asks_the_masters(); }));
+}
+
 TEST_F(LeaseTest, WhoNeedsATicketIsNotAnsweredFromMemory)
 {
     ASSERT_TRUE(Eventually([&] { return Knows("a"); }));

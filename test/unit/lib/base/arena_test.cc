@@ -19,6 +19,22 @@ TEST(Arena, MemoryIsZeroedAndAligned)
     gfs_arena_fini(&arena);
 }
 
+TEST(Arena, ClearedMemoryIsZeroedAndCountsAnew)
+{
+    gfs_arena arena = GFS_ARENA_INIT(150000);
+    gfs_arena_clear(&arena);
+    for (int round = 0; round < 3; round++) {
+        for (size_t size : {100000u, 20000u, 16u}) {
+            char *p = static_cast<char *>(gfs_arena_alloc(&arena, size));
+            ASSERT_NE(p, nullptr);
+            EXPECT_EQ(p[size - 1], 0);
+            memset(p, 0xff, size);
+        }
+        gfs_arena_clear(&arena);
+    }
+    gfs_arena_fini(&arena);
+}
+
 TEST(Arena, NothingIsHandedOutBeyondTheMaximum)
 {
     gfs_arena *arena = gfs_arena_new(64);

@@ -59,6 +59,14 @@ struct gfs_lease_opts {
 int gfs_client_lease(struct gfs_client *client, const struct gfs_lease_opts *opts,
                      struct gfs_err *err);
 
+/* `info` is valid during the call; `index` is the answer's. False: the entry was not taken, and the listing ends. */
+typedef bool (*gfs_client_entry_fn)(void *arg, const Goosefs__V1__FileInfo *info, uint64_t index);
+
+/* gfs_client_list_status without a response: a cached directory costs no allocation for each name. Also works without leases.
+ * *out_more: entries follow the last one that was taken. */
+int gfs_client_list_each(struct gfs_client *client, const Goosefs__V1__ListStatusRequest *request,
+                         gfs_client_entry_fn each, void *arg, bool *out_more, struct gfs_err *err);
+
 struct gfs_lease_told {
     int64_t
         name_ns; /* it is known so long that the name leads to the node. `forget` is not called for names */

@@ -27,7 +27,10 @@ struct gfs_arena {
 void gfs_arena_fini(struct gfs_arena *arena);
 #define gfs_auto_arena __attribute__((cleanup(gfs_arena_fini))) /* struct gfs_arena */
 
-/* The same on the heap. NULL when out of memory. */
+/* Frees all that was handed out, and keeps one block for what follows. The limit counts anew. */
+void gfs_arena_clear(struct gfs_arena *arena);
+
+/* An arena on the heap. NULL when out of memory. */
 struct gfs_arena *gfs_arena_new(size_t max);
 struct gfs_arena *gfs_arena_free(struct gfs_arena *arena);
 
