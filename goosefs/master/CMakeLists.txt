@@ -29,7 +29,7 @@ gfs_component(master
             writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copies.c writeback/deletes.c writeback/follow.c writeback/follow_step.c writeback/late.c
             writeback/late_deletes.c writeback/late_dirs.c registry/lockers.c writeback/quota.c writeback/rest.c writeback/uploaded.c writeback/silent.c writeback/step_make.c writeback/step_move.c writeback/step_tree.c
             writeback/steps.c writeback/uploads.c writeback/write_id.c writeback/writers.c writeback/look.c writeback/pauses.c
-            writeback/contention.c
+            writeback/contention.c writeback/rest_clock.c
             writeback/copied.c writeback/moved.c writeback/waits.c writeback/abandoned.c writeback/decommission.c
             writeback/metadata.c writeback/step_metadata.c writeback/rclone_links.c origin/stored_access.c
             writeback/retention.c writeback/step_copy.c writeback/timeline.c writeback/orphans.c service/orphans_service.c
@@ -75,7 +75,7 @@ gfs_fuzzer(backup_record_fuzz DEPS gfs_master_ns)
 gfs_test(master_test
     SOURCES cluster_test.cc writeback/conflict_test.cc writeback/follow_test.cc
             writeback/late_test.cc writeback/moved_test.cc writeback/long_paths_test.cc writeback/persist_test.cc writeback/worker_test.cc
-            writeback/refused_names_test.cc
+            writeback/refused_names_test.cc writeback/rest_clock_test.cc
             writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
             writeback/inside_follow.c
             writeback/abandoned_test.cc writeback/overdue_test.cc writeback/retention_test.cc

@@ -311,6 +311,13 @@ static bool take_turn(struct gfsi_master_follow *f)
     return more && !gfsi_master_follow_is_full(f);
 }
 
+static int64_t tick_ns(const struct gfsi_master_follow *f)
+{
+    const int64_t step_ns = gfsi_master_rest_step_ms(f->m->opts.rest_ms) * GFS_NS_PER_MS;
+
+    return f->term != 0 && f->resting.n > 0 && step_ns < TICK ? step_ns : TICK;
+}
+
 static void *follow_main(void *arg)
 {
     struct gfsi_master_follow *f = arg;
@@ -319,7 +326,7 @@ static void *follow_main(void *arg)
     pthread_mutex_lock(&f->mutex);
     while (!f->stopping) {
         if (!more && !f->awake) {
-            gfs_cond_wait(&f->changed, &f->mutex, gfs_clock_mono() + TICK);
+            gfs_cond_wait(&f->changed, &f->mutex, gfs_clock_mono() + tick_ns(f));
         }
 
         f->awake = false;

@@ -213,10 +213,10 @@ bool gfsi_master_follow_needs_copy(struct gfsi_master_follow *f,
 
 void gfsi_master_let_rest(struct gfsi_master_follow *f)
 {
-    int64_t now_ms = gfsi_master_now_ms();
-
     pthread_mutex_lock(&f->mutex);
     const bool hurries = f->hurries;
+    const uint64_t applied = gfsi_master_ns_applied(f->m->ns);
+    const int64_t now_ms = gfsi_master_now_ms();
 
     f->noted_to = f->holds && f->rested < f->noted_to ? f->rested : f->noted_to;
     f->hurries = false;
@@ -225,11 +225,12 @@ void gfsi_master_let_rest(struct gfsi_master_follow *f)
     if (f->m->opts.rest_ms == 0) {
         f->rested = UINT64_MAX;
     } else if (hurries) {
-        f->rested = gfsi_master_ns_applied(f->m->ns);
-    } else if (now_ms - f->rests_ms >= f->m->opts.rest_ms) {
-        f->rested = f->resting > f->rested ? f->resting : f->rested;
-        f->resting = gfsi_master_ns_applied(f->m->ns);
-        f->rests_ms = now_ms;
+        f->rested = applied;
+    } else {
+        const uint64_t rested = gfsi_master_rest_clock_advance(
+            &f->resting, f->m->opts.rest_ms, applied, atomic_load(&f->changed_ms), now_ms);
+
+        f->rested = rested > f->rested ? rested : f->rested;
     }
 }
 
@@ -245,8 +246,16 @@ void gfsi_master_gather_steps(struct gfsi_master_follow *f)
 
 void gfsi_master_follow_changed(struct gfsi_master_follow *f)
 {
+    const int64_t now_ms = gfsi_master_now_ms();
+    const int64_t pause_ms = now_ms - atomic_exchange(&f->changed_ms, now_ms);
+
     if (f->m->opts.rest_ms == 0) {
         gfsi_master_follow_hurry(f);
+    } else if (pause_ms >= gfsi_master_rest_step_ms(f->m->opts.rest_ms)) {
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+        f->awake = true; /* the rest begins now, not at the next tick */
+        pthread_cond_signal(&f->changed);
     }
 }
 

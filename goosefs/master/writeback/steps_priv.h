@@ -7,6 +7,7 @@
 #include <gfs/base/hash.h>
 
 #include "writeback/follow_priv.h"
+#include "writeback/rest_clock_priv.h"
 #include "writeback/uploaded_priv.h"
 
 #include "goosefs_journal.pb-c.h"
@@ -139,6 +140,7 @@ struct gfsi_master_follow {
     uint64_t term;      /* 0: this master does not lead */
     int64_t sure_ms;    /* when it was last sure of that, and had applied all that was committed */
     int64_t barrier_ms; /* when the last barrier of a step began that passed */
+    _Atomic int64_t changed_ms; /* when a client last changed something; no mutex */
     struct gfs_map unneeded;
     TAILQ_HEAD(, gfsi_master_unneeded) unneeded_by_seen; /* oldest first */
     struct gfsi_master_dirty dirty[GFSI_DIRTY_MAX];
@@ -147,8 +149,7 @@ struct gfsi_master_follow {
     /* The thread's own. */
     int64_t begins_ms; /* in this term, nothing begins before */
     uint64_t rested;   /* changes up to this entry are old enough */
-    uint64_t resting;  /* ... and these will be, `rest_ms` after: */
-    int64_t rests_ms;
+    struct gfsi_master_rest_clock resting;
     uint64_t noted_to;              /* `dirty` has the changes up to this entry */
     struct gfsi_master_todo all_at; /* where the next look at the list goes on */
     struct gfsi_master_todo
@@ -223,7 +224,7 @@ bool gfsi_master_rest_finishes(struct gfsi_master_follow *f, struct gfsi_master_
 
 /* ---- rest.c; on the thread ------------------------------------------------------------------- */
 
-/* Raises `rested`. A change rests once or twice as long as it has to, so that no time has to be kept for it. */
+/* Raises `rested`. */
 void gfsi_master_let_rest(struct gfsi_master_follow *f);
 /* Under the mutex. Waits a moment for steps that run, where changes may rest: those that end meanwhile are recorded
  * together. */
