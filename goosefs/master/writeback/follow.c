@@ -102,6 +102,7 @@ static void end_steps(struct gfsi_master_follow *f)
 
     for (size_t i = 0; i < n; i++) {
         if (ended[i]->rc == 0) {
+            gfsi_master_late_step_done(f, ended[i]);
             gfsi_master_steps_remove(f, ended[i]);
         } else {
             gfsi_master_steps_fail(f, ended[i]);

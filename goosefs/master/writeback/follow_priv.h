@@ -127,6 +127,8 @@ struct gfsi_master_late_file {
     uint64_t parent_id; /* directory that it was in */
     uint64_t next_id;   /* that no inode had when the upload began */
     struct gfsi_master_write write;
+    bool kept;   /* write-back has put an object at the path since, and has not deleted it */
+    bool stored; /* the origin has had the file, and no user has removed it */
 };
 
 struct gfsi_master_step {

@@ -21,6 +21,7 @@ static int is_own(struct gfsi_master_job *job, const char *path)
     const struct gfsi_master_expected *expected = &job->step->work.expected;
     char id[GFS_UFS_WRITE_ID_MAX + 1];
     char link[GFS_UFS_PATH_MAX];
+    bool kept; /* the step replaces or deletes that file, too */
     int rc = gfs_ufs_maker(job->ufs, path, id, NULL, &job->step->err);
 
     /* In a directory nobody knows who has made a link. One that leads where ours does is taken for that, and so is any where
@@ -38,8 +39,7 @@ static int is_own(struct gfsi_master_job *job, const char *path)
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
-    return gfsi_master_write_is_own(&job->step->work.expected, id) ||
-           gfsi_master_late_made(job, path, id);
+    return gfsi_master_write_is_own(expected, id) || gfsi_master_late_made(job, path, id, &kept);
 }
 
 bool gfsi_master_has_version(const struct gfsi_master_expected *e, const char *version)

@@ -97,7 +97,46 @@ void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_maste
     late->look_ms = gfsi_master_now_ms() + LOOK_FIRST;
 }
 
-bool gfsi_master_late_made(struct gfsi_master_job *job, const char *path, const char *id)
+/* Whether `path` is `top`, or below it. */
+static bool is_within(const char *path, const char *top)
+{
+    const size_t len = strlen(top);
+
+    return len > 0 && strncmp(path, top, len) == 0 && (path[len] == '\0' || path[len] == '/');
+}
+
+/* The namespace can't tell a late upload from a confirmed one: a listing drops a file that a directory hides, and the
+ * object of a hard link has the id of the file's write. */
+void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_master_step *step)
+{
+    const struct gfsi_master_work *work = &step->work;
+    const bool is_link = step->metadata.inode_id != 0;
+    struct gfsi_master_late *late;
+
+    TAILQ_FOREACH(late, &f->late, next)
+    {
+        struct gfsi_master_late_file *file = &late->file;
+        const bool same = file->inode_id == work->inode_id;
+
+        if (late->mount_id != step->mount_id) {
+            continue;
+        }
+
+        if (is_link || work->kind == GFSI_WORK_COPY || (work->kind == GFSI_WORK_UPLOAD && same)) {
+            file->kept |= is_within(late->path, work->to);
+            file->stored |= same;
+        } else if (work->kind == GFSI_WORK_DELETE && (work->tree || !work->directory)) {
+            const bool hits =
+                work->tree ? is_within(late->path, work->from) : strcmp(late->path, work->from) == 0;
+
+            file->kept = hits ? step->stays : file->kept;
+            file->stored &= !same;
+        }
+    }
+}
+
+bool gfsi_master_late_made(struct gfsi_master_job *job, const char *path, const char *id,
+                           bool *out_kept)
 {
     struct gfsi_master_follow *f = job->step->follow;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
@@ -107,6 +146,7 @@ bool gfsi_master_late_made(struct gfsi_master_job *job, const char *path, const 
     {
         if (late->mount_id == job->step->mount_id && strcmp(late->path, path) == 0 &&
             gfsi_master_write_is(&late->file.write, id)) {
+            *out_kept = late->file.kept;
             return true;
         }
     }
@@ -123,24 +163,33 @@ static void take(struct gfsi_master_step *step, const struct gfsi_master_late *l
 
 /* ---- one look ------------------------------------------------------------------------------- */
 
-/* Whether the file still belongs there, or nobody knows. */
-static bool belongs(struct gfsi_master_job *job, uint64_t *index)
+/* Whether the file still belongs there, or nobody knows. Otherwise `elsewhere` is the path of the object that has to exist, or
+ * "" if the file is dirty or was removed. */
+static bool belongs(struct gfsi_master_job *job, uint64_t *index, char elsewhere[GFSI_PATH_MAX])
 {
+    const struct gfsi_master_late_file *file = &job->step->late;
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_inode inode;
-    struct gfsi_master_state state;
-    char path[GFSI_PATH_MAX];
-    int rc = gfsi_master_view_open(job->m->ns, &view, NULL);
 
-    if (rc != 0) {
+    *elsewhere = '\0';
+    if (file->kept || gfsi_master_view_open(job->m->ns, &view, NULL) != 0) {
         return true;
     }
 
-    gfsi_master_view_state(view, &state);
-    *index = state.applied_index;
-    rc = gfsi_master_view_inode(view, job->step->late.inode_id, &inode);
-    rc = rc != 0 ? rc : gfsi_master_view_ufs_path(view, &inode, path, sizeof(path));
-    return rc == 0 ? strcmp(path, job->step->work.from) == 0 : rc != GFS_ENOENT;
+    const int rc = gfsi_master_view_inode(view, file->inode_id, &inode);
+
+    *index = gfsi_master_view_index(view);
+    if (rc != 0) {
+        return rc != GFS_ENOENT || file->stored;
+    }
+
+    if (gfsi_master_view_ufs_path(view, &inode, elsewhere, GFSI_PATH_MAX) != 0 ||
+        strcmp(elsewhere, job->step->work.from) == 0) {
+        return true;
+    }
+
+    *elsewhere = (inode.flags & GFSI_WRITTEN) != 0 ? '\0' : *elsewhere;
+    return false;
 }
 
 /* Whether the directory that the upload was for still is where the upload came. */
@@ -181,10 +230,12 @@ static int look(struct gfsi_master_job *job)
     const char *path = step->work.from;
     char version[GFS_UFS_VERSION_MAX + 1];
     char id[GFS_UFS_WRITE_ID_MAX + 1];
+    char elsewhere[GFSI_PATH_MAX];
+    struct gfs_ufs_stat there;
     uint64_t index;
     int rc;
 
-    if (belongs(job, &index)) {
+    if (belongs(job, &index, elsewhere)) {
         return 0;
     }
 
@@ -197,8 +248,14 @@ static int look(struct gfsi_master_job *job)
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
-    if (!gfsi_master_still_leads(job->m) || belongs(job, &index)) {
+    if (!gfsi_master_still_leads(job->m) || belongs(job, &index, elsewhere)) {
         return GFS_EABORTED;
+    }
+
+    /* Another tool may have moved the object back, with its id. */
+    rc = *elsewhere != '\0' ? gfs_ufs_stat_path(job->ufs, elsewhere, &there, &step->err) : 0;
+    if (rc != 0 || (*elsewhere != '\0' && there.type == GFS_UFS_DIRECTORY)) {
+        return rc == GFS_ENOENT ? 0 : rc;
     }
 
     rc = gfs_ufs_delete(job->ufs, path, version, &step->err);

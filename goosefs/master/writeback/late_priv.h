@@ -8,12 +8,17 @@
 /* Under the mutex: nobody knows how the upload of this step has ended, or whether it has. */
 void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 
+/* Under the mutex: a step has succeeded. */
+void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
+
 /* On the thread: looks again where it is time to. */
 void gfsi_master_late_turn(struct gfsi_master_follow *f);
 void gfsi_master_late_free(struct gfsi_master_follow *f);
 
-/* Within a step. Whether the object at `path`, which has the id of its write, is one of them. */
-bool gfsi_master_late_made(struct gfsi_master_job *job, const char *path, const char *id);
+/* Within a step. Whether the object at `path`, which has the id of its write, is one of them. *out_kept: a repeat was
+ * confirmed there, so the object may be the only copy. */
+bool gfsi_master_late_made(struct gfsi_master_job *job, const char *path, const char *id,
+                           bool *out_kept);
 /* One look: deletes what is there by mistake. Always ABORTED: there is nothing to record. Blocks. */
 int gfsi_master_late_look(struct gfsi_master_job *job);
 /* Within a step that nobody else's path meets. Deletes those that have come below the directory `path`. How many. */

@@ -15,6 +15,7 @@
 #include <gfs/base/str.h>
 
 #include "quorum/transport_priv.h"
+#include "writeback/late_priv.h"
 #include "writeback/steps_priv.h"
 
 #define LOOK_MAX      1000  /* in one turn */
@@ -84,6 +85,7 @@ void gfsi_master_metadata_ended(struct gfsi_master_step *step)
     if (step->rc == 0) {
         *pause = (struct gfsi_master_metadata_pause){.next_ms = 0};
         *f->metadata.why = '\0';
+        gfsi_master_late_step_done(f, step);
         return;
     }
 

@@ -221,9 +221,14 @@ static int may_go(const struct tree *tree, const char *path, const struct gfs_uf
         return 1;
     }
 
-    int rc = gfs_ufs_maker(tree->job->ufs, path, id, NULL, &tree->job->step->err);
+    const int rc = gfs_ufs_maker(tree->job->ufs, path, id, NULL, &tree->job->step->err);
+    bool kept;
 
-    return rc == 0 ? gfsi_master_late_made(tree->job, path, id) : gfs_err_retryable(rc) ? rc : 0;
+    if (rc != 0) {
+        return gfs_err_retryable(rc) ? rc : 0;
+    }
+
+    return gfsi_master_late_made(tree->job, path, id, &kept) && !kept;
 }
 
 static int delete_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *path)

@@ -97,6 +97,67 @@ TEST_F(Late, what_somebody_else_has_put_under_the_old_name_stays)
     EXPECT_EQ(Content("x"), "hello");
 }
 
+// Such an object has the id of the write whose first attempt was lost.
+class LateAndConfirmed : public Late
+{
+  protected:
+    // Until the leader has forgotten the lost attempt. Each round makes write-back take turns.
+    void PassAllLooks()
+    {
+        for (int i = 0; i < 12; i++) {
+            Jump(120000);
+            ASSERT_EQ(edit.MakeDirectory(dir, "turn").code, 0);
+            ASSERT_TRUE(Eventually([&] { return fs::exists(origin.Sub("turn")); }));
+            ASSERT_EQ(edit.Remove(dir, "turn", true).code, 0);
+            ASSERT_TRUE(Eventually([&] { return Unsaved() == 0; }));
+        }
+    }
+    void Refresh()
+    {
+        (void)cluster.At(1).Names("/m", false, 0, 0);
+    }
+};
+
+TEST_F(LateAndConfirmed, an_object_stays_when_a_listing_has_dropped_its_file)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker(dir, "x"));
+    fs::rename(origin.Sub("x"), origin.Sub("hidden")); // in a bucket, a directory x does that
+    ASSERT_TRUE(Eventually([&] {
+        Refresh();
+        return Stat("/m/x").code == GFS_ENOENT;
+    }));
+    fs::rename(origin.Sub("hidden"), origin.Sub("x"));
+    ASSERT_NO_FATAL_FAILURE(PassAllLooks());
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(LateAndConfirmed, the_object_of_a_hard_link_under_the_former_name_stays)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorkerOfX());
+    ASSERT_EQ(edit.HardLink(Stat("/m/y").As<Goosefs__V1__GetStatusResponse>()->info->id, dir, "x").code, 0);
+    ASSERT_TRUE(Eventually([&] { return Content("x") == "hello" && Unsaved() == 0; }));
+    Put("x", writer); // a bucket's copy keeps the id
+    ASSERT_NO_FATAL_FAILURE(PassAllLooks());
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(LateAndConfirmed, an_object_that_another_tool_has_moved_back_stays)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorkerOfX());
+    fs::rename(origin.Sub("y"), origin.Sub("x"));
+    ASSERT_NO_FATAL_FAILURE(PassAllLooks());
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(LateAndConfirmed, the_same_after_a_listing_has_seen_the_move)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorkerOfX());
+    fs::rename(origin.Sub("y"), origin.Sub("x"));
+    Refresh();
+    ASSERT_NO_FATAL_FAILURE(PassAllLooks());
+    EXPECT_EQ(Content("x"), "hello");
+}
+
 TEST_F(Late, a_new_file_replaces_an_upload_that_came_too_late)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorkerOfX());
