@@ -222,6 +222,10 @@ void gfsi_master_access_of(const struct gfsi_master_inode *inode, struct gfs_ufs
 struct gfsi_master_write gfsi_master_write_of(const struct gfsi_master_work *work);
 void gfsi_master_write_format(const struct gfsi_master_write *write,
                               char out[GFS_UFS_WRITE_ID_MAX + 1]);
+/* The id of a change of attributes. It names the version that is changed, so any later step and leader can recognize the result
+ * of a change whose end was not recorded. */
+void gfsi_master_write_format_attributes(const char *version, char out[GFS_UFS_WRITE_ID_MAX + 1]);
+bool gfsi_master_write_is_attributes(const char *version, const char *id);
 /* Whether an id that an origin tells is that of the write. */
 bool gfsi_master_write_is(const struct gfsi_master_write *write, const char *id);
 /* Whether an object with this id is one that the masters have ordered since they knew what the origin has. */

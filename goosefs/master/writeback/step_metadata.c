@@ -115,13 +115,25 @@ static bool is_saved(const struct save *s, const struct gfs_ufs_stat *now)
            has_all(&now->stored, &s->job.step->access);
 }
 
+/* Whether `now` is what an unrecorded change of attributes has made of `version`, whichever attributes that set. */
+static bool stems_from(const struct save *s, const char *path, const char *version,
+                       const struct gfs_ufs_stat *now)
+{
+    char id[GFS_UFS_WRITE_ID_MAX + 1];
+    char seen[GFS_UFS_VERSION_MAX + 1];
+
+    return s->at_bucket && gfs_ufs_maker(s->job.ufs, path, id, seen, NULL) == 0 &&
+           strcmp(seen, now->version) == 0 && gfsi_master_write_is_attributes(version, id);
+}
+
 /* Of the object with this version. A new one goes to step->version. */
 static int save_attributes(struct save *s, const char *path, const char *version)
 {
     struct gfsi_master_step *step = s->job.step;
     const bool is_object = s->at_bucket && step->access.type != S_IFDIR;
-    const struct gfs_ufs_target target = {
+    struct gfs_ufs_target target = {
         .path = path, .replaces = is_object ? version : NULL, .access = &step->access};
+    char id[GFS_UFS_WRITE_ID_MAX + 1];
     char now_version[GFS_UFS_VERSION_MAX + 1] = "";
     struct gfs_ufs_stat now;
     int rc = is_object ? gfs_ufs_stat_path(s->job.ufs, path, &now, &step->err) : 0;
@@ -130,9 +142,15 @@ static int save_attributes(struct save *s, const char *path, const char *version
         return rc;
     }
 
-    if (is_object && version != NULL && strcmp(version, now.version) != 0 && step->again &&
-        is_saved(s, &now)) {
+    if (target.replaces != NULL) {
+        gfsi_master_write_format_attributes(version, id);
+        target.id = id;
+    }
+
+    if (target.replaces != NULL && strcmp(version, now.version) != 0 &&
+        ((step->again && is_saved(s, &now)) || stems_from(s, path, version, &now))) {
         gfs_str_copy(step->version, sizeof(step->version), now.version);
+        target.replaces = step->version;
     }
 
     /* touch(1) is no reason to replace an object that has no time of its own. */
@@ -208,8 +226,10 @@ static int save_link(struct save *s)
         return found;
     }
 
-    const bool foreign = found == 1 && !(recorded || begun || same_etag ||
-                                         (s->has_object && step->again && is_saved(s, &there)));
+    const bool foreign =
+        found == 1 &&
+        !(recorded || begun || same_etag || (s->has_object && step->again && is_saved(s, &there)) ||
+          (s->has_object && stems_from(s, step->work.to, s->object.version, &there)));
 
     if ((found == 1 && there.type != GFS_UFS_FILE) || (foreign && step->policy == GFSI_FAIL)) {
         return gfs_err_set(&step->err, GFS_EEXIST, "another writer has put an object there");

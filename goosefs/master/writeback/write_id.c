@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <gfs/base/hash.h>
+
 #define NUMBER "%016" PRIx64
 
 struct gfsi_master_write gfsi_master_write_of(const struct gfsi_master_work *work)
@@ -18,6 +20,20 @@ void gfsi_master_write_format(const struct gfsi_master_write *write,
                               char out[GFS_UFS_WRITE_ID_MAX + 1])
 {
     snprintf(out, GFS_UFS_WRITE_ID_MAX + 1, NUMBER "-" NUMBER, write->series, write->number);
+}
+
+void gfsi_master_write_format_attributes(const char *version, char out[GFS_UFS_WRITE_ID_MAX + 1])
+{
+    snprintf(out, GFS_UFS_WRITE_ID_MAX + 1, "attributes." NUMBER,
+             gfs_hash_text(GFS_HASH_INIT, version));
+}
+
+bool gfsi_master_write_is_attributes(const char *version, const char *id)
+{
+    char own[GFS_UFS_WRITE_ID_MAX + 1];
+
+    gfsi_master_write_format_attributes(version, own);
+    return strcmp(id, own) == 0;
 }
 
 /* What is behind the series: all of an older id. */
@@ -43,6 +59,10 @@ bool gfsi_master_write_is_own(const struct gfsi_master_expected *expected, const
 
     gfsi_master_write_format(&any, own);
     if (expected->series != 0 && strncmp(id, own, (size_t)(number_in(own) - own)) == 0) {
+        return true;
+    }
+
+    if (gfsi_master_write_is_attributes(expected->version, id)) {
         return true;
     }
 

@@ -97,6 +97,7 @@ static const struct gfsi_blob_service service = {
                .part_min = 1,
                .part_max = 4000 * MIB},
     .key_max = 1024,
+    .versions_metadata = true,
     .key_refusal = key_refusal,
     .look = gfsi_azure_look,
     .list = azure_list,

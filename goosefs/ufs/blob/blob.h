@@ -52,10 +52,12 @@ bool gfsi_blob_is_copy(const struct gfsi_blob_object *object, const char *key, c
 
 /* ---- write.c ---- */
 
-/* Replaces the metadata of `object` with those that `access` makes of them. `version_out` gets the version after that. */
+/* Replaces the metadata of `object` with those that `access` makes of them. `id` as in gfs_ufs_set_access. `version_out`
+ * gets the version after that. */
 int gfsi_blob_update(struct gfsi_blob_mount *mount, const char *key,
                      const struct gfsi_blob_object *object, const struct gfs_ufs_access *access,
-                     char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+                     const char *id, char version_out[GFS_UFS_VERSION_MAX + 1],
+                     struct gfs_err *err);
 
 /* Deletes one version of a key. GFS_ENOENT: the key is gone. */
 int gfsi_blob_delete(struct gfsi_blob_mount *mount, const char *key, const char *version,
@@ -71,6 +73,8 @@ int gfsi_blob_rename(void *mount, const char *from, const char *version, const c
 
 /* ---- directory.c ---- */
 
+int gfsi_blob_set_directory_access(void *mount, const char *path,
+                                   const struct gfs_ufs_access *access, struct gfs_err *err);
 int gfsi_blob_make_directory(void *mount, const char *path, struct gfs_err *err);
 int gfsi_blob_make_directory_with(void *mount, const char *path,
                                   const struct gfs_ufs_access *access, struct gfs_err *err);

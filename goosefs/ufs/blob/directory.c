@@ -101,13 +101,22 @@ int gfsi_blob_make_directory_with(void *mount, const char *path,
     }
 
     rc = look_at_marker(mount, path, key, &marker, err);
-    rc = rc == 1   ? gfsi_blob_update(mount, key, &marker, &typed, version, err)
+    rc = rc == 1   ? gfsi_blob_update(mount, key, &marker, &typed, NULL, version, err)
          : rc == 0 ? GFS_ENOENT
                    : rc;
     return rc == GFS_ECHANGED || rc == GFS_ENOENT
                ? gfs_err_set(err, GFS_EUNAVAIL, "%.300s: the directory's marker was not confirmed",
                              path)
                : rc;
+}
+
+int gfsi_blob_set_directory_access(void *mount, const char *path,
+                                   const struct gfs_ufs_access *access, struct gfs_err *err)
+{
+    /* A time alone is not worth a placeholder, which other tools list. */
+    return has_placeholder(mount, path) && !access->has_mode
+               ? 0
+               : gfsi_blob_make_directory_with(mount, path, access, err);
 }
 
 int gfsi_blob_make_directory(void *mount, const char *path, struct gfs_err *err)

@@ -84,6 +84,7 @@ struct gfsi_blob_service {
     const char *marker_end; /* follows a directory's path in its marker's key: "/", or "" */
     struct gfs_ufs_write_limits limits; /* put_max, parts_max, part_min, part_max */
     size_t key_max;                     /* bytes */
+    bool versions_metadata;             /* new metadata always make a new version */
 
     /* As gfs_ufs_name_refusal. May be NULL. */
     const char *(*key_refusal)(const char *key);

@@ -302,7 +302,7 @@ static int upload_complete(void *mount, const struct gfs_ufs_target *target, con
 
 int gfsi_blob_update(struct gfsi_blob_mount *mount, const char *key,
                      const struct gfsi_blob_object *object, const struct gfs_ufs_access *access,
-                     char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
+                     const char *id, char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
     struct gfsi_blob_object now gfsi_auto_blob_object = {.size = 0};
     json_auto_t *metadata = gfsi_blob_metadata_new(object->attributes.metadata, access, false);
@@ -314,6 +314,10 @@ int gfsi_blob_update(struct gfsi_blob_mount *mount, const char *key,
     if (json_equal(metadata, object->attributes.metadata) ||
         (json_object_size(metadata) == 0 && object->attributes.metadata == NULL)) {
         return 0;
+    }
+    if (id != NULL && mount->service->versions_metadata &&
+        gfsi_blob_set_maker(metadata, id, key, object->size) != 0) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
     const int rc = mount->service->set_metadata(mount, key, object, metadata, version_out, err);
@@ -336,7 +340,7 @@ static int set_access(void *mount, const struct gfs_ufs_target *target,
     char version[GFS_UFS_VERSION_MAX + 1];
 
     if (target->access->type == S_IFDIR) {
-        return gfsi_blob_make_directory_with(mount, target->path, target->access, err);
+        return gfsi_blob_set_directory_access(mount, target->path, target->access, err);
     }
 
     int rc = gfsi_blob_key(mount, target->path, "", key, err);
@@ -346,7 +350,8 @@ static int set_access(void *mount, const struct gfs_ufs_target *target,
         return gfs_err_set(err, GFS_ENOENT, "%.300s: there is no such object", target->path);
     }
     rc = rc < 0 ? rc : gfsi_ufs_check_replaces(target->path, target->replaces, object.version, err);
-    rc = rc < 0 ? rc : gfsi_blob_update(mount, key, &object, target->access, version, err);
+    rc = rc < 0 ? rc
+                : gfsi_blob_update(mount, key, &object, target->access, target->id, version, err);
     if (rc == 0 && strcmp(version, object.version) != 0) {
         memcpy(version_out, version, sizeof(version));
     }

@@ -125,6 +125,12 @@ def mounted(t, options, uri=None):
         raise
 
 
+def processes(data_set):
+    listed = json.loads(data_set.run("ps", "--format=json"))
+    (own,) = (row for row in listed if row["mount"] == str(data_set.mount))
+    return own["processes"]
+
+
 # ---- credentials ----
 
 
@@ -351,6 +357,47 @@ def rename_to_refused_name(t):
         expect(t, {"file2": b"1", "dir2/f": b"2"})
 
 
+@case("dfs", shared=False)
+def unconfirmed_chmod(t):
+    """New metadata change the ETag. The next change must not take that for another writer's."""
+    t.origin = replace(t.new_origin("chmod"), scheme="wasb")
+    t.origin.put_all({"removed": b"1", "replaced": b"2", "again": b"3"})
+    busy = STATE / "server/busy"
+
+    def check_made():
+        assert busy.exists()
+
+    def kill_leader():
+        leaders = [p["pid"] for p in processes(t.data_set) if p["leader"]]
+        assert leaders
+        os.kill(leaders[0], signal.SIGKILL)
+
+    @contextmanager
+    def without_an_answer(name):
+        (STATE / "server/lose").touch()
+        (t.dir / name).chmod(0o700)
+        try:
+            eventually(check_made)
+            eventually(kill_leader)
+            yield
+        finally:
+            busy.unlink(missing_ok=True)
+        t.data_set.persist()
+
+    with mounted(t, with_key(t.origin)):
+        (t.dir / "new").write_bytes(b"new")
+        expect(t, {"removed": b"1", "replaced": b"2", "again": b"3", "new": b"new"})
+        with without_an_answer("removed"):
+            (t.dir / "removed").unlink()
+        with without_an_answer("replaced"):
+            (t.dir / "new").rename(t.dir / "replaced")
+        with without_an_answer("again"):
+            (t.dir / "again").chmod(0o640)
+        expect(t, {"replaced": b"new", "again": b"3"})
+    mode = t.origin.blob("again").get_blob_properties().metadata["mode"]
+    same(int(mode) & 0o777, 0o640, "the stored mode")
+
+
 # ---- renames and large files ----
 
 
@@ -365,7 +412,6 @@ def rename_in_one_request(t):
         expect_no_directory(t.origin, "old")
         expect(t, {f"new/{name}": data for name, data in files.items()})
     changes = [r for r in served(t)[before:] if not r.startswith(("get_", "list_"))]
-    changes = [r for r in changes if not r.endswith(" .goosefs-new-directory")]
     same(changes, ["rename new"], "changes below the root")
 
 
@@ -395,9 +441,7 @@ def killed_worker(t):
         assert blocks >= (2 if DFS_ENDPOINT else 1) or t.origin.names(), blocks
 
     with mounted(t, with_key(t.origin)) as data_set:
-        listed = json.loads(data_set.run("ps", "--format=json"))
-        (own,) = (row for row in listed if row["mount"] == str(data_set.mount))
-        (worker,) = (p["pid"] for p in own["processes"] if "worker" in p["name"])
+        (worker,) = (p["pid"] for p in processes(data_set) if "worker" in p["name"])
         hold.touch()
         try:
             (t.dir / "large").write_bytes(data)

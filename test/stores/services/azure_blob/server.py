@@ -5,7 +5,8 @@
 The account is $ADMIN_KEY, with the keys $ADMIN_SECRET and $TEAM_SECRET.
 
 The Blob service listens on PORT. The DFS service, which only renames, listens on PORT + 1. DIR/requests gets a line for
-each request. While DIR/hold exists, block lists are answered with 503.
+each request. While DIR/hold exists, block lists are answered with 503. If DIR/lose exists, the next change of a
+file's metadata is made and renames it to DIR/busy; while that exists, every answer is 503.
 """
 
 import base64
@@ -220,6 +221,9 @@ class Request:
         self.container.check_conditions(self.key, self.headers)
         require("hdi_isfolder" not in self.metadata, 400, "InvalidMetadata")
         node.metadata, node.etag = self.metadata, new_etag()
+        if (DIR / "lose").exists() and "/.goosefs-" not in f"/{self.key}":
+            (DIR / "lose").rename(DIR / "busy")
+            raise Refusal(503, "ServerBusy")
         return 200, {"ETag": node.etag, "Last-Modified": node.modified}, b""
 
     def put_block(self):
@@ -280,6 +284,7 @@ class Connection(BaseHTTPRequestHandler):
         )
         with LOCK, open(DIR / "requests", "a") as log:
             try:
+                require(not (DIR / "busy").exists(), 503, "ServerBusy")
                 status, headers, body = operation()
             except Refusal as refusal:
                 status, headers = refusal.status, {"x-ms-error-code": refusal.code}

@@ -78,7 +78,8 @@ int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *ver
  * A local directory keeps no time, no set-ID bits of files (its machine does not trust those who write to a mount), and an
  * owner only if this process may set it. A bucket keeps everything: an object is copied onto itself, if it has the version
  * target->replaces, and may get another one; a directory gets a marker, also the mount's root. `version_out` (may be NULL)
- * gets the new version, or "" if it has stayed. */
+ * gets the new version, or "" if it has stayed. A store where the version never stays also keeps target->id, for
+ * gfs_ufs_maker. */
 int gfs_ufs_set_access(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, char *version_out,
                        struct gfs_err *err);
 
