@@ -188,6 +188,7 @@ int gfsi_master_conflict(struct gfsi_master_job *job, const char *found)
         return 0;
     }
 
+    gfsi_master_step_abort_upload(job, step->work.to); /* its parts are bound to the name */
     rc = step_aside(job, name);
     if (rc == 0) {
         tell(m, step, step->work.to, found, name);

@@ -126,8 +126,8 @@ void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_
             file->kept |= is_within(late->path, work->to);
             file->stored |= same;
         } else if (work->kind == GFSI_WORK_DELETE && (work->tree || !work->directory)) {
-            const bool hits =
-                work->tree ? is_within(late->path, work->from) : strcmp(late->path, work->from) == 0;
+            const bool hits = work->tree ? is_within(late->path, work->from)
+                                         : strcmp(late->path, work->from) == 0;
 
             file->kept = hits ? step->stays : file->kept;
             file->stored &= !same;
@@ -192,6 +192,22 @@ static bool belongs(struct gfsi_master_job *job, uint64_t *index, char elsewhere
     return false;
 }
 
+/* Whether the file still waits for the upload of the same bytes. */
+static bool may_resume(struct gfsi_master_job *job)
+{
+    const struct gfsi_master_late_file *file = &job->step->late;
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_holders at;
+
+    if (gfsi_master_view_open(job->m->ns, &view, NULL) != 0) {
+        return true;
+    }
+
+    const int rc = gfsi_master_view_holders(view, file->inode_id, &at);
+
+    return rc == 0 ? at.writer == file->write.number : rc != GFS_ENOENT;
+}
+
 /* Whether the directory that the upload was for still is where the upload came. */
 static bool is_there(struct gfsi_master_job *job)
 {
@@ -235,12 +251,14 @@ static int look(struct gfsi_master_job *job)
     uint64_t index;
     int rc;
 
-    if (belongs(job, &index, elsewhere)) {
-        return 0;
+    const bool stays = belongs(job, &index, elsewhere);
+
+    if (!stays || !may_resume(job)) {
+        gfsi_master_step_abort_upload(job, path);
     }
 
-    if (*step->work.expected.upload != '\0') {
-        (void)gfs_ufs_upload_abort(job->ufs, path, step->work.expected.upload, NULL);
+    if (stays) {
+        return 0;
     }
 
     rc = gfs_ufs_maker(job->ufs, path, id, version, &step->err);
