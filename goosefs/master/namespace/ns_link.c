@@ -174,6 +174,51 @@ static int get_object(struct gfsi_master_view *view, uint64_t id,
     return 0;
 }
 
+/* As next_any_link's *out_lacks. 1 or 0. */
+static int lacks_object(struct gfsi_master_view *view, uint64_t id,
+                        const struct gfsi_master_edge_key *name)
+{
+    struct gfsi_master_link_object object;
+    struct gfsi_master_inode inode;
+    int rc = get_object(view, id, name, &object);
+
+    if (rc != GFS_ENODATA || !gfsi_master_view_link_is_saved(view, id, name)) {
+        return rc == GFS_ENODATA ? 0 : rc;
+    }
+
+    rc = gfsi_master_view_inode(view, id, &inode);
+    return rc != 0 ? rc : inode.mount_id != 0 && (inode.flags & (GFSI_SPECIAL | GFSI_LOCAL)) == 0;
+}
+
+int gfsi_master_view_next_any_link(struct gfsi_master_view *view, struct gfsi_master_metadata *at,
+                                   bool *out_lacks)
+{
+    struct gfsi_master_edge_key name;
+    struct link_key after;
+    MDB_val key;
+    MDB_val rec;
+
+    gfsi_master_edge_key(&name, at->parent_id, at->name, strlen(at->name));
+    link_key(&after, at->inode_id, &name);
+    after.bytes[after.len] = 0;
+
+    int rc = gfsi_master_view_seek(view, GFSI_T_LINK, after.bytes, after.len + 1, &key, &rec);
+
+    if (rc != 1 || key.mv_size <= 16 || key.mv_size > 16 + GFSI_NAME_MAX) {
+        return rc != 1 ? rc : gfsi_master_view_failed(view, MDB_CORRUPTED);
+    }
+
+    const uint8_t *bytes = key.mv_data;
+
+    *at = (struct gfsi_master_metadata){.inode_id = gfsi_master_from_be64(bytes),
+                                        .parent_id = gfsi_master_from_be64(bytes + 8)};
+    memcpy(at->name, bytes + 16, key.mv_size - 16);
+    gfsi_master_edge_key(&name, at->parent_id, at->name, key.mv_size - 16);
+    rc = lacks_object(view, at->inode_id, &name);
+    *out_lacks = rc == 1;
+    return rc < 0 ? rc : 1;
+}
+
 /* Returns 1. */
 static int put_object(struct gfsi_master_view *tx, uint64_t id,
                       const struct gfsi_master_edge_key *name, uint64_t version_id,

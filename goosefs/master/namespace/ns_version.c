@@ -142,6 +142,14 @@ int64_t gfsi_master_apply_pin_versions(struct gfsi_master_view *tx,
         n += rc;
     }
 
+    for (size_t i = 0; i < entry->n_unsaved_links; i++) {
+        const int rc = gfsi_master_tx_note_links(tx, entry->unsaved_links[i]);
+
+        if (rc < 0) {
+            return rc;
+        }
+    }
+
     const int saved = entry->saved != NULL ? gfsi_master_tx_metadata_saved(tx, entry->saved) : 0;
 
     return saved < 0 ? saved : n + saved;

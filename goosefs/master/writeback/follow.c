@@ -292,6 +292,7 @@ static bool take_turn(struct gfsi_master_follow *f)
 
     if (f->sure_ms != 0) {
         gfsi_master_timeline_begin(f->m, f->term);
+        gfsi_master_old_links_turn(f);
     }
 
     if (!begins) {

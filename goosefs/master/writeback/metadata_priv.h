@@ -28,6 +28,9 @@ int gfsi_master_metadata_plan(struct gfsi_master_view *view, const struct gfsi_m
 /* Takes note of a step's result. */
 void gfsi_master_metadata_ended(struct gfsi_master_step *step);
 
+/* old_links.c; on the thread of write-back, in a confirmed term. Blocks. */
+void gfsi_master_old_links_turn(struct gfsi_master_follow *f);
+
 /* ---- step_metadata.c ------------------------------------------------------------------------- */
 
 /* Carries out and records a step with `metadata`. Blocks. */

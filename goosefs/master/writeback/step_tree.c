@@ -228,7 +228,10 @@ static int may_go(const struct tree *tree, const char *path, const struct gfs_uf
         return gfs_err_retryable(rc) ? rc : 0;
     }
 
-    return gfsi_master_late_made(tree->job, path, id, &kept) && !kept;
+    /* The older master has no log for the last SKEW_MS before its copy, and would delete any object with an id. */
+    return (tree->since_ms != 0 && stat->mtime_ms != 0 &&
+            stat->mtime_ms < tree->since_ms + SKEW_MS) ||
+           (gfsi_master_late_made(tree->job, path, id, &kept) && !kept);
 }
 
 static int delete_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *path)

@@ -103,6 +103,13 @@ struct gfsi_master_metadata_steps {
     } pauses[GFSI_METADATA_PAUSES]; /* by inode; some share one */
 };
 
+/* old_links.c */
+struct gfsi_master_old_links {
+    uint64_t term;
+    struct gfsi_master_metadata at; /* where the search goes on */
+    bool done;
+};
+
 #define GFSI_LATE_DELETES 4096
 
 /* Until when unanswered deletes may arrive (late_deletes.c). */
@@ -168,6 +175,7 @@ struct gfsi_master_follow {
     uint64_t silent[GFSI_SILENT_MAX];  /* inodes whose writers are gone */
     size_t n_silent;
     struct gfsi_master_abandoned abandoned;
+    struct gfsi_master_old_links old_links;
 };
 
 /* All under the mutex. */

@@ -134,7 +134,9 @@ TEST_F(LateAndConfirmed, an_object_stays_when_a_listing_has_dropped_its_file)
 TEST_F(LateAndConfirmed, the_object_of_a_hard_link_under_the_former_name_stays)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorkerOfX());
-    ASSERT_EQ(edit.HardLink(Stat("/m/y").As<Goosefs__V1__GetStatusResponse>()->info->id, dir, "x").code, 0);
+    ASSERT_EQ(
+        edit.HardLink(Stat("/m/y").As<Goosefs__V1__GetStatusResponse>()->info->id, dir, "x").code,
+        0);
     ASSERT_TRUE(Eventually([&] { return Content("x") == "hello" && Unsaved() == 0; }));
     Put("x", writer); // a bucket's copy keeps the id
     ASSERT_NO_FATAL_FAILURE(PassAllLooks());
