@@ -100,7 +100,7 @@ static bool is_half(struct gfsi_master_view *view, const struct gfsi_master_inod
 {
     struct gfsi_master_work work;
 
-    if (!gfs_sdk_is_proof(at->proof) || inode->links > 1 ||
+    if (!gfs_sdk_is_proof(at->proof) || inode->links > 0 ||
         gfsi_master_view_work(view, inode->id, &work) != 0) {
         return false;
     }

@@ -529,6 +529,34 @@ TEST_F(SdkMaster, aFileThatNobodyCompletesIsRemovedAndNotShownAsAWholeOne)
     EXPECT_NE(access(origin.Sub("slow").c_str(), F_OK), 0);
 }
 
+TEST_F(SdkMaster, aFileThatNobodyCompletesStaysIfItHasAFurtherName)
+{
+    cluster.Stop(1, 2000);
+    Start(1);
+    ASSERT_NO_FATAL_FAILURE(Beat(7));
+    Reply dead;
+    ASSERT_TRUE(Eventually([&] { return (dead = Create("/m/dead")).code == 0; })) << dead.text;
+    ASSERT_NO_FATAL_FAILURE(Write(Created(dead)->file_id, 10, true));
+
+    const Reply file = admin.Stat("/m/dead");
+    ASSERT_EQ(file.code, 0) << file.text;
+    Goosefs__V1__LinkRequest q = GOOSEFS__V1__LINK_REQUEST__INIT;
+    q.id = file.As<Goosefs__V1__GetStatusResponse>()->info->id;
+    q.to_parent_id = file.As<Goosefs__V1__GetStatusResponse>()->info->parent_id;
+    q.to_name = Text("link");
+    q.operation_id = {16, reinterpret_cast<uint8_t *>(Text("0123456789abcdef"))};
+    const Reply linked = admin.Fs("Link", &q.base);
+    ASSERT_EQ(linked.code, 0) << linked.text;
+
+    __atomic_add_fetch(&gfs_test_mono_jump_ms, 61000, __ATOMIC_RELAXED);
+    EXPECT_TRUE(Eventually([&] {
+        const Reply now = admin.Stat("/m/dead");
+        return now.code != 0 || !now.As<Goosefs__V1__GetStatusResponse>()->info->open;
+    }));
+    EXPECT_EQ(admin.Stat("/m/dead").code, 0);
+    EXPECT_EQ(admin.Stat("/m/link").code, 0);
+}
+
 TEST_F(SdkMaster, directoriesAreMadeWithAllThatIsMissing)
 {
     EXPECT_EQ(MakeDirectory("/m/a/b", false, true).code, GFS_ENOENT);
