@@ -8,6 +8,7 @@
 #include "writeback/step_priv.h"
 
 #define CHUNK ((size_t)4 << 20)
+#define END   (UINT64_C(256) << 10)
 
 int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
                           const struct gfs_ufs_stat *stat, const struct gfs_ufs_target *to,
@@ -31,16 +32,42 @@ bool gfsi_master_same_etag(struct gfsi_master_job *job, const struct gfs_ufs_sta
     return limits.versions_are_digests && a->size == b->size && strcmp(a->version, b->version) == 0;
 }
 
-static int read_chunk(struct gfsi_master_job *job, const char *path,
-                      const struct gfs_ufs_stat *stat, uint64_t at, size_t len, char *buffer)
+struct object {
+    const char *path;
+    const struct gfs_ufs_stat *stat;
+};
+
+static int read_chunk(struct gfsi_master_job *job, struct object object, uint64_t at, size_t len,
+                      char *buffer)
 {
-    const struct gfs_ufs_range range = {.path = path,
-                                        .version = stat->version,
-                                        .object_size = stat->size,
+    const struct gfs_ufs_range range = {.path = object.path,
+                                        .version = object.stat->version,
+                                        .object_size = object.stat->size,
                                         .offset = at,
                                         .length = len};
 
     return gfs_ufs_read(job->ufs, &range, buffer, NULL, &job->step->err);
+}
+
+/* Whether two objects of one size are equal from `at` to `end`: 1 or 0. */
+static int compare(struct gfsi_master_job *job, struct object a, struct object b, uint64_t at,
+                   uint64_t end)
+{
+    char *buffer gfs_auto_free = malloc(2 * CHUNK);
+    int rc = buffer != NULL ? 0 : GFS_ENOMEM;
+
+    for (; rc == 0 && at < end; at += CHUNK) {
+        const size_t len = end - at < CHUNK ? (size_t)(end - at) : CHUNK;
+
+        rc = raft_node_is_leader(job->m->node) ? 0 : GFS_EABORTED;
+        rc = rc != 0 ? rc : read_chunk(job, a, at, len, buffer);
+        rc = rc != 0 ? rc : read_chunk(job, b, at, len, buffer + CHUNK);
+        if (rc == 0 && memcmp(buffer, buffer + CHUNK, len) != 0) {
+            return 0;
+        }
+    }
+
+    return rc != 0 ? rc : 1;
 }
 
 int gfsi_master_same_bytes(struct gfsi_master_job *job, const struct gfs_ufs_stat *from,
@@ -51,19 +78,23 @@ int gfsi_master_same_bytes(struct gfsi_master_job *job, const struct gfs_ufs_sta
         return to->type == GFS_UFS_FILE && to->size == from->size;
     }
 
-    char *buffer gfs_auto_free = malloc(2 * CHUNK);
-    int rc = buffer != NULL ? 0 : GFS_ENOMEM;
+    return compare(job, (struct object){job->step->work.from, from},
+                   (struct object){job->step->work.to, to}, 0, from->size);
+}
 
-    for (uint64_t at = 0; rc == 0 && at < from->size; at += CHUNK) {
-        const size_t len = from->size - at < CHUNK ? (size_t)(from->size - at) : CHUNK;
+int gfsi_master_same_ends(struct gfsi_master_job *job, const char *from_path,
+                          const struct gfs_ufs_stat *from, const char *to_path,
+                          const struct gfs_ufs_stat *to)
+{
+    const struct object a = {from_path, from};
+    const struct object b = {to_path, to};
+    const uint64_t size = from->size;
 
-        rc = raft_node_is_leader(job->m->node) ? 0 : GFS_EABORTED;
-        rc = rc != 0 ? rc : read_chunk(job, job->step->work.from, from, at, len, buffer);
-        rc = rc != 0 ? rc : read_chunk(job, job->step->work.to, to, at, len, buffer + CHUNK);
-        if (rc == 0 && memcmp(buffer, buffer + CHUNK, len) != 0) {
-            return 0;
-        }
+    if (to->size != size) {
+        return 0;
     }
 
-    return rc != 0 ? rc : 1;
+    const int rc = compare(job, a, b, 0, size > 2 * END ? END : size);
+
+    return rc == 1 && size > 2 * END ? compare(job, a, b, size - END, size) : rc;
 }

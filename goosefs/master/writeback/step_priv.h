@@ -83,6 +83,10 @@ bool gfsi_master_same_etag(struct gfsi_master_job *job, const struct gfs_ufs_sta
 /* Whether the objects at the step's two paths have the same bytes: 1 or 0. Reads both if their ETags differ. */
 int gfsi_master_same_bytes(struct gfsi_master_job *job, const struct gfs_ufs_stat *from,
                            const struct gfs_ufs_stat *to);
+/* Whether two files have the same size, and the same first and last 256 KiB: 1 or 0. */
+int gfsi_master_same_ends(struct gfsi_master_job *job, const char *from_path,
+                          const struct gfs_ufs_stat *from, const char *to_path,
+                          const struct gfs_ufs_stat *to);
 
 /* ---- copied.c --------------------------------------------------------------------------------- */
 

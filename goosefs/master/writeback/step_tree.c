@@ -95,9 +95,10 @@ static int log_targets(const struct tree *tree, const struct gfs_ufs_listing *pa
     return gfsi_master_moved_store(job->m, tree->targets, &job->step->err);
 }
 
-/* Whether an object is a copy that a former attempt has made. */
-static bool is_copy(const struct tree *tree, const char *path, const struct gfs_ufs_stat *there,
-                    const struct gfs_ufs_stat *of)
+/* Whether an object is a copy that a former attempt has made: 1 or 0. The log says only that it may be. Another writer's
+ * checkpoint has the same size, and to read all bytes would cost more than the copy. */
+static int is_copy(const struct tree *tree, const char *path, const struct gfs_ufs_stat *there,
+                   const char *from, const struct gfs_ufs_stat *of)
 {
     char size[SIZE_TEXT];
 
@@ -105,8 +106,17 @@ static bool is_copy(const struct tree *tree, const char *path, const struct gfs_
         return there->type == of->type;
     }
 
-    return gfsi_master_moved_has(tree->targets, path + tree->to_len, size_text(there, size)) ||
-           gfsi_master_same_etag(tree->job, there, of);
+    if (gfsi_master_same_etag(tree->job, there, of)) {
+        return 1;
+    }
+
+    if (!gfsi_master_moved_has(tree->targets, path + tree->to_len, size_text(there, size))) {
+        return 0;
+    }
+
+    const int rc = gfsi_master_same_ends(tree->job, from, of, path, there);
+
+    return rc >= 0 || gfs_err_retryable(rc) ? rc : 1; /* a key may copy what it can't read */
 }
 
 /* Somebody else may have something where a part of a directory is to go. Then that part gets another name. 1: *there is at
@@ -118,8 +128,13 @@ static int make_way(struct tree *tree, const struct gfs_ufs_stat *of, const char
     char size[SIZE_TEXT];
     int rc = gfs_ufs_stat_path(job->ufs, to, there, &job->step->err);
 
-    if (rc != 0 || is_copy(tree, to, there, of)) {
-        return rc == 0 ? 1 : rc == GFS_ENOENT ? 0 : rc;
+    if (rc != 0) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    rc = is_copy(tree, to, there, from, of);
+    if (rc != 0) {
+        return rc;
     }
 
     gfsi_master_copied_beside(job, from);

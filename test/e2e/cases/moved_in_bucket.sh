@@ -100,3 +100,14 @@ wait_for 20 "a failed attempt" grep -qs "is tried again.* path=zero " "$STATE"/n
 mock '{"objects": {"zone/a": null, "zero/a": {"body": "a"}}, "faults": []}'
 expect "the end of the rename" goosefs fs persist --timeout 2m /
 expect "the only copy" has_body zero/a a
+
+# Another writer takes a name that a failed attempt has logged, with an object of the same size.
+mock '{"objects": {"shards/a": {"body": "mine"}},
+       "faults": [{"operation": "CopyObject", "key": "model/a", "times": -1, "applied": false, "status": 400, "body": "<Error><Code>Nonsense</Code></Error>"}]}'
+expect "a third new directory" goosefs fs loadMetadata -R -F /
+mv "$MNT/shards" "$MNT/model"
+wait_for 20 "a failed attempt" grep -qs "is tried again.* path=model " "$STATE"/node/mnt/log/*master*.log
+mock '{"objects": {"model/a": {"body": "hers"}}, "faults": []}'
+expect "the end of that rename" goosefs fs persist --timeout 2m /
+expect "the other writer's object" has_body model/a hers
+wait_for 20 "ours beside it" sh -c "grep -qsx mine '$MNT'/model/a.conflict-*"
