@@ -62,7 +62,7 @@ int gfsi_master_view_link_object(struct gfsi_master_view *view,
                                  struct gfsi_master_link_object *out);
 
 /* Goes on in the further names of all files, behind the one in *at; begin with all zero. 1: there is one, and *out_lacks says
- * whether it has no object and is not on the list, as earlier releases leave it. 0 at the end, or IO. */
+ * whether it is on a writable mount, has no object and is not on the list, as earlier releases leave it. 0 at the end, or IO. */
 int gfsi_master_view_next_any_link(struct gfsi_master_view *view, struct gfsi_master_metadata *at,
                                    bool *out_lacks);
 

@@ -180,6 +180,7 @@ static int lacks_object(struct gfsi_master_view *view, uint64_t id,
 {
     struct gfsi_master_link_object object;
     struct gfsi_master_inode inode;
+    struct gfsi_master_mount mount;
     int rc = get_object(view, id, name, &object);
 
     if (rc != GFS_ENODATA || !gfsi_master_view_link_is_saved(view, id, name)) {
@@ -187,7 +188,12 @@ static int lacks_object(struct gfsi_master_view *view, uint64_t id,
     }
 
     rc = gfsi_master_view_inode(view, id, &inode);
-    return rc != 0 ? rc : inode.mount_id != 0 && (inode.flags & (GFSI_SPECIAL | GFSI_LOCAL)) == 0;
+    if (rc != 0 || inode.mount_id == 0 || (inode.flags & (GFSI_SPECIAL | GFSI_LOCAL)) != 0) {
+        return rc;
+    }
+
+    rc = gfsi_master_view_mount(view, inode.mount_id, &mount);
+    return rc != 0 ? (rc == GFS_ENOENT ? 0 : rc) : mount.writable && !mount.read_only;
 }
 
 int gfsi_master_view_next_any_link(struct gfsi_master_view *view, struct gfsi_master_metadata *at,

@@ -237,6 +237,7 @@ static void forget(struct gfsi_master_follow *f)
     }
 
     gfsi_master_pauses_forget(f);
+    gfsi_master_late_doubt(f);
 }
 
 static void set_term(struct gfsi_master_follow *f, uint64_t term)

@@ -91,10 +91,22 @@ void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_maste
         .parent_id = step->parent_id,
         .next_id = step->next_id,
         .write = write,
+        .kept = step->term != f->term,
+        .stored = step->term != f->term,
     };
     memcpy(late->upload, work->expected.upload, sizeof(late->upload));
     late->pause_ms = LOOK_FIRST;
     late->look_ms = gfsi_master_now_ms() + LOOK_FIRST;
+}
+
+void gfsi_master_late_doubt(struct gfsi_master_follow *f)
+{
+    struct gfsi_master_late *late;
+
+    TAILQ_FOREACH(late, &f->late, next)
+    {
+        late->file.kept = late->file.stored = true;
+    }
 }
 
 /* Whether `path` is `top`, or below it. */
@@ -123,13 +135,13 @@ void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_
         }
 
         if (is_link || work->kind == GFSI_WORK_COPY || (work->kind == GFSI_WORK_UPLOAD && same)) {
-            file->kept |= is_within(late->path, work->to);
             file->stored |= same;
+            file->kept |= (file->stored && is_within(late->path, work->to)) || (same && step->lost);
         } else if (work->kind == GFSI_WORK_DELETE && (work->tree || !work->directory)) {
             const bool hits = work->tree ? is_within(late->path, work->from)
                                          : strcmp(late->path, work->from) == 0;
 
-            file->kept = hits ? step->stays : file->kept;
+            file->kept &= !hits || step->stays;
             file->stored &= !same;
         }
     }
@@ -163,8 +175,8 @@ static void take(struct gfsi_master_step *step, const struct gfsi_master_late *l
 
 /* ---- one look ------------------------------------------------------------------------------- */
 
-/* Whether the file still belongs there, or nobody knows. Otherwise `elsewhere` is the path of the object that has to exist, or
- * "" if the file is dirty or was removed. */
+/* Whether the file still belongs there, or nobody knows. Otherwise `elsewhere` is the path of the object that has to exist with
+ * job->known, or "" if the file is dirty or was removed. */
 static bool belongs(struct gfsi_master_job *job, uint64_t *index, char elsewhere[GFSI_PATH_MAX])
 {
     const struct gfsi_master_late_file *file = &job->step->late;
@@ -188,6 +200,8 @@ static bool belongs(struct gfsi_master_job *job, uint64_t *index, char elsewhere
         return true;
     }
 
+    memset(job->known, 0, sizeof(job->known));
+    gfsi_master_job_know(job, view, &inode);
     *elsewhere = (inode.flags & GFSI_WRITTEN) != 0 ? '\0' : *elsewhere;
     return false;
 }
@@ -272,7 +286,7 @@ static int look(struct gfsi_master_job *job)
 
     /* Another tool may have moved the object back, with its id. */
     rc = *elsewhere != '\0' ? gfs_ufs_stat_path(job->ufs, elsewhere, &there, &step->err) : 0;
-    if (rc != 0 || (*elsewhere != '\0' && there.type == GFS_UFS_DIRECTORY)) {
+    if (rc != 0 || (*elsewhere != '\0' && strcmp(there.version, job->known) != 0)) {
         return rc == GFS_ENOENT ? 0 : rc;
     }
 

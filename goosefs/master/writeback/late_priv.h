@@ -8,6 +8,8 @@
 /* Under the mutex: nobody knows how the upload of this step has ended, or whether it has. */
 void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 
+/* Under the mutex: another leader may confirm any of these uploads. */
+void gfsi_master_late_doubt(struct gfsi_master_follow *f);
 /* Under the mutex: a step has succeeded. */
 void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 

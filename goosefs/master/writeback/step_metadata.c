@@ -115,15 +115,21 @@ static bool is_saved(const struct save *s, const struct gfs_ufs_stat *now)
            has_all(&now->stored, &s->job.step->access);
 }
 
-/* Whether `now` is what an unrecorded change of attributes has made of `version`, whichever attributes that set. */
-static bool stems_from(const struct save *s, const char *path, const char *version,
-                       const struct gfs_ufs_stat *now)
+/* Whether `now` is what an unrecorded change of attributes has made of `version`, whichever attributes that set.
+ * 1 or 0. */
+static int stems_from(const struct save *s, const char *path, const char *version,
+                      const struct gfs_ufs_stat *now)
 {
     char id[GFS_UFS_WRITE_ID_MAX + 1];
     char seen[GFS_UFS_VERSION_MAX + 1];
+    const int rc =
+        s->at_bucket ? gfs_ufs_maker(s->job.ufs, path, id, seen, &s->job.step->err) : GFS_ENOENT;
 
-    return s->at_bucket && gfs_ufs_maker(s->job.ufs, path, id, seen, NULL) == 0 &&
-           strcmp(seen, now->version) == 0 && gfsi_master_write_is_attributes(version, id);
+    if (rc != 0) {
+        return gfs_err_retryable(rc) ? rc : 0;
+    }
+
+    return strcmp(seen, now->version) == 0 && gfsi_master_write_is_attributes(version, id);
 }
 
 /* Of the object with this version. A new one goes to step->version. */
@@ -147,8 +153,15 @@ static int save_attributes(struct save *s, const char *path, const char *version
         target.id = id;
     }
 
-    if (target.replaces != NULL && strcmp(version, now.version) != 0 &&
-        ((step->again && is_saved(s, &now)) || stems_from(s, path, version, &now))) {
+    if (target.replaces != NULL && strcmp(version, now.version) != 0) {
+        rc = step->again && is_saved(s, &now) ? 1 : stems_from(s, path, version, &now);
+    }
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    if (rc == 1) {
         gfs_str_copy(step->version, sizeof(step->version), now.version);
         target.replaces = step->version;
     }
@@ -226,10 +239,16 @@ static int save_link(struct save *s)
         return found;
     }
 
-    const bool foreign =
-        found == 1 &&
-        !(recorded || begun || same_etag || (s->has_object && step->again && is_saved(s, &there)) ||
-          (s->has_object && stems_from(s, step->work.to, s->object.version, &there)));
+    const int own = found == 0 || recorded || begun || same_etag ? 1
+                    : !s->has_object                             ? 0
+                    : step->again && is_saved(s, &there)
+                        ? 1
+                        : stems_from(s, step->work.to, s->object.version, &there);
+    const bool foreign = own == 0;
+
+    if (own < 0) {
+        return own;
+    }
 
     if ((found == 1 && there.type != GFS_UFS_FILE) || (foreign && step->policy == GFSI_FAIL)) {
         return gfs_err_set(&step->err, GFS_EEXIST, "another writer has put an object there");

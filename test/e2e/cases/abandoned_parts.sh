@@ -4,7 +4,8 @@
 . test/e2e/mock_bucket.sh
 
 has_uploads() { # has_uploads "KEY..."
-    [ "$(curl -fs "$MOCK/_mock" | python3 -c 'import json, sys; print(*json.load(sys.stdin)["uploads"])')" = "$1" ]
+    curl -fs "$MOCK/_mock" |
+        python3 -c 'import json, sys; sys.exit(json.load(sys.stdin)["uploads"] != sys.argv[1].split())' "$1"
 }
 
 start_on_mock

@@ -10,6 +10,7 @@ namespace
 class Late : public Follow
 {
   protected:
+    using Follow::Follow;
     // Two workers; the one that has the task of a new file falls silent, and the other one does it.
     void LoseWorker(uint64_t parent, const std::string &name)
     {
@@ -30,7 +31,7 @@ class Late : public Follow
     {
         ASSERT_NO_FATAL_FAILURE(LoseWorker(dir, "x"));
         ASSERT_EQ(edit.Rename(dir, "x", dir, "y").code, 0);
-        ASSERT_TRUE(Eventually([&] { return !IsBehind("/m/y") && Content("x") == "-"; }));
+        ASSERT_TRUE(Eventually([&] { return Unsaved() == 0 && Content("x") == "-"; }));
     }
     // /m/d/e/slow is removed, its directories are there still.
     void LoseWorkerBelow()
@@ -101,6 +102,7 @@ TEST_F(Late, what_somebody_else_has_put_under_the_old_name_stays)
 class LateAndConfirmed : public Late
 {
   protected:
+    using Late::Late;
     // Until the leader has forgotten the lost attempt. Each round makes write-back take turns.
     void PassAllLooks()
     {
@@ -114,19 +116,69 @@ class LateAndConfirmed : public Late
     }
     void Refresh()
     {
-        (void)cluster.At(1).Names("/m", false, 0, 0);
+        (void)cluster.At(cluster.Leader()).Names("/m", false, 0, 0);
+    }
+    // In a bucket, a directory x does that.
+    void LetAListingDropX()
+    {
+        fs::rename(origin.Sub("x"), origin.Sub("hidden"));
+        ASSERT_TRUE(Eventually([&] {
+            Refresh();
+            return Stat("/m/x").code == GFS_ENOENT;
+        }));
+        fs::rename(origin.Sub("hidden"), origin.Sub("x"));
     }
 };
 
 TEST_F(LateAndConfirmed, an_object_stays_when_a_listing_has_dropped_its_file)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker(dir, "x"));
-    fs::rename(origin.Sub("x"), origin.Sub("hidden")); // in a bucket, a directory x does that
+    ASSERT_NO_FATAL_FAILURE(LetAListingDropX());
+    ASSERT_NO_FATAL_FAILURE(PassAllLooks());
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+class LateWithThree : public LateAndConfirmed
+{
+  protected:
+    LateWithThree() : LateAndConfirmed(3)
+    {
+    }
+    void Elect(int master)
+    {
+        Goosefs__V1__TransferLeadershipRequest q = GOOSEFS__V1__TRANSFER_LEADERSHIP_REQUEST__INIT;
+        std::string address = Host(master) + ":" + std::to_string(kJournal);
+
+        q.raft_address = address.data();
+        ASSERT_TRUE(Eventually([&] {
+            cluster.OnLeader([&](Caller &c) { return c.Meta("TransferLeadership", &q.base); });
+            return cluster.Leader() == master;
+        }));
+    }
+};
+
+TEST_F(LateWithThree, a_master_that_leads_again_spares_what_another_leader_has_confirmed)
+{
+    const int first = cluster.Leader();
+    std::vector<Task> tasks;
+    const auto has_task = [&] {
+        Jump(1000);
+        tasks = Tasks(1);
+        return !tasks.empty();
+    };
+
+    Beat(1);
+    WriteFile(dir, "x", "hello");
+    ASSERT_TRUE(Eventually(has_task));
+    Report(tasks[0], "", GFS_ETIMEOUT, "no answer");
+    ASSERT_NO_FATAL_FAILURE(Elect(first % 3 + 1));
     ASSERT_TRUE(Eventually([&] {
-        Refresh();
-        return Stat("/m/x").code == GFS_ENOENT;
+        Jump(1000);
+        Upload(1);
+        return Unsaved() == 0;
     }));
-    fs::rename(origin.Sub("hidden"), origin.Sub("x"));
+    ASSERT_NO_FATAL_FAILURE(LetAListingDropX());
+    ASSERT_NO_FATAL_FAILURE(Elect(first));
     ASSERT_NO_FATAL_FAILURE(PassAllLooks());
     EXPECT_EQ(Content("x"), "hello");
 }
@@ -155,7 +207,28 @@ TEST_F(LateAndConfirmed, the_same_after_a_listing_has_seen_the_move)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorkerOfX());
     fs::rename(origin.Sub("y"), origin.Sub("x"));
-    Refresh();
+    ASSERT_TRUE(Eventually([&] {
+        Refresh();
+        return Stat("/m/y").code == GFS_ENOENT;
+    }));
+    ASSERT_NO_FATAL_FAILURE(PassAllLooks());
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(LateAndConfirmed, the_same_with_another_object_under_the_new_name)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorkerOfX());
+    fs::rename(origin.Sub("y"), origin.Sub("x"));
+    origin.Write("y", "somebody else's");
+    ASSERT_NO_FATAL_FAILURE(PassAllLooks());
+    EXPECT_EQ(Content("x"), "hello");
+}
+
+TEST_F(LateAndConfirmed, the_same_after_a_rename_has_missed_the_object)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorkerOfX());
+    fs::rename(origin.Sub("y"), origin.Sub("x"));
+    ASSERT_EQ(edit.Rename(dir, "y", dir, "z").code, 0);
     ASSERT_NO_FATAL_FAILURE(PassAllLooks());
     EXPECT_EQ(Content("x"), "hello");
 }
