@@ -248,6 +248,10 @@ static int remove_path(struct gfs_command *cmd, const char *path, bool recursive
     }
     rc = rc < 0 ? rc : gfsi_cli_find_directory(cmd, dir, &parent);
     rc = rc < 0 || !answer->info->directory ? rc : empty_directory(cmd, answer->info->id);
+    if (rc == 0 && answer->info->mount_point) {
+        return gfs_err_set(&cmd->error, GFS_EPRECONDITION,
+                           "%s is empty now, and stays: it is a mount point", path);
+    }
     rc = rc < 0 ? rc : gfsi_cli_remove(cmd, parent, name, answer->info->directory);
     return gfsi_cli_path_error(cmd, rc, path);
 }
@@ -348,6 +352,19 @@ static int set_attributes(void *arg, const Goosefs__V1__FileInfo *info, const ch
         path);
 }
 
+/* A program may remove or replace a file during the walk. */
+static int set_if_there(void *arg, const Goosefs__V1__FileInfo *info, const char *path)
+{
+    struct attributes *a = arg;
+    const int rc = set_attributes(a, info, path);
+
+    if (rc == GFS_ESTALE || rc == GFS_ENOENT) {
+        a->cmd->error = (struct gfs_err)GFS_ERR_INIT;
+        return 0;
+    }
+    return rc;
+}
+
 /* The second operand, and with -R all that is below it. */
 static int set_on_path(struct attributes *a, char path[GFSI_CLI_PATH_MAX])
 {
@@ -359,7 +376,7 @@ static int set_on_path(struct attributes *a, char path[GFSI_CLI_PATH_MAX])
     rc = rc < 0 ? rc : gfsi_cli_stat_path(cmd, path, false, &answer);
     rc = rc < 0 ? rc : set_attributes(a, answer->info, path);
     return rc == 0 && answer->info->directory && gfs_cfg_bool(cmd->cfg, "-R")
-               ? gfsi_cli_walk(cmd, path, GFSI_CLI_RECURSIVE, set_attributes, a)
+               ? gfsi_cli_walk(cmd, path, GFSI_CLI_RECURSIVE, set_if_there, a)
                : rc;
 }
 
