@@ -38,6 +38,13 @@ void gfsi_ufs_listing_clear(struct gfs_ufs_listing *listing)
     listing->skipped = 0;
 }
 
+const struct gfs_ufs_listing *gfs_ufs_listing_empty(void)
+{
+    static const struct gfs_ufs_listing empty = {.count = 0};
+
+    return &empty;
+}
+
 size_t gfs_ufs_listing_count(const struct gfs_ufs_listing *listing)
 {
     return listing->count;

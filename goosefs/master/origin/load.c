@@ -183,20 +183,59 @@ static int load_file(struct gfs_master *m, const struct target *target, struct g
                                     &found, err);
 }
 
-/* The origin has nothing there. If the namespace does not believe that, the masters are about to move it. */
-static int end_missing(struct gfs_master *m, const struct target *target, struct gfs_err *err)
+/* 0: the target is a directory that write-back neither moves nor has moved. NOENT: it is gone. Else ABORTED. */
+static int check_in_place(struct gfs_master *m, const struct target *target)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
-    struct gfsi_master_inode inode;
+    struct gfsi_master_inode at;
+    char path[GFSI_PATH_MAX];
+
+    if (gfsi_master_view_open(m->ns, &view, NULL) != 0 ||
+        gfsi_master_view_inode(view, target->id, &at) != 0) {
+        return GFS_ENOENT;
+    }
+
+    int rc = gfsi_master_view_ufs_path(view, &at, path, sizeof(path));
+
+    while (rc == 0 && (at.flags & (GFSI_MOVED | GFSI_MOUNT_POINT)) == 0) {
+        rc = gfsi_master_view_inode(view, at.parent_id, &at);
+    }
+
+    return rc == 0 && target->directory && (at.flags & GFSI_MOVED) == 0 &&
+                   strcmp(path, target->path) == 0
+               ? 0
+               : GFS_EABORTED;
+}
+
+static int record_empty(struct gfs_master *m, const struct target *target, struct gfs_err *err)
+{
+    struct gfsi_master_record *record = NULL;
+    int rc = gfsi_master_record_new(m, target->id, target->synced_ms, gfs_clock_wall_ms(),
+                                    target->since, &record, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+
+    rc = gfsi_master_record_part(record, gfs_ufs_listing_empty(), true, err);
+    rc = rc != 0 ? rc : gfsi_master_record_wait(record, err);
+    gfsi_master_record_free(record);
+    return rc;
+}
+
+/* The origin has nothing there. If the namespace does not believe that, the masters are about to move it, or it is a directory
+ * with nothing but unsaved changes. */
+static int end_missing(struct gfs_master *m, const struct target *target, struct gfs_err *err)
+{
     int rc = gfsi_master_record_child(m, target->parent_id, target->name, target->since,
                                       gfs_clock_wall_ms(), NULL, NULL);
 
-    if (rc == GFS_EABORTED || (rc == 0 && gfsi_master_view_open(m->ns, &view, NULL) == 0 &&
-                               gfsi_master_view_inode(view, target->id, &inode) == 0)) {
+    rc = rc == 0 ? check_in_place(m, target) : rc;
+    if (rc == GFS_EABORTED) {
         return gfs_err_set(err, GFS_EABORTED, "it is being moved at its origin, retry");
     }
 
-    return GFS_ENOENT;
+    return rc == 0 ? record_empty(m, target, err) : GFS_ENOENT;
 }
 
 /* What the end of a load says of the origin. */

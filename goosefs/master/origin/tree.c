@@ -113,7 +113,8 @@ static int look_through(struct tree *t, uint64_t dir, bool just_loaded, bool *ou
     }
 
     *out_known = t->opts.known_will_do && (inode.flags & GFSI_LOADED) != 0 ? inode.mount_id : 0;
-    *out_load = !just_loaded && inode.mount_id != 0 &&
+    /* The origin lacks a directory that is WRITTEN. */
+    *out_load = !just_loaded && inode.mount_id != 0 && (inode.flags & GFSI_WRITTEN) == 0 &&
                 ((inode.flags & GFSI_LOADED) == 0 ||
                  (gfsi_master_is_old(&inode, t->opts.fresh_after_ms) &&
                   (*out_known == 0 || !gfsi_master_away_spares(t->m->away, &inode))));

@@ -209,6 +209,7 @@ size_t gfs_ufs_listing_unfinished(const struct gfs_ufs_listing *listing);
 /* What a bucket stores for the listed directory itself, if metadata were requested. */
 const struct gfs_ufs_access *gfs_ufs_listing_access(const struct gfs_ufs_listing *listing);
 const struct gfs_ufs_entry *gfs_ufs_listing_at(const struct gfs_ufs_listing *listing, size_t i);
+const struct gfs_ufs_listing *gfs_ufs_listing_empty(void); /* static */
 struct gfs_ufs_listing *gfs_ufs_listing_free(struct gfs_ufs_listing *listing);
 
 /* True when `now` shows the same object as `before`, as far as both can tell: equal versions when
