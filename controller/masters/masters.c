@@ -273,7 +273,30 @@ static int unmount_once(struct gfs_client *masters, const char *path, struct gfs
     return rc == GFS_ENOENT || rc == GFS_EINVAL ? 0 : rc;
 }
 
-/* With the mounts inside it; "/" alone leaves them. What is not mounted is success. */
+/* The innermost mount in a directory of the origin at "/". NULL: there is none. */
+static const char *nested_in_root(struct gfs_client *masters,
+                                  const Goosefs__V1__ListMountsResponse *list)
+{
+    for (size_t i = 0; i < list->n_mounts; i++) {
+        Goosefs__V1__GetStatusRequest request = GOOSEFS__V1__GET_STATUS_REQUEST__INIT;
+        Goosefs__V1__PathOrId target = GOOSEFS__V1__PATH_OR_ID__INIT;
+        Goosefs__V1__GetStatusResponse *status auto_answer = NULL;
+        const char *path = list->mounts[i]->path;
+        char *top gfs_auto_free = *path == '/' ? strndup(path, 1 + strcspn(path + 1, "/")) : NULL;
+
+        target.path = top;
+        request.target = &target;
+        if (top != NULL &&
+            gfs_client_get_status(masters, &request, &status, in(ASK_NS), NULL) == 0 &&
+            status->info != NULL && !status->info->mount_point && status->info->mount_id != 0) {
+            return innermost(list, top);
+        }
+    }
+
+    return NULL;
+}
+
+/* With the mounts inside it; "/" leaves those that are not in a directory of its origin. What is not mounted is success. */
 static int unmount_all(struct gfs_client *masters, const char *path, struct gfs_err *err)
 {
     bool more = true;
@@ -289,6 +312,8 @@ static int unmount_all(struct gfs_client *masters, const char *path, struct gfs_
 
         more = at != NULL;
         rc = more ? unmount_once(masters, at, err) : rc;
+        at = more && rc == GFS_ENOTEMPTY ? nested_in_root(masters, list) : NULL;
+        rc = at != NULL ? unmount_once(masters, at, err) : rc;
     }
 
     return rc;

@@ -85,7 +85,7 @@ static int64_t change(struct gfsi_master_view *tx, const Goosefs__V1__JournalEnt
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_MOUNT: return gfsi_master_apply_mount(tx, entry->mount);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOUNT: return remount(tx, entry->remount);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_UNMOUNT:
-        return gfsi_master_apply_unmount(tx, entry->unmount->path);
+        return gfsi_master_apply_unmount(tx, entry->unmount);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_PIN_VERSIONS:
         return gfsi_master_apply_pin_versions(tx, entry->pin_versions);
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_TICKET_KEY:

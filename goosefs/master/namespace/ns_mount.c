@@ -242,9 +242,47 @@ int gfsi_master_view_is_behind(struct gfsi_master_view *view, uint32_t mount_id)
                                                &rec);
 }
 
-int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx, const char *path)
+/* Whether the unmount of `point` removes a directory above `mount`. 1 or 0. */
+static int holds(struct gfsi_master_view *view, uint64_t point,
+                 const struct gfsi_master_mount *mount)
 {
+    struct gfsi_master_inode at = {.parent_id = mount->inode_id};
+    int rc = 0;
+
+    while (rc == 0 && at.parent_id != point && at.parent_id != GFSI_ROOT_ID) {
+        rc = gfsi_master_view_inode(view, at.parent_id, &at);
+    }
+
+    if (rc != 0) {
+        return rc == GFS_ENOENT ? 0 : rc; /* an earlier release has removed its mount point */
+    }
+
+    return at.id != 0 && at.parent_id == point &&
+           (point != GFSI_ROOT_ID || (at.flags & (GFSI_MOUNT_POINT | GFSI_LOCAL)) == 0);
+}
+
+int gfsi_master_view_nested_mount(struct gfsi_master_view *view, uint64_t point,
+                                  struct gfsi_master_mount *out)
+{
+    int rc;
+
+    out->id = 0;
+    while ((rc = gfsi_master_view_next_mount(view, out)) == 1) {
+        rc = holds(view, point, out);
+        if (rc != 0) {
+            break;
+        }
+    }
+
+    return rc;
+}
+
+int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx,
+                                  const Goosefs__V1__UnmountEntry *entry)
+{
+    const char *path = entry->path;
     bool at_root = strcmp(path, "/") == 0;
+    struct gfsi_master_mount nested;
     struct place place;
     uint8_t key[8];
     uint32_t mount_id;
@@ -258,9 +296,11 @@ int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx, const char *path)
         return GFS_EINVAL;
     }
 
-    /* Mounts below "/" outlive the root's; elsewhere the directory they are in would go. */
+    /* Mounts beside the root's directories outlive it; elsewhere the directory they are in would go. */
     mount_id = place.dir.mount_id;
-    rc = at_root ? 0 : gfsi_master_tx_has_mount_below(tx, place.dir.id);
+    rc = !at_root               ? gfsi_master_tx_has_mount_below(tx, place.dir.id)
+         : entry->checks_nested ? gfsi_master_view_nested_mount(tx, GFSI_ROOT_ID, &nested)
+                                : 0;
     rc = rc != 0 ? rc : gfsi_master_view_is_behind(tx, mount_id);
     if (rc != 0) {
         return rc < 0 ? rc : GFS_EPRECONDITION;

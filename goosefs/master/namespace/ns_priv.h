@@ -436,6 +436,9 @@ struct gfsi_master_todo {
 int gfsi_master_view_next_todo(struct gfsi_master_view *view, struct gfsi_master_todo *at);
 /* 1: the origin of this mount lacks a change, or a file is being written there. 0, or an error. */
 int gfsi_master_view_is_behind(struct gfsi_master_view *view, uint32_t mount_id);
+/* Finds a mount that would lose its place if the mount at inode `point` went. 1 or 0. */
+int gfsi_master_view_nested_mount(struct gfsi_master_view *view, uint64_t point,
+                                  struct gfsi_master_mount *out);
 
 /* What a directory has left at its old place, and nobody has deleted yet. */
 struct gfsi_master_left {

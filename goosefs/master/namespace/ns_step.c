@@ -114,6 +114,11 @@ static int finish_aside(struct gfsi_master_view *tx,
 static int finish_removed(struct gfsi_master_view *tx, uint64_t id,
                           const struct gfsi_master_mark *mark)
 {
+    /* An earlier release's unmount of "/" could take a dirty file of a nested mount away. Its mark has no name. */
+    if (mark->at.len == 0) {
+        return gfsi_master_tx_unmark(tx, id);
+    }
+
     int rc = gfsi_master_tx_unhide(tx, &mark->at);
 
     rc = rc != 0 ? rc : gfsi_master_tx_settle(tx, &mark->at);

@@ -286,7 +286,8 @@ int64_t gfsi_master_apply_ticket_key(struct gfsi_master_view *tx,
 int64_t gfsi_master_apply_mount(struct gfsi_master_view *tx, const Goosefs__V1__MountEntry *entry);
 int64_t gfsi_master_apply_remount(struct gfsi_master_view *tx,
                                   const Goosefs__V1__MountEntry *entry);
-int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx, const char *path);
+int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx,
+                                  const Goosefs__V1__UnmountEntry *entry);
 int64_t gfsi_master_apply_create(struct gfsi_master_view *tx,
                                  const Goosefs__V1__CreateEntry *entry);
 int64_t gfsi_master_apply_remove(struct gfsi_master_view *tx,

@@ -15,6 +15,7 @@
 #include "origin/default_access_priv.h"
 #include "origin/origin_priv.h"
 #include "quorum/quorum_priv.h"
+#include "quorum/transport_priv.h"
 #include "service/backup_priv.h"
 
 /* ---- Mount ---------------------------------------------------------------------------------- */
@@ -368,9 +369,39 @@ static int unmount_failed(const char *path, int code, struct gfs_err *err)
     case GFS_EINVAL:
     case GFS_ENOENT: return gfs_err_set(err, code, "%s is not a mount point", path);
     case GFS_EPRECONDITION:
-        return gfs_err_set(err, code, "%s has another mount below it: unmount that first", path);
+        return gfs_err_set(err, code, "%s stays mounted: it was changed meanwhile; try again",
+                           path);
     default: return gfs_err_wrap(err, code, "unmount %s", path);
     }
+}
+
+/* Names the cause of a refusal. Masters of an earlier release would also take a mount below "/" away, with its dirty files. */
+static int check_unmount(struct gfs_master *m, const char *path, struct gfs_err *err)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_inode point;
+    struct gfsi_master_mount nested;
+    const char *rest;
+    int rc = gfsi_master_view_open(m->ns, &view, err);
+
+    if (rc != 0 || gfsi_master_view_resolve(view, path, &point, &rest) != 0 ||
+        (point.flags & GFSI_MOUNT_POINT) == 0) {
+        return rc;
+    }
+
+    rc = gfsi_master_view_is_behind(view, point.mount_id);
+    if (rc == 1) {
+        return gfs_err_set(err, GFS_EPRECONDITION,
+                           "%s stays mounted: a file is being written there, or its origin lacks "
+                           "changes. Stop the writers, run 'fs persist' on it, and try again",
+                           path);
+    }
+
+    rc = rc != 0 ? rc : gfsi_master_view_nested_mount(view, point.id, &nested);
+    return rc != 1
+               ? rc
+               : gfs_err_set(err, point.id == GFSI_ROOT_ID ? GFS_ENOTEMPTY : GFS_EPRECONDITION,
+                             "%s has another mount below it: unmount %s first", path, nested.path);
 }
 
 int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
@@ -390,6 +421,7 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
 
     gfsi_master_request_end_view(r);
     unmount.path = path;
+    unmount.checks_nested = gfsi_master_transport_all_keep_metadata(r->m->transport);
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_UNMOUNT;
     entry.unmount = &unmount;
     entry.operation_id = q->operation_id;
@@ -399,10 +431,12 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
         return rc;
     }
 
-    rc = gfsi_master_propose(r->m, &entry, &mount_id, err);
+    const int refused = check_unmount(r->m, path, err);
+
+    rc = refused != 0 ? refused : gfsi_master_propose(r->m, &entry, &mount_id, err);
     if (rc != 0) {
         gfsi_master_follow_hurry(r->m->follow); /* what it lacks may be in the way */
-        return unmount_failed(path, rc, err);
+        return refused != 0 ? refused : unmount_failed(path, rc, err);
     }
 
     gfsi_master_origins_drop(r->m->origins, (uint32_t)mount_id);

@@ -477,6 +477,25 @@ TEST_F(Change, nothing_is_unmounted_that_the_origin_does_not_have_yet)
     EXPECT_EQ(ns.Apply(UnmountEntry("/m")), 1);
 }
 
+// Journals of earlier releases may have these entries.
+TEST_F(Change, the_end_of_an_upload_is_applied_after_the_root_has_taken_its_mount_away)
+{
+    ASSERT_EQ(ns.Apply(WritableMount("/", "s3://root/")), 4);
+    ns.Apply(SyncEntry(GFSI_ROOT_ID, {Dir("parent")}));
+    ASSERT_EQ(ns.Apply(WritableMount("/parent/nested", "s3://nested/")), 5);
+    ns.Apply(Create(ns.Id("/parent/nested"), "new", FILE_KIND, true, 0));
+
+    const uint64_t id = ns.Id("/parent/nested/new");
+
+    ASSERT_EQ(ns.Apply(Steps(false, {id, AllWork(ns.ns, 5).at(0).mark})), 1);
+
+    const uint64_t mark = AllWork(ns.ns, 5).at(0).mark;
+
+    ASSERT_EQ(ns.Apply(UnmountEntry("/")), 4);
+    EXPECT_EQ(ns.Apply(Steps(true, {id, mark, "v1"})), 0);
+    EXPECT_TRUE(AllWork(ns.ns, 5).empty());
+}
+
 TEST_F(Change, a_listing_older_than_what_is_remembered_is_refused)
 {
     uint64_t before = gfsi_master_ns_applied(ns.ns);

@@ -125,11 +125,13 @@ inline std::string RemountEntry(const std::string &path, const std::string &uri,
     return MountEntry(path, uri, "", 0, user);
 }
 
-inline std::string UnmountEntry(const std::string &path, const std::string &id = "")
+inline std::string UnmountEntry(const std::string &path, const std::string &id = "",
+                                bool checks_nested = false)
 {
     Goosefs__V1__UnmountEntry unmount = GOOSEFS__V1__UNMOUNT_ENTRY__INIT;
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     unmount.path = Text(path);
+    unmount.checks_nested = checks_nested;
     entry.operation_id = Bytes(id);
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_UNMOUNT;
     entry.unmount = &unmount;

@@ -228,6 +228,19 @@ TEST_F(Mount, at_the_root_keeps_the_others)
     EXPECT_EQ(Mounts(), Names{"1/a/b=http://b/"});
 }
 
+TEST_F(Mount, at_the_root_stays_while_one_of_its_directories_holds_another)
+{
+    EXPECT_EQ(ns.Apply(MountEntry("/a/b", "http://b/")), 1);
+    EXPECT_EQ(ns.Apply(MountEntry("/", "http://root/")), 2);
+    ns.Apply(SyncEntry(GFSI_ROOT_ID, {Dir("d")}));
+    EXPECT_EQ(ns.Apply(MountEntry("/d/x", "http://x/")), 3);
+    EXPECT_EQ(ns.Apply(MountEntry("/q", "http://q/")), 4);
+    EXPECT_EQ(ns.Apply(UnmountEntry("/", "", true)), GFS_EPRECONDITION);
+    EXPECT_EQ(ns.Apply(UnmountEntry("/d/x")), 3);
+    EXPECT_EQ(ns.Apply(UnmountEntry("/", "", true)), 2);
+    EXPECT_EQ(ns.List("/"), (Names{"a", "q"}));
+}
+
 TEST_F(Mount, the_table_has_a_limit)
 {
     std::vector<std::string> batch;
