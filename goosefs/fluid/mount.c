@@ -42,10 +42,13 @@ static int mount_all(struct gfs_client *masters, const struct gfs_dataset *datas
 {
     int rc = unmount_former(masters, dataset, err);
 
-    for (size_t i = 0; rc == 0 && i < dataset->n_mounts; i++) {
-        rc = gfs_masters_mount(masters, &dataset->mounts[i], err);
+    /* Another origin at a path takes the mounts inside it away, so all but the last one are visited twice. */
+    for (size_t i = 0; rc == 0 && i + 1 < 2 * dataset->n_mounts; i++) {
+        const struct gfs_dataset_mount *mount = &dataset->mounts[i % dataset->n_mounts];
+
+        rc = gfs_masters_mount(masters, mount, err);
         if (rc < 0) {
-            gfs_err_wrap(err, rc, "mount %s", dataset->mounts[i].path);
+            gfs_err_wrap(err, rc, "mount %s", mount->path);
         }
     }
 

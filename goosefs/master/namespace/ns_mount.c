@@ -277,6 +277,28 @@ int gfsi_master_view_nested_mount(struct gfsi_master_view *view, uint64_t point,
     return rc;
 }
 
+/* Removes a mount at `path` whose mount point an earlier release has taken away. Until then no directory can be removed. Returns
+ * its id, or 0. */
+static int64_t remove_stray(struct gfsi_master_view *tx, const char *path)
+{
+    struct gfsi_master_mount mount = {.id = 0};
+    struct gfsi_master_inode point;
+    uint8_t key[8];
+    int rc;
+
+    while ((rc = gfsi_master_view_next_mount(tx, &mount)) == 1) {
+        if (strcmp(mount.path, path) == 0 &&
+            gfsi_master_view_inode(tx, mount.inode_id, &point) == GFS_ENOENT) {
+            tx->state.mounts_epoch++;
+            gfsi_master_be64(key, mount.id);
+            rc = gfsi_master_tx_del(tx, GFSI_T_MOUNT, key, sizeof(key));
+            return rc != 0 ? rc : (int64_t)mount.id;
+        }
+    }
+
+    return rc;
+}
+
 int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx,
                                   const Goosefs__V1__UnmountEntry *entry)
 {
@@ -286,6 +308,12 @@ int64_t gfsi_master_apply_unmount(struct gfsi_master_view *tx,
     struct place place;
     uint8_t key[8];
     uint32_t mount_id;
+    const int64_t stray = entry->checks_nested ? remove_stray(tx, path) : 0;
+
+    if (stray != 0) {
+        return stray;
+    }
+
     int rc = find_place(tx, path, &place);
 
     if (rc != 0) {

@@ -376,15 +376,22 @@ static int unmount_failed(const char *path, int code, struct gfs_err *err)
 }
 
 /* Names the cause of a refusal. Masters of an earlier release would also take a mount below "/" away, with its dirty files. */
-static int check_unmount(struct gfs_master *m, const char *path, struct gfs_err *err)
+static int check_unmount(struct gfs_master *m, const Goosefs__V1__JournalEntry *entry,
+                         struct gfs_err *err)
 {
+    const char *path = entry->unmount->path;
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_inode point;
     struct gfsi_master_mount nested;
     const char *rest;
+    int64_t result;
     int rc = gfsi_master_view_open(m->ns, &view, err);
 
-    if (rc != 0 || gfsi_master_view_resolve(view, path, &point, &rest) != 0 ||
+    /* The journal answers a repeated call with its first result. */
+    if (rc != 0 ||
+        (entry->operation_id.len != 0 &&
+         gfsi_master_view_op(view, entry->operation_id.data, &result) == 0) ||
+        gfsi_master_view_resolve(view, path, &point, &rest) != 0 ||
         (point.flags & GFSI_MOUNT_POINT) == 0) {
         return rc;
     }
@@ -431,7 +438,7 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
         return rc;
     }
 
-    const int refused = check_unmount(r->m, path, err);
+    const int refused = check_unmount(r->m, &entry, err);
 
     rc = refused != 0 ? refused : gfsi_master_propose(r->m, &entry, &mount_id, err);
     if (rc != 0) {

@@ -286,7 +286,8 @@ static int look(struct gfsi_master_job *job)
 
     /* Another tool may have moved the object back, with its id. */
     rc = *elsewhere != '\0' ? gfs_ufs_stat_path(job->ufs, elsewhere, &there, &step->err) : 0;
-    if (rc != 0 || (*elsewhere != '\0' && strcmp(there.version, job->known) != 0)) {
+    if (rc != 0 ||
+        (*elsewhere != '\0' && (*job->known == '\0' || strcmp(there.version, job->known) != 0))) {
         return rc == GFS_ENOENT ? 0 : rc;
     }
 

@@ -95,6 +95,13 @@ static int log_targets(const struct tree *tree, const struct gfs_ufs_listing *pa
     return gfsi_master_moved_store(job->m, tree->targets, &job->step->err);
 }
 
+/* Whether an error may be about the one object, such as a key that the masters may not use, and not go away. */
+static bool is_refusal(int rc)
+{
+    return rc == GFS_EPERM || rc == GFS_EUNSUPPORTED || rc == GFS_EINVAL || rc == GFS_ERANGE ||
+           rc == GFS_EFBIG;
+}
+
 /* Whether an object is a copy that a former attempt has made: 1 or 0. The log says only that it may be. Another writer's
  * checkpoint has the same size, and to read all bytes would cost more than the copy. */
 static int is_copy(const struct tree *tree, const char *path, const struct gfs_ufs_stat *there,
@@ -116,7 +123,7 @@ static int is_copy(const struct tree *tree, const char *path, const struct gfs_u
 
     const int rc = gfsi_master_same_ends(tree->job, from, of, path, there);
 
-    return rc >= 0 || gfs_err_retryable(rc) ? rc : 1; /* a key may copy what it can't read */
+    return is_refusal(rc) || rc == GFS_EPRECONDITION ? 0 : rc; /* unreadable, or archived */
 }
 
 /* Somebody else may have something where a part of a directory is to go. Then that part gets another name. 1: *there is at
@@ -153,13 +160,6 @@ static bool takes_objects(const struct tree *tree)
     char path[GFSI_PATH_MAX];
 
     return join(tree, tree->to, PROBE, path) == 0 && gfsi_master_step_probe(tree->job, path) == 0;
-}
-
-/* Whether an error may be about the one object, such as a key that the masters may not use, and not go away. */
-static bool is_refusal(int rc)
-{
-    return rc == GFS_EPERM || rc == GFS_EUNSUPPORTED || rc == GFS_EINVAL || rc == GFS_ERANGE ||
-           rc == GFS_EFBIG;
 }
 
 /* An object that can't be copied stays under its old name, so that the rest of the directory, and all that is written into

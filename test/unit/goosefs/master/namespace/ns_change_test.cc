@@ -494,6 +494,9 @@ TEST_F(Change, the_end_of_an_upload_is_applied_after_the_root_has_taken_its_moun
     ASSERT_EQ(ns.Apply(UnmountEntry("/")), 4);
     EXPECT_EQ(ns.Apply(Steps(true, {id, mark, "v1"})), 0);
     EXPECT_TRUE(AllWork(ns.ns, 5).empty());
+
+    EXPECT_EQ(ns.Apply(UnmountEntry("/parent/nested", "", true)), 5);
+    EXPECT_EQ(ns.Apply(UnmountEntry("/w", "", true)), 3);
 }
 
 TEST_F(Change, a_listing_older_than_what_is_remembered_is_refused)
