@@ -110,7 +110,7 @@ int gfsi_master_tx_can_list(struct gfsi_master_view *tx, const struct gfsi_maste
 
     /* Up to the mount by the names that the origin has: a change of any of them was a change of the path. */
     rc = is_later(tx, GFSI_T_META, FORGOTTEN, strlen(FORGOTTEN), since);
-    while (rc == 0) {
+    for (struct gfsi_master_ascent up = {0, 0}; rc == 0;) {
         struct gfsi_master_inode at = {.flags = GFSI_MOVED}; /* also when it was removed */
         struct gfsi_master_mark mark = {.flags = 0};
         struct gfsi_master_edge_key whole;
@@ -121,10 +121,10 @@ int gfsi_master_tx_can_list(struct gfsi_master_view *tx, const struct gfsi_maste
         }
 
         rc = (at.flags & GFSI_MOVED) != 0 ? gfsi_master_view_mark(tx, id, &mark) : 0;
-        if (rc != 0 || (mark.flags & GFSI_MARK_RENAMING) != 0) {
-            return rc == 0            ? GFS_EABORTED
-                   : rc == GFS_ENOENT ? gfsi_master_view_failed(tx, MDB_CORRUPTED)
-                                      : rc;
+        if (rc != 0 || (mark.flags & GFSI_MARK_RENAMING) != 0 ||
+            ((at.flags & GFSI_MOVED) != 0 && mark.at.len == 0) ||
+            gfsi_master_ascent_loops(&up, id)) {
+            return rc == 0 || rc == GFS_ENOENT ? GFS_EABORTED : rc;
         }
 
         gfsi_master_edge_key(&whole, id, "", 0);

@@ -186,6 +186,23 @@ enum gfsi_master_mark_flags {
 
 #define GFSI_TODO_KEPT (UINT64_C(1) << 32) /* in keys of `todo`, beside the mount */
 
+/* A walk up the origin's tree. Entries of earlier releases can break that tree: a directory that was recorded as lost, or the
+ * unmount of "/". Applying a later entry must neither fail nor loop for that. */
+struct gfsi_master_ascent {
+    uint64_t seen;
+    uint64_t steps;
+};
+
+/* Brent's cycle detection. */
+static inline bool gfsi_master_ascent_loops(struct gfsi_master_ascent *up, uint64_t id)
+{
+    const bool loops = id == up->seen;
+
+    up->steps++;
+    up->seen = (up->steps & (up->steps - 1)) == 0 ? id : up->seen;
+    return loops;
+}
+
 struct gfsi_master_mark {
     uint64_t number; /* index of the entry that set it */
     uint64_t writer; /* *open*: who may write; *removed*: the inode of which it is a copy, or 0 */

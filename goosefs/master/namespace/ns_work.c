@@ -39,10 +39,12 @@ static int find_hidden_in(struct gfsi_master_view *view, uint64_t dir, uint64_t 
     return rc;
 }
 
-/* Whether the origin renames `id`, or a directory above the place where the origin has it. 1: *out. */
+/* Whether the origin renames `id`, or a directory above the place where the origin has it. 1: *out, which is 0 if that place
+ * leads to no mount. */
 static int find_renaming(struct gfsi_master_view *view, uint64_t id, uint64_t *out)
 {
-    for (;;) {
+    *out = 0;
+    for (struct gfsi_master_ascent up = {0, 0}; !gfsi_master_ascent_loops(&up, id);) {
         struct gfsi_master_inode inode = {.flags = GFSI_MOVED};
         struct gfsi_master_mark mark;
         int rc = gfsi_master_view_inode(view, id, &inode);
@@ -57,13 +59,19 @@ static int find_renaming(struct gfsi_master_view *view, uint64_t id, uint64_t *o
         }
 
         rc = gfsi_master_view_mark(view, id, &mark);
-        if (rc != 0 || (mark.flags & GFSI_MARK_RENAMING) != 0) {
+        if (rc != 0 || mark.at.len == 0) {
+            return rc == 0 || rc == GFS_ENOENT ? 1 : rc;
+        }
+
+        if ((mark.flags & GFSI_MARK_RENAMING) != 0) {
             *out = id;
-            return rc == 0 ? 1 : gfsi_master_view_failed(view, MDB_CORRUPTED);
+            return 1;
         }
 
         id = gfsi_master_from_be64(mark.at.bytes);
     }
+
+    return 1;
 }
 
 /* What was removed goes after all that the origin has in it, and a copy after what it is a copy of, if the

@@ -9,19 +9,19 @@
 
 #define LOOKS_MAX 1000000 /* entries below a directory that moves */
 
-/* The source is missing: a leader has renamed it and died before recording that, or another tool has deleted it. */
+/* The source is missing: a leader has renamed it and died before recording that, or another tool has deleted it. Then an empty
+ * directory arrives instead. To record it as lost would leave the changes below it without a path at the origin. */
 static int directory_is_gone(struct gfsi_master_job *job)
 {
     struct gfs_ufs_stat now = {.size = 0};
-    int rc = job->step->again && job->step->renames ? gfsi_master_step_look(job, &now) : 0;
+    const int rc = gfsi_master_step_look(job, &now);
 
     if (rc < 0) {
         return rc;
     }
 
-    job->step->lost = rc == 0 || now.type != GFS_UFS_DIRECTORY;
     gfsi_master_directory_renamed(job->step);
-    return 0;
+    return rc == 1 && now.type == GFS_UFS_DIRECTORY ? 0 : gfsi_master_step_mkdir(job);
 }
 
 /* The same for a file, which another tool may also have given the same new name. Of a lost file's target, only the object that the

@@ -468,6 +468,37 @@ TEST_F(Change, what_was_lost_at_the_origin_is_lost)
     EXPECT_EQ(ns.Path("/m/e").children, 1u);
 }
 
+// Earlier releases record a directory as lost.
+TEST_F(Change, a_step_below_a_lost_and_removed_directory_does_not_begin)
+{
+    const uint64_t x = ns.Id("/m/d/x");
+
+    ns.Apply(Rename(m, "d", m, "e"));
+    ns.Apply(Remove(d, "x"));
+
+    const std::vector<gfsi_master_work> works = AllWork(ns.ns);
+
+    ASSERT_EQ(works.size(), 2u);
+    ASSERT_EQ(works[1].inode_id, x);
+    ASSERT_EQ(ns.Apply(Steps(true, {d, works[0].mark, "", false, true})), 1);
+    ASSERT_GE(ns.Apply(Remove(m, "e", true)), 0);
+    EXPECT_EQ(ns.Apply(Steps(false, {x, works[1].mark})), 0);
+}
+
+TEST_F(Change, a_lost_directory_below_its_former_child_makes_no_endless_walk)
+{
+    const auto b = static_cast<uint64_t>(ns.Apply(Create(d, "b", DIRECTORY_KIND)));
+
+    Work();
+    ns.Apply(Rename(d, "b", m, "t"));
+    ns.Apply(Rename(m, "d", b, "x"));
+    ns.Apply(Rename(m, "t", m, "d"));
+    ASSERT_EQ(AllWork(ns.ns).at(0).inode_id, d);
+    ASSERT_EQ(ns.Apply(Steps(true, {d, AllWork(ns.ns).at(0).mark, "", true, true})), 1);
+    EXPECT_EQ(Plan(ns.ns), (Names{"wait", "wait"}));
+    EXPECT_EQ(ns.Apply(WithId(SyncEntry(b, {}), "", gfsi_master_ns_applied(ns.ns))), GFS_EABORTED);
+}
+
 TEST_F(Change, nothing_is_unmounted_that_the_origin_does_not_have_yet)
 {
     ns.Apply(Create(m, "new", FILE_KIND, true, 0));

@@ -428,6 +428,36 @@ TEST_F(Follow, a_worker_hears_that_an_upload_is_not_wanted_any_more)
     EXPECT_EQ(answer->stop_uploads[0], writer);
 }
 
+// ---- directories that another tool deletes before their rename ----
+
+class DeletedSource : public Rest
+{
+  protected:
+    bool CatchesUp()
+    {
+        return Eventually([&] {
+            Jump(rest_ms);
+            Upload(1);
+            return Unsaved() == 0;
+        });
+    }
+};
+
+TEST_F(DeletedSource, of_a_directory_that_was_moved_below_its_former_child)
+{
+    const uint64_t full = Node("/m/full");
+    const uint64_t deep = Node("/m/full/deep");
+
+    ASSERT_EQ(edit.Rename(full, "deep", dir, "t").code, 0);
+    ASSERT_EQ(edit.Rename(dir, "full", deep, "x").code, 0);
+    ASSERT_EQ(edit.Rename(dir, "t", dir, "full").code, 0);
+    Beat(1);
+    WriteFile(full, "new", "hello");
+    fs::remove_all(origin.Sub("full"));
+    ASSERT_TRUE(CatchesUp());
+    EXPECT_EQ(Content("full/x/new"), "hello");
+}
+
 // ---- masters that die ----
 
 class FollowWithThree : public Follow
