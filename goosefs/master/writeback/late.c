@@ -109,14 +109,6 @@ void gfsi_master_late_doubt(struct gfsi_master_follow *f)
     }
 }
 
-/* Whether `path` is `top`, or below it. */
-static bool is_within(const char *path, const char *top)
-{
-    const size_t len = strlen(top);
-
-    return len > 0 && strncmp(path, top, len) == 0 && (path[len] == '\0' || path[len] == '/');
-}
-
 /* The namespace can't tell a late upload from a confirmed one: a listing drops a file that a directory hides, and the
  * object of a hard link has the id of the file's write. */
 void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_master_step *step)
@@ -136,9 +128,10 @@ void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_
 
         if (is_link || work->kind == GFSI_WORK_COPY || (work->kind == GFSI_WORK_UPLOAD && same)) {
             file->stored |= same;
-            file->kept |= (file->stored && is_within(late->path, work->to)) || (same && step->lost);
+            file->kept |=
+                (file->stored && gfs_path_is_within(late->path, work->to)) || (same && step->lost);
         } else if (work->kind == GFSI_WORK_DELETE && (work->tree || !work->directory)) {
-            const bool hits = work->tree ? is_within(late->path, work->from)
+            const bool hits = work->tree ? gfs_path_is_within(late->path, work->from)
                                          : strcmp(late->path, work->from) == 0;
 
             file->kept &= !hits || step->stays;
@@ -175,8 +168,8 @@ static void take(struct gfsi_master_step *step, const struct gfsi_master_late *l
 
 /* ---- one look ------------------------------------------------------------------------------- */
 
-/* Whether the file still belongs there, or nobody knows. Otherwise `elsewhere` is the path of the object that has to exist with
- * job->known, or "" if the file is dirty or was removed. */
+/* True unless the namespace proves that the file has left the step's path. Then `elsewhere` is the path at which the origin must
+ * have version job->known, or "" if the file is dirty or was removed. */
 static bool belongs(struct gfsi_master_job *job, uint64_t *index, char elsewhere[GFSI_PATH_MAX])
 {
     const struct gfsi_master_late_file *file = &job->step->late;

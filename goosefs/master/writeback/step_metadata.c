@@ -115,11 +115,15 @@ static bool is_saved(const struct save *s, const struct gfs_ufs_stat *now)
            has_all(&now->stored, &s->job.step->access);
 }
 
-/* Whether `now` is what an unrecorded change of attributes has made of `version`, whichever attributes that set.
- * 1 or 0. */
+/* Whether `now` is what an unrecorded change of attributes has made of `version`: it has the wanted attributes
+ * after a failed attempt, or that change's id. 1 or 0. */
 static int stems_from(const struct save *s, const char *path, const char *version,
                       const struct gfs_ufs_stat *now)
 {
+    if (s->job.step->again && is_saved(s, now)) {
+        return 1;
+    }
+
     char id[GFS_UFS_WRITE_ID_MAX + 1];
     char seen[GFS_UFS_VERSION_MAX + 1];
     const int rc =
@@ -154,7 +158,7 @@ static int save_attributes(struct save *s, const char *path, const char *version
     }
 
     if (target.replaces != NULL && strcmp(version, now.version) != 0) {
-        rc = step->again && is_saved(s, &now) ? 1 : stems_from(s, path, version, &now);
+        rc = stems_from(s, path, version, &now);
     }
 
     if (rc < 0) {
@@ -240,10 +244,8 @@ static int save_link(struct save *s)
     }
 
     const int own = found == 0 || recorded || begun || same_etag ? 1
-                    : !s->has_object                             ? 0
-                    : step->again && is_saved(s, &there)
-                        ? 1
-                        : stems_from(s, step->work.to, s->object.version, &there);
+                    : s->has_object ? stems_from(s, step->work.to, s->object.version, &there)
+                                    : 0;
     const bool foreign = own == 0;
 
     if (own < 0) {
