@@ -295,7 +295,8 @@ static int find_clean(struct gfsi_master_request *r, const struct gfsi_master_in
     return rc;
 }
 
-/* Sets `heirs` and `inherit_ticket` of a grant that says `copy`, if any worker may hold the file. */
+/* Sets `heirs` and `inherit_ticket` of a grant that says `copy`, if any worker may hold the file. Heirs accept no change until a
+ * label confirms the new file, so every master that may become the leader has to know labels. */
 static int offer_inheritance(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                              const struct gfsi_master_writer *writer, Goosefs__V1__WriteGrant *out,
                              struct gfs_err *err)
@@ -312,6 +313,7 @@ static int offer_inheritance(struct gfsi_master_request *r, const struct gfsi_ma
                                             .label = encoded};
 
     if (inode->length <= COPIED_MAX || (inode->flags & GFSI_OWN) == 0 ||
+        !gfsi_master_all_apply_batches(r->m, r->view) ||
         gfsi_master_follow_needs_copy(r->m->follow, inode) ||
         gfsi_master_label_make(r->m, r->view, inode, ticket.file_id, 0, &label, path) != 0) {
         return 0;

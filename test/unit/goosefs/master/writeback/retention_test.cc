@@ -16,6 +16,9 @@ constexpr uint64_t kWorker = 1;
 class Retention : public Follow
 {
   protected:
+    explicit Retention(int n = 1) : Follow(n)
+    {
+    }
     struct Held {
         uint64_t inode;
         gfs_label label;
@@ -214,6 +217,39 @@ TEST_F(Retention, holders_that_know_labels_inherit_a_large_file_under_an_unconfi
     const Reply again = edit.OpenWrite(inode, 7);
     ASSERT_EQ(again.code, 0) << again.text;
     EXPECT_EQ(again.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs, 0u);
+}
+
+class RetentionWithThree : public Retention
+{
+  protected:
+    RetentionWithThree() : Retention(3)
+    {
+    }
+};
+
+// A leader of c1dc7b61 could never confirm the new file to its heirs.
+TEST_F(RetentionWithThree, no_file_is_inherited_while_a_master_may_be_of_an_earlier_release)
+{
+    const auto start = [this](int i) {
+        return cluster.Start(i, [](gfs_master_opts &o) { o.worker_timeout_ms = 10000; });
+    };
+    for (int i = 1; i <= 3; i++) {
+        cluster.Stop(i, 0);
+    }
+    ASSERT_EQ(start(1), 0);
+    ASSERT_EQ(start(2), 0);
+
+    const uint64_t writer = WriteAhead("x", false), inode = held[writer].inode;
+    const auto heirs = [&] {
+        const Reply opened = edit.OpenWrite(inode, 7);
+        return opened.code == 0 ? int(opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs)
+                                : -1;
+    };
+    ASSERT_EQ(edit.WriteProgress(inode, writer, {.length = 1 << 20, .closes = true}).code, 0);
+    EXPECT_EQ(heirs(), 0);
+
+    ASSERT_EQ(start(3), 0);
+    EXPECT_TRUE(Eventually([&] { return heirs() == 1; }));
 }
 
 TEST_F(Retention, the_label_of_an_open_file_says_whether_it_may_be_spilled)
