@@ -208,6 +208,19 @@ TEST_F(SkipOpenAuto, OpenEndsOnlyWhenTheNamesOfBeforeHaveRunOut)
     EXPECT_GE(gfs_clock_mono() - start, kNameNs);
 }
 
+TEST_F(SkipOpenAuto, TheStatFileIsReadableWhenOpenIsAboutToEnd)
+{
+    MountWith("auto");
+    OpenManyFiles();
+    Open(kEnough - kFiles, mountpoint_ + "/empty");
+    const int64_t due = gfs_clock_mono() + kNameNs + GFS_NS_PER_S;
+    for (bool last = false; !last;) {
+        last = gfs_clock_mono() > due;
+        ASSERT_GT(Figure("goosefs_fuse_mount_requests_total"), 0);
+    }
+    EXPECT_TRUE(KernelSkips());
+}
+
 TEST_F(SkipOpen, AMountThatTheKernelWouldWriteKeepsOpen)
 {
     Client c;

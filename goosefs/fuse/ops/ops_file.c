@@ -275,11 +275,12 @@ void gfsi_fuse_op_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct gfs_fuse_attr attr;
 
-    if (gfsi_fuse_skip_this_open(fuse, node)) {
-        gfsi_fuse_reply_errno(req, ENOSYS);
+    /* This node has no length, and would read as empty after ENOSYS. */
+    if (gfsi_fuse_stat_open(req, node, fi)) {
         return;
     }
-    if (gfsi_fuse_stat_open(req, node, fi)) {
+    if (gfsi_fuse_skip_this_open(fuse, node)) {
+        gfsi_fuse_reply_errno(req, ENOSYS);
         return;
     }
     const bool writes = (fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC) != 0;
