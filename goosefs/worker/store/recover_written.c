@@ -111,7 +111,7 @@ static int enter(struct gfsi_worker_dir *dir, const struct gfsi_worker_written_r
     file->sealed = record->sealed;
     file->length =
         st->st_size > GFSI_WRITTEN_HEADER ? (uint64_t)st->st_size - GFSI_WRITTEN_HEADER : 0;
-    file->crc = record->crc;
+    file->crc = record->crc_length > 0 ? record->crc : 0;
     file->crc_length =
         record->crc_length > 0 || file->length == 0 ? record->crc_length : UINT64_MAX;
     charge(dir, &file->object.space, st);

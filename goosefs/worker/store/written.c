@@ -287,6 +287,17 @@ void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file
     }
 }
 
+void gfsi_worker_written_drop_durably(struct gfsi_worker_written *written, uint64_t file_id)
+{
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+
+    if (file != NULL) {
+        gfsi_worker_written_drop(written, file_id);
+        (void)gfsi_worker_written_sync_name(file, NULL);
+    }
+    gfsi_worker_written_unref(file);
+}
+
 void gfsi_worker_written_keep(struct gfsi_worker_written *written, uint64_t file_id)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);

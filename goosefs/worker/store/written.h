@@ -264,5 +264,7 @@ void gfsi_worker_written_keep(struct gfsi_worker_written *written, uint64_t file
 
 /* Deletes the file, if it is here and no other one borrows its bytes. Reads that have it go on. */
 void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file_id);
+/* The same before a file with this id is made, perhaps on another disk: a power failure must not bring the old one back. */
+void gfsi_worker_written_drop_durably(struct gfsi_worker_written *written, uint64_t file_id);
 
 #endif

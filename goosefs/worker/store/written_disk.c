@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/file.h>
 #include <gfs/base/log.h>
 
 #include "store/written_priv.h"
@@ -73,14 +72,21 @@ static int open_file(struct gfsi_worker_written_file *file, int create, struct g
     return fd;
 }
 
+/* Locked. The version that has the disk file. */
+static struct gfsi_worker_written_file *last_successor(struct gfsi_worker_written_file *file)
+{
+    while (file->successor != NULL) {
+        file = file->successor;
+    }
+    return file;
+}
+
 int gfsi_worker_written_fd(struct gfsi_worker_written_file *file, struct gfs_err *err)
 {
     struct gfsi_worker_written *written = file->all;
 
     pthread_mutex_lock(&written->store->mutex);
-    while (file->successor != NULL) {
-        file = file->successor;
-    }
+    file = last_successor(file);
 
     int fd = file->object.fd;
 
@@ -105,7 +111,42 @@ static int fail(struct gfsi_worker_written_file *file, int errnum, struct gfs_er
 int gfsi_worker_written_sync_data(struct gfsi_worker_written_file *file, int fd,
                                   struct gfs_err *err)
 {
-    return fdatasync(fd) == 0 ? 0 : fail(file, errno, err);
+    const int rc = fdatasync(fd) == 0 ? 0 : fail(file, errno, err);
+
+    if (rc < 0) {
+        (void)gfsi_worker_written_note(file, false, NULL);
+    }
+    return rc;
+}
+
+static int fail_unlocked(struct gfsi_worker_written_file *file, int errnum, struct gfs_err *err)
+{
+    const int rc = fail(file, errnum, err);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    (void)gfsi_worker_written_note(file, false, NULL);
+    return rc;
+}
+
+int gfsi_worker_written_sync_unlocked(struct gfsi_worker_written_file *file, int fd,
+                                      struct gfs_err *err)
+{
+    return fdatasync(fd) == 0 ? 0 : fail_unlocked(file, errno, err);
+}
+
+int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd,
+                                   struct gfs_err *err)
+{
+    /* The kernel reports an error of any page, and waits only for those in the range. */
+    const bool lost = sync_file_range(fd, 0, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
+                      (errno == EIO || errno == ENOSPC);
+
+    pthread_mutex_lock(&file->object.store->mutex);
+
+    struct gfsi_worker_written_file *owner = last_successor(file);
+
+    pthread_mutex_unlock(&file->object.store->mutex);
+    return lost || atomic_load(&owner->failed) ? fail_unlocked(owner, EIO, err) : 0;
 }
 
 int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
@@ -222,7 +263,17 @@ int gfsi_worker_written_sync_name(struct gfsi_worker_written_file *file, struct 
 
     file->object.type->path(&file->object, path);
     *strrchr(path, '/') = '\0';
-    return gfs_sync_directory(path) == 0 ? 0 : fail(file, errno, err);
+
+    int dir gfs_auto_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (dir >= 0) {
+        return fsync(dir) == 0 ? 0 : fail(file, errno, err);
+    }
+
+    /* No descriptor may be free, which is no reason to give the file up. */
+    const int fd = gfsi_worker_written_fd(file, err);
+
+    return fd < 0 ? fd : syncfs(fd) == 0 ? 0 : fail(file, errno, err);
 }
 
 int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_err *err)
@@ -241,9 +292,12 @@ int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_
 
     pthread_mutex_unlock(&file->io);
 
-    int rc = gfsi_worker_written_sync_data(file, fd, err); /* writers go on meanwhile */
+    int rc = gfsi_worker_written_sync_unlocked(file, fd, err);
 
-    rc = rc == 0 && !named ? gfsi_worker_written_sync_name(file, err) : rc;
+    if (rc < 0) {
+        return rc;
+    }
+    rc = named ? 0 : gfsi_worker_written_sync_name(file, err);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 

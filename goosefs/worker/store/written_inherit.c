@@ -87,10 +87,15 @@ int gfsi_worker_written_borrow(struct gfsi_worker_written_file *file, uint64_t l
     if (base == NULL) {
         return not_held(file, err);
     }
+
+    /* fsync has relied on the origin for a base that is named by its version. The journal is about to give that version up. */
+    const bool safe =
+        base->id == file->record.label.base || gfsi_worker_written_flush(base, NULL) == 0;
+
     pthread_mutex_lock(&base->io);
 
     /* The ticket proves that the journal has named the base, so a base that still borrows may succeed. */
-    const bool lent = atomic_load(&base->length) == length &&
+    const bool lent = safe && atomic_load(&base->length) == length &&
                       (base->record.label.flags & GFS_LABEL_ORPHAN) == 0 &&
                       gfsi_worker_written_succeed(base, NULL) == 0 && lend(base, file);
 

@@ -120,7 +120,7 @@ int gfsi_worker_written_get(struct gfsi_worker_written *written,
     int rc = gfsi_worker_written_find(written, ticket, out, err);
 
     if (rc == 0 && create && starts_over(*out, ticket)) {
-        gfsi_worker_written_drop(written, ticket->file_id);
+        gfsi_worker_written_drop_durably(written, ticket->file_id);
         *out = gfsi_worker_written_unref(*out);
         rc = GFS_ESTALE;
     }

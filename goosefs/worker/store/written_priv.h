@@ -193,9 +193,15 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
 /* Under `io`: writes the record under the next number. `durable`: it is on disk when this returns 0. */
 int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable,
                              struct gfs_err *err);
-/* fdatasync. A failure is for good. */
+/* Under `io`: fdatasync. A failure is for good, and is recorded for the next process. */
 int gfsi_worker_written_sync_data(struct gfsi_worker_written_file *file, int fd,
                                   struct gfs_err *err);
+/* The same without `io`, so that writers go on. */
+int gfsi_worker_written_sync_unlocked(struct gfsi_worker_written_file *file, int fd,
+                                      struct gfs_err *err);
+/* Without `io`, after a read: fails the file if the kernel's write-back has lost pages, which then read as their former bytes. */
+int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd,
+                                   struct gfs_err *err);
 /* That the directory has its name, or has it no more. */
 int gfsi_worker_written_sync_name(struct gfsi_worker_written_file *file, struct gfs_err *err);
 /* Bytes and record; a failure is for good, because the kernel forgets it. */

@@ -25,10 +25,8 @@ static void flush_disk_cache(struct gfsi_worker_written_file *file)
 
     int fd gfs_auto_fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 
-    if (fd >= 0 && gfsi_worker_written_sync_data(file, fd, NULL) < 0) {
-        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
-
-        (void)gfsi_worker_written_note(file, false, NULL); /* the next process has to know, too */
+    if (fd >= 0) {
+        (void)gfsi_worker_written_sync_unlocked(file, fd, NULL);
     }
 }
 

@@ -158,7 +158,7 @@ static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
         gfsi_worker_peer_close(&peer);
         return rc;
     }
-    gfsi_worker_written_drop(written, task->writer);
+    gfsi_worker_written_drop_durably(written, task->writer);
     rc = gfsi_worker_written_get(written, &ticket, true, &file, err);
     rc = rc < 0 ? rc : copy_bytes(copies, file, &ticket, &peer, err);
     rc = rc < 0 ? rc : gfsi_worker_written_truncate(file, &ticket, task->length, err);
@@ -167,7 +167,7 @@ static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
     gfsi_worker_peer_close(&peer);
     gfsi_worker_written_unref(file);
     if (rc < 0) {
-        gfsi_worker_written_drop(written, task->writer);
+        gfsi_worker_written_drop_durably(written, task->writer);
     }
     return rc;
 }

@@ -383,7 +383,9 @@ static int upload(struct gfsi_worker_upload_job *job, char *version, struct gfs_
     if (rc < 0) {
         return rc;
     }
-    gfsi_worker_written_serve(job->file, job->what->version_id);
+    if (!job->in_doubt) { /* the upload may end before it has found the damage */
+        gfsi_worker_written_serve(job->file, job->what->version_id);
+    }
     if (limits.parts_max > 0 && job->what->length > part_size) {
         /* Another worker would go on with damaged parts. */
         rc = job->in_doubt ? gfsi_worker_upload_check_range(&all, err) : 0;

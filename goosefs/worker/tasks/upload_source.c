@@ -72,6 +72,7 @@ int gfsi_worker_upload_read(void *arg, uint64_t offset, void *buffer, size_t len
     rc = job->file->spill != NULL
              ? gfsi_worker_written_read_window(job->file, &part->window, at, buffer, len, err)
              : read_disk(job, at, buffer, len, err);
+    rc = rc < 0 || job->has_crc ? rc : gfsi_worker_written_check_disk(job->file, job->fd, err);
     if (rc < 0 && !atomic_load(&job->file->overwritten)) {
         return rc;
     }

@@ -5,6 +5,7 @@
 #include <random>
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 
 #include "../written_versions.h"
@@ -14,7 +15,7 @@ namespace
 
 struct Disk {
     std::atomic<bool> on{false};     // only for the tests here, which have one writer
-    std::atomic<bool> broken{false}; // fdatasync fails
+    std::atomic<bool> broken{false}; // fdatasync fails, and so does waiting for write-back
     std::mutex mutex;
     std::map<ino_t, std::string> bytes; // of a file, when it was last synced
     std::map<std::string, ino_t> names; // that were there when their directory was
@@ -77,6 +78,9 @@ void NoteSync(int fd)
         return;
     }
     if (S_ISDIR(st.st_mode)) {
+        for (auto name = g_disk.names.begin(); name != g_disk.names.end();) {
+            name = name->first.rfind(path + "/", 0) == 0 ? g_disk.names.erase(name) : ++name;
+        }
         for (const auto &e : std::filesystem::directory_iterator(path)) {
             if (stat(e.path().c_str(), &st) == 0) {
                 g_disk.names[e.path()] = st.st_ino;
@@ -228,6 +232,104 @@ TEST_F(WrittenPower, synced_bytes_survive_a_failure_at_each_step_of_later_append
             length = found.size();
         }
     }
+}
+
+// fsync sends no request to the workers of a file that the origin has.
+TEST_F(WrittenPower, uploaded_bytes_survive_a_failure_after_an_append)
+{
+    const std::string data = Noise(2 << 20);
+
+    ASSERT_EQ(0, WriteAll({1}, 0, data));
+    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, Upload(1, data.size(), 55)) << err_.text;
+    ASSERT_EQ(0, Inherit(2, 55, data.size())) << err_.text;
+    ASSERT_EQ(0, Write({2}, data.size(), "x"));
+    Fail();
+    EXPECT_TRUE(WrittenVersions::Content(2).substr(0, data.size()) == data);
+}
+
+TEST_F(WrittenPower, a_copy_in_doubt_does_not_become_cache_by_a_failed_upload)
+{
+    const std::string data = Noise(2 << 20);
+
+    ASSERT_EQ(0, WriteAll({1}, 0, data));
+    ASSERT_EQ(0, End({1}));
+    config_.boot_id = "later";
+    Restart();
+    Origin();
+    std::filesystem::create_directories(dir_ + "/origin/f/in-the-way");
+    ASSERT_NE(0, Upload(1, data.size(), 55));
+    EXPECT_EQ(GFS_ESTALE, Inherit(2, 55, data.size()));
+}
+
+TEST_F(WrittenPower, a_copy_that_is_made_anew_on_another_disk_is_the_one_that_survives)
+{
+    Close();
+    AddTier("HDD", "second", tiers_[0].quota, 0.8, 0.7);
+    Open();
+    ASSERT_EQ(0, Write({1}, 0, "stale", true));
+    ASSERT_EQ(0, Sync({1}));
+    gfsi_worker_written_drop_durably(All(), 1);
+    ASSERT_EQ(0, WriteAll({2}, 0, Noise(1 << 20))); // the first disk has less room now
+    ASSERT_EQ(0, Write({1}, 0, "fresh", true));
+    ASSERT_EQ(1U, FilesIn("/second/goosefsworker/written/").size());
+    ASSERT_EQ(0, Sync({1}));
+    Fail();
+    EXPECT_EQ("fresh", WrittenVersions::Content(1));
+}
+
+TEST_F(WrittenPower, a_sync_without_a_free_descriptor_does_not_fail_the_file)
+{
+    rlimit before = {};
+
+    ASSERT_EQ(0, Write({1}, 0, "checkpoint", true));
+    ASSERT_EQ(0, getrlimit(RLIMIT_NOFILE, &before));
+    const rlimit none = {0, before.rlim_max};
+
+    g_disk.on = false;
+    ASSERT_EQ(0, setrlimit(RLIMIT_NOFILE, &none));
+    const int rc = Sync({1});
+    ASSERT_EQ(0, setrlimit(RLIMIT_NOFILE, &before));
+    EXPECT_EQ(0, rc) << err_.text;
+    Restart();
+    EXPECT_EQ("checkpoint", WrittenVersions::Content(1));
+}
+
+TEST_F(WrittenPower, an_error_of_the_sync_that_begins_a_session_outlasts_the_process)
+{
+    ASSERT_EQ(0, Write({1}, 0, "a", true));
+    g_disk.broken = true;
+    EXPECT_EQ(GFS_EIO, Write({1, GFS_LABEL_CURRENT, 2}, 1, "b"));
+    g_disk.broken = false;
+    Restart();
+    EXPECT_EQ(gfs_err_name(GFS_EIO), WrittenVersions::Content(1));
+}
+
+TEST_F(WrittenPower, a_file_without_a_checksum_is_not_uploaded_after_the_disk_has_lost_pages)
+{
+    ASSERT_EQ(0, Write({1}, 1, "b", true));
+    ASSERT_EQ(0, Write({1}, 0, "a"));
+    ASSERT_EQ(0, End({1}));
+    g_disk.broken = true;
+    EXPECT_EQ(GFS_EIO, Upload(1, 2));
+    g_disk.broken = false;
+    Restart();
+    EXPECT_EQ(GFS_EIO, Upload(1, 2));
+    EXPECT_EQ("", Uploaded());
+}
+
+TEST_F(WrittenPower, a_file_that_was_emptied_before_a_restart_gets_a_right_checksum)
+{
+    const Ticket next = {1, GFS_LABEL_CURRENT, 2};
+
+    ASSERT_EQ(0, Write({1}, 0, "old", true));
+    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, Truncate(next, 0));
+    Restart();
+    ASSERT_EQ(0, Write(next, 0, "new"));
+    ASSERT_EQ(0, End(next));
+    EXPECT_EQ(0, Upload(1, 3)) << err_.text;
+    EXPECT_EQ("new", Uploaded());
 }
 
 TEST_F(WrittenPower, a_ticket_for_reading_syncs_a_closed_file)
@@ -408,6 +510,15 @@ extern "C" int fdatasync(int fildes)
     }
     NoteSync(fildes);
     return static_cast<int>(syscall(SYS_fdatasync, fildes));
+}
+
+extern "C" int sync_file_range(int fd, off_t offset, off_t count, unsigned flags)
+{
+    if (g_disk.broken && flags == SYNC_FILE_RANGE_WAIT_BEFORE) {
+        errno = EIO;
+        return -1;
+    }
+    return static_cast<int>(syscall(SYS_sync_file_range, fd, offset, count, flags));
 }
 
 extern "C" int fsync(int fd)
