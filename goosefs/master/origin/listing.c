@@ -256,7 +256,8 @@ static void take_marker(struct gfsi_master_record *r, const struct gfs_ufs_acces
 {
     static const struct gfs_ufs_stat directory = {.type = GFS_UFS_DIRECTORY, .mode = 0555};
 
-    if (!gfs_ufs_access_is_empty(marker)) {
+    /* A master of c1dc7b61 would ignore the field, and diverge. */
+    if (!gfs_ufs_access_is_empty(marker) && !gfsi_master_transport_has_older(r->m->transport)) {
         child_entry("itself", &directory, r->sync.synced_ms, &r->itself);
         gfsi_master_default_access_apply(&r->defaults, &r->itself);
         gfsi_master_stored_apply(marker, &r->owners, &r->itself);

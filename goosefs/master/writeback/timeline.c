@@ -9,6 +9,7 @@
 
 #include "writeback/writers_priv.h"
 #include "quorum/quorum_priv.h"
+#include "quorum/transport_priv.h"
 
 #define CURRENT  "timeline"             /* "ID TERM" */
 #define END_OF   "timeline.%016" PRIx64 /* its last index */
@@ -137,8 +138,11 @@ int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
 
     const bool current = gfsi_master_view_holders(view, inode->id, &at) == 0 && at.writer == writer;
 
-    if (current ? (inode->flags & GFSI_OPEN) != 0 && gfsi_master_keeps_written(m, view, inode, &at)
-                : gfsi_master_keeps(m, view, inode)) {
+    /* A master of c1dc7b61 would list spilled segments as ordinary files, which users could delete. */
+    if ((!current || (inode->flags & GFSI_OPEN) != 0) &&
+        (gfsi_master_transport_has_older(m->transport) ||
+         (current ? gfsi_master_keeps_written(m, view, inode, &at)
+                  : gfsi_master_keeps(m, view, inode)))) {
         out->flags |= GFS_LABEL_KEPT;
     }
 

@@ -413,8 +413,10 @@ void gfsi_master_writers_end_entry(const struct gfs_master *m, struct gfsi_maste
 
 bool gfsi_master_all_apply_batches(const struct gfs_master *m, struct gfsi_master_view *view)
 {
-    return gfsi_master_view_has_delegated(view) ||
-           gfsi_master_transport_all_apply_batches(m->transport);
+    /* A delegation in the journal vouches for masters that have not been reached, but may be from before a downgrade. */
+    return gfsi_master_view_has_delegated(view)
+               ? !gfsi_master_transport_has_older(m->transport)
+               : gfsi_master_transport_all_apply_batches(m->transport);
 }
 
 size_t gfsi_master_copies_of(const struct gfs_master *m, struct gfsi_master_view *view,

@@ -1,5 +1,5 @@
 # A cluster that today's programs began goes back to the previous release, in the reverse order and
-# under readers and writers.
+# under readers and writers. Then it is upgraded again.
 # shellcheck shell=bash
 
 . test/upgrade/load.sh
@@ -19,7 +19,25 @@ for n in "${MASTERS[@]}"; do
     goosefs "-Dgoosefs.master.rpc.addresses=127.0.0.$n:9200" fsadmin journal checkpoint
 done
 roll_workers
+roll_clients
 roll_masters
+
+# The journal has had delegations, but the new leader must not propose another one to old followers.
+install_programs "$BIN"
+step replace_master 1
+step make_leader 1
+roll_workers
+roll_clients
+expect "no unnamed file, which an old leader could not link" python3 -c '
+import errno, os, sys
+try:
+    os.open(sys.argv[1], os.O_TMPFILE | os.O_WRONLY)
+except OSError as e:
+    sys.exit(e.errno != errno.EOPNOTSUPP)
+sys.exit(1)' "$STATE/first/local"
+mkdir "$STATE"/{native,first/local}/again
+touch "$STATE"/{native,first/local}/again/{1..50}
+step make_leader 2
 
 stop_load
 expect_written "$STATE"/{first,second}/local
