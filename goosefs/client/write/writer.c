@@ -44,13 +44,12 @@ static int drop_rebooted(struct gfs_writer *w, int64_t deadline, struct gfs_err 
 }
 
 /* What has to precede the next request to the workers. */
-static int prepare_change(struct gfs_writer *w, const struct gfsi_write_request *request,
-                          int64_t deadline, struct gfs_err *err)
+static int prepare_change(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
     int rc = 0;
 
-    /* The first bytes of a refill end a copy's doubt, so the journal must not name that copy by then. */
-    if (request->fills && w->untold) {
+    /* Any change ends a copy's doubt, or creates a missing copy, so the journal must not name that copy by then. */
+    if (w->untold) {
         rc = gfsi_writer_report(w, GFSI_REPORT_REPLACE, deadline, err);
         w->untold = rc < 0;
     }
@@ -70,7 +69,7 @@ static int try_change(struct gfs_writer *w, const struct gfsi_write_request *req
                       int64_t deadline, bool *out_dropped, struct gfs_err *err)
 {
     struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
-    int rc = prepare_change(w, request, deadline, err);
+    int rc = prepare_change(w, deadline, err);
     const int n = rc < 0 ? rc : gfsi_writer_ask_all(w, request, lanes, deadline, err);
 
     rc = n < 0 ? n : gfsi_writer_settle(w, request, lanes, (size_t)n, out_dropped, err);

@@ -63,6 +63,7 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     size_t present = 0, absent = 0, complete = 0;
     uint64_t length = 0;
+    bool sound = false;
     for (size_t i = 0; i < n; i++) {
         const bool whole = counts(lanes, n, i);
         present += whole ? 1 : 0;
@@ -79,7 +80,10 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
         w->copies[i].copied = whole ? lanes[i].written.length : 0;
         w->copies[i].complete = whole && lanes[i].written.length == length;
         complete += w->copies[i].complete ? 1 : 0;
+        sound |= whole && !gfsi_write_lane_has_rebooted(&lanes[i]);
     }
+    /* STAT begins no session, so a worker that is rebooted from now on would accept the first change. */
+    w->begun = w->renewed = sound;
     w->untold = present < n;
     gfsi_holes_fill(&w->holes, w->state.length, length);
     w->changes += length != w->state.length ? 1 : 0; /* the masters have not heard of it */

@@ -96,7 +96,7 @@ struct gfs_writer {
     pthread_mutex_t telling;
     atomic_uint callers;      /* that wait for `turn` */
     atomic_bool renewed;      /* the copies have tickets of a session that no worker has begun */
-    atomic_bool begun;        /* a change has succeeded, so a copy in doubt means a later reboot */
+    atomic_bool begun;        /* a copy was sound, so a copy in doubt means a later reboot */
     atomic_bool awaits_close; /* the program that has created the file has yet to close it */
     atomic_bool defers;       /* a change of attributes may have been deferred */
     int64_t full_until;       /* under `turn`: room was waited for in vain, and is not before */

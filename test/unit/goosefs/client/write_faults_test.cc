@@ -40,6 +40,29 @@ TEST_F(WriteFaultsTest, ASuccessorRefillsARebootedWorker)
     ExpectBoth("new!");
 }
 
+TEST_F(WriteFaultsTest, ASuccessorNoticesARebootBeforeItsFirstChange)
+{
+    workers_[0]->SetWritten("new");
+    workers_[1]->SetWritten("new");
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
+    workers_[1]->SetWritten("old");
+    workers_[1]->rebooted = true;
+    ASSERT_EQ(Write("!", 3), 0) << err_.text;
+    ExpectBoth("new!");
+}
+
+TEST_F(WriteFaultsTest, TheJournalDropsAWorkerWithoutTheFileBeforeAWriteCreatesItThere)
+{
+    workers_[0]->SetWritten("synced");
+    workers_[1]->fails = [this](uint16_t type) {
+        EXPECT_TRUE(type != GFS_DATA_WRITE || !Progress().empty());
+        return type == GFS_DATA_STAT && Progress().empty() ? GFS_ESTALE : 0;
+    };
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 6), 0) << err_.text;
+    ASSERT_EQ(Write("!", 6), 0) << err_.text;
+    ExpectBoth("synced!");
+}
+
 TEST_F(WriteFaultsTest, ASuccessorMakesTwoRebootedCopiesEqual)
 {
     workers_[0]->SetWritten("one");
