@@ -5,7 +5,7 @@
 
 static int report(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, int (*how)(void *, void *))
 {
-    const uint64_t changes = __atomic_load_n(&w->changes, __ATOMIC_ACQUIRE);
+    const uint64_t changes = gfsi_fuse_writer_done_changes(&fuse->inodes, w);
     int rc = gfsi_fuse_writer_drain(&fuse->inodes, w);
 
     rc = rc != 0 ? rc : how(fuse->config.backend.ctx, w->writer);

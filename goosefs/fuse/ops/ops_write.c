@@ -273,6 +273,9 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     gfsi_fuse_write_begins(node, offset, size);
     int rc = open_to_resize(fuse, node, appends ? offset : UINT64_MAX, GFS_FUSE_KEEP_ALL, &w);
     if (rc == 0) {
+        if (gfsi_fuse_handle_writes(fi->fh)) {
+            gfsi_fuse_writer_see_handle(&fuse->inodes, w, gfsi_fuse_handle_serial(fi->fh));
+        }
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
         offset = appends ? find_end(fuse, w, buf, size, offset) : offset;

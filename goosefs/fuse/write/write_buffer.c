@@ -176,6 +176,7 @@ int gfsi_fuse_writer_truncate(struct gfsi_fuse_inodes *t, struct gfsi_fuse_write
     int rc = w->buffer != NULL && size > w->buffer->offset ? drain(t, w) : 0;
     struct gfs_fuse_attr before = {.size = 0}, after = {.size = 0};
 
+    w->wrote_at = 0; /* a successor takes a buffer behind the file's end for a loss */
     t->writing->stat(t->backend->ctx, w->writer, &before);
     STORE(&w->acked->length, size < before.size ? size : before.size);
     rc = rc != 0 ? rc : t->writing->truncate(t->backend->ctx, w->writer, size);
@@ -220,6 +221,20 @@ void gfsi_fuse_writer_stat(const struct gfsi_fuse_inodes *t, const struct gfsi_f
     if (dated) {
         inout->mtime_ms = mtime_ms;
         inout->mtime_ns = mtime_ns;
+    }
+}
+
+void gfsi_fuse_writer_adopt_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                                   uint64_t version, const struct gfs_fuse_attr *now)
+{
+    struct gfs_session_buffer *b = w->buffer;
+
+    if (b->version == version && b->offset <= now->size) {
+        b->version = now->version;
+    } else if (b->version == version && b->offset > w->acked->length) {
+        give_back(w); /* the predecessor was killed in the truncation that cut it off */
+    } else {          /* another machine has written the file since, or the masters have cut it */
+        gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
     }
 }
 

@@ -24,6 +24,9 @@ void gfsi_fuse_writer_stat(const struct gfsi_fuse_inodes *t, const struct gfsi_f
 /* Returns when the backend has all that was written. */
 int gfsi_fuse_writer_drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w);
 
+/* Takes over a predecessor's buffer for a writer that has begun at `version`. With the table's lock, while the writer is not open. */
+void gfsi_fuse_writer_adopt_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                                   uint64_t version, const struct gfs_fuse_attr *now);
 /* Drops bytes that cannot be written any more because of `error`; fsync(2) and close(2) fail from now on. With the table's lock, while the
  * writer is not open. */
 void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,

@@ -60,6 +60,13 @@ void gfsi_fuse_writer_changes(struct gfsi_fuse_inodes *t, struct gfsi_fuse_write
     }
 }
 
+uint64_t gfsi_fuse_writer_done_changes(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    return w->uses == 1 ? w->changes : UINT64_MAX;
+}
+
 void gfsi_fuse_writer_reported(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
                                uint64_t changes)
 {

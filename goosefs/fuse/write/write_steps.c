@@ -155,12 +155,8 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
 
     t->writing->stat(t->backend->ctx, writer, &now);
     gfsi_fuse_pages_go_on(t, w->inode, attr, now.version);
-    /* A predecessor's buffer, of a file that another machine has written since, or that the masters have cut. */
-    if (w->buffer != NULL &&
-        (w->buffer->version != attr->version || w->buffer->offset > now.size)) {
-        gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);
-    } else if (w->buffer != NULL) {
-        w->buffer->version = now.version;
+    if (w->buffer != NULL) {
+        gfsi_fuse_writer_adopt_buffer(t, w, attr->version, &now);
     }
     w->attr = *attr;
     w->attr.version = now.version;

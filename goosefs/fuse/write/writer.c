@@ -292,13 +292,25 @@ int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t se
         w->newest_handle = w->last_harmed = serial - 1;
     }
     w->newest_handle = serial > w->newest_handle ? serial : w->newest_handle;
-    /* A predecessor may have counted it. One too few costs another open, one too many keeps the file from all
-     * others. */
+    /* A predecessor may have counted it. One too many keeps the file from all others. One too few is
+     * corrected by the next write. */
     w->handles += again && w->handles > 0 ? 0 : 1;
     w->mappable |= (flags & O_ACCMODE) == O_RDWR;
     w->overwrites |= (flags & O_APPEND) == 0;
     gfsi_fuse_writer_note(t, w);
     return 0;
+}
+
+void gfsi_fuse_writer_see_handle(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                                 uint64_t serial)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    if (w->handles == 0) {
+        w->handles = 1;
+        w->newest_handle = serial > w->newest_handle ? serial : w->newest_handle;
+        gfsi_fuse_writer_note(t, w);
+    }
 }
 
 bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node)

@@ -105,6 +105,9 @@ bool gfsi_fuse_writer_may_be_mapped(struct gfsi_fuse_inodes *t, uint64_t node);
 int gfsi_fuse_writer_hold(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, int flags,
                           bool again);
 int gfsi_fuse_writer_release(struct gfsi_fuse_inodes *t, uint64_t node);
+/* A write has come through this handle, so at least one is open. Without a handle, nobody would hear of a loss. */
+void gfsi_fuse_writer_see_handle(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                                 uint64_t serial);
 /* Ends the writer now if no handle has it: the file was changed by its path. */
 int gfsi_fuse_writer_finish(struct gfsi_fuse_inodes *t, uint64_t node);
 
@@ -129,7 +132,10 @@ int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node, uint64
 
 /* Before something is written, or after the date was set (`date`): a successor has to tell the masters. */
 void gfsi_fuse_writer_changes(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, bool date);
-/* The masters know of all changes up to this number of w->changes. */
+/* The number to pass to gfsi_fuse_writer_reported. UINT64_MAX while another thread may be in the middle of a change. */
+uint64_t gfsi_fuse_writer_done_changes(struct gfsi_fuse_inodes *t,
+                                       const struct gfsi_fuse_writer *w);
+/* The masters know of all changes up to this number. */
 void gfsi_fuse_writer_reported(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
                                uint64_t changes);
 

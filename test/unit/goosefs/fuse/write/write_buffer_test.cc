@@ -380,6 +380,52 @@ TEST_F(WriteBuffer, AWriteOrTruncationInFlightIsNoLoss)
     EXPECT_EQ(CloseInSuccessor(), 0);
 }
 
+TEST_F(WriteBuffer, ABufferThatATruncationInFlightHasCutOffIsNoLoss)
+{
+    BufferAndRefuse(GFS_EUNAVAIL);
+    gfsi_fuse_buffers_stop(&t_);
+    const auto before = buffers_;
+    ASSERT_EQ(gfsi_fuse_writer_truncate(&t_, w_, 0), 0);
+    Kill();
+    buffers_ = before;
+    EXPECT_EQ(CloseInSuccessor(), 0);
+    EXPECT_EQ(Attr().size, 0U);
+}
+
+// logrotate's copytruncate, of a log that was opened without O_APPEND.
+TEST_F(WriteBuffer, AWriteBehindTheEndOfATruncatedFileIsNotBuffered)
+{
+    ASSERT_EQ(Append("first"), 0);
+    ASSERT_EQ(gfsi_fuse_writer_truncate(&t_, w_, 0), 0);
+    ASSERT_EQ(Append("next"), 0);
+    EXPECT_EQ(Stored(), std::string(5, '\0') + "next");
+}
+
+TEST_F(WriteBuffer, AHandleThatWasNotCountedHearsOfALoss)
+{
+    ASSERT_EQ(gfsi_fuse_writer_hold(&t_, kNode, 1, O_WRONLY, true), 0); // resent after a kill
+    Put();
+    gfsi_fuse_writer_release(&t_, kNode);
+    ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, GFS_FUSE_KEEP_ALL, &w_), 0);
+    gfsi_fuse_writer_see_handle(&t_, w_, 1);
+    BufferAndRefuse(GFS_ENOSPC);
+    Put();
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, kNode), GFS_ENOSPC);
+}
+
+TEST_F(WriteBuffer, AFlushDoesNotVouchForAWriteThatHadBegun)
+{
+    gfsi_fuse_writer *writing = gfsi_fuse_writer_get(&t_, kNode);
+    gfsi_fuse_writer_changes(&t_, writing, false);
+    const uint64_t changes = gfsi_fuse_writer_done_changes(&t_, w_);
+    ASSERT_EQ(Append("acknowledged"), 0);
+    gfsi_fuse_writer_put(&t_, writing);
+    gfsi_fuse_writer_reported(&t_, w_, changes);
+    Kill();
+    file_.version += 4;
+    EXPECT_EQ(CloseInSuccessor(), GFS_EIO);
+}
+
 TEST_F(WriteBuffer, AnotherMachinesVersionAfterACloseInFlightIsNoLoss)
 {
     auto at_close = notes_;
