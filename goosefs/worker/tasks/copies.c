@@ -184,6 +184,7 @@ static void run(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
              GFS_Q(task->address), task->length, GFS_Q(rc < 0 ? gfs_err_text(&err, rc) : ""));
     request.inode_id = task->inode_id;
     request.copied = task->writer;
+    request.copied_to = copies->worker->id;
     request.error = rc;
     request.text = err.text;
     if (rc != GFS_ECANCELLED &&

@@ -162,11 +162,12 @@ class Copies : public Persist
                answer->copies[0]->address == "worker-" + std::to_string(stays) + ":1" &&
                answer->copies[0]->ticket.len > 0;
     }
-    void ReportCopy(int error)
+    void ReportCopy(int error, uint64_t by = 0)
     {
         Goosefs__V1__ReportUploadRequest q = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
         q.inode_id = written[0].first;
         q.copied = writer;
+        q.copied_to = by;
         q.error = error;
         EXPECT_EQ(cluster
                       .OnLeader([&](Caller &caller) {
@@ -193,6 +194,17 @@ TEST_F(Copies, a_file_that_stays_with_the_workers_is_copied_when_one_is_lost)
         EXPECT_EQ(Dropped(third), std::vector<uint64_t>{});
         return Dropped(lost) == std::vector<uint64_t>{writer};
     }));
+}
+
+// A copy that was planned for another worker before may still end.
+TEST_F(Copies, only_the_report_of_the_planned_worker_counts)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    ReportCopy(0, 4);
+    EXPECT_TRUE(IsCopyAsked(0));
+    ReportCopy(0, third);
+    EXPECT_TRUE(Eventually([&] { return On("/m/x") == std::vector<uint64_t>{stays, third}; }));
 }
 
 TEST_F(Copies, a_spare_copy_stays_while_no_other_one_can_be_reached)
