@@ -421,6 +421,7 @@ static void *run(void *arg)
         if (lease->restart) {
             lease->restart = false;
             lease->session = 0;
+            drop_all(lease); /* an answer that is on its way would bring the session back */
         }
         if (lease->to_list != 0 && lease->lists == 0) {
             list(&s);

@@ -389,7 +389,8 @@ static void take_result(struct gfsi_lease *lease, enum gfs_client_method method,
 static bool is_open(int rc)
 {
     return rc == GFS_EUNAVAIL || rc == GFS_ETIMEOUT || rc == GFS_ECANCELLED || rc == GFS_EUNKNOWN ||
-           rc == GFS_ENOTLEADER || rc == GFS_EABORTED || rc == GFS_EPROTO;
+           rc == GFS_ENOTLEADER || rc == GFS_EABORTED || rc == GFS_EPROTO || rc == GFS_ENOMEM ||
+           rc == GFS_EIO;
 }
 
 /* The version of a file that this client writes, if the names cache knows; else 0. */

@@ -156,6 +156,37 @@ TEST_F(LeaseTest, ANewLeaderIsAskedAtOnceAndNothingOldIsAnswered)
     }
 }
 
+// Masters do not recall a client's leases for its own change, also if they make that later.
+TEST_F(LeaseTest, AChangeWithAnUnknownOutcomeEndsTheSession)
+{
+    Goosefs__V1__SetAttributesRequest request = GOOSEFS__V1__SET_ATTRIBUTES_REQUEST__INIT;
+    Goosefs__V1__SetAttributesResponse *response = nullptr;
+    uint8_t id[GFS_CLIENT_OPERATION_ID];
+    uint64_t session = 0;
+
+    gfs_client_operation_id(id);
+    request.id = 100;
+    request.operation_id = {sizeof(id), id};
+    ASSERT_TRUE(Eventually([&] {
+        const bool known = Knows("a");
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        session = cluster_.session;
+        cluster_.fail_with = known && !cluster_.waiting.empty() ? GFS_ENOMEM : 0;
+        return cluster_.fail_with != 0;
+    }));
+    EXPECT_EQ(gfs_client_set_attributes(client_, &request, &response, 0, &err_), GFS_ENOMEM);
+    {
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.fail_with = 0;
+    }
+    EXPECT_TRUE(Eventually([&] {
+        Lookup("a");
+        masters_[0]->AnswerLeases();
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        return cluster_.session > session;
+    }));
+}
+
 TEST_F(LeaseTest, AClientAtRestGivesAllBackAndWakesWithTheNextCall)
 {
     ASSERT_TRUE(Eventually([&] { return Knows("a"); }));
