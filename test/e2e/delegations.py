@@ -8,6 +8,7 @@ import concurrent.futures
 import contextlib
 import errno
 import os
+import re
 import shutil
 import signal
 import stat
@@ -20,6 +21,7 @@ from pathlib import Path
 
 STATE, ORIGIN = map(Path, sys.argv[1:3])
 FIRST, SECOND = STATE / "first", STATE / "second"
+PODS = STATE / "node/up/pods/default"
 ATTEMPTS = 60
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
 LISTED = 20000  # names of a directory that a client lists for a delegation
@@ -46,6 +48,10 @@ def send(number, victims):
 
 def masters():
     return pids("goosefs-master")
+
+
+def parent_of(pid):
+    return int(Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split()[1])
 
 
 def client():
@@ -427,13 +433,17 @@ def logs_in(directory, text=b"draft"):
                 yield path
 
 
+def worker_of(directory):
+    (properties,) = STATE.glob(f"node/up/run/{directory.parts[-3]}.*")
+    return pids("goosefs-worker", str(properties))
+
+
 def workers_with_last_change(tree):
     """A record has a name behind its length."""
     name = b"d%d" % tree.rounds
     for directory in (STATE / "node").glob("**/goosefsworker/written"):
         if set(logs_in(directory)) & set(logs_in(directory, bytes([len(name)]) + name)):
-            (properties,) = STATE.glob(f"node/up/run/{directory.parts[-3]}.*")
-            yield from pids("goosefs-worker", str(properties))
+            yield from worker_of(directory)
 
 
 def cut_off_node(tree):
@@ -459,8 +469,8 @@ def expect_reported_loss(tree):
     os.fsync(tree.fd)
 
 
-def lose_power(tree, damaged):
-    """So many workers return with zeros in place of their logs."""
+def lose_power(tree, damaged, others_later=False):
+    """So many workers return with zeros in place of their logs. Returns the workers that stay frozen."""
     victims = [*client(), *pids("goosefs-worker"), *masters()]
     send(signal.SIGSTOP, victims)
     directories = sorted((STATE / "node").glob("**/goosefsworker/written"))
@@ -475,7 +485,19 @@ def lose_power(tree, damaged):
     boot_id = STATE / f"{tree.name}.boot_id"
     boot_id.write_text(f"{uuid.uuid4()}\n")
     subprocess.run(["mount", "--bind", boot_id, BOOT_ID], check=True)
-    send(signal.SIGKILL, victims)
+    frozen = [p for d in directories[damaged:] if others_later for p in worker_of(d)]
+    send(signal.SIGKILL, set(victims) - set(frozen))
+    return frozen
+
+
+def late_intact_log(tree):
+    """The leader must not be content with the log in doubt, however long after it the other one comes."""
+    frozen = lose_power(tree, 1, others_later=True)
+    late = threading.Timer(6, send, (signal.SIGCONT, frozen))
+    late.start()
+    tree.check(SECOND)
+    late.join()
+    os.fsync(tree.fd)
 
 
 def one_zeroed_log(tree):
@@ -488,6 +510,45 @@ def zeroed_logs(tree):
     lose_power(tree, 2)
     assert f"d{tree.rounds}" not in os.listdir(SECOND / tree.name)
     expect_reported_loss(tree)
+
+
+def go_back_to(journal):
+    """The procedure of docs/recovery.md, with this journal for the first master."""
+    supervisor = {parent_of(pid) for pid in masters()}
+    freeze(supervisor)
+    send(signal.SIGKILL, masters())
+    eventually("no master", lambda: not list(masters()))
+    for directory in PODS.glob("up-master-*/*"):
+        if directory.name in ("journal", "metastore"):
+            shutil.rmtree(directory)
+    journal.rename(PODS / "up-master-0/journal")
+    send(signal.SIGCONT, supervisor)
+    properties = (STATE / "mount.properties").read_text()
+    address = re.search(r"journal.addresses=([^,]*)", properties)[1]
+    found = ["goosefs", "fsadmin", "journal", "quorum", "found", "-address", address]
+    eventually("a new group", lambda: subprocess.run(found).returncode == 0, 0.5)
+
+
+def old_journal(tree):
+    send(signal.SIGCONT, masters())
+    with open(FIRST / "checkpoint", "wb", buffering=0) as file:
+        file.write(b"first.")
+        os.fsync(file.fileno())
+        tree.change_without_masters()
+        shutil.copytree(PODS / "up-master-0/journal", STATE / "old")
+        send(signal.SIGCONT, masters())
+    subprocess.run(["goosefs", "fs", "persist", "/"], check=True)
+    assert (SECOND / "checkpoint").read_bytes() == b"first."
+
+    go_back_to(STATE / "old")
+    last = f"{tree.name}/d{tree.rounds}/file"
+    for name in (last, "checkpoint"):
+        (FIRST / name).write_bytes(b"second")
+    assert (
+        (SECOND / last).read_bytes()
+        == (SECOND / "checkpoint").read_bytes()
+        == b"second"
+    )
 
 
 def killed_node(tree):
@@ -503,5 +564,5 @@ for case in [globals()[name] for name in sys.argv[3:]]:
     changed.change_without_masters()
     case(changed)
     os.close(changed.fd)
-    if case not in (cut_off_node, zeroed_logs):
+    if case not in (cut_off_node, zeroed_logs, old_journal):
         eventually("the origin has all changes", lambda t=changed: t.is_at(ORIGIN))

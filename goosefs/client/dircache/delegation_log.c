@@ -290,6 +290,11 @@ static int take_answer(struct gfsi_delegation *d, const Goosefs__V1__BatchReques
     if (response->incomplete && response->applied < d->logged) {
         note_loss(d);
     }
+    if (response->refused_create) {
+        gfs_error("client", "an acknowledged file is lost: the masters refused to create it",
+                  "refused=%" PRIu32, response->failed);
+        d->lost = true;
+    }
     if (response->ended) {
         gfsi_delegation_reset(d);
         gfsi_deferred_logged(&d->deferred, response->applied);

@@ -523,7 +523,13 @@ int gfsi_master_run_open_write(struct gfsi_master_request *r, struct gfs_err *er
     rc = rc != 0 ? rc : gfsi_master_write_check_caller(r, &writer.at, err);
     if (rc != 0 || gfsi_master_write_is_of(&writer.at, q->client, q->proof) ||
         (writer.at.writer >> 32 == q->client && gfsi_master_write_is_sdk(r, &writer.at))) {
-        return rc != 0 ? rc : reply_open(r, &inode, NULL, err);
+        /* If lost entries have closed the file, its version is cached, and must not get other bytes. */
+        const bool in_doubt = rc == 0 && writer.host == 0 && !r->edited &&
+                              gfsi_master_timeline_predates_group(r->m, r->view, inode.node);
+
+        return rc != 0    ? rc
+               : in_doubt ? end_writer(r, &inode, &writer, err)
+                          : reply_open(r, &inode, NULL, err);
     }
 
     return is_silent(&writer) || (q->truncate && is_away(r, &writer))

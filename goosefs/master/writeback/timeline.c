@@ -13,6 +13,7 @@
 
 #define CURRENT  "timeline"             /* "ID TERM" */
 #define END_OF   "timeline.%016" PRIx64 /* its last index */
+#define GROUP    "timeline.group" /* "GROUP FIRST": the first inode id or node of that group */
 #define TEXT_MAX 48
 
 struct timeline {
@@ -41,6 +42,22 @@ static bool read_end(struct gfsi_master_view *view, uint64_t timeline, uint64_t 
            gfs_parse_u64(value, UINT64_MAX, out) == 0;
 }
 
+static bool read_group(struct gfsi_master_view *view, uint64_t *out_group, uint64_t *out_first)
+{
+    char value[TEXT_MAX];
+
+    return gfsi_master_view_setting(view, GROUP, value, sizeof(value)) == 0 &&
+           sscanf(value, "%" SCNx64 " %" SCNu64, out_group, out_first) == 2;
+}
+
+static int record_group(struct gfs_master *m, uint64_t first)
+{
+    char value[TEXT_MAX];
+
+    snprintf(value, sizeof(value), "%016" PRIx64 " %" PRIu64, raft_node_group(m->node), first);
+    return gfsi_master_propose_setting(m, GROUP, value, NULL, NULL);
+}
+
 void gfsi_master_timeline_begin(struct gfs_master *m, uint64_t term)
 {
     struct gfsi_master_view *view = NULL;
@@ -49,6 +66,8 @@ void gfsi_master_timeline_begin(struct gfs_master *m, uint64_t term)
     char value[TEXT_MAX];
     uint64_t end = 0;
     uint64_t id = 0;
+    uint64_t group = 0;
+    uint64_t first = 0;
 
     if (gfsi_master_view_open(m->ns, &view, NULL) != 0) {
         return; /* the next turn does it */
@@ -56,11 +75,17 @@ void gfsi_master_timeline_begin(struct gfs_master *m, uint64_t term)
 
     const struct timeline last = read_last(view);
     const bool is_open = last.id != 0 && !read_end(view, last.id, &end);
+    const bool has_group = read_group(view, &group, &first);
 
     gfsi_master_view_state(view, &state);
     gfsi_master_view_close(view); /* the journal waits for views */
     if (!state.written || last.term >= term || state.applied_term > term ||
         getrandom(&id, sizeof(id), 0) != (ssize_t)sizeof(id)) {
+        return;
+    }
+
+    if ((!has_group || group != raft_node_group(m->node)) &&
+        record_group(m, has_group ? state.next_id : 0) != 0) {
         return;
     }
 
@@ -90,6 +115,16 @@ bool gfsi_master_timeline_includes(struct gfsi_master_view *view, uint64_t timel
     uint64_t end = 0;
 
     return read_end(view, timeline, &end) && index <= end;
+}
+
+bool gfsi_master_timeline_predates_group(const struct gfs_master *m, struct gfsi_master_view *view,
+                                         uint64_t number)
+{
+    uint64_t group = 0;
+    uint64_t first = 0;
+
+    return read_group(view, &group, &first) &&
+           (group != raft_node_group(m->node) || number < first);
 }
 
 /* ---- labels --------------------------------------------------------------------------------- */

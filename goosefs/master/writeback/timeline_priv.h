@@ -22,6 +22,11 @@ uint64_t gfsi_master_timeline_current(struct gfsi_master_view *view);
 bool gfsi_master_timeline_includes(struct gfsi_master_view *view, uint64_t timeline,
                                    uint64_t index);
 
+/* Whether an inode id or node may be from before `quorum found`. Entries that are lost may then have ended the writer or
+ * delegation that has this number. Also true for the new group's numbers until its first timeline begins. */
+bool gfsi_master_timeline_predates_group(const struct gfs_master *m, struct gfsi_master_view *view,
+                                         uint64_t number);
+
 /* The label and path of the file that `writer` writes or has written for an inode. `worker` gets GFS_LABEL_CLOSED if it
  * holds the closed file; 0: none does. */
 int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,

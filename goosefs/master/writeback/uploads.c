@@ -222,7 +222,7 @@ static void note_loss(struct gfsi_master_follow *f, struct gfsi_master_step *ste
         &step->err, step->rc,
         "what was written is lost: none of its %zu workers has all the bytes any more. Synced "
         "bytes may still be readable: copy them first with 'goosefs fs cat'. Remove the file, or "
-        "write it anew",
+        "write it anew: both delete what the origin has under its name",
         work->n_workers);
     if (step->losses == work->n_workers) {
         gfs_error(GFSI_LOG, "a written file is lost", "inode=%" PRIu64 " path=%s bytes=%" PRIu64,

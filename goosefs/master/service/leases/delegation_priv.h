@@ -18,6 +18,10 @@ int gfsi_master_delegations_start(struct gfsi_master_delegations *all, struct gf
 void gfsi_master_delegations_stop(struct gfsi_master_delegations *all);
 void gfsi_master_delegations_free(struct gfsi_master_delegations *all);
 
+/* Whether the caller holds the delegation, and so has sent its log before the request. */
+bool gfsi_master_delegation_is_own(const struct gfsi_master_request *r,
+                                   const struct gfsi_master_delegation *d);
+
 /* ---- delegation_recall.c. The guards return 0, or BUSY with r->recall_to set: `run` has to return that ---- */
 
 /* The journal may lack changes of this inode, or of the names in it. */

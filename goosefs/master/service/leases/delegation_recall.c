@@ -11,6 +11,7 @@
 #include "namespace/journal_priv.h"
 #include "quorum/quorum_priv.h"
 #include "service/leases/lease_priv.h"
+#include "writeback/timeline_priv.h"
 #include "writeback/writers_priv.h"
 
 #define TICK_MS      50
@@ -43,6 +44,13 @@ static int block(struct gfsi_master_request *r, uint64_t from, uint64_t to, uint
     return GFS_EBUSY;
 }
 
+bool gfsi_master_delegation_is_own(const struct gfsi_master_request *r,
+                                   const struct gfsi_master_delegation *d)
+{
+    return d->session == gfsi_master_lease_session_of(r->message) &&
+           !gfsi_master_timeline_predates_group(r->m, r->view, d->id);
+}
+
 int gfsi_master_delegation_guard(struct gfsi_master_request *r,
                                  const struct gfsi_master_inode *inode)
 {
@@ -53,7 +61,7 @@ int gfsi_master_delegation_guard(struct gfsi_master_request *r,
     if (rc != 0) {
         return rc == GFS_ENOENT ? 0 : rc;
     }
-    return d.session == gfsi_master_lease_session_of(r->message) ? 0 : block(r, d.id, d.id, dir);
+    return gfsi_master_delegation_is_own(r, &d) ? 0 : block(r, d.id, d.id, dir);
 }
 
 int gfsi_master_delegation_guard_id(struct gfsi_master_request *r, uint64_t id)
@@ -61,7 +69,7 @@ int gfsi_master_delegation_guard_id(struct gfsi_master_request *r, uint64_t id)
     struct gfsi_master_delegation d = {.id = id};
     const int rc = gfsi_master_view_next_delegation(r->view, &d);
 
-    if (rc != 1 || id < d.next_id || d.session == gfsi_master_lease_session_of(r->message)) {
+    if (rc != 1 || id < d.next_id || gfsi_master_delegation_is_own(r, &d)) {
         return rc < 0 ? rc : 0;
     }
     return block(r, d.id, d.id, 0);

@@ -1,6 +1,6 @@
 /* Ends a delegation whose holder does not. Its workers fence the log, and send the tail with a heartbeat. A client acknowledges
- * a change only when all of its workers have the record, so the tail of any one worker has every acknowledged change. The others
- * are waited for a moment, because a worker whose machine was rebooted may have less: its log alone counts as incomplete. */
+ * a change only when all of its workers have the record, so the tail of any one worker has every acknowledged change. A worker
+ * whose machine was rebooted may have less, so the others are then waited for: its log alone counts as incomplete. */
 #include "service/leases/delegation_state_priv.h"
 
 #include <inttypes.h>
@@ -178,8 +178,14 @@ static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms, bool hears
         return w->needed_ms != 0 &&
                now_ms - w->needed_ms >= (hears_workers ? GIVE_UP_MS : CUT_OFF_MS);
     }
-    return now_ms - w->fenced_ms >= FENCED_MS ||
-           (w->abandoned && w->reported + 1 == 1u << w->delegation.n_workers);
+
+    const bool all = w->reported + 1 == 1u << w->delegation.n_workers;
+    const bool damaged =
+        w->sound_length < w->delegation.applied || (w->sound_length == 0 && w->has_doubt);
+
+    /* A worker that has yet to answer may have the whole log. */
+    return now_ms - w->fenced_ms >= (damaged && !all ? GIVE_UP_MS : FENCED_MS) ||
+           (w->abandoned && all);
 }
 
 /* A watch with a tail stays until this thread removes it, but another heartbeat may replace the tail. */

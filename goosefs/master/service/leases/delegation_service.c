@@ -7,6 +7,7 @@
 #include <gfs/ticket/change_log.h>
 #include <gfs/ticket/range.h>
 
+#include "namespace/journal_priv.h"
 #include "writeback/follow_priv.h"
 #include "writeback/timeline_priv.h"
 #include "writeback/writers_priv.h"
@@ -256,6 +257,25 @@ int gfsi_master_run_delegate(struct gfsi_master_request *r, struct gfs_err *err)
 
 /* ---- Batch ---------------------------------------------------------------------------------- */
 
+static bool has_refused_create(struct gfsi_master_view *view, const ProtobufCBinaryData *records)
+{
+    const uint8_t *body = NULL;
+    bool refused = false;
+    size_t len = 0;
+
+    for (size_t at = 0; gfs_change_log_next(records->data, records->len, &at, &body, &len);) {
+        Goosefs__V1__JournalEntry *record = NULL;
+        int64_t result = 0;
+
+        refused |= gfsi_master_journal_decode(body, len, &record, NULL) == 0 &&
+                   record->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_CREATE &&
+                   record->operation_id.len == GFSI_OP_ID_SIZE &&
+                   gfsi_master_view_op(view, record->operation_id.data, &result) == 0 && result < 0;
+        gfsi_master_journal_free(record);
+    }
+    return refused;
+}
+
 /* `d` NULL: the delegation has ended. */
 static int reply_batch(struct gfsi_master_request *r, const struct gfsi_master_delegation *d)
 {
@@ -265,6 +285,8 @@ static int reply_batch(struct gfsi_master_request *r, const struct gfsi_master_d
 
     response.index = gfsi_master_view_index(r->view);
     response.incomplete = gfsi_master_view_incomplete(r->view, q->delegation, &lost) == 0;
+    response.refused_create =
+        r->edited && r->result > 0 && has_refused_create(r->view, &q->records);
     gfsi_master_request_end_view(r);
     if (d == NULL && gfsi_master_delegations_take_loss(r->m->delegations, q->client)) {
         response.incomplete |= q->delegation == 0; /* a successor does not know the id */

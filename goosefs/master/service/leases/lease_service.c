@@ -13,7 +13,7 @@
 #include <gfs/base/cond.h>
 
 #include "quorum/quorum_priv.h"
-#include "namespace/delegation_priv.h"
+#include "service/leases/delegation_priv.h"
 #include "service/appear_priv.h"
 #include "service/leases/lease_state_priv.h"
 
@@ -141,7 +141,7 @@ int64_t gfsi_master_lease_fresh_ms(struct gfsi_master_request *r, uint64_t id)
     }
 
     if (gfsi_master_view_delegated(r->view, id, &delegation) == 0 &&
-        delegation.session != gfsi_master_lease_session_of(r->message)) {
+        !gfsi_master_delegation_is_own(r, &delegation)) {
         return 0;
     }
 
