@@ -272,11 +272,11 @@ int gfsi_master_view_holders(struct gfsi_master_view *view, uint64_t id,
     return rc;
 }
 
-/* The same number for what the same user has done on the same client. */
+/* The same number for what the same user has done on the same client and mount. A silent origin holds up only its own shares. */
 static uint64_t share_of(const struct gfsi_master_inode *inode, uint64_t writer)
 {
-    uint64_t client = writer >> 32;
-    uint64_t hash = gfs_hash_bytes(GFS_HASH_INIT, &client, sizeof(client));
+    const uint64_t key[] = {writer >> 32, inode->mount_id};
+    const uint64_t hash = gfs_hash_bytes(GFS_HASH_INIT, key, sizeof(key));
 
     return gfs_hash_bytes(hash, inode->owner.s, inode->owner.len);
 }

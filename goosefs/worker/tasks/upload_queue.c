@@ -27,13 +27,12 @@ enum gfsi_worker_turn_size gfsi_worker_turn_size_of(uint64_t length)
                                   : GFSI_TURN_LARGE;
 }
 
-uint64_t gfsi_worker_share(uint64_t writer, bool has_owner, uint32_t uid)
+uint64_t gfsi_worker_share(uint64_t writer, uint32_t mount_id, bool has_owner, uint32_t uid)
 {
-    uint64_t client = writer >> 32; /* the rest is the number of the file */
-    uint64_t owner = has_owner ? (uint64_t)uid + 1 : 0;
+    /* The writer's lower half is the number of the file. */
+    const uint64_t key[] = {writer >> 32, mount_id, has_owner ? (uint64_t)uid + 1 : 0};
 
-    return gfs_hash_bytes(gfs_hash_bytes(GFS_HASH_INIT, &client, sizeof(client)), &owner,
-                          sizeof(owner));
+    return gfs_hash_bytes(GFS_HASH_INIT, key, sizeof(key));
 }
 
 static struct running find_running(const struct gfsi_worker_turns *turns)

@@ -23,7 +23,7 @@ enum gfsi_worker_turn_size { GFSI_TURN_TINY, GFSI_TURN_SMALL, GFSI_TURN_LARGE, G
 
 struct gfsi_worker_turn {
     TAILQ_ENTRY(gfsi_worker_turn) next;
-    uint64_t share; /* the same number for files of the same user on the same client */
+    uint64_t share; /* the same number for files of one user, client and mount */
     enum gfsi_worker_turn_size size;
     bool runs;
 };
@@ -31,7 +31,7 @@ TAILQ_HEAD(gfsi_worker_turns, gfsi_worker_turn);
 
 enum gfsi_worker_turn_size gfsi_worker_turn_size_of(uint64_t length);
 
-uint64_t gfsi_worker_share(uint64_t writer, bool has_owner, uint32_t uid);
+uint64_t gfsi_worker_share(uint64_t writer, uint32_t mount_id, bool has_owner, uint32_t uid);
 
 /* Whether a tiny file's mount has a connection to spare. */
 struct gfsi_worker_spare {

@@ -393,7 +393,7 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     job->mark = task->mark;
     job->length = task->length;
     job->version_id = task->version_id;
-    job->turn.share = gfsi_worker_share(task->writer, task->has_owner, task->uid);
+    job->turn.share = gfsi_worker_share(task->writer, task->mount_id, task->has_owner, task->uid);
     job->turn.size = gfsi_worker_turn_size_of(task->length);
     atomic_init(&job->told_ns, asked_ns);
     job->mount_id = task->mount_id;

@@ -161,11 +161,13 @@ TEST_F(Turns, WhatIsNotWantedAnyMoreEndsBeforeOthersBegin)
 TEST(Share, IsOfAUserOnAClient)
 {
     const uint64_t client = UINT64_C(7) << 32;
-    const uint64_t one = gfsi_worker_share(client | 1, true, 1000);
-    EXPECT_EQ(gfsi_worker_share(client | 2, true, 1000), one);
-    EXPECT_NE(gfsi_worker_share(client | 1, true, 1001), one);
-    EXPECT_NE(gfsi_worker_share((UINT64_C(8) << 32) | 1, true, 1000), one);
-    EXPECT_NE(gfsi_worker_share(client | 1, false, 0), gfsi_worker_share(client | 1, true, 0));
+    const uint64_t one = gfsi_worker_share(client | 1, 1, true, 1000);
+    EXPECT_EQ(gfsi_worker_share(client | 2, 1, true, 1000), one);
+    EXPECT_NE(gfsi_worker_share(client | 1, 1, true, 1001), one);
+    EXPECT_NE(gfsi_worker_share(client | 1, 2, true, 1000), one);
+    EXPECT_NE(gfsi_worker_share((UINT64_C(8) << 32) | 1, 1, true, 1000), one);
+    EXPECT_NE(gfsi_worker_share(client | 1, 1, false, 0),
+              gfsi_worker_share(client | 1, 1, true, 0));
 }
 
 } // namespace
