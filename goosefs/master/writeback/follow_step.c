@@ -102,7 +102,7 @@ static int delete (struct gfsi_master_job *job)
     if (rc == GFS_ENOENT && work->directory) {
         now.type = GFS_UFS_DIRECTORY;
     } else if (rc != 0) {
-        return rc == GFS_ENOENT ? 0 : rc;
+        return rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 0 : rc;
     }
 
     if (!work->directory) {

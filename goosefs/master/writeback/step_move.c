@@ -255,7 +255,8 @@ static int move_directory(struct gfsi_master_job *job)
 
     if (job->step->renames) {
         rc = gfs_ufs_rename(job->ufs, step->work.from, NULL, step->work.to, &step->err);
-        if (rc != GFS_EUNSUPPORTED && rc != GFS_ENOTEMPTY && rc != GFS_EEXIST) {
+        if (rc != GFS_EUNSUPPORTED && rc != GFS_ENOTEMPTY && rc != GFS_EEXIST &&
+            rc != GFS_ENOTDIR) {
             gfsi_master_directory_renamed(step);
             return rc;
         }

@@ -114,6 +114,8 @@ int gfsi_hdfs_exception(const char *url, const char *body, bool *not_active, str
     }
     if (strstr(text, "directory is not empty") != NULL) {
         rc = GFS_ENOTEMPTY; /* of a rename; its exception is that of any trouble */
+    } else if (rc == GFS_EPERM && strstr(text, "is not a directory)") != NULL) {
+        rc = GFS_ENOTDIR; /* the permission check finds a file on the way */
     } else if (strstr(text, "attributes provided was not found") != NULL) {
         rc = GFS_ENODATA;
     } else if (strstr(text, "XAttrs has been disabled") != NULL) {

@@ -16,6 +16,23 @@
 
 #include "local/local.h"
 
+/* The mount point of a volume that has gone is an empty directory. Deletes would succeed there, and the volume would cover the
+ * uploads when it returns. Linux tells since 5.8. */
+static bool has_lost_volume(const struct gfsi_local *local, int root)
+{
+    atomic_bool *was = (atomic_bool *)(uintptr_t)&local->was_mount_point;
+    struct statx st;
+
+    if (statx(root, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &st) < 0) {
+        return false;
+    }
+    if ((st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0) {
+        return atomic_load(was);
+    }
+    atomic_store(was, true);
+    return false;
+}
+
 int gfsi_local_open_how(const struct gfsi_local *local, const char *path, int flags,
                         uint64_t resolve, struct gfs_err *err)
 {
@@ -30,6 +47,9 @@ int gfsi_local_open_how(const struct gfsi_local *local, const char *path, int fl
         gfsi_ufs_open_beneath(local->allowed, below + strspn(below, "/"), O_PATH | O_DIRECTORY, 0);
     char dir[32];
 
+    if (root >= 0 && has_lost_volume(local, root)) {
+        return gfs_err_set(err, GFS_EUNAVAIL, "the volume at %s has been unmounted", local->root);
+    }
     snprintf(dir, sizeof(dir), "/proc/self/fd/%d", root);
 
     int fd = root < 0 ? root : gfsi_ufs_open_beneath(dir, path, flags, resolve);

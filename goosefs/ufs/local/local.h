@@ -12,6 +12,7 @@ struct gfsi_local {
     char *allowed; /* the directory below which it may lie; the operator's */
     uint32_t max_entries;
     atomic_bool cancelled;
+    atomic_bool was_mount_point; /* the root, at some time */
     struct gfsi_ufs_abilities abilities;
 };
 

@@ -282,9 +282,10 @@ static int request_range(struct gfsi_worker_store *store, struct gfsi_worker_wor
     gfs_metric_observe(store->metrics.fetch_seconds, gfs_clock_mono() - start);
     if (rc < 0) {
         gfs_metric_add(store->metrics.fetch_errors, 1);
-        return rc != GFS_ENOENT ? rc
-                                : gfs_err_set(&w->err, GFS_ECHANGED,
-                                              "%s: changed: it is not there any more", w->path);
+        return rc != GFS_ENOENT && rc != GFS_EISDIR && rc != GFS_ENOTDIR
+                   ? rc
+                   : gfs_err_set(&w->err, GFS_ECHANGED, "%s: changed: it is not there any more",
+                                 w->path);
     }
     gfs_metric_add(store->metrics.ufs_bytes, (int64_t)(to - from));
     return 0;

@@ -292,6 +292,27 @@ TEST_F(Conflict, a_new_directory_gives_way_to_somebody_elses_file)
     EXPECT_EQ(Content("x"), "somebody else's");
 }
 
+TEST_F(Conflict, a_renamed_directory_gives_way_to_somebody_elses_file)
+{
+    origin.Write("x", "somebody else's");
+    ASSERT_EQ(edit.Rename(dir, "full", dir, "x").code, 0);
+    ASSERT_TRUE(InTime([&] { return !OtherName("x").empty(); }));
+    const std::string other = OtherName("x");
+    EXPECT_TRUE(InTime([&] { return Content(other + "/file") == "x"; }));
+    EXPECT_EQ(Content("x"), "somebody else's");
+}
+
+TEST_F(Conflict, a_removed_file_is_gone_if_somebody_elses_file_has_replaced_its_directory)
+{
+    const uint64_t deep = Node("/m/full/deep");
+    Node("/m/full/deep/er");
+    fs::remove_all(origin.Sub("full/deep"));
+    origin.Write("full/deep", "somebody else's");
+    ASSERT_EQ(edit.Remove(deep, "er").code, 0);
+    EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("full/deep"), "somebody else's");
+}
+
 TEST_F(Conflict, a_new_directory_takes_the_place_of_a_file_where_the_mount_says_so)
 {
     Policy("overwrite");
