@@ -265,7 +265,8 @@ void gfsi_fuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_in
 /* ops_write.c, ops_change.c, ops_remove.c: for backends that can write. */
 extern const struct fuse_lowlevel_ops gfsi_fuse_write_ops;
 bool gfsi_fuse_handle_writes(uint64_t handle);
-uint64_t gfsi_fuse_handle_serial(uint64_t handle); /* later opens have higher ones */
+bool gfsi_fuse_handle_writes_pages(uint64_t handle); /* ... and uses the page cache */
+uint64_t gfsi_fuse_handle_serial(uint64_t handle);   /* later opens have higher ones */
 int gfsi_fuse_change_attr(struct gfs_fuse *fuse, uint64_t node,
                           const struct gfs_fuse_change *change);
 /* Others than size and date of a file that may be open here. */

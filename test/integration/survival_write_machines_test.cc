@@ -1,5 +1,21 @@
 // Files of a mount that other machines write, too.
+#include <atomic>
+#include <thread>
+
 #include "survival_write_fixture.h"
+
+namespace
+{
+
+void WriteAt(const std::string &path, int flags, const std::string &bytes, off_t offset = 0)
+{
+    const int fd = open(path.c_str(), O_WRONLY | O_CLOEXEC | flags, 0644);
+    ASSERT_GE(fd, 0) << strerror(errno);
+    ASSERT_EQ(pwrite(fd, bytes.data(), bytes.size(), offset), (ssize_t)bytes.size());
+    ASSERT_EQ(close(fd), 0);
+}
+
+} // namespace
 
 TEST_F(Writing, AFileThatChangedElsewhereIsAppendedTo)
 {
@@ -51,19 +67,64 @@ TEST_F(Writing, AReaderNeverGetsTwoVersionsThatAnotherMachineWroteInOne)
         const std::string old(5 << 20, 'a'), now(after, 'b');
         std::string got(old.size(), '\0');
         Put("a", old);
-        const int fd = Open("a", O_RDONLY);
+        const int fd = Open("a", after == 3000 ? O_RDWR : O_RDONLY);
         ASSERT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
         ASSERT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM), 0);
         ASSERT_EQ(pread(fd, got.data(), 4096, 0), 4096) << strerror(errno);
-        const int there = open((other + "/a").c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC);
-        ASSERT_GE(there, 0) << strerror(errno);
-        ASSERT_EQ(write(there, now.data(), now.size()), (ssize_t)now.size());
-        ASSERT_EQ(close(there), 0);
+        WriteAt(other + "/a", O_TRUNC, now);
         // The kernel has a page of the old version, and its length.
         EXPECT_EQ(pread(fd, got.data(), 4096, 1 << 20), -1) << got[0];
         EXPECT_EQ(errno, ESTALE);
         EXPECT_TRUE(Get("a") == now) << after;
         close(fd);
+    }
+    EXPECT_EQ(gfs_keeper_client_unmount(client_, "other", 0, in_seconds(60), nullptr), 0);
+}
+
+TEST_F(Writing, PagesThatWereReadWhileAnotherMachineWroteAreDroppedAtTheNextOpen)
+{
+    const std::string other = MountOther();
+    struct stat st = {};
+    char got[8];
+    Put("a", "head");
+    const int reader = Open("a", O_RDONLY);
+    const int there = open((other + "/a").c_str(), O_WRONLY | O_CLOEXEC);
+    ASSERT_EQ(pwrite(there, "tail", 4, 4), 4) << strerror(errno);
+    ASSERT_EQ(fsync(there), 0);
+    ASSERT_TRUE(eventually([&] { return fstat(reader, &st) == 0 && st.st_size == 8; }));
+    ASSERT_EQ(pread(reader, got, sizeof(got), 0), 8) << strerror(errno);
+    ASSERT_EQ(pwrite(there, "HEAD", 4, 0), 4);
+    ASSERT_EQ(close(there), 0);
+    EXPECT_EQ(Get("a"), "HEADtail");
+    close(reader);
+    EXPECT_EQ(gfs_keeper_client_unmount(client_, "other", 0, in_seconds(60), nullptr), 0);
+}
+
+// The kernel drops the pages only after it has got the answer to the first open.
+TEST_F(Writing, AllOfSeveralOpensAtOnceSeeAnotherMachinesEdit)
+{
+    const std::string other = MountOther();
+    constexpr off_t kLast = (32 << 20) - 1;
+    Put("a", std::string(kLast + 1, '-'));
+    for (char mark = 'a'; mark < 'i'; mark++) {
+        std::vector<std::thread> readers(4);
+        std::atomic<size_t> ready{0};
+        ASSERT_EQ(Get("a").size(), size_t{kLast + 1});
+        WriteAt(other + "/a", 0, std::string(1, mark), kLast);
+        for (std::thread &reader : readers) {
+            reader = std::thread([&] {
+                for (ready++; ready < readers.size(); std::this_thread::yield()) {
+                }
+                const int fd = Open("a", O_RDONLY);
+                char got = 0;
+                EXPECT_EQ(pread(fd, &got, 1, kLast), 1);
+                EXPECT_EQ(got, mark);
+                close(fd);
+            });
+        }
+        for (std::thread &reader : readers) {
+            reader.join();
+        }
     }
     EXPECT_EQ(gfs_keeper_client_unmount(client_, "other", 0, in_seconds(60), nullptr), 0);
 }

@@ -30,6 +30,29 @@ bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ver
     return inode != NULL && are(inode, version);
 }
 
+bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool same)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode == NULL) {
+        return same;
+    }
+    inode->pages_dropper = same ? inode->pages_dropper : serial;
+    /* Pages that are dropped during a write could come back without its bytes. */
+    return same && (inode->pages_dropper == 0 || inode->writer != NULL);
+}
+
+void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode != NULL && serial >= inode->pages_dropper) {
+        inode->pages_dropper = 0;
+    }
+}
+
 void gfsi_fuse_pages_written(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t offset,
                              size_t size)
 {
@@ -83,21 +106,22 @@ bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
     return true;
 }
 
-void gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+bool gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                             uint64_t length)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_inode *inode = gfsi_fuse_inode_get(t, node);
 
     if (inode == NULL) {
-        return;
+        return false;
     }
 
     const bool dropped = inode->pages_length != UINT64_MAX && inode->pages_length != length;
-    if (dropped && inode->pages_version != 0 && version > inode->pages_version) {
-        inode->pages_version = version;
-    }
+    const bool later = dropped && inode->pages_version != 0 && version > inode->pages_version;
+
+    inode->pages_version = later ? version : inode->pages_version;
     inode->pages_length = length;
+    return later;
 }
 
 static struct gfs_session_told *told_of(struct gfsi_fuse_inodes *t, uint64_t node)

@@ -12,6 +12,12 @@
  * others. */
 bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
+/* The kernel drops pages after it has got the answer to an open, and other opens go on meanwhile. So those drop them too, until
+ * one of these handles is used. Returns whether the open of this handle keeps the pages. */
+bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool same);
+/* A READ or RELEASE of the handle has come. */
+void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial);
+
 /* A write that fills only part of an uncached page leaves the page in the kernel's cache, but invalid. Readahead skips it, and
  * it costs a READ of its own later. This counts such pages. */
 void gfsi_fuse_pages_written(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t offset,
@@ -27,8 +33,8 @@ bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
                             uint64_t *out);
 
 /* The kernel gets this length, with this version. If it had another one it drops all pages, so those that follow are of
- * this version. `version` 0: of a writer here, so the kernel had that length already. */
-void gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+ * this version. `version` 0: of a writer here, so the kernel had that length already. True: the pages have got this version. */
+bool gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                             uint64_t length);
 
 /* The kernel has got attributes of this version. It appends where it believes the end to be, and does not ask. */
@@ -52,7 +58,7 @@ void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode 
  * that is killed then can't exit. */
 void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
                            const struct gfs_fuse_attr *from, uint64_t to);
-/* The pages have bytes of a failed write: the next open or lock drops them. */
+/* The pages may have bytes that the file has not, as after a failed write: the next open or lock drops them. */
 void gfsi_fuse_pages_refused(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* For an open on a read-only mount, where a node is one version: whether its pages are current. A version's bytes change until

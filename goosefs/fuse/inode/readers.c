@@ -198,6 +198,13 @@ static struct gfsi_fuse_file *add(struct gfsi_fuse_inodes *t, struct gfsi_fuse_i
         f->old = true; /* it may be longer now */
         f = NULL;
     }
+    /* The file may have been renamed, and only the new ticket has its path at the origin. */
+    if (f != NULL && t->writing != NULL && f->idle) {
+        void *former = f->file;
+
+        f->file = (*inout_spare)->file;
+        (*inout_spare)->file = former;
+    }
     if (f == NULL && t->n_files < GFSI_FILES_MAX) {
         f = GFS_TAKE_PTR(*inout_spare);
         f->inode = inode;

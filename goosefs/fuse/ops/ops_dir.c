@@ -76,12 +76,18 @@ static bool add_entry(struct filler *f, const char *name, const struct gfsi_fuse
     char *at = f->buf + f->used;
     size_t left = f->size - f->used;
     struct fuse_entry_param entry = {.ino = 0};
+    const size_t need = f->plus ? fuse_add_direntry_plus(f->req, NULL, 0, name, NULL, 0)
+                                : fuse_add_direntry(f->req, NULL, 0, name, NULL, 0);
 
+    if (need > left) {
+        return false;
+    }
     if (listed != NULL) {
         struct gfs_fuse_attr now = listed->attr;
 
-        gfsi_fuse_writer_overlay(&f->fuse->inodes, &now);
+        /* The overlay notes that the kernel has got these attributes. */
         if (f->plus && is_current(f, listed)) {
+            gfsi_fuse_writer_overlay(&f->fuse->inodes, &now);
             gfsi_fuse_entry_from_attr(f->fuse, &now, &entry);
             if (S_ISDIR(now.mode) && now.node != 0) {
                 entry.ino =
@@ -94,12 +100,8 @@ static bool add_entry(struct filler *f, const char *name, const struct gfsi_fuse
         /* "." and "..": entries without a look-up, which node 0 says to the kernel. */
         entry = (struct fuse_entry_param){.attr = {.st_ino = f->ino, .st_mode = S_IFDIR}};
     }
-    size_t need = f->plus ? fuse_add_direntry_plus(f->req, at, left, name, &entry, (off_t)next)
-                          : fuse_add_direntry(f->req, at, left, name, &entry.attr, (off_t)next);
-    if (need > left) {
-        return false;
-    }
-    f->used += need;
+    f->used += f->plus ? fuse_add_direntry_plus(f->req, at, left, name, &entry, (off_t)next)
+                       : fuse_add_direntry(f->req, at, left, name, &entry.attr, (off_t)next);
     f->next = next;
     return true;
 }

@@ -223,15 +223,22 @@ static int open_reader(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_
     fi->fh =
         gfsi_fuse_new_handle(gfsi_fuse_count_cached(fuse, node)) | (elsewhere ? 0 : ONE_VERSION);
     fi->direct_io = elsewhere || other_length ? 1 : 0;
-    fi->keep_cache =
-        gfsi_fuse_keeps_pages(fuse, node, attr.version & GFSI_VERSION_BITS, elsewhere) &&
-        (elsewhere || !gfsi_fuse_pages_take_partial(&fuse->inodes, node));
+
+    const bool same =
+        gfsi_fuse_keeps_pages(fuse, node, attr.version & GFSI_VERSION_BITS, elsewhere);
+
+    fi->keep_cache = elsewhere || (gfsi_fuse_pages_keep(&fuse->inodes, node,
+                                                        gfsi_fuse_handle_serial(fi->fh), same) &&
+                                   !gfsi_fuse_pages_take_partial(&fuse->inodes, node));
     gfsi_fuse_answer_is(0, attr.version, NULL);
     return 0;
 }
 
 static void close_handle(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
 {
+    if ((handle & ONE_VERSION) != 0 && fuse->config.backend.ops->writing != NULL) {
+        gfsi_fuse_pages_used(&fuse->inodes, node, gfsi_fuse_handle_serial(handle));
+    }
     if (fuse->config.backend.ops->writing != NULL && gfsi_fuse_handle_writes(handle)) {
         gfsi_fuse_release_writer(fuse, node);
     } else {
@@ -407,7 +414,12 @@ static uint64_t version_to_read(struct gfs_fuse *fuse, uint64_t node, uint64_t h
     if (fuse->config.backend.ops->writing == NULL) {
         return version_of(handle);
     }
-    return (handle & ONE_VERSION) != 0 ? gfsi_fuse_pages_version(&fuse->inodes, node) : 0;
+    if ((handle & ONE_VERSION) != 0) {
+        gfsi_fuse_pages_used(&fuse->inodes, node, gfsi_fuse_handle_serial(handle));
+    } else if (!gfsi_fuse_handle_writes_pages(handle)) {
+        return 0;
+    }
+    return gfsi_fuse_pages_version(&fuse->inodes, node);
 }
 
 /* False, without an answer: to be tried again. */

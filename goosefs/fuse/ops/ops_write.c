@@ -22,6 +22,11 @@ bool gfsi_fuse_handle_writes(uint64_t handle)
     return (handle & ~GFSI_VERSION_BITS) == GFSI_IO_WRITTEN;
 }
 
+bool gfsi_fuse_handle_writes_pages(uint64_t handle)
+{
+    return gfsi_fuse_handle_writes(handle) && (handle & UNCACHED) == 0;
+}
+
 /* ---- opening -------------------------------------------------------------------------------- */
 
 /* Only before a request has changed anything. A predecessor may have got further with it. */

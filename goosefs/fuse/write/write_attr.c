@@ -64,7 +64,10 @@ void gfsi_fuse_writer_told(struct gfsi_fuse_inodes *t, const struct gfs_fuse_att
 {
     if (t->writing != NULL && S_ISREG(attr->mode)) {
         gfsi_fuse_file_seen(t, attr->node, attr->version);
-        gfsi_fuse_pages_length(t, attr->node, attr->version, attr->size);
+        /* Its writer may change bytes that are read from now on, still as this version. */
+        if (gfsi_fuse_pages_length(t, attr->node, attr->version, attr->size) && attr->open) {
+            gfsi_fuse_pages_refused(t, attr->node);
+        }
         /* Whoever writes it may make it longer, still as this version. If that is this machine, what was told holds. */
         if (!attr->open) {
             gfsi_fuse_pages_told(t, attr->node, attr->version);

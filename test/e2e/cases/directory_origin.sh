@@ -16,17 +16,23 @@ mkdir "$ORIGIN"/{a,b}
 for name in a/x b/x checkpoint gone; do
     echo old >"$ORIGIN/$name"
 done
+echo one >"$ORIGIN/first"
+echo two >"$ORIGIN/second"
+touch -r "$ORIGIN/first" "$ORIGIN/second" # so both have the same version
 expect "a writable data set" goosefs up --detach --writable "file://$ORIGIN" "$MNT"
 
 # The client keeps the tickets of these opens, which have the former paths.
 : <"$MNT/a/x"
 : <"$MNT/b/x"
+: <"$MNT/first"
+mv "$MNT/first" "$MNT/third"
+mv "$MNT/second" "$MNT/first"
 mv "$MNT/a/x" "$MNT/a/y"
 mkdir "$MNT/a/x"
 mv "$MNT/b" "$MNT/c"
 echo new >"$MNT/b"
 expect "the renames at the origin" goosefs fs persist /
-expect "both renamed files" test "$(cat "$MNT/a/y" "$MNT/c/x")" = $'old\nold'
+expect "the renamed files" test "$(cat "$MNT"/{a/y,c/x,third})" = $'old\nold\none'
 
 mount --move "$ORIGIN" "$AWAY"
 echo new >"$MNT/checkpoint"
