@@ -112,13 +112,14 @@ static void end_steps(struct gfsi_master_follow *f)
 
 /* ---- the begin of steps --------------------------------------------------------------------- */
 
-/* A worker that lives and has the file; after a failure, another one. */
+/* A worker that lives and has the file; after a failure, another one, unless the origin's object was in the way. */
 static bool find_worker(struct gfsi_master_follow *f, struct gfsi_master_step *step)
 {
     const struct gfsi_master_work *work = &step->work;
+    const size_t first = step->failures - (step->looks && step->failures > 0 ? 1 : 0);
 
     for (size_t i = 0; i < work->n_workers; i++) {
-        step->worker = work->workers[(i + step->failures) % work->n_workers];
+        step->worker = work->workers[(first + i) % work->n_workers];
         if (gfsi_master_placement_is_live(f->m->placement, step->worker, gfsi_master_now_ms())) {
             return true;
         }

@@ -128,6 +128,7 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         step->damaged = known->work.writer == work->writer ? known->damaged : 0;
         step->losses = known->work.writer == work->writer ? known->losses : 0;
         step->told = known->told && before.failures > 0;
+        step->last_resort = known->last_resort;
         gfsi_master_steps_remove(f, known);
     }
 
@@ -151,7 +152,7 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     step->mount_id = mount->id;
     step->work = *work;
     step->failures = before.failures;
-    step->last_resort = before.failures >= CHOOSY_TRIES || step->looks ||
+    step->last_resort = before.failures >= CHOOSY_TRIES || (step->looks && step->last_resort) ||
                         before.rc == GFS_EUNKNOWN || before.rc == GFS_ESTALE ||
                         before.rc == GFS_ECORRUPT;
     gfsi_master_steps_add(f, step);

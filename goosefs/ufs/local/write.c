@@ -280,10 +280,19 @@ static int publish(struct gfsi_local *local, const struct gfs_ufs_target *target
     if (now > 0) {
         memcpy(version, there, sizeof(there));
     }
-    if (now != 0) {
+    if (now < 0) {
         return now;
     }
-    return rc < 0 || fsync(dir) < 0 ? fail(local, target->path, errno, err) : 0;
+    return (now == 0 && rc < 0) || fsync(dir) < 0 ? fail(local, target->path, errno, err) : now;
+}
+
+/* For a repeat: the first attempt may have ended between its rename and the directory's fsync. */
+static int sync_name(const struct gfsi_local *local, const char *path, struct gfs_err *err)
+{
+    const char *name = NULL;
+    int dir gfs_auto_fd = gfsi_local_parent(local, path, false, &name, err);
+
+    return dir < 0 ? dir : fsync(dir) < 0 ? fail(local, path, errno, err) : 0;
 }
 
 static int local_put_link(void *mount, const struct gfs_ufs_target *target, const char *text,
@@ -297,7 +306,7 @@ static int local_put_link(void *mount, const struct gfs_ufs_target *target, cons
         return GFS_EUNSUPPORTED;
     }
     if (gfsi_local_has_link(local, target->path, text, version)) {
-        return 0; /* a repeat */
+        return sync_name(local, target->path, err);
     }
 
     int rc = check(local, target, version, err);
@@ -341,7 +350,7 @@ static int local_put(void *mount, const struct gfs_ufs_target *target,
     int rc = check(local, target, version, err);
 
     if (rc != 0) {
-        return rc < 0 ? rc : 0;
+        return rc < 0 ? rc : sync_name(local, target->path, err);
     }
 
     int dir gfs_auto_fd = gfsi_local_parent(local, target->path, true, &name, err);

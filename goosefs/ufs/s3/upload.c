@@ -281,6 +281,7 @@ int gfsi_s3_upload_finish(struct gfsi_s3 *s3, const struct gfsi_s3_change *objec
     for (size_t i = 0; i < count; i++) {
         size += parts[i].size;
     }
+    change.size = size;
     change.action = GFSI_S3_COMPLETE;
     change.id = u.id[0] != '\0' ? u.id : NULL;
     change.request = (struct gfsi_s3_request){
@@ -300,8 +301,7 @@ int gfsi_s3_upload_complete(void *mount, const struct gfs_ufs_target *target, co
                             const struct gfs_ufs_part *parts, size_t count,
                             char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
-    const struct gfsi_s3_change object = {
-        .path = target->path, .replaces = target->replaces, .size = GFS_UFS_SIZE_ANY};
+    const struct gfsi_s3_change object = {.path = target->path, .replaces = target->replaces};
     struct gfsi_s3_reply reply;
     int rc = gfsi_s3_upload_finish(mount, &object, upload, parts, count, &reply, err);
 

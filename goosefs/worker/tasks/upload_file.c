@@ -50,6 +50,13 @@ static int note_upload(struct gfsi_worker_upload_job *job, const char *upload, s
     return gfsi_worker_written_note(file, false, err);
 }
 
+static void abort_upload(const struct gfsi_worker_upload_job *job)
+{
+    if (job->upload[0] != '\0') {
+        gfs_ufs_upload_abort(job->ufs, job->what->target.path, job->upload, NULL);
+    }
+}
+
 static int choose_part(const struct gfsi_worker_upload_job *job,
                        const struct gfs_ufs_write_limits *limits, uint64_t *out,
                        struct gfs_err *err)
@@ -243,6 +250,11 @@ static int resume(struct gfsi_worker_upload_job *job, uint64_t part_size, char *
     int rc =
         gfs_ufs_upload_parts(job->ufs, job->what->target.path, job->upload, &there, &n_there, err);
 
+    /* A store or a key may allow an upload, but not the listing of its parts. */
+    if (rc == GFS_EPERM || rc == GFS_EUNSUPPORTED || rc == GFS_EINVAL || rc == GFS_EPROTO) {
+        abort_upload(job);
+        rc = GFS_ENOENT;
+    }
     if (rc == GFS_ENOENT) {
         return find_completed(job, version, err);
     }
@@ -267,11 +279,21 @@ static bool take_others(struct gfsi_worker_upload_job *job, bool same)
     return true;
 }
 
+/* Another worker would go on with damaged parts. A spilled file has to be downloaded for this, so only doubt is a reason. */
+static int check_first(const struct gfsi_worker_upload_job *job, struct gfs_err *err)
+{
+    struct gfsi_worker_upload_range all = {.job = job, .length = job->what->length};
+    const int rc =
+        job->in_doubt || job->file->spill == NULL ? gfsi_worker_upload_check_range(&all, err) : 0;
+
+    free(all.window.data);
+    return rc;
+}
+
 static int upload_parts(struct gfsi_worker_upload_job *job, uint64_t part_size, char *version,
                         struct gfs_err *err)
 {
     const struct gfs_ufs_target *target = &job->what->target;
-    int rc = GFS_ENOENT;
 
     job->key = gfs_hash_text(gfs_hash_text(GFS_HASH_INIT, target->path), "/");
     job->key = gfs_hash_text(job->key, target->id);
@@ -284,10 +306,14 @@ static int upload_parts(struct gfsi_worker_upload_job *job, uint64_t part_size, 
     snprintf(job->upload, sizeof(job->upload), "%s", job->file->upload);
     pthread_mutex_unlock(&job->file->io);
     same = take_others(job, same);
-    if (job->upload[0] != '\0' && same) {
+
+    int rc = check_first(job, err);
+
+    if (rc == 0 && job->upload[0] != '\0' && same) {
         rc = resume(job, part_size, version, err);
-    } else if (job->upload[0] != '\0') { /* of bytes or a name of before */
-        gfs_ufs_upload_abort(job->ufs, target->path, job->upload, NULL);
+    } else if (rc == 0) {
+        abort_upload(job); /* of bytes or a name of before */
+        rc = GFS_ENOENT;
     }
     if (rc == GFS_ENOENT) {
         rc = gfs_ufs_upload_begin(job->ufs, target, job->upload, err);
@@ -298,7 +324,7 @@ static int upload_parts(struct gfsi_worker_upload_job *job, uint64_t part_size, 
         rc = rc == 0 ? send_parts(job, part_size, NULL, 0, version, err) : rc;
     }
     if (rc == GFS_ECORRUPT || rc == GFS_EABORTED) { /* it can't be completed any more */
-        gfs_ufs_upload_abort(job->ufs, target->path, job->upload, NULL);
+        abort_upload(job);
         note_upload(job, "", NULL);
     }
     if (rc == 0 && note_upload(job, "", NULL) < 0) {
@@ -387,10 +413,7 @@ static int upload(struct gfsi_worker_upload_job *job, char *version, struct gfs_
         gfsi_worker_written_serve(job->file, job->what->version_id);
     }
     if (limits.parts_max > 0 && job->what->length > part_size) {
-        /* Another worker would go on with damaged parts. */
-        rc = job->in_doubt ? gfsi_worker_upload_check_range(&all, err) : 0;
-        free(all.window.data);
-        return rc < 0 ? rc : upload_parts(job, part_size, version, err);
+        return upload_parts(job, part_size, version, err);
     }
     if (job->what->upload != NULL && *job->what->upload != '\0') { /* of more bytes */
         gfs_ufs_upload_abort(job->ufs, job->what->target.path, job->what->upload, NULL);

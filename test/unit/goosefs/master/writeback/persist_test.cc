@@ -251,6 +251,21 @@ TEST_F(Copies, a_rebooted_worker_may_pass_an_upload_on_unless_the_other_one_has)
     EXPECT_FALSE(answer(stays, GFS_EUNKNOWN)) << "the other worker keeps failing";
 }
 
+TEST_F(Copies, a_conflict_does_not_make_a_rebooted_worker_the_last_resort)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
+    std::vector<Task> tasks;
+    for (int attempt = 0; attempt < 2; attempt++) {
+        ASSERT_TRUE(Eventually([&] {
+            Jump(1000);
+            EXPECT_TRUE(Tasks(lost).empty());
+            return !(tasks = Tasks(stays)).empty();
+        }));
+        EXPECT_TRUE(tasks[0].has_other);
+        Report(tasks[0], "", GFS_ECHANGED);
+    }
+}
+
 TEST_F(Copies, a_copy_that_has_failed_its_checksum_is_not_replicated)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@
 
 #include <gfs/ufs/write.h>
 
+#include "support/syscalls.h"
 #include "support/temp_dir.h"
 #include "unit/goosefs/ufs/mounted.h"
 
@@ -507,6 +509,18 @@ TEST_F(LocalUfs, AFileThatOthersChangedIsNoRepeat)
     Write("f", "changed");
     EXPECT_EQ(GFS_ENOENT, gfs_ufs_maker(ufs_, "f", maker, nullptr, &err_));
     EXPECT_EQ(GFS_EEXIST, gfs_ufs_put(ufs_, &target, &nothing, nullptr, &err_));
+}
+
+TEST_F(LocalUfs, ARepeatSyncsTheName)
+{
+    gfs_ufs_source nothing = {0, nullptr, nullptr, nullptr};
+    gfs_ufs_target target = {"f", GFS_UFS_NO_OBJECT, "write-1", nullptr};
+
+    ASSERT_EQ(0, gfs_ufs_put(ufs_, &target, &nothing, nullptr, &err_)) << err_.text;
+    std::thread([&] {
+        ASSERT_TRUE(FailSyscall(SYS_fsync, EIO));
+        EXPECT_EQ(GFS_EIO, gfs_ufs_put(ufs_, &target, &nothing, nullptr, &err_));
+    }).join();
 }
 
 TEST_F(LocalUfs, AFileThatIsReplacedKeepsItsPermissions)

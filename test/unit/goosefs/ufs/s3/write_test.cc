@@ -205,7 +205,7 @@ TEST_F(S3Write, ACompletionThatWasCarriedOutIsKnownByItsId)
         return request.method == "HEAD"
                    ? FakeServer::Answer(
                          "200 OK", "ETag: \"v-1\"\r\nx-amz-meta-goosefs-write: " + maker + "\r\n",
-                         "")
+                         "hello")
                    : Refusal("404 Not Found", "NoSuchUpload");
     };
     Open();

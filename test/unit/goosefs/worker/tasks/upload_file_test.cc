@@ -27,6 +27,7 @@ struct Bucket {
     int fail_part = 0;        // its connection breaks
     bool forget = false;      // the answer to a completion is lost
     bool hides_parts = false; // their listing says that there is no upload
+    bool lists_parts = true;  // the key may
     int parts_received = 0;
 
     std::string Answer(const FakeRequest &r)
@@ -52,6 +53,10 @@ struct Bucket {
         if (!open || (r.method == "GET" && hides_parts)) {
             return FakeServer::Answer("404 Not Found", "",
                                       "<Error><Code>NoSuchUpload</Code></Error>");
+        }
+        if (r.method == "GET" && !lists_parts) {
+            return FakeServer::Answer("403 Forbidden", "",
+                                      "<Error><Code>AccessDenied</Code></Error>");
         }
         if (r.method == "PUT") {
             int number = atoi(r.path.c_str() + r.path.find("partNumber=") + 11);
@@ -80,6 +85,7 @@ struct Bucket {
             open = false;
             return FakeServer::Answer("204 No Content", "", "");
         }
+        object.clear();
         for (const auto &p : parts) {
             object += p.second;
         }
@@ -384,6 +390,38 @@ TEST_F(WrittenUpload, an_upload_whose_parts_are_not_listed_is_begun_anew_and_not
     EXPECT_TRUE(bucket_.object == data);
 }
 
+TEST_F(WrittenUpload, a_key_that_may_not_list_parts_begins_the_upload_anew)
+{
+    OpenBucket();
+    Write(Random(6 * kMiB));
+    bucket_.fail_part = 2;
+    EXPECT_NE(0, Upload());
+    bucket_.fail_part = 0;
+    bucket_.lists_parts = false;
+    ASSERT_EQ(0, Upload()) << err_.text;
+    EXPECT_TRUE(bucket_.object == data_);
+}
+
+TEST_F(WrittenUpload, an_object_with_the_id_of_the_write_and_another_length_is_no_success)
+{
+    OpenBucket();
+    Write(Random(6 * kMiB));
+    bucket_.forget = true;
+    EXPECT_NE(0, Upload(GFS_UFS_NO_OBJECT));
+    bucket_.forget = false;
+    bucket_.object.resize(kMiB);
+    EXPECT_EQ(GFS_EEXIST, Upload(GFS_UFS_NO_OBJECT));
+}
+
+TEST_F(WrittenUpload, a_damaged_copy_leaves_no_part_for_another_worker_to_complete)
+{
+    OpenBucket();
+    Write(Random(12 * kMiB));
+    Damage();
+    EXPECT_EQ(GFS_ECORRUPT, Upload());
+    EXPECT_EQ(0, bucket_.parts_received);
+}
+
 TEST_F(WrittenUpload, another_writer_begins_the_upload_anew)
 {
     OpenBucket();
@@ -474,8 +512,9 @@ TEST_F(WrittenUpload, InPartsMakesNoObjectWhenTheMastersDoNotWantItAnyMore)
     OpenBucket();
     Write(Random(11 * kMiB));
     wanted_ = WantsFew;
-    pieces_ = 20;
+    pieces_ = 11 * 16 + 20; // the checksum is verified first, in pieces of 64 KiB
     EXPECT_EQ(Upload(), GFS_ECANCELLED);
+    EXPECT_TRUE(bucket_.open);
     EXPECT_EQ(bucket_.object, "");
 }
 
