@@ -108,45 +108,52 @@ static int fail(struct gfsi_worker_written_file *file, int errnum, struct gfs_er
     return gfs_err_set_errno(err, errnum, "%s", path);
 }
 
-int gfsi_worker_written_sync_data(struct gfsi_worker_written_file *file, int fd,
-                                  struct gfs_err *err)
+/* Under `io`. The next process has to know, too. */
+static int fail_and_record(struct gfsi_worker_written_file *file, int errnum, struct gfs_err *err)
 {
-    const int rc = fdatasync(fd) == 0 ? 0 : fail(file, errno, err);
+    const int rc = fail(file, errnum, err);
 
-    if (rc < 0) {
-        (void)gfsi_worker_written_note(file, false, NULL);
-    }
+    (void)gfsi_worker_written_note(file, false, NULL);
     return rc;
 }
 
-static int fail_unlocked(struct gfsi_worker_written_file *file, int errnum, struct gfs_err *err)
+int gfsi_worker_written_sync_data(struct gfsi_worker_written_file *file, int fd,
+                                  struct gfs_err *err)
 {
-    const int rc = fail(file, errnum, err);
+    return fdatasync(fd) == 0 ? 0 : fail_and_record(file, errno, err);
+}
+
+int gfsi_worker_written_sync_unlocked(struct gfsi_worker_written_file *file, int fd,
+                                      struct gfs_err *err)
+{
+    if (fdatasync(fd) == 0) {
+        return 0;
+    }
+
+    const int rc = fail(file, errno, err);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 
     (void)gfsi_worker_written_note(file, false, NULL);
     return rc;
 }
 
-int gfsi_worker_written_sync_unlocked(struct gfsi_worker_written_file *file, int fd,
-                                      struct gfs_err *err)
-{
-    return fdatasync(fd) == 0 ? 0 : fail_unlocked(file, errno, err);
-}
-
 int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd,
                                    struct gfs_err *err)
 {
-    /* The kernel reports an error of any page, and waits only for those in the range. */
-    const bool lost = sync_file_range(fd, 0, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
-                      (errno == EIO || errno == ENOSPC);
-
     pthread_mutex_lock(&file->object.store->mutex);
 
     struct gfsi_worker_written_file *owner = last_successor(file);
 
     pthread_mutex_unlock(&file->object.store->mutex);
-    return lost || atomic_load(&owner->failed) ? fail_unlocked(owner, EIO, err) : 0;
+
+    /* The kernel reports an error of any page, and only once: with `io`, a concurrent flush finds the file failed. */
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&owner->io);
+
+    if (sync_file_range(fd, 0, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
+        (errno == EIO || errno == ENOSPC)) {
+        return fail_and_record(owner, errno, err);
+    }
+    return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
 }
 
 int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
@@ -301,8 +308,10 @@ int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 
+    if (atomic_load(&file->failed)) { /* another thread may have got the kernel's error */
+        return fail_and_record(file, EIO, err);
+    }
     if (rc < 0) {
-        gfsi_worker_written_note(file, false, NULL); /* the next process has to know, too */
         return rc;
     }
     file->named = true;
