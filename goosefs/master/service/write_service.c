@@ -18,6 +18,7 @@
 #include <gfs/ticket/change_log.h>
 
 #include "namespace/holes_priv.h"
+#include "quorum/transport_priv.h"
 #include "writeback/decommission_priv.h"
 #include "writeback/follow_priv.h"
 #include "writeback/orphans_priv.h"
@@ -313,7 +314,7 @@ static int offer_inheritance(struct gfsi_master_request *r, const struct gfsi_ma
                                             .label = encoded};
 
     if (inode->length <= COPIED_MAX || (inode->flags & GFSI_OWN) == 0 ||
-        !gfsi_master_all_apply_batches(r->m, r->view) ||
+        gfsi_master_transport_has_older(r->m->transport) ||
         gfsi_master_follow_needs_copy(r->m->follow, inode) ||
         gfsi_master_label_make(r->m, r->view, inode, ticket.file_id, 0, &label, path) != 0) {
         return 0;
@@ -490,6 +491,23 @@ static int begin_open(struct gfsi_master_request *r, struct gfs_err *err)
                : rc;
 }
 
+/* For the client whose writer has the file. If entries that `quorum found` has lost have closed it, its version is cached,
+ * and must not get other bytes. So such a writer is ended, once a worker has said how much it has. */
+static int open_again(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                      const struct gfsi_master_writer *writer, struct gfs_err *err)
+{
+    const Goosefs__V1__OpenWriteRequest *q = (const Goosefs__V1__OpenWriteRequest *)r->message;
+
+    if (writer->host != 0 || r->edited ||
+        !gfsi_master_timeline_predates_group(r->m, r->view, inode->node)) {
+        return reply_open(r, inode, NULL, err);
+    }
+
+    return q->truncate || writer->n_has > 0 || is_silent(writer)
+               ? end_writer(r, inode, writer, err)
+               : gfs_err_set(err, GFS_EBUSY, "no worker has reported the file's length yet");
+}
+
 int gfsi_master_run_open_write(struct gfsi_master_request *r, struct gfs_err *err)
 {
     const Goosefs__V1__OpenWriteRequest *q = (const Goosefs__V1__OpenWriteRequest *)r->message;
@@ -523,13 +541,7 @@ int gfsi_master_run_open_write(struct gfsi_master_request *r, struct gfs_err *er
     rc = rc != 0 ? rc : gfsi_master_write_check_caller(r, &writer.at, err);
     if (rc != 0 || gfsi_master_write_is_of(&writer.at, q->client, q->proof) ||
         (writer.at.writer >> 32 == q->client && gfsi_master_write_is_sdk(r, &writer.at))) {
-        /* If lost entries have closed the file, its version is cached, and must not get other bytes. */
-        const bool in_doubt = rc == 0 && writer.host == 0 && !r->edited &&
-                              gfsi_master_timeline_predates_group(r->m, r->view, inode.node);
-
-        return rc != 0    ? rc
-               : in_doubt ? end_writer(r, &inode, &writer, err)
-                          : reply_open(r, &inode, NULL, err);
+        return rc != 0 ? rc : open_again(r, &inode, &writer, err);
     }
 
     return is_silent(&writer) || (q->truncate && is_away(r, &writer))

@@ -23,7 +23,7 @@ bool gfsi_master_timeline_includes(struct gfsi_master_view *view, uint64_t timel
                                    uint64_t index);
 
 /* Whether an inode id or node may be from before `quorum found`. Entries that are lost may then have ended the writer or
- * delegation that has this number. Also true for the new group's numbers until its first timeline begins. */
+ * delegation that has this number. Also true for numbers that the new group gave out before its first timeline. */
 bool gfsi_master_timeline_predates_group(const struct gfs_master *m, struct gfsi_master_view *view,
                                          uint64_t number);
 

@@ -180,8 +180,8 @@ static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms, bool hears
     }
 
     const bool all = w->reported + 1 == 1u << w->delegation.n_workers;
-    const bool damaged =
-        w->sound_length < w->delegation.applied || (w->sound_length == 0 && w->has_doubt);
+    /* Deferred records reach the journal first, so a log may be shorter than `applied` and yet whole. */
+    const bool damaged = w->sound_length == 0 && (w->has_doubt || w->delegation.applied > 0);
 
     /* A worker that has yet to answer may have the whole log. */
     return now_ms - w->fenced_ms >= (damaged && !all ? GIVE_UP_MS : FENCED_MS) ||

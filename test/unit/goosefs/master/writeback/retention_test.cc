@@ -225,31 +225,32 @@ class RetentionWithThree : public Retention
     RetentionWithThree() : Retention(3)
     {
     }
+    void SetPeersOlder(bool older)
+    {
+        for (int i = 1; i <= 3; i++) {
+            gfs_test_set_peers_older(cluster.Master(i), older);
+        }
+    }
 };
 
 // A leader of c1dc7b61 could never confirm the new file to its heirs.
-TEST_F(RetentionWithThree, no_file_is_inherited_while_a_master_may_be_of_an_earlier_release)
+TEST_F(RetentionWithThree, no_file_is_inherited_while_a_master_is_of_an_earlier_release)
 {
-    const auto start = [this](int i) {
-        return cluster.Start(i, [](gfs_master_opts &o) { o.worker_timeout_ms = 10000; });
-    };
-    for (int i = 1; i <= 3; i++) {
-        cluster.Stop(i, 0);
-    }
-    ASSERT_EQ(start(1), 0);
-    ASSERT_EQ(start(2), 0);
-
     const uint64_t writer = WriteAhead("x", false), inode = held[writer].inode;
-    const auto heirs = [&] {
-        const Reply opened = edit.OpenWrite(inode, 7);
-        return opened.code == 0 ? int(opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs)
-                                : -1;
-    };
     ASSERT_EQ(edit.WriteProgress(inode, writer, {.length = 1 << 20, .closes = true}).code, 0);
-    EXPECT_EQ(heirs(), 0);
+    for (const bool older : {true, false}) {
+        SetPeersOlder(older);
+        const Reply opened = edit.OpenWrite(inode, 7);
+        ASSERT_EQ(opened.code, 0) << opened.text;
+        EXPECT_EQ(opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs, older ? 0u : 1u);
+    }
+}
 
-    ASSERT_EQ(start(3), 0);
-    EXPECT_TRUE(Eventually([&] { return heirs() == 1; }));
+TEST_F(RetentionWithThree, no_file_is_spilled_while_a_master_is_of_an_earlier_release)
+{
+    EXPECT_EQ(held[WriteAhead("x", false)].label.flags & GFS_LABEL_KEPT, 0u);
+    SetPeersOlder(true);
+    EXPECT_EQ(held[WriteAhead("y", false)].label.flags & GFS_LABEL_KEPT, GFS_LABEL_KEPT);
 }
 
 TEST_F(Retention, the_label_of_an_open_file_says_whether_it_may_be_spilled)
