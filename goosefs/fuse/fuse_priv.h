@@ -226,6 +226,9 @@ int gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t len
 /* Count as a notification in flight: around a reply that notifications must follow. */
 void gfsi_fuse_notify_hold(struct gfs_fuse *fuse);
 void gfsi_fuse_notify_release(struct gfs_fuse *fuse);
+/* Whether a notification after a WRITE's reply must be left out. The program's next WRITE may hold the page that it waits for,
+ * and so on, until no thread is left to answer that WRITE. */
+bool gfsi_fuse_notify_is_crowded(const struct gfs_fuse *fuse);
 unsigned gfsi_fuse_notify_in_flight(const struct gfs_fuse *fuse);
 /* True: none is in flight, and later ones never return, so the process must end now. */
 bool gfsi_fuse_notify_stop_if_idle(struct gfs_fuse *fuse);

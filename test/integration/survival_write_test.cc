@@ -400,6 +400,27 @@ TEST_F(Writing, ARemovedFileGoesWithItsLastHandleThoughTheClientIsKilledMeanwhil
     }
 }
 
+// Each append then needs a correction of the kernel's pages, which must not use up the client's threads either.
+TEST_F(Writing, AnAppendBesideATruncatingOpenLeavesNoZeros)
+{
+    const int log = Open("a", O_WRONLY | O_CREAT | O_APPEND);
+    for (int round = 0; round < 100 && !HasFailure(); round++) {
+        std::atomic<int> lines{0};
+        std::thread appender([&] {
+            for (; lines < 400; lines++) {
+                EXPECT_EQ(write(log, "line\n", 5), 5) << strerror(errno);
+            }
+        });
+        while (lines < 10) {
+            std::this_thread::yield();
+        }
+        close(Open("a", O_WRONLY | O_TRUNC));
+        appender.join();
+        EXPECT_TRUE(eventually([&] { return Get("a").find('\0') == std::string::npos; })) << round;
+    }
+    close(log);
+}
+
 // The masters know the length only when the file is synced or closed.
 TEST_F(Writing, AnOpenFileKeepsItsLengthWhenItsClientIsKilled)
 {

@@ -49,6 +49,11 @@ int gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t len
     return rc;
 }
 
+bool gfsi_fuse_notify_is_crowded(const struct gfs_fuse *fuse)
+{
+    return gfsi_fuse_notify_in_flight(fuse) >= GFS_FUSE_THREADS_MAX / 4;
+}
+
 unsigned gfsi_fuse_notify_in_flight(const struct gfs_fuse *fuse)
 {
     return atomic_load(&fuse->notifying) & ~STOPPED;

@@ -1,18 +1,25 @@
 #include "inode/opens.h"
 
-/* The node's entry, or NULL and in *out_free a free one of its bucket, or NULL. */
+/* On a writable mount, a file without an entry is not spared by unlink. There the keeper looks for no entry, so they may lie
+ * behind a full bucket. */
+#define PLACES_WRITABLE (16 * GFS_SESSION_OPENS_BUCKET)
+
+/* The node's entry, or NULL and in *out_free the first free place that it may have, or NULL. */
 static struct gfs_session_open *find(const struct gfsi_fuse_inodes *t, uint64_t node,
                                      struct gfs_session_open **out_free)
 {
-    struct gfs_session_open *at = &t->opens[gfs_session_bucket(node)];
+    const size_t first = gfs_session_bucket(node);
+    const size_t places = t->writing != NULL ? PLACES_WRITABLE : GFS_SESSION_OPENS_BUCKET;
 
     *out_free = NULL;
-    for (int i = 0; i < GFS_SESSION_OPENS_BUCKET; i++) {
-        if (at[i].ino == node) {
-            return &at[i];
+    for (size_t i = 0; i < places; i++) {
+        struct gfs_session_open *at = &t->opens[(first + i) % GFS_SESSION_OPENS_MAX];
+
+        if (at->ino == node) {
+            return at;
         }
-        if (at[i].ino == 0 && *out_free == NULL) {
-            *out_free = &at[i];
+        if (at->ino == 0 && *out_free == NULL) {
+            *out_free = at;
         }
     }
     return NULL;

@@ -79,7 +79,11 @@ static void refresh(struct gfs_fuse *fuse, uint64_t node, bool granted)
 
     if (w != NULL) {
         gfsi_fuse_writer_put(&fuse->inodes, w);
-        return; /* nobody else writes the file */
+        /* Nobody else writes the file now, but the lock's former holder may have done so until a moment ago. */
+        if (granted) {
+            gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
+        }
+        return;
     }
 
     const struct gfs_fuse_backend *b = &fuse->config.backend;
@@ -222,6 +226,7 @@ void gfsi_fuse_locks_exchange(struct gfsi_fuse_locks *l, uint64_t node,
     pthread_mutex_unlock(&l->mutex);
     if (had) {
         former.type = GFS_FUSE_UNLOCK;
+        former.again = true; /* a resent request must not take its result for a grant */
         gfsi_fuse_locks_ask(l, node, &former, &by);
     }
 }

@@ -130,6 +130,9 @@ void gfsi_fuse_unlock_closed(struct gfs_fuse *fuse, fuse_ino_t node,
 {
     if (fuse->locks != NULL && gfsi_fuse_locks_maybe(fuse->locks, node)) {
         unlock_all(fuse, node, fi->lock_owner, false);
+    }
+    /* Also without a lock: this handle's RELEASE would end the locks that the owner takes through another one. */
+    if (fuse->locks != NULL) {
         gfsi_fuse_lock_owners_remove(&fuse->lock_owners, node, fi->lock_owner);
     }
 }

@@ -23,6 +23,10 @@ bool gfsi_fuse_remove_hidden(struct gfs_fuse *fuse, uint64_t node, uint64_t dir,
         return false;
     }
 
+    /* A resent RELEASE may have fewer unlocks before this, and must not get an unlock's operation id here. */
+    if (gfsi_fuse_worker_self() != NULL) {
+        gfsi_fuse_worker_self()->changes |= UINT32_C(1) << 20;
+    }
     gfs_name_hidden(node, hidden);
     int rc = fuse->inodes.writing->remove(fuse->config.backend.ctx, dir, hidden, false);
     if (rc == GFS_ENOENT || rc == GFS_ESTALE) { /* an rmdir may have just moved it to the root */

@@ -173,7 +173,7 @@ void gfsi_fuse_release_writer(struct gfs_fuse *fuse, uint64_t node)
 
 /* Whether the kernel has to find out how long the file is before it is opened to append. It takes ESTALE for a reason to look
  * the path up again, and comes back once. If the file has changed elsewhere by then, too, the first write finds the end
- * (find_end), and whoever asks where that is before gets the present length. */
+ * itself, and whoever asks where that is before gets the present length. */
 static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t version, int flags)
 {
     if (version == 0 || (flags & (O_APPEND | O_TRUNC)) != O_APPEND ||
@@ -220,14 +220,14 @@ static bool has_bytes(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const c
     return has;
 }
 
-/* Where to append. The kernel does so where it believes the end to be, and does not ask: another machine may have written
+/* Where to repeat an append. The kernel's `offset` is where it believes the end to be, but another machine may have written
  * since this one had a writer. What a killed predecessor has appended already gets the same place again. */
 static uint64_t find_end(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
                          size_t size, uint64_t offset)
 {
     const uint64_t end = size_of(fuse, w);
 
-    if (end == offset || size == 0 || !gfsi_fuse_worker_self()->again) {
+    if (end == offset || size == 0) {
         return end;
     }
     if (end > offset && end - offset <= size && has_bytes(fuse, w, buf, end - offset, offset)) {
@@ -243,6 +243,12 @@ static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, 
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
 
+    if (gfsi_fuse_notify_is_crowded(fuse)) {
+        gfsi_fuse_pages_refused(&fuse->inodes, node);
+        fuse_reply_write(req, size);
+        gfsi_fuse_notify_drop_attributes(fuse, node); /* another size drops the pages, too */
+        return;
+    }
     gfsi_fuse_notify_hold(fuse);
     fuse_reply_write(req, size);
     gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
@@ -260,7 +266,7 @@ static void refuse_write(fuse_req_t req, fuse_ino_t node, uint64_t offset, size_
     gfsi_fuse_pages_refused(&fuse->inodes, node);
     gfsi_fuse_notify_hold(fuse);
     gfsi_fuse_reply_error(req, error);
-    if (size > 0) {
+    if (size > 0 && !gfsi_fuse_notify_is_crowded(fuse)) {
         gfsi_fuse_notify_drop_pages(fuse, node, offset, size);
     }
     gfsi_fuse_notify_release(fuse);
@@ -283,8 +289,12 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         }
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
-        offset = appends ? find_end(fuse, w, buf, size, offset) : offset;
-        rc = gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
+        if (appends && !gfsi_fuse_worker_self()->again) {
+            rc = gfsi_fuse_writer_append(&fuse->inodes, w, buf, size, &offset);
+        } else {
+            offset = appends ? find_end(fuse, w, buf, size, offset) : offset;
+            rc = gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
+        }
         gfsi_fuse_pages_written(&fuse->inodes, node, offset, uncached ? 0 : size);
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }

@@ -121,10 +121,10 @@ static void append(struct gfsi_fuse_writer *w, const void *buf, size_t size)
 
 /* ---- a file's content ----------------------------------------------------------------------- */
 
-int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
-                            size_t size, uint64_t offset)
+/* With `buffering`. */
+static int write_at(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
+                    size_t size, uint64_t offset)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
     const uint64_t length = w->buffered_end > w->acked->length ? w->buffered_end : w->acked->length;
     const bool gathers = size > 0 && size <= SMALL_MAX && w->wrote_at != 0 &&
                          offset == w->wrote_to && gfs_clock_mono() - w->wrote_at < QUICK_NS;
@@ -145,6 +145,25 @@ int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer 
         gfsi_fuse_open_log_note_growth(&w->pattern, w->wrote_to - length, w->wrote_at);
     }
     return rc;
+}
+
+int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
+                            size_t size, uint64_t offset)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+
+    return write_at(t, w, buf, size, offset);
+}
+
+int gfsi_fuse_writer_append(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
+                            size_t size, uint64_t *out_offset)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+    struct gfs_fuse_attr now = {.size = 0};
+
+    gfsi_fuse_writer_stat(t, w, &now);
+    *out_offset = now.size;
+    return write_at(t, w, buf, size, now.size);
 }
 
 int gfsi_fuse_writer_drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)

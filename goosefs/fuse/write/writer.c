@@ -429,9 +429,8 @@ bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *
                 gfsi_fuse_linger_ns(t, w) == 0;
 
     if (w->through) {
-        /* The kernel tells late that another handle is closed. Who has a large one open in truth closes it later, and
-         * would have to copy it before the next write. */
-        w = w->handles <= 1 || now.size <= IDLE_MAX ? wait_for_others(t, node) : NULL;
+        /* Also beside other handles: the kernel tells late that they are closed. */
+        w = wait_for_others(t, node);
         ends = w != NULL;
     }
     if (ends) {

@@ -64,9 +64,9 @@ enum gfs_session_init_state {
 #define GFS_SESSION_SLOTS    128 /* requests in progress: the most threads a client may have */
 /* Bytes kept of a request: those of a read-only mount are no longer. */
 #define GFS_SESSION_SLOT_SIZE    1024
-#define GFS_SESSION_OPENS_MAX    8192  /* nodes whose I/O mode is known; then direct I/O */
-#define GFS_SESSION_OPENS_BUCKET 8     /* a node's entry is within its bucket of so many */
-#define GFS_SESSION_WRITERS_MAX  4096  /* files that are written at the same time */
+#define GFS_SESSION_OPENS_MAX    8192 /* nodes whose I/O mode is known; then direct I/O */
+#define GFS_SESSION_OPENS_BUCKET 8    /* a read-only node's entry is within its bucket of so many */
+#define GFS_SESSION_WRITERS_MAX  4096 /* files that are written at the same time */
 #define GFS_SESSION_TOLD_MAX     61440 /* places, each shared by many files */
 #define GFS_SESSION_DIRS_MAX     1024  /* places, each shared by many open directories */
 #define GFS_SESSION_OWNERS_MAX   8192  /* lock owners, once for each file; beyond: ENOLCK */

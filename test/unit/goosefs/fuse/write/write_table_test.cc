@@ -1,5 +1,6 @@
 // The writers of a mount, over a backend that counts them.
 #include <atomic>
+#include <random>
 #include <thread>
 #include <vector>
 
@@ -7,6 +8,7 @@
 #include <gtest/gtest.h>
 
 extern "C" {
+#include "inode/opens.h"
 #include "inode/pages.h"
 #include "write/writer.h"
 }
@@ -483,6 +485,21 @@ TEST_F(Writers, PagesAreOfALaterVersionOnlyWhenTheKernelHasDroppedTheOnesBefore)
     gfsi_fuse_pages_length(&t_, 9, 0, 6); // it was written here
     gfsi_fuse_pages_length(&t_, 9, 12, 6);
     EXPECT_EQ(gfsi_fuse_pages_version(&t_, 9), 8u);
+}
+
+// Unlink spares only the files that are counted as open.
+TEST_F(Writers, ThousandsOfOpenFilesAreAllCounted)
+{
+    std::mt19937_64 random(1); // NOLINT(cert-msc32-c,cert-msc51-cpp): the same nodes in each run
+    gfsi_fuse_io_mode mode = GFSI_IO_DIRECT;
+    uint32_t id = 0;
+
+    for (int i = 0; i < 6000; i++) {
+        const uint64_t node = random();
+
+        gfsi_fuse_mode_decide(&t_, node, 0, &mode, &id);
+        ASSERT_TRUE(gfsi_fuse_mode_is_open(&t_, node)) << i;
+    }
 }
 
 } // namespace
