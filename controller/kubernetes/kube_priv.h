@@ -115,6 +115,7 @@ struct gfsi_kube_kept {
     bool saved;                    /* in the last round no worker had written files alone */
     bool writes;                   /* ... pods could write, and what they wrote was wanted */
     uint64_t alone;                /* ... so many files were with one worker alone */
+    size_t judged;    /* too many workers, all of which stayed in the round before; or 0 */
     size_t surplus;   /* workers that the log says are next, while there are too many; or 0 */
     bool stay_told;   /* an event says that they stay */
     char home[17];    /* gfs_plan.home of the next round */

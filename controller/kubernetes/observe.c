@@ -280,6 +280,7 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
      * to have company. */
     r->kept->saved = !r->plan->writable || r->ds.phase != GFS_DATASET_BOUND ||
                      (seen->unsaved.known && !seen->unsaved.checking && seen->unsaved.alone == 0 &&
+                      seen->unsaved.changes < GFS_UNSAVED_MAX &&
                       r->live_workers <= seen->ready[GFS_ROLE_WORKER]);
     gfsi_kube_explain_waits(r, seen);
 

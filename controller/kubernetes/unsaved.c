@@ -66,13 +66,15 @@ void gfsi_kube_tell_unsaved(struct gfsi_kube_round *r, const struct gfs_unsaved 
     }
 }
 
-/* dataset-controller has let the Dataset go. What was written in the last moment shows here, as long as the
- * masters answer. */
-static int64_t await_rest(struct gfsi_kube_round *r)
+/* The Dataset has said that all is saved, but pods may have written since. That shows here, as long as the masters
+ * answer. */
+static int64_t await_rest(struct gfsi_kube_round *r, bool writes)
 {
+    json_auto_t *set = gfsi_kube_own_set(r, GFS_ROLE_MASTER);
     struct gfs_unsaved unsaved = {0};
 
-    if (r->kept->writes && r->masters != NULL) {
+    if (writes && set != NULL && !gfsi_kube_deleting(set) &&
+        (r->masters != NULL || gfsi_kube_applied_connect(r) == 0)) {
         gfs_masters_unsaved(r->masters, &unsaved);
     }
     if (!unsaved.checking && (!unsaved.known || unsaved.changes == 0)) {
@@ -119,9 +121,10 @@ int64_t gfsi_kube_await_saved(struct gfsi_kube_round *r)
         return 0;
     }
     if (r->dataset == NULL) {
-        return await_rest(r);
+        return await_rest(r, r->kept->writes || r->fresh);
     }
-    if (gfsi_kube_is_saved(r->dataset)) {
+    if (gfsi_kube_is_saved(r->dataset) &&
+        await_rest(r, may_have_written(r->dataset) && !gfsi_kube_is_given_up(r->dataset)) == 0) {
         return 0;
     }
     if (r->fresh) {
@@ -185,12 +188,18 @@ void gfsi_kube_keep_workers(struct gfsi_kube_round *r)
         r->plan->home_is_hostname = true;
     }
     if (r->plan->writable && there > 0 && (size_t)there > *wanted) {
-        bool harmless = r->kept->saved || gfsi_kube_has_unscheduled_worker(r, (size_t)there);
+        /* `saved` is from the round before, which must have seen the same workers and the wish for fewer. */
+        const bool current = r->kept->judged == (size_t)there;
+        bool harmless =
+            (r->kept->saved && current) || gfsi_kube_has_unscheduled_worker(r, (size_t)there);
         size_t next = gfsi_kube_next_workers(*wanted, (size_t)asked, (size_t)there, harmless);
 
         tell_surplus(r, (size_t)there, next);
         *wanted = next;
+        r->kept->judged = asked == there && next == (size_t)there ? next : 0;
+        r->unsettled = r->unsettled || !current;
     } else {
+        r->kept->judged = 0;
         r->kept->surplus = 0;
         r->kept->stay_told = false;
     }

@@ -87,6 +87,39 @@ TEST_F(KubernetesNamespace, JournalsStayWhileTheOriginLacksSomethingUntilItIsGiv
     EXPECT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths().empty(); })) << picture();
 }
 
+TEST_F(KubernetesNamespace, ARuntimeIsNotDeletedOnAnOldWordOfItsDataset)
+{
+    const auto says = [&](const std::string &reason) {
+        return cluster_->WaitFor([&] {
+            fake::Json dataset = cluster_->Get(path(DATASETS, "hbase"));
+            json_t *conditions = dataset.at("status", "conditions");
+            for (size_t i = 0; i < json_array_size(conditions); i++) {
+                fake::Json c(json_incref(json_array_get(conditions, i)));
+                if (c.text("type") == "OriginUpToDate") {
+                    return (c.text("reason") == "AllSaved") == (reason == "AllSaved");
+                }
+            }
+            return false;
+        });
+    };
+    const std::string claim = path("/api/v1/namespaces/default/persistentvolumeclaims", "hbase");
+
+    Begin("0");
+    cluster_->Create("/api/v1/namespaces/default/pods", R"({"metadata":{"name":"writer"},
+        "spec":{"volumes":[{"persistentVolumeClaim":{"claimName":"hbase"}}]}})");
+    cluster_->Edit(claim, R"({"metadata":{"finalizers":["kubernetes.io/pvc-protection"]}})");
+    cluster_->Delete(path(DATASETS, "hbase"));
+    ASSERT_TRUE(says("AllSaved")) << picture();
+    cluster_->Delete(path(RUNTIMES, "hbase"));
+    ASSERT_TRUE(cluster_->WaitFor([&] {
+        return cluster_->Get(claim).at("metadata", "deletionTimestamp") != nullptr;
+    })) << picture();
+    std::ofstream(dir_ + "/unsaved") << "3\n";
+    cluster_->Edit(claim, R"({"metadata":{"finalizers":null}})");
+    EXPECT_TRUE(says("another")) << picture();
+    EXPECT_EQ(cluster_->Paths(JOURNALS).size(), 3u);
+}
+
 TEST_F(KubernetesNamespace, TheMastersLastWordDoesNotCountOnceANodeHasMountedTheDataSet)
 {
     Begin("0");

@@ -195,13 +195,13 @@ TEST_F(KubernetesRun, WorkersStayWhileOneHasFilesAlone)
     const std::string alone = dir_ + "/alone";
     auto workers = [&] { return cluster_->Paths("/pods/hbase-worker-").size(); };
 
-    std::ofstream(alone) << "node1";
     setenv("GFS_ALONE", alone.c_str(), 1);
     start();
     unsetenv("GFS_ALONE");
     create("hbase", 3, "ReadWriteMany");
     ASSERT_TRUE(wait_ready("hbase"));
     ASSERT_TRUE(cluster_->WaitQuiet());
+    std::ofstream(alone) << "node1"; // after the last round
     cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"replicas":1}})");
     EXPECT_TRUE(cluster_->WaitFor(
         [&] { return cluster_->Told("WorkersStay", "3 workers stay, though 1 would do"); }));
