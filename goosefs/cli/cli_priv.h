@@ -66,6 +66,9 @@ int gfsi_cli_each_path(struct gfs_command *cmd, gfsi_cli_path_fn each, void *arg
 /* GFS_ENOENT becomes "Path P does not exist", the text Fluid looks for. Other errors get the path in front, if it is not
  * in them. Returns rc. */
 int gfsi_cli_path_error(struct gfs_command *cmd, int rc, const char *path);
+/* State of what a symbolic link leads to; of a link, if that leaves the namespace. */
+int gfsi_cli_stat_target(struct gfs_command *cmd, const char *path,
+                         Goosefs__V1__GetStatusResponse **out);
 /* State of a path; `fresh`: compared with its origin first. */
 int gfsi_cli_stat_path(struct gfs_command *cmd, const char *path, bool fresh,
                        Goosefs__V1__GetStatusResponse **out);

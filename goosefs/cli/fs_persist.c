@@ -265,21 +265,37 @@ static int wait_above(struct persist *p, const char *path)
     return rc == GFS_ENOENT ? 0 : rc; /* it has moved again */
 }
 
-static int run_path(struct gfs_command *cmd, const char *path, void *arg)
+static int persist_tree(struct persist *p, const Goosefs__V1__FileInfo *info, const char *path)
 {
-    struct persist *p = arg;
-    Goosefs__V1__GetStatusResponse *answer gfsi_auto_answer = NULL;
     char size[32];
-    int rc = gfsi_cli_stat_path(cmd, path, false, &answer);
+    int rc = persist_files(p, info, path);
 
-    rc = rc == 0 ? persist_files(p, answer->info, path) : rc;
     rc = rc == 0 ? wait_above(p, path) : rc;
-    rc = rc == 0 ? wait_for_rest(p, answer->info->id) : rc;
+    rc = rc == 0 ? wait_for_rest(p, info->id) : rc;
     if (rc == 0) {
-        fprintf(cmd->out, "persisted %s: %" PRIu64 " files, %s\n", path, p->files,
+        fprintf(p->cmd->out, "persisted %s: %" PRIu64 " files, %s\n", path, p->files,
                 gfs_format_size(p->bytes, size, sizeof(size)));
     }
     return rc;
+}
+
+/* An operand that is a symbolic link stands for its target, too. */
+static int run_path(struct gfs_command *cmd, const char *path, void *arg)
+{
+    Goosefs__V1__GetStatusResponse *answer gfsi_auto_answer = NULL;
+    Goosefs__V1__GetStatusResponse *target gfsi_auto_answer = NULL;
+    int rc = gfsi_cli_stat_path(cmd, path, false, &answer);
+
+    rc = rc == 0 ? persist_tree(arg, answer->info, path) : rc;
+    if (rc != 0 || answer->info->link[0] == '\0') {
+        return rc;
+    }
+
+    rc = gfsi_cli_stat_target(cmd, path, &target);
+    if (rc != 0 || target->info->link[0] != '\0') {
+        return gfs_err_retryable(rc) ? rc : 0; /* it leads nowhere */
+    }
+    return persist_tree(arg, target->info, target->info->path);
 }
 
 int gfsi_cli_run_persist(struct gfs_command *cmd)

@@ -194,12 +194,31 @@ static int list(struct gfs_command *cmd, struct listing *l)
     return rc;
 }
 
-static int discard(struct gfs_command *cmd, uint64_t id)
+/* The copies of a file that the command has dealt with. A longer one may show up later. */
+struct resolved {
+    uint64_t id; /* first, for by_number */
+    uint64_t shorter_than;
+};
+
+static struct resolved resolved_of(const struct gfsi_cli_orphan *o)
+{
+    struct resolved r = {.id = o->id};
+
+    for (size_t i = 0; i < o->n_copies; i++) {
+        const uint64_t length = o->copies[i]->file->length;
+
+        r.shorter_than = length >= r.shorter_than ? length + 1 : r.shorter_than;
+    }
+    return r;
+}
+
+static int discard(struct gfs_command *cmd, struct resolved r)
 {
     Goosefs__V1__OrphansRequest request = GOOSEFS__V1__ORPHANS_REQUEST__INIT;
     page *answer gfsi_auto_answer = NULL;
 
-    request.discard = &id;
+    request.discard = &r.id;
+    request.shorter_than = r.shorter_than;
     request.n_discard = 1;
     return gfs_client_orphans(gfsi_cli_client(cmd), &request, &answer, 0, &cmd->error);
 }
@@ -211,7 +230,7 @@ static int by_number(const void *a, const void *b)
 }
 
 /* The order to discard is in the leader's memory only, so it is repeated until the workers have carried it out. */
-static int await_deleted(struct gfs_command *cmd, uint64_t *ids, size_t n_ids)
+static int await_deleted(struct gfs_command *cmd, struct resolved *ids, size_t n_ids)
 {
     const int64_t deadline = gfs_clock_mono() + WAIT_NS;
     size_t left = n_ids;
@@ -234,9 +253,16 @@ static int await_deleted(struct gfs_command *cmd, uint64_t *ids, size_t n_ids)
         const struct gfsi_cli_orphan *files = files_of(&l, &n);
 
         for (size_t i = 0; rc == 0 && i < n; i++) {
-            if (bsearch(&files[i].id, ids, n_ids, sizeof(*ids), by_number) != NULL) {
+            const struct resolved *r = bsearch(&files[i].id, ids, n_ids, sizeof(*ids), by_number);
+
+            if (r != NULL && resolved_of(&files[i]).shorter_than > r->shorter_than) {
+                rc = gfs_err_set(&cmd->error, GFS_ECHANGED,
+                                 "a worker has reported a longer copy of orphan %016" PRIx64
+                                 ", which is kept: run the command again",
+                                 r->id);
+            } else if (r != NULL) {
                 left++;
-                rc = discard(cmd, files[i].id);
+                rc = discard(cmd, *r);
             }
         }
         listing_fini(&l);
@@ -328,7 +354,7 @@ static int resolve(struct gfs_command *cmd, const struct gfsi_cli_orphan *o, con
     bool beside = false;
     char path[GFSI_CLI_PATH_MAX];
     const int found = to != NULL ? gfsi_cli_orphan_restore(cmd, o, to, path, &beside) : 0;
-    const int rc = found < 0 ? found : discard(cmd, o->id);
+    const int rc = found < 0 ? found : discard(cmd, resolved_of(o));
 
     if (rc < 0) {
         return gfs_err_wrap(&cmd->error, rc, "orphan %016" PRIx64 " is kept", o->id);
@@ -346,7 +372,7 @@ static int resolve(struct gfs_command *cmd, const struct gfsi_cli_orphan *o, con
 static int resolve_all(struct gfs_command *cmd, const struct gfsi_cli_orphan *files, size_t n,
                        const char *to)
 {
-    uint64_t *done = calloc(n + 1, sizeof(*done));
+    struct resolved *done = calloc(n + 1, sizeof(*done));
     size_t n_done = 0, n_beside = 0, failed = 0;
     int rc = done != NULL ? 0 : gfs_err_set(&cmd->error, GFS_ENOMEM, "out of memory");
 
@@ -354,7 +380,7 @@ static int resolve_all(struct gfs_command *cmd, const struct gfsi_cli_orphan *fi
         const int one = is_chosen(cmd, files[i].id) ? resolve(cmd, &files[i], to, &n_beside) : 1;
 
         if (one == 0) {
-            done[n_done++] = files[i].id;
+            done[n_done++] = resolved_of(&files[i]);
         } else if (one == GFS_EUNAVAIL || one == GFS_ETIMEOUT) {
             rc = one; /* the others would wait as long */
         } else if (one < 0) {

@@ -93,6 +93,12 @@ int gfsi_cli_stat_path(struct gfs_command *cmd, const char *path, bool fresh,
     return ask(cmd, path, fresh, false, out);
 }
 
+int gfsi_cli_stat_target(struct gfs_command *cmd, const char *path,
+                         Goosefs__V1__GetStatusResponse **out)
+{
+    return ask(cmd, path, false, true, out);
+}
+
 int gfsi_cli_stat(struct gfs_command *cmd, char path[GFSI_CLI_PATH_MAX], bool fresh,
                   Goosefs__V1__GetStatusResponse **out)
 {

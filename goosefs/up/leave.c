@@ -197,6 +197,11 @@ void gfsi_up_let_leave(struct gfsi_up_talk *talk, bool ready)
     struct gfsi_up_leaver *last = &up->leavers[up->n_leavers - 1];
     const enum verdict verdict = ask(talk->clients[0], last);
 
+    /* The masters know nothing of the orphans on a worker that they have not heard from. */
+    if (last->id == 0 && gfsi_up_has_written(up->dir, &last->child.process)) {
+        return;
+    }
+
     if (verdict == FREE && last->stopped) {
         remove_last(up);
     } else if (verdict == FREE) {

@@ -299,8 +299,9 @@ static int answer(struct gfsi_master_request *r, const request *q, struct gfs_er
     }
 
     /* A new leader has to see the workers' files before it knows of orphans. */
-    const bool unchecked =
-        gfsi_master_orphans_each(r->m->orphans, term, count_orphan, &c).unchecked_workers > 0;
+    const struct gfsi_master_orphans_state orphans =
+        gfsi_master_orphans_each(r->m->orphans, term, count_orphan, &c);
+    const bool unchecked = orphans.unchecked_workers > 0 || orphans.overflow;
 
     for (size_t i = 0; i < c.n; i++) {
         rows[i].state.settles_ms += unchecked && rows[i].state.settles_ms == 0 ? CHECK_MS : 0;

@@ -133,7 +133,7 @@ int gfsi_master_run_orphans(struct gfsi_master_request *r, struct gfs_err *err)
     }
 
     for (size_t i = 0; i < q->n_discard; i++) {
-        gfsi_master_orphans_discard(r->m->orphans, term, q->discard[i]);
+        gfsi_master_orphans_discard(r->m->orphans, term, q->discard[i], q->shorter_than);
     }
 
     gfs_rpc_reply(r->call, &response.base);

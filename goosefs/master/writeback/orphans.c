@@ -232,7 +232,8 @@ bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t
     return n > 0;
 }
 
-void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t writer)
+void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t writer,
+                                 uint64_t shorter_than)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&o->mutex);
     struct gfs_map_node *next;
@@ -242,6 +243,10 @@ void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, u
         struct row *row = GFS_MAP_ENTRY(at, struct row, link);
 
         next = gfs_map_find_next(at);
+        if (shorter_than != 0 && row->file.length >= shorter_than) {
+            continue;
+        }
+
         row->discarded = true;
         if (!is_live(o, row->worker)) {
             forget(o, row);

@@ -35,8 +35,10 @@ void gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
 bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t *workers,
                                    size_t n);
 
-/* Workers are to delete the file. A copy on a worker that is away is forgotten, and listed again when that returns. */
-void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t writer);
+/* Workers are to delete the file. A copy on a worker that is away is forgotten, and listed again when that returns.
+ * `shorter_than`: as in OrphansRequest. */
+void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t writer,
+                                 uint64_t shorter_than);
 
 struct gfsi_master_orphan {
     uint64_t worker;

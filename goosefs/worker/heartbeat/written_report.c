@@ -193,5 +193,10 @@ void gfsi_worker_written_report_answered(struct gfsi_worker_written_report *repo
                                response->n_orphan_written + response->n_cuts >
                            0;
     report->journal_index = index;
+    /* The leader forgets the orphans that a pass has not named, so a pass with a gap begins again. */
+    if (response == NULL || response->resend_all) {
+        report->pass.at = 0;
+        report->repeats = true;
+    }
     report->ignored = response != NULL && response->ignores_written;
 }

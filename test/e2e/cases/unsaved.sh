@@ -50,7 +50,8 @@ refuse timeout 60 goosefs down --volumes
 expect_text "$STATE/output" "1 file, such as /kept, is to stay with the workers (MUST_CACHE)"
 expect_text "$STATE/output" "--discard-unsaved"
 expect "that it goes on" grep -q kept "$STATE/mnt/kept"
-GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf" expect "the file at the origin" goosefs fs persist /
+ln -s kept "$STATE/mnt/latest"
+GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf" expect "the link's target at the origin" goosefs fs persist /latest
 expect "an end" goosefs down --volumes
 expect "the file at the origin" grep -q kept "$ORIGIN/kept"
 

@@ -151,10 +151,11 @@ class Retention : public Follow
             edit.WriteProgress(held[writer].inode, writer, {.length = 5, .closes = true}).code, 0);
         Settle();
     }
-    void Discard(uint64_t writer)
+    void Discard(uint64_t writer, uint64_t shorter_than = 0)
     {
         Goosefs__V1__OrphansRequest q = GOOSEFS__V1__ORPHANS_REQUEST__INIT;
         q.discard = &writer;
+        q.shorter_than = shorter_than;
         q.n_discard = 1;
         ASSERT_EQ(Call("Orphans", &q.base).code, 0);
     }
@@ -364,6 +365,17 @@ TEST_F(Retention, a_longer_file_that_was_open_in_an_earlier_group_is_an_orphan)
     Settle();
     EXPECT_EQ(Orphans(), std::vector<uint64_t>{writer});
     EXPECT_EQ(held.at(writer).length, 9u);
+}
+
+TEST_F(Retention, a_copy_that_is_longer_than_the_restored_one_is_not_discarded)
+{
+    const uint64_t writer = WriteAhead("x", true);
+    Close(writer);
+    ASSERT_EQ(Orphans(), std::vector<uint64_t>{writer});
+    Discard(writer, held[writer].length);
+    Settle();
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{writer});
+    EXPECT_EQ(held[writer].length, 9u);
 }
 
 TEST_F(Retention, a_longer_file_of_an_earlier_group_is_cut_once_it_is_discarded)

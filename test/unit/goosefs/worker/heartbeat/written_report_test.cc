@@ -85,6 +85,21 @@ TEST_F(WrittenReport, ALongListWaitsAMinuteWhileNothingChanges)
     EXPECT_TRUE(ends_);
 }
 
+TEST_F(WrittenReport, APassEndsOnlyAfterItsLostPageWasSentAgain)
+{
+    Goosefs__V1__WorkerHeartbeatRequest lost = GOOSEFS__V1__WORKER_HEARTBEAT_REQUEST__INIT;
+    Ids named;
+
+    Create(1, 1200);
+    gfsi_worker_written_report_fill(report_, now_, false, &lost);
+    ASSERT_FALSE(lost.written_ends);
+    gfsi_worker_written_report_answered(report_, nullptr);
+    while (!ends_) {
+        named.merge(Beat());
+    }
+    EXPECT_EQ(named.size(), 1200U);
+}
+
 TEST_F(WrittenReport, AnyChangeBringsTheListBack)
 {
     Create(1, 150);
