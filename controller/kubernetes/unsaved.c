@@ -83,6 +83,12 @@ static int64_t await_rest(struct gfsi_kube_round *r, bool writes)
 
     gfs_warn("kubernetes", "deletion waits for the origin", "runtime=%s changes=%llu error=%s",
              r->key, (unsigned long long)unsaved.changes, GFS_Q(unsaved.error));
+    if (r->dataset == NULL && !r->kept->rest_told) {
+        r->kept->rest_told = true;
+        gfsi_kube_event(r->k, r->runtime, true, "ErrorProcessRuntime",
+                        "deletion waits: the origin lacks changes. To give them up, set the "
+                        "annotation " GFS_ANNOTATION_FORGET " on the runtime");
+    }
     return GFSI_KUBE_SAVE_NS;
 }
 
@@ -196,7 +202,7 @@ void gfsi_kube_keep_workers(struct gfsi_kube_round *r)
 
         tell_surplus(r, (size_t)there, next);
         *wanted = next;
-        r->kept->judged = asked == there && next == (size_t)there ? next : 0;
+        r->kept->judged = asked == there ? (size_t)there : 0;
         r->unsettled = r->unsettled || !current;
     } else {
         r->kept->judged = 0;

@@ -293,7 +293,7 @@ static int run_path(struct gfs_command *cmd, const char *path, void *arg)
 
     rc = gfsi_cli_stat_target(cmd, path, &target);
     if (rc != 0 || target->info->link[0] != '\0') {
-        return gfs_err_retryable(rc) ? rc : 0; /* it leads nowhere */
+        return rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 0 : rc; /* it leads nowhere */
     }
     return persist_tree(arg, target->info, target->info->path);
 }

@@ -96,7 +96,18 @@ int gfsi_cli_stat_path(struct gfs_command *cmd, const char *path, bool fresh,
 int gfsi_cli_stat_target(struct gfs_command *cmd, const char *path,
                          Goosefs__V1__GetStatusResponse **out)
 {
-    return ask(cmd, path, false, true, out);
+    Goosefs__V1__GetStatusResponse *found gfsi_auto_answer = NULL;
+    Goosefs__V1__GetStatusRequest request = GOOSEFS__V1__GET_STATUS_REQUEST__INIT;
+    Goosefs__V1__PathOrId target = GOOSEFS__V1__PATH_OR_ID__INIT;
+    int rc = ask(cmd, path, false, true, &found);
+
+    /* Only an answer by id has the target's own path. */
+    target.id = rc == 0 ? found->info->id : 0;
+    request.target = &target;
+    rc = rc < 0 ? rc : gfs_client_get_status(gfsi_cli_client(cmd), &request, out, 0, &cmd->error);
+    return rc == 0 && (*out)->info == NULL
+               ? gfs_err_set(&cmd->error, GFS_EPROTO, "the master's answer is empty")
+               : rc;
 }
 
 int gfsi_cli_stat(struct gfs_command *cmd, char path[GFSI_CLI_PATH_MAX], bool fresh,

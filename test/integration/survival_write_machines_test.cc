@@ -67,7 +67,7 @@ TEST_F(Writing, AReaderNeverGetsTwoVersionsThatAnotherMachineWroteInOne)
         const std::string old(5 << 20, 'a'), now(after, 'b');
         std::string got(old.size(), '\0');
         Put("a", old);
-        const int fd = Open("a", after == 3000 ? O_RDWR : O_RDONLY);
+        const int fd = Open("a", after == old.size() ? O_RDWR : O_RDONLY);
         ASSERT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
         ASSERT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM), 0);
         ASSERT_EQ(pread(fd, got.data(), 4096, 0), 4096) << strerror(errno);
@@ -78,6 +78,22 @@ TEST_F(Writing, AReaderNeverGetsTwoVersionsThatAnotherMachineWroteInOne)
         EXPECT_TRUE(Get("a") == now) << after;
         close(fd);
     }
+    EXPECT_EQ(gfs_keeper_client_unmount(client_, "other", 0, in_seconds(60), nullptr), 0);
+}
+
+TEST_F(Writing, AHandleReadsWhatItHasWrittenIntoAnotherMachinesNewVersion)
+{
+    const std::string other = MountOther();
+    char got[4] = "";
+    Put("a", std::string(9000, 'a'));
+    const int fd = Open("a", O_RDWR);
+    WriteAt(other + "/a", O_TRUNC, std::string(9000, 'b'));
+    ASSERT_EQ(pwrite(fd, "own", 3, 5000), 3) << strerror(errno);
+    ASSERT_EQ(close(dup(fd)), 0); // ends the writer
+    ASSERT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+    EXPECT_EQ(pread(fd, got, 3, 5000), 3) << strerror(errno);
+    EXPECT_STREQ(got, "own");
+    close(fd);
     EXPECT_EQ(gfs_keeper_client_unmount(client_, "other", 0, in_seconds(60), nullptr), 0);
 }
 

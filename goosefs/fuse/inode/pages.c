@@ -18,6 +18,7 @@ static bool are(struct gfsi_fuse_inode *inode, uint64_t version)
     const bool stale = inode->pages_stale;
 
     inode->pages_version = same ? inode->pages_version : version;
+    inode->pages_mixed = inode->pages_mixed && same;
     inode->pages_stale = stale && version < inode->pages_version;
     return same && !stale;
 }
@@ -90,6 +91,14 @@ uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node)
     const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
 
     return inode != NULL ? inode->pages_version : 0;
+}
+
+uint64_t gfsi_fuse_pages_version_for_writers(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    return inode != NULL && !inode->pages_mixed ? inode->pages_version : 0;
 }
 
 bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
@@ -220,6 +229,8 @@ void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *i
         if (current || gfsi_fuse_file_continues(from, inode->pages_version)) {
             inode->pages_stale |= !current;
             inode->pages_version = to;
+        } else {
+            inode->pages_mixed = true;
         }
     }
     if (told->node == node && told->version == from->version) {

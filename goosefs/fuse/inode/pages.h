@@ -12,7 +12,7 @@
  * others. */
 bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
-/* The kernel drops pages after it has got the answer to an open, and other opens go on meanwhile. So those drop them too, until
+/* The kernel drops pages after it has got the answer to an open, and other opens go on meanwhile. So read-only ones drop them too, until
  * one of these handles is used. Returns whether the open of this handle keeps the pages. */
 bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool same);
 /* A READ or RELEASE of the handle has come. */
@@ -27,6 +27,8 @@ bool gfsi_fuse_pages_take_partial(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* The version that the pages are of. Reads that fill more of them may answer from no later one. 0: any may do. */
 uint64_t gfsi_fuse_pages_version(struct gfsi_fuse_inodes *t, uint64_t node);
+/* The same for a handle that writes, which must be able to read what it has written into a later version. */
+uint64_t gfsi_fuse_pages_version_for_writers(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* Whether `version` is later than that of the pages. Then *out is the length that the kernel was told with these. */
 bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,

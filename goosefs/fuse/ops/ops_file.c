@@ -416,10 +416,11 @@ static uint64_t version_to_read(struct gfs_fuse *fuse, uint64_t node, uint64_t h
     }
     if ((handle & ONE_VERSION) != 0) {
         gfsi_fuse_pages_used(&fuse->inodes, node, gfsi_fuse_handle_serial(handle));
-    } else if (!gfsi_fuse_handle_writes_pages(handle)) {
-        return 0;
+        return gfsi_fuse_pages_version(&fuse->inodes, node);
     }
-    return gfsi_fuse_pages_version(&fuse->inodes, node);
+    return gfsi_fuse_handle_writes_pages(handle)
+               ? gfsi_fuse_pages_version_for_writers(&fuse->inodes, node)
+               : 0;
 }
 
 /* False, without an answer: to be tried again. */

@@ -257,8 +257,8 @@ static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, 
     gfsi_fuse_pages_distrust(&fuse->inodes, node); /* a later change may have overtaken that byte */
 }
 
-/* The kernel keeps the refused bytes in its pages, and may hold those until the reply. `size` bytes are dropped afterwards. A
- * mapping has its bytes until the next open or lock. */
+/* The kernel keeps the refused bytes in its pages, and may hold those until the reply. `size` bytes are dropped afterwards, if a
+ * thread can be spared. Otherwise, and in a mapping, they stay until the next open or lock. */
 static void refuse_write(fuse_req_t req, fuse_ino_t node, uint64_t offset, size_t size, int error)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);

@@ -274,7 +274,7 @@ gfsi_master_orphans_each(struct gfsi_master_orphans *o, uint64_t term,
 
         state.checked_workers += checked;
         state.unchecked_workers += !checked && is_live(o, w->id);
-        state.overflow |= w->had_overflow && w->checked_term == term;
+        state.overflow |= w->had_overflow && w->checked_term == term && is_live(o, w->id);
     }
 
     if (each != NULL) {

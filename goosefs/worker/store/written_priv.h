@@ -45,6 +45,8 @@ struct gfsi_worker_written_file {
     /* A reference, set once; NULL: nothing was spilled. Versions with one disk file share it. */
     struct gfsi_worker_spill_log *_Atomic spill;
     _Atomic uint64_t length;
+    _Atomic uint64_t
+        verified; /* the session whose bytes an upload has found to match the checksum */
     _Atomic uint64_t version_id; /* under which readers know the bytes; 0: not known */
 
     pthread_mutex_t io;

@@ -283,10 +283,16 @@ static bool take_others(struct gfsi_worker_upload_job *job, bool same)
 static int check_first(const struct gfsi_worker_upload_job *job, struct gfs_err *err)
 {
     struct gfsi_worker_upload_range all = {.job = job, .length = job->what->length};
-    const int rc =
-        job->in_doubt || job->file->spill == NULL ? gfsi_worker_upload_check_range(&all, err) : 0;
+
+    if (atomic_load(&job->file->verified) == job->session ||
+        (job->file->spill != NULL && !job->in_doubt)) {
+        return 0;
+    }
+
+    const int rc = gfsi_worker_upload_check_range(&all, err);
 
     free(all.window.data);
+    atomic_store(&job->file->verified, rc == 0 ? job->session : 0);
     return rc;
 }
 
@@ -305,11 +311,11 @@ static int upload_parts(struct gfsi_worker_upload_job *job, uint64_t part_size, 
 
     snprintf(job->upload, sizeof(job->upload), "%s", job->file->upload);
     pthread_mutex_unlock(&job->file->io);
-    same = take_others(job, same);
 
     int rc = check_first(job, err);
 
-    if (rc == 0 && job->upload[0] != '\0' && same) {
+    same = rc == 0 && take_others(job, same);
+    if (same && job->upload[0] != '\0') {
         rc = resume(job, part_size, version, err);
     } else if (rc == 0) {
         abort_upload(job); /* of bytes or a name of before */

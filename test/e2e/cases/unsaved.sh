@@ -51,7 +51,10 @@ expect_text "$STATE/output" "1 file, such as /kept, is to stay with the workers 
 expect_text "$STATE/output" "--discard-unsaved"
 expect "that it goes on" grep -q kept "$STATE/mnt/kept"
 ln -s kept "$STATE/mnt/latest"
-GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf" expect "the link's target at the origin" goosefs fs persist /latest
+ln -s nowhere "$STATE/mnt/dangling"
+ln -s /etc "$STATE/mnt/outside"
+GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf" expect "the link's target at the origin" goosefs fs persist /dangling /outside /latest >"$STATE/output"
+expect_text "$STATE/output" "persisted /kept"
 expect "an end" goosefs down --volumes
 expect "the file at the origin" grep -q kept "$ORIGIN/kept"
 
