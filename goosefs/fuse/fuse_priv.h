@@ -50,17 +50,16 @@ struct gfsi_fuse_worker;
 struct gfs_fuse {
     struct gfs_fuse_config config;
     struct fuse_session *session;
-    uint32_t first_request;              /* ids in the logs are counted from here: random */
-    struct gfs_session *state;           /* the keeper's memfd, NULL on our own */
-    bool replaying;                      /* the next read by the library is the recorded INIT */
-    bool swallow;                        /* ... whose reply the kernel has already */
-    bool use_slots;                      /* no FUSE_NOTIFY_RESEND: requests are kept in the memfd */
-    uint64_t counted[GFS_SESSION_SLOTS]; /* requests that a predecessor has counted (counted.c) */
-    int start_error;                     /* of the replay, errno */
-    char *mountpoint;                    /* our own mount */
-    int wake_fd;                         /* eventfd: the last worker has ended */
-    atomic_uint workers;                 /* running */
-    atomic_llong quiet_until;            /* no error is logged before, monotonic ns */
+    uint32_t first_request;    /* ids in the logs are counted from here: random */
+    struct gfs_session *state; /* the keeper's memfd, NULL on our own */
+    bool replaying;            /* the next read by the library is the recorded INIT */
+    bool swallow;              /* ... whose reply the kernel has already */
+    bool use_slots;            /* no FUSE_NOTIFY_RESEND: requests are kept in the memfd */
+    int start_error;           /* of the replay, errno */
+    char *mountpoint;          /* our own mount */
+    int wake_fd;               /* eventfd: the last worker has ended */
+    atomic_uint workers;       /* running */
+    atomic_llong quiet_until;  /* no error is logged before, monotonic ns */
     struct gfsi_fuse_inodes inodes;
     struct gfsi_fuse_dir_table dirs;
     struct gfsi_fuse_dir_nodes dir_nodes;
@@ -357,6 +356,17 @@ void gfsi_fuse_leave_mode(struct gfs_fuse *fuse, uint64_t node, enum gfsi_fuse_i
 void gfsi_fuse_counted_recall(struct gfs_fuse *fuse); /* before the first request */
 bool gfsi_fuse_was_counted(const struct gfs_fuse *fuse);
 void gfsi_fuse_note_counted(struct gfs_fuse *fuse);
+/* Where this thread's append keeps its offset until the reply: in the session, or in *spare without a keeper. It begins with a
+ * predecessor's offset, or with one of these. */
+uint64_t *gfsi_fuse_note_append(struct gfs_fuse *fuse, uint64_t *spare);
+#define GFSI_APPEND_UNPLACED UINT64_MAX /* no byte has been written */
+#define GFSI_APPEND_UNKNOWN                                                                        \
+    (UINT64_MAX - 1) /* a predecessor has left no note, as those of c1dc7b61 */
+
+/* append.c. `noted`: from gfsi_fuse_note_append(). *inout_offset: where the kernel believes the end to be, and then where the
+ * bytes are. */
+int gfsi_fuse_append(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
+                     size_t size, uint64_t *noted, uint64_t *inout_offset);
 
 /* The backend's number of a node: the kernel's for the root is always 1, and it may have others for directories. */
 uint64_t gfsi_fuse_backend_node(const struct gfs_fuse *fuse, fuse_ino_t node);

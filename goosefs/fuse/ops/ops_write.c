@@ -5,8 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/falloc.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -207,35 +205,6 @@ int gfsi_fuse_open_writer(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_fi
 
 /* ---- bytes ---------------------------------------------------------------------------------- */
 
-static bool has_bytes(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
-                      size_t size, uint64_t offset)
-{
-    char *there = malloc(size);
-    const bool has =
-        there != NULL &&
-        gfsi_fuse_writer_pread(&fuse->inodes, w, there, size, offset) == (ssize_t)size &&
-        memcmp(there, buf, size) == 0;
-
-    free(there);
-    return has;
-}
-
-/* Where to repeat an append. The kernel's `offset` is where it believes the end to be, but another machine may have written
- * since this one had a writer. What a killed predecessor has appended already gets the same place again. */
-static uint64_t find_end(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
-                         size_t size, uint64_t offset)
-{
-    const uint64_t end = size_of(fuse, w);
-
-    if (end == offset || size == 0) {
-        return end;
-    }
-    if (end > offset && end - offset <= size && has_bytes(fuse, w, buf, end - offset, offset)) {
-        return offset;
-    }
-    return end >= size && has_bytes(fuse, w, buf, size, end - size) ? end - size : end;
-}
-
 /* The kernel has put the bytes where it believed the end to be, and holds their pages until the reply. No successor repeats
  * an answered request, so SIGTERM waits for the correction. */
 static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, uint64_t end,
@@ -278,7 +247,8 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     const bool appends = (fi->flags & O_APPEND) != 0 && !fi->writepage;
     const bool uncached = (fi->fh & UNCACHED) != 0 && !fi->writepage;
-    uint64_t offset = (uint64_t)off;
+    uint64_t offset = (uint64_t)off, spare;
+    uint64_t *noted = appends ? gfsi_fuse_note_append(fuse, &spare) : NULL;
     struct gfsi_fuse_writer *w;
 
     gfsi_fuse_write_begins(node, offset, size);
@@ -289,12 +259,8 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         }
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
-        if (appends && !gfsi_fuse_worker_self()->again) {
-            rc = gfsi_fuse_writer_append(&fuse->inodes, w, buf, size, &offset);
-        } else {
-            offset = appends ? find_end(fuse, w, buf, size, offset) : offset;
-            rc = gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
-        }
+        rc = appends ? gfsi_fuse_append(fuse, w, buf, size, noted, &offset)
+                     : gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
         gfsi_fuse_pages_written(&fuse->inodes, node, offset, uncached ? 0 : size);
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }

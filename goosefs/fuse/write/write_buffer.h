@@ -12,7 +12,8 @@
 
 int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
                             size_t size, uint64_t offset);
-/* At the end, which no O_TRUNC can move meanwhile: the kernel does not keep the two apart. */
+/* At the end, which no O_TRUNC can move meanwhile: the kernel does not keep the two apart. *out_offset is set before the
+ * first byte is written. */
 int gfsi_fuse_writer_append(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
                             size_t size, uint64_t *out_offset);
 ssize_t gfsi_fuse_writer_pread(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, void *buf,

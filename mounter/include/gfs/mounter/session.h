@@ -81,7 +81,7 @@ enum gfs_session_init_state {
  * copies the request straight into `data`; data's first word, the request's length, is zeroed
  * before each read and after each reply, so that a slot is either empty or complete. The client
  * marks a request that it has counted in the padding of its header. On later kernels the slots are empty,
- * but for a note of the thread's behind that word (goosefs/fuse/ops/counted.c). */
+ * but for notes of the thread and its predecessors behind that word (goosefs/fuse/ops/counted.c). */
 struct gfs_session_slot {
     unsigned char data[GFS_SESSION_SLOT_SIZE];
 };
