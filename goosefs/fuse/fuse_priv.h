@@ -347,7 +347,8 @@ bool gfsi_fuse_reads_former(struct gfs_fuse *fuse, const struct fuse_file_info *
                             struct gfs_fuse_attr *inout);
 
 /* Whether the kernel may keep its pages of the file, which is of this version now, or is being written elsewhere. */
-bool gfsi_fuse_keeps_pages(struct gfs_fuse *fuse, uint64_t node, uint64_t version, bool elsewhere);
+bool gfsi_fuse_keeps_pages(struct gfs_fuse *fuse, uint64_t node, uint64_t version, uint64_t handle,
+                           bool elsewhere);
 /* One more or less open file of the node. The last one of a removed file also removes its hidden name. */
 enum gfsi_fuse_io_mode gfsi_fuse_count_cached(struct gfs_fuse *fuse, uint64_t node);
 void gfsi_fuse_leave_mode(struct gfs_fuse *fuse, uint64_t node, enum gfsi_fuse_io_mode mode);

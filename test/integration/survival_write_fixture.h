@@ -67,7 +67,12 @@ class Writing : public Survival
     {
         std::ifstream in(At(name), std::ios::binary);
         EXPECT_TRUE(in.good()) << name;
-        return {std::istreambuf_iterator<char>(in), {}};
+        std::ostringstream bytes;
+        in.exceptions(std::ios::badbit);
+        for (char piece[4096]; in.read(piece, sizeof(piece)).gcount() > 0;) {
+            bytes.write(piece, in.gcount());
+        }
+        return bytes.str();
     }
     static std::string ReadAll(int fd)
     {

@@ -122,7 +122,7 @@ TEST_F(Writing, AllOfSeveralOpensAtOnceSeeAnotherMachinesEdit)
     const std::string other = MountOther();
     constexpr off_t kLast = (32 << 20) - 1;
     Put("a", std::string(kLast + 1, '-'));
-    for (char mark = 'a'; mark < 'i'; mark++) {
+    for (char mark = 'a'; mark < 'q'; mark++) {
         std::vector<std::thread> readers(4);
         std::atomic<size_t> ready{0};
         ASSERT_EQ(Get("a").size(), size_t{kLast + 1});
@@ -131,7 +131,7 @@ TEST_F(Writing, AllOfSeveralOpensAtOnceSeeAnotherMachinesEdit)
             reader = std::thread([&] {
                 for (ready++; ready < readers.size(); std::this_thread::yield()) {
                 }
-                const int fd = Open("a", O_RDONLY);
+                const int fd = Open("a", mark < 'i' ? O_RDONLY : O_RDWR);
                 char got = 0;
                 EXPECT_EQ(pread(fd, &got, 1, kLast), 1);
                 EXPECT_EQ(got, mark);

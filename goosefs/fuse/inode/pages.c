@@ -31,17 +31,23 @@ bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ver
     return inode != NULL && are(inode, version);
 }
 
-bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool same)
+bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                          uint64_t serial)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_get(t, node);
 
     if (inode == NULL) {
-        return same;
+        return false;
     }
-    inode->pages_dropper = same ? inode->pages_dropper : serial;
+    if (!are(inode, version)) {
+        inode->pages_dropper = serial;
+        return false;
+    }
     /* Pages that are dropped during a write could come back without its bytes. */
-    return same && (inode->pages_dropper == 0 || inode->writer != NULL);
+    const struct gfsi_fuse_writer *w = inode->writer;
+    return inode->pages_dropper == 0 ||
+           (w != NULL && w->state != GFSI_WRITER_NONE && w->changes > 0);
 }
 
 void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)

@@ -12,9 +12,10 @@
  * others. */
 bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
-/* The kernel drops pages after it has got the answer to an open, and other opens go on meanwhile. So read-only ones drop them too, until
- * one of these handles is used. Returns whether the open of this handle keeps the pages. */
-bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial, bool same);
+/* The same for the open of a handle: whether it keeps the pages. The kernel drops pages after it has got the answer to an open,
+ * and other opens go on meanwhile. So these drop them too, until one of their handles is used. */
+bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                          uint64_t serial);
 /* A READ or RELEASE of the handle has come. */
 void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial);
 

@@ -139,11 +139,13 @@ static void release(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
     gfsi_fuse_leave_mode(fuse, node, mode_of(handle));
 }
 
-bool gfsi_fuse_keeps_pages(struct gfs_fuse *fuse, uint64_t node, uint64_t version, bool elsewhere)
+bool gfsi_fuse_keeps_pages(struct gfs_fuse *fuse, uint64_t node, uint64_t version, uint64_t handle,
+                           bool elsewhere)
 {
     /* Who reads what another machine writes uses no pages. The writer may turn out to be one of ours, which has
      * just begun: pages that are dropped during its first write would come back without the new bytes. */
-    const bool same = !elsewhere && gfsi_fuse_pages_are(&fuse->inodes, node, version);
+    const bool same = !elsewhere && gfsi_fuse_pages_keep(&fuse->inodes, node, version,
+                                                         gfsi_fuse_handle_serial(handle));
 
     if (!same) {
         gfsi_fuse_notify_drop_attributes(fuse, node);
@@ -223,22 +225,25 @@ static int open_reader(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_
     fi->fh =
         gfsi_fuse_new_handle(gfsi_fuse_count_cached(fuse, node)) | (elsewhere ? 0 : ONE_VERSION);
     fi->direct_io = elsewhere || other_length ? 1 : 0;
-
-    const bool same =
-        gfsi_fuse_keeps_pages(fuse, node, attr.version & GFSI_VERSION_BITS, elsewhere);
-
-    fi->keep_cache = elsewhere || (gfsi_fuse_pages_keep(&fuse->inodes, node,
-                                                        gfsi_fuse_handle_serial(fi->fh), same) &&
-                                   !gfsi_fuse_pages_take_partial(&fuse->inodes, node));
+    fi->keep_cache =
+        gfsi_fuse_keeps_pages(fuse, node, attr.version & GFSI_VERSION_BITS, fi->fh, elsewhere) &&
+        (elsewhere || !gfsi_fuse_pages_take_partial(&fuse->inodes, node));
     gfsi_fuse_answer_is(0, attr.version, NULL);
     return 0;
 }
 
-static void close_handle(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
+/* A request of a handle shows that its open has dropped the pages, if it had to. */
+static void see_use(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
 {
-    if ((handle & ONE_VERSION) != 0 && fuse->config.backend.ops->writing != NULL) {
+    if (fuse->config.backend.ops->writing != NULL &&
+        ((handle & ONE_VERSION) != 0 || gfsi_fuse_handle_writes_pages(handle))) {
         gfsi_fuse_pages_used(&fuse->inodes, node, gfsi_fuse_handle_serial(handle));
     }
+}
+
+static void close_handle(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
+{
+    see_use(fuse, node, handle);
     if (fuse->config.backend.ops->writing != NULL && gfsi_fuse_handle_writes(handle)) {
         gfsi_fuse_release_writer(fuse, node);
     } else {
@@ -415,7 +420,6 @@ static uint64_t version_to_read(struct gfs_fuse *fuse, uint64_t node, uint64_t h
         return version_of(handle);
     }
     if ((handle & ONE_VERSION) != 0) {
-        gfsi_fuse_pages_used(&fuse->inodes, node, gfsi_fuse_handle_serial(handle));
         return gfsi_fuse_pages_version(&fuse->inodes, node);
     }
     return gfsi_fuse_handle_writes_pages(handle)
@@ -452,6 +456,7 @@ void gfsi_fuse_op_read(fuse_req_t req, fuse_ino_t node, size_t size, off_t off,
         return;
     }
     if (fuse->config.backend.ops->writing != NULL) {
+        see_use(fuse, node, fi->fh);
         gfsi_fuse_await_writes(fuse, node, (uint64_t)off, size);
     }
     for (int i = 1; !try_read(fuse, req, node, fi->fh, size, off, i == READS_MAX); i++) {

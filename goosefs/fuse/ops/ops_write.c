@@ -158,7 +158,7 @@ int gfsi_fuse_fill_handle(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fuse
     fi->fh = serial | (uncached ? UNCACHED : 0);
     fi->direct_io = uncached ? 1 : 0;
     /* With a writer, all that changes the file comes from this kernel. */
-    fi->keep_cache = gfsi_fuse_keeps_pages(fuse, node, version, uncached) ? 1 : 0;
+    fi->keep_cache = gfsi_fuse_keeps_pages(fuse, node, version, fi->fh, uncached) ? 1 : 0;
     gfsi_fuse_answer_is(0, node, NULL);
     return 0;
 }

@@ -395,6 +395,25 @@ TEST_F(Writers, PagesStayWhenTheFileIsWrittenHereAndGoWhenItWasWrittenElsewhere)
     gfsi_fuse_writer_release(&t_, 7);
 }
 
+TEST_F(Writers, OpensDropOldPagesUntilOneOfThemIsUsedOrTheFileIsWritten)
+{
+    OpenHandle(&t_, 7);
+    EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version, 20));
+    gfsi_fuse_pages_used(&t_, 7, 10);
+    EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version, 30))
+        << "an older handle proves nothing";
+    gfsi_fuse_pages_used(&t_, 7, 30);
+    EXPECT_TRUE(gfsi_fuse_pages_keep(&t_, 7, file_.version, 40));
+
+    gfsi_fuse_pages_refused(&t_, 7);
+    EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version, 50));
+    gfsi_fuse_writer *w = gfsi_fuse_writer_get(&t_, 7);
+    gfsi_fuse_writer_changes(&t_, w, false);
+    EXPECT_TRUE(gfsi_fuse_pages_keep(&t_, 7, file_.version, 60));
+    gfsi_fuse_writer_put(&t_, w);
+    gfsi_fuse_writer_release(&t_, 7);
+}
+
 TEST_F(Writers, ReadersOfAnEmptyFileGoOnWithItsNextWriter)
 {
     file_.size = 0;
