@@ -1,24 +1,24 @@
 #include <gfs/ticket/label.h>
 
+#include <endian.h>
 #include <string.h>
 
 #define POSITION_SIZE 32 /* group, timeline, index and time */
 
 static void put(uint8_t **at, uint64_t value, size_t size)
 {
-    for (size_t i = 0; i < size; i++) {
-        *(*at)++ = (uint8_t)(value >> (8 * i));
-    }
+    value = htole64(value);
+    memcpy(*at, &value, size);
+    *at += size;
 }
 
 static uint64_t get(const uint8_t **at, size_t size)
 {
     uint64_t value = 0;
 
-    for (size_t i = 0; i < size; i++) {
-        value |= (uint64_t) * (*at)++ << (8 * i);
-    }
-    return value;
+    memcpy(&value, *at, size);
+    *at += size;
+    return le64toh(value);
 }
 
 void gfs_label_encode(const struct gfs_label *label, uint8_t out[GFS_LABEL_SIZE])

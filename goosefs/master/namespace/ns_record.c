@@ -1,6 +1,7 @@
 /* Records of the namespace database: little-endian, fixed part first, then the strings. */
 #include "namespace/ns_store_priv.h"
 
+#include <endian.h>
 #include <string.h>
 
 #include <gfs/base/assert.h>
@@ -38,9 +39,8 @@ enum {
 
 static void put32(uint8_t *p, uint32_t v)
 {
-    for (int i = 0; i < 4; i++) {
-        p[i] = (uint8_t)(v >> (8 * i));
-    }
+    v = htole32(v);
+    memcpy(p, &v, sizeof(v));
 }
 
 static void put64(uint8_t *p, uint64_t v)
@@ -61,20 +61,16 @@ static uint64_t get64(const uint8_t *p)
 
 void gfsi_master_be64(uint8_t out[8], uint64_t v)
 {
-    for (int i = 0; i < 8; i++) {
-        out[i] = (uint8_t)(v >> (56 - 8 * i));
-    }
+    v = htobe64(v);
+    memcpy(out, &v, sizeof(v));
 }
 
 uint64_t gfsi_master_from_be64(const uint8_t in[8])
 {
     uint64_t v = 0;
 
-    for (int i = 0; i < 8; i++) {
-        v = v << 8 | in[i];
-    }
-
-    return v;
+    memcpy(&v, in, sizeof(v));
+    return be64toh(v);
 }
 
 void gfsi_master_edge_key(struct gfsi_master_edge_key *key, uint64_t parent, const char *name,
