@@ -13,7 +13,7 @@ start_minio() {
     tool=$(installed "$MINIO" stores)
     port=$(free_port)
     STORE_URL=http://127.0.0.1:$port
-    mkdir -p "$STATE"/minio/{ours,rclone,geesefs,juicefs}
+    mkdir -p "$STATE"/minio/{ours,rclone,geesefs,juicefs,curl}
     MINIO_ROOT_USER=$STORE_KEY MINIO_ROOT_PASSWORD=$STORE_SECRET MINIO_UPDATE=off MINIO_BROWSER=off \
         "$tool/bin/minio" server --quiet --address "127.0.0.1:$port" "$STATE/minio" >"$STATE/minio.log" 2>&1 &
     MINIO_PID=$!
@@ -88,6 +88,20 @@ measure_files() {
     settle "$side"
 }
 
+# The same objects without a file system and without checksums, as many at a time as a worker sends: what the store alone allows.
+measure_bare_uploads() {
+    local TIMEFORMAT='%R %U %S' wall user system
+    head -c 30000 /dev/zero >"$STATE/object"
+    { time curl --fail --no-progress-meter --stderr "$STATE/curl.log" --parallel --parallel-immediate --parallel-max 40 \
+        --aws-sigv4 aws:amz:us-east-1:s3 --config - -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -X PUT \
+        --data-binary "@$STATE/object" "$STORE_URL/curl/round-$1/file-[1-$FILES]" <<<"user = $STORE_KEY:$STORE_SECRET"; } \
+        2>"$STATE/curl.time" || fail "curl's uploads: $(head -n 1 "$STATE/curl.log")"
+    read -r wall user system <"$STATE/curl.time"
+    note curl all_uploaded_s "$wall"
+    note curl create_cpu_us "($user + $system) * 1000000 / $FILES"
+    sync
+}
+
 measure_trees() {
     local side=$1 dir=$STATE/$1/round-$2
     mkdir "$dir/tree"
@@ -157,6 +171,7 @@ report_programs() {
     local side name
     for side in "$@"; do
         if [ "$side" = disk ]; then
+            beside_side git_clone_s s disk
             beside_side sqlite_commits_s s disk
             beside_side ls_writable_s s disk
         elif [ "$side" = passthrough_ll ]; then
@@ -192,9 +207,12 @@ bench_programs() {
             measure_trees "$side" "$round"
             measure_edits "$side" "$round"
         done
+        measure_bare_uploads "$round"
     done
 
     report_programs "${sides[@]}"
+    beside_side all_uploaded_s s curl
+    beside_side create_cpu_us us curl
     measure_tenfold
     figure writes client_rss_mb "$(rss_mb "$(process_pid "$(process_named ours-fuse-)")")" MiB
     leave_ours
