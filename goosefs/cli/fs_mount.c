@@ -50,7 +50,7 @@ static void print_mount(FILE *out, const Goosefs__V1__MountInfo *mount, int uri_
             uri_width, GFS_LINE(mount->ufs_uri), path_width, GFS_LINE(mount->path), type,
             mount->read_only || has_no_writes(mount->ufs_uri) ? "" : "not ",
             mount->shared ? "" : "not ");
-    /* Values may be credentials: names only, but for the commit of a repository. */
+    /* Values may be credentials: names only, but for pins. */
     for (size_t i = 0; i < mount->n_properties; i++) {
         const Goosefs__V1__KeyValue *p = mount->properties[i];
 
@@ -227,8 +227,8 @@ static int amend(struct gfs_command *cmd, char *path, Goosefs__V1__MountRequest 
     return rc;
 }
 
-/* The masters keep a mount's commit through updates that name none (master/service/mount_pin.c). */
-static bool moves_only_commit(const Goosefs__V1__MountRequest *request)
+/* The masters keep a mount's pins through updates that name none (master/service/mount_pin.c). */
+static bool moves_only_pins(const Goosefs__V1__MountRequest *request)
 {
     bool only = !request->has_read_only && !request->has_shared;
 
@@ -256,11 +256,11 @@ int gfsi_cli_run_update_mount(struct gfs_command *cmd)
         rc = gfs_cfg_misuse(cmd, "nothing to change: give --readonly, --shared or --option");
     }
     rc = rc != 0 ? rc : amend(cmd, path, &request);
-    if (rc == 0 && moves_only_commit(&request)) {
+    if (rc == 0 && !moves_only_pins(&request)) {
+        fputs(NOT_FOR_EVER, cmd->err);
+    } else if (rc == 0 && strcmp(request.properties[0]->key, GFS_UFS_VOLUME) != 0) {
         fputs("The mount keeps this commit until an option names another. 'fs mount' shows it.\n",
               cmd->out);
-    } else if (rc == 0) {
-        fputs(NOT_FOR_EVER, cmd->err);
     }
     for (size_t i = 0; i < OPTIONS_MAX; i++) {
         free(properties.copies[i]);

@@ -6,7 +6,7 @@ gfs_component(ufs
             hdfs/ask.c hdfs/data.c hdfs/hdfs.c hdfs/names.c hdfs/nodes.c hdfs/read.c hdfs/redirect.c hdfs/status.c hdfs/write.c
             http/address.c http/answer.c http/body.c http/client.c http/digest.c http/error.c http/host.c http/pace.c
             http/oauth.c http/range.c http/repeat.c http/transfer.c http/url.c
-            local/clean.c local/directory.c local/link.c local/local.c local/write.c
+            local/clean.c local/directory.c local/link.c local/local.c local/volume.c local/write.c
             s3/credentials.c s3/encryption.c s3/error.c s3/identity.c s3/list.c s3/machine.c s3/order.c
             s3/page.c s3/parts.c s3/place.c s3/request.c s3/s3.c s3/sign.c s3/upload.c s3/web_identity.c s3/write.c
             s3/attributes.c s3/condition.c s3/copy.c s3/directory.c s3/object.c s3/proof.c

@@ -1,6 +1,8 @@
 /* The table itself. docs/reference/mount-properties.md is written from it (props_test.cc). */
 #include "props.h"
 
+#include <gfs/ufs/ufs.h>
+
 #define PORT_MAX        65535
 #define CONNECTIONS_MAX 256
 
@@ -35,6 +37,12 @@ static const struct gfsi_ufs_prop rows[] = {
      .help = "owner of files whose origin stores none; default: `goosefs.fuse.uid`"},
     {"", "goosefs.underfs.default.gid", GFSI_PROP_NUMBER, NULL, 0, UINT32_MAX - 1,
      .help = "their group; default: `goosefs.fuse.gid`"},
+
+    {"local", GFS_UFS_VOLUME, GFSI_PROP_BOOL,
+     .help =
+         "true: a directory that is empty and no mount point has lost its volume, so write-back "
+         "waits; false: no check; default: the masters record true when they mount a mount "
+         "point writable. Set it on mounts from before 0.3.0. Needs Linux 5.8"},
 
     /* ---- web servers ---- */
     {"web", "goosefs.underfs.web.user", GFSI_PROP_SECRET,

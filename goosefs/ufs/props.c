@@ -36,6 +36,7 @@ static const struct family {
     {"alluxio.underfs.", ALL_SCHEMES},
     {"goosefs.user.file.metadata.", ALL_SCHEMES},
     {"alluxio.user.file.metadata.", ALL_SCHEMES},
+    {GFS_UFS_VOLUME, ALL_SCHEMES},
     /* Data sets carry other ones of these families, which say nothing about mounts. */
     {"goosefs.user.file.persistence.conflict", ALL_SCHEMES},
     {"alluxio.user.file.persistence.conflict", ALL_SCHEMES},

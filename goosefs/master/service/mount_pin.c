@@ -1,5 +1,5 @@
-/* The properties that tie a mount to one commit of a repository. They are in the journal with the mount's other properties, so
- * all masters and workers open the same commit, also after a restart. */
+/* The properties that tie a mount to one commit of a repository, or to a volume. They are in the journal with the mount's other
+ * properties, so all masters and workers know them, also after a restart. */
 #include "service/request_priv.h"
 
 #include <string.h>
@@ -51,13 +51,16 @@ int gfsi_master_mount_pin(struct gfsi_master_request *r, struct gfs_ufs *ufs,
 {
     struct gfs_props *added = gfs_props_new();
     int rc = added == NULL ? GFS_ENOMEM : gfs_ufs_pin(ufs, added, err);
+    const bool has_commit = rc == 0 && gfs_props_get(added, GFS_UFS_HUB_COMMIT) != NULL;
 
-    if (rc == 0 && gfs_props_count(added) > 0 && entry->writable && !entry->read_only) {
+    if (has_commit && entry->writable && !entry->read_only) {
         rc = gfs_err_set(err, GFS_EINVAL, "%s can't be written: mount it read-only",
                          gfs_ufs_display(ufs));
     }
 
-    for (size_t i = 0; rc == 0 && i < gfs_props_count(added); i++) {
+    /* Only write-back loses data to a missing volume. */
+    for (size_t i = 0; rc == 0 && (has_commit || entry->writable) && i < gfs_props_count(added);
+         i++) {
         const char *key;
         const char *value;
 

@@ -16,23 +16,6 @@
 
 #include "local/local.h"
 
-/* The mount point of a volume that has gone is an empty directory. Deletes would succeed there, and the volume would cover the
- * uploads when it returns. Linux tells since 5.8. */
-static bool has_lost_volume(const struct gfsi_local *local, int root)
-{
-    atomic_bool *was = (atomic_bool *)(uintptr_t)&local->was_mount_point;
-    struct statx st;
-
-    if (statx(root, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &st) < 0) {
-        return false;
-    }
-    if ((st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0) {
-        return atomic_load(was);
-    }
-    atomic_store(was, true);
-    return false;
-}
-
 int gfsi_local_open_how(const struct gfsi_local *local, const char *path, int flags,
                         uint64_t resolve, struct gfs_err *err)
 {
@@ -46,9 +29,10 @@ int gfsi_local_open_how(const struct gfsi_local *local, const char *path, int fl
     int root gfs_auto_fd =
         gfsi_ufs_open_beneath(local->allowed, below + strspn(below, "/"), O_PATH | O_DIRECTORY, 0);
     char dir[32];
+    const int rc = root >= 0 ? gfsi_local_check_volume(local, root, err) : 0;
 
-    if (root >= 0 && has_lost_volume(local, root)) {
-        return gfs_err_set(err, GFS_EUNAVAIL, "the volume at %s has been unmounted", local->root);
+    if (rc < 0) {
+        return rc;
     }
     snprintf(dir, sizeof(dir), "/proc/self/fd/%d", root);
 
@@ -373,7 +357,6 @@ static int local_open(const char *uri, const struct gfs_props *props,
 {
     const char *root = strstr(uri, "://") + 3;
 
-    (void)props;
     if (root[0] != '/') {
         return gfs_err_set(err, GFS_EINVAL,
                            "'%s' names a host: a local directory is file:///absolute/path", uri);
@@ -398,6 +381,7 @@ static int local_open(const char *uri, const struct gfs_props *props,
         return gfs_err_set(err, GFS_EPERM,
                            "%s does not lie below a directory of " GFS_UFS_LOCAL_ROOTS, uri);
     }
+    gfsi_local_expect_volume(local, props);
     local->max_entries = limits->entries;
     local->abilities.kind = GFSI_UFS_LOCAL;
     local->abilities.origin = local->uri;
@@ -410,6 +394,7 @@ const struct gfsi_ufs_driver gfsi_ufs_local = {
     .has_root = true,
     .writes = &gfsi_local_writes,
     .open = local_open,
+    .pin = gfsi_local_pin_volume,
     .stat = gfsi_local_stat,
     .list = local_list,
     .link = gfsi_local_link,

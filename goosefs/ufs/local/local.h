@@ -6,13 +6,21 @@
 
 #include "driver.h"
 
+/* Whether the root has to be a mount point. */
+enum gfsi_local_volume {
+    GFSI_VOLUME_UNKNOWN,  /* once it has been one */
+    GFSI_VOLUME_RECORDED, /* it was one for the leader; not checked here yet */
+    GFSI_VOLUME_SEEN,     /* yes: it has been one in this process */
+    GFSI_VOLUME_IGNORED,  /* no: the mount's property says so */
+};
+
 struct gfsi_local {
     char *uri;
     char *root;    /* its path */
     char *allowed; /* the directory below which it may lie; the operator's */
     uint32_t max_entries;
     atomic_bool cancelled;
-    atomic_bool was_mount_point; /* the root, at some time */
+    _Atomic enum gfsi_local_volume volume;
     struct gfsi_ufs_abilities abilities;
 };
 
@@ -29,6 +37,13 @@ int gfsi_local_stat_fd(const struct gfsi_local *local, const char *path, int fd,
 int gfsi_local_stat(void *mount, const char *path, struct gfs_ufs_stat *out, struct gfs_err *err);
 
 extern const struct gfsi_ufs_writes gfsi_local_writes; /* write.c */
+
+/* ---- volume.c ---- */
+
+void gfsi_local_expect_volume(struct gfsi_local *local, const struct gfs_props *props);
+/* `root`: a descriptor of the root. GFS_EUNAVAIL: its volume is not mounted. */
+int gfsi_local_check_volume(const struct gfsi_local *local, int root, struct gfs_err *err);
+int gfsi_local_pin_volume(void *mount, struct gfs_props *added, struct gfs_err *err);
 
 /* ---- link.c ---- */
 

@@ -143,6 +143,7 @@ TEST(UfsProps, TheReferenceShowsTheTable)
         {"azure", "Azure Blob Storage: `abfs`, `abfss`, `wasb`, `wasbs`, `az`"},
         {"hub", "The Hugging Face hub: `hf`"},
         {"hdfs", "HDFS: `hdfs`, `webhdfs`, `swebhdfs`"},
+        {"local", "Volumes and directories: `pvc`, `file`"},
     };
     const char *kinds[] = {
         "text", "true or false", "number", "duration", "duration, 0 or -1", "secret", "", "-"};

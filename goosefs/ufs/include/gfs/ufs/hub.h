@@ -7,6 +7,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include <gfs/ufs/ufs.h>
+
 #ifdef __cplusplus
 extern "C" {
 #endif
@@ -17,7 +19,8 @@ extern "C" {
 /* Whether gfs_ufs_pin adds properties of this name. Their values are not secret. */
 static inline bool gfs_ufs_is_pin(const char *name)
 {
-    return strcmp(name, GFS_UFS_HUB_COMMIT) == 0 || strcmp(name, GFS_UFS_HUB_COMMIT_TIME) == 0;
+    return strcmp(name, GFS_UFS_HUB_COMMIT) == 0 || strcmp(name, GFS_UFS_HUB_COMMIT_TIME) == 0 ||
+           strcmp(name, GFS_UFS_VOLUME) == 0;
 }
 
 /* Whether a version is a checksum of the file's content. gfs_ufs_read verifies such a version when the range is the whole

@@ -142,8 +142,12 @@ int gfs_ufs_check_property(const char *name, const char *value, struct gfs_err *
 int gfs_ufs_open(const char *uri, const struct gfs_props *props,
                  const struct gfs_ufs_limits *limits, struct gfs_ufs **out, struct gfs_err *err);
 
+/* Not below "goosefs.underfs.", where release c1dc7b61 refuses the names that it does not know. */
+#define GFS_UFS_VOLUME "goosefs.origin.volume"
+
 /* Where the URI names something that moves, such as a branch, asks the origin what it stands for now, and adds the properties
- * with which every process opens just that. Adds none for other origins. Errors as gfs_ufs_stat_path. */
+ * with which every process opens just that. Adds GFS_UFS_VOLUME for a local directory that is a mount point, and none for other
+ * origins. Errors as gfs_ufs_stat_path. */
 int gfs_ufs_pin(struct gfs_ufs *ufs, struct gfs_props *added, struct gfs_err *err);
 
 /* Makes operations in progress and later ones fail with GFS_ECANCELLED, soon. Any thread. */
