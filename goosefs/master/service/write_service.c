@@ -414,14 +414,16 @@ static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_ino
     struct gfsi_master_writer other;
     Goosefs__V1__WriteEntry write = GOOSEFS__V1__WRITE_ENTRY__INIT;
     int rc;
+    const bool reserved =
+        gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &other) &&
+        other.copies && !is_silent(&other);
 
-    if (gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &other) &&
-        other.copies && !is_silent(&other) &&
-        !gfsi_master_write_is_of(&other.at, q->client, q->proof)) {
+    if (reserved && !gfsi_master_write_is_of(&other.at, q->client, q->proof)) {
         return refuse_for_now(r, &other, err);
     }
-    if (!gfsi_master_contention_admit(r->m->contention, gfsi_master_now_ms(), inode->id,
-                                      q->client)) {
+    /* A repeat, or a killed client's successor, goes on with its turn: the waiters wait for just that writer. */
+    if (!reserved && !gfsi_master_contention_admit(r->m->contention, gfsi_master_now_ms(),
+                                                   inode->id, q->client)) {
         return gfs_err_set(err, GFS_EBUSY, "another client has waited for the file, and is next");
     }
 

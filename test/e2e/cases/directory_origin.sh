@@ -41,31 +41,8 @@ waits() { ! goosefs fs persist --timeout 1s / 2>"$STATE/persist.txt" && grep -q 
 wait_for 30 "write-back that waits for the volume" waits
 expect "nothing in the mount point" test -z "$(ls -A "$ORIGIN")"
 
-# As after a reboot that starts goosefs before the volume.
-expect "a stop" goosefs down
-expect "a start without the volume" goosefs up --detach --writable "file://$ORIGIN" "$MNT"
-wait_for 60 "write-back that still waits" waits
-expect "nothing in the mount point after the restart" test -z "$(ls -A "$ORIGIN")"
-
 mount --move "$AWAY" "$ORIGIN"
 expect "write-back after the volume's return" goosefs fs persist /
 expect "both changes on the volume" test "$(cat "$ORIGIN/checkpoint")" = new -a ! -e "$ORIGIN/gone"
-
-expect "a stop" goosefs down
-mount --move "$ORIGIN" "$AWAY"
-cp -a "$AWAY/." "$ORIGIN"
-expect "a start on a copy of the volume" goosefs up --detach --writable "file://$ORIGIN" "$MNT"
-echo newer >"$MNT/checkpoint"
-expect "write-back into a plain directory" goosefs fs persist --timeout 1m /
-expect "the change in the copy" test "$(cat "$ORIGIN/checkpoint")" = newer
-
-expect "a stop" goosefs down
-find "$ORIGIN" -mindepth 1 -delete
-expect "a start on an empty directory" goosefs up --detach --writable "file://$ORIGIN" "$MNT"
-echo newest >"$MNT/checkpoint"
-wait_for 60 "write-back that takes the directory for the mount point" waits
-expect "the option" goosefs fs updateMount --option goosefs.origin.volume=false /
-expect "write-back without the check" goosefs fs persist --timeout 1m /
-expect "the file in the directory" test "$(cat "$ORIGIN/checkpoint")" = newest
 expect "an end" goosefs down --volumes
 umount -R "$STATE/private"

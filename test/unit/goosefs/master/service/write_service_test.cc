@@ -320,6 +320,17 @@ TEST_F(Writers, who_gives_up_a_copy_lets_the_next_one_write)
     EXPECT_EQ(Node("/m/old"), old) << "nothing has changed";
 }
 
+TEST_F(Writers, a_client_begins_its_copy_anew_however_long_another_one_has_waited)
+{
+    const uint64_t id = Node("/m/old");
+    for (int waited_ms = 0; waited_ms <= 600; waited_ms += 50) {
+        gfs_test_mono_jump_ms = waited_ms;
+        EXPECT_EQ(edit.OpenWrite(id, 7).code, 0) << waited_ms;
+        EXPECT_EQ(edit.OpenWrite(id, 8).code, GFS_EBUSY) << waited_ms;
+    }
+    gfs_test_mono_jump_ms = 0;
+}
+
 TEST_F(Writers, a_file_that_is_truncated_needs_no_copy)
 {
     const Reply opened = edit.OpenWrite(Node("/m/old"), 7, true);
