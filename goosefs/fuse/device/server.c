@@ -402,6 +402,7 @@ static int adopt(struct gfs_fuse *fuse)
     struct gfs_session *state = fuse->state;
 
     fuse->inodes.inherited = gfs_fuse_generation() > 1;
+    fuse->sent_back.inherited_ns = fuse->inodes.inherited ? gfs_clock_mono() : 0;
     fuse->inodes.opens = state->opens;
     if (GFS_SESSION_HAS(state, told)) {
         fuse->inodes.told = state->told;

@@ -178,7 +178,11 @@ static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t version
         gfsi_fuse_pages_is_told(&fuse->inodes, node, version)) {
         return false;
     }
-    if (gfsi_fuse_worker_self()->back) {
+
+    const struct gfsi_fuse_worker *self = gfsi_fuse_worker_self();
+
+    if (self->back || !gfsi_fuse_sent_back_try(&fuse->sent_back, self->caller, node, self->since,
+                                               gfs_clock_mono())) {
         gfsi_fuse_notify_drop_attributes(fuse, node);
         return false;
     }

@@ -38,3 +38,23 @@ bool gfsi_fuse_sent_back_take(struct gfsi_fuse_sent_back *t, uint32_t caller, in
            __atomic_compare_exchange_n(place_of(t, caller), &place, 0, false, __ATOMIC_SEQ_CST,
                                        __ATOMIC_SEQ_CST);
 }
+
+bool gfsi_fuse_sent_back_try(struct gfsi_fuse_sent_back *t, uint32_t caller, uint64_t node,
+                             int64_t began_ns, int64_t now_ns)
+{
+    /* Any pod's open takes the place of process 0, so the node gets a place too, under a number that no process has. */
+    const uint32_t key = UINT32_C(1) << 31 | (uint32_t)(1 + node % (GFSI_SENT_BACK_MAX - 1));
+
+    if (t->inherited_ns != 0 && began_ns - t->inherited_ns < COMES_MS * GFS_NS_PER_MS) {
+        return false;
+    }
+    if (caller != 0) {
+        return true;
+    }
+    if (gfsi_fuse_sent_back_is(t, key, began_ns) || gfsi_fuse_sent_back_is(t, key, now_ns)) {
+        return false;
+    }
+
+    gfsi_fuse_sent_back_note(t, key, now_ns);
+    return true;
+}
