@@ -38,11 +38,11 @@ static const struct gfsi_ufs_prop rows[] = {
     {"", "goosefs.underfs.default.gid", GFSI_PROP_NUMBER, NULL, 0, UINT32_MAX - 1,
      .help = "their group; default: `goosefs.fuse.gid`"},
 
-    {"local", GFS_UFS_VOLUME, GFSI_PROP_BOOL,
+    {"local", GFS_UFS_VOLUME, GFSI_PROP_TEXT,
      .help =
-         "true: a directory that is empty and no mount point has lost its volume, so write-back "
-         "waits; false: no check; default: the masters record true when they mount a mount "
-         "point writable. Set it on mounts from before 0.3.0. Needs Linux 5.8"},
+         "mount point of the directory's volume, without which reads fail and write-back waits; "
+         "`/`: no check; default: the masters record it for a writable mount. It outlasts "
+         "restarts; an empty value in `fs updateMount` records it anew. Needs Linux 5.8"},
 
     /* ---- web servers ---- */
     {"web", "goosefs.underfs.web.user", GFSI_PROP_SECRET,

@@ -7,6 +7,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/name.h>
+#include <gfs/base/scheme.h>
 #include <gfs/base/str.h>
 #include <gfs/base/terminal.h>
 
@@ -159,16 +160,11 @@ static bool lacks_metadata(void *arg, const char *name, const struct gfs_ufs_sta
     return true;
 }
 
-/* *out is NULL when the directory is a long one. */
-static int list_origin(struct gfsi_master_request *r, Goosefs__V1__MountEntry *mount,
-                       struct gfs_ufs_listing **out, struct gfs_err *err)
+/* Adds the origin's pins to the entry. The caller puts *out back, also after a failure. */
+static int open_and_pin(struct gfsi_master_request *r, Goosefs__V1__MountEntry *mount,
+                        struct gfsi_master_origin **out, struct gfs_err *err)
 {
-    struct gfs_master *m = r->m;
-    struct gfsi_master_origin *origin = NULL;
     struct gfs_props *props = gfs_props_new();
-    bool long_directory = false;
-    const struct gfs_ufs_pages pages = {
-        .page = on_first_page, .lacks_metadata = lacks_metadata, .arg = &long_directory};
     int rc = props == NULL ? GFS_ENOMEM : 0;
 
     for (size_t i = 0; i < mount->n_properties && rc == 0; i++) {
@@ -176,12 +172,38 @@ static int list_origin(struct gfsi_master_request *r, Goosefs__V1__MountEntry *m
                                      err);
     }
 
-    rc = rc != 0 ? rc : gfsi_master_origins_open(m->origins, mount->ufs_uri, props, &origin, err);
-    rc = rc != 0 ? rc : gfsi_master_mount_pin(r, gfsi_master_origin_ufs(origin), mount, err);
+    rc = rc != 0 ? rc : gfsi_master_origins_open(r->m->origins, mount->ufs_uri, props, out, err);
+    gfs_props_free(props);
+    return rc != 0 ? rc : gfsi_master_mount_pin(r, gfsi_master_origin_ufs(*out), mount, err);
+}
+
+/* A mount has no record of its volume if release c1dc7b61 has made or updated it. */
+static bool gains_pin(struct gfsi_master_request *r, Goosefs__V1__MountEntry *mount)
+{
+    struct gfsi_master_origin *origin = NULL;
+    const size_t before = mount->n_properties;
+
+    if (mount->writable && gfs_scheme_of(mount->ufs_uri)->kind == GFS_SCHEME_LOCAL) {
+        (void)open_and_pin(r, mount, &origin, NULL);
+        gfsi_master_origin_put(r->m->origins, origin);
+    }
+
+    return mount->n_properties > before;
+}
+
+/* *out is NULL when the directory is a long one. */
+static int list_origin(struct gfsi_master_request *r, Goosefs__V1__MountEntry *mount,
+                       struct gfs_ufs_listing **out, struct gfs_err *err)
+{
+    struct gfsi_master_origin *origin = NULL;
+    bool long_directory = false;
+    const struct gfs_ufs_pages pages = {
+        .page = on_first_page, .lacks_metadata = lacks_metadata, .arg = &long_directory};
+    int rc = open_and_pin(r, mount, &origin, err);
+
     rc = rc != 0 ? rc : gfs_ufs_list_pages(gfsi_master_origin_ufs(origin), "", &pages, out, err);
     rc = long_directory ? 0 : rc;
-    gfsi_master_origin_put(m->origins, origin);
-    gfs_props_free(props);
+    gfsi_master_origin_put(r->m->origins, origin);
     return rc == 0 ? 0 : gfs_err_wrap(err, rc, "mount %s", mount->path);
 }
 
@@ -292,10 +314,6 @@ static int mount_origin(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
 
     int rc = q->update ? find_same(r, r->view, mount, &known, &done) : 0;
 
-    if (done) {
-        return reply_mount(r, mount, known);
-    }
-
     if (rc == 0 && known == 0) {
         rc = check_shown(mount, err);
         rc = rc != 0 ? rc : check_free(r->view, mount->path, err);
@@ -304,6 +322,10 @@ static int mount_origin(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
     gfsi_master_request_end_view(r);
     if (rc != 0) {
         return rc;
+    }
+
+    if (done && !gains_pin(r, mount)) {
+        return reply_mount(r, mount, known);
     }
 
     return mount->n_properties > q->n_properties ? update_pinned(r, entry, err)

@@ -381,7 +381,10 @@ static int local_open(const char *uri, const struct gfs_props *props,
         return gfs_err_set(err, GFS_EPERM,
                            "%s does not lie below a directory of " GFS_UFS_LOCAL_ROOTS, uri);
     }
-    gfsi_local_expect_volume(local, props);
+    if (gfsi_local_expect_volume(local, props, err) < 0) {
+        local_close(local);
+        return GFS_EINVAL;
+    }
     local->max_entries = limits->entries;
     local->abilities.kind = GFSI_UFS_LOCAL;
     local->abilities.origin = local->uri;

@@ -2,17 +2,10 @@
 #ifndef GFSI_LOCAL_H
 #define GFSI_LOCAL_H
 
+#include <limits.h>
 #include <stdatomic.h>
 
 #include "driver.h"
-
-/* Whether the root has to be a mount point. */
-enum gfsi_local_volume {
-    GFSI_VOLUME_UNKNOWN,  /* once it has been one */
-    GFSI_VOLUME_RECORDED, /* it was one for the leader; not checked here yet */
-    GFSI_VOLUME_SEEN,     /* yes: it has been one in this process */
-    GFSI_VOLUME_IGNORED,  /* no: the mount's property says so */
-};
 
 struct gfsi_local {
     char *uri;
@@ -20,7 +13,8 @@ struct gfsi_local {
     char *allowed; /* the directory below which it may lie; the operator's */
     uint32_t max_entries;
     atomic_bool cancelled;
-    _Atomic enum gfsi_local_volume volume;
+    atomic_bool was_mount_point; /* the root, at some time */
+    char volume[PATH_MAX];       /* GFS_UFS_VOLUME, or "" */
     struct gfsi_ufs_abilities abilities;
 };
 
@@ -40,7 +34,8 @@ extern const struct gfsi_ufs_writes gfsi_local_writes; /* write.c */
 
 /* ---- volume.c ---- */
 
-void gfsi_local_expect_volume(struct gfsi_local *local, const struct gfs_props *props);
+int gfsi_local_expect_volume(struct gfsi_local *local, const struct gfs_props *props,
+                             struct gfs_err *err);
 /* `root`: a descriptor of the root. GFS_EUNAVAIL: its volume is not mounted. */
 int gfsi_local_check_volume(const struct gfsi_local *local, int root, struct gfs_err *err);
 int gfsi_local_pin_volume(void *mount, struct gfs_props *added, struct gfs_err *err);

@@ -1,81 +1,94 @@
-/* The mount point of a volume that has gone is an empty directory. Deletes would succeed there, and the volume would cover the
- * uploads when it returns. So a root that has been a mount point has to stay one. Linux tells since 5.8.
- *
- * A process that starts without the volume knows of it from GFS_UFS_VOLUME. It accepts a plain directory that is not empty: the
- * files may have been moved off the volume, or this machine may be the volume's server. */
-#include <dirent.h>
+/* The mount point of a volume that has gone is an ordinary directory. Deletes would succeed there, and the volume would cover the
+ * uploads when it returns. So the root has to stay on the volume that GFS_UFS_VOLUME names. Without that property, a root that this
+ * process has seen as a mount point has to stay one. Linux tells since 5.8. */
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <gfs/base/auto.h>
+#include <gfs/base/str.h>
 
 #include "local/local.h"
 #include "props.h"
 
-void gfsi_local_expect_volume(struct gfsi_local *local, const struct gfs_props *props)
+int gfsi_local_expect_volume(struct gfsi_local *local, const struct gfs_props *props,
+                             struct gfs_err *err)
 {
-    if (gfs_props_get(props, GFS_UFS_VOLUME) != NULL) {
-        local->volume =
-            gfsi_ufs_prop_bool(props, GFS_UFS_VOLUME) ? GFSI_VOLUME_RECORDED : GFSI_VOLUME_IGNORED;
+    const char *given = gfsi_ufs_prop_text(props, GFS_UFS_VOLUME);
+
+    if (*given != '\0' &&
+        (*given != '/' || gfs_path_normalize(given, local->volume, sizeof(local->volume)) < 0)) {
+        return gfs_err_set(err, GFS_EINVAL, GFS_UFS_VOLUME ": '%.100s' is not an absolute path",
+                           given);
     }
+    return 0;
 }
 
-/* False also if it can't be read. */
-static bool has_entries(int root)
+/* False: the kernel does not say which mount has the path. */
+static bool find_mount(int dir, const char *path, struct statx *out)
 {
-    int fd gfs_auto_fd = openat(root, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *dir gfs_auto_dir = fd < 0 ? NULL : fdopendir(fd);
+    return statx(dir, path, AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_MNT_ID, out) == 0 &&
+           (out->stx_mask & STATX_MNT_ID) != 0;
+}
 
-    if (dir == NULL) {
+static bool is_mount_point(const struct statx *st)
+{
+    return (st->stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+static bool has_lost_volume(const struct gfsi_local *local, const struct statx *root)
+{
+    atomic_bool *was = (atomic_bool *)(uintptr_t)&local->was_mount_point;
+    char path[PATH_MAX];
+    struct statx above;
+
+    if (is_mount_point(root)) {
+        atomic_store(was, true);
         return false;
     }
-
-    GFS_TAKE_FD(fd); /* owned by dir */
-    for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir)) {
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
-            return true;
-        }
+    if (*local->volume == '\0') {
+        return atomic_load(was);
     }
-    return false;
+
+    /* Not a look at the mount point, to which the volume may have returned since the root was opened. */
+    gfs_str_copy(path, sizeof(path), local->volume);
+    return strcmp(path, "/") != 0 && find_mount(AT_FDCWD, dirname(path), &above) &&
+           above.stx_mnt_id == root->stx_mnt_id;
 }
 
 int gfsi_local_check_volume(const struct gfsi_local *local, int root, struct gfs_err *err)
 {
-    _Atomic enum gfsi_local_volume *state = (void *)(uintptr_t)&local->volume;
-    enum gfsi_local_volume before = atomic_load(state);
     struct statx st;
 
-    if (before == GFSI_VOLUME_IGNORED ||
-        statx(root, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &st) < 0 ||
-        (st.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) == 0) {
+    if (!find_mount(root, "", &st) || !has_lost_volume(local, &st)) {
         return 0;
     }
-
-    if ((st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0) {
-        atomic_store(state, GFSI_VOLUME_SEEN);
-        return 0;
-    }
-    if (before == GFSI_VOLUME_RECORDED && has_entries(root)) {
-        atomic_compare_exchange_strong(state, &before, GFSI_VOLUME_UNKNOWN);
-        return 0;
-    }
-    return before == GFSI_VOLUME_UNKNOWN
-               ? 0
-               : gfs_err_set(err, GFS_EUNAVAIL,
-                             "the volume at %s has been unmounted: mount it, or set the "
-                             "option " GFS_UFS_VOLUME "=false",
-                             local->root);
+    return gfs_err_set(
+        err, GFS_EUNAVAIL,
+        "the volume at %.200s has been unmounted: mount it. Only if its files have moved for good, "
+        "give their mount point as the option " GFS_UFS_VOLUME " of 'goosefs fs updateMount'",
+        *local->volume != '\0' ? local->volume : local->root);
 }
 
 int gfsi_local_pin_volume(void *mount, struct gfs_props *added, struct gfs_err *err)
 {
     const struct gfsi_local *local = mount;
-    /* The listing that follows explains a root that can't be opened. */
-    int root gfs_auto_fd = gfsi_local_open(local, "", O_PATH | O_DIRECTORY, NULL);
+    char real[PATH_MAX];
+    struct statx st;
 
-    (void)err;
-    return root >= 0 && local->volume == GFSI_VOLUME_SEEN
-               ? gfs_props_set(added, GFS_UFS_VOLUME, "true")
-               : 0;
+    /* The listing that follows explains a missing root. */
+    if (*local->volume != '\0' || realpath(local->root, real) == NULL) {
+        return 0;
+    }
+
+    for (char *path = real; strcmp(path, "/") != 0; path = dirname(path)) {
+        if (find_mount(AT_FDCWD, path, &st) && is_mount_point(&st)) {
+            const int rc = gfs_props_set(added, GFS_UFS_VOLUME, path);
+
+            return rc < 0 ? gfs_err_set(err, rc, "can't record the volume at %.200s", path) : 0;
+        }
+    }
+    return 0;
 }

@@ -146,7 +146,7 @@ int gfs_ufs_open(const char *uri, const struct gfs_props *props,
 #define GFS_UFS_VOLUME "goosefs.origin.volume"
 
 /* Where the URI names something that moves, such as a branch, asks the origin what it stands for now, and adds the properties
- * with which every process opens just that. Adds GFS_UFS_VOLUME for a local directory that is a mount point, and none for other
+ * with which every process opens just that. Adds GFS_UFS_VOLUME for a local directory on a volume, and none for other
  * origins. Errors as gfs_ufs_stat_path. */
 int gfs_ufs_pin(struct gfs_ufs *ufs, struct gfs_props *added, struct gfs_err *err);
 
