@@ -55,6 +55,7 @@ struct gfs_fuse {
     bool replaying;            /* the next read by the library is the recorded INIT */
     bool swallow;              /* ... whose reply the kernel has already */
     bool use_slots;            /* no FUSE_NOTIFY_RESEND: requests are kept in the memfd */
+    bool lacks_notes;          /* a client that notes no appends has served the mount (counted.c) */
     int start_error;           /* of the replay, errno */
     char *mountpoint;          /* our own mount */
     int wake_fd;               /* eventfd: the last worker has ended */
@@ -360,9 +361,8 @@ void gfsi_fuse_note_counted(struct gfs_fuse *fuse);
 /* Where this thread's append keeps its offset until the reply: in the session, or in *spare without a keeper. It begins with a
  * predecessor's offset, or with one of these. */
 uint64_t *gfsi_fuse_note_append(struct gfs_fuse *fuse, uint64_t *spare);
-#define GFSI_APPEND_UNPLACED UINT64_MAX /* no byte has been written */
-#define GFSI_APPEND_UNKNOWN                                                                        \
-    (UINT64_MAX - 1) /* a predecessor has left no note, as those of c1dc7b61 */
+#define GFSI_APPEND_UNPLACED UINT64_MAX       /* no byte has been written */
+#define GFSI_APPEND_UNKNOWN  (UINT64_MAX - 1) /* a client of c1dc7b61 may have begun it */
 
 /* append.c. `noted`: from gfsi_fuse_note_append(). *inout_offset: where the kernel believes the end to be, and then where the
  * bytes are. */

@@ -167,7 +167,8 @@ static ssize_t channel_read(int fd, void *buf, size_t size, void *userdata)
     ssize_t n = slot != NULL && size > sizeof(slot->data) ? read_recorded(fd, slot, buf, size)
                                                           : read(fd, buf, size);
     if (n >= (ssize_t)sizeof(struct fuse_in_header)) {
-        __atomic_add_fetch(&state->taken, 1, __ATOMIC_RELAXED);
+        __atomic_add_fetch(&state->taken_with_notes, 1, __ATOMIC_RELAXED);
+        __atomic_add_fetch(&state->taken, 1, __ATOMIC_RELEASE);
         note_request(slot, (load_header(buf).unique & FUSE_UNIQUE_RESENT) != 0);
         if ((load_header(buf).unique & FUSE_UNIQUE_RESENT) != 0) {
             __atomic_add_fetch(&state->resent, 1, __ATOMIC_RELAXED);
@@ -196,7 +197,7 @@ static size_t gather(const struct iovec *iov, int count, unsigned char *out, siz
 static ssize_t reply_init(struct gfs_fuse *fuse, int fd, struct iovec *iov, int count)
 {
     struct gfs_session *state = fuse->state;
-    unsigned char reply[GFS_SESSION_INIT_MAX];
+    unsigned char reply[sizeof(state->init_reply_used)];
     size_t len = gather(iov, count, reply, sizeof(reply));
 
     if (len == 0) {
