@@ -53,6 +53,7 @@ static const struct option long_options[] = {
     {"skip-open", required_argument, NULL, 'o'},
     {"no-lease", no_argument, NULL, 'N'},
     {"die-at-append", required_argument, NULL, 'a'},
+    {"cluster-locks", no_argument, NULL, 'c'},
     {NULL, 0, NULL, 0},
 };
 
@@ -64,6 +65,7 @@ struct options {
     bool uncached;
     bool passthrough;
     bool splice;
+    bool cluster_locks;
     bool no_lease; /* the kernel may believe names for long, and no attributes */
     enum gfs_fuse_skip_open skip_open;
     uint64_t interrupt_ms; /* 0: as usual */
@@ -126,6 +128,7 @@ static bool parse(int argc, char **argv, struct options *o)
             o->skip_open = strcmp(optarg, "auto") == 0 ? GFS_FUSE_SKIP_AUTO : GFS_FUSE_SKIP_ALWAYS;
             break;
         case 'N': o->no_lease = true; break;
+        case 'c': o->cluster_locks = true; break;
         case 'D': o->denied = true; break;
         case 'a': rc = gfs_parse_u64(optarg, 100, &die_at_append); break;
         default: return false;
@@ -161,6 +164,7 @@ static int serve(struct options *o, struct gfs_err *err)
         .subtype = "survival",
         .source = "memory",
         .no_resend = o->no_resend,
+        .cluster_locks = o->cluster_locks,
     };
     struct gfs_fuse_backend_ops ops = *config.backend.ops;
     struct gfs_fuse *fuse = NULL;

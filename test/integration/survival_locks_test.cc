@@ -1,8 +1,11 @@
 // Locks between processes of one machine: the kernel keeps them, by the file's node. So a file that somebody has
 // open keeps its node, however often it is written, and whoever serves the mount.
-#include "survival_fixture.h"
+// Cluster locks, at the end of this file, are the backend's.
+#include "survival_write_fixture.h"
 
 #include <sys/file.h>
+
+#include <future>
 
 namespace
 {
@@ -240,3 +243,123 @@ TEST_P(Locks, WhoGetsTheLockSeesWhatTheHolderWrote)
 INSTANTIATE_TEST_SUITE_P(All, Locks, ::testing::Values(FLOCK, POSIX, OFD), [](const auto &param) {
     return std::string(param.param == FLOCK ? "flock" : param.param == POSIX ? "posix" : "ofd");
 });
+
+namespace
+{
+
+class ClusterLocks : public Writing
+{
+  protected:
+    void SetUp() override
+    {
+        Writing::SetUp(); // only a mount tells what the kernel offers
+        if (dir_.empty() || HasFailure()) {
+            return;
+        }
+        if (!KernelResends()) {
+            GTEST_SKIP() << "this kernel has no FUSE_NOTIFY_RESEND";
+        }
+        ASSERT_EQ(Unmount(), 0);
+        ASSERT_NO_FATAL_FAILURE(MountWritable(0, {"--cluster-locks"}));
+        Put("file", "old");
+    }
+    // The gates are in writable_locks.h.
+    void CloseGate(const std::string &name)
+    {
+        EXPECT_TRUE(std::ofstream(dir_ + "/" + name).good());
+    }
+    void AwaitGate(const std::string &name)
+    {
+        EXPECT_TRUE(eventually([&] { return !std::filesystem::is_empty(dir_ + "/" + name); }))
+            << name;
+    }
+    void OpenGate(const std::string &name)
+    {
+        EXPECT_TRUE(std::filesystem::remove(dir_ + "/" + name));
+    }
+    // 0 or errno.
+    static std::future<int> StartFlock(int fd)
+    {
+        return std::async(std::launch::async,
+                          [fd] { return TryLock(fd, FLOCK, F_WRLCK) == 0 ? 0 : errno; });
+    }
+};
+
+} // namespace
+
+TEST_F(ClusterLocks, TheLateReleaseOfAClosedHandleLeavesItsOwnersNewLock)
+{
+    const int former = Open("file", O_RDONLY);
+    void *map = mmap(nullptr, 1, PROT_READ, MAP_PRIVATE, former, 0); // delays the RELEASE
+    ASSERT_NE(map, MAP_FAILED) << strerror(errno);
+    EXPECT_EQ(TryLock(former, POSIX, F_RDLCK), 0) << strerror(errno);
+    EXPECT_EQ(TryLock(former, POSIX, F_UNLCK), 0) << strerror(errno);
+
+    // A renewal tells the client that it has no locks. A successor renews at once.
+    Kill();
+    EXPECT_TRUE(eventually([&] { return std::filesystem::exists(dir_ + "/no-locks"); }));
+    const int fd = Open("file", O_RDWR);
+    close(former);
+
+    EXPECT_EQ(TryLock(fd, POSIX, F_WRLCK), 0) << strerror(errno);
+    munmap(map, 1);
+    // Another owner. Its refusal waits for a RELEASE that is under way.
+    EXPECT_EQ(TryLock(fd, OFD, F_WRLCK) == 0 ? 0 : errno, EAGAIN);
+    close(fd);
+}
+
+TEST_F(ClusterLocks, AResentUpgradeIsRefusedWhileAnotherHandleSharesTheLock)
+{
+    const int upgrades = Open("file", O_RDONLY);
+    const int stays = Open("file", O_RDONLY);
+    const int leaves = Open("file", O_RDONLY);
+    for (const int fd : {upgrades, stays, leaves}) {
+        EXPECT_EQ(TryLock(fd, FLOCK, F_RDLCK), 0) << strerror(errno);
+    }
+
+    // The second call for a refused upgrade gives up the shared lock.
+    CloseGate("flock-ended");
+    std::future<int> upgrade = StartFlock(upgrades);
+    AwaitGate("flock-ended");
+    CloseGate("flock-refused");
+    Kill();
+    OpenGate("flock-ended");
+
+    // The successor's second call asks for the lock again, because a handle is released meanwhile.
+    AwaitGate("flock-refused");
+    CloseGate("flock-ended");
+    close(leaves);
+    AwaitGate("flock-ended");
+    OpenGate("flock-ended");
+    OpenGate("flock-refused");
+
+    EXPECT_EQ(upgrade.get(), EAGAIN);
+    close(stays);
+    close(upgrades);
+}
+
+TEST_F(ClusterLocks, AGrantDropsOldPagesThoughAWriterBeginsMeanwhile)
+{
+    const std::string other = MountOther();
+    constexpr off_t kLaterPage = 1 << 17;
+    Put("file", "old" + std::string(kLaterPage, '.'));
+    const int writer = Open("file", O_WRONLY);
+    const int reader = Open("file", O_RDONLY);
+    // Unlike read(2), a mapping does not notice new attributes.
+    auto *map = static_cast<char *>(mmap(nullptr, 3, PROT_READ, MAP_SHARED, reader, 0));
+    ASSERT_NE(map, MAP_FAILED) << strerror(errno);
+    EXPECT_EQ(std::string(map, 3), "old");
+    std::fstream(other + "/file") << "new";
+
+    CloseGate("flock-granted");
+    std::future<int> grant = StartFlock(reader);
+    AwaitGate("flock-granted");
+    EXPECT_EQ(pwrite(writer, "x", 1, kLaterPage), 1) << strerror(errno);
+    OpenGate("flock-granted");
+
+    EXPECT_EQ(grant.get(), 0);
+    EXPECT_EQ(std::string(map, 3), "new");
+    munmap(map, 3);
+    close(reader);
+    close(writer);
+}

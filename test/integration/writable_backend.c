@@ -16,6 +16,7 @@
 #include <gfs/base/str.h>
 #include <gfs/fuse/server.h>
 
+#include "writable_locks.h"
 #include "writable_names.h"
 
 struct writable_tree *writable_tree_new(const char *dir, unsigned delay_us, uint32_t client)
@@ -469,6 +470,8 @@ static const struct gfs_fuse_write_ops write_ops = {
     .change = tree_change,
     .set_xattr = tree_set_xattr,
     .get_xattr = tree_get_xattr,
+    .lock = tree_lock,
+    .keep_locks = tree_keep_locks,
 };
 
 const struct gfs_fuse_backend_ops writable_backend_ops = {

@@ -12,6 +12,7 @@
 
 #define ENTRIES 1024
 #define DONE    256 /* operations that are remembered */
+#define LOCKS   16
 #define ROOT    1
 
 struct entry {
@@ -23,6 +24,11 @@ struct entry {
     size_t value_len;
 };
 
+struct held_lock {
+    uint64_t node;
+    struct gfs_fuse_lock lock; /* GFS_FUSE_UNLOCK: free */
+};
+
 struct names {
     uint64_t next;
     unsigned n_done;
@@ -31,6 +37,7 @@ struct names {
         uint64_t ino;
     } done[DONE];
     struct entry entries[ENTRIES];
+    struct held_lock locks[LOCKS];
 };
 
 struct writable_tree {
