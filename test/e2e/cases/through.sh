@@ -24,6 +24,19 @@ fails_with() { goosefs fs stat "/$1" >"$STATE/stat.txt" 2>&1 && grep -q "^The or
 
 expect "a file that the origin has" closes first
 
+# Above 64 MiB, a file's writer does not end in a pause.
+expect "an upload with each close of a large file that has two handles" python3 - "$STATE/mnt/large" "$ORIGIN/large" <<'PY'
+import os, sys
+path, at_origin = sys.argv[1:]
+OFFSET = 65 << 20
+handles = {text: os.open(path, os.O_CREAT | os.O_WRONLY) for text in (b"first", b"second")}
+for text, handle in handles.items():
+    os.pwrite(handle, text, OFFSET)
+    os.close(handle)
+    with open(at_origin, "rb") as file:
+        assert os.pread(file.fileno(), 100, OFFSET) == text, text
+PY
+
 # The origin is away, and the client is killed while close(2) waits.
 mv "$ORIGIN" "$ORIGIN.away"
 closes second 2>"$STATE/second.txt" &
