@@ -37,6 +37,8 @@ void FakeMaster::Start()
                                  {"Persist", Persist},
                                  {"Lookup", Lookup},
                                  {"Lease", Lease},
+                                 {"Delegate", Delegate},
+                                 {"Batch", Batch},
                                  {nullptr, nullptr}};
     const gfs_rpc_method workers[] = {
         {"ListWorkers", ListWorkers}, {"FindBlock", FindBlock}, {nullptr, nullptr}};

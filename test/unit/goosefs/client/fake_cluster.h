@@ -98,6 +98,7 @@ struct FakeCluster {
     uint32_t wait_ms = 0;                                // of the last question for leases
     std::vector<std::pair<int, gfs_rpc_call *>> waiting; // questions for leases, and their masters
     std::condition_variable heard;
+    std::atomic<bool> refuses_creates{false}; // in the log of a delegation
 };
 
 class FakeMaster
@@ -131,6 +132,8 @@ class FakeMaster
     static void SetAttributes(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Lookup(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Lease(gfs_rpc_call *, const ProtobufCMessage *, void *);
+    static void Delegate(gfs_rpc_call *, const ProtobufCMessage *, void *);
+    static void Batch(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void ListWorkers(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void FindBlock(gfs_rpc_call *, const ProtobufCMessage *, void *);
 

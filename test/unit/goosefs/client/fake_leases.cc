@@ -1,6 +1,8 @@
 // Masters that lease their only directory to their only client.
 #include "unit/goosefs/client/fake_cluster.h"
 
+#include <gfs/ticket/range.h>
+
 void FakeMaster::Lookup(gfs_rpc_call *call, const ProtobufCMessage *request, void *user)
 {
     auto *self = static_cast<FakeMaster *>(user);
@@ -104,4 +106,54 @@ void FakeMaster::Rename(const std::string &from, const std::string &to)
     cluster_->names[to] = cluster_->names[from];
     cluster_->names.erase(from);
     cluster_->renames = false;
+}
+
+// The directory is empty, and the first worker keeps the log.
+void FakeMaster::Delegate(gfs_rpc_call *call, const ProtobufCMessage *, void *user)
+{
+    auto *self = static_cast<FakeMaster *>(user);
+    if (self->Refuse(call, true)) {
+        return;
+    }
+    Goosefs__V1__DelegateResponse response = GOOSEFS__V1__DELEGATE_RESPONSE__INIT;
+    Goosefs__V1__WriteGrant grant = GOOSEFS__V1__WRITE_GRANT__INIT;
+    Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
+    uint8_t ticket[GFS_RANGE_TICKET_SIZE];
+    gfs_range_ticket range = {};
+    uint64_t worker = 0;
+    {
+        std::lock_guard<std::mutex> guard(self->cluster_->mutex);
+        worker = self->cluster_->workers.at(0)->id();
+        response.index = ++self->cluster_->journal;
+    }
+    range.count = 1000;
+    range.first_inode_id = range.first_file_id = response.index * range.count;
+    gfs_range_ticket_sign(&kKey, &range, ticket);
+    grant.writer = range.first_file_id;
+    grant.ticket = {sizeof(ticket), ticket};
+    grant.workers = &worker;
+    grant.n_workers = 1;
+    info.id = info.node = 7;
+    info.directory = true;
+    response.delegation = range.first_inode_id + range.count - 1;
+    response.count = range.count;
+    response.path_max = 100;
+    response.directory = &info;
+    response.write = &grant;
+    gfs_rpc_reply(call, &response.base);
+}
+
+void FakeMaster::Batch(gfs_rpc_call *call, const ProtobufCMessage *request, void *user)
+{
+    auto *self = static_cast<FakeMaster *>(user);
+    const auto *r = reinterpret_cast<const Goosefs__V1__BatchRequest *>(request);
+    if (self->Refuse(call, true)) {
+        return;
+    }
+    Goosefs__V1__BatchResponse response = GOOSEFS__V1__BATCH_RESPONSE__INIT;
+    response.applied = r->offset + r->records.len;
+    response.ended = r->ends;
+    response.refused_create = r->records.len > 0 && self->cluster_->refuses_creates;
+    response.failed = response.refused_create ? 1 : 0;
+    gfs_rpc_reply(call, &response.base);
 }

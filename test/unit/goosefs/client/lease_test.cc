@@ -1,7 +1,7 @@
 #include <gfs/client/lease.h>
 
 #include "support/eventually.h"
-#include "unit/goosefs/client/fake_cluster.h"
+#include "unit/goosefs/client/write_fixture.h"
 
 class LeaseTest : public MasterTest
 {
@@ -216,4 +216,40 @@ TEST_F(LeaseTest, WithoutLeasesAllIsAsked)
         master->Start();
     }
     EXPECT_EQ(Lookup("b"), 101);
+}
+
+class DelegationTest : public WriteTest
+{
+  protected:
+    // The masters have no Create, so this succeeds only under a delegation.
+    bool Create(std::string name)
+    {
+        Goosefs__V1__CreateRequest request = GOOSEFS__V1__CREATE_REQUEST__INIT;
+        Goosefs__V1__CreateResponse *response = nullptr;
+        uint8_t id[GFS_CLIENT_OPERATION_ID];
+        gfs_client_operation_id(id);
+        request.operation_id = {sizeof(id), id};
+        request.parent_id = 7;
+        request.name = name.data();
+        request.directory = true;
+        const int rc = gfs_client_create(client_, &request, &response, 0, &err_);
+        goosefs__v1__create_response__free_unpacked(response, nullptr);
+        return rc == 0;
+    }
+};
+
+// Each fsync(2) ends with gfs_client_flush.
+TEST_F(DelegationTest, ARefusedCreateFailsTheNextFlushOnly)
+{
+    gfs_lease_opts opts = {};
+    opts.client = 5;
+    opts.delegates = true;
+    ASSERT_EQ(gfs_client_lease(client_, &opts, &err_), 0) << err_.text;
+    ASSERT_TRUE(Eventually([&] { return Create("accepted"); })) << err_.text;
+    EXPECT_EQ(gfs_client_flush(client_, 0, &err_), 0) << err_.text;
+
+    cluster_.refuses_creates = true;
+    ASSERT_TRUE(Eventually([&] { return Create("refused"); })) << err_.text;
+    EXPECT_EQ(gfs_client_flush(client_, 0, &err_), GFS_EIO);
+    EXPECT_EQ(gfs_client_flush(client_, 0, &err_), 0) << err_.text;
 }

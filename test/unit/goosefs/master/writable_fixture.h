@@ -297,6 +297,7 @@ class WritableMount : public testing::Test
         q.written = list.data();
         q.n_written = list.size();
         q.short_of_room = short_of_room;
+        q.keeps_logs = keeps_logs;
         q.sequence = sequence;
         return cluster.OnLeader([&](Caller &caller) {
             return caller.Call(goosefs__v1__worker_master__descriptor, "Heartbeat", &q.base);
@@ -326,6 +327,7 @@ class WritableMount : public testing::Test
     uint64_t written_version = 0;                       // the same
     bool written_in_doubt = false;                      // the same
     bool short_of_room = false;                         // says each worker
+    bool keeps_logs = false;                            // the same
     uint64_t sequence = 0; // of each beat; 0: the worker has just been started
     Editor edit{
         [this](const char *method, const ProtobufCMessage *q) { return OnLeader(method, q); }};

@@ -4,6 +4,9 @@
 #include <random>
 #include <set>
 
+#include <gfs/ticket/change_log.h>
+
+#include "goosefs_journal.pb-c.h"
 #include "unit/goosefs/master/inside.h"
 #include "unit/goosefs/master/writable_fixture.h"
 
@@ -168,6 +171,62 @@ class LeaseService : public WritableMount
     }
     uint64_t d = 0, e = 0;
 };
+
+// A record of a delegation's log.
+std::string CreateRecord(uint64_t dir, const std::string &name, uint64_t inode_id)
+{
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    Goosefs__V1__CreateEntry create = GOOSEFS__V1__CREATE_ENTRY__INIT;
+    const std::string id = (name + "................").substr(0, 16);
+    create.parent_id = dir;
+    create.name = Bytes(name);
+    create.inode_id = inode_id;
+    create.time_ms = gfs_clock_wall_ms();
+    entry.operation_id = Bytes(id);
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_CREATE;
+    entry.create = &create;
+
+    std::vector<uint8_t> record(GFS_CHANGE_LOG_HEAD +
+                                protobuf_c_message_get_packed_size(&entry.base));
+    gfs_change_log_seal(record.data(),
+                        protobuf_c_message_pack(&entry.base, &record[GFS_CHANGE_LOG_HEAD]));
+    return {record.begin(), record.end()};
+}
+
+TEST_F(LeaseService, the_holder_of_a_delegation_is_told_of_a_refused_create)
+{
+    Goosefs__V1__BatchRequest batch = GOOSEFS__V1__BATCH_REQUEST__INIT;
+    LeaseClient client(cluster);
+    batch.client = 7;
+    keeps_logs = true;
+    ASSERT_EQ(cluster.At(1).List("/m/d").code, 0);
+    ASSERT_TRUE(Eventually([&] {
+        Goosefs__V1__DelegateRequest q = GOOSEFS__V1__DELEGATE_REQUEST__INIT;
+        const std::string id(16, 'd');
+        Beat(1);
+        client.Ask({d}, 0);
+        q.operation_id = Bytes(id);
+        q.session = client.session;
+        q.client = batch.client;
+        q.directory_id = d;
+        const Reply reply = OnLeader("Delegate", &q.base);
+        batch.delegation =
+            reply.code == 0 ? reply.As<Goosefs__V1__DelegateResponse>()->delegation : 0;
+        return batch.delegation != 0;
+    }));
+
+    uint64_t inode_id = batch.delegation - 2; // its range ends below its id
+    for (const bool exists : {false, true}) {
+        const std::string record = CreateRecord(d, exists ? "old" : "new", inode_id++);
+        batch.records = Bytes(record);
+        const Reply reply = OnLeader("Batch", &batch.base);
+        ASSERT_EQ(reply.code, 0) << reply.text;
+        const auto *answer = reply.As<Goosefs__V1__BatchResponse>();
+        EXPECT_EQ(answer->failed, exists ? 1u : 0u);
+        EXPECT_EQ(answer->refused_create != 0, exists);
+        batch.offset = answer->applied;
+    }
+}
 
 TEST_F(LeaseService, a_client_that_is_gone_keeps_nobody_from_truncating_the_file_that_it_writes)
 {
