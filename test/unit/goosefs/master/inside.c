@@ -103,3 +103,8 @@ void gfs_test_set_peers_older(struct gfs_master *m, bool older)
         m->transport->peers[i].is_older = older;
     }
 }
+
+bool gfs_test_is_linked(struct gfs_master *m, uint64_t peer)
+{
+    return gfs_test_has_both_links(m->transport, peer);
+}

@@ -2,6 +2,8 @@
 #ifndef GFS_TEST_MASTER_BUCKET_FIXTURE_H
 #define GFS_TEST_MASTER_BUCKET_FIXTURE_H
 
+#include <sys/stat.h>
+
 #include <condition_variable>
 #include <mutex>
 #include <set>
@@ -29,6 +31,12 @@ class ListedBucket
     {
         const std::lock_guard<std::mutex> lock(mutex_);
         sizes_[key] = size;
+    }
+    void PutMarker(const std::string &directory, unsigned mode)
+    {
+        const std::lock_guard<std::mutex> lock(mutex_);
+        sizes_[directory + "/"] = 0;
+        headers_[directory + "/"] = "\r\nx-amz-meta-mode: " + std::to_string(S_IFDIR | mode);
     }
     void Delete(const std::string &key)
     {
@@ -120,13 +128,14 @@ class ListedBucket
         return object == sizes_.end()
                    ? FakeServer::Answer("404 Not Found", "", "")
                    : "HTTP/1.1 200 OK\r\nLast-Modified: Sun, 19 May 2024 10:32:11 GMT\r\nETag: " +
-                         ETag(object->second) +
+                         ETag(object->second) + headers_[object->first] +
                          "\r\nContent-Length: " + std::to_string(object->second) + "\r\n\r\n";
     }
 
     std::mutex mutex_;
     std::condition_variable changed_;
     std::map<std::string, size_t> sizes_;
+    std::map<std::string, std::string> headers_; // further ones, by key
     bool held_ = false;
     FakeServer server_{[this](const FakeRequest &request) { return Answer(request); }};
 };
@@ -134,6 +143,7 @@ class ListedBucket
 class BucketMount : public WritableMount
 {
   protected:
+    using WritableMount::WritableMount;
     using Options = std::map<std::string, std::string>;
     enum Access { kReadOnly, kWritable, kForAll };
 
