@@ -284,7 +284,7 @@ static int take_answer(struct gfsi_delegation *d, const Goosefs__V1__BatchReques
 {
     const bool as_asked = request->ends && response->applied == d->length;
 
-    if (response->failed > 0 || (response->ended && !as_asked)) {
+    if (response->failed > 0 || response->refused_create || (response->ended && !as_asked)) {
         gfsi_names_recall(d->lease->names, 0, gfs_clock_mono()); /* predictions may be wrong */
     }
     if (response->incomplete && response->applied < d->logged) {

@@ -257,20 +257,30 @@ int gfsi_master_run_delegate(struct gfsi_master_request *r, struct gfs_err *err)
 
 /* ---- Batch ---------------------------------------------------------------------------------- */
 
-static bool has_refused_create(struct gfsi_master_view *view, const ProtobufCBinaryData *records)
+/* By the operations' results, so a batch that is sent again gets the same answer. A record that fails the delegation's own checks
+ * leaves no result, like one that was applied long ago; it counts only while its batch is known to have failures. */
+static bool has_refused_create(const struct gfsi_master_request *r,
+                               const struct gfsi_master_delegation *d)
 {
+    const Goosefs__V1__BatchRequest *q = (const Goosefs__V1__BatchRequest *)r->message;
+    const bool has_failures = r->edited && r->result > 0;
     const uint8_t *body = NULL;
     bool refused = false;
     size_t len = 0;
 
-    for (size_t at = 0; gfs_change_log_next(records->data, records->len, &at, &body, &len);) {
+    for (size_t at = 0; !refused &&
+                        gfs_change_log_next(q->records.data, q->records.len, &at, &body, &len) &&
+                        (d == NULL || q->offset + at <= d->applied);) {
         Goosefs__V1__JournalEntry *record = NULL;
         int64_t result = 0;
 
-        refused |= gfsi_master_journal_decode(body, len, &record, NULL) == 0 &&
-                   record->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_CREATE &&
-                   record->operation_id.len == GFSI_OP_ID_SIZE &&
-                   gfsi_master_view_op(view, record->operation_id.data, &result) == 0 && result < 0;
+        if (gfsi_master_journal_decode(body, len, &record, NULL) == 0 &&
+            record->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_CREATE &&
+            record->operation_id.len == GFSI_OP_ID_SIZE) {
+            refused = gfsi_master_view_op(r->view, record->operation_id.data, &result) == 0
+                          ? result < 0
+                          : has_failures;
+        }
         gfsi_master_journal_free(record);
     }
     return refused;
@@ -285,8 +295,7 @@ static int reply_batch(struct gfsi_master_request *r, const struct gfsi_master_d
 
     response.index = gfsi_master_view_index(r->view);
     response.incomplete = gfsi_master_view_incomplete(r->view, q->delegation, &lost) == 0;
-    response.refused_create =
-        r->edited && r->result > 0 && has_refused_create(r->view, &q->records);
+    response.refused_create = has_refused_create(r, d);
     gfsi_master_request_end_view(r);
     if (d == NULL && gfsi_master_delegations_take_loss(r->m->delegations, q->client)) {
         response.incomplete |= q->delegation == 0; /* a successor does not know the id */
@@ -334,14 +343,17 @@ int gfsi_master_run_batch(struct gfsi_master_request *r, struct gfs_err *err)
     struct gfsi_master_delegation d;
     const int rc = gfsi_master_view_delegation(r->view, q->delegation, &d);
 
+    if (q->records.len > GFS_CHANGE_LOG_TAIL_MAX) {
+        return gfs_err_set(err, GFS_ERANGE, "the batch is too long");
+    }
     if (rc == GFS_ENOENT) {
         return !r->sure ? GFSI_RUN_SURE : q->delegation == 0 ? end_former(r) : reply_batch(r, NULL);
     }
     if (rc != 0 || !is_of(&d, q->client, q->proof)) {
         return rc != 0 ? rc : gfs_err_set(err, GFS_EPERM, "the delegation is another client's");
     }
-    if (q->records.len > GFS_CHANGE_LOG_TAIL_MAX || q->offset > d.applied) {
-        return gfs_err_set(err, GFS_ERANGE, "the batch is too long, or does not continue the log");
+    if (q->offset > d.applied) {
+        return gfs_err_set(err, GFS_ERANGE, "the batch does not continue the log");
     }
     if (r->edited) {
         return reply_batch(r, &d);

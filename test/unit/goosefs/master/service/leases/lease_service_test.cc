@@ -215,7 +215,7 @@ TEST_F(LeaseService, the_holder_of_a_delegation_is_told_of_a_refused_create)
         return batch.delegation != 0;
     }));
 
-    uint64_t inode_id = batch.delegation - 2; // its range ends below its id
+    uint64_t inode_id = batch.delegation - 3; // its range ends below its id
     for (const bool exists : {false, true}) {
         const std::string record = CreateRecord(d, exists ? "old" : "new", inode_id++);
         batch.records = Bytes(record);
@@ -224,8 +224,18 @@ TEST_F(LeaseService, the_holder_of_a_delegation_is_told_of_a_refused_create)
         const auto *answer = reply.As<Goosefs__V1__BatchResponse>();
         EXPECT_EQ(answer->failed, exists ? 1u : 0u);
         EXPECT_EQ(answer->refused_create != 0, exists);
+
+        const Reply again = OnLeader("Batch", &batch.base); // as after a lost reply
+        ASSERT_EQ(again.code, 0) << again.text;
+        EXPECT_EQ(again.As<Goosefs__V1__BatchResponse>()->refused_create != 0, exists);
         batch.offset = answer->applied;
     }
+
+    const std::string outside = CreateRecord(e, "outside", inode_id);
+    batch.records = Bytes(outside);
+    const Reply reply = OnLeader("Batch", &batch.base);
+    ASSERT_EQ(reply.code, 0) << reply.text;
+    EXPECT_TRUE(reply.As<Goosefs__V1__BatchResponse>()->refused_create);
 }
 
 TEST_F(LeaseService, a_client_that_is_gone_keeps_nobody_from_truncating_the_file_that_it_writes)
