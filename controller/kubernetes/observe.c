@@ -277,10 +277,12 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
     r->kept->writes = r->plan->writable && !gfsi_kube_is_given_up(r->dataset);
     r->kept->alone = seen->unsaved.alone;
     /* Nothing is written before it is bound. While the masters count on a worker whose pod is leaving, its files seem
-     * to have company. */
+     * to have company. A pod can be ready before the leader has heard of its orphans. */
     r->kept->saved = !r->plan->writable || r->ds.phase != GFS_DATASET_BOUND ||
                      (seen->unsaved.known && !seen->unsaved.checking && seen->unsaved.alone == 0 &&
                       seen->unsaved.changes < GFS_UNSAVED_MAX &&
+                      (!seen->unsaved.finds_orphans ||
+                       seen->unsaved.checked_workers >= seen->ready[GFS_ROLE_WORKER]) &&
                       r->live_workers <= seen->ready[GFS_ROLE_WORKER]);
     gfsi_kube_explain_waits(r, seen);
 

@@ -104,7 +104,22 @@ static enum verdict judge(const Goosefs__V1__GetUnsavedResponse *unsaved, uint64
     return FREE;
 }
 
-static enum verdict ask(struct gfs_client *masters, struct gfsi_up_leaver *leaver)
+/* The leader knows nothing of the orphans on a worker that it has not heard from, even if a follower lists that worker. A stopped
+ * one has passed this test. */
+static bool may_have_orphans(const char *dir, const struct gfsi_up_leaver *leaver,
+                             const Goosefs__V1__GetUnsavedResponse *unsaved)
+{
+    for (size_t i = 0; i < unsaved->n_checked; i++) {
+        if (unsaved->checked[i] == leaver->id) {
+            return false;
+        }
+    }
+
+    return (!leaver->stopped || leaver->id == 0) &&
+           gfsi_up_has_written(dir, &leaver->child.process);
+}
+
+static enum verdict ask(struct gfs_client *masters, const char *dir, struct gfsi_up_leaver *leaver)
 {
     Goosefs__V1__GetUnsavedRequest request = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
     Goosefs__V1__GetUnsavedResponse *unsaved = NULL;
@@ -116,11 +131,12 @@ static enum verdict ask(struct gfs_client *masters, struct gfsi_up_leaver *leave
         return UNKNOWN;
     }
 
+    const bool unchecked = unsaved->unchecked_workers > 0 || may_have_orphans(dir, leaver, unsaved);
     /* While the masters take a worker for live that is stopped, its files seem to be safe. */
-    const enum verdict verdict = unsaved->unchecked_workers > 0 ? UNKNOWN
-                                 : unsaved->changes == 0        ? FREE
-                                 : live == leaver->stopped      ? UNKNOWN
-                                                                : judge(unsaved, leaver->id);
+    const enum verdict verdict = unchecked                 ? UNKNOWN
+                                 : unsaved->changes == 0   ? FREE
+                                 : live == leaver->stopped ? UNKNOWN
+                                                           : judge(unsaved, leaver->id);
 
     goosefs__v1__get_unsaved_response__free_unpacked(unsaved, NULL);
     return verdict;
@@ -195,12 +211,7 @@ void gfsi_up_let_leave(struct gfsi_up_talk *talk, bool ready)
     }
 
     struct gfsi_up_leaver *last = &up->leavers[up->n_leavers - 1];
-    const enum verdict verdict = ask(talk->clients[0], last);
-
-    /* The masters know nothing of the orphans on a worker that they have not heard from. */
-    if (last->id == 0 && gfsi_up_has_written(up->dir, &last->child.process)) {
-        return;
-    }
+    const enum verdict verdict = ask(talk->clients[0], up->dir, last);
 
     if (verdict == FREE && last->stopped) {
         remove_last(up);

@@ -187,8 +187,13 @@ static void count_orphan(void *arg, const struct gfsi_master_orphan *orphan)
 
 static void count_orphans(struct count *c)
 {
+    const uint64_t term = gfsi_master_write_term(c->r);
+
+    c->response.n_checked =
+        gfsi_master_orphans_checked(c->r->m->orphans, term, c->response.checked, WORKERS_MAX);
+
     const struct gfsi_master_orphans_state state =
-        gfsi_master_orphans_each(c->r->m->orphans, gfsi_master_write_term(c->r), count_orphan, c);
+        gfsi_master_orphans_each(c->r->m->orphans, term, count_orphan, c);
 
     c->response.changes += c->response.orphans;
     c->response.bytes += c->response.orphan_bytes;
@@ -224,7 +229,8 @@ int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *e
     (void)err;
     c.workers = gfs_arena_alloc(&r->arena, WORKERS_MAX * sizeof(*c.workers));
     c.response.workers = gfs_arena_alloc(&r->arena, WORKERS_MAX * sizeof(*c.response.workers));
-    if (c.workers == NULL || c.response.workers == NULL) {
+    c.response.checked = gfs_arena_alloc(&r->arena, WORKERS_MAX * sizeof(*c.response.checked));
+    if (c.workers == NULL || c.response.workers == NULL || c.response.checked == NULL) {
         return GFS_ENOMEM;
     }
 

@@ -259,6 +259,26 @@ static bool is_first(const struct gfsi_master_orphans *o, const struct row *row)
     return gfs_map_find(&o->rows, row->file.writer) == &row->link;
 }
 
+static bool is_checked(const struct worker *w, uint64_t term)
+{
+    return w->empty || (w->checked_term == term && !w->was_awaited);
+}
+
+size_t gfsi_master_orphans_checked(struct gfsi_master_orphans *o, uint64_t term, uint64_t *out,
+                                   size_t max)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&o->mutex);
+    size_t n = 0;
+
+    for (size_t i = 0; i < o->n_workers && n < max; i++) {
+        if (is_checked(&o->workers[i], term)) {
+            out[n++] = o->workers[i].id;
+        }
+    }
+
+    return n;
+}
+
 struct gfsi_master_orphans_state
 gfsi_master_orphans_each(struct gfsi_master_orphans *o, uint64_t term,
                          void (*each)(void *arg, const struct gfsi_master_orphan *orphan),
@@ -270,7 +290,7 @@ gfsi_master_orphans_each(struct gfsi_master_orphans *o, uint64_t term,
     enter_term(o, term);
     for (size_t i = 0; i < o->n_workers; i++) {
         const struct worker *w = &o->workers[i];
-        const bool checked = w->empty || (w->checked_term == term && !w->was_awaited);
+        const bool checked = is_checked(w, term);
 
         state.checked_workers += checked;
         state.unchecked_workers += !checked && is_live(o, w->id);

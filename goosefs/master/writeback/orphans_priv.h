@@ -52,6 +52,10 @@ struct gfsi_master_orphans_state {
     bool overflow;
 };
 
+/* The ids of up to `max` checked workers. A later gfsi_master_orphans_each() has all of their orphans. */
+size_t gfsi_master_orphans_checked(struct gfsi_master_orphans *o, uint64_t term, uint64_t *out,
+                                   size_t max);
+
 /* Calls `each` (may be NULL) for all copies, in no order, under the table's mutex: the file is borrowed for the call. */
 struct gfsi_master_orphans_state
 gfsi_master_orphans_each(struct gfsi_master_orphans *o, uint64_t term,

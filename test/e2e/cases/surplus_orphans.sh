@@ -22,4 +22,13 @@ is_decided() { [ ! -e "${copies[1]}" ] || [ "$(failed_starts)" -ge "$1" ]; }
 expect "masters that know of no orphan" has_orphans 0
 wait_for 120 "two more starts" is_decided $(($(failed_starts) + 2))
 expect "the orphan still on its worker" test -e "${copies[1]}"
-expect "an end" goosefs down
+
+exec {lock}<&-
+goosefs down # quicker than the backoff
+start --workers 1
+wait_for 120 "the worker's report" has_orphans 1
+expect "a restored file" goosefs fsadmin orphans --restore
+expect "the file at the origin" goosefs fs persist /
+has_content 1 "$ORIGIN/file"
+wait_for 120 "the worker to leave" test ! -e "${copies[1]%/written/*}"
+expect "an end" goosefs down --volumes

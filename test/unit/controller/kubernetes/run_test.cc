@@ -190,6 +190,26 @@ TEST_F(KubernetesRun, LabelsOfNodesTakenByHandArePutBack)
     EXPECT_TRUE(cluster_->WaitFor([&] { return value("node2") == "true"; })) << labels();
 }
 
+TEST_F(KubernetesRun, WorkersStayUntilTheLeaderHasSearchedAllForOrphans)
+{
+    const std::string unheard = dir_ + "/unheard";
+    auto workers = [&] { return cluster_->Paths("/pods/hbase-worker-").size(); };
+
+    std::ofstream(unheard) << "yes";
+    setenv("GFS_UNHEARD", unheard.c_str(), 1);
+    start();
+    unsetenv("GFS_UNHEARD");
+    create("hbase", 3, "ReadWriteMany");
+    ASSERT_TRUE(wait_ready("hbase"));
+    cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"replicas":2}})");
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    EXPECT_EQ(workers(), 3u);
+
+    unlink(unheard.c_str());
+    cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"replicas":1}})");
+    EXPECT_TRUE(cluster_->WaitFor([&] { return workers() == 1; }));
+}
+
 TEST_F(KubernetesRun, WorkersStayWhileOneHasFilesAlone)
 {
     const std::string alone = dir_ + "/alone";
