@@ -1,5 +1,5 @@
 /* The mount point of a volume that has gone is an ordinary directory. Deletes would succeed there, and the volume would cover the
- * uploads when it returns. So the root has to stay on the volume that GFS_UFS_VOLUME names. Without that property, a root that this
+ * uploads when it returns. So the root has to stay on the volume that GFS_UFS_VOLUME names. Besides, a root that this
  * process has seen as a mount point has to stay one. Linux tells since 5.8. */
 #include <fcntl.h>
 #include <libgen.h>
@@ -48,14 +48,16 @@ static bool has_lost_volume(const struct gfsi_local *local, const struct statx *
         atomic_store(was, true);
         return false;
     }
-    if (*local->volume == '\0') {
+    if (strcmp(local->volume, "/") == 0) {
+        return false;
+    }
+    if (atomic_load(was) || *local->volume == '\0') {
         return atomic_load(was);
     }
 
     /* Not a look at the mount point, to which the volume may have returned since the root was opened. */
     gfs_str_copy(path, sizeof(path), local->volume);
-    return strcmp(path, "/") != 0 && find_mount(AT_FDCWD, dirname(path), &above) &&
-           above.stx_mnt_id == root->stx_mnt_id;
+    return find_mount(AT_FDCWD, dirname(path), &above) && above.stx_mnt_id == root->stx_mnt_id;
 }
 
 int gfsi_local_check_volume(const struct gfsi_local *local, int root, struct gfs_err *err)
@@ -69,7 +71,7 @@ int gfsi_local_check_volume(const struct gfsi_local *local, int root, struct gfs
         err, GFS_EUNAVAIL,
         "the volume at %.200s has been unmounted: mount it. Only if its files have moved for good, "
         "give their mount point as the option " GFS_UFS_VOLUME " of 'goosefs fs updateMount'",
-        *local->volume != '\0' ? local->volume : local->root);
+        atomic_load(&local->was_mount_point) ? local->root : local->volume);
 }
 
 int gfsi_local_pin_volume(void *mount, struct gfs_props *added, struct gfs_err *err)

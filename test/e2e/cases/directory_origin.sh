@@ -19,7 +19,8 @@ done
 echo one >"$ORIGIN/first"
 echo two >"$ORIGIN/second"
 touch -r "$ORIGIN/first" "$ORIGIN/second" # so both have the same version
-expect "a writable data set" goosefs up --detach --writable "file://$ORIGIN" "$MNT"
+# The record names the outer volume, as if the origin had got its own later.
+expect "a writable data set" goosefs up --detach --writable --option "goosefs.origin.volume=$STATE/private" "file://$ORIGIN" "$MNT"
 
 # The client keeps the tickets of these opens, which have the former paths.
 : <"$MNT/a/x"
