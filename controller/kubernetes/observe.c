@@ -282,7 +282,7 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
                      (seen->unsaved.known && !seen->unsaved.checking && seen->unsaved.alone == 0 &&
                       seen->unsaved.changes < GFS_UNSAVED_MAX &&
                       (!seen->unsaved.finds_orphans ||
-                       seen->unsaved.checked_workers >= seen->ready[GFS_ROLE_WORKER]) &&
+                       seen->unsaved.live_checked >= seen->ready[GFS_ROLE_WORKER]) &&
                       r->live_workers <= seen->ready[GFS_ROLE_WORKER]);
     gfsi_kube_explain_waits(r, seen);
 

@@ -104,6 +104,7 @@ static void ask_unsaved(struct gfs_client *masters, bool estimate, struct gfs_un
     out->orphans = answer->orphans;
     out->finds_orphans = answer->finds_orphans;
     out->checked_workers = answer->checked_workers;
+    out->live_checked = answer->n_checked;
     gfs_str_copy(out->orphan_path, sizeof(out->orphan_path), answer->orphan_path);
     out->changes = answer->changes;
     out->bytes = answer->bytes;

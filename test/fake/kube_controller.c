@@ -105,7 +105,7 @@ void __wrap_gfsi_kube_masters_observe(struct gfsi_kube_round *r, struct gfs_obse
     /* While the file GFS_UNHEARD exists, the leader has heard of only one worker. */
     const char *unheard = getenv("GFS_UNHEARD");
     seen->unsaved.finds_orphans = true;
-    seen->unsaved.checked_workers = unheard != NULL && access(unheard, F_OK) == 0 ? 1 : UINT32_MAX;
+    seen->unsaved.live_checked = unheard != NULL && access(unheard, F_OK) == 0 ? 1 : UINT32_MAX;
     seen->cache_known = loaded;
     seen->capacity = UINT64_C(6) << 30;
     seen->sized = loaded;

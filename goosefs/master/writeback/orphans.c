@@ -271,7 +271,7 @@ size_t gfsi_master_orphans_checked(struct gfsi_master_orphans *o, uint64_t term,
     size_t n = 0;
 
     for (size_t i = 0; i < o->n_workers && n < max; i++) {
-        if (is_checked(&o->workers[i], term)) {
+        if (is_checked(&o->workers[i], term) && is_live(o, o->workers[i].id)) {
             out[n++] = o->workers[i].id;
         }
     }

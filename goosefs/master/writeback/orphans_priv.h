@@ -52,7 +52,7 @@ struct gfsi_master_orphans_state {
     bool overflow;
 };
 
-/* The ids of up to `max` checked workers. A later gfsi_master_orphans_each() has all of their orphans. */
+/* The ids of up to `max` live, checked workers. A later gfsi_master_orphans_each() has all of their orphans. */
 size_t gfsi_master_orphans_checked(struct gfsi_master_orphans *o, uint64_t term, uint64_t *out,
                                    size_t max);
 

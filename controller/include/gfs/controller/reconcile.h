@@ -137,6 +137,7 @@ struct gfs_unsaved {
     bool finds_orphans;       /* older masters don't */
     uint32_t checked_workers; /* that the leader has searched for orphans */
     bool checking;            /* it has not finished with a live one */
+    size_t live_checked;      /* of `checked_workers`, those that have not left */
 };
 
 /* Adds to a text which files wait for somebody, and for what: "; 2 files, such as /x, are to stay ...". */
