@@ -30,6 +30,16 @@ void Fill(const Head &head, char *out)
     }
 }
 
+// The kernel returns the cached pages before one that fails, and reports the error only to a read that begins there.
+ssize_t ReadRecord(int fd, uint32_t number, char *out)
+{
+    const off_t at = static_cast<off_t>(number * Records::kSize);
+    const ssize_t n = pread(fd, out, Records::kSize, at);
+    const bool is_short = n > 0 && static_cast<size_t>(n) < Records::kSize;
+
+    return is_short && pread(fd, out + n, 1, at + n) < 0 ? -1 : n;
+}
+
 } // namespace
 
 bool Records::Put(int fd, int native, uint32_t number)
@@ -149,7 +159,7 @@ void Records::Verify(uint64_t seed, size_t by)
         }
         for (int i = 0; i < 20; i++) {
             const uint32_t number = static_cast<uint32_t>(random() % count);
-            const ssize_t n = pread(fd, record, kSize, static_cast<off_t>(number * kSize));
+            const ssize_t n = ReadRecord(fd, number, record);
 
             if (n < 0 && errno == ESTALE) {
                 shared_->stale++;
