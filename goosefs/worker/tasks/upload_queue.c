@@ -1,23 +1,26 @@
 #include "tasks/upload_queue.h"
 
-#include <stddef.h>
+#include <stdlib.h>
 
 #include <gfs/base/hash.h>
 
-/* Those that run. */
-struct running {
-    const struct gfsi_worker_turn *turns[GFSI_TURNS_MAX];
-    size_t n;
+/* Exists while it has uploads. */
+struct gfsi_worker_turn_share {
+    TAILQ_ENTRY(gfsi_worker_turn_share) next;
+    uint64_t id;
+    unsigned n;
+    unsigned running[GFSI_TURN_SIZES]; /* as in the queue */
+    TAILQ_HEAD(, gfsi_worker_turn) waiting[GFSI_TURN_SIZES];
 };
 
-struct count {
-    unsigned all;
-    unsigned bulky; /* large ones included */
-    unsigned large; /* hollow ones included */
-    unsigned hollow;
-    unsigned share;
-    unsigned share_bulky;
-    unsigned share_large;
+/* For uploads of a size or a larger one. */
+static const struct {
+    unsigned all, share;
+} LIMITS[GFSI_TURN_SIZES] = {
+    [GFSI_TURN_TINY] = {GFSI_TURNS_MAX, GFSI_TURNS_SHARE},
+    [GFSI_TURN_SMALL] = {GFSI_TURNS_BULKY, GFSI_TURNS_BULKY_SHARE},
+    [GFSI_TURN_LARGE] = {GFSI_TURNS_LARGE, GFSI_TURNS_OF_ONE},
+    [GFSI_TURN_HOLLOW] = {1, 1},
 };
 
 enum gfsi_worker_turn_size gfsi_worker_turn_size_of(uint64_t length)
@@ -35,91 +38,132 @@ uint64_t gfsi_worker_share(uint64_t writer, uint32_t mount_id, bool has_owner, u
     return gfs_hash_bytes(GFS_HASH_INIT, key, sizeof(key));
 }
 
-static struct running find_running(const struct gfsi_worker_turns *turns)
+void gfsi_worker_turns_init(struct gfsi_worker_turns *turns)
 {
-    const struct gfsi_worker_turn *turn;
-    struct running running = {.n = 0};
+    *turns = (struct gfsi_worker_turns){.last_order = 0};
+    TAILQ_INIT(&turns->shares);
+}
 
-    TAILQ_FOREACH(turn, turns, next)
+/* NULL: out of memory. */
+static struct gfsi_worker_turn_share *get_share(struct gfsi_worker_turns *turns, uint64_t id)
+{
+    struct gfsi_worker_turn_share *share = NULL;
+
+    TAILQ_FOREACH(share, &turns->shares, next)
     {
-        if (turn->runs && running.n < GFSI_TURNS_MAX) {
-            running.turns[running.n++] = turn;
+        if (share->id == id) {
+            return share;
         }
     }
-    return running;
-}
 
-static struct count count(const struct running *running, uint64_t share)
-{
-    struct count n = {.all = (unsigned)running->n};
-
-    for (size_t i = 0; i < running->n; i++) {
-        const struct gfsi_worker_turn *turn = running->turns[i];
-
-        n.bulky += turn->size >= GFSI_TURN_SMALL;
-        n.large += turn->size >= GFSI_TURN_LARGE;
-        n.hollow += turn->size == GFSI_TURN_HOLLOW;
-        n.share += turn->share == share;
-        n.share_bulky += turn->share == share && turn->size >= GFSI_TURN_SMALL;
-        n.share_large += turn->share == share && turn->size >= GFSI_TURN_LARGE;
-    }
-    return n;
-}
-
-static bool may_run(const struct count *n, enum gfsi_worker_turn_size size)
-{
-    return n->share < GFSI_TURNS_SHARE &&
-           (size < GFSI_TURN_SMALL ||
-            (n->bulky < GFSI_TURNS_BULKY && n->share_bulky < GFSI_TURNS_BULKY_SHARE)) &&
-           (size < GFSI_TURN_LARGE ||
-            (n->large < GFSI_TURNS_LARGE && n->share_large < GFSI_TURNS_OF_ONE)) &&
-           (size != GFSI_TURN_HOLLOW || n->hollow == 0);
-}
-
-static bool needs_spare(const struct count *n, enum gfsi_worker_turn_size size)
-{
-    return size == GFSI_TURN_TINY &&
-           (n->all >= GFSI_TURNS_BULKY || n->share >= GFSI_TURNS_BULKY_SHARE);
-}
-
-/* The others of the share that wait go behind all that wait. */
-static void send_back(struct gfsi_worker_turns *turns, uint64_t share)
-{
-    struct gfsi_worker_turn *last = TAILQ_LAST(turns, gfsi_worker_turns);
-    struct gfsi_worker_turn *turn = TAILQ_FIRST(turns);
-
-    for (bool more = turn != NULL; more;) {
-        struct gfsi_worker_turn *next = TAILQ_NEXT(turn, next);
-
-        more = turn != last;
-        if (turn->share == share && !turn->runs) {
-            TAILQ_REMOVE(turns, turn, next);
-            TAILQ_INSERT_TAIL(turns, turn, next);
+    share = calloc(1, sizeof(*share));
+    if (share != NULL) {
+        share->id = id;
+        for (size_t size = 0; size < GFSI_TURN_SIZES; size++) {
+            TAILQ_INIT(&share->waiting[size]);
         }
-        turn = next;
+        TAILQ_INSERT_TAIL(&turns->shares, share, next);
+    }
+    return share;
+}
+
+bool gfsi_worker_turns_add(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn,
+                           uint64_t share_id, enum gfsi_worker_turn_size size)
+{
+    struct gfsi_worker_turn_share *share = get_share(turns, share_id);
+
+    if (share == NULL) {
+        return false;
+    }
+
+    *turn = (struct gfsi_worker_turn){.share = share, .order = ++turns->last_order, .size = size};
+    TAILQ_INSERT_TAIL(&share->waiting[size], turn, next);
+    share->n++;
+    return true;
+}
+
+/* Afterwards the upload neither waits nor runs. */
+static void detach(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn)
+{
+    if (!turn->runs) {
+        TAILQ_REMOVE(&turn->share->waiting[turn->size], turn, next);
+        return;
+    }
+
+    for (size_t size = 0; size <= turn->size; size++) {
+        turns->running[size]--;
+        turn->share->running[size]--;
+    }
+    turn->runs = false;
+}
+
+static void run_as(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn,
+                   enum gfsi_worker_turn_size size)
+{
+    detach(turns, turn);
+    turn->size = size;
+    turn->runs = true;
+    for (size_t i = 0; i <= size; i++) {
+        turns->running[i]++;
+        turn->share->running[i]++;
     }
 }
 
-/* `spare`: tiny files may run beyond the limits for bulky ones. */
-static struct gfsi_worker_turn *find_best(const struct gfsi_worker_turns *turns,
-                                          const struct running *running, bool spare)
+void gfsi_worker_turns_remove(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn)
 {
+    detach(turns, turn);
+    if (--turn->share->n == 0) {
+        TAILQ_REMOVE(&turns->shares, turn->share, next);
+        free(turn->share);
+    }
+    turn->share = NULL;
+}
+
+void gfsi_worker_turns_requeue(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn)
+{
+    detach(turns, turn);
+    TAILQ_INSERT_TAIL(&turn->share->waiting[turn->size], turn, next);
+}
+
+static bool needs_spare(const struct gfsi_worker_turns *turns, const struct gfsi_worker_turn *turn)
+{
+    return turn->size == GFSI_TURN_TINY &&
+           (turns->running[GFSI_TURN_TINY] >= GFSI_TURNS_BULKY ||
+            turn->share->running[GFSI_TURN_TINY] >= GFSI_TURNS_BULKY_SHARE);
+}
+
+/* The share's first upload that may run. `spare`: tiny files may run beyond the limits for bulky ones. */
+static struct gfsi_worker_turn *find_first(const struct gfsi_worker_turns *turns,
+                                           const struct gfsi_worker_turn_share *share, bool spare)
+{
+    struct gfsi_worker_turn *first = NULL;
+
+    for (size_t size = 0; size < GFSI_TURN_SIZES; size++) {
+        struct gfsi_worker_turn *turn = TAILQ_FIRST(&share->waiting[size]);
+
+        if (turns->running[size] >= LIMITS[size].all ||
+            share->running[size] >= LIMITS[size].share) {
+            break;
+        }
+        if (turn != NULL && (spare || !needs_spare(turns, turn)) &&
+            (first == NULL || turn->order < first->order)) {
+            first = turn;
+        }
+    }
+    return first;
+}
+
+static struct gfsi_worker_turn *find_best(const struct gfsi_worker_turns *turns, bool spare)
+{
+    const struct gfsi_worker_turn_share *share = NULL;
     struct gfsi_worker_turn *best = NULL;
-    const struct gfsi_worker_turn *counted = NULL;
-    struct gfsi_worker_turn *turn;
-    struct count n = {.large = 0};
-    unsigned least = GFSI_TURNS_MAX;
 
-    TAILQ_FOREACH(turn, turns, next)
+    TAILQ_FOREACH(share, &turns->shares, next)
     {
-        if (counted == NULL || counted->share != turn->share) {
-            n = count(running, turn->share);
-            counted = turn;
-        }
-        if (!turn->runs && n.share < least && may_run(&n, turn->size) &&
-            (spare || !needs_spare(&n, turn->size))) {
-            best = turn;
-            least = n.share;
+        if (best == NULL || share->running[GFSI_TURN_TINY] < best->share->running[GFSI_TURN_TINY]) {
+            struct gfsi_worker_turn *first = find_first(turns, share, spare);
+
+            best = first != NULL ? first : best;
         }
     }
     return best;
@@ -128,19 +172,11 @@ static struct gfsi_worker_turn *find_best(const struct gfsi_worker_turns *turns,
 struct gfsi_worker_turn *gfsi_worker_turns_next(const struct gfsi_worker_turns *turns,
                                                 const struct gfsi_worker_spare *spare)
 {
-    const struct running running = find_running(turns);
-    struct gfsi_worker_turn *best =
-        running.n < GFSI_TURNS_MAX ? find_best(turns, &running, true) : NULL;
+    struct gfsi_worker_turn *best = find_best(turns, true);
 
-    if (best == NULL) {
-        return NULL;
-    }
-
-    const struct count n = count(&running, best->share);
-
-    return !needs_spare(&n, best->size) || spare->has(spare->arg, best)
+    return best == NULL || !needs_spare(turns, best) || spare->has(spare->arg, best)
                ? best
-               : find_best(turns, &running, false);
+               : find_best(turns, false);
 }
 
 struct gfsi_worker_turn *gfsi_worker_turns_take(struct gfsi_worker_turns *turns,
@@ -149,30 +185,25 @@ struct gfsi_worker_turn *gfsi_worker_turns_take(struct gfsi_worker_turns *turns,
     struct gfsi_worker_turn *best = gfsi_worker_turns_next(turns, spare);
 
     if (best != NULL) {
-        best->runs = true;
-        send_back(turns, best->share);
+        run_as(turns, best, best->size);
+        TAILQ_REMOVE(&turns->shares, best->share, next);
+        TAILQ_INSERT_TAIL(&turns->shares, best->share, next);
     }
     return best;
 }
 
 void gfsi_worker_turns_hurry(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn)
 {
+    detach(turns, turn);
     turn->size = GFSI_TURN_SMALL;
-    TAILQ_REMOVE(turns, turn, next);
-    TAILQ_INSERT_HEAD(turns, turn, next);
+    turn->order = 0;
+    TAILQ_INSERT_HEAD(&turn->share->waiting[turn->size], turn, next);
+    TAILQ_REMOVE(&turns->shares, turn->share, next);
+    TAILQ_INSERT_HEAD(&turns->shares, turn->share, next);
 }
 
-bool gfsi_worker_turns_is_hollow(const struct gfsi_worker_turns *turns,
-                                 struct gfsi_worker_turn *turn)
+bool gfsi_worker_turns_is_hollow(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn)
 {
-    const struct gfsi_worker_turn *other;
-
-    turn->size = GFSI_TURN_HOLLOW;
-    TAILQ_FOREACH(other, turns, next)
-    {
-        if (other != turn && other->runs && other->size == GFSI_TURN_HOLLOW) {
-            return false;
-        }
-    }
-    return true;
+    run_as(turns, turn, GFSI_TURN_HOLLOW);
+    return turns->running[GFSI_TURN_HOLLOW] == 1;
 }

@@ -20,18 +20,40 @@
 #define GFSI_LARGE (UINT64_C(64) << 20)  /* bytes; a longer file is a large one */
 
 enum gfsi_worker_turn_size { GFSI_TURN_TINY, GFSI_TURN_SMALL, GFSI_TURN_LARGE, GFSI_TURN_HOLLOW };
+#define GFSI_TURN_SIZES (GFSI_TURN_HOLLOW + 1)
 
+/* An upload. Only the queue writes its members. */
 struct gfsi_worker_turn {
     TAILQ_ENTRY(gfsi_worker_turn) next;
-    uint64_t share; /* the same number for files of one user, client and mount */
+    struct gfsi_worker_turn_share *share;
+    int64_t order; /* decides between the heads of a share's lists */
     enum gfsi_worker_turn_size size;
     bool runs;
 };
-TAILQ_HEAD(gfsi_worker_turns, gfsi_worker_turn);
+
+/* A choice costs a step for each share, however many uploads wait. An empty queue owns no memory. */
+struct gfsi_worker_turns {
+    TAILQ_HEAD(, gfsi_worker_turn_share) shares; /* the least recently served one first */
+    unsigned running[GFSI_TURN_SIZES];           /* uploads of this size or a larger one */
+    int64_t last_order;
+};
 
 enum gfsi_worker_turn_size gfsi_worker_turn_size_of(uint64_t length);
 
+/* The same number for files of one user, client and mount. */
 uint64_t gfsi_worker_share(uint64_t writer, uint32_t mount_id, bool has_owner, uint32_t uid);
+
+void gfsi_worker_turns_init(struct gfsi_worker_turns *turns);
+
+/* False: out of memory. */
+bool gfsi_worker_turns_add(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn,
+                           uint64_t share_id, enum gfsi_worker_turn_size size);
+
+/* Of an upload that waits or runs. */
+void gfsi_worker_turns_remove(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn);
+
+/* An upload that runs waits again, behind the others of its size. */
+void gfsi_worker_turns_requeue(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn);
 
 /* Whether a tiny file's mount has a connection to spare. */
 struct gfsi_worker_spare {
@@ -48,11 +70,10 @@ struct gfsi_worker_turn *gfsi_worker_turns_take(struct gfsi_worker_turns *turns,
 struct gfsi_worker_turn *gfsi_worker_turns_next(const struct gfsi_worker_turns *turns,
                                                 const struct gfsi_worker_spare *spare);
 
-/* One that waits ends as soon as it runs: it is next. */
+/* For an upload that will end as soon as it runs: it waits at the head of the queue. */
 void gfsi_worker_turns_hurry(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn);
 
 /* One that runs has turned out to be hollow. False: another such one runs, so this one has to stop, and wait again. */
-bool gfsi_worker_turns_is_hollow(const struct gfsi_worker_turns *turns,
-                                 struct gfsi_worker_turn *turn);
+bool gfsi_worker_turns_is_hollow(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn);
 
 #endif

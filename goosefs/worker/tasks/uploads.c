@@ -6,12 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/map.h>
 #include <gfs/base/thread.h>
 
 #include "heartbeat/link.h"
@@ -29,6 +29,7 @@
 
 struct job {
     struct gfsi_worker_turn turn; /* the first member; under the mutex */
+    struct gfs_map_node by_writer;
     uint64_t inode_id;
     uint64_t writer;
     uint64_t mark; /* that the masters know it by now; under the mutex */
@@ -52,10 +53,10 @@ struct gfsi_worker_uploads {
     pthread_cond_t changed;
     bool stopping;
     bool leaving;
-    struct gfsi_worker_turns jobs;
+    struct gfs_map jobs;
+    struct gfsi_worker_turns queue;
     struct gfsi_worker_spare spare;
     struct gfsi_worker_upload_results *results;
-    size_t n;
     int64_t busy_ns; /* of the last heartbeat that found jobs */
     pthread_t threads[THREADS];
     size_t n_threads; /* started when jobs wait for one */
@@ -76,6 +77,14 @@ static void free_job(struct job *job)
     free(job->upload);
     free(job->id);
     free(job);
+}
+
+/* Under the mutex. */
+static void remove_job(struct gfsi_worker_uploads *uploads, struct job *job)
+{
+    gfsi_worker_turns_remove(&uploads->queue, &job->turn);
+    gfs_map_remove(&uploads->jobs, &job->by_writer);
+    free_job(job);
 }
 
 /* ---- one upload ----------------------------------------------------------------------------- */
@@ -137,7 +146,7 @@ static bool may_be_hollow(void *arg)
     struct attempt *a = arg;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&a->uploads->mutex);
 
-    a->waits = !gfsi_worker_turns_is_hollow(&a->uploads->jobs, &a->job->turn);
+    a->waits = !gfsi_worker_turns_is_hollow(&a->uploads->queue, &a->job->turn);
     return !a->waits;
 }
 
@@ -208,7 +217,7 @@ static bool run(struct gfsi_worker_uploads *uploads, struct job *job)
 
     uint64_t mark = job->mark;
     bool stopping = uploads->stopping;
-    size_t pending = uploads->n - 1;
+    size_t pending = uploads->jobs.n - 1;
 
     pthread_mutex_unlock(&uploads->mutex);
     gfs_debug("worker", "upload ended", "inode=%" PRIu64 " bytes=%" PRIu64 " error=%s",
@@ -249,7 +258,7 @@ static bool start_thread(struct gfsi_worker_uploads *uploads)
 /* Under the mutex. The thread that is woken wakes the next one in its turn. */
 static void wake_next(struct gfsi_worker_uploads *uploads)
 {
-    if (gfsi_worker_turns_next(&uploads->jobs, &uploads->spare) == NULL) {
+    if (gfsi_worker_turns_next(&uploads->queue, &uploads->spare) == NULL) {
         return;
     }
     if (uploads->n_idle > 0) {
@@ -267,7 +276,7 @@ static void *uploads_main(void *arg)
     pthread_mutex_lock(&uploads->mutex);
     while (!uploads->stopping) {
         struct gfsi_worker_turn *turn =
-            uploads->leaving ? NULL : gfsi_worker_turns_take(&uploads->jobs, &uploads->spare);
+            uploads->leaving ? NULL : gfsi_worker_turns_take(&uploads->queue, &uploads->spare);
 
         if (turn == NULL) {
             pthread_cond_wait(&uploads->changed, &uploads->mutex);
@@ -283,15 +292,14 @@ static void *uploads_main(void *arg)
         bool ended = run(uploads, job_of(turn));
 
         pthread_mutex_lock(&uploads->mutex);
-        turn->runs = false;
         uploads->n_idle++;
         more_may_run = turn->size != GFSI_TURN_TINY;
         if (ended) {
-            TAILQ_REMOVE(&uploads->jobs, turn, next);
-            uploads->n--;
-            free_job(job_of(turn));
+            remove_job(uploads, job_of(turn));
         } else if (atomic_load(&job_of(turn)->stopped)) {
-            gfsi_worker_turns_hurry(&uploads->jobs, turn);
+            gfsi_worker_turns_hurry(&uploads->queue, turn);
+        } else {
+            gfsi_worker_turns_requeue(&uploads->queue, turn);
         }
         if (uploads->leaving) {
             pthread_cond_broadcast(&uploads->changed); /* somebody waits for the last one */
@@ -306,22 +314,14 @@ static void *uploads_main(void *arg)
 /* Under the mutex. */
 static struct job *find(const struct gfsi_worker_uploads *uploads, uint64_t writer)
 {
-    struct gfsi_worker_turn *turn;
-
-    TAILQ_FOREACH(turn, &uploads->jobs, next)
-    {
-        if (job_of(turn)->writer == writer) {
-            return job_of(turn);
-        }
-    }
-    return NULL;
+    return GFS_MAP_FIND(&uploads->jobs, writer, struct job, by_writer);
 }
 
 /* Under the mutex. The masters hear of the end at once, also if it has not begun. */
 static void stop(struct gfsi_worker_uploads *uploads, struct job *job)
 {
     if (!atomic_exchange(&job->stopped, true) && !job->turn.runs) {
-        gfsi_worker_turns_hurry(&uploads->jobs, &job->turn);
+        gfsi_worker_turns_hurry(&uploads->queue, &job->turn);
     }
 }
 
@@ -329,15 +329,11 @@ static void stop(struct gfsi_worker_uploads *uploads, struct job *job)
 static void stop_forgotten(struct gfsi_worker_uploads *uploads)
 {
     int64_t now = gfs_clock_mono();
-    struct gfsi_worker_turn *turn = TAILQ_FIRST(&uploads->jobs);
 
-    while (turn != NULL) {
-        struct gfsi_worker_turn *next = TAILQ_NEXT(turn, next);
-
-        if (!turn->runs && now - atomic_load(&job_of(turn)->told_ns) > SURE) {
-            stop(uploads, job_of(turn));
+    GFS_MAP_EACH (job, &uploads->jobs, struct job, by_writer) {
+        if (!job->turn.runs && now - atomic_load(&job->told_ns) > SURE) {
+            stop(uploads, job);
         }
-        turn = next;
     }
 }
 
@@ -384,7 +380,7 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     if (*task->path != '\0' && gfsi_worker_upload_results_has(uploads->results, task)) {
         return;
     }
-    job = uploads->n < GFSI_UPLOADS_MAX && !uploads->leaving ? calloc(1, sizeof(*job)) : NULL;
+    job = uploads->jobs.n < GFSI_UPLOADS_MAX && !uploads->leaving ? calloc(1, sizeof(*job)) : NULL;
     if (job == NULL) {
         return;
     }
@@ -393,8 +389,6 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     job->mark = task->mark;
     job->length = task->length;
     job->version_id = task->version_id;
-    job->turn.share = gfsi_worker_share(task->writer, task->mount_id, task->has_owner, task->uid);
-    job->turn.size = gfsi_worker_turn_size_of(task->length);
     atomic_init(&job->told_ns, asked_ns);
     job->mount_id = task->mount_id;
     job->path = strdup(task->path);
@@ -404,12 +398,17 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     job->has_other = task->has_other;
     job->needs_label = needs_label;
     job->access = access_of(task);
-    if (job->path == NULL || job->expected == NULL || job->upload == NULL || job->id == NULL) {
+
+    const uint64_t share =
+        gfsi_worker_share(task->writer, task->mount_id, task->has_owner, task->uid);
+
+    if (job->path == NULL || job->expected == NULL || job->upload == NULL || job->id == NULL ||
+        !gfsi_worker_turns_add(&uploads->queue, &job->turn, share,
+                               gfsi_worker_turn_size_of(task->length))) {
         free_job(job);
         return;
     }
-    TAILQ_INSERT_TAIL(&uploads->jobs, &job->turn, next);
-    uploads->n++;
+    gfs_map_insert(&uploads->jobs, &job->by_writer, job->writer);
 }
 
 /* Under the mutex. To cut a long file may take a disk longer than a heartbeat may. An upload cuts by itself. */
@@ -470,7 +469,7 @@ bool gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked
     }
     stop_forgotten(uploads);
     wake_next(uploads);
-    uploads->busy_ns = uploads->n > 0 ? asked_ns : uploads->busy_ns;
+    uploads->busy_ns = uploads->jobs.n > 0 ? asked_ns : uploads->busy_ns;
 
     const bool busy = uploads->busy_ns != 0 && asked_ns - uploads->busy_ns < LINGER;
 
@@ -491,7 +490,7 @@ int gfsi_worker_uploads_start(const struct gfs_worker *worker, struct gfsi_worke
     }
     uploads->worker = worker;
     uploads->spare = (struct gfsi_worker_spare){.has = has_spare_connection, .arg = uploads};
-    TAILQ_INIT(&uploads->jobs);
+    gfsi_worker_turns_init(&uploads->queue);
     pthread_mutex_init(&uploads->mutex, NULL);
     gfs_cond_init(&uploads->changed);
     uploads->m_done = gfs_metrics_get(worker->metrics, GFS_METRIC_COUNTER,
@@ -515,30 +514,20 @@ int gfsi_worker_uploads_start(const struct gfs_worker *worker, struct gfsi_worke
 /* Under the mutex. */
 static bool any_runs(const struct gfsi_worker_uploads *uploads)
 {
-    const struct gfsi_worker_turn *turn;
-
-    TAILQ_FOREACH(turn, &uploads->jobs, next)
-    {
-        if (turn->runs) {
-            return true;
-        }
-    }
-    return false;
+    return uploads->queue.running[GFSI_TURN_TINY] > 0;
 }
 
 void gfsi_worker_uploads_leave(struct gfsi_worker_uploads *uploads, int64_t deadline)
 {
     int64_t now = gfs_clock_mono();
     int64_t patient = now + (deadline - now) / 2;
-    struct gfsi_worker_turn *turn;
 
     pthread_mutex_lock(&uploads->mutex);
     uploads->leaving = true;
     while (any_runs(uploads) && gfs_cond_wait(&uploads->changed, &uploads->mutex, patient)) {
     }
-    TAILQ_FOREACH(turn, &uploads->jobs, next)
-    {
-        atomic_store(&job_of(turn)->stopped, true);
+    GFS_MAP_EACH (job, &uploads->jobs, struct job, by_writer) {
+        atomic_store(&job->stopped, true);
     }
     while (any_runs(uploads) && gfs_cond_wait(&uploads->changed, &uploads->mutex, deadline)) {
     }
@@ -548,8 +537,6 @@ void gfsi_worker_uploads_leave(struct gfsi_worker_uploads *uploads, int64_t dead
 
 struct gfsi_worker_uploads *gfsi_worker_uploads_stop(struct gfsi_worker_uploads *uploads)
 {
-    struct gfsi_worker_turn *turn;
-
     if (uploads == NULL) {
         return NULL;
     }
@@ -560,10 +547,10 @@ struct gfsi_worker_uploads *gfsi_worker_uploads_stop(struct gfsi_worker_uploads 
     for (size_t i = 0; i < uploads->n_threads; i++) {
         pthread_join(uploads->threads[i], NULL);
     }
-    while ((turn = TAILQ_FIRST(&uploads->jobs)) != NULL) {
-        TAILQ_REMOVE(&uploads->jobs, turn, next);
-        free_job(job_of(turn));
+    GFS_MAP_EACH (job, &uploads->jobs, struct job, by_writer) {
+        remove_job(uploads, job);
     }
+    gfs_map_fini(&uploads->jobs);
     gfsi_worker_upload_results_free(uploads->results);
     pthread_cond_destroy(&uploads->changed);
     pthread_mutex_destroy(&uploads->mutex);

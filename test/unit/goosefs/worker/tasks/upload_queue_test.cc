@@ -15,12 +15,23 @@ class Turns : public testing::Test
   protected:
     Turns()
     {
-        TAILQ_INIT(&list_);
+        gfsi_worker_turns_init(&list_);
+    }
+    void TearDown() override
+    {
+        for (gfsi_worker_turn &turn : all_) {
+            if (turn.share != nullptr) {
+                End(&turn);
+            }
+        }
+        EXPECT_TRUE(TAILQ_EMPTY(&list_.shares));
+        for (const unsigned running : list_.running) {
+            EXPECT_EQ(running, 0U);
+        }
     }
     gfsi_worker_turn *Add(uint64_t share, gfsi_worker_turn_size size = GFSI_TURN_SMALL)
     {
-        all_.push_back({{}, share, size, false});
-        TAILQ_INSERT_TAIL(&list_, &all_.back(), next);
+        EXPECT_TRUE(gfsi_worker_turns_add(&list_, &all_.emplace_back(), share, size));
         return &all_.back();
     }
     void AddMany(int n, uint64_t share, gfsi_worker_turn_size size = GFSI_TURN_SMALL)
@@ -45,7 +56,7 @@ class Turns : public testing::Test
     }
     void End(gfsi_worker_turn *turn)
     {
-        TAILQ_REMOVE(&list_, turn, next);
+        gfsi_worker_turns_remove(&list_, turn);
     }
 
     bool spare_ = true;
@@ -144,7 +155,7 @@ TEST_F(Turns, AFileThatTurnsOutToHaveLargeHolesWaitsForTheOneBefore)
     ASSERT_EQ(TakeAll(), 2);
     EXPECT_TRUE(gfsi_worker_turns_is_hollow(&list_, a));
     EXPECT_FALSE(gfsi_worker_turns_is_hollow(&list_, b));
-    b->runs = false;
+    gfsi_worker_turns_requeue(&list_, b);
     EXPECT_EQ(Take(), nullptr);
     End(a);
     EXPECT_EQ(Take(), b);
@@ -156,6 +167,16 @@ TEST_F(Turns, WhatIsNotWantedAnyMoreEndsBeforeOthersBegin)
     gfsi_worker_turn *stopped = Add(1, GFSI_TURN_LARGE);
     gfsi_worker_turns_hurry(&list_, stopped);
     EXPECT_EQ(Take(), stopped);
+}
+
+TEST_F(Turns, FilesOfOneShareRunInTheirOrderWhateverTheirSize)
+{
+    for (const auto size : {GFSI_TURN_LARGE, GFSI_TURN_TINY, GFSI_TURN_SMALL, GFSI_TURN_TINY}) {
+        Add(1, size);
+    }
+    for (gfsi_worker_turn &turn : all_) {
+        EXPECT_EQ(Take(), &turn);
+    }
 }
 
 TEST(Share, IsOfAUserOnAClient)
