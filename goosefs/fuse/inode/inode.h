@@ -49,6 +49,7 @@ struct gfsi_fuse_inode {
     uint64_t pages_dropper;   /* serial of the handle whose open may still drop them; 0: none */
     uint32_t pages_epoch;     /* likewise */
     bool pages_mixed;         /* a writer here has begun on a version that does not continue them */
+    bool pages_raced;         /* see gfsi_fuse_pages_take_raced() */
     bool pages_stale;         /* some may differ from `pages_version` */
 
     uint64_t rights;

@@ -46,8 +46,24 @@ bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ve
     }
     /* Pages that are dropped during a write could come back without its bytes. */
     const struct gfsi_fuse_writer *w = inode->writer;
-    return inode->pages_dropper == 0 ||
-           (w != NULL && w->state != GFSI_WRITER_NONE && w->changes > 0);
+    if (inode->pages_dropper == 0 ||
+        (w != NULL && w->state != GFSI_WRITER_NONE && w->changes > 0)) {
+        return true;
+    }
+    inode->pages_raced |= w != NULL && w->handles > 0;
+    return false;
+}
+
+bool gfsi_fuse_pages_take_raced(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+    const bool raced = inode != NULL && inode->pages_raced;
+
+    if (raced) {
+        inode->pages_raced = false;
+    }
+    return raced;
 }
 
 void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)

@@ -16,6 +16,9 @@ bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ver
  * and other opens go on meanwhile. So these drop them too, until one of their handles is used. */
 bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                           uint64_t serial);
+/* For a WRITE: whether such an open may have dropped its pages before the kernel sent it. A READ may then have cached the old
+ * bytes again. */
+bool gfsi_fuse_pages_take_raced(struct gfsi_fuse_inodes *t, uint64_t node);
 /* A READ or RELEASE of the handle has come. */
 void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial);
 

@@ -230,6 +230,22 @@ static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, 
     gfsi_fuse_pages_distrust(&fuse->inodes, node); /* a later change may have overtaken that byte */
 }
 
+/* The kernel may hold the pages until the reply. Without a spare thread they stay until the next open or lock. */
+static void reply_and_drop_pages(fuse_req_t req, fuse_ino_t node, uint64_t offset, size_t size)
+{
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
+
+    if (gfsi_fuse_notify_is_crowded(fuse)) {
+        gfsi_fuse_pages_refused(&fuse->inodes, node);
+        fuse_reply_write(req, size);
+        return;
+    }
+    gfsi_fuse_notify_hold(fuse);
+    fuse_reply_write(req, size);
+    gfsi_fuse_notify_drop_pages(fuse, node, offset, size);
+    gfsi_fuse_notify_release(fuse);
+}
+
 /* The kernel keeps the refused bytes in its pages, and may hold those until the reply. `size` bytes are dropped afterwards, if a
  * thread can be spared. Otherwise, and in a mapping, they stay until the next open or lock. */
 static void refuse_write(fuse_req_t req, fuse_ino_t node, uint64_t offset, size_t size, int error)
@@ -286,6 +302,9 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     gfs_metric_add(fuse->written_bytes, (int64_t)size);
     if (offset != (uint64_t)off && size > 0) {
         reply_and_correct_end(req, node, size, offset + size, buf[size - 1]);
+    } else if (size > 0 && !appends && !fi->writepage &&
+               gfsi_fuse_pages_take_raced(&fuse->inodes, node)) {
+        reply_and_drop_pages(req, node, offset, size);
     } else {
         fuse_reply_write(req, size);
     }
