@@ -61,6 +61,11 @@ static void __attribute__((format(printf, 2, 3))) say(struct loop *loop, const c
     send(loop->up->notify_fd, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
+bool gfsi_up_has_terminal(const struct gfsi_up *up)
+{
+    return up->opts->screen != NULL && isatty(fileno(up->opts->screen));
+}
+
 /* The data set and its processes, always at the bottom. */
 static void show_table(struct loop *loop)
 {
@@ -266,7 +271,7 @@ int gfsi_up_supervise(struct gfsi_up *up, struct gfs_err *err)
         .up = up,
         .talk = {.up = up, .wake_fd = wake_fd},
         .signal_fd = signal_fd,
-        .terminal = up->opts->screen != NULL && isatty(fileno(up->opts->screen)),
+        .terminal = gfsi_up_has_terminal(up),
     };
 
     if (fds == NULL || signal_fd < 0 || wake_fd < 0) {

@@ -133,17 +133,18 @@ static void publish(struct gfsi_up_talk *talk, const struct round *r)
 
 static void one_round(struct gfsi_up_talk *talk, struct round *r)
 {
-    bool loaded = false;
+    /* A count reads the whole namespace, and only the table on a terminal shows it. */
+    bool counts = gfsi_up_has_terminal(talk->up);
 
     r->seen = (struct gfs_observation){.now_ms = gfs_clock_wall_ms(), .volume_ready = true};
     {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&talk->mutex);
 
-        loaded = talk->loaded;
+        counts = counts && talk->loaded;
         r->seen.compared = talk->compared;
     }
 
-    gfs_masters_observe(talk->clients[0], talk->up->objects.dataset->dataset, loaded, &r->ds,
+    gfs_masters_observe(talk->clients[0], talk->up->objects.dataset->dataset, counts, &r->ds,
                         &r->seen, &r->masters);
     for (int role = 0; role < GFS_ROLES; role++) {
         r->seen.current[role] = r->seen.ready[role] = talk->up->plan->desired[role];

@@ -300,6 +300,8 @@ void gfsi_up_talk_join(struct gfsi_up_talk *talk); /* the keeper must be gone: i
 
 /* Starts everything and keeps it running until a signal; then stops it. */
 int gfsi_up_supervise(struct gfsi_up *up, struct gfs_err *err);
+/* Whether the supervisor shows its table. */
+bool gfsi_up_has_terminal(const struct gfsi_up *up);
 
 /* ---- table.c ---- */
 
