@@ -89,6 +89,7 @@ enum {
     GFSI_CLI_RECURSIVE = 1, /* and all below */
     GFSI_CLI_FRESH = 2,     /* compared with the origin first */
     GFSI_CLI_TICKETS = 4,   /* the files will be read */
+    GFSI_CLI_WRITTEN = 8,   /* entries that the origin has may be left out */
 };
 typedef int (*gfsi_cli_entry_fn)(void *arg, const Goosefs__V1__FileInfo *info, const char *path);
 int gfsi_cli_walk(struct gfs_command *cmd, const char *path, unsigned how, gfsi_cli_entry_fn each,

@@ -211,7 +211,7 @@ static int walk(struct persist *p, enum round round, const Goosefs__V1__FileInfo
 
     return rc < 0 || !info->directory
                ? rc
-               : gfsi_cli_walk(p->cmd, path, GFSI_CLI_RECURSIVE, on_entry, p);
+               : gfsi_cli_walk(p->cmd, path, GFSI_CLI_RECURSIVE | GFSI_CLI_WRITTEN, on_entry, p);
 }
 
 /* After the first walk, which has recalled all delegations: the journal has every earlier change. */

@@ -10,7 +10,6 @@ from pathlib import Path
 
 MOUNT, ORIGIN = map(Path, sys.argv[1:3])
 PERSIST = ["goosefs", "fs", "persist", "--timeout", "5m"]
-PAGE = 1000  # names in one answer to the walk
 
 
 @contextmanager
@@ -74,32 +73,44 @@ def replaced_file():
         persist_beside(replace, "job/state", target, 0)
 
 
-def renamed_during_walk():
-    """An open file holds the walk on its first page, while a later file moves to that page."""
-    tree = MOUNT / "tree"
+def renamed_during_walk(name, source, reported):
+    """An open file holds the walk, while another one gets an earlier name."""
+    tree = MOUNT / name
     tree.mkdir()
-    for n in range(PAGE):
-        (tree / f"m{n}").touch()
-    subprocess.run([*PERSIST, "/tree"], check=True)
+    subprocess.run([*PERSIST, f"/{name}"], check=True)
 
-    with (tree / "b").open("wb") as first, (tree / "z").open("wb") as last:
+    with (tree / "b").open("wb") as first, (MOUNT / source).open("wb") as last:
         with repeating(lambda _: os.pwrite(last.fileno(), b"last", 0), 0.05):
             with repeating(lambda _: os.pwrite(first.fileno(), b"first", 0), 0.05):
                 persist = subprocess.Popen(
-                    [*PERSIST, "/tree"], stderr=subprocess.PIPE, text=True
+                    [*PERSIST, f"/{name}"], stderr=subprocess.PIPE, text=True
                 )
-                assert any("waiting for /tree/b" in line for line in persist.stderr)
-                (tree / "z").rename(tree / "a")
+                assert any(f"waiting for /{name}/b" in line for line in persist.stderr)
+                (MOUNT / source).rename(tree / "a")
             first.close()
-            assert any("waiting for /tree/a" in line for line in persist.stderr)
+            assert any(f"waiting for /{reported}" in line for line in persist.stderr)
     persist.communicate()
     assert persist.returncode == 0
-    assert (ORIGIN / "tree/a").read_bytes() == b"last"
+    assert (ORIGIN / name / "a").read_bytes() == b"last"
+
+
+def renamed_after_listing():
+    renamed_during_walk("listed", "listed/z", "listed/z")
+
+
+def missed_by_listing():
+    renamed_during_walk("missed", "z", "missed/a")
 
 
 # Not threads: each child process closes its copies of the open files, which ends their writers.
 if __name__ == "__main__":
-    cases = (reopened_log, open_log, replaced_file, renamed_during_walk)
+    cases = (
+        reopened_log,
+        open_log,
+        replaced_file,
+        renamed_after_listing,
+        missed_by_listing,
+    )
     with ProcessPoolExecutor(len(cases)) as processes:
         runs = [processes.submit(case) for case in cases]
     for run in runs:

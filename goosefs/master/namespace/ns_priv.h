@@ -488,6 +488,8 @@ void gfsi_master_walk_all(struct gfsi_master_walk *w);
 /* 1 with *out and its path relative to the start (borrowed until the next call); 0 at the end. */
 int gfsi_master_walk_next(struct gfsi_master_walk *w, struct gfsi_master_inode *out,
                           const char **path);
+/* Leaves out everything below the entry that came last. */
+void gfsi_master_walk_prune(struct gfsi_master_walk *w);
 void gfsi_master_walk_close(struct gfsi_master_walk *w);
 
 /* ns_depth.c: whether something below a directory has a path of more than `room` bytes, counted from the directory, with the

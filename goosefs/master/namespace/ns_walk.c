@@ -251,6 +251,11 @@ int gfsi_master_walk_next(struct gfsi_master_walk *w, struct gfsi_master_inode *
     return 0;
 }
 
+void gfsi_master_walk_prune(struct gfsi_master_walk *w)
+{
+    w->enter = 0;
+}
+
 void gfsi_master_walk_close(struct gfsi_master_walk *w)
 {
     if (w == NULL) {

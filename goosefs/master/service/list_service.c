@@ -5,12 +5,16 @@
 
 #include <gfs/base/str.h>
 
+#include "namespace/unsaved_dirs.h"
 #include "origin/tree_priv.h"
 #include "service/appear_priv.h"
 
 #define LIST_DEFAULT 1000
 #define LIST_MAX     10000
 #define PAGE_BYTES   ((size_t)2 << 20) /* of one listing: half of what a message may have */
+
+/* With `only_written`, one of so many other entries is listed all the same, which bounds the work for a page. */
+#define SAVED_SAMPLE 1000
 
 struct page {
     struct gfsi_master_request *r;
@@ -20,6 +24,7 @@ struct page {
     size_t limit;
     bool more;
     bool tickets;
+    bool only_written;
     const char *below;    /* "", or the name at which a directory ends that is still being listed */
     const char *path;     /* of the directory; "" leaves paths out */
     const char *ufs_path; /* of the directory */
@@ -100,9 +105,11 @@ static int list_flat(struct page *page, const struct gfsi_master_inode *dir, con
 
 static int list_recursive(struct page *page, const struct gfsi_master_inode *dir, const char *after)
 {
+    struct gfsi_master_unsaved_dirs searched = {.complete = false};
     struct gfsi_master_walk *walk = NULL;
     struct gfsi_master_inode inode;
     const char *below;
+    size_t saved = 0;
     int rc = gfsi_master_walk_open(page->r->view, dir->id, &walk);
 
     if (rc == 0) {
@@ -110,9 +117,22 @@ static int list_recursive(struct page *page, const struct gfsi_master_inode *dir
         rc = *after != '\0' ? gfsi_master_walk_after(walk, after) : 0;
     }
 
+    if (page->only_written) {
+        gfsi_master_unsaved_dirs_init(&searched, page->r->view, GFSI_UNSAVED_CHANGES_MAX);
+    }
+
     while (rc == 0 && (rc = gfsi_master_walk_next(walk, &inode, &below)) == 1) {
         struct gfsi_master_str rest = {below, strlen(below)};
         const char *ufs_path;
+
+        if (!gfsi_master_unsaved_dirs_has(&searched, inode.id)) {
+            gfsi_master_walk_prune(walk);
+        }
+
+        if (page->only_written && (inode.flags & GFSI_MARKS) == 0 && ++saved % SAVED_SAMPLE != 0) {
+            rc = 0;
+            continue;
+        }
 
         /* The entries before it are delivered first; the next page fails. */
         if (rest.len == 0 || strlen(page->path) + 1 + rest.len >= GFSI_PATH_MAX) {
@@ -128,6 +148,7 @@ static int list_recursive(struct page *page, const struct gfsi_master_inode *dir
                                 gfsi_master_info_join(&page->r->arena, page->path, rest), ufs_path);
     }
 
+    gfsi_master_unsaved_dirs_fini(&searched);
     gfsi_master_walk_close(walk);
     return rc < 0 ? rc : 0;
 }
@@ -212,8 +233,13 @@ int gfsi_master_run_list_status(struct gfsi_master_request *r, struct gfs_err *e
     const Goosefs__V1__ListStatusRequest *q = (const Goosefs__V1__ListStatusRequest *)r->message;
     struct gfsi_master_inode inode;
     char path[GFSI_PATH_MAX];
-    struct page page = {.r = r, .err = err, .path = path, .tickets = q->tickets, .below = ""};
-    bool first_page = *q->after == '\0' && !r->tree_loaded;
+    struct page page = {.r = r,
+                        .err = err,
+                        .path = path,
+                        .tickets = q->tickets,
+                        .only_written = q->recursive && q->only_written,
+                        .below = ""};
+    bool refreshes = *q->after == '\0' && !r->tree_loaded && !page.only_written;
     int rc;
 
     gfsi_master_set_interval(r, q->has_sync_interval, q->sync_interval_ms);
@@ -223,12 +249,12 @@ int gfsi_master_run_list_status(struct gfsi_master_request *r, struct gfs_err *e
     }
 
     /* The leader hears of a client with a session by its leases. */
-    if (first_page && q->session == 0 && gfsi_master_appear_needs_leader(r, &inode)) {
+    if (refreshes && q->session == 0 && gfsi_master_appear_needs_leader(r, &inode)) {
         return GFS_ENOTLEADER;
     }
 
     (void)gfsi_master_appear_used(r, &inode);
-    if (q->recursive && first_page && (inode.flags & GFSI_DIRECTORY) != 0) {
+    if (q->recursive && refreshes && (inode.flags & GFSI_DIRECTORY) != 0) {
         r->load = inode.id;
         r->fresh_after_ms = gfsi_master_fresh_after(r, inode.mount_id);
         return GFSI_RUN_TREE;
@@ -246,7 +272,9 @@ int gfsi_master_run_list_status(struct gfsi_master_request *r, struct gfs_err *e
     }
 
     /* Only the first page compares the directory with its origin: the others continue it. */
-    rc = gfsi_master_need(r, &inode, GFSI_NEED_CHILDREN | (first_page ? GFSI_NEED_FRESH : 0));
+    rc = page.only_written
+             ? 0
+             : gfsi_master_need(r, &inode, GFSI_NEED_CHILDREN | (refreshes ? GFSI_NEED_FRESH : 0));
     if (rc == 0 && q->recursive && *path == '\0') {
         rc = gfsi_master_view_path(r->view, inode.id, path, sizeof(path));
     }

@@ -1,6 +1,10 @@
 // Files that stay with the workers until somebody asks for them, and how much there is below writable mounts.
 #include "change_fixture.h"
 
+extern "C" {
+#include "namespace/unsaved_dirs.h"
+}
+
 using namespace gfs_test;
 
 namespace
@@ -91,6 +95,25 @@ TEST_F(Persisting, a_kept_file_is_no_work_until_somebody_asks_for_it)
     EXPECT_EQ(ns.Apply(Persist(id)), static_cast<int64_t>(id)) << "again";
     EXPECT_EQ(ns.Apply(Persist(ns.Id("/m/f"))), static_cast<int64_t>(ns.Id("/m/f")))
         << "the origin has it";
+}
+
+TEST_F(Persisting, a_saved_directory_is_searched_only_if_there_are_too_many_changes)
+{
+    const uint64_t saved = ns.Id("/m/d");
+    gfsi_master_view *view = nullptr;
+
+    ns.Apply(Create(m, "x"));
+    ns.Apply(Create(m, "y"));
+    ASSERT_EQ(gfsi_master_view_open(ns.ns, &view, nullptr), 0);
+    for (const size_t changes_max : {1, 2}) {
+        gfsi_master_unsaved_dirs dirs;
+
+        gfsi_master_unsaved_dirs_init(&dirs, view, changes_max);
+        EXPECT_TRUE(gfsi_master_unsaved_dirs_has(&dirs, m));
+        EXPECT_EQ(gfsi_master_unsaved_dirs_has(&dirs, saved), changes_max == 1);
+        gfsi_master_unsaved_dirs_fini(&dirs);
+    }
+    gfsi_master_view_close(view);
 }
 
 TEST_F(Persisting, a_kept_file_that_is_removed_leaves_nothing)

@@ -25,6 +25,29 @@ class Persist : public Follow
     {
         return Stat(path).As<Goosefs__V1__GetStatusResponse>()->info->cached_bytes;
     }
+    // Page by page, as `fs persist` asks for them.
+    std::vector<std::string> Written(std::string path)
+    {
+        Goosefs__V1__ListStatusRequest q = GOOSEFS__V1__LIST_STATUS_REQUEST__INIT;
+        Goosefs__V1__PathOrId target = GOOSEFS__V1__PATH_OR_ID__INIT;
+        std::vector<std::string> paths;
+        target.path = path.data();
+        q.target = &target;
+        q.recursive = q.only_written = true;
+        q.limit = 1;
+        for (bool more = true; more;) {
+            const Reply reply = OnLeader("ListStatus", &q.base);
+            if (reply.code != 0) {
+                return {reply.text};
+            }
+            const auto *page = reply.As<Goosefs__V1__ListStatusResponse>();
+            for (size_t i = 0; i < page->n_entries; i++) {
+                q.after = paths.emplace_back(page->entries[i]->path).data();
+            }
+            more = page->more;
+        }
+        return paths;
+    }
     bool IsThrough(uint64_t parent, const std::string &name)
     {
         return edit.Create(parent, name, 7).As<Goosefs__V1__CreateResponse>()->write->through;
@@ -65,6 +88,46 @@ TEST_F(Persist, a_must_cache_file_reaches_the_origin_when_somebody_asks_for_it)
     Jump(11000);
     EXPECT_EQ(State("/m/y"), GOOSEFS__V1__PERSISTENCE__LOST) << "its worker is silent";
     EXPECT_EQ(Cached("/m/y"), 0u);
+}
+
+TEST_F(Persist, a_listing_of_written_files_has_each_of_their_names_and_asks_no_origin)
+{
+    using Paths = std::vector<std::string>;
+
+    origin.Write("full/other/file", "z");
+    origin.Write("full/unlisted/file", "z");
+    Beat(1);
+    WriteFile(Node("/m/full/deep"), "new", "hello");
+    WriteFile(dir, "top", "hello");
+    ASSERT_EQ(edit.HardLink(Stat("/m/top").As<Goosefs__V1__GetStatusResponse>()->info->id,
+                            Node("/m/full/other"), "link")
+                  .code,
+              0);
+
+    EXPECT_EQ(Written("/"), (Paths{"/m/full/deep/new", "/m/full/other/link", "/m/top"}));
+    EXPECT_EQ(Written("/m/full/other"), Paths{"/m/full/other/link"});
+    EXPECT_EQ(Written("/m/full/unlisted"), Paths{});
+    std::filesystem::remove(origin.Sub("full/unlisted/file"));
+    EXPECT_EQ(Stat("/m/full/unlisted/file").code, GFS_ENOENT)
+        << "the directory was not listed before";
+
+    EXPECT_TRUE(Eventually([&] {
+        Upload(1);
+        return Written("/").empty();
+    }));
+}
+
+TEST_F(Persist, a_page_of_written_files_ends_amid_many_saved_ones)
+{
+    for (int i = 0; i < 1500; i++) {
+        origin.Write("full/deep/saved-" + std::to_string(i), "");
+    }
+    Beat(1);
+    WriteFile(Node("/m/full/deep"), "written", "hello");
+
+    const std::vector<std::string> paths = Written("/m");
+    ASSERT_EQ(paths.size(), 2U);
+    EXPECT_EQ(paths.back(), "/m/full/deep/written");
 }
 
 // Who waits for the origin has to know that these never come by themselves.
