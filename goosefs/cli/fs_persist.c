@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include <gfs/base/clock.h>
+#include <gfs/base/parallel.h>
 #include <gfs/base/str.h>
 #include <gfs/client/write.h>
 
@@ -11,6 +12,9 @@
 #define POLL_MAX (500 * GFS_NS_PER_MS)
 #define SAY_NS   (10 * GFS_NS_PER_S)
 #define SAMPLE   64 /* one of so many files is waited for, before each of those that are left is */
+
+#define ASKS_MAX     1024 /* that are gathered */
+#define ASKS_AT_ONCE 32   /* each is a journal entry, and concurrent ones share a commit */
 
 /* The walks through a directory, in their order. */
 enum round { ASK, WAIT_FOR_SOME, WAIT_FOR_ALL };
@@ -22,6 +26,8 @@ struct persist {
     bool replace;
     enum round round;
     uint64_t next_id, index; /* of the journal when the wait began; 0: not known */
+    uint64_t asks[ASKS_MAX]; /* ids of files that have yet to be asked for */
+    size_t n_asks;
     uint64_t passed;
     uint64_t files, bytes;
     struct gfsi_cli_progress progress;
@@ -43,27 +49,35 @@ static int unless_removed(int rc)
 }
 
 static int call(const struct persist *p, Goosefs__V1__PersistRequest request,
-                Goosefs__V1__PersistResponse **out)
+                Goosefs__V1__PersistResponse **out, struct gfs_err *err)
 {
     uint8_t operation[GFS_CLIENT_OPERATION_ID];
 
     gfs_client_operation_id(operation);
     request.operation_id = (ProtobufCBinaryData){.data = operation, .len = sizeof(operation)};
-    return gfs_client_persist(gfsi_cli_client(p->cmd), &request, out, 0, &p->cmd->error);
+    return gfs_client_persist(gfsi_cli_client(p->cmd), &request, out, 0, err);
 }
 
-/* Asks for the file, and for how far that is. */
-static int ask(const struct persist *p, uint64_t id, bool replace,
-               Goosefs__V1__PersistResponse **out)
+static int ask_one(void *arg, size_t i, struct gfs_err *err)
 {
+    const struct persist *p = arg;
     Goosefs__V1__PersistRequest request = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+    Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
 
-    request.id = id;
-    request.replace = replace;
-    return call(p, request, out);
+    request.id = p->asks[i];
+    request.replace = p->replace;
+    return unless_removed(call(p, request, &answer, err));
 }
 
-/* The same for all below a directory. Older masters answer for the directory alone. */
+static int ask_gathered(struct persist *p)
+{
+    const int rc = gfs_in_parallel(p->n_asks, ASKS_AT_ONCE, ask_one, p, &p->cmd->error);
+
+    p->n_asks = 0;
+    return rc;
+}
+
+/* Asks how far all below a directory is. Older masters answer for the directory alone. */
 static int ask_below(const struct persist *p, uint64_t id, uint64_t ids_below, uint64_t index_to,
                      Goosefs__V1__PersistResponse **out)
 {
@@ -73,7 +87,7 @@ static int ask_below(const struct persist *p, uint64_t id, uint64_t ids_below, u
     request.below = true;
     request.ids_below = ids_below;
     request.index_to = index_to;
-    return call(p, request, out);
+    return call(p, request, out, &p->cmd->error);
 }
 
 /* One pause of the waiting for `path`. A failure may pass, so only the time that was given ends it. Whoever waits for long
@@ -120,7 +134,7 @@ static int wait_for(struct persist *p, const Goosefs__V1__FileInfo *info, const 
     while (rc == 0) {
         Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
 
-        rc = call(p, request, &answer);
+        rc = call(p, request, &answer, &p->cmd->error);
         if (rc < 0 || !answer->info->written || answer->uploaded) {
             break;
         }
@@ -141,7 +155,7 @@ static int wait_for_missed(struct persist *p, const Goosefs__V1__FileInfo *top)
     while (rc == 0 && top->directory) {
         Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
 
-        rc = call(p, request, &answer);
+        rc = call(p, request, &answer, &p->cmd->error);
         if (rc < 0 || answer->pending == NULL) {
             break;
         }
@@ -179,7 +193,6 @@ static int wait_for_rest(struct persist *p, uint64_t dir)
 static int on_entry(void *arg, const Goosefs__V1__FileInfo *info, const char *path)
 {
     struct persist *p = arg;
-    Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
 
     if (!info->written) {
         return 0;
@@ -187,11 +200,13 @@ static int on_entry(void *arg, const Goosefs__V1__FileInfo *info, const char *pa
     if (p->round == ASK) {
         const bool is_coming =
             !p->replace && info->persistence == GOOSEFS__V1__PERSISTENCE__TO_BE_PERSISTED;
-        const int rc = is_coming ? 0 : ask(p, info->id, p->replace, &answer);
 
+        if (!is_coming) {
+            p->asks[p->n_asks++] = info->id;
+        }
         p->files += info->directory ? 0 : 1;
         p->bytes += info->length;
-        return unless_removed(rc);
+        return p->n_asks == ASKS_MAX ? ask_gathered(p) : 0;
     }
 
     const bool waits = p->round == WAIT_FOR_ALL || p->files <= SAMPLE || ++p->passed % SAMPLE == 0;
@@ -229,9 +244,14 @@ static int persist_files(struct persist *p, const Goosefs__V1__FileInfo *info, c
 {
     p->files = 0;
     p->bytes = 0;
+    p->n_asks = 0;
 
     int rc = walk(p, ASK, info, path);
 
+    /* A walk that fails at one entry has still found the files before it. */
+    const int asked = gfs_err_retryable(rc) ? 0 : ask_gathered(p);
+
+    rc = asked < 0 ? asked : rc;
     if (rc == 0 && (info->directory || info->written)) {
         rc = begin_wait(p, info->directory ? info->id : info->parent_id);
     }

@@ -55,6 +55,12 @@ ln -s nowhere "$STATE/mnt/dangling"
 ln -s /etc "$STATE/mnt/outside"
 GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf" expect "the link's target at the origin" goosefs fs persist /dangling /outside /latest >"$STATE/output"
 expect_text "$STATE/output" "persisted /kept"
+mkdir "$STATE/mnt/many"
+for i in $(seq 1100); do # more than the command gathers at a time
+    echo "$i" >"$STATE/mnt/many/$i"
+done
+GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf" expect "many files at the origin" goosefs fs persist --timeout 5m /many
+expect "each of them" test "$(cat "$ORIGIN"/many/* | sort -n)" = "$(seq 1100)"
 expect "an end" goosefs down --volumes
 expect "the file at the origin" grep -q kept "$ORIGIN/kept"
 
