@@ -54,35 +54,40 @@ bool gfsi_master_has_turn(const struct gfsi_master_follow *f, const struct gfsi_
 
 #define CHOOSY_TRIES 8 /* then any copy is uploaded: the other worker may never succeed */
 
-/* How often work has failed, and with which code the last time. */
+/* How often work has failed, with which code the last time, and when it is tried again. */
 struct failed {
     unsigned failures;
     int rc;
+    int64_t next_ms;
 };
+
+/* Whether the inode has a running step, or this change of it pauses after a failure. Under the mutex. */
+static bool runs_or_pauses(struct gfsi_master_follow *f, uint64_t inode_id, uint64_t mark,
+                           struct failed *before)
+{
+    const struct gfsi_master_step *known = gfsi_master_steps_find(f, inode_id);
+    const struct gfsi_master_pause *pause =
+        known == NULL ? gfsi_master_pauses_find(f, inode_id) : NULL;
+
+    *before = (struct failed){0, 0, 0};
+    if (known != NULL && known->state != GFSI_STEP_PAUSES) {
+        return true;
+    }
+
+    if (known != NULL && known->work.mark == mark) {
+        *before = (struct failed){known->failures, known->rc, known->next_ms};
+    } else if (pause != NULL && pause->mark == mark) {
+        *before = (struct failed){pause->failures, pause->rc, pause->next_ms};
+    }
+
+    return before->next_ms > gfsi_master_now_ms();
+}
 
 /* Whether work may begin now. Under the mutex. */
 static bool is_ready(struct gfsi_master_follow *f, uint32_t mount_id,
                      const struct gfsi_master_work *work, struct failed *before)
 {
-    const struct gfsi_master_step *known = gfsi_master_steps_find(f, work->inode_id);
-    const struct gfsi_master_pause *pause =
-        known == NULL ? gfsi_master_pauses_find(f, work->inode_id) : NULL;
-    int64_t next_ms = 0;
-
-    *before = (struct failed){0, 0};
-    if (work->kind == GFSI_WORK_WAITS || (known != NULL && known->state != GFSI_STEP_PAUSES)) {
-        return false;
-    }
-
-    if (known != NULL && known->work.mark == work->mark) {
-        *before = (struct failed){known->failures, known->rc};
-        next_ms = known->next_ms;
-    } else if (pause != NULL && pause->mark == work->mark) {
-        *before = (struct failed){pause->failures, pause->rc};
-        next_ms = pause->next_ms;
-    }
-
-    if (next_ms > gfsi_master_now_ms()) {
+    if (runs_or_pauses(f, work->inode_id, work->mark, before) || work->kind == GFSI_WORK_WAITS) {
         return false;
     }
 
@@ -182,20 +187,22 @@ static void look_at(struct gfsi_master_follow *f, struct gfsi_master_view *view,
 }
 
 /* Whether a change can be passed without its plan, which reads every directory above it. Most of a long list can. */
-static bool can_pass(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t id)
+static bool can_pass(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                     const struct gfsi_master_todo *at)
 {
+    struct failed before;
+
     pthread_mutex_lock(&f->mutex);
-    const struct gfsi_master_step *step = gfsi_master_steps_find(f, id);
-    const bool active = step != NULL && step->state != GFSI_STEP_PAUSES;
+    const bool waits = runs_or_pauses(f, at->inode_id, at->mark, &before);
     const bool counts_paths = *f->too_long != '\0';
     pthread_mutex_unlock(&f->mutex);
 
-    if (active) {
+    if (waits) {
         return true;
     }
 
-    const bool crowded =
-        f->share_is_full && !counts_paths && gfsi_master_view_has_share(view, id, f->full_share);
+    const bool crowded = f->share_is_full && !counts_paths &&
+                         gfsi_master_view_has_share(view, at->inode_id, f->full_share);
 
     f->crowded += crowded;
     return crowded;
@@ -227,7 +234,7 @@ static bool go_on(struct gfsi_master_follow *f, struct gfsi_master_todo *at, uin
             at->mark > f->rested) {
             more = gfsi_master_view_next_mount(view, &mount) == 1;
             *at = (struct gfsi_master_todo){mount.id, since, 0};
-        } else if (!can_pass(f, view, at->inode_id) &&
+        } else if (!can_pass(f, view, at) &&
                    gfsi_master_view_work(view, at->inode_id, &work) == 0) {
             if (!gfsi_master_metadata_holds_up(view, &work)) {
                 look_at(f, view, &mount, &work, at == &f->all_at);
