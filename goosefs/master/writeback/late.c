@@ -22,12 +22,17 @@
 #define LATE_MAX   4096 /* the oldest is forgotten for a new one */
 #define LOOK_FIRST 5000 /* ms; the pause doubles with each look */
 #define LOOK_LAST  (INT64_C(320) * 1000)
+#define EXPIRY     (2 * LOOK_LAST + 60000) /* also if looks had to wait for room */
+
+#define MOUNT_LOOKS_MAX 16 /* of GFSI_LATE_LOOKS_MAX */
 
 struct gfsi_master_late {
     TAILQ_ENTRY(gfsi_master_late) next;
+    struct gfs_map_node by_inode;
     uint64_t number; /* the list has them in this order */
     struct gfsi_master_late_file file;
     uint32_t mount_id;
+    int64_t noted_ms;
     int64_t look_ms;
     int64_t pause_ms;
     char upload[GFSI_UPLOAD_MAX + 1];
@@ -37,7 +42,7 @@ struct gfsi_master_late {
 static void forget(struct gfsi_master_follow *f, struct gfsi_master_late *late)
 {
     TAILQ_REMOVE(&f->late, late, next);
-    f->n_late--;
+    gfs_map_remove(&f->late_by_inode, &late->by_inode);
     free(late);
 }
 
@@ -46,29 +51,30 @@ void gfsi_master_late_free(struct gfsi_master_follow *f)
     while (!TAILQ_EMPTY(&f->late)) {
         forget(f, TAILQ_FIRST(&f->late));
     }
+
+    gfs_map_fini(&f->late_by_inode);
 }
 
-static struct gfsi_master_late *find(struct gfsi_master_follow *f, uint32_t mount_id,
-                                     const struct gfsi_master_write *write, const char *path)
+static struct gfsi_master_late *find(struct gfsi_master_follow *f,
+                                     const struct gfsi_master_step *step,
+                                     const struct gfsi_master_write *write)
 {
-    struct gfsi_master_late *late;
-
-    TAILQ_FOREACH(late, &f->late, next)
-    {
-        if (late->mount_id == mount_id && late->file.write.number == write->number &&
-            late->file.write.series == write->series && strcmp(late->path, path) == 0) {
-            break;
+    GFS_MAP_EACH_OF (late, &f->late_by_inode, step->work.inode_id, struct gfsi_master_late,
+                     by_inode) {
+        if (late->mount_id == step->mount_id && late->file.write.number == write->number &&
+            late->file.write.series == write->series && strcmp(late->path, step->work.to) == 0) {
+            return late;
         }
     }
 
-    return late;
+    return NULL;
 }
 
 void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step)
 {
     const struct gfsi_master_work *work = &step->work;
     const struct gfsi_master_write write = gfsi_master_write_of(work);
-    struct gfsi_master_late *late = find(f, step->mount_id, &write, work->to);
+    struct gfsi_master_late *late = find(f, step, &write);
     size_t size = strlen(work->to) + 1;
 
     if (late == NULL) {
@@ -81,7 +87,8 @@ void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_maste
         late->mount_id = step->mount_id;
         late->number = ++f->noted;
         TAILQ_INSERT_TAIL(&f->late, late, next);
-        if (++f->n_late > LATE_MAX) {
+        gfs_map_insert(&f->late_by_inode, &late->by_inode, work->inode_id);
+        if (f->late_by_inode.n > LATE_MAX) {
             forget(f, TAILQ_FIRST(&f->late));
         }
     }
@@ -96,7 +103,8 @@ void gfsi_master_late_note(struct gfsi_master_follow *f, const struct gfsi_maste
     };
     memcpy(late->upload, work->expected.upload, sizeof(late->upload));
     late->pause_ms = LOOK_FIRST;
-    late->look_ms = gfsi_master_now_ms() + LOOK_FIRST;
+    late->noted_ms = gfsi_master_now_ms();
+    late->look_ms = late->noted_ms + LOOK_FIRST;
 }
 
 void gfsi_master_late_doubt(struct gfsi_master_follow *f)
@@ -116,6 +124,11 @@ void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_
     const struct gfsi_master_work *work = &step->work;
     const bool is_link = step->metadata.inode_id != 0;
     struct gfsi_master_late *late;
+
+    if (!is_link && work->kind == GFSI_WORK_UPLOAD &&
+        gfs_map_find(&f->late_by_inode, work->inode_id) == NULL) {
+        return;
+    }
 
     TAILQ_FOREACH(late, &f->late, next)
     {
@@ -371,35 +384,77 @@ static struct gfsi_master_step *new_step(struct gfsi_master_follow *f,
     return step;
 }
 
-static struct gfsi_master_step *next_look(struct gfsi_master_follow *f)
+/* The mount of each look that runs. */
+struct looks {
+    uint32_t mounts[GFSI_LATE_LOOKS_MAX];
+    size_t n;
+};
+
+/* Under the mutex. */
+static void find_looks(const struct gfsi_master_follow *f, struct looks *looks)
+{
+    const struct gfsi_master_step *step;
+
+    TAILQ_FOREACH(step, &f->active, in_list)
+    {
+        if (step->state == GFSI_STEP_RUNS && step->late.inode_id != 0 &&
+            looks->n < GFSI_LATE_LOOKS_MAX) {
+            looks->mounts[looks->n++] = step->mount_id;
+        }
+    }
+}
+
+static bool has_room(const struct gfsi_master_follow *f, const struct looks *looks,
+                     uint32_t mount_id)
+{
+    size_t same = 0;
+
+    for (size_t i = 0; i < looks->n; i++) {
+        same += looks->mounts[i] == mount_id;
+    }
+
+    return same < MOUNT_LOOKS_MAX && looks->n < GFSI_LATE_LOOKS_MAX &&
+           f->n_active < GFSI_STEPS_ACTIVE_MAX;
+}
+
+size_t gfsi_master_late_choose(struct gfsi_master_follow *f,
+                               struct gfsi_master_step *out[GFSI_LATE_LOOKS_MAX])
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    int64_t now_ms = gfsi_master_now_ms();
-    struct gfsi_master_step *step = NULL;
+    const int64_t now_ms = gfsi_master_now_ms();
+    struct looks looks = {.n = 0};
     struct gfsi_master_late *next;
+    size_t n = 0;
 
-    for (struct gfsi_master_late *late = TAILQ_FIRST(&f->late);
-         late != NULL && step == NULL && f->n_active < GFSI_STEPS_ACTIVE_MAX; late = next) {
-        next = TAILQ_NEXT(late, next);
-        if (late->look_ms > now_ms) {
-            continue;
+    find_looks(f, &looks);
+    for (struct gfsi_master_late *late = TAILQ_FIRST(&f->late); late != NULL; late = next) {
+        const bool expired = now_ms - late->noted_ms > EXPIRY;
+        const bool is_due = !expired && late->look_ms <= now_ms;
+        struct gfsi_master_step *step =
+            is_due && has_room(f, &looks, late->mount_id) ? new_step(f, late) : NULL;
+
+        if (step != NULL) {
+            out[n++] = step;
+            looks.mounts[looks.n++] = late->mount_id;
+            late->look_ms = now_ms + late->pause_ms;
+            late->pause_ms *= 2;
         }
 
-        step = new_step(f, late);
-        late->look_ms = step == NULL ? late->look_ms : now_ms + late->pause_ms;
-        late->pause_ms *= step == NULL ? 1 : 2;
-        if (late->pause_ms > 2 * LOOK_LAST) {
+        next = TAILQ_NEXT(late, next);
+        if (expired || late->pause_ms > 2 * LOOK_LAST) {
             forget(f, late);
         }
     }
 
-    return step;
+    return n;
 }
 
 void gfsi_master_late_turn(struct gfsi_master_follow *f)
 {
-    struct gfsi_master_step *step;
+    struct gfsi_master_step *steps[GFSI_LATE_LOOKS_MAX];
+    const size_t n = gfsi_master_late_choose(f, steps);
 
-    while ((step = next_look(f)) != NULL && gfsi_master_steps_submit(step)) {
+    for (size_t i = 0; i < n; i++) {
+        (void)gfsi_master_steps_submit(steps[i]); /* else after its pause */
     }
 }

@@ -13,6 +13,12 @@ void gfsi_master_late_doubt(struct gfsi_master_follow *f);
 /* Under the mutex: a step has succeeded. */
 void gfsi_master_late_step_done(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 
+/* Looks at a time. With a full share of uploads to the same failing origin, they leave room for the steps of other origins. */
+#define GFSI_LATE_LOOKS_MAX 64
+
+/* Adds a step for each look that is due and has room. Returns how many. */
+size_t gfsi_master_late_choose(struct gfsi_master_follow *f,
+                               struct gfsi_master_step *out[GFSI_LATE_LOOKS_MAX]);
 /* On the thread: looks again where it is time to. */
 void gfsi_master_late_turn(struct gfsi_master_follow *f);
 void gfsi_master_late_free(struct gfsi_master_follow *f);

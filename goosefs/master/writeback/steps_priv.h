@@ -137,7 +137,7 @@ struct gfsi_master_follow {
     struct gfsi_master_pause *pauses;    /* by inode; NULL until `paused` was full */
     char too_long[GFS_ERR_TEXT_MAX];     /* changes that their origin can't take */
     TAILQ_HEAD(, gfsi_master_late) late; /* the one that was noted first in front */
-    size_t n_late;
+    struct gfs_map late_by_inode;
     struct gfsi_master_late_deletes late_deletes;
     uint64_t noted;  /* late uploads, ever */
     uint64_t beside; /* steps that the journal knows nothing of, so far */

@@ -52,6 +52,17 @@ TEST_F(Fair, large_files_of_one_client_leave_room_for_those_of_others)
     EXPECT_EQ(waits, 1);
 }
 
+TEST_F(Fair, looks_for_late_uploads_leave_room_for_other_origins)
+{
+    EXPECT_EQ(gfs_test_late_looks(1003, 1000, 6000), 16U + 3U);
+    EXPECT_EQ(gfs_test_late_looks(5000, 100, 6000), 64U);
+}
+
+TEST_F(Fair, a_late_upload_expires_although_no_look_had_room)
+{
+    EXPECT_EQ(gfs_test_late_looks(3, 3, 12 * 60 * 1000), 0U);
+}
+
 TEST_F(Fair, a_step_that_failed_pauses_however_many_there_are)
 {
     const size_t many = 10010;
