@@ -196,7 +196,7 @@ std::string Origin::File(uint32_t file, const FakeRequest &request, unsigned dic
     const auto [version, time_s] = state_->versions[file].load();
     const uint64_t size = SizeOf(file, version);
     unsigned long long first = 0;
-    unsigned long long last = 0;
+    unsigned long long last = size; // a download that resumes names no end
     std::string status = "200 OK";
     std::string headers = "Last-Modified: " + Date(time_s, true) + "\r\nETag: \"" +
                           std::to_string(version) + "\"\r\n";
@@ -209,7 +209,7 @@ std::string Origin::File(uint32_t file, const FakeRequest &request, unsigned dic
                "\r\n\r\n";
     }
     const bool ranged =
-        dice != 3 && sscanf(request.range.c_str(), "bytes=%llu-%llu", &first, &last) == 2;
+        dice != 3 && sscanf(request.range.c_str(), "bytes=%llu-%llu", &first, &last) >= 1;
     if (ranged && first >= size) {
         return FakeServer::Answer("416 Range Not Satisfiable", "", "");
     }

@@ -24,7 +24,7 @@ mkdir "$STATE/mnt/dir"
 cp "$STATE/held" "$STATE/mnt/dir/held"
 exec 5<"$STATE/mnt/dir/held"
 rm "$STATE/mnt/dir/held"
-hidden() { find "$ORIGIN" -name '.goosefs.open-*' -size +1M | grep -q .; }
+hidden() { find "$ORIGIN" -name '.goosefs.open-*' -size +1M -print -quit | grep -q .; }
 wait_for 60 "the removed file at the origin" hidden
 
 expect "a directory that can be removed" rmdir "$STATE/mnt/dir"

@@ -26,7 +26,7 @@ expect "a data set that can be written" up_data_set --mount "$STATE/mnt" >"$STAT
 
 noise 9 $((72 << 20)) >"$STATE/model"
 patch() { printf patched | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; }
-objects() { find "$ORIGIN/data/hbase" -path '*/.goosefs-spill/*' -type f | grep -q .; }
+objects() { find "$ORIGIN/data/hbase" -path '*/.goosefs-spill/*' -type f -print -quit | grep -q .; }
 no_objects() { ! objects; }
 
 exec 7>"$STATE/mnt/checkpoint.tmp"

@@ -5,7 +5,7 @@
 
 put() { mock "{\"objects\": {\"$1\": {\"body\": \"$2\"}}}"; }
 has() { [ "$(cat "$MNT/$1" 2>/dev/null)" = "$2" ]; }
-is_listed() { find "$MNT/$1" -maxdepth 1 -printf '%f\n' | grep -qx "$2"; }
+is_listed() { find "$MNT/$1" -maxdepth 1 -printf '%f\n' | grep -x "$2" >/dev/null; }
 # The client answers for the directory by itself after a few lookups.
 warm_up() {
     for i in {1..10}; do
