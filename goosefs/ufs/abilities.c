@@ -46,8 +46,12 @@ static const struct {
                       "an overwritten object, or a renamed one over 1 GiB, has no tags"},
     [GFSI_CAN_MARK_DIRECTORIES] = {"directory markers", GFSI_UFS_BUCKET,
                                    "a hidden empty object keeps a new directory"},
-    [GFSI_CAN_DROP_EMPTY_DIRECTORIES] = {"directories end with their last object", GFSI_UFS_BUCKET,
-                                         "empty directories are deleted one by one"},
+    [GFSI_CAN_DROP_EMPTY_DIRECTORIES] =
+        {"directories end with their last object", GFSI_UFS_BUCKET,
+         "empty directories are deleted one by one, and left out of listings"},
+    [GFSI_CAN_DELETE_EMPTY_PREFIXES] =
+        {"deleted directories leave listings", GFSI_UFS_BUCKET,
+         "a listing without a delimiter shows whether a directory is empty"},
     [GFSI_CAN_TELL_MISSING_KEYS] = {"404 for a missing key", GFSI_UFS_BUCKET,
                                     "after a 403, a listing shows whether the key exists"},
     [GFSI_CAN_ACCEPT_GZIP] = {"stored bytes with Accept-Encoding: gzip", GFSI_UFS_BUCKET,

@@ -402,6 +402,45 @@ def versioned_bucket(t):
     same(t.origin.count_versions("doomed"), 1, "versions of doomed")
 
 
+def directories_of(directory):
+    return sorted(
+        str(Path(parent, name).relative_to(directory))
+        for parent, names, _ in os.walk(directory, onerror=raise_error)
+        for name in names
+    )
+
+
+@case("versions", "versioned rmdir", shared=False)
+def versioned_directories(t):
+    """Some stores go on listing the prefixes of deleted objects."""
+    t.origin = t.new_origin("prefixes")
+    t.origin.keep_versions()
+    deleted = ["before/a/f", "kept/a/a/f", "kept/b/a"]
+    for name in [*deleted, "kept/b/f", "removed/a/b/f", "reused/a/f", "foreign/a/f"]:
+        t.origin.put(name, b"1")
+    for name in deleted:
+        t.origin.delete(name)
+    options = {**t.origin.options, "goosefs.user.file.metadata.sync.interval": "0"}
+    with t.mounted(DataSet(t.origin.uri, options)) as data_set:
+        shutil.rmtree(t.dir / "removed")
+        shutil.rmtree(t.dir / "reused")
+        data_set.persist()
+        (t.dir / "kept").rename(t.dir / "reused")
+        expect(t, {"reused/b/f": b"1", "foreign/a/f": b"1"})
+        t.origin.delete("foreign/a/f")
+        t.origin.put("removed/a/c/f", b"2")
+        left = ["removed", "removed/a", "removed/a/c", "reused", "reused/b"]
+
+        def check():
+            try:
+                same(directories_of(t.dir), left, "directories")
+            except FileNotFoundError as vanished:
+                raise AssertionError from vanished
+
+        eventually(check)
+        expect(t, {"reused/b/f": b"1", "removed/a/c/f": b"2"})
+
+
 def expect_no_secret(data_set):
     """Neither in what `up` printed, nor in a command line, log, configuration or journal."""
     secret = ADMIN[1].encode()

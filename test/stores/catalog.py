@@ -45,7 +45,8 @@ STORES = {
     "seaweedfs": Store(
         "SeaweedFS",
         "real, 4.18",
-        lacks={"sts": "not set up", "reuse": "**loses it**", "tree": "files only"},
+        lacks={"sts": "not set up", "reuse": "**loses it**", "tree": "files only"}
+        | {"versioned rmdir": "ignores the DELETE of a marker"},
         rewrites="\\",
     ),
     "versitygw": Store("versitygw", "real, 1.8.0", lacks={"sts": "none"}),

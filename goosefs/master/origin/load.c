@@ -22,6 +22,7 @@ struct target {
     uint64_t parent_id;
     uint32_t mount_id;
     bool directory;
+    bool loaded;
     bool mount_point;
     bool writable;
     bool rclone_link;
@@ -66,6 +67,7 @@ static int find_target(struct gfs_master *m, uint64_t id, struct target *out, st
     out->parent_id = inode.parent_id;
     out->mount_id = inode.mount_id;
     out->directory = (inode.flags & GFSI_DIRECTORY) != 0;
+    out->loaded = (inode.flags & GFSI_LOADED) != 0;
     out->synced_ms = inode.synced_ms;
     out->mount_point = (inode.flags & GFSI_MOUNT_POINT) != 0;
     out->writable = mount.writable;
@@ -127,7 +129,13 @@ static int load_directory(struct gfs_master *m, const struct gfsi_master_parts *
     struct gfs_ufs_listing *last = NULL;
     struct directory dir = {.parts = parts};
     const struct gfs_ufs_pages pages = {
-        .page = on_page, .doubt = on_doubt, .lacks_metadata = lacks_metadata, .arg = &dir};
+        .page = on_page,
+        .doubt = on_doubt,
+        .lacks_metadata = lacks_metadata,
+        .arg = &dir,
+        .repeated = target->loaded,
+        .periodic = comparison != NULL,
+    };
     int64_t begin = gfsi_master_debug_clock();
     int rc = gfsi_master_record_new(m, target->id, target->synced_ms, gfs_clock_wall_ms(),
                                     target->since, &dir.record, err);

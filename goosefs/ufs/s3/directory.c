@@ -67,6 +67,9 @@ static int tell_empty(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attri
         gfsi_s3_look(s3, request.key, &now, NULL, NULL) == 0 && now.exists == puts) {
         return 0;
     }
+    if (rc < 0 && !puts && strstr(reply->refusal.code, "DirectoryNotEmpty") != NULL) {
+        return gfs_err_wrap(err, GFS_ENOTEMPTY, "%s", path); /* old versions count, too */
+    }
     return rc == GFS_ENOENT ? gfs_err_wrap(err, GFS_EUNAVAIL, "unexpected answer") : rc;
 }
 
@@ -251,29 +254,33 @@ int gfsi_s3_set_directory_access(struct gfsi_s3 *s3, const char *path,
 
 /* ---- removing ------------------------------------------------------------------------------- */
 
+/* Old versions keep a prefix listed, and a DELETE of it only adds a delete marker. */
+static bool prefixes_stay(const struct gfsi_s3 *s3)
+{
+    return gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_DELETE_EMPTY_PREFIXES);
+}
+
 /* For a directory without any key, which its parent still lists. */
 static int drop_listed(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
 {
     struct gfsi_s3_reply reply;
 
     gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
-    return tell_empty(s3, NULL, path, "/", &reply, err);
+
+    const int rc = tell_empty(s3, NULL, path, "/", &reply, err);
+    const int listed = rc < 0 && rc != GFS_ENOTEMPTY ? rc : gfsi_s3_is_listed_prefix(s3, path, err);
+
+    if (listed == 1 && gfsi_s3_look_below(s3, path, NULL) == GFS_ENOENT) {
+        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DELETE_EMPTY_PREFIXES, GFS_UFS_ABILITY_NO);
+    }
+    return listed < 0 ? listed : 0;
 }
 
 static int drop_if_listed(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
 {
-    struct gfsi_s3_listed listed;
-    struct gfs_buf key gfs_auto_buf;
+    const int listed = gfsi_s3_is_listed_prefix(s3, path, err);
 
-    gfs_buf_init(&key, GFSI_URL_MAX);
-
-    int rc = gfsi_s3_key(s3, path, "", &key, err);
-
-    rc = rc < 0 ? rc : gfsi_s3_find(s3, gfs_buf_str(&key), true, &listed, err);
-    if (rc < 0 || !listed.directory) {
-        return rc;
-    }
-    return drop_listed(s3, path, err);
+    return listed <= 0 ? listed : drop_listed(s3, path, err);
 }
 
 static int not_empty(const char *path, struct gfs_err *err)
@@ -313,6 +320,7 @@ static int remove_entries(struct gfsi_s3 *s3, const char *path,
             rc = depth < DEPTH_MAX && gfsi_ufs_join(below, path, listing->entries[i].name)
                      ? remove_at(s3, below, depth + 1, err)
                      : not_empty(path, err);
+            rc = rc == 0 && prefixes_stay(s3) ? not_empty(path, err) : rc;
         }
     }
     for (size_t i = 0; rc == 0 && i < listing->count; i++) {
@@ -329,8 +337,9 @@ static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs
     struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
     struct gfsi_s3_reply reply;
     bool marked = false;
-    int rc = listing != NULL ? gfsi_s3_peek(s3, path, PEEK_KEYS, listing, &marked, err)
-                             : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    int rc = listing != NULL
+                 ? gfsi_s3_peek(s3, path, PEEK_KEYS, prefixes_stay(s3), listing, &marked, err)
+                 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 
     if (rc == 0) {
         rc = listing->skipped > 0 || (marked && depth > 0)
@@ -347,11 +356,18 @@ static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs
     if (marked) {
         return tell_empty(s3, NULL, path, "/", &reply, err);
     }
+    if (prefixes_stay(s3)) {
+        return 0;
+    }
     return depth > 0 ? drop_listed(s3, path, err) : drop_if_listed(s3, path, err);
 }
 
 /* An object that others write between the requests stays, and the directory with it. */
 int gfsi_s3_remove_directory(void *mount, const char *path, struct gfs_err *err)
 {
-    return remove_at(mount, path, 0, err);
+    const bool stayed = prefixes_stay(mount);
+    const int rc = remove_at(mount, path, 0, err);
+
+    return rc == GFS_ENOTEMPTY && !stayed && prefixes_stay(mount) ? remove_at(mount, path, 0, err)
+                                                                  : rc;
 }

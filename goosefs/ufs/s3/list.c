@@ -32,6 +32,8 @@ struct fetch {
     struct gfs_ufs_listing *out;
     struct gfsi_s3_page *page;
     uint64_t bytes;  /* of the page */
+    bool flat;       /* without a delimiter */
+    size_t dropped;  /* prefixes without objects */
     bool attributes; /* are wanted ... */
     bool metadata;   /* ... and the listing is asked for them */
     bool refused;    /* the last request, perhaps for a parameter */
@@ -101,7 +103,9 @@ static int make_query(const struct fetch *f, const struct gfsi_s3_next *from, si
     if (from->token[0] != '\0') {
         add_param(query, "continuation-token", from->token);
     }
-    add_param(query, "delimiter", "/");
+    if (!f->flat) {
+        add_param(query, "delimiter", "/");
+    }
     add_param(query, "encoding-type", "url");
     if (old) {
         add_param(query, "marker", from->marker);
@@ -221,6 +225,12 @@ static int fetch_pages(struct fetch *f, const char *path, size_t enough, size_t 
         sample.done = f->out->count;
         rc = f->attributes ? fetch_page_with_metadata(f, next, &keys, err)
                            : fetch_page(f, enough, next, &keys, err);
+        if (rc == 0 && f->out->pages.lacks_metadata != NULL) {
+            const size_t listed = f->out->count;
+
+            rc = gfsi_s3_empty_prefixes_drop(f->s3, path, &sample, f->out, err);
+            f->dropped += listed - f->out->count;
+        }
         if (rc == 0 && f->attributes) {
             sample.marker = next->marker_name;
             rc = gfsi_s3_read_attributes(f->s3, path, &sample, f->out, err);
@@ -238,19 +248,22 @@ static int fetch_pages(struct fetch *f, const char *path, size_t enough, size_t 
     return rc;
 }
 
-static int walk(struct gfsi_s3 *s3, const char *path, size_t enough, struct gfs_ufs_listing *out,
-                size_t *total, struct gfs_err *err)
+static int walk(struct gfsi_s3 *s3, const char *path, size_t enough, bool flat,
+                struct gfs_ufs_listing *out, size_t *total, struct gfs_err *err)
 {
     struct gfs_buf prefix gfs_auto_buf;
 
     gfs_buf_init(&prefix, GFSI_URL_MAX);
 
     int rc = gfsi_s3_key(s3, path, "/", &prefix, err);
-    struct fetch f = {.s3 = s3, .prefix = gfs_buf_str(&prefix), .out = out};
+    struct fetch f = {.s3 = s3, .prefix = gfs_buf_str(&prefix), .out = out, .flat = flat};
 
     f.attributes = out->pages.lacks_metadata != NULL && gfsi_s3_reads_attributes(s3);
     *total = 0;
     rc = rc < 0 ? rc : fetch_pages(&f, path, enough, total, err);
+    if (rc == 0 && f.dropped > 0 && f.dropped == *total) {
+        gfsi_s3_empty_prefix_remember(s3, path);
+    }
     if (rc == 0 && *total == 0 && prefix.len > 0) {
         rc = gfs_err_set(err, GFS_ENOENT, "bucket %s: no object lies below '%.300s'%s",
                          s3->place.bucket, gfs_buf_str(&prefix),
@@ -262,29 +275,46 @@ static int walk(struct gfsi_s3 *s3, const char *path, size_t enough, struct gfs_
 int gfsi_s3_list(void *mount, const char *path, struct gfs_ufs_listing *out, struct gfs_err *err)
 {
     size_t total = 0;
+    const int rc = walk(mount, path, ALL_KEYS, false, out, &total, err);
 
-    return walk(mount, path, ALL_KEYS, out, &total, err);
+    /* The caller may have the name from the parent's listing, and would get it from there again and again. */
+    if (rc == GFS_ENOENT && total == 0 && *path != '\0' && out->pages.lacks_metadata != NULL &&
+        gfsi_s3_is_listed_prefix(mount, path, NULL) == 1) {
+        gfsi_s3_empty_prefix_remember(mount, path);
+        return 0;
+    }
+    return rc;
 }
 
 int gfsi_s3_look_below(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
 {
     struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
     size_t total = 0;
-    int rc = listing != NULL ? walk(s3, path, 1, listing, &total, err)
-                             : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 
+    if (listing == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+
+    int rc = walk(s3, path, 1, false, listing, &total, err);
+
+    /* A prefix proves no object. The delimiter comes first because some stores walk the whole tree without it. */
+    if (rc == 0 && *path != '\0' && listing->count == total &&
+        listing->entries[0].stat.type == GFS_UFS_DIRECTORY) {
+        rc = walk(s3, path, 1, true, listing, &total, err);
+        rc = rc == GFS_ENOENT || rc == GFS_ECANCELLED || gfs_err_retryable(rc) ? rc : 0;
+    }
     gfs_ufs_listing_free(listing);
     return rc;
 }
 
-int gfsi_s3_peek(struct gfsi_s3 *s3, const char *path, size_t keys, struct gfs_ufs_listing *out,
-                 bool *marked, struct gfs_err *err)
+int gfsi_s3_peek(struct gfsi_s3 *s3, const char *path, size_t keys, bool flat,
+                 struct gfs_ufs_listing *out, bool *marked, struct gfs_err *err)
 {
     size_t total = 0;
 
     out->with_temps = true;
 
-    int rc = walk(s3, path, keys, out, &total, err);
+    int rc = walk(s3, path, keys, flat, out, &total, err);
 
     *marked = total > out->count + out->skipped;
     return rc;
@@ -334,4 +364,17 @@ int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, bool as_directory, struct 
     }
     gfs_ufs_listing_free(listing);
     return rc;
+}
+
+int gfsi_s3_is_listed_prefix(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
+{
+    struct gfsi_s3_listed listed = {.directory = false};
+    struct gfs_buf key gfs_auto_buf;
+
+    gfs_buf_init(&key, GFSI_URL_MAX);
+
+    int rc = gfsi_s3_key(s3, path, "", &key, err);
+
+    rc = rc < 0 ? rc : gfsi_s3_find(s3, gfs_buf_str(&key), true, &listed, err);
+    return rc < 0 ? rc : listed.directory && !listed.object;
 }

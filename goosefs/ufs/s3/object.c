@@ -87,7 +87,8 @@ static int take_now(void *arg, const struct gfsi_http_answer *answer, struct gfs
 
     gfsi_http_answer_headers(answer, take_posix, &posix);
     now->stored = posix.access;
-    look->like_marker = answer->size == 0 && strstr(answer->content_type, "-directory") != NULL;
+    look->like_marker = answer->size == 0 && (strstr(answer->content_type, "-directory") != NULL ||
+                                              now->version[0] != '"');
     look->recoded = gfsi_s3_is_recoded(answer);
     if (look->attributes != NULL) {
         gfsi_s3_attributes_take(look->attributes, answer);
@@ -157,7 +158,7 @@ static int head(struct gfsi_s3 *s3, struct look look, struct gfsi_s3_now *out, s
         return gfs_err_wrap(err, GFS_EPROTO, "unexpected answer");
     }
     /* In a versioned bucket SeaweedFS answers a HEAD of "a" with the marker "a/". Markers have the
-     * type httpd/unix-directory or application/x-directory. */
+     * type httpd/unix-directory or application/x-directory. A directory without a marker has no ETag. */
     if (rc == 0 && look.like_marker && !gfs_str_has_suffix(key, "/")) {
         struct gfsi_s3_listed listed;
 

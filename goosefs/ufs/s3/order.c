@@ -44,7 +44,7 @@ int gfsi_s3_order_page(struct gfsi_s3_order *order, struct gfs_ufs_listing *page
         .type = GFS_UFS_DIRECTORY, .size_known = true, .mode = 0555};
 
     below[0] = '\0';
-    order->none = order->none || !follow(order, page);
+    order->none = order->none || (page->count > 0 && !follow(order, page));
     if (order->none || page->count == 0) {
         return 0;
     }

@@ -235,6 +235,7 @@ static void s3_close(void *mount)
 
     gfsi_http_client_free(s3->client);
     gfsi_s3_identity_free(s3->identity);
+    gfsi_s3_empty_prefixes_clear(s3);
     pthread_mutex_destroy(&s3->mutex);
     pthread_mutex_destroy(&s3->probe_mutex);
     explicit_bzero(s3, sizeof(*s3));

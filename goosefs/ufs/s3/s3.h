@@ -4,6 +4,8 @@
 
 #include <pthread.h>
 
+#include <gfs/base/map.h>
+
 #include "driver.h"
 #include "http/client.h"
 #include "s3/identity.h"
@@ -53,7 +55,8 @@ struct gfsi_s3 {
     char region[GFSI_S3_REGION_MAX]; /* the store may name another one than was set */
     struct gfsi_s3_keys accepted;    /* that the store took last */
     size_t sampled;                  /* posix_list.c: credit spent, in listed objects */
-    int64_t warned;                  /* that it refuses those which came after; 0: never */
+    struct gfs_map empty_prefixes;
+    int64_t warned; /* that it refuses those which came after; 0: never */
 };
 
 /* ---- credentials.c ---- */
@@ -128,13 +131,14 @@ int gfsi_s3_key(const struct gfsi_s3 *s3, const char *path, const char *end, str
 
 int gfsi_s3_list(void *mount, const char *path, struct gfs_ufs_listing *out, struct gfs_err *err);
 
-/* Whether anything lies below `path`: 0 or GFS_ENOENT. */
+/* Whether an object lies below `path`, at any depth: 0 or GFS_ENOENT. */
 int gfsi_s3_look_below(struct gfsi_s3 *s3, const char *path, struct gfs_err *err);
 
 /* The first `keys` keys below the directory `path`, those that listings hide included. *marked: the
- * directory's marker is one of them. GFS_ENOENT: there are none. */
-int gfsi_s3_peek(struct gfsi_s3 *s3, const char *path, size_t keys, struct gfs_ufs_listing *out,
-                 bool *marked, struct gfs_err *err);
+ * directory's marker is one of them. `flat`: in place of subdirectories, their objects count as skipped.
+ * GFS_ENOENT: there are none. */
+int gfsi_s3_peek(struct gfsi_s3 *s3, const char *path, size_t keys, bool flat,
+                 struct gfs_ufs_listing *out, bool *marked, struct gfs_err *err);
 
 /* What a listing shows of one key. */
 struct gfsi_s3_listed {
@@ -147,6 +151,23 @@ struct gfsi_s3_listed {
  * a directory is found, too, if it is among the first 1000 names that begin like it. */
 int gfsi_s3_find(struct gfsi_s3 *s3, const char *key, bool as_directory, struct gfsi_s3_listed *out,
                  struct gfs_err *err);
+
+/* Whether the parent of `path` lists a prefix of that name, and no object. 1 or 0. */
+int gfsi_s3_is_listed_prefix(struct gfsi_s3 *s3, const char *path, struct gfs_err *err);
+
+/* ---- empty_prefix.c ---- */
+
+struct gfsi_s3_sample;
+
+/* Takes the prefixes without objects out of the latest page of the directory `dir`. */
+int gfsi_s3_empty_prefixes_drop(struct gfsi_s3 *s3, const char *dir, struct gfsi_s3_sample *sample,
+                                struct gfs_ufs_listing *listing, struct gfs_err *err);
+
+/* The store lists `path`, which has no objects. The next listing of its parent checks it. */
+void gfsi_s3_empty_prefix_remember(struct gfsi_s3 *s3, const char *path);
+
+/* With the mount's mutex, or when it closes. */
+void gfsi_s3_empty_prefixes_clear(struct gfsi_s3 *s3);
 
 /* ---- object.c ---- */
 
@@ -199,6 +220,7 @@ bool gfsi_s3_reads_attributes(const struct gfsi_s3 *s3);
 
 /* Of one listing. */
 struct gfsi_s3_sample {
+    size_t full_prefixes; /* that empty_prefix.c has checked in vain */
     const char *
         marker; /* what follows the directory's path in the key of its marker or placeholder; NULL: the page has neither */
     size_t done;   /* entries of the listing that earlier pages had */

@@ -392,7 +392,7 @@ class Bucket:
         self.objects.pop(key, None)
         if self.switches.versioned:
             self.history.append((key, None))
-        if not any(
+        elif not any(
             n != key and n.startswith(key) for n in [*self.objects, *self.directories]
         ):
             self.directories.discard(key)

@@ -47,7 +47,7 @@ class Switches:
     )
     decompress: bool = False  # gzip objects, unless the request accepts gzip
     markers: str = "yes"  # "file": "a/" becomes the object "a"; "refuse"
-    directories_stay: bool = False  # are listed without objects until "a/" is deleted
+    directories_stay: bool = False  # until "a/" is deleted; if versioned, for ever
     head_finds_marker: bool = False  # of "a/" for "a", in a versioned bucket
     delete_marker_exists: bool = False  # for If-None-Match
     multipart_source_mismatch: bool = False  # 412 for the right ETag of a copy's source

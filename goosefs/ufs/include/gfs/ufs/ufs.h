@@ -194,9 +194,13 @@ struct gfs_ufs_pages {
      * is asked. */
     bool (*doubt)(void *arg, const char *name, const struct gfs_ufs_stat *row);
     /* Asked for each entry of a bucket. True: its metadata may be requested, for links, modes, owners and times
-     * (docs/decisions/053-posix-attributes-in-buckets.md). NULL: all objects are listed as plain files. */
+     * (docs/decisions/053-posix-attributes-in-buckets.md). True for a directory also means that the caller does not know it
+     * (073-prefixes-without-objects.md). NULL: all objects are listed as plain files, and all prefixes as directories. */
     bool (*lacks_metadata)(void *arg, const char *name, const struct gfs_ufs_stat *row);
     void *arg;
+    bool repeated; /* the caller has all names of an earlier listing */
+    bool
+        periodic; /* ... and will list again: a directory that comes back may be left to a later listing */
 };
 /* As gfs_ufs_list; *out is the last part, or all when `page` got none. */
 int gfs_ufs_list_pages(struct gfs_ufs *ufs, const char *path, const struct gfs_ufs_pages *pages,

@@ -1,0 +1,232 @@
+/* Prefixes that a store lists although no object lies below them: deleted directories of a versioned bucket in MinIO or
+ * SeaweedFS, and empty ones of stores that are file systems. They are no directories. Telling costs a listing for each prefix.
+ * docs/decisions/073-prefixes-without-objects.md */
+#include <stdlib.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
+#include <gfs/base/hash.h>
+
+#include "s3/s3.h"
+
+#define REMEMBERED_MAX 65536 /* then all are forgotten, and checked again */
+#define RECHECKS_MAX   32    /* of remembered prefixes, for a page of a periodic listing */
+#define IN_VAIN_MAX    1000  /* checks of a listing that find objects ... */
+#define IN_VAIN_SAMPLE 16    /* ... and while the store has shown no empty prefix */
+
+/* ---- the prefixes that were empty ----------------------------------------------------------- */
+
+struct remembered {
+    struct gfs_map_node link; /* by the hash of the path */
+    int64_t checked_ns;
+};
+
+/* With the lock. */
+static struct remembered *find(const struct gfsi_s3 *s3, const char *path)
+{
+    return GFS_MAP_FIND(&s3->empty_prefixes, gfs_hash_text(GFS_HASH_INIT, path), struct remembered,
+                        link);
+}
+
+void gfsi_s3_empty_prefixes_clear(struct gfsi_s3 *s3)
+{
+    GFS_MAP_EACH (prefix, &s3->empty_prefixes, struct remembered, link) {
+        free(prefix);
+    }
+    gfs_map_fini(&s3->empty_prefixes);
+}
+
+void gfsi_s3_empty_prefix_remember(struct gfsi_s3 *s3, const char *path)
+{
+    gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s3->mutex);
+    struct remembered *prefix = find(s3, path);
+
+    if (prefix == NULL) {
+        if (s3->empty_prefixes.n >= REMEMBERED_MAX) {
+            gfsi_s3_empty_prefixes_clear(s3);
+        }
+        prefix = malloc(sizeof(*prefix));
+        if (prefix == NULL) {
+            return;
+        }
+        gfs_map_insert(&s3->empty_prefixes, &prefix->link, gfs_hash_text(GFS_HASH_INIT, path));
+    }
+    prefix->checked_ns = gfs_clock_mono();
+}
+
+static void forget(struct gfsi_s3 *s3, const char *path)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s3->mutex);
+    struct remembered *prefix = find(s3, path);
+
+    if (prefix != NULL) {
+        gfs_map_remove(&s3->empty_prefixes, &prefix->link);
+        free(prefix);
+    }
+}
+
+/* 0: the prefix is not remembered. */
+static int64_t empty_at(struct gfsi_s3 *s3, const char *path)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s3->mutex);
+    const struct remembered *prefix = find(s3, path);
+
+    return prefix != NULL ? prefix->checked_ns : 0;
+}
+
+/* ---- the prefixes of a page ----------------------------------------------------------------- */
+
+enum suspicion {
+    EMPTIED,   /* a directory of the caller, which was empty once */
+    LEFT_OUT,  /* of an earlier listing */
+    UNCHECKED, /* new to the caller and to this process */
+    SUSPICIONS,
+};
+
+struct suspect {
+    struct gfs_ufs_entry *entry; /* gets type 0 if it is empty */
+    enum suspicion why;
+    int64_t empty_ns;
+};
+
+struct round {
+    struct gfsi_s3 *s3;
+    const char *dir;
+    const struct suspect *suspects;
+};
+
+static int by_suspicion_and_age(const void *a, const void *b)
+{
+    const struct suspect *x = a;
+    const struct suspect *y = b;
+
+    return x->why != y->why ? (int)x->why - (int)y->why
+                            : (x->empty_ns > y->empty_ns) - (x->empty_ns < y->empty_ns);
+}
+
+static void find_suspects(struct gfsi_s3 *s3, const char *dir, struct gfs_ufs_listing *listing,
+                          size_t first, struct suspect *out, size_t counts[SUSPICIONS])
+{
+    char path[GFS_UFS_PATH_MAX];
+    size_t n = 0;
+
+    for (size_t i = first; i < listing->count; i++) {
+        struct gfs_ufs_entry *entry = &listing->entries[i];
+
+        if (entry->stat.type != GFS_UFS_DIRECTORY || !gfsi_ufs_join(path, dir, entry->name)) {
+            continue;
+        }
+
+        const int64_t empty_ns = empty_at(s3, path);
+        const bool is_new =
+            listing->pages.lacks_metadata(listing->pages.arg, entry->name, &entry->stat);
+        const enum suspicion why = empty_ns == 0 ? UNCHECKED : is_new ? LEFT_OUT : EMPTIED;
+
+        if (is_new || empty_ns != 0) {
+            out[n++] = (struct suspect){entry, why, empty_ns};
+            counts[why]++;
+        }
+    }
+    qsort(out, n, sizeof(*out), by_suspicion_and_age);
+}
+
+/* A prefix that cannot be listed must not fail the listing of its parent. The caller's view of it stays, if it has one. */
+static int check_one(void *arg, size_t i, struct gfs_err *err)
+{
+    const struct round *round = arg;
+    const struct suspect *suspect = &round->suspects[i];
+    char path[GFS_UFS_PATH_MAX];
+
+    (void)gfsi_ufs_join(path, round->dir, suspect->entry->name);
+
+    const int rc = gfsi_s3_look_below(round->s3, path, err);
+
+    if (rc == GFS_ENOENT || (gfs_err_retryable(rc) && suspect->why == LEFT_OUT)) {
+        suspect->entry->stat.type = 0;
+        gfsi_s3_empty_prefix_remember(round->s3, path);
+    } else if (rc == 0) {
+        forget(round->s3, path);
+    }
+    return rc == GFS_ECANCELLED ? rc : 0;
+}
+
+static int check(struct round *round, size_t n, struct gfs_err *err)
+{
+    const int rc = gfs_in_parallel(n, round->s3->limits.parallel_heads, check_one, round, err);
+
+    round->suspects += n;
+    return rc;
+}
+
+static size_t in_vain_max(const struct gfsi_s3 *s3, const struct gfs_ufs_listing *listing)
+{
+    if (gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES)) {
+        return IN_VAIN_MAX;
+    }
+    return listing->pages.repeated ? IN_VAIN_SAMPLE : 0;
+}
+
+static int check_unchecked(struct round *round, const struct gfs_ufs_listing *listing, size_t n,
+                           size_t *in_vain, struct gfs_err *err)
+{
+    int rc = 0;
+
+    while (rc == 0 && n > 0 && *in_vain < in_vain_max(round->s3, listing)) {
+        const struct suspect *checked = round->suspects;
+        const size_t left = in_vain_max(round->s3, listing) - *in_vain;
+        const size_t count = n < left ? n : left;
+
+        rc = check(round, count, err);
+        for (size_t i = 0; i < count; i++) {
+            *in_vain += checked[i].entry->stat.type != 0;
+        }
+        n -= count;
+    }
+    return rc;
+}
+
+static void close_gaps(struct gfs_ufs_listing *listing, size_t first)
+{
+    size_t kept = first;
+
+    for (size_t i = first; i < listing->count; i++) {
+        if (listing->entries[i].stat.type != 0) {
+            listing->entries[kept++] = listing->entries[i];
+        }
+    }
+    listing->count = kept;
+}
+
+int gfsi_s3_empty_prefixes_drop(struct gfsi_s3 *s3, const char *dir, struct gfsi_s3_sample *sample,
+                                struct gfs_ufs_listing *listing, struct gfs_err *err)
+{
+    if (in_vain_max(s3, listing) == 0 || listing->count == sample->done) {
+        return 0;
+    }
+
+    struct suspect *suspects gfs_auto_free =
+        calloc(listing->count - sample->done, sizeof(*suspects));
+    struct round round = {s3, dir, suspects};
+    size_t counts[SUSPICIONS] = {0};
+
+    if (suspects == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    find_suspects(s3, dir, listing, sample->done, suspects, counts);
+
+    const size_t believed = listing->pages.periodic && counts[LEFT_OUT] > RECHECKS_MAX
+                                ? counts[LEFT_OUT] - RECHECKS_MAX
+                                : 0;
+    int rc = check(&round, counts[EMPTIED] + counts[LEFT_OUT] - believed, err);
+
+    for (size_t i = 0; i < believed; i++) {
+        round.suspects[i].entry->stat.type = 0;
+    }
+    round.suspects += believed;
+    rc = rc < 0 ? rc
+                : check_unchecked(&round, listing, counts[UNCHECKED], &sample->full_prefixes, err);
+    close_gaps(listing, sample->done);
+    return rc;
+}

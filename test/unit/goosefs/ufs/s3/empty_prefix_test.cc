@@ -1,0 +1,162 @@
+// Stores that list prefixes without objects, and the cost of that for other stores.
+#include <set>
+
+#include "mock_bucket.h"
+
+namespace
+{
+
+using Names = std::set<std::string>;
+
+class S3EmptyPrefixes : public MockBucket
+{
+  protected:
+    enum class Kind { kFirst, kRepeated, kPeriodic };
+
+    void BeginVersioned(const Names &deleted, const Names &live = {})
+    {
+        Begin("seaweedfs", "'set': {'versioned': true}");
+        Set(live, "{}");
+        Set(deleted, "{}");
+        Set(deleted, "null");
+    }
+
+    static void Set(const Names &keys, const char *value)
+    {
+        std::string fields;
+
+        for (const std::string &key : keys) {
+            fields += (fields.empty() ? "'" : ", '") + key + "': " + value;
+        }
+        Order("'objects': {" + fields + "}");
+    }
+
+    static Names Numbered(const std::string &prefix, int n)
+    {
+        Names keys;
+
+        for (int i = 0; i < n; i++) {
+            keys.insert(prefix + std::to_string(i) + "/f");
+        }
+        return keys;
+    }
+
+    // As the masters list. Requests are counted anew.
+    Names Listed(const char *path, Kind kind, Names known = {})
+    {
+        gfs_ufs_listing *listing = nullptr;
+        gfs_ufs_pages pages{};
+        Names names;
+
+        pages.lacks_metadata = [](void *arg, const char *name, const gfs_ufs_stat *) {
+            return static_cast<Names *>(arg)->count(name) == 0;
+        };
+        pages.arg = &known;
+        pages.repeated = kind != Kind::kFirst;
+        pages.periodic = kind == Kind::kPeriodic;
+        Order("");
+        if (const int rc = gfs_ufs_list_pages(ufs_, path, &pages, &listing, &err_); rc < 0) {
+            return {gfs_err_name(rc)};
+        }
+        for (size_t i = 0; i < gfs_ufs_listing_count(listing); i++) {
+            names.insert(gfs_ufs_listing_at(listing, i)->name);
+        }
+        gfs_ufs_listing_free(listing);
+        return names;
+    }
+
+    static int Listings()
+    {
+        return State().Count("ListObjects");
+    }
+};
+
+TEST_F(S3EmptyPrefixes, ADeletedTreeDoesNotComeBack)
+{
+    BeginVersioned({"flat/f", "deep/a/b/f", "half/a/f"}, {"half/b/f", "marked/a/"});
+    EXPECT_EQ((Names{"half", "marked"}), Listed("", Kind::kPeriodic));
+    EXPECT_EQ(GFS_ENOENT, Stat("deep"));
+    EXPECT_EQ(0, Stat("half"));
+}
+
+TEST_F(S3EmptyPrefixes, ATreeThatWasShownOpensAsEmptyAndThenGoes)
+{
+    BeginVersioned({"d/a/f"});
+    ASSERT_EQ(Names{"d"}, Listed("", Kind::kFirst));
+    ASSERT_EQ(Names{"a"}, Listed("d", Kind::kFirst));
+    EXPECT_EQ(Names{}, Listed("d/a", Kind::kFirst));
+    EXPECT_EQ(Names{}, Listed("d", Kind::kPeriodic, {"a"}));
+    EXPECT_EQ(Names{}, Listed("", Kind::kPeriodic, {"d"}));
+    EXPECT_EQ(Names{"NOENT"}, Listed("never", Kind::kFirst));
+}
+
+TEST_F(S3EmptyPrefixes, APrefixThatAnswersAHeadIsNoFile)
+{
+    BeginVersioned({"d/f"});
+    Order("'faults': [{'operation': 'HeadObject', 'status': 200, 'applied': false, 'headers': "
+          "{'Last-Modified': 'Thu, 31 Dec 2026 12:00:00 GMT'}}]");
+    EXPECT_EQ(GFS_ENOENT, Stat("d"));
+}
+
+TEST_F(S3EmptyPrefixes, PeriodicListingsRecheckInTurns)
+{
+    BeginVersioned(Numbered("d", 96));
+    ASSERT_EQ(Names{}, Listed("", Kind::kPeriodic));
+    ASSERT_EQ(Names{}, Listed("", Kind::kPeriodic));
+    EXPECT_EQ(1 + 32, Listings());
+
+    Set(Numbered("d", 96), "{}");
+    Names known;
+    for (size_t expected : {32u, 64u, 96u}) {
+        known = Listed("", Kind::kPeriodic, known);
+        EXPECT_EQ(expected, known.size());
+    }
+}
+
+TEST_F(S3EmptyPrefixes, NoKnownDirectoryAndNoFullListingReliesOnMemory)
+{
+    Names all;
+
+    for (Kind kind : {Kind::kRepeated, Kind::kPeriodic}) {
+        BeginVersioned(Numbered("d", 50));
+        ASSERT_EQ(Names{}, Listed("", Kind::kPeriodic));
+        Set(Numbered("d", 50), "{}");
+        all = Listed("", kind, all);
+        EXPECT_EQ(50u, all.size());
+    }
+}
+
+TEST_F(S3EmptyPrefixes, OtherStoresPayForASampleOfNewDirectories)
+{
+    Begin("aws");
+    Set(Numbered("d", 50), "{}");
+    const Names all = Listed("", Kind::kFirst);
+    EXPECT_EQ(1, Listings());
+    EXPECT_EQ(all, Listed("", Kind::kPeriodic, all));
+    EXPECT_EQ(1, Listings());
+    EXPECT_EQ(all, Listed("", Kind::kPeriodic));
+    EXPECT_EQ(1 + 16, Listings());
+}
+
+TEST_F(S3EmptyPrefixes, ARefusedCheckHidesNothing)
+{
+    for (const char *skip : {"1", "2"}) {
+        BeginVersioned({}, {"d/a/f"});
+        Order(std::string("'faults': [{'operation': 'ListObjects', 'status': 403, 'skip': ") +
+              skip + "}]");
+        EXPECT_EQ(Names{"d"}, Listed("", Kind::kPeriodic));
+    }
+}
+
+TEST_F(S3EmptyPrefixes, ADirectoryWithManyDeletedOnesIsRemovedInAFewRequests)
+{
+    BeginVersioned(Numbered("d/", 1100), {"d/", "d/z/f"});
+    EXPECT_EQ(GFS_ENOTEMPTY, gfs_ufs_remove_directory(ufs_, "d", &err_)) << err_.text;
+    EXPECT_LT(State().requests.size(), 10u);
+    Set({"d/z/f"}, "null");
+    EXPECT_EQ(0, gfs_ufs_remove_directory(ufs_, "d", &err_)) << err_.text;
+    EXPECT_EQ("", State().Contents());
+    EXPECT_EQ(2u, State().requests.size());
+}
+
+} // namespace
