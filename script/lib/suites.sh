@@ -171,7 +171,8 @@ suite_soak() {
 
 # bad input to everything that listens, for GFS_HOSTILE_SECONDS [60]
 suite_hostile() {
-    GFS_HOSTILE_SECONDS=${GFS_HOSTILE_SECONDS:-60} run_e2e hostile hostile
+    # The default quarantine of 256 MB would count as growth.
+    ASAN_OPTIONS=$ASAN_OPTIONS:quarantine_size_mb=32 GFS_HOSTILE_SECONDS=${GFS_HOSTILE_SECONDS:-60} run_e2e hostile hostile
 }
 
 # the drivers against web servers, an S3 server and HDFS

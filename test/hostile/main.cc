@@ -55,7 +55,8 @@ std::string Attack::SomeTicket(Random &r)
 namespace
 {
 
-constexpr long kGrowthKb = 768 * 1024; // a sanitizer alone keeps 256 MB of freed memory
+// Allocators keep what floods have freed: a sanitized master grows by over 500 MB.
+constexpr long kGrowthKb = 768 * 1024;
 
 void CheckProcesses(const std::string &state, Attack &attack)
 {
