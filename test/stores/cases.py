@@ -441,6 +441,21 @@ def versioned_directories(t):
         expect(t, {"reused/b/f": b"1", "removed/a/c/f": b"2"})
 
 
+@case("versions", "versioned rmdir", shared=False)
+def versioned_resume(t):
+    """A new cluster must not offer a removed checkpoint as the latest."""
+    t.origin = t.new_origin("resumed")
+    t.origin.keep_versions()
+    with t.mounted(DataSet(t.origin.uri, t.origin.options)) as data_set:
+        for step in "123":
+            (t.dir / "run" / step / "rank").mkdir(parents=True)
+            (t.dir / "run" / step / "rank/f").write_bytes(b"1")
+        data_set.persist()
+        shutil.rmtree(t.dir / "run/3")
+    with t.mounted(DataSet(t.origin.uri, t.origin.options)):
+        same(sorted(os.listdir(t.dir / "run")), ["1", "2"], "checkpoints")
+
+
 def expect_no_secret(data_set):
     """Neither in what `up` printed, nor in a command line, log, configuration or journal."""
     secret = ADMIN[1].encode()

@@ -133,8 +133,9 @@ static int load_directory(struct gfs_master *m, const struct gfsi_master_parts *
         .doubt = on_doubt,
         .lacks_metadata = lacks_metadata,
         .arg = &dir,
-        .repeated = target->loaded,
-        .periodic = comparison != NULL,
+        .kind = comparison != NULL ? GFS_UFS_LISTING_PERIODIC
+                : target->loaded   ? GFS_UFS_LISTING_REPEATED
+                                   : GFS_UFS_LISTING_FIRST,
     };
     int64_t begin = gfsi_master_debug_clock();
     int rc = gfsi_master_record_new(m, target->id, target->synced_ms, gfs_clock_wall_ms(),

@@ -359,7 +359,8 @@ static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *be
 static int for_each(const struct tree *tree)
 {
     struct tree now = *tree;
-    const struct gfs_ufs_pages pages = {.page = on_page, .arg = &now};
+    const struct gfs_ufs_pages pages = {
+        .page = on_page, .arg = &now, .kind = GFS_UFS_LISTING_EXACT};
     struct gfs_ufs_listing *last = NULL;
     int rc = gfs_ufs_list_pages(now.job->ufs, now.from, &pages, &last, &now.job->step->err);
 
@@ -374,20 +375,11 @@ static int copy_tree(const struct tree *tree)
     struct gfs_ufs_access access;
     int rc = gfs_ufs_directory_access(tree->job->ufs, tree->from, &access, err);
 
-    const bool may_lack_marker =
-        rc == 0 && tree->job->step->at_bucket && gfs_ufs_access_is_empty(&access);
-
-    if (may_lack_marker && tree->from[tree->from_len] == '\0') {
-        /* The renamed directory would vanish with the removal of its last entry, and no further attempt would prune that
-         * entry's copy. */
+    /* Without a marker, the renamed directory would vanish with the removal of its last entry, and no further attempt would prune
+     * that entry's copy. */
+    if (rc == 0 && tree->job->step->at_bucket && tree->from[tree->from_len] == '\0' &&
+        gfs_ufs_access_is_empty(&access)) {
         (void)gfs_ufs_make_directory(tree->job->ufs, tree->from, NULL);
-    } else if (may_lack_marker) {
-        struct gfs_ufs_stat stat;
-
-        rc = gfs_ufs_stat_path(tree->job->ufs, tree->from, &stat, err);
-        if (rc == GFS_ENOENT) {
-            return 0; /* some stores still list a deleted subdirectory */
-        }
     }
 
     rc = rc != 0 ? rc : gfs_ufs_make_directory_with(tree->job->ufs, tree->to, &access, err);

@@ -2,6 +2,7 @@
  * SeaweedFS, and empty ones of stores that are file systems. They are no directories. Telling costs a listing for each prefix.
  * docs/decisions/073-prefixes-without-objects.md */
 #include <stdlib.h>
+#include <string.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
@@ -11,8 +12,9 @@
 
 #define REMEMBERED_MAX 65536 /* then all are forgotten, and checked again */
 #define RECHECKS_MAX   32    /* of remembered prefixes, for a page of a periodic listing */
-#define IN_VAIN_MAX    1000  /* checks of a listing that find objects ... */
-#define IN_VAIN_SAMPLE 16    /* ... and while the store has shown no empty prefix */
+#define CHECKS_MAX     10000 /* of new prefixes, for a listing ... */
+#define IN_VAIN_MAX    1000  /* ... of which so many may find objects ... */
+#define IN_VAIN_SAMPLE 16    /* ... or so many while the store has shown no empty prefix */
 
 /* ---- the prefixes that were empty ----------------------------------------------------------- */
 
@@ -36,10 +38,23 @@ void gfsi_s3_empty_prefixes_clear(struct gfsi_s3 *s3)
     gfs_map_fini(&s3->empty_prefixes);
 }
 
+bool gfsi_s3_empty_prefix_is_listed(struct gfsi_s3 *s3, const char *path)
+{
+    const bool listed = gfsi_s3_is_listed_prefix(s3, path, NULL) == 1;
+
+    if (listed) {
+        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
+    }
+    return listed;
+}
+
+static bool lists_empty_prefixes(const struct gfsi_s3 *s3)
+{
+    return gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES);
+}
+
 void gfsi_s3_empty_prefix_remember(struct gfsi_s3 *s3, const char *path)
 {
-    gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
-
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s3->mutex);
     struct remembered *prefix = find(s3, path);
 
@@ -79,7 +94,7 @@ static int64_t empty_at(struct gfsi_s3 *s3, const char *path)
 /* ---- the prefixes of a page ----------------------------------------------------------------- */
 
 enum suspicion {
-    EMPTIED,   /* a directory of the caller, which was empty once */
+    REQUIRED,  /* whatever the budget is */
     LEFT_OUT,  /* of an earlier listing */
     UNCHECKED, /* new to the caller and to this process */
     SUSPICIONS,
@@ -95,6 +110,7 @@ struct round {
     struct gfsi_s3 *s3;
     const char *dir;
     const struct suspect *suspects;
+    bool exact;
 };
 
 static int by_suspicion_and_age(const void *a, const void *b)
@@ -104,6 +120,40 @@ static int by_suspicion_and_age(const void *a, const void *b)
 
     return x->why != y->why ? (int)x->why - (int)y->why
                             : (x->empty_ns > y->empty_ns) - (x->empty_ns < y->empty_ns);
+}
+
+/* The directory would hide this file. An empty object is likely an old form of marker. */
+static bool has_file(const struct gfs_ufs_listing *listing, size_t first, const char *name)
+{
+    for (size_t i = first; i < listing->count; i++) {
+        const struct gfs_ufs_entry *entry = &listing->entries[i];
+
+        if (entry->stat.type == GFS_UFS_DIRECTORY) {
+            break; /* a page has its objects first */
+        }
+        if (entry->stat.size > 0 && strcmp(entry->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* SUSPICIONS: none. */
+static enum suspicion suspicion_of(const struct gfs_ufs_listing *listing, size_t first,
+                                   const struct gfs_ufs_entry *entry, bool was_empty)
+{
+    const struct gfs_ufs_pages *pages = &listing->pages;
+
+    if (!gfs_ufs_access_is_empty(&entry->stat.stored)) {
+        return SUSPICIONS; /* it has a marker */
+    }
+    if (pages->kind == GFS_UFS_LISTING_EXACT || has_file(listing, first, entry->name)) {
+        return REQUIRED;
+    }
+    if (!pages->lacks_metadata(pages->arg, entry->name, &entry->stat)) {
+        return was_empty ? REQUIRED : SUSPICIONS;
+    }
+    return was_empty ? LEFT_OUT : UNCHECKED;
 }
 
 static void find_suspects(struct gfsi_s3 *s3, const char *dir, struct gfs_ufs_listing *listing,
@@ -120,11 +170,9 @@ static void find_suspects(struct gfsi_s3 *s3, const char *dir, struct gfs_ufs_li
         }
 
         const int64_t empty_ns = empty_at(s3, path);
-        const bool is_new =
-            listing->pages.lacks_metadata(listing->pages.arg, entry->name, &entry->stat);
-        const enum suspicion why = empty_ns == 0 ? UNCHECKED : is_new ? LEFT_OUT : EMPTIED;
+        const enum suspicion why = suspicion_of(listing, first, entry, empty_ns != 0);
 
-        if (is_new || empty_ns != 0) {
+        if (why != SUSPICIONS) {
             out[n++] = (struct suspect){entry, why, empty_ns};
             counts[why]++;
         }
@@ -132,7 +180,7 @@ static void find_suspects(struct gfsi_s3 *s3, const char *dir, struct gfs_ufs_li
     qsort(out, n, sizeof(*out), by_suspicion_and_age);
 }
 
-/* A prefix that cannot be listed must not fail the listing of its parent. The caller's view of it stays, if it has one. */
+/* A prefix that cannot be listed fails only an exact listing of its parent. The caller's view of it stays, if it has one. */
 static int check_one(void *arg, size_t i, struct gfs_err *err)
 {
     const struct round *round = arg;
@@ -145,11 +193,14 @@ static int check_one(void *arg, size_t i, struct gfs_err *err)
 
     if (rc == GFS_ENOENT || (gfs_err_retryable(rc) && suspect->why == LEFT_OUT)) {
         suspect->entry->stat.type = 0;
-        gfsi_s3_empty_prefix_remember(round->s3, path);
+        /* Any store lists a prefix whose last object is deleted a moment later. */
+        if (lists_empty_prefixes(round->s3) || gfsi_s3_empty_prefix_is_listed(round->s3, path)) {
+            gfsi_s3_empty_prefix_remember(round->s3, path);
+        }
     } else if (rc == 0) {
         forget(round->s3, path);
     }
-    return rc == GFS_ECANCELLED ? rc : 0;
+    return rc == GFS_ECANCELLED || (round->exact && rc != GFS_ENOENT) ? rc : 0;
 }
 
 static int check(struct round *round, size_t n, struct gfs_err *err)
@@ -160,28 +211,31 @@ static int check(struct round *round, size_t n, struct gfs_err *err)
     return rc;
 }
 
-static size_t in_vain_max(const struct gfsi_s3 *s3, const struct gfs_ufs_listing *listing)
+/* Where mounts have written, a directory without a marker is an exception. */
+static size_t in_vain_max(const struct gfsi_s3 *s3, const struct gfs_ufs_listing *listing,
+                          const struct gfsi_s3_sample *sample)
 {
-    if (gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES)) {
+    if (lists_empty_prefixes(s3)) {
         return IN_VAIN_MAX;
     }
-    return listing->pages.repeated ? IN_VAIN_SAMPLE : 0;
+    return listing->pages.kind != GFS_UFS_LISTING_FIRST || sample->found ? IN_VAIN_SAMPLE : 0;
 }
 
 static int check_unchecked(struct round *round, const struct gfs_ufs_listing *listing, size_t n,
-                           size_t *in_vain, struct gfs_err *err)
+                           struct gfsi_s3_sample *sample, struct gfs_err *err)
 {
     int rc = 0;
 
-    while (rc == 0 && n > 0 && *in_vain < in_vain_max(round->s3, listing)) {
+    while (rc == 0 && n > 0 && sample->prefixes < CHECKS_MAX &&
+           sample->full_prefixes < in_vain_max(round->s3, listing, sample)) {
         const struct suspect *checked = round->suspects;
-        const size_t left = in_vain_max(round->s3, listing) - *in_vain;
-        const size_t count = n < left ? n : left;
+        const size_t count = n < IN_VAIN_SAMPLE ? n : IN_VAIN_SAMPLE;
 
         rc = check(round, count, err);
         for (size_t i = 0; i < count; i++) {
-            *in_vain += checked[i].entry->stat.type != 0;
+            sample->full_prefixes += checked[i].entry->stat.type != 0;
         }
+        sample->prefixes += count;
         n -= count;
     }
     return rc;
@@ -202,13 +256,15 @@ static void close_gaps(struct gfs_ufs_listing *listing, size_t first)
 int gfsi_s3_empty_prefixes_drop(struct gfsi_s3 *s3, const char *dir, struct gfsi_s3_sample *sample,
                                 struct gfs_ufs_listing *listing, struct gfs_err *err)
 {
-    if (in_vain_max(s3, listing) == 0 || listing->count == sample->done) {
+    const bool exact = listing->pages.kind == GFS_UFS_LISTING_EXACT;
+
+    if ((!exact && listing->pages.lacks_metadata == NULL) || listing->count == sample->done) {
         return 0;
     }
 
     struct suspect *suspects gfs_auto_free =
         calloc(listing->count - sample->done, sizeof(*suspects));
-    struct round round = {s3, dir, suspects};
+    struct round round = {s3, dir, suspects, exact};
     size_t counts[SUSPICIONS] = {0};
 
     if (suspects == NULL) {
@@ -216,17 +272,17 @@ int gfsi_s3_empty_prefixes_drop(struct gfsi_s3 *s3, const char *dir, struct gfsi
     }
     find_suspects(s3, dir, listing, sample->done, suspects, counts);
 
-    const size_t believed = listing->pages.periodic && counts[LEFT_OUT] > RECHECKS_MAX
-                                ? counts[LEFT_OUT] - RECHECKS_MAX
-                                : 0;
-    int rc = check(&round, counts[EMPTIED] + counts[LEFT_OUT] - believed, err);
+    const size_t believed =
+        listing->pages.kind == GFS_UFS_LISTING_PERIODIC && counts[LEFT_OUT] > RECHECKS_MAX
+            ? counts[LEFT_OUT] - RECHECKS_MAX
+            : 0;
+    int rc = check(&round, counts[REQUIRED] + counts[LEFT_OUT] - believed, err);
 
     for (size_t i = 0; i < believed; i++) {
         round.suspects[i].entry->stat.type = 0;
     }
     round.suspects += believed;
-    rc = rc < 0 ? rc
-                : check_unchecked(&round, listing, counts[UNCHECKED], &sample->full_prefixes, err);
+    rc = rc < 0 ? rc : check_unchecked(&round, listing, counts[UNCHECKED], sample, err);
     close_gaps(listing, sample->done);
     return rc;
 }

@@ -209,6 +209,20 @@ static int give_page(struct gfsi_s3 *s3, const char *path, struct gfsi_s3_order 
     return rc < 0 ? rc : gfsi_ufs_listing_give(out, below, err);
 }
 
+/* A marker with attributes saves the check of its prefix. But where empty prefixes abound, each would cost a HEAD every time. */
+static int complete_page(struct fetch *f, const char *path, struct gfsi_s3_sample *sample,
+                         struct gfs_err *err)
+{
+    const bool drops_first = gfsi_ufs_lacks(&f->s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES);
+    const size_t listed = f->out->count;
+    int rc = drops_first ? gfsi_s3_empty_prefixes_drop(f->s3, path, sample, f->out, err) : 0;
+
+    rc = rc < 0 || !f->attributes ? rc : gfsi_s3_read_attributes(f->s3, path, sample, f->out, err);
+    rc = rc < 0 || drops_first ? rc : gfsi_s3_empty_prefixes_drop(f->s3, path, sample, f->out, err);
+    f->dropped += listed - f->out->count;
+    return rc;
+}
+
 /* Ends when there are `enough` keys; *total counts them. */
 static int fetch_pages(struct fetch *f, const char *path, size_t enough, size_t *total,
                        struct gfs_err *err)
@@ -225,16 +239,8 @@ static int fetch_pages(struct fetch *f, const char *path, size_t enough, size_t 
         sample.done = f->out->count;
         rc = f->attributes ? fetch_page_with_metadata(f, next, &keys, err)
                            : fetch_page(f, enough, next, &keys, err);
-        if (rc == 0 && f->out->pages.lacks_metadata != NULL) {
-            const size_t listed = f->out->count;
-
-            rc = gfsi_s3_empty_prefixes_drop(f->s3, path, &sample, f->out, err);
-            f->dropped += listed - f->out->count;
-        }
-        if (rc == 0 && f->attributes) {
-            sample.marker = next->marker_name;
-            rc = gfsi_s3_read_attributes(f->s3, path, &sample, f->out, err);
-        }
+        sample.marker = next->marker_name;
+        rc = rc < 0 ? rc : complete_page(f, path, &sample, err);
         *total += keys;
         empty = keys > 0 ? 0 : empty + 1;
         if (rc < 0 || !next->more || *total >= enough) {
@@ -279,7 +285,7 @@ int gfsi_s3_list(void *mount, const char *path, struct gfs_ufs_listing *out, str
 
     /* The caller may have the name from the parent's listing, and would get it from there again and again. */
     if (rc == GFS_ENOENT && total == 0 && *path != '\0' && out->pages.lacks_metadata != NULL &&
-        gfsi_s3_is_listed_prefix(mount, path, NULL) == 1) {
+        gfsi_s3_empty_prefix_is_listed(mount, path)) {
         gfsi_s3_empty_prefix_remember(mount, path);
         return 0;
     }

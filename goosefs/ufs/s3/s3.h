@@ -163,7 +163,10 @@ struct gfsi_s3_sample;
 int gfsi_s3_empty_prefixes_drop(struct gfsi_s3 *s3, const char *dir, struct gfsi_s3_sample *sample,
                                 struct gfs_ufs_listing *listing, struct gfs_err *err);
 
-/* The store lists `path`, which has no objects. The next listing of its parent checks it. */
+/* Whether the parent lists `path`, which has no objects. The mount learns from a yes. */
+bool gfsi_s3_empty_prefix_is_listed(struct gfsi_s3 *s3, const char *path);
+
+/* `path` has no objects. The next listing of its parent checks it. */
 void gfsi_s3_empty_prefix_remember(struct gfsi_s3 *s3, const char *path);
 
 /* With the mount's mutex, or when it closes. */
@@ -220,7 +223,8 @@ bool gfsi_s3_reads_attributes(const struct gfsi_s3 *s3);
 
 /* Of one listing. */
 struct gfsi_s3_sample {
-    size_t full_prefixes; /* that empty_prefix.c has checked in vain */
+    size_t prefixes;      /* new ones that empty_prefix.c has checked ... */
+    size_t full_prefixes; /* ... and in vain */
     const char *
         marker; /* what follows the directory's path in the key of its marker or placeholder; NULL: the page has neither */
     size_t done;   /* entries of the listing that earlier pages had */

@@ -182,6 +182,14 @@ int gfs_ufs_link(struct gfs_ufs *ufs, const char *path, char out[GFS_UFS_PATH_MA
 int gfs_ufs_list(struct gfs_ufs *ufs, const char *path, struct gfs_ufs_listing **out,
                  struct gfs_err *err);
 
+/* Decides which prefixes of a bucket are checked for objects (docs/decisions/073-prefixes-without-objects.md). */
+enum gfs_ufs_listing_kind {
+    GFS_UFS_LISTING_FIRST,
+    GFS_UFS_LISTING_REPEATED, /* the caller has all names of an earlier listing ... */
+    GFS_UFS_LISTING_PERIODIC, /* ... and a later one may bring a directory that has come back */
+    GFS_UFS_LISTING_EXACT,    /* every prefix is checked */
+};
+
 /* How a directory is listed that may be long, or is known from before. Each function may be NULL. */
 struct gfs_ufs_pages {
     /* Gets all but the last part of a long directory, as it arrives, so that memory stays bounded. Each
@@ -194,13 +202,11 @@ struct gfs_ufs_pages {
      * is asked. */
     bool (*doubt)(void *arg, const char *name, const struct gfs_ufs_stat *row);
     /* Asked for each entry of a bucket. True: its metadata may be requested, for links, modes, owners and times
-     * (docs/decisions/053-posix-attributes-in-buckets.md). True for a directory also means that the caller does not know it
-     * (073-prefixes-without-objects.md). NULL: all objects are listed as plain files, and all prefixes as directories. */
+     * (docs/decisions/053-posix-attributes-in-buckets.md). True for a directory also means that the caller does not know it.
+     * NULL: all objects are listed as plain files. */
     bool (*lacks_metadata)(void *arg, const char *name, const struct gfs_ufs_stat *row);
     void *arg;
-    bool repeated; /* the caller has all names of an earlier listing */
-    bool
-        periodic; /* ... and will list again: a directory that comes back may be left to a later listing */
+    enum gfs_ufs_listing_kind kind;
 };
 /* As gfs_ufs_list; *out is the last part, or all when `page` got none. */
 int gfs_ufs_list_pages(struct gfs_ufs *ufs, const char *path, const struct gfs_ufs_pages *pages,

@@ -284,7 +284,7 @@ TEST_F(HdfsUfs, ABatchSaysWhichNamesAreComplete)
         static_cast<std::vector<std::string> *>(arg)->emplace_back(text);
         return 0;
     };
-    gfs_ufs_pages pages = {page, nullptr, nullptr, &below};
+    gfs_ufs_pages pages = {page, nullptr, nullptr, &below, GFS_UFS_LISTING_FIRST};
     gfs_ufs_listing *last = nullptr;
 
     Open(name);

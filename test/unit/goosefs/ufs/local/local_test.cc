@@ -247,7 +247,7 @@ TEST_F(LocalUfs, AListingThatFailsOnTheWayIsNoShorterOne)
         gfs_ufs_cancel(static_cast<gfs_ufs *>(arg));
         return 0;
     };
-    gfs_ufs_pages pages = {cancel, nullptr, nullptr, ufs_};
+    gfs_ufs_pages pages = {cancel, nullptr, nullptr, ufs_, GFS_UFS_LISTING_FIRST};
     gfs_ufs_listing *rest = nullptr;
 
     EXPECT_EQ(GFS_ECANCELLED, gfs_ufs_list_pages(ufs_, "sub", &pages, &rest, &err_));

@@ -11,8 +11,6 @@ using Names = std::set<std::string>;
 class S3EmptyPrefixes : public MockBucket
 {
   protected:
-    enum class Kind { kFirst, kRepeated, kPeriodic };
-
     void BeginVersioned(const Names &deleted, const Names &live = {})
     {
         Begin("seaweedfs", "'set': {'versioned': true}");
@@ -42,7 +40,7 @@ class S3EmptyPrefixes : public MockBucket
     }
 
     // As the masters list. Requests are counted anew.
-    Names Listed(const char *path, Kind kind, Names known = {})
+    Names Listed(const char *path, gfs_ufs_listing_kind kind, Names known = {})
     {
         gfs_ufs_listing *listing = nullptr;
         gfs_ufs_pages pages{};
@@ -52,14 +50,16 @@ class S3EmptyPrefixes : public MockBucket
             return static_cast<Names *>(arg)->count(name) == 0;
         };
         pages.arg = &known;
-        pages.repeated = kind != Kind::kFirst;
-        pages.periodic = kind == Kind::kPeriodic;
+        pages.kind = kind;
         Order("");
         if (const int rc = gfs_ufs_list_pages(ufs_, path, &pages, &listing, &err_); rc < 0) {
             return {gfs_err_name(rc)};
         }
         for (size_t i = 0; i < gfs_ufs_listing_count(listing); i++) {
-            names.insert(gfs_ufs_listing_at(listing, i)->name);
+            const gfs_ufs_entry *entry = gfs_ufs_listing_at(listing, i);
+
+            names.insert(std::string(entry->name) +
+                         (entry->stat.type == GFS_UFS_FILE ? " (file)" : ""));
         }
         gfs_ufs_listing_free(listing);
         return names;
@@ -74,7 +74,7 @@ class S3EmptyPrefixes : public MockBucket
 TEST_F(S3EmptyPrefixes, ADeletedTreeDoesNotComeBack)
 {
     BeginVersioned({"flat/f", "deep/a/b/f", "half/a/f"}, {"half/b/f", "marked/a/"});
-    EXPECT_EQ((Names{"half", "marked"}), Listed("", Kind::kPeriodic));
+    EXPECT_EQ((Names{"half", "marked"}), Listed("", GFS_UFS_LISTING_PERIODIC));
     EXPECT_EQ(GFS_ENOENT, Stat("deep"));
     EXPECT_EQ(0, Stat("half"));
 }
@@ -82,12 +82,12 @@ TEST_F(S3EmptyPrefixes, ADeletedTreeDoesNotComeBack)
 TEST_F(S3EmptyPrefixes, ATreeThatWasShownOpensAsEmptyAndThenGoes)
 {
     BeginVersioned({"d/a/f"});
-    ASSERT_EQ(Names{"d"}, Listed("", Kind::kFirst));
-    ASSERT_EQ(Names{"a"}, Listed("d", Kind::kFirst));
-    EXPECT_EQ(Names{}, Listed("d/a", Kind::kFirst));
-    EXPECT_EQ(Names{}, Listed("d", Kind::kPeriodic, {"a"}));
-    EXPECT_EQ(Names{}, Listed("", Kind::kPeriodic, {"d"}));
-    EXPECT_EQ(Names{"NOENT"}, Listed("never", Kind::kFirst));
+    ASSERT_EQ(Names{"d"}, Listed("", GFS_UFS_LISTING_FIRST));
+    ASSERT_EQ(Names{"a"}, Listed("d", GFS_UFS_LISTING_FIRST));
+    EXPECT_EQ(Names{}, Listed("d/a", GFS_UFS_LISTING_FIRST));
+    EXPECT_EQ(Names{}, Listed("d", GFS_UFS_LISTING_PERIODIC, {"a"}));
+    EXPECT_EQ(Names{}, Listed("", GFS_UFS_LISTING_PERIODIC, {"d"}));
+    EXPECT_EQ(Names{"NOENT"}, Listed("never", GFS_UFS_LISTING_FIRST));
 }
 
 TEST_F(S3EmptyPrefixes, APrefixThatAnswersAHeadIsNoFile)
@@ -98,17 +98,42 @@ TEST_F(S3EmptyPrefixes, APrefixThatAnswersAHeadIsNoFile)
     EXPECT_EQ(GFS_ENOENT, Stat("d"));
 }
 
+TEST_F(S3EmptyPrefixes, ADeletedDirectoryHidesNoFileOfItsName)
+{
+    for (gfs_ufs_listing_kind kind : {GFS_UFS_LISTING_FIRST, GFS_UFS_LISTING_EXACT}) {
+        BeginVersioned({"d/a/f"});
+        Set({"d"}, "{'body': 'bytes'}");
+        EXPECT_EQ(Names{"d (file)"}, Listed("", kind));
+    }
+}
+
+TEST_F(S3EmptyPrefixes, AnExactListingChecksEveryPrefixOrFails)
+{
+    BeginVersioned({"z/f"}, Numbered("d", 20));
+    EXPECT_EQ(20u, Listed("", GFS_UFS_LISTING_EXACT).size());
+    Order("'faults': [{'operation': 'ListObjects', 'status': 403, 'skip': 1}]");
+    EXPECT_EQ(Names{"PERM"}, Listed("", GFS_UFS_LISTING_EXACT));
+}
+
+TEST_F(S3EmptyPrefixes, ADeleteDuringAListingTeachesNothing)
+{
+    Begin("aws", "'objects': {'d/f': {}}");
+    Order("'faults': [{'operation': 'ListObjects', 'skip': 1, 'objects': {'d/f': null}}]");
+    EXPECT_EQ(Names{}, Listed("", GFS_UFS_LISTING_PERIODIC));
+    EXPECT_EQ("unknown", Ability("directories end with their last object"));
+}
+
 TEST_F(S3EmptyPrefixes, PeriodicListingsRecheckInTurns)
 {
     BeginVersioned(Numbered("d", 96));
-    ASSERT_EQ(Names{}, Listed("", Kind::kPeriodic));
-    ASSERT_EQ(Names{}, Listed("", Kind::kPeriodic));
+    ASSERT_EQ(Names{}, Listed("", GFS_UFS_LISTING_PERIODIC));
+    ASSERT_EQ(Names{}, Listed("", GFS_UFS_LISTING_PERIODIC));
     EXPECT_EQ(1 + 32, Listings());
 
     Set(Numbered("d", 96), "{}");
     Names known;
     for (size_t expected : {32u, 64u, 96u}) {
-        known = Listed("", Kind::kPeriodic, known);
+        known = Listed("", GFS_UFS_LISTING_PERIODIC, known);
         EXPECT_EQ(expected, known.size());
     }
 }
@@ -117,9 +142,9 @@ TEST_F(S3EmptyPrefixes, NoKnownDirectoryAndNoFullListingReliesOnMemory)
 {
     Names all;
 
-    for (Kind kind : {Kind::kRepeated, Kind::kPeriodic}) {
+    for (gfs_ufs_listing_kind kind : {GFS_UFS_LISTING_REPEATED, GFS_UFS_LISTING_PERIODIC}) {
         BeginVersioned(Numbered("d", 50));
-        ASSERT_EQ(Names{}, Listed("", Kind::kPeriodic));
+        ASSERT_EQ(Names{}, Listed("", GFS_UFS_LISTING_PERIODIC));
         Set(Numbered("d", 50), "{}");
         all = Listed("", kind, all);
         EXPECT_EQ(50u, all.size());
@@ -130,11 +155,11 @@ TEST_F(S3EmptyPrefixes, OtherStoresPayForASampleOfNewDirectories)
 {
     Begin("aws");
     Set(Numbered("d", 50), "{}");
-    const Names all = Listed("", Kind::kFirst);
+    const Names all = Listed("", GFS_UFS_LISTING_FIRST);
     EXPECT_EQ(1, Listings());
-    EXPECT_EQ(all, Listed("", Kind::kPeriodic, all));
+    EXPECT_EQ(all, Listed("", GFS_UFS_LISTING_PERIODIC, all));
     EXPECT_EQ(1, Listings());
-    EXPECT_EQ(all, Listed("", Kind::kPeriodic));
+    EXPECT_EQ(all, Listed("", GFS_UFS_LISTING_PERIODIC));
     EXPECT_EQ(1 + 16, Listings());
 }
 
@@ -144,7 +169,7 @@ TEST_F(S3EmptyPrefixes, ARefusedCheckHidesNothing)
         BeginVersioned({}, {"d/a/f"});
         Order(std::string("'faults': [{'operation': 'ListObjects', 'status': 403, 'skip': ") +
               skip + "}]");
-        EXPECT_EQ(Names{"d"}, Listed("", Kind::kPeriodic));
+        EXPECT_EQ(Names{"d"}, Listed("", GFS_UFS_LISTING_PERIODIC));
     }
 }
 
