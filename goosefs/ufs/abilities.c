@@ -52,6 +52,9 @@ static const struct {
     [GFSI_CAN_DELETE_EMPTY_PREFIXES] =
         {"deleted directories leave listings", GFSI_UFS_BUCKET,
          "a listing without a delimiter shows whether a directory is empty"},
+    [GFSI_CAN_LIST_BELOW_DELETE_MARKERS] =
+        {"listings below a deleted key", GFSI_UFS_BUCKET,
+         "a directory with the name of a deleted file is not written back"},
     [GFSI_CAN_TELL_MISSING_KEYS] = {"404 for a missing key", GFSI_UFS_BUCKET,
                                     "after a 403, a listing shows whether the key exists"},
     [GFSI_CAN_ACCEPT_GZIP] = {"stored bytes with Accept-Encoding: gzip", GFSI_UFS_BUCKET,

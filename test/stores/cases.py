@@ -456,6 +456,32 @@ def versioned_resume(t):
         same(sorted(os.listdir(t.dir / "run")), ["1", "2"], "checkpoints")
 
 
+@case("versions", shared=False)
+def versioned_directory_replaces_file(t):
+    """Either the store lists the directory's files, or write-back waits and says why."""
+    t.origin = t.new_origin("retyped")
+    t.origin.keep_versions()
+    t.origin.put("d", b"file")
+    with t.mounted(DataSet(t.origin.uri, t.origin.options)) as data_set:
+        (t.dir / "d").unlink()
+        (t.dir / "d").mkdir()
+        (t.dir / "d/f").write_bytes(b"1")
+
+        def is_saved():
+            try:
+                data_set.run("fs", "persist", "--timeout", "1s", "/")
+            except AssertionError as failure:
+                if "rename the directory" not in str(failure):
+                    raise
+                return False
+            return True
+
+        if eventually(is_saved):
+            expect(t, {"d/f": b"1"})
+        (t.dir / "d").rename(t.dir / "e")
+        expect(t, {"e/f": b"1"})
+
+
 def expect_no_secret(data_set):
     """Neither in what `up` printed, nor in a command line, log, configuration or journal."""
     secret = ADMIN[1].encode()

@@ -126,6 +126,46 @@ static int mark_in_passing(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *
     return rc == GFS_EPERM || rc == GFS_EUNAUTH || rc == GFS_ECANCELLED ? rc : 0;
 }
 
+/* Writes a placeholder, and looks for it in a listing. */
+static int probe_below_delete_marker(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
+{
+    const struct gfsi_s3_attributes none = GFSI_S3_ATTRIBUTES_INIT;
+    struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
+    struct gfsi_s3_reply reply;
+    bool marked;
+    int rc = listing != NULL ? tell_empty(s3, &none, path, "/" GFSI_UFS_PLACEHOLDER, &reply, err)
+                             : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+
+    if (rc == 0) {
+        rc = gfsi_s3_peek(s3, path, PEEK_KEYS, false, listing, &marked, err);
+        rc = rc == GFS_ENOENT ? 0 : rc;
+        (void)tell_empty(s3, NULL, path, "/" GFSI_UFS_PLACEHOLDER, &reply, NULL);
+    }
+    if (rc == 0) {
+        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_LIST_BELOW_DELETE_MARKERS,
+                       listing->count > 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
+    }
+    gfs_ufs_listing_free(listing);
+    return rc;
+}
+
+/* MinIO accepts "a/b" while "a" has old versions, and never lists it. Neither a rename nor a new cluster would find it. */
+static int check_below_delete_marker(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
+{
+    const enum gfsi_ufs_ability ability = GFSI_CAN_LIST_BELOW_DELETE_MARKERS;
+    const int rc = gfsi_ufs_ability(&s3->abilities, ability) == GFS_UFS_ABILITY_UNKNOWN
+                       ? probe_below_delete_marker(s3, path, err)
+                       : 0;
+
+    if (rc < 0 || !gfsi_ufs_lacks(&s3->abilities, ability)) {
+        return rc;
+    }
+    return gfs_err_set(err, GFS_EINVAL,
+                       "%.200s: the store lists nothing below a deleted file of this name: "
+                       "rename the directory, or delete the file's old versions",
+                       path);
+}
+
 static int make(struct gfsi_s3 *s3, const char *path, const struct gfsi_s3_attributes *attributes,
                 struct gfs_err *err)
 {
@@ -139,6 +179,7 @@ static int make(struct gfsi_s3 *s3, const char *path, const struct gfsi_s3_attri
     int rc = gfsi_s3_key(s3, path, "", &key, err);
 
     rc = rc < 0 ? rc : gfsi_s3_look(s3, gfs_buf_str(&key), &now, NULL, err);
+    rc = rc < 0 || !now.delete_marker ? rc : check_below_delete_marker(s3, path, err);
     if (rc < 0) {
         return rc;
     }

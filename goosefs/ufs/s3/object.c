@@ -166,7 +166,7 @@ static int head(struct gfsi_s3 *s3, struct look look, struct gfsi_s3_now *out, s
         rc = rc < 0 || listed.object ? rc : GFS_ENOENT;
     }
     if (rc == 0 || rc == GFS_ENOENT) {
-        *out = rc == 0 ? look.now : (struct gfsi_s3_now){.exists = false};
+        *out = rc == 0 ? look.now : (struct gfsi_s3_now){.delete_marker = refusal.delete_marker};
     }
     return rc == GFS_ENOENT ? 0 : rc;
 }

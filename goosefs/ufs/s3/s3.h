@@ -79,8 +79,9 @@ int gfsi_s3_check_encryption(const struct gfsi_s3 *s3, struct gfs_err *err);
 
 /* The store's last refusal of a request. */
 struct gfsi_s3_refusal {
-    int status;    /* 0: none */
-    char code[64]; /* "": the answer had none */
+    int status;         /* 0: none */
+    char code[64];      /* "": the answer had none */
+    bool delete_marker; /* is the key's latest version */
 };
 
 struct gfsi_s3_request {
@@ -177,6 +178,7 @@ void gfsi_s3_empty_prefixes_clear(struct gfsi_s3 *s3);
 /* An object as it is now. */
 struct gfsi_s3_now {
     bool exists;
+    bool delete_marker;
     bool archived;
     uint64_t size; /* GFS_UFS_SIZE_ANY: not told */
     int64_t mtime_ms;
