@@ -6,9 +6,13 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/str.h>
 
 #include "hdfs/hdfs.h"
+
+#define PAUSE_FIRST_NS (10 * GFS_NS_PER_MS)
+#define PAUSE_LAST_NS  (640 * GFS_NS_PER_MS)
 
 /* The file at a target's path. */
 struct present {
@@ -213,6 +217,18 @@ static int publish(struct gfsi_hdfs *hdfs, const struct gfs_ufs_target *target, 
     return rc;
 }
 
+/* The server carries out a CREATE whose body was broken off. A DELETE that overtakes it would leave the file behind. */
+static void await_file(struct gfsi_hdfs *hdfs, const char *path)
+{
+    struct gfs_ufs_stat stat;
+
+    for (int64_t pause_ns = PAUSE_FIRST_NS;
+         pause_ns <= PAUSE_LAST_NS && gfsi_hdfs_stat(hdfs, path, &stat, NULL) == GFS_ENOENT;
+         pause_ns *= 2) {
+        gfs_clock_sleep_until(gfs_clock_mono() + pause_ns);
+    }
+}
+
 static int hdfs_put(void *mount, const struct gfs_ufs_target *target,
                     const struct gfs_ufs_source *source, char version[GFS_UFS_VERSION_MAX + 1],
                     struct gfs_err *err)
@@ -232,6 +248,9 @@ static int hdfs_put(void *mount, const struct gfs_ufs_target *target,
         return rc < 0 ? rc : 0;
     }
     rc = create(hdfs, temp, source, &before.settings, err);
+    if (rc == GFS_ECANCELLED) {
+        await_file(hdfs, temp);
+    }
     rc = rc < 0 ? rc : gfsi_hdfs_stat(hdfs, temp, &made, err);
     if (rc == 0 && made.size != source->length) {
         rc = gfs_err_set(err, GFS_EUNAVAIL, "%s%s: %" PRIu64 " of %" PRIu64 " bytes have arrived",

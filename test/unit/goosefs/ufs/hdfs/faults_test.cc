@@ -243,6 +243,21 @@ class HdfsModel : public Mounted
         applied_ = applied;
     }
 
+    // The file of the next CREATE appears only with the third request after the redirect.
+    void CreateLate()
+    {
+        std::lock_guard<std::mutex> lock(mutex_);
+
+        late_requests_ = 3;
+    }
+
+    bool HasCreatedLate()
+    {
+        std::lock_guard<std::mutex> lock(mutex_);
+
+        return late_requests_ == 0;
+    }
+
     Model Now()
     {
         std::lock_guard<std::mutex> lock(mutex_);
@@ -268,6 +283,12 @@ class HdfsModel : public Mounted
             return "close";
         }
 
+        if (Parameter(request, "op") == "CREATE") {
+            late_path_ = request.path.substr(0, request.path.find('?')).substr(11);
+        } else if (!late_path_.empty() && late_requests_ > 0 && --late_requests_ == 0) {
+            model_.Make(late_path_, {});
+        }
+
         Model scratch = model_;
         std::string answer =
             (n != bad_at_ || applied_ ? model_ : scratch).Answer(request, server_.Url(""));
@@ -285,6 +306,8 @@ class HdfsModel : public Mounted
 
     std::mutex mutex_;
     Model model_;
+    std::string late_path_;
+    int late_requests_ = 0;
     std::vector<std::string> methods_;
     size_t bad_at_ = SIZE_MAX;
     std::string bad_;
@@ -448,5 +471,20 @@ INSTANTIATE_TEST_SUITE_P(All, HdfsFaults,
                              return std::string(std::get<0>(row.param).name) +
                                     (std::get<1>(row.param) ? "AtHttpFs" : "");
                          });
+
+TEST_F(HdfsModel, ACancelledUploadLeavesNoFileThatTheServerCreatesLate)
+{
+    gfs_ufs_source source{};
+    gfs_ufs_target target{};
+
+    source.length = 1;
+    source.read = [](void *, uint64_t, void *, size_t, gfs_err *) -> int { return GFS_ECANCELLED; };
+    target.path = "f";
+    Begin(true, "");
+    CreateLate();
+    EXPECT_EQ(GFS_ECANCELLED, gfs_ufs_put(ufs_, &target, &source, nullptr, &err_));
+    EXPECT_TRUE(HasCreatedLate());
+    EXPECT_EQ("", Now().Contents(true));
+}
 
 } // namespace
