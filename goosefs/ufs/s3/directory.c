@@ -382,6 +382,9 @@ static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs
                  ? gfsi_s3_peek(s3, path, PEEK_KEYS, prefixes_stay(s3), listing, &marked, err)
                  : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 
+    if (rc == GFS_EPERM && prefixes_stay(s3)) { /* a policy may demand the delimiter */
+        rc = gfsi_s3_peek(s3, path, PEEK_KEYS, false, listing, &marked, err);
+    }
     if (rc == 0) {
         rc = listing->skipped > 0 || (marked && depth > 0)
                  ? not_empty(path, err)

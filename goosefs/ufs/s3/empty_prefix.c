@@ -110,7 +110,7 @@ struct round {
     struct gfsi_s3 *s3;
     const char *dir;
     const struct suspect *suspects;
-    bool exact;
+    enum gfs_ufs_listing_kind kind;
 };
 
 static int by_suspicion_and_age(const void *a, const void *b)
@@ -180,7 +180,13 @@ static void find_suspects(struct gfsi_s3 *s3, const char *dir, struct gfs_ufs_li
     qsort(out, n, sizeof(*out), by_suspicion_and_age);
 }
 
-/* A prefix that cannot be listed fails only an exact listing of its parent. The caller's view of it stays, if it has one. */
+/* Whether a prefix whose check has failed would do harm in the listing. */
+static bool fails_listing(const struct round *round, const struct suspect *suspect, int rc)
+{
+    return rc == GFS_ECANCELLED || round->kind == GFS_UFS_LISTING_EXACT ||
+           (suspect->why == REQUIRED && gfs_err_retryable(rc));
+}
+
 static int check_one(void *arg, size_t i, struct gfs_err *err)
 {
     const struct round *round = arg;
@@ -190,8 +196,9 @@ static int check_one(void *arg, size_t i, struct gfs_err *err)
     (void)gfsi_ufs_join(path, round->dir, suspect->entry->name);
 
     const int rc = gfsi_s3_look_below(round->s3, path, err);
+    const bool can_wait = suspect->why == LEFT_OUT && round->kind == GFS_UFS_LISTING_PERIODIC;
 
-    if (rc == GFS_ENOENT || (gfs_err_retryable(rc) && suspect->why == LEFT_OUT)) {
+    if (rc == GFS_ENOENT || (gfs_err_retryable(rc) && can_wait)) {
         suspect->entry->stat.type = 0;
         /* Any store lists a prefix whose last object is deleted a moment later. */
         if (lists_empty_prefixes(round->s3) || gfsi_s3_empty_prefix_is_listed(round->s3, path)) {
@@ -200,7 +207,7 @@ static int check_one(void *arg, size_t i, struct gfs_err *err)
     } else if (rc == 0) {
         forget(round->s3, path);
     }
-    return rc == GFS_ECANCELLED || (round->exact && rc != GFS_ENOENT) ? rc : 0;
+    return rc != GFS_ENOENT && fails_listing(round, suspect, rc) ? rc : 0;
 }
 
 static int check(struct round *round, size_t n, struct gfs_err *err)
@@ -264,7 +271,7 @@ int gfsi_s3_empty_prefixes_drop(struct gfsi_s3 *s3, const char *dir, struct gfsi
 
     struct suspect *suspects gfs_auto_free =
         calloc(listing->count - sample->done, sizeof(*suspects));
-    struct round round = {s3, dir, suspects, exact};
+    struct round round = {s3, dir, suspects, listing->pages.kind};
     size_t counts[SUSPICIONS] = {0};
 
     if (suspects == NULL) {

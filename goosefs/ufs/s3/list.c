@@ -303,11 +303,15 @@ int gfsi_s3_look_below(struct gfsi_s3 *s3, const char *path, struct gfs_err *err
 
     int rc = walk(s3, path, 1, false, listing, &total, err);
 
-    /* A prefix proves no object. The delimiter comes first because some stores walk the whole tree without it. */
+    /* A prefix proves no object. Without a delimiter, some stores walk the whole tree and some policies forbid a listing:
+     * after a timeout or a refusal the prefix counts. */
     if (rc == 0 && *path != '\0' && listing->count == total &&
         listing->entries[0].stat.type == GFS_UFS_DIRECTORY) {
         rc = walk(s3, path, 1, true, listing, &total, err);
-        rc = rc == GFS_ENOENT || rc == GFS_ECANCELLED || gfs_err_retryable(rc) ? rc : 0;
+        rc = rc == GFS_ENOENT || rc == GFS_ECANCELLED ||
+                     (gfs_err_retryable(rc) && rc != GFS_ETIMEOUT)
+                 ? rc
+                 : 0;
     }
     gfs_ufs_listing_free(listing);
     return rc;

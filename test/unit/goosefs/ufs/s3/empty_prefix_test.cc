@@ -173,6 +173,32 @@ TEST_F(S3EmptyPrefixes, ARefusedCheckHidesNothing)
     }
 }
 
+TEST_F(S3EmptyPrefixes, AnOutageDuringACheckHidesNothingForGood)
+{
+    const char *outage =
+        "'faults': [{'operation': 'ListObjects', 'status': 503, 'skip': 1, 'times': -1}]";
+
+    BeginVersioned({"d/f"});
+    ASSERT_EQ(Names{}, Listed("", GFS_UFS_LISTING_PERIODIC));
+    Set({"d/f"}, "{}");
+    Order(outage);
+    EXPECT_EQ(Names{"d"}, Listed("", GFS_UFS_LISTING_REPEATED));
+
+    BeginVersioned({"d/f"});
+    Set({"d"}, "{'body': 'bytes'}");
+    Order(outage);
+    EXPECT_EQ(Names{"UNAVAIL"}, Listed("", GFS_UFS_LISTING_REPEATED));
+}
+
+TEST_F(S3EmptyPrefixes, ADirectoryIsRemovedIfThePolicyDemandsADelimiter)
+{
+    BeginVersioned({"d/f"}, {"e/"});
+    ASSERT_EQ(0, gfs_ufs_remove_directory(ufs_, "d", &err_)) << err_.text;
+    Order("'faults': [{'operation': 'ListObjects', 'status': 403}]");
+    EXPECT_EQ(0, gfs_ufs_remove_directory(ufs_, "e", &err_)) << err_.text;
+    EXPECT_EQ("", State().Contents());
+}
+
 TEST_F(S3EmptyPrefixes, ADirectoryWithManyDeletedOnesIsRemovedInAFewRequests)
 {
     BeginVersioned(Numbered("d/", 1100), {"d/", "d/z/f"});
