@@ -11,6 +11,7 @@
 #define POLL_MIN (20 * GFS_NS_PER_MS)
 #define POLL_MAX (500 * GFS_NS_PER_MS)
 #define SAY_NS   (10 * GFS_NS_PER_S)
+#define CAUSE_NS (2 * GFS_NS_PER_S)
 #define SAMPLE   64 /* one of so many files is waited for, before each of those that are left is */
 
 #define ASKS_MAX     1024 /* that are gathered */
@@ -90,19 +91,39 @@ static int ask_below(const struct persist *p, uint64_t id, uint64_t ids_below, u
     return call(p, request, out, &p->cmd->error);
 }
 
+/* A change without an error of its own may wait for one that fails, as the removal of a directory waits for its files. */
+static void find_cause(const struct persist *p, const char *own, char out[GFS_ERR_TEXT_MAX])
+{
+    Goosefs__V1__GetUnsavedRequest request = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
+    Goosefs__V1__GetUnsavedResponse *unsaved gfsi_auto_answer = NULL;
+
+    request.estimate = true;
+    if (own[0] == '\0' &&
+        gfs_client_get_unsaved(gfsi_cli_client(p->cmd), &request, &unsaved,
+                               gfs_clock_mono() + CAUSE_NS, NULL) == 0 &&
+        unsaved->error[0] != '\0') {
+        snprintf(out, GFS_ERR_TEXT_MAX, "another change fails: %s", unsaved->error);
+    } else {
+        snprintf(out, GFS_ERR_TEXT_MAX, "%s", own);
+    }
+}
+
 /* One pause of the waiting for `path`. A failure may pass, so only the time that was given ends it. Whoever waits for long
  * hears for what. */
-static int pause_for(struct persist *p, const char *path, const char *state, const char *why,
+static int pause_for(struct persist *p, const char *path, const char *state, const char *error,
                      int64_t *pause)
 {
     const int64_t now = gfs_clock_mono();
+    char why[GFS_ERR_TEXT_MAX];
 
     if (now > p->until) {
+        find_cause(p, error, why);
         return gfs_err_set(&p->cmd->error, GFS_ETIMEOUT, "%s is %s still%s%s", path, state,
                            why[0] != '\0' ? ": " : "", why);
     }
     if (now - p->said > SAY_NS) {
         p->said = now;
+        find_cause(p, error, why);
         fprintf(p->cmd->err, "waiting for %s: %s%s%s\n", path, state, why[0] != '\0' ? ", " : "",
                 why);
         fflush(p->cmd->err);

@@ -32,11 +32,13 @@ expect "three HEADs for each, and a few for the marker of their directory" test 
 mock '{"set": {"deny": ["DeleteObject"]}}'
 expect "a removal that the store refuses" rm "$MNT/denied/a"
 expect "no wait for another directory" goosefs fs persist --timeout 2m /r
-refused() {
-    ! goosefs fs persist --timeout 1s /denied 2>"$STATE/refused.txt" &&
-        grep -q "/denied/a is to be deleted still: .*access denied" "$STATE/refused.txt"
+refused() { # refused PATH PATTERN
+    ! goosefs fs persist --timeout 1s "$1" 2>"$STATE/refused.txt" &&
+        grep -q "$2.*access denied" "$STATE/refused.txt"
 }
-wait_for 60 "persist to name the refused delete" refused
+wait_for 60 "persist to name the refused delete" refused /denied "/denied/a is to be deleted still: "
+expect "a removal that has to wait for the refused one" rmdir "$MNT/denied"
+wait_for 60 "persist to name the cause of that wait" refused / "/denied is to be deleted still: another change fails: "
 mock '{"set": {"deny": []}}'
 expect "the delete in the end" goosefs fs persist --timeout 2m /
 expect "an end" goosefs down --volumes
