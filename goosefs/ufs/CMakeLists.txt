@@ -10,7 +10,8 @@ gfs_component(ufs
             s3/credentials.c s3/encryption.c s3/error.c s3/identity.c s3/list.c s3/machine.c s3/order.c
             s3/page.c s3/parts.c s3/place.c s3/request.c s3/s3.c s3/sign.c s3/upload.c s3/web_identity.c s3/write.c
             s3/attributes.c s3/condition.c s3/copy.c s3/directory.c s3/object.c s3/proof.c
-            s3/empty_prefix.c s3/posix_list.c s3/posix_write.c s3/delete.c s3/delete_xml.c s3/tags.c s3/trial.c s3/xml_tree.c
+            s3/directory_probe.c s3/empty_prefix.c
+            s3/posix_list.c s3/posix_write.c s3/delete.c s3/delete_xml.c s3/tags.c s3/trial.c s3/xml_tree.c
             web/index.c web/json.c web/link.c web/list.c web/row.c web/version.c web/web.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_dep_crypto gfs_dep_curl gfs_dep_json gfs_dep_xml)

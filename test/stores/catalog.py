@@ -37,6 +37,7 @@ class Store:
 
 NOT_IN_HDFS = dict.fromkeys(["attributes", "tags", "versions", "sts", "tree"], "none")
 NOT_IN_AZURE = {"sts": "none", "rclone": "not read", "hyphens": "none"}
+NO_RETENTION = {"retention": "not set up"}
 NOT_IN_AZURE_NAMES = "\\."  # a backslash, and a dot at the end
 
 STORES = {
@@ -58,7 +59,11 @@ STORES = {
         conditions="none",
         rewrites="\u0301",  # it normalizes Unicode
     ),
-    "moto": Store("moto", "real, 5.2.7", lacks={"prefix": "checks no keys"}),
+    "moto": Store(
+        "moto",
+        "real, 5.2.7",
+        lacks={"prefix": "checks no keys", "retention": "refuses copies"},
+    ),
     "hdfs": Store(
         "HDFS", "real, 3.5.0", "webhdfs", NOT_IN_HDFS, "new files", rewrites=":"
     ),
@@ -88,14 +93,15 @@ STORES = {
         "emulator, 1.56.1",
         "gs",
         dict.fromkeys(["tags", "sts", "tokens", "conditional deletes"], "none")
-        | {"prefix": "checks no keys", "rclone": "not read"},
+        | {"prefix": "checks no keys", "rclone": "not read"}
+        | NO_RETENTION,
         service="gcs",
     ),
     "gcs-strict": Store(
         "`gs://`",
         "mock",
         "gs",
-        {"tags": "none", "sts": "none", "rclone": "not read"},
+        {"tags": "none", "sts": "none", "rclone": "not read"} | NO_RETENTION,
         service="gcs",
     ),
     "azure-azurite": Store(

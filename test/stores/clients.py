@@ -147,6 +147,18 @@ class Bucket:
             Bucket=self.bucket, VersioningConfiguration={"Status": "Enabled"}
         )
 
+    def retain_versions(self):
+        """Makes the empty bucket anew, with a default retention."""
+        self.s3.delete_bucket(Bucket=self.bucket)
+        self.s3.create_bucket(Bucket=self.bucket, ObjectLockEnabledForBucket=True)
+        self.s3.put_object_lock_configuration(
+            Bucket=self.bucket,
+            ObjectLockConfiguration={
+                "ObjectLockEnabled": "Enabled",
+                "Rule": {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}},
+            },
+        )
+
     def count_versions(self, name):
         found = self.s3.list_object_versions(
             Bucket=self.bucket, Prefix=self.prefix + name
@@ -222,6 +234,9 @@ class MockBucket(Bucket):
 
     def keep_versions(self):
         self.control(set={"versioned": True})
+
+    def retain_versions(self):
+        self.control(set={"versioned": True, "object_lock": True})
 
     def for_team(self, _store):
         self.control(set={"prefix": "team/"})

@@ -9,6 +9,7 @@ import traceback
 from importlib import import_module
 
 import tree_cases  # noqa: F401  (adds to CASES)
+import versioned_cases  # noqa: F401  (adds to CASES)
 from cases import CASES
 from catalog import STORES
 from clients import Bucket, Hdfs, MockBucket

@@ -35,11 +35,9 @@ static void put_headers(const struct gfsi_s3 *s3, const struct gfsi_s3_attribute
     }
 }
 
-/* Writes the empty object with the key of `path` and `end`, or deletes it if `attributes` is NULL. An answer
- * without proof is checked with a HEAD. */
-static int tell_empty(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attributes,
-                      const char *path, const char *end, struct gfsi_s3_reply *reply,
-                      struct gfs_err *err)
+int gfsi_s3_tell_empty(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attributes,
+                       const char *path, const char *end, struct gfsi_s3_reply *reply,
+                       struct gfs_err *err)
 {
     const bool puts = attributes != NULL;
     struct gfsi_s3_headers headers gfsi_s3_auto_headers = GFSI_S3_HEADERS_INIT;
@@ -66,6 +64,10 @@ static int tell_empty(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attri
     if ((reply->unproven || rc == GFS_ENOENT) &&
         gfsi_s3_look(s3, request.key, &now, NULL, NULL) == 0 && now.exists == puts) {
         return 0;
+    }
+    if (rc < 0 && !puts && reply->refusal.retained) {
+        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES, GFS_UFS_ABILITY_NO);
+        return gfs_err_wrap(err, GFS_ENOTEMPTY, "%s", path);
     }
     if (rc < 0 && !puts && strstr(reply->refusal.code, "DirectoryNotEmpty") != NULL) {
         return gfs_err_wrap(err, GFS_ENOTEMPTY, "%s", path); /* old versions count, too */
@@ -102,7 +104,7 @@ static int put_marker(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attri
 
     for (int i = 0; marked == 0 && i < 2; i++) {
         struct gfsi_s3_reply reply;
-        int rc = tell_empty(s3, attributes, path, "/", &reply, err);
+        int rc = gfsi_s3_tell_empty(s3, attributes, path, "/", &reply, err);
 
         if (known) {
             return rc < 0 ? rc : 1;
@@ -121,49 +123,9 @@ static int mark_in_passing(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *
                            const char *path, struct gfs_err *err)
 {
     struct gfsi_s3_reply reply;
-    const int rc = tell_empty(s3, attributes, path, "/", &reply, err);
+    const int rc = gfsi_s3_tell_empty(s3, attributes, path, "/", &reply, err);
 
     return rc == GFS_EPERM || rc == GFS_EUNAUTH || rc == GFS_ECANCELLED ? rc : 0;
-}
-
-/* Writes a placeholder, and looks for it in a listing. */
-static int probe_below_delete_marker(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
-{
-    const struct gfsi_s3_attributes none = GFSI_S3_ATTRIBUTES_INIT;
-    struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
-    struct gfsi_s3_reply reply;
-    bool marked;
-    int rc = listing != NULL ? tell_empty(s3, &none, path, "/" GFSI_UFS_PLACEHOLDER, &reply, err)
-                             : gfs_err_set(err, GFS_ENOMEM, "out of memory");
-
-    if (rc == 0) {
-        rc = gfsi_s3_peek(s3, path, PEEK_KEYS, false, listing, &marked, err);
-        rc = rc == GFS_ENOENT ? 0 : rc;
-        (void)tell_empty(s3, NULL, path, "/" GFSI_UFS_PLACEHOLDER, &reply, NULL);
-    }
-    if (rc == 0) {
-        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_LIST_BELOW_DELETE_MARKERS,
-                       listing->count > 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
-    }
-    gfs_ufs_listing_free(listing);
-    return rc;
-}
-
-/* MinIO accepts "a/b" while "a" has old versions, and never lists it. Neither a rename nor a new cluster would find it. */
-static int check_below_delete_marker(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
-{
-    const enum gfsi_ufs_ability ability = GFSI_CAN_LIST_BELOW_DELETE_MARKERS;
-    const int rc = gfsi_ufs_ability(&s3->abilities, ability) == GFS_UFS_ABILITY_UNKNOWN
-                       ? probe_below_delete_marker(s3, path, err)
-                       : 0;
-
-    if (rc < 0 || !gfsi_ufs_lacks(&s3->abilities, ability)) {
-        return rc;
-    }
-    return gfs_err_set(err, GFS_EINVAL,
-                       "%.200s: the store lists nothing below a deleted file of this name: "
-                       "rename the directory, or delete the file's old versions",
-                       path);
 }
 
 static int make(struct gfsi_s3 *s3, const char *path, const struct gfsi_s3_attributes *attributes,
@@ -179,7 +141,7 @@ static int make(struct gfsi_s3 *s3, const char *path, const struct gfsi_s3_attri
     int rc = gfsi_s3_key(s3, path, "", &key, err);
 
     rc = rc < 0 ? rc : gfsi_s3_look(s3, gfs_buf_str(&key), &now, NULL, err);
-    rc = rc < 0 || !now.delete_marker ? rc : check_below_delete_marker(s3, path, err);
+    rc = rc < 0 || !now.delete_marker ? rc : gfsi_s3_check_below_delete_marker(s3, path, err);
     if (rc < 0) {
         return rc;
     }
@@ -200,8 +162,9 @@ static int make(struct gfsi_s3 *s3, const char *path, const struct gfsi_s3_attri
     int marked =
         state == GFS_UFS_ABILITY_NO ? 0 : put_marker(s3, attributes, path, gfs_buf_str(&key), err);
 
-    rc = marked == 0 ? tell_empty(s3, attributes, path, "/" GFSI_UFS_PLACEHOLDER, &reply, err)
-                     : marked;
+    rc = marked == 0
+             ? gfsi_s3_tell_empty(s3, attributes, path, "/" GFSI_UFS_PLACEHOLDER, &reply, err)
+             : marked;
     if (rc >= 0) {
         gfsi_ufs_learn(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES,
                        marked > 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
@@ -214,6 +177,7 @@ int gfsi_s3_make_directory_with(void *mount, const char *path, const struct gfs_
 {
     struct gfsi_s3_attributes attributes gfsi_s3_auto_attributes = GFSI_S3_ATTRIBUTES_INIT;
 
+    gfsi_s3_probe_locked_markers(mount);
     gfsi_s3_attributes_set(&attributes, access, true);
     return make(mount, path, &attributes, err);
 }
@@ -258,27 +222,45 @@ int gfsi_s3_marker_access(struct gfsi_s3 *s3, const char *path, const char *end,
     return gfs_err_retryable(rc) || rc == GFS_ECANCELLED ? rc : 0;
 }
 
+int gfsi_s3_read_directory_access(struct gfsi_s3 *s3, const char *path, struct gfs_ufs_access *out,
+                                  struct gfs_err *err)
+{
+    const char *end = carrier_of(s3, path);
+    const int rc = gfsi_s3_marker_access(s3, path, end, out, err);
+
+    /* The directory may be older than the bucket's retention. */
+    return rc == 0 && path[0] != '\0' && end[1] != '\0' && gfs_ufs_access_is_empty(out)
+               ? gfsi_s3_marker_access(s3, path, "/", out, err)
+               : rc;
+}
+
 int gfsi_s3_directory_access(void *mount, const char *path, struct gfs_ufs_access *out,
                              struct gfs_err *err)
 {
-    return gfsi_s3_marker_access(mount, path, carrier_of(mount, path), out, err);
+    gfsi_s3_probe_locked_markers(mount);
+    return gfsi_s3_read_directory_access(mount, path, out, err);
 }
 
 int gfsi_s3_set_directory_access(struct gfsi_s3 *s3, const char *path,
                                  const struct gfs_ufs_access *access, struct gfs_err *err)
 {
     struct gfsi_s3_attributes attributes gfsi_s3_auto_attributes = GFSI_S3_ATTRIBUTES_INIT;
-    const char *end = carrier_of(s3, path);
     struct gfsi_s3_now now = {.exists = false};
     struct gfsi_s3_reply reply;
 
     /* An object in the bucket's root that nobody has asked for is not worth a time. */
-    if (path[0] == '\0' && end[1] != '\0' && !access->has_mode) {
+    if (path[0] == '\0' && carrier_of(s3, path)[1] != '\0' && !access->has_mode) {
         return 0;
     }
+    gfsi_s3_probe_locked_markers(s3);
 
-    const int rc = look_at(s3, path, end, &now, &attributes, err);
+    const char *end = carrier_of(s3, path);
+    int rc = look_at(s3, path, end, &now, &attributes, err);
 
+    /* The first placeholder of an older directory takes over from its marker. */
+    if (rc == 0 && !now.exists && path[0] != '\0' && end[1] != '\0') {
+        rc = look_at(s3, path, "/", &now, &attributes, err);
+    }
     if (rc < 0) {
         return rc;
     }
@@ -287,7 +269,7 @@ int gfsi_s3_set_directory_access(struct gfsi_s3 *s3, const char *path,
     }
     gfsi_s3_attributes_set(&attributes, access, false);
     if (end[1] != '\0' || (now.exists && now.version[0] == '"')) {
-        return tell_empty(s3, &attributes, path, end, &reply, err);
+        return gfsi_s3_tell_empty(s3, &attributes, path, end, &reply, err);
     }
     return path[0] == '\0' ? mark_in_passing(s3, &attributes, path, err)
                            : make(s3, path, &attributes, err);
@@ -308,7 +290,7 @@ static int drop_listed(struct gfsi_s3 *s3, const char *path, struct gfs_err *err
 
     gfsi_ufs_learn(&s3->abilities, GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_NO);
 
-    const int rc = tell_empty(s3, NULL, path, "/", &reply, err);
+    const int rc = gfsi_s3_tell_empty(s3, NULL, path, "/", &reply, err);
     const int listed = rc < 0 && rc != GFS_ENOTEMPTY ? rc : gfsi_s3_is_listed_prefix(s3, path, err);
 
     if (listed == 1 && gfsi_s3_look_below(s3, path, NULL) == GFS_ENOENT) {
@@ -367,7 +349,7 @@ static int remove_entries(struct gfsi_s3 *s3, const char *path,
     for (size_t i = 0; rc == 0 && i < listing->count; i++) {
         if (listing->entries[i].stat.type == GFS_UFS_FILE) {
             snprintf(below, sizeof(below), "/%s", listing->entries[i].name);
-            rc = tell_empty(s3, NULL, path, below, &reply, err);
+            rc = gfsi_s3_tell_empty(s3, NULL, path, below, &reply, err);
         }
     }
     return rc;
@@ -398,7 +380,7 @@ static int remove_at(struct gfsi_s3 *s3, const char *path, int depth, struct gfs
         return rc;
     }
     if (marked) {
-        return tell_empty(s3, NULL, path, "/", &reply, err);
+        return gfsi_s3_tell_empty(s3, NULL, path, "/", &reply, err);
     }
     if (prefixes_stay(s3)) {
         return 0;

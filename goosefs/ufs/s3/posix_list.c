@@ -104,7 +104,7 @@ static int fetch(struct gfsi_s3 *s3, const char *path, struct candidate *c, stru
     int rc = 0;
 
     if (stat->type == GFS_UFS_DIRECTORY) {
-        rc = gfsi_s3_directory_access(s3, path, &stat->stored, err);
+        rc = gfsi_s3_read_directory_access(s3, path, &stat->stored, err);
         stat->metadata_read = rc == 0;
         c->outcome = gfs_ufs_access_is_empty(&stat->stored) ? MISS : HIT;
         return rc;

@@ -232,6 +232,7 @@ static int on_failure(void *arg, const struct gfsi_http_answer *answer, const ch
     note_region(call, answer, body);
     if (refusal != NULL) {
         refusal->status = answer->status;
+        refusal->retained = strstr(body, "WORM protected") != NULL;
         refusal->delete_marker =
             strcmp(gfsi_http_answer_header(answer, "x-amz-delete-marker"), "true") == 0;
         gfsi_s3_element(body, "Code", refusal->code, sizeof(refusal->code));

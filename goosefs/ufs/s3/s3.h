@@ -48,7 +48,8 @@ struct gfsi_s3 {
     char kms_key[GFSI_SECRET_MAX + 64];
     const char *unknown_encryption; /* that the mount wants; NULL: none */
     struct gfsi_ufs_abilities abilities;
-    pthread_mutex_t probe_mutex; /* held while GFSI_CAN_COPY_ONTO_ITSELF is tried */
+    pthread_mutex_t probe_mutex; /* held while a scratch object tries an ability */
+    bool asked_retention;        /* under that mutex */
     uint64_t small_puts;         /* of new objects, while If-None-Match was only accepted; atomic */
 
     pthread_mutex_t mutex;
@@ -82,6 +83,7 @@ struct gfsi_s3_refusal {
     int status;         /* 0: none */
     char code[64];      /* "": the answer had none */
     bool delete_marker; /* is the key's latest version */
+    bool retained;      /* an object lock is the reason */
 };
 
 struct gfsi_s3_request {

@@ -170,7 +170,25 @@ int gfsi_s3_try_copy(struct gfsi_s3 *s3, enum gfsi_ufs_ability ability, const ch
 
 int gfsi_s3_remove_many(void *mount, const struct gfs_ufs_deletions *list, struct gfs_err *err);
 
+/* ---- directory_probe.c ---- */
+
+/* For a new directory whose name has a delete marker. GFS_EINVAL: the store would not list its objects. */
+int gfsi_s3_check_below_delete_marker(struct gfsi_s3 *s3, const char *path, struct gfs_err *err);
+
+/* Before the mount's first marker: learns that the store lacks markers if they could not be deleted. */
+void gfsi_s3_probe_locked_markers(struct gfsi_s3 *s3);
+
 /* ---- directory.c ---- */
+
+/* Writes the empty object with the key of `path` and `end`, or deletes it if `attributes` is NULL. An answer
+ * without proof is checked with a HEAD. GFS_ENOTEMPTY: the store keeps the marker. */
+int gfsi_s3_tell_empty(struct gfsi_s3 *s3, const struct gfsi_s3_attributes *attributes,
+                       const char *path, const char *end, struct gfsi_s3_reply *reply,
+                       struct gfs_err *err);
+
+/* The attributes of a directory's marker or placeholder. Writes nothing. */
+int gfsi_s3_read_directory_access(struct gfsi_s3 *s3, const char *path, struct gfs_ufs_access *out,
+                                  struct gfs_err *err);
 
 int gfsi_s3_make_directory(void *mount, const char *path, struct gfs_err *err);
 int gfsi_s3_make_directory_with(void *mount, const char *path, const struct gfs_ufs_access *access,

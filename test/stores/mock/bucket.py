@@ -304,6 +304,14 @@ class Bucket:
             return headers, None
         return {**headers, "ETag": f'W/"{found.etag}"'}, body
 
+    def get_object_lock_configuration(self, _request):
+        if not self.switches.object_lock:
+            raise Refusal(404, "ObjectLockConfigurationNotFoundError", "There is none.")
+        rule = b"<Rule><DefaultRetention><Days>1</Days></DefaultRetention></Rule>"
+        return Answer(
+            200, {}, b"<ObjectLockConfiguration>%s</ObjectLockConfiguration>" % rule
+        )
+
     def head_object(self, request):
         marker = self.objects.get(request.key + "/")
         if marker and self.switches.head_finds_marker and self.switches.versioned:

@@ -30,6 +30,8 @@ class Request:
         if not self.key:
             if method == "GET" and "versions" in query:
                 return "ListObjectVersions"
+            if method == "GET" and "object-lock" in query:
+                return "GetObjectLockConfiguration"
             if method == "GET" and "uploads" in query:
                 return "ListMultipartUploads"
             if method == "POST" and "delete" in query:

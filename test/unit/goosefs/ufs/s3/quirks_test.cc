@@ -294,6 +294,31 @@ TEST_F(S3Quirks, ADirectoryThatOutlivesItsObjectsIsRemoved)
     EXPECT_EQ(0u, State().directories);
 }
 
+TEST_F(S3Quirks, AMarkerUnderRetentionStaysAndIsTheLastOne)
+{
+    gfs_ufs_access access{};
+
+    Begin("aws", "'objects': {'d/': {'headers': {'x-amz-meta-mode': '16840'}}}");
+    Order("'faults': [{'operation': 'DeleteObject', 'applied': false, 'status': 400, 'body': "
+          "'<Error><Code>InvalidRequest</Code><Message>Object is WORM "
+          "protected</Message></Error>'}]");
+    EXPECT_EQ(GFS_ENOTEMPTY, gfs_ufs_remove_directory(ufs_, "d", &err_));
+    EXPECT_EQ(0, gfs_ufs_make_directory(ufs_, "e", &err_)) << err_.text;
+    EXPECT_EQ("d/= e/.goosefs-new-directory= ", State().Contents());
+    EXPECT_EQ(0, gfs_ufs_directory_access(ufs_, "d", &access, &err_)) << err_.text;
+    EXPECT_EQ(0710u, access.mode);
+}
+
+TEST_F(S3Quirks, RetentionThatAllowsDeletesLeavesMarkersInUse)
+{
+    Begin("aws", "'set': {'versioned': true, 'object_lock': true}");
+    EXPECT_EQ(0, gfs_ufs_make_directory(ufs_, "d", &err_)) << err_.text;
+    EXPECT_EQ(0, gfs_ufs_make_directory(ufs_, "e", &err_)) << err_.text;
+    EXPECT_EQ("d/= e/= ", State().Contents());
+    EXPECT_EQ(1, State().Count("GetObjectLockConfiguration"));
+    EXPECT_EQ(1, State().Count("DeleteObject"));
+}
+
 TEST_F(S3Quirks, AMarkerIsNotTakenForAFile)
 {
     Begin("seaweedfs", "'set': {'versioned': true}, 'objects': {'d/': {}, 'f': {'headers': "
