@@ -95,15 +95,15 @@ def retained_versions(t):
     t.origin.retain_versions()
     with t.mounted(DataSet(t.origin.uri, t.origin.options)) as data_set:
         for name in ["gone", "best", "next"]:
-            (t.dir / "run" / name / "vacant").mkdir(parents=True)
-            (t.dir / "run" / name / "f").write_bytes(name.encode())
-        (t.dir / "run/next").chmod(0o710)
+            (t.dir / name / "vacant").mkdir(parents=True)
+            (t.dir / name / "f").write_bytes(name.encode())
+        (t.dir / "next").chmod(0o710)
         data_set.persist()
-        shutil.rmtree(t.dir / "run/gone")
-        shutil.rmtree(t.dir / "run/best")
+        shutil.rmtree(t.dir / "gone")
+        shutil.rmtree(t.dir / "best")
     with t.mounted(DataSet(t.origin.uri, t.origin.options)):
-        (t.dir / "run/next").rename(t.dir / "run/best")
+        (t.dir / "next").rename(t.dir / "best")
     with t.mounted(DataSet(t.origin.uri, t.origin.options)):
-        same(directories_of(t.dir / "run"), ["best", "best/vacant"], "directories")
-        expect(t, {"run/best/f": b"next"})
-        eventually(lambda: same((t.dir / "run/best").stat().st_mode, 0o40710, "mode"))
+        same((t.dir / "best").stat().st_mode, 0o40710, "mode")
+        same(directories_of(t.dir), ["best", "best/vacant"], "directories")
+        expect(t, {"best/f": b"next"})

@@ -165,7 +165,7 @@ static int make(struct gfsi_s3 *s3, const char *path, const struct gfsi_s3_attri
     rc = marked == 0
              ? gfsi_s3_tell_empty(s3, attributes, path, "/" GFSI_UFS_PLACEHOLDER, &reply, err)
              : marked;
-    if (rc >= 0) {
+    if (rc >= 0 && !gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES)) {
         gfsi_ufs_learn(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES,
                        marked > 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
     }
@@ -225,7 +225,9 @@ int gfsi_s3_marker_access(struct gfsi_s3 *s3, const char *path, const char *end,
 int gfsi_s3_read_directory_access(struct gfsi_s3 *s3, const char *path, struct gfs_ufs_access *out,
                                   struct gfs_err *err)
 {
-    const char *end = carrier_of(s3, path);
+    const char *end = path[0] != '\0' && __atomic_load_n(&s3->has_placeholders, __ATOMIC_RELAXED)
+                          ? "/" GFSI_UFS_PLACEHOLDER
+                          : carrier_of(s3, path);
     const int rc = gfsi_s3_marker_access(s3, path, end, out, err);
 
     /* The directory may be older than the bucket's retention. */

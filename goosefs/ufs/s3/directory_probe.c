@@ -8,7 +8,6 @@
 
 #define PEEK_KEYS       16
 #define LOCK_ANSWER_MAX 4096
-#define SCRATCH         GFSI_UFS_TEMP_PREFIX "marker" /* always the same, because it may stay */
 
 /* Writes a placeholder, and looks for it in a listing. */
 static int probe_below_delete_marker(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
@@ -75,8 +74,8 @@ void gfsi_s3_probe_locked_markers(struct gfsi_s3 *s3)
     struct gfsi_s3_reply reply;
 
     if (!s3->asked_retention && has_default_retention(s3)) {
-        (void)gfsi_s3_tell_empty(s3, &none, SCRATCH, "/", &reply, NULL);
-        (void)gfsi_s3_tell_empty(s3, NULL, SCRATCH, "/", &reply, NULL);
+        (void)gfsi_s3_tell_empty(s3, &none, GFSI_S3_SCRATCH_MARKER, "/", &reply, NULL);
+        (void)gfsi_s3_tell_empty(s3, NULL, GFSI_S3_SCRATCH_MARKER, "/", &reply, NULL);
     }
     s3->asked_retention = true;
 }

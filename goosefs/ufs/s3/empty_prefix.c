@@ -94,9 +94,10 @@ static int64_t empty_at(struct gfsi_s3 *s3, const char *path)
 /* ---- the prefixes of a page ----------------------------------------------------------------- */
 
 enum suspicion {
-    REQUIRED,  /* whatever the budget is */
-    LEFT_OUT,  /* of an earlier listing */
-    UNCHECKED, /* new to the caller and to this process */
+    HIDES_FILE, /* checked as the next, and a marker alone does not count */
+    REQUIRED,   /* whatever the budget is */
+    LEFT_OUT,   /* of an earlier listing */
+    UNCHECKED,  /* new to the caller and to this process */
     SUSPICIONS,
 };
 
@@ -144,10 +145,13 @@ static enum suspicion suspicion_of(const struct gfs_ufs_listing *listing, size_t
 {
     const struct gfs_ufs_pages *pages = &listing->pages;
 
+    if (has_file(listing, first, entry->name)) {
+        return HIDES_FILE;
+    }
     if (!gfs_ufs_access_is_empty(&entry->stat.stored)) {
         return SUSPICIONS; /* it has a marker */
     }
-    if (pages->kind == GFS_UFS_LISTING_EXACT || has_file(listing, first, entry->name)) {
+    if (pages->kind == GFS_UFS_LISTING_EXACT) {
         return REQUIRED;
     }
     if (!pages->lacks_metadata(pages->arg, entry->name, &entry->stat)) {
@@ -184,7 +188,19 @@ static void find_suspects(struct gfsi_s3 *s3, const char *dir, struct gfs_ufs_li
 static bool fails_listing(const struct round *round, const struct suspect *suspect, int rc)
 {
     return rc == GFS_ECANCELLED || round->kind == GFS_UFS_LISTING_EXACT ||
-           (suspect->why == REQUIRED && gfs_err_retryable(rc));
+           (suspect->why <= REQUIRED && gfs_err_retryable(rc));
+}
+
+/* 1 or 0. */
+static int is_bare_marker(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
+{
+    struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
+    bool marked = false;
+    int rc = listing != NULL ? gfsi_s3_peek(s3, path, 2, false, listing, &marked, err) : GFS_ENOMEM;
+
+    rc = rc < 0 ? rc : marked && listing->count + listing->skipped == 0;
+    gfs_ufs_listing_free(listing);
+    return rc;
 }
 
 static int check_one(void *arg, size_t i, struct gfs_err *err)
@@ -195,7 +211,14 @@ static int check_one(void *arg, size_t i, struct gfs_err *err)
 
     (void)gfsi_ufs_join(path, round->dir, suspect->entry->name);
 
-    const int rc = gfsi_s3_look_below(round->s3, path, err);
+    const int bare = suspect->why == HIDES_FILE ? is_bare_marker(round->s3, path, err) : 0;
+
+    if (bare == 1) {
+        suspect->entry->stat.type = 0;
+        return 0;
+    }
+
+    const int rc = bare < 0 ? bare : gfsi_s3_look_below(round->s3, path, err);
     const bool can_wait = suspect->why == LEFT_OUT && round->kind == GFS_UFS_LISTING_PERIODIC;
 
     if (rc == GFS_ENOENT || (gfs_err_retryable(rc) && can_wait)) {
@@ -283,7 +306,8 @@ int gfsi_s3_empty_prefixes_drop(struct gfsi_s3 *s3, const char *dir, struct gfsi
         listing->pages.kind == GFS_UFS_LISTING_PERIODIC && counts[LEFT_OUT] > RECHECKS_MAX
             ? counts[LEFT_OUT] - RECHECKS_MAX
             : 0;
-    int rc = check(&round, counts[REQUIRED] + counts[LEFT_OUT] - believed, err);
+    int rc =
+        check(&round, counts[HIDES_FILE] + counts[REQUIRED] + counts[LEFT_OUT] - believed, err);
 
     for (size_t i = 0; i < believed; i++) {
         round.suspects[i].entry->stat.type = 0;

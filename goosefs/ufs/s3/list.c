@@ -240,6 +240,9 @@ static int fetch_pages(struct fetch *f, const char *path, size_t enough, size_t 
         rc = f->attributes ? fetch_page_with_metadata(f, next, &keys, err)
                            : fetch_page(f, enough, next, &keys, err);
         sample.marker = next->marker_name;
+        if (f->attributes && next->has_placeholders) {
+            __atomic_store_n(&f->s3->has_placeholders, true, __ATOMIC_RELAXED);
+        }
         rc = rc < 0 ? rc : complete_page(f, path, &sample, err);
         *total += keys;
         empty = keys > 0 ? 0 : empty + 1;

@@ -168,11 +168,13 @@ static int add_entry(struct gfsi_s3_page *page, struct entry *entry)
 
     if (entry->stat.type == GFS_UFS_DIRECTORY) {
         name[len - (len > 0 && name[len - 1] == '/' ? 1 : 0)] = '\0';
+        page->next.has_placeholders |= strcmp(name, GFSI_S3_SCRATCH_MARKER) == 0;
     } else if (len == 0) {
         page->next.marker_name = "/";
         return 0;
     } else if (strcmp(name, GFSI_UFS_PLACEHOLDER) == 0) {
         page->next.marker_name = "/" GFSI_UFS_PLACEHOLDER;
+        page->next.has_placeholders |= prefix_len > 0; /* a bucket's root never has a marker */
     }
     return entry->link[0] != '\0'
                ? gfsi_ufs_listing_add_link(page->out, page->max, name, &entry->stat, entry->link)

@@ -14,9 +14,10 @@ struct gfsi_s3_page;
 /* What follows a page. */
 struct gfsi_s3_next {
     bool more;
-    const char *marker_name;           /* as gfsi_s3_sample.marker */
-    size_t objects;                    /* on the page ... */
-    size_t with_metadata;              /* ... and those that came with their metadata */
+    bool has_placeholders;   /* the page shows that directories have them in place of markers */
+    const char *marker_name; /* as gfsi_s3_sample.marker */
+    size_t objects;          /* on the page ... */
+    size_t with_metadata;    /* ... and those that came with their metadata */
     char token[GFSI_S3_TEXT_MAX + 1];  /* for continuation-token */
     char marker[GFSI_S3_TEXT_MAX + 1]; /* of stores that know ListObjects only; decoded */
 };

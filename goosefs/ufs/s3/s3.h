@@ -17,6 +17,9 @@
 
 #define GFSI_S3_PAYLOAD_HASH_MAX 65 /* SHA-256 in hex, or UNSIGNED-PAYLOAD, with NUL */
 
+/* A probe's directory in the mount's root. It stays where markers cannot be deleted. */
+#define GFSI_S3_SCRATCH_MARKER GFSI_UFS_TEMP_PREFIX "marker"
+
 /* What proves who asks. Empty texts: nobody in particular, requests are not signed. */
 struct gfsi_s3_keys {
     char id[GFSI_SECRET_MAX + 1];
@@ -50,6 +53,7 @@ struct gfsi_s3 {
     struct gfsi_ufs_abilities abilities;
     pthread_mutex_t probe_mutex; /* held while a scratch object tries an ability */
     bool asked_retention;        /* under that mutex */
+    bool has_placeholders;       /* as a listing has shown; atomic */
     uint64_t small_puts;         /* of new objects, while If-None-Match was only accepted; atomic */
 
     pthread_mutex_t mutex;

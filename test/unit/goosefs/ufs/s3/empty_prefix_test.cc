@@ -107,6 +107,14 @@ TEST_F(S3EmptyPrefixes, ADeletedDirectoryHidesNoFileOfItsName)
     }
 }
 
+TEST_F(S3EmptyPrefixes, OnlyADirectoryWithEntriesHidesAFile)
+{
+    Begin("aws");
+    Set({"a", "b", "c"}, "{'body': 'bytes'}");
+    Set({"a/", "b/", "b/f", "c/d/"}, "{}");
+    EXPECT_EQ((Names{"a (file)", "b", "c"}), Listed("", GFS_UFS_LISTING_FIRST));
+}
+
 TEST_F(S3EmptyPrefixes, AnExactListingChecksEveryPrefixOrFails)
 {
     BeginVersioned({"z/f"}, Numbered("d", 20));
