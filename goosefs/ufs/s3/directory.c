@@ -345,6 +345,7 @@ static int remove_entries(struct gfsi_s3 *s3, const char *path,
             rc = depth < DEPTH_MAX && gfsi_ufs_join(below, path, listing->entries[i].name)
                      ? remove_at(s3, below, depth + 1, err)
                      : not_empty(path, err);
+            /* Once that is learned, gfsi_s3_remove_directory begins again with one listing for all. */
             rc = rc == 0 && prefixes_stay(s3) ? not_empty(path, err) : rc;
         }
     }

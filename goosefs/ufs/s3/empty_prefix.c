@@ -94,8 +94,8 @@ static int64_t empty_at(struct gfsi_s3 *s3, const char *path)
 /* ---- the prefixes of a page ----------------------------------------------------------------- */
 
 enum suspicion {
-    HIDES_FILE, /* checked as the next, and a marker alone does not count */
-    REQUIRED,   /* whatever the budget is */
+    HIDES_FILE, /* always checked, and a marker alone does not count */
+    REQUIRED,   /* always checked */
     LEFT_OUT,   /* of an earlier listing */
     UNCHECKED,  /* new to the caller and to this process */
     SUSPICIONS,
@@ -129,9 +129,6 @@ static bool has_file(const struct gfs_ufs_listing *listing, size_t first, const 
     for (size_t i = first; i < listing->count; i++) {
         const struct gfs_ufs_entry *entry = &listing->entries[i];
 
-        if (entry->stat.type == GFS_UFS_DIRECTORY) {
-            break; /* a page has its objects first */
-        }
         if (entry->stat.size > 0 && strcmp(entry->name, name) == 0) {
             return true;
         }
