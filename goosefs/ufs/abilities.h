@@ -63,6 +63,10 @@ bool gfsi_ufs_lacks(const struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ab
 bool gfsi_ufs_learn(struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
                     enum gfs_ufs_ability_state state);
 
+/* The same for a success that must not overrule a refusal. */
+bool gfsi_ufs_learn_if_unknown(struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
+                               enum gfs_ufs_ability_state state);
+
 /* What the driver does without the ability. */
 const char *gfsi_ufs_ability_otherwise(enum gfsi_ufs_ability ability);
 

@@ -321,13 +321,11 @@ static int clean_up(struct trial *t, struct gfs_err *err)
     }
     rc = rc < 0 ? rc : gfs_ufs_remove_directory(t->ufs, t->root, err);
     rc = rc < 0 ? rc : expect_gone(t, t->root, err);
-    if (rc == 0 && t->text != NULL &&
-        !gfsi_ufs_lacks(abilities_of(t), GFSI_CAN_DROP_EMPTY_DIRECTORIES)) {
-        gfsi_ufs_learn(abilities_of(t), GFSI_CAN_DROP_EMPTY_DIRECTORIES, GFS_UFS_ABILITY_YES);
-    }
-    if (rc == 0 && t->text != NULL &&
-        !gfsi_ufs_lacks(abilities_of(t), GFSI_CAN_DELETE_EMPTY_PREFIXES)) {
-        gfsi_ufs_learn(abilities_of(t), GFSI_CAN_DELETE_EMPTY_PREFIXES, GFS_UFS_ABILITY_YES);
+    if (rc == 0 && t->text != NULL) {
+        gfsi_ufs_learn_if_unknown(abilities_of(t), GFSI_CAN_DROP_EMPTY_DIRECTORIES,
+                                  GFS_UFS_ABILITY_YES);
+        gfsi_ufs_learn_if_unknown(abilities_of(t), GFSI_CAN_DELETE_EMPTY_PREFIXES,
+                                  GFS_UFS_ABILITY_YES);
     }
     return rc < 0 ? gfs_err_wrap(err, rc, "'%.200s' may be left behind", t->root) : 0;
 }

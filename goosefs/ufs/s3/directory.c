@@ -165,9 +165,10 @@ static int make(struct gfsi_s3 *s3, const char *path, const struct gfsi_s3_attri
     rc = marked == 0
              ? gfsi_s3_tell_empty(s3, attributes, path, "/" GFSI_UFS_PLACEHOLDER, &reply, err)
              : marked;
-    if (rc >= 0 && !gfsi_ufs_lacks(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES)) {
-        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES,
-                       marked > 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
+    if (marked > 0) {
+        gfsi_ufs_learn_if_unknown(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES, GFS_UFS_ABILITY_YES);
+    } else if (rc == 0) {
+        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_MARK_DIRECTORIES, GFS_UFS_ABILITY_NO);
     }
     return rc < 0 ? rc : 0;
 }
