@@ -199,6 +199,14 @@ static const char *carrier_of(const struct gfsi_s3 *s3, const char *path)
                : "/";
 }
 
+/* The same for reading: a placeholder outranks the marker, also once the store takes markers again. */
+static const char *first_read(const struct gfsi_s3 *s3, const char *path)
+{
+    return path[0] != '\0' && __atomic_load_n(&s3->has_placeholders, __ATOMIC_RELAXED)
+               ? "/" GFSI_UFS_PLACEHOLDER
+               : carrier_of(s3, path);
+}
+
 static int look_at(struct gfsi_s3 *s3, const char *path, const char *end, struct gfsi_s3_now *now,
                    struct gfsi_s3_attributes *attributes, struct gfs_err *err)
 {
@@ -226,9 +234,7 @@ int gfsi_s3_marker_access(struct gfsi_s3 *s3, const char *path, const char *end,
 int gfsi_s3_read_directory_access(struct gfsi_s3 *s3, const char *path, struct gfs_ufs_access *out,
                                   struct gfs_err *err)
 {
-    const char *end = path[0] != '\0' && __atomic_load_n(&s3->has_placeholders, __ATOMIC_RELAXED)
-                          ? "/" GFSI_UFS_PLACEHOLDER
-                          : carrier_of(s3, path);
+    const char *end = first_read(s3, path);
     const int rc = gfsi_s3_marker_access(s3, path, end, out, err);
 
     /* The directory may be older than the bucket's retention. */
@@ -257,12 +263,13 @@ int gfsi_s3_set_directory_access(struct gfsi_s3 *s3, const char *path,
     }
     gfsi_s3_probe_locked_markers(s3);
 
-    const char *end = carrier_of(s3, path);
+    const char *end = first_read(s3, path);
     int rc = look_at(s3, path, end, &now, &attributes, err);
 
     /* The first placeholder of an older directory takes over from its marker. */
     if (rc == 0 && !now.exists && path[0] != '\0' && end[1] != '\0') {
         rc = look_at(s3, path, "/", &now, &attributes, err);
+        end = carrier_of(s3, path);
     }
     if (rc < 0) {
         return rc;

@@ -218,4 +218,20 @@ TEST_F(S3EmptyPrefixes, ADirectoryWithManyDeletedOnesIsRemovedInAFewRequests)
     EXPECT_EQ(2u, State().requests.size());
 }
 
+TEST_F(S3EmptyPrefixes, AModeGoesToThePlaceholderThatIsRead)
+{
+    Begin("aws", "'objects': {'e/': {}, 'd/.goosefs-new-directory': {'headers': "
+                 "{'x-amz-meta-mode': '16877'}}}");
+    Listed("d", GFS_UFS_LISTING_FIRST);
+    for (const char *path : {"d", "e"}) {
+        gfs_ufs_access access = ModeAndOwner(0700), stored{};
+
+        access.type = S_IFDIR;
+        ASSERT_EQ(0, SetAccess(path, access)) << err_.text;
+        ASSERT_EQ(0, gfs_ufs_directory_access(ufs_, path, &stored, &err_)) << err_.text;
+        EXPECT_EQ(0700u, stored.mode) << path;
+    }
+    EXPECT_EQ("d/.goosefs-new-directory= e/= ", State().Contents());
+}
+
 } // namespace
