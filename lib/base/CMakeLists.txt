@@ -6,7 +6,7 @@ set_source_files_properties(version.c PROPERTIES COMPILE_DEFINITIONS GFS_VERSION
 
 gfs_test(base_test
     SOURCES arena_test.cc buf_test.cc cfg_test.cc clock_test.cc err_test.cc fds_test.cc file_test.cc hash_test.cc hosts_test.cc kernel_test.cc list_test.cc log_test.cc
-            map_test.cc metrics_test.cc name_test.cc peer_test.cc pool_test.cc props_test.cc scheme_test.cc spin_test.cc str_test.cc terminal_test.cc text_test.cc thread_test.cc ticker_test.cc uri_test.cc
+            map_test.cc metrics_test.cc name_test.cc parallel_test.cc peer_test.cc pool_test.cc props_test.cc scheme_test.cc spin_test.cc str_test.cc terminal_test.cc text_test.cc thread_test.cc ticker_test.cc uri_test.cc
     DEPS gfs_base)
 
 gfs_fuzzer(props_fuzz DEPS gfs_base)

@@ -16,6 +16,12 @@ int gfs_in_parallel(size_t count, size_t threads,
                     int (*each)(void *arg, size_t i, struct gfs_err *err), void *arg,
                     struct gfs_err *err);
 
+/* The same for loops that nest or run side by side. Each thread besides the caller's takes one from *spare while it runs, so
+ * a loop grows when others end, and never waits for a thread. These threads have 8 MiB of stack. */
+int gfs_in_parallel_shared(size_t count, unsigned *spare,
+                           int (*each)(void *arg, size_t i, struct gfs_err *err), void *arg,
+                           struct gfs_err *err);
+
 #ifdef __cplusplus
 }
 #endif
