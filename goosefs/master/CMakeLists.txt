@@ -27,7 +27,7 @@ gfs_component(master
             web/events.c web/files.c web/forward.c web/health.c web/history.c web/overview.c web/questions.c
             web/routes.c web/series.c web/totals.c ${CMAKE_CURRENT_BINARY_DIR}/web_page.c
             writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copies.c writeback/deletes.c writeback/follow.c writeback/follow_step.c writeback/late.c
-            writeback/late_deletes.c writeback/late_dirs.c registry/lockers.c writeback/quota.c writeback/rest.c writeback/uploaded.c writeback/silent.c writeback/step_make.c writeback/step_move.c writeback/step_tree.c
+            writeback/late_deletes.c writeback/late_dirs.c registry/lockers.c writeback/quota.c writeback/rest.c writeback/uploaded.c writeback/silent.c writeback/step_fork.c origin/copy_budget.c writeback/step_make.c writeback/step_move.c writeback/step_tree.c
             writeback/steps.c writeback/uploads.c writeback/write_id.c writeback/writers.c writeback/look.c writeback/pauses.c
             writeback/contention.c writeback/old_links.c writeback/rest_clock.c
             writeback/copied.c writeback/moved.c writeback/waits.c writeback/abandoned.c writeback/decommission.c
@@ -109,7 +109,7 @@ target_link_options(master_lock_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms
                     -Wl,--wrap=gfsi_master_now_ms)
 
 gfs_test(master_lease_test
-    SOURCES inside.c registry/leases_test.cc service/leases/holdoff_test.cc service/leases/lease_service_test.cc
+    SOURCES inside.c origin/copy_budget_test.cc registry/leases_test.cc service/leases/holdoff_test.cc service/leases/lease_service_test.cc
     DEPS gfs_master gfs_master_ns gfs_ticket gfs_raft_node gfs_rpc_tls gfs_http gfs_proto_goosefs
     TIMEOUT 300)
 target_link_options(master_lease_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms

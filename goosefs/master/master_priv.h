@@ -97,9 +97,10 @@ struct gfs_master {
     struct raft_node *node;
     struct gfsi_master_transport *transport;
 
-    struct gfs_pool *pool;      /* reads the namespace */
-    struct gfs_pool *ufs_pool;  /* lists origins, waits for the journal */
-    struct gfs_pool *walk_pool; /* reads whole subtrees */
+    struct gfs_pool *pool;        /* reads the namespace */
+    struct gfs_pool *ufs_pool;    /* lists origins, waits for the journal */
+    struct gfs_pool *rename_pool; /* renames at origins, which can take hours */
+    struct gfs_pool *walk_pool;   /* reads whole subtrees */
     struct gfsi_master_origins *origins;
     struct gfsi_master_loader *loader;
     struct gfsi_master_away *away;       /* origins that do not answer */

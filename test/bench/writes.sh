@@ -100,7 +100,7 @@ bench_small() {
     leave_ours
 }
 
-# Small files per second, from the first create until a bucket with a round trip of 40 ms has all.
+# Small files per second, from the first create until a bucket with a round trip of 40 ms has all; then from the rename of their directory.
 bench_distant() {
     local round begin
     open_wire "$STORE_URL" 40
@@ -114,6 +114,13 @@ bench_distant() {
         awk "BEGIN { print $FILES / ($EPOCHREALTIME - $begin) }" >>"$STATE/mine"
     done
     figure writes distant_uploads "$(median <"$STATE/mine")" 1/s
+    for round in $(seq "$PROGRAM_ROUNDS"); do
+        begin=$EPOCHREALTIME
+        mv "$STATE/ours/distant-$round" "$STATE/ours/moved-$round"
+        settle ours
+        awk "BEGIN { print $FILES / ($EPOCHREALTIME - $begin) }"
+    done >"$STATE/mine"
+    figure writes distant_moved_objects "$(median <"$STATE/mine")" 1/s
     leave_ours
     close_wire
 }

@@ -24,6 +24,11 @@ start_on_mock() { # start_on_mock [OPTION...]
     expect "a writable data set" up_on_mock --writable "$@"
 }
 
+requests() { # requests [OPERATION]: how many the mock has had since its last order
+    curl -fs "$MOCK/_mock" | python3 -c \
+        'import json, sys; print(sum(sys.argv[1] in ("", r["operation"]) for r in json.load(sys.stdin)["requests"]))' "${1:-}"
+}
+
 has_body() { # has_body KEY BODY; None: there is no such object
     [ "$(curl -fs "$MOCK/_mock" | python3 -c \
         'import json, sys; print(json.load(sys.stdin)["objects"].get(sys.argv[1], {}).get("body"))' "$1")" = "$2" ]

@@ -10,8 +10,11 @@
 #include <gfs/base/scheme.h>
 #include <gfs/ufs/hub.h>
 
+#include "origin/copy_budget_priv.h"
+
 struct gfsi_master_origin {
     struct gfs_ufs *ufs;
+    struct gfsi_master_copy_budget budget;
     uint32_t mount_id; /* 0: of no mount, or of one that is gone */
     uint64_t options;  /* hash of what the mount had when this was opened */
     unsigned refs;     /* users; a kept handle may have none */
@@ -57,6 +60,7 @@ void gfsi_master_origins_hurry(struct gfsi_master_origins *origins, int64_t ns)
 
 static void origin_free(struct gfsi_master_origin *origin)
 {
+    gfsi_master_copy_budget_fini(&origin->budget);
     gfs_ufs_close(origin->ufs);
     free(origin);
 }
@@ -123,6 +127,7 @@ static int open_new(struct gfsi_master_origins *origins, uint32_t mount_id, cons
         return rc;
     }
 
+    gfsi_master_copy_budget_init(&origin->budget, gfs_ufs_parallel(origin->ufs));
     origin->mount_id = mount_id;
     origin->refs = 1;
     origin->next = origins->all;
@@ -226,6 +231,11 @@ int gfsi_master_origins_open(struct gfsi_master_origins *origins, const char *ur
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&origins->mutex);
 
     return open_new(origins, 0, uri, props, out, err);
+}
+
+struct gfsi_master_copy_budget *gfsi_master_origin_budget(struct gfsi_master_origin *origin)
+{
+    return &origin->budget;
 }
 
 struct gfs_ufs *gfsi_master_origin_ufs(struct gfsi_master_origin *origin)

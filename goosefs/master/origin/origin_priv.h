@@ -41,6 +41,7 @@ int gfsi_master_origin_prop(struct gfs_props *props, const char *key, const char
                             struct gfs_err *err);
 
 struct gfs_ufs *gfsi_master_origin_ufs(struct gfsi_master_origin *origin);
+struct gfsi_master_copy_budget *gfsi_master_origin_budget(struct gfsi_master_origin *origin);
 void gfsi_master_origin_put(struct gfsi_master_origins *origins, struct gfsi_master_origin *origin);
 
 /* Forgets the handle of a mount that is gone. */

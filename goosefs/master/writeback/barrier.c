@@ -62,11 +62,10 @@ int gfsi_master_step_confirm(struct gfsi_master_job *job)
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_work work;
 
-    job->done = 0;
     return gfsi_master_follow_leads(job->step->follow) &&
                    gfsi_master_view_open(job->m->ns, &view, NULL) == 0 &&
                    gfsi_master_view_work(view, job->step->work.inode_id, &work) == 0 &&
                    work.mark == job->step->work.mark
                ? 0
-               : gfs_err_set(&job->step->err, GFS_EABORTED, "changed since, or not the leader");
+               : gfs_err_set(job->err, GFS_EABORTED, "changed since, or not the leader");
 }

@@ -229,14 +229,14 @@ int gfsi_master_conflict_below(struct gfsi_master_job *job, char *path, size_t s
     }
 
     if (step->policy == GFSI_FAIL) {
-        return gfs_err_set(&step->err, GFS_EEXIST, "somebody else has %s at the origin", path);
+        return gfs_err_set(job->err, GFS_EEXIST, "somebody else has %s at the origin", path);
     }
 
     conflict_name((struct gfsi_master_str){slash + 1, strlen(slash + 1)}, ++step->conflicts, name);
     tell(job->m, step, path, found, name);
     return len + strlen(name) < size
                ? gfs_str_copy(path + len, size - len, name)
-               : gfs_err_set(&step->err, GFS_ENAMETOOLONG, "%s has no other name", path);
+               : gfs_err_set(job->err, GFS_ENAMETOOLONG, "%s has no other name", path);
 }
 
 void gfsi_master_conflict_uncopied(struct gfsi_master_job *job, const char *path, int rc)
@@ -246,13 +246,13 @@ void gfsi_master_conflict_uncopied(struct gfsi_master_job *job, const char *path
     gfs_metric_add(job->m->count.conflicts, 1);
     gfs_warn(GFSI_LOG, "an object can't be copied, and stays behind when its directory is renamed",
              "path=%s to=%s error=%s", GFS_Q(path), GFS_Q(step->work.to),
-             GFS_Q(gfs_err_text(&step->err, rc)));
+             GFS_Q(gfs_err_text(job->err, rc)));
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&step->follow->mutex);
 
     snprintf(step->follow->conflict, sizeof(step->follow->conflict),
              "%.200s keeps its old path, because the origin can't copy it: %.240s", path,
-             gfs_err_text(&step->err, rc));
+             gfs_err_text(job->err, rc));
 }
 
 bool gfsi_master_conflict_keeps(struct gfsi_master_job *job, const char *found)

@@ -13,8 +13,14 @@
 #include "writeback/moved_priv.h"
 #include "origin/origin_priv.h"
 
-#define LIST_MIN 8 /* steps of one task, if there are as many */
-#define TASKS    8 /* that a mount has in the pool at a time */
+#define LIST_MIN 8  /* steps of one task, if there are as many */
+#define SLICES   16 /* of one page of a moved directory */
+#define TASKS    8  /* that a mount has in the pool at a time */
+
+static size_t list_length(size_t objects, size_t lists_max)
+{
+    return objects / lists_max < LIST_MIN ? LIST_MIN : (objects + lists_max - 1) / lists_max;
+}
 
 /* ---- removed files -------------------------------------------------------------------------- */
 
@@ -60,7 +66,7 @@ static void run_list(void *arg)
 
     for (size_t i = 0; i < list->n; i++) {
         struct gfsi_master_step *step = list->steps[i];
-        struct gfsi_master_job job = {.m = list->m, .step = step};
+        struct gfsi_master_job job = {.m = list->m, .step = step, .err = &step->err};
 
         step->rc = gfsi_master_step_confirm(&job);
         if (step->rc != 0) {
@@ -116,7 +122,7 @@ static void submit(struct gfs_master *m, struct gfsi_master_step **steps, size_t
 
 void gfsi_master_deletes_run(struct gfs_master *m, struct gfsi_master_step **steps, size_t n)
 {
-    const size_t each = n / TASKS < LIST_MIN ? LIST_MIN : (n + TASKS - 1) / TASKS;
+    const size_t each = list_length(n, TASKS);
 
     for (size_t first = 0, end = 0; first < n; first = end) {
         while (end < n && end - first < each && steps[end]->mount_id == steps[first]->mount_id) {
@@ -134,6 +140,26 @@ static bool is_confirmed(void *arg)
     return gfsi_master_step_confirm(arg) == 0;
 }
 
+struct slices {
+    struct gfs_ufs_deletion *items;
+    size_t count;
+    size_t each;
+};
+
+/* Most stores need a HEAD for each object of a batch. */
+static int delete_slice(void *arg, struct gfsi_master_job *job, size_t i)
+{
+    const struct slices *all = arg;
+    const size_t left = all->count - i * all->each;
+    const struct gfs_ufs_deletions slice = {.items = all->items + i * all->each,
+                                            .count = left < all->each ? left : all->each,
+                                            .may_delete = is_confirmed,
+                                            .arg = job};
+
+    (void)gfs_ufs_delete_many(job->ufs, &slice, NULL);
+    return 0;
+}
+
 void gfsi_master_deletes_copied(struct gfsi_master_job *job, const char *dir, size_t root_len,
                                 const struct gfsi_master_moved *sources,
                                 const struct gfs_ufs_listing *page, bool *deleted)
@@ -142,7 +168,7 @@ void gfsi_master_deletes_copied(struct gfsi_master_job *job, const char *dir, si
     struct gfs_arena arena gfs_auto_arena = GFS_ARENA_INIT(SIZE_MAX);
     struct gfs_ufs_deletion *items = gfs_arena_alloc(&arena, n * sizeof(*items));
     size_t *rows = gfs_arena_alloc(&arena, n * sizeof(*rows));
-    struct gfs_ufs_deletions deletions = {.items = items, .may_delete = is_confirmed, .arg = job};
+    struct slices deletions = {.items = items, .each = list_length(n, SLICES)};
 
     for (size_t i = 0; items != NULL && rows != NULL && i < n; i++) {
         const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(page, i);
@@ -161,7 +187,8 @@ void gfsi_master_deletes_copied(struct gfsi_master_job *job, const char *dir, si
     }
 
     if (deletions.count > 1) {
-        (void)gfs_ufs_delete_many(job->ufs, &deletions, NULL);
+        (void)gfsi_master_step_fork(job, (deletions.count - 1) / deletions.each + 1, delete_slice,
+                                    &deletions);
     }
 
     for (size_t i = 0; i < deletions.count; i++) {

@@ -181,9 +181,10 @@ struct gfsi_master_step {
 
     /* The end. */
     int rc;
-    bool lost;                                /* what was to be moved is not there any more */
-    bool stays;                               /* what was to be deleted: readers have to see it */
-    uint64_t conflicts;                       /* within a directory that was copied ... */
+    bool unanswered;    /* a request on another thread got no answer; atomic */
+    bool lost;          /* what was to be moved is not there any more */
+    bool stays;         /* what was to be deleted: readers have to see it */
+    uint64_t conflicts; /* within a directory that was copied ... */
     uint64_t other_dirs[GFSI_OTHER_DIRS_MAX]; /* ... which are to be listed anew */
     size_t n_other_dirs;
     char version[GFS_UFS_VERSION_MAX + 1];

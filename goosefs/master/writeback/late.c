@@ -353,12 +353,13 @@ int gfsi_master_late_clear(struct gfsi_master_job *job, const char *path)
     int rc = 0;
 
     while (rc == 0 && (step = next_below(job, path, &number)) != NULL) {
-        struct gfsi_master_job one = {.m = job->m, .step = step, .ufs = job->ufs};
+        struct gfsi_master_job one = {
+            .m = job->m, .step = step, .err = &step->err, .ufs = job->ufs};
 
         rc = look(&one);
         n += rc == 1 ? 1 : 0;
         if (rc < 0 && rc != GFS_ECHANGED && gfs_err_retryable(rc)) {
-            job->step->err = step->err;
+            *job->err = step->err;
         } else {
             rc = 0; /* what can't be looked at is somebody else's */
         }

@@ -19,6 +19,7 @@
 #define DIGITS      16
 #define PAGE_HASHES 2048
 #define PAGE_SIZE   (PAGE_HASHES * DIGITS + 1)
+#define ERASES_MAX  64 /* in flight: a log of targets has a page for each directory */
 #define LOG_MAX     ((size_t)1 << 30) /* bytes in memory: 134 million objects */
 
 /* Nobody can make another object that looks the same. */
@@ -113,6 +114,14 @@ int gfsi_master_moved_load(struct gfs_master *m, uint64_t id, struct gfsi_master
     return rc != 0 ? rc : log->loaded.error;
 }
 
+struct gfsi_master_moved gfsi_master_moved_borrow(const struct gfsi_master_moved *log)
+{
+    struct gfsi_master_moved own = {.id = log->id, .loaded = log->loaded};
+
+    gfs_buf_init(&own.added, LOG_MAX);
+    return own;
+}
+
 void gfsi_master_moved_fini(struct gfsi_master_moved *log)
 {
     gfs_buf_fini(&log->loaded);
@@ -162,12 +171,20 @@ int gfsi_master_moved_store(struct gfs_master *m, struct gfsi_master_moved *log,
 
 int gfsi_master_moved_erase(struct gfs_master *m, uint64_t id, struct gfs_err *err)
 {
+    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    struct gfsi_master_flight flight = GFSI_FLIGHT_INIT;
     char key[KEY_MAX] = "";
     int rc = 0;
 
+    setting.key = key;
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
+    entry.setting = &setting;
     while (rc == 0 && (rc = next_page(m, id, key, NULL, err)) == 1) {
-        rc = gfsi_master_propose_setting(m, key, "", NULL, err);
+        rc = gfsi_master_flight_propose(m, &flight, &entry, ERASES_MAX);
     }
 
-    return rc;
+    const int landed = gfsi_master_flight_end(&flight);
+
+    return landed != 0 ? gfs_err_set(err, landed, "the journal has not erased a rename's log") : rc;
 }

@@ -33,6 +33,8 @@ uint64_t gfsi_master_moved_targets(uint64_t parent_id, const char *path);
 int gfsi_master_moved_load(struct gfs_master *m, uint64_t id, struct gfsi_master_moved *log,
                            struct gfs_err *err);
 void gfsi_master_moved_fini(struct gfsi_master_moved *log);
+/* The same log for a thread that adds and stores by itself. The caller finishes only `added`. */
+struct gfsi_master_moved gfsi_master_moved_borrow(const struct gfsi_master_moved *log);
 
 /* `path` is relative to the directory. Looks only at what was loaded. */
 bool gfsi_master_moved_has(const struct gfsi_master_moved *log, const char *path,

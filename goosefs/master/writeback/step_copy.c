@@ -14,10 +14,10 @@ int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
                           const struct gfs_ufs_stat *stat, const struct gfs_ufs_target *to,
                           bool checked, char *version)
 {
-    job->step->untouched = false;
+    __atomic_store_n(&job->step->untouched, false, __ATOMIC_RELAXED);
 
     const int rc = (checked ? gfs_ufs_copy_checked : gfs_ufs_copy_to)(
-        job->ufs, from, stat->version_exact ? stat->version : NULL, to, version, &job->step->err);
+        job->ufs, from, stat->version_exact ? stat->version : NULL, to, version, job->err);
 
     /* For a step, ABORTED means that it is outdated: it would be repeated at once, and never be reported. */
     return rc == GFS_EABORTED ? GFS_EUNAVAIL : rc;
@@ -46,7 +46,7 @@ static int read_chunk(struct gfsi_master_job *job, struct object object, uint64_
                                         .offset = at,
                                         .length = len};
 
-    return gfs_ufs_read(job->ufs, &range, buffer, NULL, &job->step->err);
+    return gfs_ufs_read(job->ufs, &range, buffer, NULL, job->err);
 }
 
 /* Whether two objects of one size are equal from `at` to `end`: 1 or 0. */

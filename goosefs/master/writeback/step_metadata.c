@@ -306,7 +306,7 @@ static int save(struct save *s)
 
 void gfsi_master_metadata_run(struct gfs_master *m, struct gfsi_master_step *step)
 {
-    struct save s = {.job = {.m = m, .step = step}};
+    struct save s = {.job = {.m = m, .step = step, .err = &step->err}};
     int rc = gfsi_master_follow_leads(step->follow) ? prepare(&s) : GFS_EABORTED;
 
     if (rc == 0) {

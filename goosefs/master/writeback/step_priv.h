@@ -2,17 +2,24 @@
 #ifndef GFSI_STEP_PRIV_H
 #define GFSI_STEP_PRIV_H
 
+#include "origin/copy_budget_priv.h"
 #include "writeback/follow_priv.h"
 
 struct gfsi_master_job {
     struct gfs_master *m;
     struct gfsi_master_step *step;
+    struct gfs_err *err; /* the step's, except in a branch of gfsi_master_step_fork */
     struct gfs_ufs *ufs;
-    char known[GFSI_VERSION_MAX + 1]; /* version of the inode; "": not known exactly */
-    char link[GFSI_PATH_MAX];         /* where a symbolic link leads */
-    unsigned done;                    /* objects, since it was last asked who leads */
-    bool uncopied;                    /* an object of the directory stays behind */
+    struct gfsi_master_copy_budget *budget; /* only within gfsi_master_step_run */
+    char known[GFSI_VERSION_MAX + 1];       /* version of the inode; "": not known exactly */
+    char link[GFSI_PATH_MAX];               /* where a symbolic link leads */
 };
+
+/* Calls `each` for 0 to count - 1 concurrently, with a copy of the job. Returns the first error, after which no call begins.
+ * The branches share job->step, and need a lock to change it. */
+int gfsi_master_step_fork(struct gfsi_master_job *job, size_t count,
+                          int (*each)(void *arg, struct gfsi_master_job *branch, size_t i),
+                          void *arg);
 
 /* ABORTED: this master may not go on with the step. */
 int gfsi_master_step_confirm(struct gfsi_master_job *job);

@@ -1,4 +1,5 @@
-/* Directories of buckets, which can neither be renamed nor deleted in one go. */
+/* Directories of buckets, which can neither be renamed nor deleted in one go. The entries of a directory are handled concurrently,
+ * each subdirectory by a walk of its own. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,28 +14,24 @@
 #include "writeback/late_priv.h"
 #include "writeback/moved_priv.h"
 
-#define CONFIRM_EACH 100
-#define CLEARS_MAX   100   /* late uploads may come while others are deleted */
-#define SKEW_MS      60000 /* between the clocks of masters and origins */
-#define RENAMED      "renamed"
-#define REFUSALS     3 /* failed attempts, 3.5 s, before an object is left behind */
-#define PROBE        ".goosefs-probe"
-#define DIRECTORY    "directory" /* in place of a size in the log of targets */
-#define SIZE_TEXT    24
+#define CLEARS_MAX 100   /* late uploads may come while others are deleted */
+#define SKEW_MS    60000 /* between the clocks of masters and origins */
+#define RENAMED    "renamed"
+#define REFUSALS   3 /* failed attempts, 3.5 s, before an object is left behind */
+#define PROBE      ".goosefs-probe"
+#define DIRECTORY  "directory" /* in place of a size in the log of targets */
+#define SIZE_TEXT  24
 
-/* Before each object of a tree. */
-static int go_on(struct gfsi_master_job *job)
-{
-    if (++job->done >= CONFIRM_EACH) {
-        return gfsi_master_step_confirm(job);
-    }
-
-    return raft_node_is_leader(job->m->node) ? 0 : GFS_EABORTED;
-}
+/* What all threads of a walk share. */
+struct results {
+    pthread_mutex_t mutex; /* also of the step's end, and of additions to the two logs */
+    bool uncopied;         /* an object stays behind */
+};
 
 /* One walk, at one of its directories. */
 struct tree {
     struct gfsi_master_job *job;
+    struct results *results;
     const char *from;
     const char *to;       /* NULL: delete */
     const char *original; /* not NULL: delete only copies of what this directory lacks */
@@ -46,6 +43,12 @@ struct tree {
     int64_t
         since_ms; /* delete, after a copy by an older master: what is older has a copy; else 0 */
     int rc;
+};
+
+struct page {
+    const struct tree *tree;
+    const struct gfs_ufs_listing *listing;
+    bool *skipped; /* for each entry */
 };
 
 static int copy_tree(const struct tree *tree);
@@ -60,39 +63,52 @@ static const char *size_text(const struct gfs_ufs_stat *stat, char out[SIZE_TEXT
     return stat->type == GFS_UFS_DIRECTORY ? DIRECTORY : out;
 }
 
-static int join(const struct tree *tree, const char *dir, const char *name, char out[GFSI_PATH_MAX])
+static int join(const struct gfsi_master_job *job, const char *dir, const char *name,
+                char out[GFSI_PATH_MAX])
 {
     return (size_t)snprintf(out, GFSI_PATH_MAX, "%s/%s", dir, name) < GFSI_PATH_MAX
                ? 0
-               : gfs_err_set(&tree->job->step->err, GFS_ENAMETOOLONG, "a path below %s is too long",
-                             dir);
+               : gfs_err_set(job->err, GFS_ENAMETOOLONG, "a path below %s is too long", dir);
+}
+
+static int skip_if_taken(void *arg, struct gfsi_master_job *job, size_t i)
+{
+    const struct page *page = arg;
+    struct gfs_ufs_stat there;
+    char to[GFSI_PATH_MAX];
+    int rc = join(job, page->tree->to, gfs_ufs_listing_at(page->listing, i)->name, to);
+
+    rc = rc != 0 ? rc : gfs_ufs_stat_path(job->ufs, to, &there, job->err);
+    page->skipped[i] = rc == 0;
+    return rc == GFS_ENOENT ? 0 : rc;
 }
 
 /* Logs the copies of a page before the first is made; not those whose name is taken. */
-static int log_targets(const struct tree *tree, const struct gfs_ufs_listing *page)
+static int log_targets(const struct tree *tree, const struct gfs_ufs_listing *listing)
 {
     struct gfsi_master_job *job = tree->job;
+    const size_t n = gfs_ufs_listing_count(listing);
+    bool *taken gfs_auto_free = calloc(n, sizeof(bool));
+    struct page page = {.tree = tree, .listing = listing, .skipped = taken};
+    struct gfsi_master_moved targets = gfsi_master_moved_borrow(tree->targets);
+    int rc = taken == NULL  ? GFS_ENOMEM
+             : tree->is_new ? 0
+                            : gfsi_master_step_fork(job, n, skip_if_taken, &page);
 
-    for (size_t i = 0; i < gfs_ufs_listing_count(page); i++) {
-        const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(page, i);
-        struct gfs_ufs_stat there;
+    for (size_t i = 0; rc == 0 && i < n; i++) {
+        const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(listing, i);
         char to[GFSI_PATH_MAX];
         char size[SIZE_TEXT];
-        int rc = join(tree, tree->to, entry->name, to);
 
-        if (rc == 0) {
-            rc = tree->is_new ? GFS_ENOENT
-                              : gfs_ufs_stat_path(job->ufs, to, &there, &job->step->err);
-        }
-
-        if (rc == GFS_ENOENT) {
-            gfsi_master_moved_add(tree->targets, to + tree->to_len, size_text(&entry->stat, size));
-        } else if (rc != 0) {
-            return rc;
+        rc = join(job, tree->to, entry->name, to);
+        if (rc == 0 && !taken[i]) {
+            gfsi_master_moved_add(&targets, to + tree->to_len, size_text(&entry->stat, size));
         }
     }
 
-    return gfsi_master_moved_store(job->m, tree->targets, &job->step->err);
+    rc = rc != 0 ? rc : gfsi_master_moved_store(job->m, &targets, job->err);
+    gfs_buf_fini(&targets.added);
+    return rc;
 }
 
 /* Whether an error may be about the one object, such as a key that the masters may not use, and not go away. */
@@ -133,7 +149,7 @@ static int make_way(struct tree *tree, const struct gfs_ufs_stat *of, const char
 {
     struct gfsi_master_job *job = tree->job;
     char size[SIZE_TEXT];
-    int rc = gfs_ufs_stat_path(job->ufs, to, there, &job->step->err);
+    int rc = gfs_ufs_stat_path(job->ufs, to, there, job->err);
 
     if (rc != 0) {
         return rc == GFS_ENOENT ? 0 : rc;
@@ -144,22 +160,27 @@ static int make_way(struct tree *tree, const struct gfs_ufs_stat *of, const char
         return rc;
     }
 
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&tree->results->mutex);
+
     gfsi_master_copied_beside(job, from);
     rc = gfsi_master_conflict_below(
         job, to, GFSI_PATH_MAX, there->type == GFS_UFS_DIRECTORY ? "a directory" : there->version);
     if (rc == 0 && of->type == GFS_UFS_FILE) {
         gfsi_master_moved_add(tree->targets, to + tree->to_len, size_text(of, size));
-        rc = gfsi_master_moved_store(job->m, tree->targets, &job->step->err);
+        rc = gfsi_master_moved_store(job->m, tree->targets, job->err);
     }
 
     return rc != 0 ? rc : job->step->policy == GFSI_OVERWRITE;
 }
 
+/* One probe at a time: they have the same name. */
 static bool takes_objects(const struct tree *tree)
 {
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&tree->results->mutex);
     char path[GFSI_PATH_MAX];
 
-    return join(tree, tree->to, PROBE, path) == 0 && gfsi_master_step_probe(tree->job, path) == 0;
+    return join(tree->job, tree->to, PROBE, path) == 0 &&
+           gfsi_master_step_probe(tree->job, path) == 0;
 }
 
 /* An object that can't be copied stays under its old name, so that the rest of the directory, and all that is written into
@@ -177,10 +198,12 @@ static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_t
         stays = is_refusal(rc);
     }
 
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&tree->results->mutex);
+
     if (stays) {
         gfsi_master_conflict_uncopied(job, from, rc);
         gfsi_master_copied_beside(job, from);
-        job->uncopied = true;
+        tree->results->uncopied = true;
         return 0;
     }
 
@@ -197,7 +220,7 @@ static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, cons
     struct tree below = *tree;
     struct gfs_ufs_stat there;
     char to[GFSI_PATH_MAX];
-    int taken = join(tree, tree->to, entry->name, to);
+    int taken = join(tree->job, tree->to, entry->name, to);
 
     taken = taken != 0 ? taken : make_way(tree, &entry->stat, from, to, &there);
     if (taken < 0) {
@@ -236,7 +259,7 @@ static int may_go(const struct tree *tree, const char *path, const struct gfs_uf
         return 1;
     }
 
-    const int rc = gfs_ufs_maker(tree->job->ufs, path, id, NULL, &tree->job->step->err);
+    const int rc = gfs_ufs_maker(tree->job->ufs, path, id, NULL, tree->job->err);
     bool kept;
 
     if (rc != 0) {
@@ -249,9 +272,15 @@ static int may_go(const struct tree *tree, const char *path, const struct gfs_uf
            (gfsi_master_late_made(tree->job, path, id, &kept) && !kept);
 }
 
+static void note_leftover(const struct tree *tree)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&tree->results->mutex);
+
+    tree->job->step->stays = true;
+}
+
 static int delete_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *path)
 {
-    struct gfsi_master_step *step = tree->job->step;
     struct tree below = *tree;
 
     below.from = path;
@@ -261,13 +290,13 @@ static int delete_entry(struct tree *tree, const struct gfs_ufs_entry *entry, co
 
     int rc = may_go(tree, path, &entry->stat);
 
-    rc = rc == 1   ? gfs_ufs_delete(tree->job->ufs, path, entry->stat.version, &step->err)
+    rc = rc == 1   ? gfs_ufs_delete(tree->job->ufs, path, entry->stat.version, tree->job->err)
          : rc == 0 ? GFS_ECHANGED
                    : rc;
     if (rc == GFS_ECHANGED) {
         gfs_info(GFSI_LOG, "an object in a moved directory has no copy, and stays there", "path=%s",
                  GFS_Q(path));
-        step->stays = true;
+        note_leftover(tree);
         return 0;
     }
 
@@ -293,7 +322,7 @@ static int prune_entry(struct tree *tree, const struct gfs_ufs_entry *entry, con
     struct gfs_ufs_stat stat;
     char original[GFSI_PATH_MAX];
     char size[SIZE_TEXT];
-    int rc = join(tree, tree->original, entry->name, original);
+    int rc = join(tree->job, tree->original, entry->name, original);
 
     below.from = path;
     below.original = original;
@@ -303,14 +332,13 @@ static int prune_entry(struct tree *tree, const struct gfs_ufs_entry *entry, con
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
-    rc = has_deleted(job, original) ? gfs_ufs_stat_path(job->ufs, original, &stat, &job->step->err)
-                                    : 0;
+    rc = has_deleted(job, original) ? gfs_ufs_stat_path(job->ufs, original, &stat, job->err) : 0;
     if (rc != GFS_ENOENT && rc != GFS_ENOTDIR) {
         return rc;
     }
 
-    rc = directory ? gfs_ufs_remove_directory(job->ufs, path, &job->step->err)
-                   : gfs_ufs_delete(job->ufs, path, entry->stat.version, &job->step->err);
+    rc = directory ? gfs_ufs_remove_directory(job->ufs, path, job->err)
+                   : gfs_ufs_delete(job->ufs, path, entry->stat.version, job->err);
     return rc == GFS_ENOENT || rc == GFS_ENOTEMPTY || rc == GFS_ECHANGED ? 0 : rc;
 }
 
@@ -319,9 +347,9 @@ static int prune_entry(struct tree *tree, const struct gfs_ufs_entry *entry, con
 static int on_entry(struct tree *tree, const struct gfs_ufs_entry *entry)
 {
     char from[GFSI_PATH_MAX];
-    int rc = go_on(tree->job);
+    int rc = gfsi_master_step_confirm(tree->job);
 
-    rc = rc != 0 ? rc : join(tree, tree->from, entry->name, from);
+    rc = rc != 0 ? rc : join(tree->job, tree->from, entry->name, from);
     if (rc != 0) {
         return rc;
     }
@@ -333,6 +361,27 @@ static int on_entry(struct tree *tree, const struct gfs_ufs_entry *entry)
     return tree->to != NULL ? copy_entry(tree, entry, from) : delete_entry(tree, entry, from);
 }
 
+static int on_branch(void *arg, struct gfsi_master_job *job, size_t i)
+{
+    const struct page *page = arg;
+    const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(page->listing, i);
+    struct tree tree = *page->tree;
+    const uint64_t size =
+        tree.to != NULL && entry->stat.type == GFS_UFS_FILE ? entry->stat.size : 0;
+
+    if (page->skipped != NULL && page->skipped[i]) {
+        return 0;
+    }
+
+    tree.job = job;
+    gfsi_master_copy_budget_take(job->budget, size);
+
+    const int rc = on_entry(&tree, entry);
+
+    gfsi_master_copy_budget_give(job->budget, size);
+    return rc;
+}
+
 static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *below,
                    struct gfs_err *err)
 {
@@ -340,6 +389,7 @@ static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *be
     size_t n = gfs_ufs_listing_count(part);
     const bool deletes = tree->rc == 0 && tree->to == NULL && tree->original == NULL && n > 1;
     bool *deleted gfs_auto_free = deletes ? calloc(n, sizeof(bool)) : NULL;
+    struct page page = {.tree = tree, .listing = part, .skipped = deleted};
 
     (void)below;
     (void)err;
@@ -348,11 +398,8 @@ static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *be
                                    deleted);
     }
 
-    tree->rc = tree->rc == 0 && tree->to != NULL ? log_targets(tree, part) : tree->rc;
-    for (size_t i = 0; i < n && tree->rc == 0; i++) {
-        tree->rc = deleted != NULL && deleted[i] ? 0 : on_entry(tree, gfs_ufs_listing_at(part, i));
-    }
-
+    tree->rc = tree->rc == 0 && tree->to != NULL && n > 0 ? log_targets(tree, part) : tree->rc;
+    tree->rc = tree->rc == 0 ? gfsi_master_step_fork(tree->job, n, on_branch, &page) : tree->rc;
     return tree->rc;
 }
 
@@ -362,7 +409,7 @@ static int for_each(const struct tree *tree)
     const struct gfs_ufs_pages pages = {
         .page = on_page, .arg = &now, .kind = GFS_UFS_LISTING_EXACT};
     struct gfs_ufs_listing *last = NULL;
-    int rc = gfs_ufs_list_pages(now.job->ufs, now.from, &pages, &last, &now.job->step->err);
+    int rc = gfs_ufs_list_pages(now.job->ufs, now.from, &pages, &last, now.job->err);
 
     rc = rc != 0 ? rc : on_page(&now, last, "", NULL);
     gfs_ufs_listing_free(last);
@@ -371,7 +418,7 @@ static int for_each(const struct tree *tree)
 
 static int copy_tree(const struct tree *tree)
 {
-    struct gfs_err *err = &tree->job->step->err;
+    struct gfs_err *err = tree->job->err;
     struct gfs_ufs_access access;
     int rc = gfs_ufs_directory_access(tree->job->ufs, tree->from, &access, err);
 
@@ -392,13 +439,16 @@ static int delete_tree(const struct tree *tree)
 
     rc = rc != 0 && rc != GFS_ENOENT ? rc : gfsi_master_remove_directory(tree->job, tree->from);
     /* What others have put there since stays, and the rest of the tree goes all the same. */
-    tree->job->step->stays |= rc == GFS_ENOTEMPTY;
+    if (rc == GFS_ENOTEMPTY) {
+        note_leftover(tree);
+    }
+
     return rc == GFS_ENOENT || rc == GFS_ENOTEMPTY ? 0 : rc;
 }
 
 int gfsi_master_remove_directory(struct gfsi_master_job *job, const char *path)
 {
-    struct gfs_err *err = &job->step->err;
+    struct gfs_err *err = job->err;
     int rc = gfs_ufs_remove_directory(job->ufs, path, err);
 
     for (int i = 0; rc == GFS_ENOTEMPTY && i < CLEARS_MAX; i++) {
@@ -424,14 +474,16 @@ static int clear(struct gfsi_master_job *job, uint64_t parent_id, const char *pa
         return gfsi_master_remove_directory(job, path);
     }
 
-    struct gfs_err *err = &job->step->err;
+    struct gfs_err *err = job->err;
     struct gfsi_master_moved sources;
     struct gfsi_master_moved targets;
     char *end = NULL;
     const int64_t since_ms = strtoll(how, &end, 10);
     const uint64_t log = strtoull(end, NULL, 10);
     const uint64_t given_up = *how == '\0' ? gfsi_master_moved_targets(parent_id, path) : 0;
+    struct results results = {.mutex = PTHREAD_MUTEX_INITIALIZER};
     const struct tree tree = {.job = job,
+                              .results = &results,
                               .from = path,
                               .from_len = strlen(path),
                               .sources = &sources,
@@ -460,7 +512,7 @@ static int clear_below(struct gfsi_master_job *job, const char *dir)
     while (rc == 1) {
         struct gfsi_master_view *view gfsi_master_auto_view = NULL;
 
-        rc = gfsi_master_view_open(job->m->ns, &view, &job->step->err);
+        rc = gfsi_master_view_open(job->m->ns, &view, job->err);
         rc = rc != 0 ? rc : gfsi_master_view_next_left(view, &at, &left);
         gfsi_master_view_close(view); /* the journal waits for views */
         view = NULL;
@@ -477,6 +529,7 @@ static int clear_below(struct gfsi_master_job *job, const char *dir)
 static int prune_former_attempt(const struct tree *copy)
 {
     const struct tree tree = {.job = copy->job,
+                              .results = copy->results,
                               .from = copy->to,
                               .original = copy->from,
                               .from_len = copy->to_len,
@@ -487,7 +540,7 @@ static int prune_former_attempt(const struct tree *copy)
         return 0;
     }
 
-    int rc = gfs_ufs_stat_path(tree.job->ufs, copy->from, &source, &tree.job->step->err);
+    int rc = gfs_ufs_stat_path(tree.job->ufs, copy->from, &source, tree.job->err);
 
     rc = rc != 0 ? rc : for_each(&tree);
     return rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 0 : rc;
@@ -507,7 +560,9 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
         return taken;
     }
 
+    struct results results = {.mutex = PTHREAD_MUTEX_INITIALIZER};
     const struct tree tree = {.job = job,
+                              .results = &results,
                               .from = step->work.from,
                               .to = step->work.to,
                               .from_len = strlen(step->work.from),
@@ -530,7 +585,7 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
 
     /* An older master deletes all that is older than the time. */
     snprintf(step->version, sizeof(step->version), "%" PRId64 " %" PRIu64,
-             job->uncopied ? 1 : since_ms, log);
+             results.uncopied ? 1 : since_ms, log);
     return rc;
 }
 

@@ -203,7 +203,8 @@ static void run_alone(void *arg)
     const uint64_t unanswered = gfs_ufs_unanswered();
 
     gfsi_master_step_run(step->follow->m, step);
-    if (step->work.kind == GFSI_WORK_DELETE && gfs_ufs_unanswered() != unanswered) {
+    if (step->work.kind == GFSI_WORK_DELETE &&
+        (step->unanswered || gfs_ufs_unanswered() != unanswered)) {
         gfsi_master_late_delete_note(step);
     }
 
@@ -214,8 +215,10 @@ static void run_alone(void *arg)
 
 void gfsi_master_steps_run_alone(struct gfsi_master_step *step)
 {
-    const int rc = gfs_pool_submit(step->follow->m->ufs_pool, GFSI_POOL_SHARE(step->mount_id),
-                                   run_alone, step);
+    const struct gfs_master *m = step->follow->m;
+    const bool may_take_long = step->work.kind == GFSI_WORK_COPY || step->work.tree;
+    const int rc = gfs_pool_submit(may_take_long ? m->rename_pool : m->ufs_pool,
+                                   GFSI_POOL_SHARE(step->mount_id), run_alone, step);
 
     if (rc != 0) {
         step->rc = rc == GFS_EBUSY ? GFS_EABORTED : rc;

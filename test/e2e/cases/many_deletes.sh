@@ -3,11 +3,6 @@
 # shellcheck source=test/e2e/mock_bucket.sh
 . test/e2e/mock_bucket.sh
 
-requests() { # requests [OPERATION]: how many the mock has had since its last order
-    curl -fs "$MOCK/_mock" | python3 -c \
-        'import json, sys; print(sum(sys.argv[1] in ("", r["operation"]) for r in json.load(sys.stdin)["requests"]))' "${1:-}"
-}
-
 objects=$(printf '"d/%s": {"body": "x"}, ' $(seq 200) theirs)$(printf '"r/%s": {"body": "x"}, ' $(seq 20))
 mock "{\"objects\": {$objects \"denied/a\": {}}}"
 # The masters are not to notice the changes at the origin by themselves.
