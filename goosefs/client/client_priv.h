@@ -119,7 +119,8 @@ struct gfs_client {
     bool refresh_wanted;
 
     TAILQ_HEAD(, gfs_writer) writers; /* files that are open for writing */
-    bool short_of_workers;            /* they have fewer than are configured, and the log says so */
+    size_t n_writers;
+    bool short_of_workers; /* they have fewer than are configured, and the log says so */
     struct gfs_ticker *reporter, *filler; /* writer_keep.c */
     char *fill_buf;                       /* the filler's own */
 

@@ -12,7 +12,8 @@
 
 #define STEP_NS       (5 * GFS_NS_PER_S) /* one writer does not keep the others waiting for longer */
 #define LOCK_MS       100
-#define CALLERS_TRIES 100                   /* half a millisecond each */
+#define CALLERS_TRIES 100 /* half a millisecond each */
+#define POLLERS_MAX   16  /* writers that ask the masters for a worker which the list lacks */
 #define PING_NS       (200 * GFS_NS_PER_MS) /* until a worker that was away answers */
 #define LISTED_NS     (1 * GFS_NS_PER_S)    /* until the list has a worker that was named */
 #define SILENT_NS     (1 * GFS_NS_PER_S)    /* after that it is not asked */
@@ -209,6 +210,14 @@ void gfsi_writer_look_for_former(struct gfs_writer *w)
     }
 }
 
+/* Each question may cost a journal entry. So many writers wait until the list of workers, which lags by seconds, has a spare one. */
+static bool may_poll(struct gfs_client *client, size_t copies)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
+    return client->n_writers <= POLLERS_MAX || client->workers == NULL ||
+           client->workers->n_placed > copies;
+}
+
 /* Asks the masters for workers, if some are missing. */
 static bool find_more(struct gfs_writer *w)
 {
@@ -216,9 +225,11 @@ static bool find_more(struct gfs_writer *w)
     struct gfs_err err = GFS_ERR_INIT;
     pthread_mutex_lock(&w->mutex);
     const bool due = w->n_copies < w->wanted && now >= w->ask_again && w->lost == 0;
+    const bool has_just_failed = w->ask_again == 0;
+    const size_t copies = w->n_copies;
     w->ask_again = due ? now + GFSI_ASK_AGAIN_NS : w->ask_again;
     pthread_mutex_unlock(&w->mutex);
-    if (!due) {
+    if (!due || (!has_just_failed && !may_poll(w->client, copies))) {
         return false;
     }
     gfsi_writer_look_for_former(w);

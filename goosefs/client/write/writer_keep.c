@@ -137,6 +137,7 @@ int gfsi_writers_add(struct gfs_writer *w, struct gfs_err *err)
         return rc;
     }
     TAILQ_INSERT_TAIL(&client->writers, w, link);
+    client->n_writers++;
     w->listed = true;
     return 0;
 }
@@ -146,6 +147,7 @@ void gfsi_writers_remove(struct gfs_writer *w)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->client->mutex);
     if (w->listed) {
         TAILQ_REMOVE(&w->client->writers, w, link);
+        w->client->n_writers--;
         w->listed = false;
     }
 }
