@@ -69,6 +69,66 @@ def copy_with_xattr(file):
         assert os.listxattr(writer.fileno()) == ["user.a"]
 
 
+def commit_directory(file):
+    staging = file.with_name("staging")
+    staging.mkdir()
+    (staging / "part").write_text(file.name)
+    staging.rename(file.with_suffix(".done"))
+
+
+def a_moved_directory_has_its_new_path_limit():
+    """The delegation has the former path, below which the name would fit."""
+    top = FIRST / "limit"
+    deep = Path(*["d" * 250] * 15)
+    (top / "short" / deep).mkdir(parents=True)
+    bottom = os.open(top / "short" / deep, os.O_RDONLY)
+    (top / "short").rename(top / ("l" * 250))
+    try:
+        os.mkdir("n" * 250, dir_fd=bottom)
+        sys.exit("a path beyond the limit was accepted")
+    except OSError as error:
+        assert error.errno == errno.ENAMETOOLONG, error
+    os.close(bottom)
+    shutil.rmtree(top)
+
+
+def late_closes_begin_a_delegation():
+    for attempt in range(ATTEMPTS):
+        top = FIRST / f"shards-{attempt}"
+        (top / "a").mkdir(parents=True)
+        files = [(top / str(n)).open("w") for n in range(FILES)]
+        # A change in a moved directory ends the delegation, without a hold-off.
+        (top / "a").rename(top / "b")
+        (top / "b/c").mkdir()
+        before = calls("WriteProgress")
+        for file in files:
+            file.write("text")
+            file.close()
+        count = calls("WriteProgress") - before
+        assert all((SECOND / top.name / str(n)).read_text() == "text" for n in range(FILES))
+        if 0 < count < FILES // 2:
+            return
+    sys.exit(f"{count} calls of WriteProgress for {FILES} closes")
+
+
+def many_writers_do_not_poll_for_a_second_worker():
+    """The list of workers is refreshed every 5 s; a writer would ask every 2 s."""
+    for attempt in range(ATTEMPTS):
+        top = FIRST / f"open-{attempt}"
+        top.mkdir()
+        files = [(top / str(n)).open("wb", buffering=0) for n in range(FILES)]
+        before, lists = calls("WriteProgress"), calls("ListWorkers")
+        while calls("ListWorkers") < lists + 2:
+            for file in files:
+                file.write(b"x")
+        count = calls("WriteProgress") - before
+        for file in files:
+            file.close()
+        if count < FILES:
+            return
+    sys.exit(f"{count} calls of WriteProgress for {FILES} open files")
+
+
 def pending_changes_show_in_an_open():
     path = FIRST / "pending"
     path.mkdir()
@@ -130,6 +190,10 @@ expect_few("OpenWrite", append_to_log)
 expect_few("GetXattr", has_no_xattrs)
 expect_few("GetXattr", read_and_list)
 expect_few("SetAttributes", copy_with_xattr)
+expect_few("Delegate", commit_directory)
+a_moved_directory_has_its_new_path_limit()
+late_closes_begin_a_delegation()
+many_writers_do_not_poll_for_a_second_worker()
 pending_changes_show_in_an_open()
 removal_asks_for_whole_subtrees()
 xattrs_show_at_once()

@@ -56,8 +56,33 @@ bool gfsi_delegation_add(struct gfsi_delegation *d, uint64_t dir, char *path, ui
     d->n_dirs += place->id == 0;
     d->n_unleased += (size_t)(created != 0) - (size_t)(place->created != 0);
     free(place->path);
-    *place = (struct gfsi_delegated_dir){.id = dir, .path = path, .created = created};
+    *place = (struct gfsi_delegated_dir){
+        .id = dir, .path = path, .moved = place->moved, .created = created};
     return true;
+}
+
+static bool is_within(const char *path, const char *parent, const char *name)
+{
+    const size_t at = strlen(parent);
+    const size_t end = at + 1 + strlen(name);
+
+    return gfs_str_has_prefix(path, parent) && path[at] == '/' &&
+           gfs_str_has_prefix(path + at + 1, name) && (path[end] == '\0' || path[end] == '/');
+}
+
+void gfsi_delegation_note_move(struct gfsi_delegation *d, uint64_t parent, const char *name)
+{
+    const struct gfsi_delegated_dir *above = gfsi_delegation_find(d, parent);
+
+    d->n_moves++;
+    if (above == NULL || above->moved) {
+        gfsi_delegation_recall(d);
+        return;
+    }
+
+    for (size_t i = 0; i < GFSI_DELEGATION_PLACES; i++) {
+        d->dirs[i].moved |= d->dirs[i].id != 0 && is_within(d->dirs[i].path, above->path, name);
+    }
 }
 
 /* ---- asking for a directory ----------------------------------------------------------------- */
@@ -227,6 +252,7 @@ bool gfsi_delegation_acquire(struct gfsi_delegation *d, uint64_t dir, bool remov
     const bool flushes = gfsi_delegation_may_have(d, dir);
     const uint64_t stamp = gfsi_names_stamp(lease->names);
     const uint32_t era = lease->era;
+    const uint64_t n_moves = d->n_moves;
     request.session = lease->session;
     request.delegation = d->grant.id;
     if (asks && removes && d->grant.id != 0 && ++d->n_emptied >= EMPTIED_MIN) {
@@ -256,6 +282,9 @@ bool gfsi_delegation_acquire(struct gfsi_delegation *d, uint64_t dir, bool remov
     }
 
     pthread_mutex_lock(&lease->mutex);
+    if (has && n_moves != d->n_moves) { /* the answer may have former paths */
+        gfsi_delegation_recall(d);
+    }
     has = has && take_directory(d, response, response->directory, asked, stamp);
     for (size_t i = 0; has && i < response->n_more; i++) {
         take_directory(d, response, response->more[i], asked, stamp);

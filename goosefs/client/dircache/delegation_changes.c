@@ -16,6 +16,8 @@
 
 #include "goosefs_journal.pb-c.h"
 
+#define CLOSES_MIN 8 /* in a row in one directory, before more are expected */
+
 typedef Goosefs__V1__FileInfo info_t;
 
 /* One change, while the lease's mutex is held. */
@@ -68,7 +70,12 @@ static bool is_too_large_to_list(struct change *c, uint64_t id)
 
 static bool holds(struct change *c, uint64_t dir)
 {
-    if (c->d->state == GFSI_DELEGATION_HELD && gfsi_delegation_has(c->d, dir) &&
+    const struct gfsi_delegated_dir *held = gfsi_delegation_find(c->d, dir);
+
+    if (held != NULL && held->moved) {
+        gfsi_delegation_recall(c->d);
+    }
+    if (c->d->state == GFSI_DELEGATION_HELD && held != NULL &&
         (gfsi_names_is_complete(c->names, c->now, dir) || is_too_large_to_list(c, dir))) {
         return true;
     }
@@ -448,6 +455,14 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
     return true;
 }
 
+/* A delegation costs more than one close. It pays when a program closes many files that it has kept open. */
+static bool closes_many(struct gfsi_delegation *d, uint64_t dir)
+{
+    d->n_closing = d->closing_dir == dir ? d->n_closing + 1 : 1;
+    d->closing_dir = dir;
+    return d->n_closing >= CLOSES_MIN;
+}
+
 /* The names cache has the attributes of an open file only while this client writes it. */
 static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressRequest *q)
 {
@@ -456,7 +471,7 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
 
     if (info == NULL || !info->open || info->node != q->node || !holds(c, info->parent_id) ||
         !gfs_change_log_is_date(q->mtime_ms, q->mtime_ns)) {
-        c->lacks = q->closes ? 0 : c->lacks; /* no further report follows a close */
+        c->lacks = q->closes && !closes_many(c->d, c->lacks) ? 0 : c->lacks;
         return false;
     }
 
@@ -498,6 +513,7 @@ static bool make(struct change *c, enum gfs_client_method method, const void *re
     case GFS_CLIENT_METHOD_rename: return rename_file(c, request);
     case GFS_CLIENT_METHOD_set_attributes: return set_attributes(c, request);
     case GFS_CLIENT_METHOD_write_progress: return write_progress(c, request);
+    case GFS_CLIENT_METHOD_open_write: c->d->n_closing = 0; return false;
     default: return false;
     }
 }

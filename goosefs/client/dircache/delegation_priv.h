@@ -29,6 +29,7 @@
 struct gfsi_delegated_dir {
     uint64_t id; /* 0: the place is free */
     char *path;
+    bool moved;       /* since `path` was known, so a change in it ends the delegation */
     uint64_t created; /* the log's length after its record; 0: a lease on it has been asked for */
 };
 
@@ -62,6 +63,9 @@ struct gfsi_delegation {
     struct gfsi_delegation_grant grant;
     uint32_t n_created;
     uint32_t n_emptied;              /* directories that were asked for to remove a name */
+    uint64_t n_moves;                /* renames of directories, ever */
+    uint64_t closing_dir;            /* of the last close that lacked a delegation */
+    unsigned n_closing;              /* such closes there, since a file was last opened */
     struct gfsi_delegated_dir *dirs; /* GFSI_DELEGATION_PLACES, by open addressing */
     size_t n_dirs;
     size_t n_unleased; /* of them with `created` */
@@ -100,6 +104,8 @@ void gfsi_delegation_free(struct gfsi_delegation *d); /* NULL is fine */
 
 /* With the lease's mutex. */
 void gfsi_delegation_recall(struct gfsi_delegation *d); /* ends it in the background */
+/* The masters have moved or replaced what may be a directory of this name. */
+void gfsi_delegation_note_move(struct gfsi_delegation *d, uint64_t parent, const char *name);
 struct gfsi_delegated_dir *gfsi_delegation_find(const struct gfsi_delegation *d, uint64_t dir);
 /* Takes `path`. False: there is no room, and the path is freed. */
 bool gfsi_delegation_add(struct gfsi_delegation *d, uint64_t dir, char *path, uint64_t created);

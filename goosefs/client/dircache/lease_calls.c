@@ -378,7 +378,8 @@ static void take_result(struct gfsi_lease *lease, enum gfs_client_method method,
     /* The delegation has the paths of its directories. The answer to an exchange tells of one of the two only. */
     if (method == GFS_CLIENT_METHOD_rename &&
         (rename->exchange || info == NULL || info->directory)) {
-        gfsi_delegation_recall(lease->delegation);
+        gfsi_delegation_note_move(lease->delegation, rename->parent_id, rename->name);
+        gfsi_delegation_note_move(lease->delegation, rename->to_parent_id, rename->to_name);
     }
     if (info != NULL && info->parent_id != 0 && info->name[0] != '\0') {
         gfsi_names_result(names, change, info->parent_id, info->name, info, said->index);
