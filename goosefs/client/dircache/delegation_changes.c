@@ -507,13 +507,16 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
 
 static bool make(struct change *c, enum gfs_client_method method, const void *request)
 {
+    if (method == GFS_CLIENT_METHOD_create || method == GFS_CLIENT_METHOD_open_write) {
+        c->d->n_closing = 0;
+    }
+
     switch (method) {
     case GFS_CLIENT_METHOD_create: return create(c, request);
     case GFS_CLIENT_METHOD_remove: return remove_name(c, request);
     case GFS_CLIENT_METHOD_rename: return rename_file(c, request);
     case GFS_CLIENT_METHOD_set_attributes: return set_attributes(c, request);
     case GFS_CLIENT_METHOD_write_progress: return write_progress(c, request);
-    case GFS_CLIENT_METHOD_open_write: c->d->n_closing = 0; return false;
     default: return false;
     }
 }

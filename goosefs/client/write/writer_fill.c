@@ -210,26 +210,52 @@ void gfsi_writer_look_for_former(struct gfs_writer *w)
     }
 }
 
-/* Each question may cost a journal entry. So many writers wait until the list of workers, which lags by seconds, has a spare one. */
-static bool may_poll(struct gfs_client *client, size_t copies)
+bool gfsi_writer_has_spare_worker(struct gfs_writer *w)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
-    return client->n_writers <= POLLERS_MAX || client->workers == NULL ||
-           client->workers->n_placed > copies;
+    uint64_t holders[GFSI_COPIES_MAX];
+
+    pthread_mutex_lock(&w->mutex);
+    const size_t n = w->n_copies;
+    for (size_t i = 0; i < n; i++) {
+        holders[i] = w->copies[i].worker;
+    }
+    pthread_mutex_unlock(&w->mutex);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->client->mutex);
+    const struct gfsi_client_workers *workers = w->client->workers;
+    for (size_t i = 0; workers != NULL && i < workers->n_placed; i++) {
+        size_t k = 0;
+        while (k < n && holders[k] != workers->ids[i]) {
+            k++;
+        }
+        if (k == n) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Each question may cost a journal entry. So many writers wait for the list of workers, although it lags by seconds. */
+static bool may_poll(struct gfs_writer *w)
+{
+    pthread_mutex_lock(&w->client->mutex);
+    const bool few = w->client->n_writers <= POLLERS_MAX;
+    pthread_mutex_unlock(&w->client->mutex);
+    return few || gfsi_writer_has_spare_worker(w);
 }
 
 /* Asks the masters for workers, if some are missing. */
 static bool find_more(struct gfs_writer *w)
 {
     const int64_t now = gfs_clock_mono();
+    const bool polls = may_poll(w);
     struct gfs_err err = GFS_ERR_INIT;
     pthread_mutex_lock(&w->mutex);
-    const bool due = w->n_copies < w->wanted && now >= w->ask_again && w->lost == 0;
-    const bool has_just_failed = w->ask_again == 0;
-    const size_t copies = w->n_copies;
+    const bool due = w->n_copies < w->wanted && w->lost == 0 &&
+                     (w->ask_again == 0 || (polls && now >= w->ask_again));
     w->ask_again = due ? now + GFSI_ASK_AGAIN_NS : w->ask_again;
     pthread_mutex_unlock(&w->mutex);
-    if (!due || (!has_just_failed && !may_poll(w->client, copies))) {
+    if (!due) {
         return false;
     }
     gfsi_writer_look_for_former(w);

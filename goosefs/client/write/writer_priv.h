@@ -136,7 +136,7 @@ struct gfs_writer {
     bool late;            /* a sync has left it to the reporter to tell them the date */
     uint64_t holders;     /* the sum of the ids of the workers that they know to have all bytes */
     int64_t told;         /* when they heard of it last, monotonic ns */
-    int64_t ask_again;    /* for another worker, not before */
+    int64_t ask_again;    /* for another worker, not before; 0: at once */
     atomic_int lost;      /* why it can't be written any more; 0: it can */
 
     unsigned refs; /* under the client's mutex, as: */
@@ -202,6 +202,8 @@ bool gfsi_writer_begin_elsewhere(struct gfs_writer *w, int64_t deadline);
 
 /* writer_fill.c: finds out which of those that have failed answer again. */
 void gfsi_writer_look_for_former(struct gfs_writer *w);
+/* Without a lock: whether the list of workers has one that takes files, and has no copy of this one. */
+bool gfsi_writer_has_spare_worker(struct gfs_writer *w);
 /* Without a lock. Completes the copies that there are, so that the journal can go on naming them. */
 void gfsi_writer_catch_up(struct gfs_writer *w);
 /* Without a lock, with a buffer of GFSI_COPY_STEP bytes. */

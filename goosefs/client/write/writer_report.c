@@ -279,16 +279,11 @@ static bool may_tell_later(struct gfs_writer *w)
 static bool wants_another_worker(struct gfs_writer *w, bool reports)
 {
     pthread_mutex_lock(&w->mutex);
-    const size_t copies = w->n_copies;
-    const bool wants = copies < w->wanted && w->synced != w->changes;
+    const bool wants = w->n_copies < w->wanted && w->synced != w->changes;
     const bool due = reports && w->reported != w->changes;
     w->synced = w->changes;
     pthread_mutex_unlock(&w->mutex);
-    if (!wants || due) {
-        return wants;
-    }
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->client->mutex);
-    return w->client->workers != NULL && w->client->workers->n_placed > copies;
+    return wants && (due || gfsi_writer_has_spare_worker(w));
 }
 
 /* The end of a sync: 1 if the date is reported later. */

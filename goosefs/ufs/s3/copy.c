@@ -7,11 +7,14 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
-#include <gfs/ufs/bulk.h>
 
 #include "content_type.h"
 #include "s3/parts.h"
 #include "s3/write.h"
+
+/* Bytes that are copied with one request. Stores take up to 5 GiB, but a failure repeats all of it. */
+#define PART          (UINT64_C(1) << 30)
+#define PARTS_AT_ONCE 8
 
 struct copy {
     struct gfsi_s3 *s3;
@@ -238,8 +241,7 @@ static int copy_later_part(void *arg, size_t i, struct gfs_err *err)
 static int send_parts(struct copy *c, const char *upload, bool relay, struct gfs_err *err)
 {
     uint64_t size = c->source.size;
-    uint64_t each = size / GFSI_S3_PARTS_MAX < GFS_UFS_COPY_PART ? GFS_UFS_COPY_PART
-                                                                 : size / GFSI_S3_PARTS_MAX + 1;
+    uint64_t each = size / GFSI_S3_PARTS_MAX < PART ? PART : size / GFSI_S3_PARTS_MAX + 1;
     size_t count = size > 0 ? (size_t)((size + each - 1) / each) : 1;
     struct gfs_ufs_part *parts gfs_auto_free = calloc(count, sizeof(*parts));
     int rc = parts != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
@@ -254,8 +256,7 @@ static int send_parts(struct copy *c, const char *upload, bool relay, struct gfs
         if (i == 1 && !relay) {
             struct later_parts later = {.copy = c, .upload = upload, .parts = parts};
 
-            (void)gfs_in_parallel(count - 1, GFS_UFS_COPY_PARTS_AT_ONCE, copy_later_part, &later,
-                                  NULL);
+            (void)gfs_in_parallel(count - 1, PARTS_AT_ONCE, copy_later_part, &later, NULL);
         }
         if (parts[i].tag[0] == '\0') {
             rc = (relay ? relay_part : copy_part)(c, upload, i * each, &parts[i], err);
@@ -304,7 +305,7 @@ static void learn(const struct copy *c, enum gfsi_ufs_ability ability, bool can)
 static int copy_any_way(struct copy *c, struct gfs_err *err)
 {
     const struct gfsi_ufs_abilities *abilities = &c->s3->abilities;
-    bool large = c->source.size > GFS_UFS_COPY_PART;
+    bool large = c->source.size > PART;
     bool by_parts = large && !gfsi_ufs_lacks(abilities, GFSI_CAN_COPY_PARTS);
     bool whole = !gfsi_ufs_lacks(abilities, GFSI_CAN_COPY);
     int rc = 0;

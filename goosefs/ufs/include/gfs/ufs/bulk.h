@@ -8,10 +8,6 @@
 extern "C" {
 #endif
 
-/* Bytes that an S3 store copies with one request. Stores take up to 5 GiB, but a failure repeats all of it. */
-#define GFS_UFS_COPY_PART          (UINT64_C(1) << 30)
-#define GFS_UFS_COPY_PARTS_AT_ONCE 8
-
 struct gfs_ufs_deletion {
     const char *path;
     const char *version; /* that the object must have */
