@@ -86,32 +86,41 @@ bool gfsi_ufs_lacks(const struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ab
     return gfsi_ufs_ability(abilities, ability) == GFS_UFS_ABILITY_NO;
 }
 
-bool gfsi_ufs_learn_if_unknown(struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
-                               enum gfs_ufs_ability_state state)
+static void log_change(const struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
+                       enum gfs_ufs_ability_state state)
 {
-    uint8_t unknown = GFS_UFS_ABILITY_UNKNOWN;
-
-    return __atomic_compare_exchange_n(&abilities->states[ability], &unknown, (uint8_t)state, false,
-                                       __ATOMIC_RELAXED, __ATOMIC_RELAXED);
-}
-
-bool gfsi_ufs_learn(struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
-                    enum gfs_ufs_ability_state state)
-{
-    uint8_t *at = &abilities->states[ability];
-
-    if (state == GFS_UFS_ABILITY_ACCEPTED) {
-        return gfsi_ufs_learn_if_unknown(abilities, ability, state);
-    }
-    if (gfsi_ufs_ability(abilities, ability) == state ||
-        __atomic_exchange_n(at, (uint8_t)state, __ATOMIC_RELAXED) == state) {
-        return false;
-    }
     if (state == GFS_UFS_ABILITY_NO) {
         gfs_info("ufs", "the origin lacks an ability", "origin=%s ability=%s instead=%s",
                  GFS_Q(abilities->origin), GFS_Q(table[ability].name),
                  GFS_Q(table[ability].otherwise));
     }
+}
+
+bool gfsi_ufs_learn_if_unknown(struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
+                               enum gfs_ufs_ability_state state)
+{
+    uint8_t unknown = GFS_UFS_ABILITY_UNKNOWN;
+
+    if (!__atomic_compare_exchange_n(&abilities->states[ability], &unknown, (uint8_t)state, false,
+                                     __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
+        return false;
+    }
+    log_change(abilities, ability, state);
+    return true;
+}
+
+bool gfsi_ufs_learn(struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
+                    enum gfs_ufs_ability_state state)
+{
+    if (state == GFS_UFS_ABILITY_ACCEPTED) {
+        return gfsi_ufs_learn_if_unknown(abilities, ability, state);
+    }
+    if (gfsi_ufs_ability(abilities, ability) == state ||
+        __atomic_exchange_n(&abilities->states[ability], (uint8_t)state, __ATOMIC_RELAXED) ==
+            state) {
+        return false;
+    }
+    log_change(abilities, ability, state);
     return true;
 }
 

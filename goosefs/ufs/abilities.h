@@ -63,7 +63,7 @@ bool gfsi_ufs_lacks(const struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ab
 bool gfsi_ufs_learn(struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
                     enum gfs_ufs_ability_state state);
 
-/* The same for a success that must not overrule a refusal. */
+/* The same for an answer that must not overrule an earlier one. */
 bool gfsi_ufs_learn_if_unknown(struct gfsi_ufs_abilities *abilities, enum gfsi_ufs_ability ability,
                                enum gfs_ufs_ability_state state);
 

@@ -105,7 +105,9 @@ def late_closes_begin_a_delegation():
             file.write("text")
             file.close()
         count = calls("WriteProgress") - before
-        assert all((SECOND / top.name / str(n)).read_text() == "text" for n in range(FILES))
+        assert all(
+            (SECOND / top.name / str(n)).read_text() == "text" for n in range(FILES)
+        )
         if 0 < count < FILES // 2:
             return
     sys.exit(f"{count} calls of WriteProgress for {FILES} closes")

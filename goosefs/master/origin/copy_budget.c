@@ -1,16 +1,17 @@
 #include "origin/copy_budget_priv.h"
 
 #include <gfs/base/auto.h>
-#include <gfs/ufs/bulk.h>
 
-#define SMALL_MAX       (UINT64_C(16) << 20)
+#define DOUBLINGS_MAX   6   /* then a copy takes any budget whole */
 #define CONNECTIONS_MAX 128 /* a directory origin has no limit of its own */
 
-void gfsi_master_copy_budget_init(struct gfsi_master_copy_budget *budget, unsigned connections)
+void gfsi_master_copy_budget_init(struct gfsi_master_copy_budget *budget, unsigned connections,
+                                  uint64_t part, unsigned parts_at_once)
 {
     const unsigned n = connections < CONNECTIONS_MAX ? connections : CONNECTIONS_MAX;
 
-    *budget = (struct gfsi_master_copy_budget){.spare_threads = n * 3 / 8, .max = n / 2};
+    *budget = (struct gfsi_master_copy_budget){
+        .spare_threads = n * 3 / 8, .part = part, .parts_at_once = parts_at_once, .max = n / 2};
     pthread_mutex_init(&budget->mutex, NULL);
     pthread_cond_init(&budget->changed, NULL);
 }
@@ -21,21 +22,27 @@ void gfsi_master_copy_budget_fini(struct gfsi_master_copy_budget *budget)
     pthread_mutex_destroy(&budget->mutex);
 }
 
-static unsigned requests_for(uint64_t size)
+static unsigned requests_for(const struct gfsi_master_copy_budget *budget, uint64_t size)
 {
-    const uint64_t parts = (size - 1) / GFS_UFS_COPY_PART + 1;
+    if (budget->part == 0) {
+        return 1;
+    }
 
-    return parts < GFS_UFS_COPY_PARTS_AT_ONCE ? (unsigned)parts : GFS_UFS_COPY_PARTS_AT_ONCE;
+    const uint64_t parts = (size - 1) / budget->part + 1;
+
+    return parts < budget->parts_at_once ? (unsigned)parts : budget->parts_at_once;
 }
 
-void gfsi_master_copy_budget_take(struct gfsi_master_copy_budget *budget, uint64_t size)
+unsigned gfsi_master_copy_budget_take(struct gfsi_master_copy_budget *budget, uint64_t size,
+                                      unsigned failures)
 {
-    if (size <= SMALL_MAX) {
-        return;
+    if (size <= GFSI_QUICK_COPY_MAX) {
+        return 0;
     }
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&budget->mutex);
-    const unsigned requests = requests_for(size);
+    const unsigned requests = requests_for(budget, size)
+                              << (failures < DOUBLINGS_MAX ? failures : DOUBLINGS_MAX);
     const uint64_t turn = budget->arrived++;
 
     while (turn != budget->admitted ||
@@ -46,14 +53,15 @@ void gfsi_master_copy_budget_take(struct gfsi_master_copy_budget *budget, uint64
     budget->admitted++;
     budget->used += requests;
     pthread_cond_broadcast(&budget->changed);
+    return requests;
 }
 
-void gfsi_master_copy_budget_give(struct gfsi_master_copy_budget *budget, uint64_t size)
+void gfsi_master_copy_budget_give(struct gfsi_master_copy_budget *budget, unsigned taken)
 {
-    if (size > SMALL_MAX) {
+    if (taken > 0) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&budget->mutex);
 
-        budget->used -= requests_for(size);
+        budget->used -= taken;
         pthread_cond_broadcast(&budget->changed);
     }
 }

@@ -9,6 +9,7 @@
 #include <gfs/base/hash.h>
 #include <gfs/base/scheme.h>
 #include <gfs/ufs/hub.h>
+#include <gfs/ufs/write.h>
 
 #include "origin/copy_budget_priv.h"
 
@@ -127,7 +128,11 @@ static int open_new(struct gfsi_master_origins *origins, uint32_t mount_id, cons
         return rc;
     }
 
-    gfsi_master_copy_budget_init(&origin->budget, gfs_ufs_parallel(origin->ufs));
+    struct gfs_ufs_write_limits limits = {.copy_part = 0};
+
+    (void)gfs_ufs_write_limits_of(origin->ufs, &limits, NULL);
+    gfsi_master_copy_budget_init(&origin->budget, gfs_ufs_parallel(origin->ufs), limits.copy_part,
+                                 limits.copy_parts_at_once);
     origin->mount_id = mount_id;
     origin->refs = 1;
     origin->next = origins->all;

@@ -33,9 +33,14 @@ void gfsi_master_copied_beside(struct gfsi_master_job *job, const char *from)
     uint64_t dir;
 
     if (step->n_other_dirs == GFSI_OTHER_DIRS_MAX ||
-        find_dir(job, from + strlen(step->work.from) + 1, &dir, &name) != 0 ||
-        (step->n_other_dirs > 0 && step->other_dirs[step->n_other_dirs - 1] == dir)) {
+        find_dir(job, from + strlen(step->work.from) + 1, &dir, &name) != 0) {
         return;
+    }
+
+    for (size_t i = 0; i < step->n_other_dirs; i++) {
+        if (step->other_dirs[i] == dir) {
+            return;
+        }
     }
 
     step->other_dirs[step->n_other_dirs++] = dir;

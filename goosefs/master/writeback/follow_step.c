@@ -315,15 +315,9 @@ void gfsi_master_step_run(struct gfs_master *m, struct gfsi_master_step *step)
     clear_end(step);
     step->rc = prepare(&job, &origin);
     if (step->rc == 0) {
-        const bool copies =
-            step->work.kind == GFSI_WORK_COPY && !step->work.directory && !step->renames;
-        const uint64_t size = copies ? step->length : 0;
-
         job.ufs = gfsi_master_origin_ufs(origin);
         job.budget = gfsi_master_origin_budget(origin);
-        gfsi_master_copy_budget_take(job.budget, size);
         step->rc = carry_out(&job);
-        gfsi_master_copy_budget_give(job.budget, size);
     }
 
     gfsi_master_origin_put(m->origins, origin);

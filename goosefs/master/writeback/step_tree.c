@@ -26,6 +26,8 @@
 struct results {
     pthread_mutex_t mutex; /* also of the step's end, and of additions to the two logs */
     bool uncopied;         /* an object stays behind */
+    int rc;                /* the first failure of a copy */
+    struct gfs_err err;
 };
 
 /* One walk, at one of its directories. */
@@ -361,24 +363,39 @@ static int on_entry(struct tree *tree, const struct gfs_ufs_entry *entry)
     return tree->to != NULL ? copy_entry(tree, entry, from) : delete_entry(tree, entry, from);
 }
 
+/* The next attempt copies everything again, so a failure stops all branches. Returns the first one. */
+static int share_failure(const struct tree *tree, int rc)
+{
+    struct results *results = tree->results;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&results->mutex);
+
+    if (results->rc != 0) {
+        *tree->job->err = results->err;
+    } else if (rc != 0) {
+        results->rc = rc;
+        results->err = *tree->job->err;
+    }
+
+    return results->rc;
+}
+
 static int on_branch(void *arg, struct gfsi_master_job *job, size_t i)
 {
     const struct page *page = arg;
     const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(page->listing, i);
     struct tree tree = *page->tree;
-    const uint64_t size =
-        tree.to != NULL && entry->stat.type == GFS_UFS_FILE ? entry->stat.size : 0;
-
-    if (page->skipped != NULL && page->skipped[i]) {
-        return 0;
-    }
 
     tree.job = job;
-    gfsi_master_copy_budget_take(job->budget, size);
+    if (tree.to == NULL) {
+        return page->skipped != NULL && page->skipped[i] ? 0 : on_entry(&tree, entry);
+    }
 
-    const int rc = on_entry(&tree, entry);
+    const uint64_t size = entry->stat.type == GFS_UFS_FILE ? entry->stat.size : 0;
+    const unsigned taken = gfsi_master_copy_budget_take(job->budget, size, job->step->failures);
+    int rc = share_failure(&tree, 0);
 
-    gfsi_master_copy_budget_give(job->budget, size);
+    rc = rc != 0 ? rc : share_failure(&tree, on_entry(&tree, entry));
+    gfsi_master_copy_budget_give(job->budget, taken);
     return rc;
 }
 

@@ -216,8 +216,11 @@ static void run_alone(void *arg)
 void gfsi_master_steps_run_alone(struct gfsi_master_step *step)
 {
     const struct gfs_master *m = step->follow->m;
-    const bool may_take_long = step->work.kind == GFSI_WORK_COPY || step->work.tree;
-    const int rc = gfs_pool_submit(may_take_long ? m->rename_pool : m->ufs_pool,
+    /* A large file's copy has several requests, so the fewer threads of ufs_pool are enough. */
+    const bool renames = step->work.kind == GFSI_WORK_COPY
+                             ? step->work.directory || step->length <= GFSI_QUICK_COPY_MAX
+                             : step->work.tree;
+    const int rc = gfs_pool_submit(renames ? m->rename_pool : m->ufs_pool,
                                    GFSI_POOL_SHARE(step->mount_id), run_alone, step);
 
     if (rc != 0) {

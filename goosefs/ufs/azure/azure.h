@@ -137,6 +137,9 @@ int gfsi_azure_complete(struct gfsi_blob_mount *mount, const struct gfsi_blob_ta
 
 /* ---- copy.c ---- */
 
+#define GFSI_AZURE_COPY_BLOCK          (UINT64_C(64) << 20) /* longer sources are copied in blocks */
+#define GFSI_AZURE_COPY_BLOCKS_AT_ONCE 8
+
 /* `source` needs only its size and version. */
 int gfsi_azure_copy_blob(struct gfsi_azure *azure, const char *from,
                          const struct gfsi_blob_object *source,

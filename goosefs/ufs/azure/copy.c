@@ -9,9 +9,7 @@
 
 #include "azure/azure.h"
 
-#define BLOCK_SIZE     (UINT64_C(64) << 20) /* longer sources are copied in blocks */
-#define BLOCKS_AT_ONCE 8
-#define SLOWEST_RATE   (UINT64_C(1) << 20) /* bytes a second that the service is waited for */
+#define SLOWEST_RATE (UINT64_C(1) << 20) /* bytes a second that the service is waited for */
 
 struct copying {
     struct gfsi_azure *azure;
@@ -79,7 +77,7 @@ static int copy_in_blocks(struct copying *c, char *version_out, struct gfs_err *
     const uint64_t least = c->source->size / GFSI_AZURE_BLOCKS_MAX + 1;
     const char *md5 = gfsi_azure_property(c->source, "Content-MD5");
 
-    c->block_size = least > BLOCK_SIZE ? least : BLOCK_SIZE;
+    c->block_size = least > GFSI_AZURE_COPY_BLOCK ? least : GFSI_AZURE_COPY_BLOCK;
     gfsi_ufs_random_hex(c->upload);
 
     const size_t count = (size_t)((c->source->size + c->block_size - 1) / c->block_size);
@@ -90,7 +88,7 @@ static int copy_in_blocks(struct copying *c, char *version_out, struct gfs_err *
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
-    const int rc = gfs_in_parallel(count, BLOCKS_AT_ONCE, copy_block, c, err);
+    const int rc = gfs_in_parallel(count, GFSI_AZURE_COPY_BLOCKS_AT_ONCE, copy_block, c, err);
 
     return rc < 0 ? rc
                   : gfsi_azure_commit(c->azure, c->blob, c->upload, NULL, count, version_out, err);
@@ -104,7 +102,7 @@ int gfsi_azure_copy_blob(struct gfsi_azure *azure, const char *from,
     struct copying c = {.azure = azure, .from = from, .source = source, .blob = blob};
     struct gfsi_azure_reply reply;
 
-    if (source->size > BLOCK_SIZE) {
+    if (source->size > GFSI_AZURE_COPY_BLOCK) {
         return copy_in_blocks(&c, version_out, err);
     }
 

@@ -12,10 +12,6 @@
 #include "s3/parts.h"
 #include "s3/write.h"
 
-/* Bytes that are copied with one request. Stores take up to 5 GiB, but a failure repeats all of it. */
-#define PART          (UINT64_C(1) << 30)
-#define PARTS_AT_ONCE 8
-
 struct copy {
     struct gfsi_s3 *s3;
     const char *from;
@@ -241,7 +237,8 @@ static int copy_later_part(void *arg, size_t i, struct gfs_err *err)
 static int send_parts(struct copy *c, const char *upload, bool relay, struct gfs_err *err)
 {
     uint64_t size = c->source.size;
-    uint64_t each = size / GFSI_S3_PARTS_MAX < PART ? PART : size / GFSI_S3_PARTS_MAX + 1;
+    uint64_t each = size / GFSI_S3_PARTS_MAX < GFSI_S3_COPY_PART ? GFSI_S3_COPY_PART
+                                                                 : size / GFSI_S3_PARTS_MAX + 1;
     size_t count = size > 0 ? (size_t)((size + each - 1) / each) : 1;
     struct gfs_ufs_part *parts gfs_auto_free = calloc(count, sizeof(*parts));
     int rc = parts != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
@@ -256,7 +253,8 @@ static int send_parts(struct copy *c, const char *upload, bool relay, struct gfs
         if (i == 1 && !relay) {
             struct later_parts later = {.copy = c, .upload = upload, .parts = parts};
 
-            (void)gfs_in_parallel(count - 1, PARTS_AT_ONCE, copy_later_part, &later, NULL);
+            (void)gfs_in_parallel(count - 1, GFSI_S3_COPY_PARTS_AT_ONCE, copy_later_part, &later,
+                                  NULL);
         }
         if (parts[i].tag[0] == '\0') {
             rc = (relay ? relay_part : copy_part)(c, upload, i * each, &parts[i], err);
@@ -305,7 +303,7 @@ static void learn(const struct copy *c, enum gfsi_ufs_ability ability, bool can)
 static int copy_any_way(struct copy *c, struct gfs_err *err)
 {
     const struct gfsi_ufs_abilities *abilities = &c->s3->abilities;
-    bool large = c->source.size > PART;
+    bool large = c->source.size > GFSI_S3_COPY_PART;
     bool by_parts = large && !gfsi_ufs_lacks(abilities, GFSI_CAN_COPY_PARTS);
     bool whole = !gfsi_ufs_lacks(abilities, GFSI_CAN_COPY);
     int rc = 0;
@@ -331,9 +329,10 @@ static int copy_any_way(struct copy *c, struct gfs_err *err)
         learn(c, GFSI_CAN_COPY_PARTS, false);
     }
     /* A large object may only be too large, and a store that has copied before can copy. */
-    if (rc == 0 && (!relays || (!large && gfsi_ufs_ability(abilities, GFSI_CAN_COPY) ==
-                                              GFS_UFS_ABILITY_UNKNOWN))) {
-        learn(c, GFSI_CAN_COPY, !relays);
+    if (rc == 0 && !relays) {
+        learn(c, GFSI_CAN_COPY, true);
+    } else if (rc == 0 && !large) {
+        gfsi_ufs_learn_if_unknown(&c->s3->abilities, GFSI_CAN_COPY, GFS_UFS_ABILITY_NO);
     }
     return rc;
 }

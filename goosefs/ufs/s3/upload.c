@@ -29,6 +29,8 @@ void gfsi_s3_limits(const void *mount, struct gfs_ufs_write_limits *out)
         .parts_max = GFSI_S3_PARTS_MAX,
         .part_min = UINT64_C(5) << 20,
         .part_max = UINT64_C(5) << 30,
+        .copy_part = GFSI_S3_COPY_PART,
+        .copy_parts_at_once = GFSI_S3_COPY_PARTS_AT_ONCE,
         .path_max = above < KEY_MAX ? (uint32_t)(KEY_MAX - above) : 1,
     };
 }

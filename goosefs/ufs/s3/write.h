@@ -148,6 +148,10 @@ int gfsi_s3_upload_finish(struct gfsi_s3 *s3, const struct gfsi_s3_change *objec
 
 /* ---- copy.c ---- */
 
+/* Bytes that are copied with one request. Stores take up to 5 GiB, but a failure repeats all of it. */
+#define GFSI_S3_COPY_PART          (UINT64_C(1) << 30)
+#define GFSI_S3_COPY_PARTS_AT_ONCE 8
+
 int gfsi_s3_copy(void *mount, const char *from, const char *version,
                  const struct gfs_ufs_target *to, bool checked,
                  char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);

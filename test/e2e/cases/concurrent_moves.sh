@@ -12,7 +12,7 @@ objects() { # objects KEY...: each has the end of its key as its body
 }
 
 sorted() { printf '%s\n' "$@" | LC_ALL=C sort | xargs; }
-has_copied() { [ "$(requests CopyObject)" -ge "$1" ]; }
+has_copied() { [ "$(requests "${2:-CopyObject}")" -ge "$1" ]; }
 
 deep=$(printf 'd/%.0s' {1..480})f
 objects tree/{1..40} tree/{a..f}/{a..c}/{1..3} "tree/$deep"
@@ -24,11 +24,23 @@ mock '{"faults": [{"operation": "CopyObject", "key": "moved/c/b/2", "applied": f
 mv "$MNT/tree" "$MNT/moved"
 expect "the rename" goosefs fs persist --timeout 5m /
 expect "each object once" has_objects "$(sorted moved/{1..40} moved/{a..f}/{a..c}/{1..3} "moved/$deep")"
+expect "a failed attempt" grep -qs "is tried again.* path=moved " "$STATE"/node/mnt/log/*master*.log
 expect "its own bytes" has_body moved/c/b/2 c/b/2
 
+# An unanswered delete on any thread holds back the next write to the old place.
+mock '{"faults": [{"operation": "DeleteObject", "key": "moved/f/c/", "applied": false, "cut": "before"}]}'
+mv "$MNT/moved/f" "$MNT/f"
+expect "the second rename" goosefs fs persist --timeout 2m /
+expect "the hold" grep -qs "a delete got no answer.* path=moved/f " "$STATE"/node/mnt/log/*master*.log
+
+shards=$(printf '"shards/%s": {"zeros": 8589934592},' {1..6})
+mock "{\"objects\": {${shards%,}}}"
 objects flat/{1..8} nested/{1..8}/f single{1..10}/f unlisted/f
 expect "the new directories" goosefs fs loadMetadata -F /
-mock '{"faults": [{"operation": "CopyObject", "times": -1, "blanks": 600, "pause": 1}]}'
+mock '{"faults": [{"operation": "CopyObject", "times": -1, "blanks": 600, "pause": 1},
+                  {"operation": "UploadPartCopy", "times": -1, "blanks": 600, "pause": 1}]}'
+mv "$MNT/shards" "$MNT/shards.new"
+wait_for 60 "large copies" has_copied 4 UploadPartCopy
 mv "$MNT/flat" "$MNT/flat.new"
 wait_for 60 "the files of a directory at once" has_copied 8
 mv "$MNT/nested" "$MNT/nested.new"
@@ -42,4 +54,5 @@ mkdir "$MNT/other"
 echo -n new >"$MNT/other/file"
 wait_for 60 "a new directory beside the renames" has_body other/file new
 expect "a listing beside the renames" test -f "$MNT/unlisted/f"
+expect "four objects of eight parts in half of the connections" test "$(requests UploadPartCopy)" = 4
 expect "an end during the copies" goosefs down --volumes --discard-unsaved

@@ -99,6 +99,8 @@ struct gfs_ufs_write_limits {
         path_max; /* bytes of a directory's path with the slash behind it; 0: GFS_UFS_PATH_MAX */
     bool renames; /* in one step, as a rule; else masters copy and delete */
     bool versions_are_digests; /* two objects of one size and version have the same bytes */
+    uint64_t copy_part; /* bytes of each concurrent request of a copy; 0: one request at a time */
+    uint32_t copy_parts_at_once;
 };
 
 /* GFS_EUNSUPPORTED: the origin can't be written to. Touches no network. */

@@ -20,6 +20,11 @@ class CopyBudget : public testing::Test
         gfsi_master_copy_budget_fini(&budget_);
     }
 
+    void Begin(unsigned connections, uint64_t part = kGiB)
+    {
+        gfsi_master_copy_budget_init(&budget_, connections, part, 8);
+    }
+
     uint64_t Read(const uint64_t &field)
     {
         pthread_mutex_lock(&budget_.mutex);
@@ -32,7 +37,7 @@ class CopyBudget : public testing::Test
     std::thread Take(uint64_t size)
     {
         const uint64_t before = Read(budget_.arrived);
-        std::thread thread(gfsi_master_copy_budget_take, &budget_, size);
+        std::thread thread(gfsi_master_copy_budget_take, &budget_, size, 0);
 
         while (Read(budget_.arrived) == before) {
             std::this_thread::yield();
@@ -45,14 +50,14 @@ class CopyBudget : public testing::Test
 
 TEST_F(CopyBudget, LargeCopiesWaitInOrderAndSmallOnesPass)
 {
-    gfsi_master_copy_budget_init(&budget_, 8);
+    Begin(8);
     Take(3 * kGiB).join();
     std::thread two_parts = Take(kGiB + 1);
     std::thread one_part = Take(kGiB);
-    gfsi_master_copy_budget_take(&budget_, 1 << 20);
+    EXPECT_EQ(0u, gfsi_master_copy_budget_take(&budget_, 1 << 20, 0));
     EXPECT_EQ(1u, Read(budget_.admitted));
 
-    gfsi_master_copy_budget_give(&budget_, 3 * kGiB);
+    gfsi_master_copy_budget_give(&budget_, 3);
     two_parts.join();
     one_part.join();
     EXPECT_EQ(3u, budget_.used);
@@ -60,16 +65,21 @@ TEST_F(CopyBudget, LargeCopiesWaitInOrderAndSmallOnesPass)
 
 TEST_F(CopyBudget, OneConnectionStillCopiesAnyObject)
 {
-    gfsi_master_copy_budget_init(&budget_, 1);
+    Begin(1);
     EXPECT_EQ(0u, budget_.spare_threads);
-    Take(5000 * kGiB).join();
-    gfsi_master_copy_budget_give(&budget_, 5000 * kGiB);
-    EXPECT_EQ(0u, budget_.used);
+    EXPECT_EQ(8u, gfsi_master_copy_budget_take(&budget_, 5000 * kGiB, 0));
+}
+
+TEST_F(CopyBudget, SmallPartsAndFailedAttemptsWeighMore)
+{
+    Begin(64, kGiB / 16);
+    EXPECT_EQ(4u, gfsi_master_copy_budget_take(&budget_, kGiB / 4, 0));
+    EXPECT_EQ(16u, gfsi_master_copy_budget_take(&budget_, kGiB / 4, 2));
 }
 
 TEST_F(CopyBudget, AnOriginWithoutALimitGetsOne)
 {
-    gfsi_master_copy_budget_init(&budget_, UINT32_MAX);
+    Begin(UINT32_MAX);
     EXPECT_EQ(48u, budget_.spare_threads);
     EXPECT_EQ(64u, budget_.max);
 }
