@@ -181,8 +181,8 @@ static bool has_to_look(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t version
 
     const struct gfsi_fuse_worker *self = gfsi_fuse_worker_self();
 
-    if (self->back || !gfsi_fuse_sent_back_try(&fuse->sent_back, self->caller, node, self->since,
-                                               gfs_clock_mono())) {
+    if (self->back ||
+        !gfsi_fuse_sent_back_is_first_try(&fuse->sent_back, self->caller, self->since)) {
         gfsi_fuse_notify_drop_attributes(fuse, node);
         return false;
     }

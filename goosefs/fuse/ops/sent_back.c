@@ -23,6 +23,9 @@ static bool is(uint64_t place, uint32_t caller, int64_t now_ns)
 void gfsi_fuse_sent_back_note(struct gfsi_fuse_sent_back *t, uint32_t caller, int64_t now_ns)
 {
     __atomic_store_n(place_of(t, caller), (uint64_t)caller << 32 | ms_of(now_ns), __ATOMIC_SEQ_CST);
+    if (caller == 0) {
+        __atomic_store_n(&t->pod_ns, now_ns, __ATOMIC_SEQ_CST);
+    }
 }
 
 bool gfsi_fuse_sent_back_is(struct gfsi_fuse_sent_back *t, uint32_t caller, int64_t now_ns)
@@ -39,22 +42,15 @@ bool gfsi_fuse_sent_back_take(struct gfsi_fuse_sent_back *t, uint32_t caller, in
                                        __ATOMIC_SEQ_CST);
 }
 
-bool gfsi_fuse_sent_back_try(struct gfsi_fuse_sent_back *t, uint32_t caller, uint64_t node,
-                             int64_t began_ns, int64_t now_ns)
+static bool may_come_back(int64_t sent_ns, int64_t began_ns)
 {
-    /* Any pod's open takes the place of process 0, so the node gets a place too, under a number that no process has. */
-    const uint32_t key = UINT32_C(1) << 31 | (uint32_t)(1 + node % (GFSI_SENT_BACK_MAX - 1));
+    return sent_ns != 0 && began_ns - sent_ns < COMES_MS * GFS_NS_PER_MS;
+}
 
-    if (t->inherited_ns != 0 && began_ns - t->inherited_ns < COMES_MS * GFS_NS_PER_MS) {
-        return false;
-    }
-    if (caller != 0) {
-        return true;
-    }
-    if (gfsi_fuse_sent_back_is(t, key, began_ns) || gfsi_fuse_sent_back_is(t, key, now_ns)) {
-        return false;
-    }
-
-    gfsi_fuse_sent_back_note(t, key, now_ns);
-    return true;
+/* Any pod's open takes the place of process 0, and a second try may find another file under the name. */
+bool gfsi_fuse_sent_back_is_first_try(struct gfsi_fuse_sent_back *t, uint32_t caller,
+                                      int64_t began_ns)
+{
+    return !may_come_back(t->inherited_ns, began_ns) &&
+           (caller != 0 || !may_come_back(__atomic_load_n(&t->pod_ns, __ATOMIC_SEQ_CST), began_ns));
 }

@@ -14,6 +14,7 @@
 struct gfsi_fuse_sent_back {
     uint64_t places[GFSI_SENT_BACK_MAX]; /* atomic: the caller, and below it when, in ms; 0: none */
     int64_t inherited_ns; /* when this client followed another, whose table is lost; 0: never */
+    int64_t pod_ns;       /* atomic: when process 0 was last sent back; 0: never */
 };
 
 /* Before the caller gets the answer. */
@@ -26,7 +27,7 @@ bool gfsi_fuse_sent_back_is(struct gfsi_fuse_sent_back *t, uint32_t caller, int6
 bool gfsi_fuse_sent_back_take(struct gfsi_fuse_sent_back *t, uint32_t caller, int64_t now_ns);
 
 /* For an open that has a way without ESTALE: whether it is surely on its first try, although the two above may have forgotten it.
- * True counts as an ESTALE for the node. `began_ns`: of the request. */
-bool gfsi_fuse_sent_back_try(struct gfsi_fuse_sent_back *t, uint32_t caller, uint64_t node,
-                             int64_t began_ns, int64_t now_ns);
+ * `began_ns`: of the request. */
+bool gfsi_fuse_sent_back_is_first_try(struct gfsi_fuse_sent_back *t, uint32_t caller,
+                                      int64_t began_ns);
 #endif

@@ -42,14 +42,12 @@ TEST_F(SentBack, APodIsNotSentBackTwiceAfterAnotherPodHasTakenItsPlace)
 {
     const int64_t later = now_ + 6 * GFS_NS_PER_S;
 
-    ASSERT_TRUE(gfsi_fuse_sent_back_try(table_.get(), 0, 4096, now_, now_));
+    ASSERT_TRUE(gfsi_fuse_sent_back_is_first_try(table_.get(), 0, now_));
     gfsi_fuse_sent_back_note(table_.get(), 0, now_);
     ASSERT_TRUE(gfsi_fuse_sent_back_take(table_.get(), 0, now_));
-    EXPECT_FALSE(gfsi_fuse_sent_back_try(table_.get(), 0, 4096, now_, later))
-        << "after a long wait";
-    EXPECT_TRUE(gfsi_fuse_sent_back_try(table_.get(), 0, 4097, now_, now_)) << "another file";
-    EXPECT_TRUE(gfsi_fuse_sent_back_try(table_.get(), 7, 4096, now_, now_)) << "a known process";
-    EXPECT_TRUE(gfsi_fuse_sent_back_try(table_.get(), 0, 4096, later, later));
+    EXPECT_FALSE(gfsi_fuse_sent_back_is_first_try(table_.get(), 0, now_));
+    EXPECT_TRUE(gfsi_fuse_sent_back_is_first_try(table_.get(), 7, now_)) << "a known process";
+    EXPECT_TRUE(gfsi_fuse_sent_back_is_first_try(table_.get(), 0, later));
 }
 
 TEST_F(SentBack, ASuccessorTakesItsFirstOpensForSecondTries)
@@ -57,8 +55,8 @@ TEST_F(SentBack, ASuccessorTakesItsFirstOpensForSecondTries)
     const int64_t later = now_ + 6 * GFS_NS_PER_S;
 
     table_->inherited_ns = now_;
-    EXPECT_FALSE(gfsi_fuse_sent_back_try(table_.get(), 7, 9, now_, later));
-    EXPECT_TRUE(gfsi_fuse_sent_back_try(table_.get(), 7, 9, later, later));
+    EXPECT_FALSE(gfsi_fuse_sent_back_is_first_try(table_.get(), 7, now_));
+    EXPECT_TRUE(gfsi_fuse_sent_back_is_first_try(table_.get(), 7, later));
 }
 
 } // namespace
