@@ -2,6 +2,8 @@
 #include "dircache/delegation_priv.h"
 
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,27 +63,20 @@ bool gfsi_delegation_add(struct gfsi_delegation *d, uint64_t dir, char *path, ui
     return true;
 }
 
-static bool is_within(const char *path, const char *parent, const char *name)
-{
-    const size_t at = strlen(parent);
-    const size_t end = at + 1 + strlen(name);
-
-    return gfs_str_has_prefix(path, parent) && path[at] == '/' &&
-           gfs_str_has_prefix(path + at + 1, name) && (path[end] == '\0' || path[end] == '/');
-}
-
 void gfsi_delegation_note_move(struct gfsi_delegation *d, uint64_t parent, const char *name)
 {
     const struct gfsi_delegated_dir *above = gfsi_delegation_find(d, parent);
+    char path[PATH_MAX];
 
     d->n_moves++;
-    if (above == NULL || above->moved) {
+    if (above == NULL || above->moved ||
+        (size_t)snprintf(path, sizeof(path), "%s/%s", above->path, name) >= sizeof(path)) {
         gfsi_delegation_recall(d);
         return;
     }
 
     for (size_t i = 0; i < GFSI_DELEGATION_PLACES; i++) {
-        d->dirs[i].moved |= d->dirs[i].id != 0 && is_within(d->dirs[i].path, above->path, name);
+        d->dirs[i].moved |= d->dirs[i].id != 0 && gfs_path_is_within(d->dirs[i].path, path);
     }
 }
 
