@@ -178,14 +178,11 @@ int gfsi_master_flight_end(struct gfsi_master_flight *flight)
     return rc;
 }
 
-int gfsi_master_propose(struct gfs_master *m, const Goosefs__V1__JournalEntry *entry,
-                        int64_t *out_result, struct gfs_err *err)
+int gfsi_master_flight_finish(struct gfs_master *m, struct gfsi_master_flight *flight,
+                              struct gfs_err *err)
 {
-    struct gfsi_master_flight flight = GFSI_FLIGHT_INIT;
-    int rc;
+    const int rc = gfsi_master_flight_end(flight);
 
-    gfsi_master_flight_propose(m, &flight, entry, 1);
-    rc = gfsi_master_flight_end(&flight);
     if (rc == GFS_ENOSPC && !atomic_load(&m->full)) {
         return gfs_err_set(err, rc,
                            "the disks of too many masters are full, and no change is taken");
@@ -196,15 +193,23 @@ int gfsi_master_propose(struct gfs_master *m, const Goosefs__V1__JournalEntry *e
                            m->opts.hostname);
     }
 
-    if (rc != 0) {
-        return gfs_err_set(err, rc, "%s", gfs_err_string(rc));
-    }
+    return rc != 0 ? gfs_err_set(err, rc, "%s", gfs_err_string(rc)) : 0;
+}
 
-    if (out_result != NULL) {
+int gfsi_master_propose(struct gfs_master *m, const Goosefs__V1__JournalEntry *entry,
+                        int64_t *out_result, struct gfs_err *err)
+{
+    struct gfsi_master_flight flight = GFSI_FLIGHT_INIT;
+
+    gfsi_master_flight_propose(m, &flight, entry, 1);
+
+    const int rc = gfsi_master_flight_finish(m, &flight, err);
+
+    if (rc == 0 && out_result != NULL) {
         *out_result = flight.result;
     }
 
-    return 0;
+    return rc;
 }
 
 int gfsi_master_propose_setting(struct gfs_master *m, const char *key, const char *value,

@@ -60,6 +60,9 @@ int gfsi_master_flight_propose(struct gfs_master *m, struct gfsi_master_flight *
 int gfsi_master_flight_wait(struct gfsi_master_flight *flight);
 /* The same; none may follow. */
 int gfsi_master_flight_end(struct gfsi_master_flight *flight);
+/* The same, with the cause of a failure. */
+int gfsi_master_flight_finish(struct gfs_master *m, struct gfsi_master_flight *flight,
+                              struct gfs_err *err);
 
 /* One proposal, waiting for its end. An operation that was refused is an error, too. `out_result`
  * may be NULL. */

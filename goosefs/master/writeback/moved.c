@@ -184,7 +184,7 @@ int gfsi_master_moved_erase(struct gfs_master *m, uint64_t id, struct gfs_err *e
         rc = gfsi_master_flight_propose(m, &flight, &entry, ERASES_MAX);
     }
 
-    const int landed = gfsi_master_flight_end(&flight);
+    const int landed = gfsi_master_flight_finish(m, &flight, err);
 
-    return landed != 0 ? gfs_err_set(err, landed, "the journal has not erased a rename's log") : rc;
+    return landed != 0 ? landed : rc;
 }
