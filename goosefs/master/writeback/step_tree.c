@@ -413,6 +413,9 @@ static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *be
     if (deleted != NULL) {
         gfsi_master_deletes_copied(tree->job, tree->from, tree->from_len, tree->sources, part,
                                    deleted);
+        while (n > 0 && deleted[n - 1]) { /* usually all: then no thread is started */
+            n--;
+        }
     }
 
     tree->rc = tree->rc == 0 && tree->to != NULL && n > 0 ? log_targets(tree, part) : tree->rc;
