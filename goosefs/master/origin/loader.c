@@ -6,13 +6,15 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/map.h>
 #include <gfs/base/pool.h>
 #include <gfs/base/str.h>
 
 #include "master_priv.h"
 
-#define MAX_LOADS 4096 /* in progress or queued */
+#define MAX_LOADS    4096 /* in progress or queued */
+#define RECENT_LOADS 64
 
 struct load {
     struct gfsi_master_loader *loader;
@@ -27,10 +29,16 @@ struct load {
     struct gfs_map_node link;
 };
 
+struct recent_load {
+    uint64_t inode;
+    int64_t ended_ns; /* monotonic */
+};
+
 struct gfsi_master_loader {
     struct gfs_master *m;
     pthread_mutex_t mutex;
     struct gfs_map loads;
+    struct recent_load recent[RECENT_LOADS]; /* by inode; one that is displaced may be repeated */
     struct gfsi_master_ahead *ahead;
 };
 
@@ -182,6 +190,10 @@ static void load_task(void *arg)
 
     rc = gfsi_master_load(loader->m, inode, &parts, &err);
     pthread_mutex_lock(&loader->mutex);
+    if (rc == 0) {
+        loader->recent[inode % RECENT_LOADS] = (struct recent_load){inode, gfs_clock_mono()};
+    }
+
     reader = load->reader;
     gfs_map_remove(&loader->loads, &load->link);
     waiter = load->waiters;
@@ -248,6 +260,15 @@ static void join_load(struct load *load, uint64_t caller)
     }
 }
 
+/* Whether the waiter has just missed a load, which it would have joined. */
+static bool has_missed(const struct gfsi_master_loader *loader, uint64_t inode,
+                       const struct gfsi_master_waiter *waiter)
+{
+    const struct recent_load *recent = &loader->recent[inode % RECENT_LOADS];
+
+    return waiter->looked_ns != 0 && recent->inode == inode && recent->ended_ns > waiter->looked_ns;
+}
+
 int gfsi_master_loader_load(struct gfsi_master_loader *loader, uint64_t inode,
                             struct gfsi_master_waiter *waiter)
 {
@@ -257,6 +278,12 @@ int gfsi_master_loader_load(struct gfsi_master_loader *loader, uint64_t inode,
     int rc = 0;
 
     pthread_mutex_lock(&loader->mutex);
+    if (has_missed(loader, inode, waiter)) {
+        pthread_mutex_unlock(&loader->mutex);
+        call_done(waiter, "", 0, &none);
+        return 0;
+    }
+
     load = GFS_MAP_FIND(&loader->loads, inode, struct load, link);
     if (load != NULL && will_do(waiter, load->below)) {
         memcpy(below, load->below, sizeof(below));

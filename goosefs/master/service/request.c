@@ -149,7 +149,7 @@ static bool is_cancelled(void *arg)
     return gfs_rpc_call_cancelled(r->call) || atomic_load(&r->m->stopping);
 }
 
-static int load(struct gfsi_master_request *r, bool tree)
+static int load(struct gfsi_master_request *r, bool tree, int64_t looked_ns)
 {
     const struct gfsi_master_tree_opts opts = {
         .root = r->load,
@@ -188,6 +188,7 @@ static int load(struct gfsi_master_request *r, bool tree)
                                             .arg = r,
                                             .caller = r->caller,
                                             .reader = true,
+                                            .looked_ns = looked_ns,
                                             .mount_id = r->mount_id,
                                             .below = r->part ? r->below : NULL};
     r->part = false;
@@ -307,6 +308,7 @@ static void run_task(void *arg)
 {
     struct gfsi_master_request *r = arg;
     struct gfs_err err = GFS_ERR_INIT;
+    const int64_t looked_ns = gfs_clock_mono();
     int rc;
 
     if (gfs_rpc_call_cancelled(r->call)) {
@@ -336,7 +338,7 @@ static void run_task(void *arg)
     }
 
     if (rc == GFSI_RUN_LOAD || rc == GFSI_RUN_TREE) {
-        rc = load(r, rc == GFSI_RUN_TREE);
+        rc = load(r, rc == GFSI_RUN_TREE, looked_ns);
         if (rc == 0) {
             return; /* on_loaded has it, or had it already */
         }

@@ -3,6 +3,7 @@
 #include <gfs/base/log.h>
 
 #include "unit/goosefs/master/cluster_fixture.h"
+#include "unit/goosefs/master/origin/inside_loader.h"
 
 using namespace gfs_test;
 using Names = std::vector<std::string>;
@@ -295,6 +296,19 @@ TEST_F(FsService, many_who_ask_at_once_cause_few_listings)
     }
     EXPECT_EQ(ok, 8);
     EXPECT_EQ(Metric("goosefs_master_ufs_loads_total"), 1);
+}
+
+TEST_F(FsService, a_request_that_has_just_missed_a_listing_causes_no_other)
+{
+    ASSERT_EQ(master().Mount("/hbase", Uri()).code, 0);
+    const uint64_t dir = Id("/hbase/dir");
+    const int64_t before = gfs_clock_mono();
+    ASSERT_EQ(master().Names("/hbase/dir"), (Names{"deep", "x"}));
+
+    EXPECT_EQ(gfs_test_load(cluster.Master(1), dir, before), 0);
+    EXPECT_EQ(Metric("goosefs_master_ufs_loads_total"), 1);
+    EXPECT_EQ(gfs_test_load(cluster.Master(1), dir, gfs_clock_mono()), 0);
+    EXPECT_EQ(Metric("goosefs_master_ufs_loads_total"), 2);
 }
 
 TEST_F(FsService, loads_metadata_on_request)
