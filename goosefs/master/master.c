@@ -42,8 +42,8 @@
 #define POOL_THREADS   4
 #define POOL_QUEUE     16384
 #define UFS_THREADS    16
-#define WALK_THREADS   2 /* each keeps a processor busy; a host has one */
-#define RENAME_THREADS 48
+#define WALK_THREADS   2  /* each keeps a processor busy; a host has one */
+#define STEP_THREADS   48 /* of step_pool, and of rename_pool */
 #define UFS_QUEUE      8192
 #define RPC_CALLS      32768 /* most of them wait for a barrier or an origin */
 #define RPC_POLLERS    64    /* 256 connections each at the limit of 16,384 */
@@ -220,6 +220,17 @@ static void *expirer_main(void *arg)
     return NULL;
 }
 
+static int new_step_pool(const char *name, struct gfs_pool **out)
+{
+    const struct gfs_pool_opts opts = {.name = name,
+                                       .threads = STEP_THREADS,
+                                       .max_queue = UFS_QUEUE,
+                                       .shares = true,
+                                       .on_demand = true};
+
+    return gfs_pool_new(&opts, out);
+}
+
 static int make_parts(struct gfs_master *m, struct gfs_err *err)
 {
     const struct gfs_pool_opts reads = {
@@ -228,15 +239,11 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
         .name = "ufs", .threads = m->opts.ufs_threads, .max_queue = UFS_QUEUE, .shares = true};
     const struct gfs_pool_opts walks = {
         .name = "walk", .threads = WALK_THREADS, .max_queue = UFS_QUEUE, .shares = true};
-    const struct gfs_pool_opts renames = {.name = "rename",
-                                          .threads = RENAME_THREADS,
-                                          .max_queue = UFS_QUEUE,
-                                          .shares = true,
-                                          .on_demand = true};
     int rc = gfs_pool_new(&reads, &m->pool);
 
     rc = rc != 0 ? rc : gfs_pool_new(&ufs, &m->ufs_pool);
-    rc = rc != 0 ? rc : gfs_pool_new(&renames, &m->rename_pool);
+    rc = rc != 0 ? rc : new_step_pool("step", &m->step_pool);
+    rc = rc != 0 ? rc : new_step_pool("rename", &m->rename_pool);
     rc = rc != 0 ? rc : gfs_pool_new(&walks, &m->walk_pool);
     rc = rc != 0 ? rc : gfsi_master_walks_new(m, &m->walks);
     rc = rc != 0 ? rc : gfsi_master_origins_new(m->opts.local_roots, m->metrics, &m->origins);
@@ -437,6 +444,8 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     /* A load that ends submits its requests to `walk_pool` and `pool`, a walk others to `pool`. What a walk asks of
      * `ufs_pool` by now is refused. */
     gfs_pool_stop(m->ufs_pool);
+    gfs_pool_stop(m->step_pool); /* its tasks submit others to it */
+    gfs_pool_free(GFS_TAKE_PTR(m->step_pool));
     gfs_pool_free(GFS_TAKE_PTR(m->rename_pool));
     gfs_pool_free(m->walk_pool);
     gfs_pool_free(m->ufs_pool);

@@ -15,7 +15,7 @@
 
 #define LIST_MIN 8  /* steps of one task, if there are as many */
 #define SLICES   16 /* of one page of a moved directory */
-#define TASKS    8  /* that a mount has in the pool at a time */
+#define TASKS    8  /* among which the deletes of one turn are shared */
 
 static size_t list_length(size_t objects, size_t lists_max)
 {
@@ -108,7 +108,7 @@ static void submit(struct gfs_master *m, struct gfsi_master_step **steps, size_t
             list->steps[i] = steps[i];
         }
 
-        if (gfs_pool_submit(m->ufs_pool, GFSI_POOL_SHARE(steps[0]->mount_id), run_list, list) ==
+        if (gfs_pool_submit(m->step_pool, GFSI_POOL_SHARE(steps[0]->mount_id), run_list, list) ==
             0) {
             return;
         }

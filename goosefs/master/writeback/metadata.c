@@ -267,6 +267,7 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
 
     if (step != NULL) {
         step->metadata = *at;
+        step->length = inode.length;
         step->again =
             pause_of(f, at->inode_id)->ms != 0 || at->first_index <= f->metadata.inherited;
     }

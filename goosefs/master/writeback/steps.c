@@ -213,15 +213,26 @@ static void run_alone(void *arg)
                                      : GFSI_STEP_ENDED);
 }
 
-void gfsi_master_steps_run_alone(struct gfsi_master_step *step)
+/* Steps that may take minutes have other threads than short ones. The copy of a large file has several requests, so the few
+ * threads of ufs_pool are enough. */
+static struct gfs_pool *pool_for(const struct gfsi_master_step *step)
 {
     const struct gfs_master *m = step->follow->m;
-    /* A large file's copy has several requests, so the fewer threads of ufs_pool are enough. */
-    const bool renames = step->work.kind == GFSI_WORK_COPY
-                             ? step->work.directory || step->length <= GFSI_QUICK_COPY_MAX
-                             : step->work.tree;
-    const int rc = gfs_pool_submit(renames ? m->rename_pool : m->ufs_pool,
-                                   GFSI_POOL_SHARE(step->mount_id), run_alone, step);
+    const bool moves = step->work.kind == GFSI_WORK_COPY;
+    const bool copies = moves || step->metadata.inode_id != 0;
+
+    if (step->late.write.number != 0 ||
+        (copies && !step->work.directory && step->length > GFSI_QUICK_COPY_MAX)) {
+        return m->ufs_pool;
+    }
+
+    return moves || step->work.tree ? m->rename_pool : m->step_pool;
+}
+
+void gfsi_master_steps_run_alone(struct gfsi_master_step *step)
+{
+    const int rc =
+        gfs_pool_submit(pool_for(step), GFSI_POOL_SHARE(step->mount_id), run_alone, step);
 
     if (rc != 0) {
         step->rc = rc == GFS_EBUSY ? GFS_EABORTED : rc;
@@ -271,7 +282,7 @@ bool gfsi_master_steps_submit(struct gfsi_master_step *step)
 {
     struct gfsi_master_follow *f = step->follow;
 
-    if (gfs_pool_submit(f->m->ufs_pool, GFSI_POOL_SHARE(step->mount_id), run_beside, step) == 0) {
+    if (gfs_pool_submit(pool_for(step), GFSI_POOL_SHARE(step->mount_id), run_beside, step) == 0) {
         return true;
     }
 

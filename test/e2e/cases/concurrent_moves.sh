@@ -34,7 +34,8 @@ expect "the second rename" goosefs fs persist --timeout 2m /
 expect "the hold" grep -qs "a delete got no answer.* path=moved/f " "$STATE"/node/mnt/log/*master*.log
 
 shards=$(printf '"shards/%s": {"zeros": 8589934592},' {1..6})
-mock "{\"objects\": {${shards%,}}}"
+large=$(printf '"large%s": {"zeros": 33554432},' {1..10})
+mock "{\"objects\": {$large${shards%,}}}"
 objects flat/{1..8} nested/{1..8}/f single{1..10}/f unlisted/f
 expect "the new directories" goosefs fs loadMetadata -F /
 mock '{"faults": [{"operation": "CopyObject", "times": -1, "blanks": 600, "pause": 1},
@@ -50,9 +51,16 @@ for i in {1..10}; do
 done
 wait_for 60 "more renames" has_copied 26
 
+expect "four objects of eight parts in half of the connections" test "$(requests UploadPartCopy)" = 4
+for i in {1..10}; do
+    mv "$MNT/large$i" "$MNT/large$i.new"
+done
+wait_for 60 "the renames of large files" has_copied 34
+
 mkdir "$MNT/other"
 echo -n new >"$MNT/other/file"
 wait_for 60 "a new directory beside the renames" has_body other/file new
 expect "a listing beside the renames" test -f "$MNT/unlisted/f"
-expect "four objects of eight parts in half of the connections" test "$(requests UploadPartCopy)" = 4
+rm "$MNT/other/file"
+expect "a delete beside the renames" goosefs fs persist --timeout 1m /other
 expect "an end during the copies" goosefs down --volumes --discard-unsaved
