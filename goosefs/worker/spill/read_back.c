@@ -77,15 +77,16 @@ static int read_disk(struct gfsi_worker_written_file *file, uint64_t offset, cha
 }
 
 /* Within one segment, which may move in either direction meanwhile. */
-static int read_in_segment(struct gfsi_worker_written_file *file, uint64_t size, uint64_t offset,
-                           char *buffer, size_t len, bool for_client, struct gfs_err *err)
+static int read_in_segment(struct gfsi_worker_written_file *file, uint64_t offset, char *buffer,
+                           size_t len, bool for_client, struct gfs_err *err)
 {
     atomic_uint *readers = &file->all->spiller.readers;
 
     for (;;) {
-        const uint64_t changes = gfsi_worker_spill_log_info(file->spill).changes;
-        const struct gfsi_worker_spill_object object =
-            gfsi_worker_spill_log_find(file->spill, offset / size);
+        struct gfsi_worker_spill_log *log = file->spill; /* the file may get one meanwhile */
+        const struct gfsi_worker_spill_info info = gfsi_worker_spill_log_info(log);
+        const uint64_t segment = log != NULL ? offset / info.segment_size : 0;
+        const struct gfsi_worker_spill_object object = gfsi_worker_spill_log_find(log, segment);
         int rc = 0;
 
         if (object.number == 0) {
@@ -97,9 +98,8 @@ static int read_in_segment(struct gfsi_worker_written_file *file, uint64_t size,
             atomic_fetch_sub(readers, for_client ? 1 : 0);
         }
         if (object.number == 0
-                ? gfsi_worker_spill_log_info(file->spill).changes == changes
-                : rc == 0 || gfsi_worker_spill_log_find(file->spill, offset / size).number ==
-                                 object.number) {
+                ? gfsi_worker_spill_log_info(file->spill).changes == info.changes
+                : rc == 0 || gfsi_worker_spill_log_find(log, segment).number == object.number) {
             return rc;
         }
     }
@@ -115,7 +115,7 @@ int gfsi_worker_written_read(struct gfsi_worker_written_file *file, uint64_t off
         const uint64_t left = size - (offset + done) % size;
         const size_t n = len - done < left ? len - done : (size_t)left;
 
-        rc = read_in_segment(file, size, offset + done, buffer + done, n, true, err);
+        rc = read_in_segment(file, offset + done, buffer + done, n, true, err);
         done += n;
     }
     return rc;
@@ -137,7 +137,7 @@ int gfsi_worker_written_read_window(struct gfsi_worker_written_file *file,
         const size_t n = len - done < size - within ? len - done : (size_t)(size - within);
 
         if (!window->valid || window->offset != start) {
-            const int rc = read_in_segment(file, size, start, window->data, size, false, err);
+            const int rc = read_in_segment(file, start, window->data, size, false, err);
 
             window->valid = rc == 0;
             window->offset = start;
@@ -187,7 +187,7 @@ int gfsi_worker_written_unspill(struct gfsi_worker_written_file *file, int fd, u
 {
     const uint64_t length = atomic_load(&file->length);
 
-    file->write_at = from;
+    gfsi_worker_spill_note_write(file, from, to);
     if (file->spill == NULL) {
         return 0;
     }

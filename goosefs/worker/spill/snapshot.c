@@ -169,7 +169,8 @@ static int check_wanted(struct gfsi_worker_written *written, const struct gfs_wr
 static int begin(struct gfsi_worker_written_file *file, const struct gfs_ticket *former,
                  struct gfs_err *err)
 {
-    const uint64_t per_unit = UNIT / gfsi_worker_written_segment_size(file);
+    const uint64_t size = gfsi_worker_spill_segment_max(file->object.dir);
+    const uint64_t per_unit = UNIT / size;
     const uint64_t segments = former->length / UNIT * per_unit;
     struct snapshot *s gfs_auto_free = calloc(1, sizeof(*s));
 
@@ -181,7 +182,9 @@ static int begin(struct gfsi_worker_written_file *file, const struct gfs_ticket 
     int rc = fd < 0 ? fd : gfs_str_copy(s->path, sizeof(s->path), former->path);
 
     rc = rc < 0 ? rc : gfs_str_copy(s->version, sizeof(s->version), former->version);
-    rc = rc < 0 ? rc : gfsi_worker_written_need_log(file, fd, (uint32_t)(segments - per_unit), err);
+    rc = rc < 0
+             ? rc
+             : gfsi_worker_written_need_log(file, fd, size, (uint32_t)(segments - per_unit), err);
     if (rc < 0) {
         return rc;
     }

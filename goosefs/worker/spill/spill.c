@@ -8,7 +8,7 @@
  *   3. unless the segment has changed meanwhile, the log says durably that the object has it
  *   4. the hole is punched
  *
- * spill/read_back.c reads such segments back, and spill/cleanup.c deletes the objects. */
+ * spill/victim.c chooses the segments, spill/read_back.c reads them back, and spill/cleanup.c deletes the objects. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -20,31 +20,14 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
-#include <gfs/client/data_proto.h>
 
 #include "mounts.h"
 #include "store/written_priv.h"
 
-#define SEGMENT_MIN       (UINT64_C(1) << 20)
-#define SEGMENT_MAX       GFS_DATA_SNAPSHOT_UNIT
+#define CHUNK             (UINT64_C(1) << 20)
 #define SNAPSHOTS_AT_ONCE 8
 #define PAUSE_NS          GFS_NS_PER_S /* after an attempt that has failed */
 #define PUNCH             (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE)
-
-/* So that the segments on their way take at most a quarter of the directory. */
-uint64_t gfsi_worker_written_segment_size(const struct gfsi_worker_written_file *file)
-{
-    const uint64_t quota = file->object.dir->space.quota;
-    uint64_t size = SEGMENT_MAX;
-
-    if (file->spill != NULL) {
-        return gfsi_worker_spill_log_info(file->spill).segment_size;
-    }
-    while (size > SEGMENT_MIN && size * GFSI_SPILLS_MAX * 4 > quota) {
-        size /= 2;
-    }
-    return size;
-}
 
 int gfsi_worker_spill_use_origin(const struct gfsi_worker_spiller *s,
                                  struct gfsi_worker_spill_log *log,
@@ -75,8 +58,8 @@ static int read_uri_crc(void *out, struct gfs_ufs *ufs, struct gfs_err *err)
 }
 
 /* Under `io`: step 1. GFS_ENODATA: not now, because a predecessor is still read by descriptor. */
-static int attach_log(struct gfsi_worker_written_file *file, int fd, uint32_t in_snapshot,
-                      struct gfs_err *err)
+static int attach_log(struct gfsi_worker_written_file *file, int fd, uint64_t segment_size,
+                      uint32_t in_snapshot, struct gfs_err *err)
 {
     struct gfsi_worker_dir *dir = file->object.dir;
     const struct gfsi_worker_spiller *s = &file->all->spiller;
@@ -104,7 +87,7 @@ static int attach_log(struct gfsi_worker_written_file *file, int fd, uint32_t in
     rc = rc < 0 ? rc : gfsi_worker_dir_admit_orphans(dir, err);
     rc = rc < 0 ? rc
                 : gfsi_worker_spill_log_create(dir->folder, file->record.mount_id, uri_crc,
-                                               gfsi_worker_written_segment_size(file), &log, err);
+                                               segment_size, &log, err);
     rc =
         rc < 0 || in_snapshot == 0 ? rc : gfsi_worker_spill_log_add_snapshot(log, in_snapshot, err);
     if (rc < 0 && log != NULL) {
@@ -145,9 +128,9 @@ static int record_log(struct gfsi_worker_written_file *file, struct gfs_err *err
 }
 
 int gfsi_worker_written_need_log(struct gfsi_worker_written_file *file, int fd,
-                                 uint32_t in_snapshot, struct gfs_err *err)
+                                 uint64_t segment_size, uint32_t in_snapshot, struct gfs_err *err)
 {
-    const int rc = file->spill == NULL ? attach_log(file, fd, in_snapshot, err) : 0;
+    const int rc = file->spill == NULL ? attach_log(file, fd, segment_size, in_snapshot, err) : 0;
 
     return rc < 0 || file->record.spill_id != 0 ? rc : record_log(file, err);
 }
@@ -163,53 +146,26 @@ bool gfsi_worker_spill_job_end(struct gfsi_worker_spill_job *job)
     return !atomic_load(&job->changed) && is_open(job->file);
 }
 
-/* Under `io`. */
-static bool is_sent(const struct gfsi_worker_written_file *file, uint64_t segment)
-{
-    for (const struct gfsi_worker_spill_job *job = file->spill_jobs; job != NULL; job = job->next) {
-        if (job->segment == segment) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Under `io`: the first segment of [from, to) that takes room and can go; 0: none. */
-static uint64_t find_segment(const struct gfsi_worker_written_file *file, int fd, uint64_t from,
-                             uint64_t to)
-{
-    const uint64_t size = gfsi_worker_written_segment_size(file);
-
-    for (uint64_t segment = from; segment < to; segment++) {
-        const off_t data = lseek(fd, (off_t)(GFSI_WRITTEN_HEADER + segment * size), SEEK_DATA);
-
-        segment = data < 0 ? to : ((uint64_t)data - GFSI_WRITTEN_HEADER) / size;
-        if (segment < to && segment != file->write_at / size && !is_sent(file, segment) &&
-            gfsi_worker_spill_log_find(file->spill, segment).number == 0) {
-            return segment;
-        }
-    }
-    return 0;
-}
-
-/* Chooses the job's segment. The first one always stays: formats such as zip and HDF5 rewrite it last. GFS_ENODATA: there
- * is none. */
+/* GFS_ENODATA: the file has no segment that can go. 1: the same, and the write that waits is to try another file. */
 static int begin(struct gfsi_worker_spill_job *job, int fd, struct gfs_err *err)
 {
     struct gfsi_worker_written_file *file = job->file;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
-    const uint64_t size = gfsi_worker_written_segment_size(file);
-    const uint64_t full = atomic_load(&file->length) / size;
-    const uint64_t end = full < GFSI_SPILL_SEGMENTS_MAX ? full : GFSI_SPILL_SEGMENTS_MAX;
-    const uint64_t segment = is_open(file) ? find_segment(file, fd, 1, end) : 0;
-    int rc = segment == 0 ? GFS_ENODATA : gfsi_worker_written_need_log(file, fd, 0, err);
 
-    rc = rc < 0
-             ? rc
-             : gfsi_worker_spill_log_add(file->spill, (uint32_t)segment, &job->object.number, err);
+    if (!is_open(file)) {
+        return GFS_ENODATA;
+    }
+    if (!gfsi_worker_spill_choose_segment(job, fd)) {
+        const bool is_final = job->is_urgent && file->spill_jobs == NULL;
+
+        return is_final && !atomic_exchange(&file->lacks_victim, true) ? 1 : GFS_ENODATA;
+    }
+
+    int rc = gfsi_worker_written_need_log(file, fd, job->size, 0, err);
+
+    rc = rc < 0 ? rc
+                : gfsi_worker_spill_log_add(file->spill, job->segment, &job->object.number, err);
     if (rc == 0) {
-        job->segment = (uint32_t)segment;
-        job->size = size;
         job->changed = false;
         job->next = file->spill_jobs;
         file->spill_jobs = job;
@@ -234,12 +190,12 @@ static int read_segment(void *arg, uint64_t offset, void *buffer, size_t len, st
 
 static int checksum_segment(struct gfsi_worker_spill_job *job, struct gfs_err *err)
 {
-    char *buffer gfs_auto_free = malloc(SEGMENT_MIN);
+    char *buffer gfs_auto_free = malloc(CHUNK);
     int rc = buffer != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 
     job->object.crc = 0;
-    for (uint64_t offset = 0; rc == 0 && offset < job->size; offset += SEGMENT_MIN) {
-        const size_t len = job->size - offset < SEGMENT_MIN ? job->size - offset : SEGMENT_MIN;
+    for (uint64_t offset = 0; rc == 0 && offset < job->size; offset += CHUNK) {
+        const size_t len = job->size - offset < CHUNK ? job->size - offset : CHUNK;
 
         rc = read_segment(job, offset, buffer, len, err);
         job->object.crc = rc == 0 ? gfs_crc32c(job->object.crc, buffer, len) : 0;
@@ -288,7 +244,7 @@ static int spill_segment(struct gfsi_worker_spill_job *job, struct gfs_err *err)
     const int fd = gfsi_worker_written_fd(file, err);
     int rc = fd < 0 ? fd : begin(job, fd, err);
 
-    if (rc < 0) {
+    if (rc != 0) {
         return rc;
     }
     rc = gfsi_worker_written_flush(file, err);
@@ -333,48 +289,17 @@ void gfsi_worker_written_spoil_jobs(struct gfsi_worker_written_file *file, uint6
     }
 }
 
-/* ---- which file ----------------------------------------------------------------------------- */
-
-/* Under the store's mutex. Only a leader that sends labels says which files must not go to the origin. */
-static bool may_spill(const struct gfsi_worker_written_file *file)
-{
-    return !file->shown.ended && !atomic_load(&file->sealed) && !atomic_load(&file->failed) &&
-           file->shown.label.time_ms != 0 &&
-           (file->shown.label.flags & (GFS_LABEL_KEPT | GFS_LABEL_LOG | GFS_LABEL_ORPHAN)) == 0;
-}
-
-/* The open file that takes most room in the directory, with a pin. NULL while `uploads` run or are due,
- * and closed files take two thirds of the dirty bytes: that frees room with less traffic. A file that has spilled before does not wait for those. */
-static struct gfsi_worker_written_file *choose(struct gfsi_worker_written *written,
-                                               const struct gfsi_worker_dir *dir, bool uploads)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
-    struct gfsi_worker_written_file *largest = NULL;
-    uint64_t open = 0;
-
-    GFS_MAP_EACH (file, &written->by_id, struct gfsi_worker_written_file, in_table) {
-        const uint64_t bytes = file->object.space.bytes;
-
-        if (file->object.dir == dir && may_spill(file)) {
-            open += bytes;
-            largest = largest == NULL || bytes > largest->object.space.bytes ? file : largest;
-        }
-    }
-    if (largest == NULL ||
-        (uploads && largest->spill == NULL && open <= dir->space.bytes[GFSI_PRIORITY_DIRTY] / 3)) {
-        return NULL;
-    }
-    gfsi_worker_object_pin(&largest->object);
-    return largest;
-}
+/* ---- a write that waits for room ------------------------------------------------------------ */
 
 /* Under the spiller's mutex. */
 static void start_jobs(struct gfsi_worker_written *written, const struct gfsi_worker_dir *dir,
-                       bool uploads)
+                       int full)
 {
     struct gfsi_worker_spiller *s = &written->spiller;
     struct gfsi_worker_written_file *file =
-        gfsi_worker_written_is_short(written) ? choose(written, dir, uploads) : NULL;
+        gfsi_worker_written_is_short(written)
+            ? gfsi_worker_spill_choose_file(written, dir, full != GFS_ENOSPC)
+            : NULL;
 
     for (size_t i = 0; file != NULL && i < GFSI_SPILLS_MAX; i++) {
         struct gfsi_worker_spill_job *job = &s->jobs[i];
@@ -386,6 +311,7 @@ static void start_jobs(struct gfsi_worker_written *written, const struct gfsi_wo
         gfsi_worker_object_pin(&file->object);
         pthread_mutex_unlock(&written->store->mutex);
         job->file = file;
+        job->is_urgent = full != 0;
         if (gfs_pool_submit(s->pool, 0, run_job, job) == 0) {
             s->running++;
         } else {
@@ -404,7 +330,7 @@ int gfsi_worker_written_spill(struct gfsi_worker_written *written,
     const bool starts = s->use_origin != NULL && gfs_clock_mono() >= s->not_before;
 
     if (starts && s->running < GFSI_SPILLS_MAX) {
-        start_jobs(written, dir, full == GFS_EBUSY);
+        start_jobs(written, dir, full);
         s->err = s->running > 0 ? s->err : (struct gfs_err)GFS_ERR_INIT;
     }
     while (s->ended == ended && s->running > 0 && gfs_cond_wait(&s->changed, &s->mutex, deadline)) {

@@ -15,11 +15,13 @@
 #include "store/object.h"
 #include "store/written.h"
 
-#define GFSI_SPILLS_MAX 4 /* segments that are on their way at a time */
+#define GFSI_SPILLS_MAX        4 /* segments that are on their way at a time */
+#define GFSI_SPILL_SEGMENT_MIN (UINT64_C(1) << 20)
 
 struct gfsi_worker_spill_job {
     /* Under the spiller's mutex. */
     struct gfsi_worker_written_file *file; /* with a pin; NULL: the job does not run */
+    bool is_urgent;                        /* a write has failed for lack of room */
 
     /* Under the file's `io`. */
     struct gfsi_worker_spill_job *next; /* of the same file */
@@ -35,7 +37,7 @@ struct gfsi_worker_spiller {
     struct gfs_metric *m_bytes;
     atomic_uint readers;
     _Atomic uint64_t
-        ended; /* jobs that have freed room, or whose segment has changed; rises under the mutex */
+        ended; /* jobs that have freed room, or ask for another choice; rises under the mutex */
 
     pthread_mutex_t mutex; /* the next five */
     pthread_cond_t changed;
@@ -63,21 +65,35 @@ int gfsi_worker_spill_use_origin(const struct gfsi_worker_spiller *s,
                                  struct gfsi_worker_spill_log *log,
                                  int (*use)(void *arg, struct gfs_ufs *ufs, struct gfs_err *err),
                                  void *arg, struct gfs_err *err);
-/* Of its log, or what a log would have. */
-uint64_t gfsi_worker_written_segment_size(const struct gfsi_worker_written_file *file);
 /* Under no lock, after a change has failed with `full` for lack of room in `dir`. `ended` is the spiller's from before that
- * change. 0: try again now. GFS_EBUSY: a segment is about to go. Else `full`. */
+ * change. 0: try again now. GFS_EBUSY: a segment is about to go. Else `full`. With a `full` of 0 it makes room ahead of need. */
 int gfsi_worker_written_spill(struct gfsi_worker_written *written,
                               const struct gfsi_worker_dir *dir, int full, uint64_t ended,
                               int64_t deadline, struct gfs_err *err);
 /* Under `io`: bytes [from, to) change. */
 void gfsi_worker_written_spoil_jobs(struct gfsi_worker_written_file *file, uint64_t from,
                                     uint64_t to);
-/* Under `io`: the file has a log afterwards, which its record names durably. `in_snapshot`: of a new log. */
+/* Under `io`: the file has a log afterwards, which its record names durably. The two numbers are for a new log. */
 int gfsi_worker_written_need_log(struct gfsi_worker_written_file *file, int fd,
-                                 uint32_t in_snapshot, struct gfs_err *err);
+                                 uint64_t segment_size, uint32_t in_snapshot, struct gfs_err *err);
 /* Under `io`: takes the job off its file's list. False: the file has changed or is closed, so the job's object is of no use. */
 bool gfsi_worker_spill_job_end(struct gfsi_worker_spill_job *job);
+
+/* ---- spill/victim.c ---- */
+
+/* Of its log. Without one the minimum, which divides the size that a log may get at any moment. */
+uint64_t gfsi_worker_written_segment_size(const struct gfsi_worker_written_file *file);
+/* So that the segments on their way take at most a quarter of the directory. */
+uint64_t gfsi_worker_spill_segment_max(const struct gfsi_worker_dir *dir);
+/* Under `io`: bytes [from, to) are about to be written. */
+void gfsi_worker_spill_note_write(struct gfsi_worker_written_file *file, uint64_t from,
+                                  uint64_t to);
+/* The open file that can free most room in `dir`, with a pin; or NULL. `uploads`: some run or are due. */
+struct gfsi_worker_written_file *gfsi_worker_spill_choose_file(struct gfsi_worker_written *written,
+                                                               const struct gfsi_worker_dir *dir,
+                                                               bool uploads);
+/* Under `io`: sets the job's segment and size. False: none can go. */
+bool gfsi_worker_spill_choose_segment(struct gfsi_worker_spill_job *job, int fd);
 
 /* ---- spill/snapshot.c ---- */
 

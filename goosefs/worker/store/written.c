@@ -70,6 +70,7 @@ static void free_file(struct gfsi_worker_object *object)
     pthread_mutex_destroy(&file->io);
     free(file->path);
     free(file->upload);
+    free(file->streams);
     free(file);
 }
 

@@ -251,8 +251,7 @@ int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
 
     /* A file that has spilled leaves half of the room to others: its upload will take long. */
     if (rc == 0 && file->spill != NULL && gfsi_worker_written_is_short(file->all)) {
-        (void)gfsi_worker_written_spill(file->all, file->object.dir, GFS_EBUSY, ended, deadline,
-                                        NULL);
+        (void)gfsi_worker_written_spill(file->all, file->object.dir, 0, ended, deadline, NULL);
     }
     return rc;
 }

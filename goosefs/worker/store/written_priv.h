@@ -40,8 +40,9 @@ struct gfsi_worker_written_file {
 
     atomic_bool failed;
     atomic_bool in_doubt;
-    atomic_bool overwritten; /* a successor has changed its bytes */
-    atomic_bool sealed;      /* and the record says so */
+    atomic_bool lacks_victim; /* no segment can be spilled before its next write */
+    atomic_bool overwritten;  /* a successor has changed its bytes */
+    atomic_bool sealed;       /* and the record says so */
     /* A reference, set once; NULL: nothing was spilled. Versions with one disk file share it. */
     struct gfsi_worker_spill_log *_Atomic spill;
     _Atomic uint64_t length;
@@ -63,7 +64,7 @@ struct gfsi_worker_written_file {
     uint64_t shared;     /* bytes from the start that predecessors still serve */
     uint64_t push_from;  /* of the disk's file: written since the last push */
     uint64_t push_to;
-    uint64_t write_at; /* of the last write: its segment is not spilled */
+    struct gfsi_worker_spill_streams *streams; /* owned; NULL for a small file */
     struct gfsi_worker_spill_job *spill_jobs;
 };
 

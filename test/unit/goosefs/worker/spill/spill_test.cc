@@ -35,6 +35,13 @@ class WrittenSpill : public WrittenVersions
                !std::filesystem::exists(dir_ + "/origin/.goosefs-spill");
     }
 
+    // Of the objects that were ever begun for the only file, those that are gone: their segments came back, or changed.
+    size_t WastedObjects()
+    {
+        Reopen();
+        return std::filesystem::file_size(FilesIn("/spills/").at(0)) / 16 - 2 - Objects().size();
+    }
+
     std::string data_;
 };
 
@@ -71,6 +78,62 @@ TEST_F(WrittenSpill, a_spilled_file_leaves_room_for_others)
     ASSERT_EQ(0, WriteAll({1}, 0, data_));
     ASSERT_EQ(0, End({1}));
     EXPECT_EQ(0, WriteAll({2, GFS_LABEL_KEPT}, 0, data_.substr(0, 3 * kMiB / 2))) << err_.text;
+}
+
+TEST_F(WrittenSpill, many_files_that_grow_together_all_spill)
+{
+    constexpr uint64_t kFiles = 16;
+
+    tiers_[0].quota = 64 * kMiB; // one file alone gets segments of 4 MiB
+    Reopen();
+    for (size_t at = 0; at < 6 * kMiB; at += kMiB) {
+        for (uint64_t id = 1; id <= kFiles; id++) {
+            ASSERT_EQ(0, WriteAll({id}, at, data_.substr(id + at, kMiB))) << err_.text;
+        }
+    }
+    for (uint64_t id = 1; id <= kFiles; id++) {
+        EXPECT_TRUE(Content(id) == data_.substr(id, 6 * kMiB)) << id;
+    }
+}
+
+TEST_F(WrittenSpill, ranges_that_are_written_in_turn_spill_each_segment_once)
+{
+    constexpr size_t kRanges = 4, kRange = 4 * kMiB, kStep = kMiB / 4;
+
+    tiers_[0].quota = 10 * kMiB;
+    Reopen();
+    for (size_t done = 0; done < kRange; done += kStep) {
+        for (size_t at = done; at < kRanges * kRange; at += kRange) {
+            ASSERT_EQ(0, WriteAll({1}, at, data_.substr(at, kStep))) << err_.text;
+        }
+    }
+    EXPECT_EQ(0u, WastedObjects());
+    EXPECT_TRUE(Content(1) == data_.substr(0, kRanges * kRange));
+}
+
+TEST_F(WrittenSpill, streams_give_up_their_segments_when_nothing_else_frees_room)
+{
+    const Ticket kept = {2, GFS_LABEL_CURRENT | GFS_LABEL_KEPT};
+
+    tiers_[0].quota = 20 * kMiB;
+    Reopen();
+    ASSERT_EQ(0, WriteAll(kept, 0, data_.substr(0, 16 * kMiB)));
+    for (const size_t half : {size_t{0}, kMiB / 2}) {
+        for (size_t at = half; at < 8 * kMiB; at += kMiB) {
+            ASSERT_EQ(0, WriteAll({1}, at, data_.substr(at, kMiB / 2))) << err_.text;
+        }
+    }
+    EXPECT_TRUE(Content(1) == data_.substr(0, 8 * kMiB));
+}
+
+TEST_F(WrittenSpill, a_larger_file_with_nothing_to_spill_is_passed_over)
+{
+    tiers_[0].quota = 7 * kMiB;
+    Reopen();
+    ASSERT_EQ(0, WriteAll({1}, 0, data_.substr(0, 4 * kMiB - 1)));
+    ASSERT_EQ(0, Write({1}, 2 * kMiB - 1, "in both full segments"));
+    ASSERT_EQ(0, WriteAll({2}, 0, data_.substr(0, 6 * kMiB))) << err_.text;
+    EXPECT_TRUE(Content(2) == data_.substr(0, 6 * kMiB));
 }
 
 TEST_F(WrittenSpill, a_file_that_fits_is_not_spilled)
