@@ -15,6 +15,9 @@
 #define POLL_NS    (50 * GFS_NS_PER_MS) /* for a snapshot */
 #define AWAY_NS    (2 * GFS_NS_PER_S)   /* ... and for a worker that starts */
 
+/* A bucket copies about so many bytes for the price of one that is downloaded, spilled and uploaded. */
+#define SNAPSHOT_GAIN 8
+
 static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
                                const Goosefs__V1__WriteGrant *grant)
 {
@@ -264,21 +267,27 @@ static uint64_t take_snapshots(struct gfs_writer *w, const Goosefs__V1__FileInfo
     return n_holders > 0 ? end : 0;
 }
 
-/* With `turn`. Copies the file's bytes from where they are now. */
-static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, int64_t step_ns,
-                 struct gfs_err *err)
+/* With `turn`. Copies the file's bytes from where they are now, at least the first `keep`. */
+static int bring(struct gfs_writer *w, const Goosefs__V1__FileInfo *info, uint64_t keep,
+                 int64_t step_ns, struct gfs_err *err)
 {
     struct gfs_client_file *file = NULL;
     char *buf = malloc(GFSI_COPY_STEP);
     int rc = buf != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
     rc = rc < 0 || info->length == 0 ? rc : gfs_client_file_open(w->client, info, &file, err);
     uint64_t snapshot_end =
-        rc == 0 && w->state.length == info->length ? take_snapshots(w, info, step_ns) : 0;
+        rc == 0 && keep >= info->length / SNAPSHOT_GAIN ? take_snapshots(w, info, step_ns) : 0;
     int starts = 0;
     w->brought = snapshot_end > 0;
     for (w->anew = rc == 0 && file != NULL; w->anew;) {
         w->anew = false; /* true again, if all workers fail on the way and there are others */
         w->brings = ++starts < STARTS_MAX;
+        if (snapshot_end == 0 && keep < w->state.length) {
+            pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+            gfsi_writer_note_change(w, keep);
+            gfsi_holes_truncate(&w->holes, keep);
+        }
         rc = bring_all(w, file, buf, snapshot_end, step_ns, err);
         w->brought = false;
         snapshot_end = 0;
@@ -297,16 +306,7 @@ static int open_existing(struct gfs_writer *w, const Goosefs__V1__FileInfo *info
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     const int64_t step_ns = deadline - gfs_clock_mono();
     const bool inherited = inherit(w, grant, deadline);
-
-    /* Of a larger part, the origin may make a snapshot. */
-    if (!inherited && keep > 0 && keep < info->length / 2) {
-        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-
-        gfsi_writer_note_change(w, keep);
-        gfsi_holes_truncate(&w->holes, keep);
-    }
-
-    int rc = inherited ? 0 : bring(w, info, step_ns, err);
+    int rc = inherited ? 0 : bring(w, info, keep > 0 ? keep : UINT64_MAX, step_ns, err);
     rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_OPENS, gfs_clock_mono() + step_ns, err);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);

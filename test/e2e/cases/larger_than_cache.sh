@@ -74,3 +74,10 @@ expect "small reads through the full cache" cmp "$STATE/model" <(dd if="$STATE/m
 fetched=$(($(worker_total goosefs_worker_ufs_read_bytes_total) - before))
 say "reading 72 MiB in pieces of 64 KiB fetched $((fetched >> 20)) MiB"
 expect "no fetch of a block for each read" [ "$fetched" -le $((3 * (72 << 20))) ]
+
+before=$(worker_total goosefs_worker_written_bytes_total)
+expect "a cut that leaves more than the cache holds" truncate -s 35M "$STATE/mnt/checkpoint" "$STATE/model"
+sent=$(($(worker_total goosefs_worker_written_bytes_total) - before))
+expect "a snapshot for the cut, not $sent bytes" [ "$sent" -lt $((49 << 20)) ]
+expect "the upload of the cut" timeout 120 goosefs fs persist /
+expect "the cut in the bucket" cmp "$STATE/model" "$ORIGIN/data/hbase/checkpoint"

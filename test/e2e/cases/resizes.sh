@@ -29,6 +29,7 @@ expect "a copy of the rest alone" test "$(sent)" -lt 65536
 expect "the rest on another node" cmp "$STATE/second/little" <(head -c 1000 "$STATE/model")
 expect "zeros behind the cut" truncate -s 3000 "$STATE/first/little"
 expect "a small cut" truncate -s 20M "$STATE/first/most"
+expect "no copy of what it cuts off" test "$(sent)" -lt $((21 << 20))
 expect "write-back of the cuts" goosefs fs persist --timeout 2m /
 expect "the short file" cmp "$ORIGIN/little" <(head -c 1000 "$STATE/model" && head -c 2000 /dev/zero)
 expect "the long file" cmp "$ORIGIN/most" <(head -c 20M "$STATE/model")

@@ -46,7 +46,7 @@ int gfs_writer_open(struct gfs_client *client, const Goosefs__V1__FileInfo *info
                     const Goosefs__V1__WriteGrant *grant, enum gfs_writer_from from,
                     int64_t deadline, struct gfs_writer **out, struct gfs_err *err);
 
-/* The same for a caller that is about to truncate the file to `keep` bytes. If most of a copy would be cut off, the writer begins
+/* The same for a caller that is about to truncate the file to `keep` bytes. If the client has to copy the file, the writer begins
  * with that length instead. */
 int gfs_writer_open_cut(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
                         const Goosefs__V1__WriteGrant *grant, enum gfs_writer_from from,
