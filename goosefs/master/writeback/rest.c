@@ -15,6 +15,8 @@
 #define HOLD_MS       500                    /* that a writer waits at most */
 #define OPEN_MS       (INT64_C(3600) * 1000) /* that the row of an open file lasts without a change */
 #define WAYS          4                      /* rows that a key may have */
+#define COPY_RATE     (10 << 20) /* bytes a second that the copies of an overdue file may cost */
+#define COPY_MAX_S    1800
 
 /* ---- since when files have unsaved changes; under the mutex --------------------------------- */
 
@@ -23,13 +25,19 @@ static int64_t overdue_ms(const struct gfsi_master_follow *f)
     return f->m->opts.rest_ms != 0 ? OVERDUE_RESTS * (int64_t)f->m->opts.rest_ms : OVERDUE_MS;
 }
 
+static bool is_overdue(const struct gfsi_master_follow *f, const struct gfsi_master_dirty *row,
+                       int64_t now_ms)
+{
+    return now_ms - row->since_ms >= overdue_ms(f) && now_ms - row->since_ms >= row->copy_ms;
+}
+
 /* A file that was left alone for longer than this has had its turn. */
 static bool is_current(const struct gfsi_master_follow *f, const struct gfsi_master_dirty *row,
                        int64_t now_ms)
 {
     const int64_t lasts_ms = 2 * (int64_t)f->m->opts.rest_ms + (row->open ? OPEN_MS : SLACK_MS);
 
-    return row->key != 0 && now_ms - row->changed_ms <= lasts_ms;
+    return row->key != 0 && now_ms - row->changed_ms <= lasts_ms + row->copy_ms;
 }
 
 void gfsi_master_rest_keys(const struct gfsi_master_follow *f,
@@ -96,9 +104,9 @@ bool gfsi_master_rest_note(struct gfsi_master_follow *f, const struct gfsi_maste
         return false;
     }
 
-    const bool overdue = now_ms - row->since_ms >= overdue_ms(f);
+    const bool overdue = is_overdue(f, row, now_ms);
 
-    return now_ms - note(f, keys[1], now_ms, now_ms)->since_ms >= overdue_ms(f) || overdue;
+    return is_overdue(f, note(f, keys[1], now_ms, now_ms), now_ms) || overdue;
 }
 
 void gfsi_master_rest_begun(struct gfsi_master_follow *f, struct gfsi_master_step *step,
@@ -113,11 +121,9 @@ void gfsi_master_rest_begun(struct gfsi_master_follow *f, struct gfsi_master_ste
 
         if (row != NULL) {
             step->dirty_ms = row->since_ms < step->dirty_ms ? row->since_ms : step->dirty_ms;
-            step->needs_copy |= row->needs_copy && now_ms - row->since_ms >= overdue_ms(f);
-            *row = (struct gfsi_master_dirty){.key = row->key,
-                                              .since_ms = now_ms,
-                                              .changed_ms = now_ms,
-                                              .needs_copy = row->needs_copy};
+            step->needs_copy |= row->copy_ms != 0 && is_overdue(f, row, now_ms);
+            *row = (struct gfsi_master_dirty){
+                .key = row->key, .since_ms = now_ms, .changed_ms = now_ms};
         }
     }
 }
@@ -125,10 +131,14 @@ void gfsi_master_rest_begun(struct gfsi_master_follow *f, struct gfsi_master_ste
 void gfsi_master_rest_given_up(struct gfsi_master_follow *f, const struct gfsi_master_step *step)
 {
     const int64_t now_ms = gfsi_master_now_ms();
+    const uint64_t copy_s = step->length / COPY_RATE;
 
     for (size_t i = 0; step->dirty_ms != 0 && i < GFSI_DIRTY_KEYS; i++) {
-        note(f, step->dirty_keys[i], step->dirty_ms, now_ms)->needs_copy |=
-            !step->stopped && now_ms - step->dirty_ms >= overdue_ms(f);
+        struct gfsi_master_dirty *row = note(f, step->dirty_keys[i], step->dirty_ms, now_ms);
+
+        if (!step->stopped && now_ms - step->dirty_ms >= overdue_ms(f)) {
+            row->copy_ms = 1 + 1000 * (int32_t)(copy_s < COPY_MAX_S ? copy_s : COPY_MAX_S);
+        }
     }
 }
 
@@ -169,7 +179,7 @@ bool gfsi_master_follow_holds(struct gfsi_master_follow *f, struct gfsi_master_v
 
     struct gfsi_master_dirty *row = find(f, keys[0], now_ms);
 
-    if (row == NULL || row->first_version != 0 || now_ms - row->since_ms < overdue_ms(f) ||
+    if (row == NULL || row->first_version != 0 || !is_overdue(f, row, now_ms) ||
         (step != NULL && step->state != GFSI_STEP_CHOSEN && step->state != GFSI_STEP_PAUSES)) {
         return false;
     }
@@ -206,7 +216,7 @@ bool gfsi_master_follow_needs_copy(struct gfsi_master_follow *f,
     const struct gfsi_master_dirty *row = find(f, keys[0], now_ms);
 
     return (step != NULL && step->needs_copy) ||
-           (row != NULL && row->needs_copy && now_ms - row->since_ms >= overdue_ms(f));
+           (row != NULL && row->copy_ms != 0 && is_overdue(f, row, now_ms));
 }
 
 /* ---- the rest ------------------------------------------------------------------------------- */

@@ -86,7 +86,8 @@ struct gfsi_master_dirty {
     int64_t held_ms;        /* when a writer began to wait for the upload; 0: never */
     uint64_t first_version; /* that is still open, and no other one was closed before; else 0 */
     bool open;
-    bool needs_copy; /* a write in place has ended an overdue upload */
+    int32_t
+        copy_ms; /* not 0: a write in place has ended an overdue upload, and a copy is due at this age */
 };
 
 #define GFSI_METADATA_PAUSES 1024

@@ -107,6 +107,13 @@ class Overdue : public Follow
         EXPECT_EQ(reply.code, 0) << reply.text;
         return reply.code == 0 && reply.As<Goosefs__V1__PersistResponse>()->uploaded;
     }
+    bool Inherits()
+    {
+        CountTasks(0, true);
+        const Reply opened = edit.OpenWrite(Node("/m/x"), 7);
+        EXPECT_EQ(opened.code, 0) << opened.text;
+        return opened.code == 0 && opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs > 0;
+    }
     void Create(const std::string &name)
     {
         const Reply made = edit.Create(dir, name, 7);
@@ -211,21 +218,15 @@ TEST_F(Overdue, persist_waits_for_the_replacement_of_a_file)
 TEST_F(Overdue, the_next_version_is_a_copy_after_a_write_in_place_has_ended_the_upload)
 {
     const std::string large(1 << 20, 'x');
-    const auto inherits = [&] {
-        CountTasks(0, true);
-        const Reply opened = edit.OpenWrite(Node("/m/x"), 7);
-        EXPECT_EQ(opened.code, 0) << opened.text;
-        return opened.code == 0 && opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs > 0;
-    };
 
     Beat(1);
     WriteFile(dir, "x", large);
     ASSERT_TRUE(Eventually([&] { return !Tasks(1).empty(); }));
     id = Node("/m/x");
     Jump(20 * rest_ms);
-    EXPECT_TRUE(Eventually(inherits)) << "appends leave the upload's bytes alone";
+    EXPECT_TRUE(Eventually([&] { return Inherits(); })) << "appends leave the upload's bytes alone";
     EXPECT_TRUE(Eventually([&] {
-        if (!inherits()) {
+        if (!Inherits()) {
             return true;
         }
         for (const Task &task : Tasks(1)) {
@@ -236,6 +237,33 @@ TEST_F(Overdue, the_next_version_is_a_copy_after_a_write_in_place_has_ended_the_
         }
         return false;
     }));
+}
+
+TEST_F(Overdue, a_larger_file_is_copied_less_often)
+{
+    const auto now_ms = [] { return gfs_clock_mono() / GFS_NS_PER_MS + gfs_test_mono_jump_ms; };
+    const auto close = [&] {
+        EXPECT_EQ(edit.WriteProgress(id, writer, {.length = 200 << 20, .closes = true}).code, 0);
+    };
+    const int64_t begin_ms = now_ms();
+
+    Beat(1);
+    Create("x");
+    close();
+    ASSERT_TRUE(Eventually([&] { return Inherits(); }));
+    EXPECT_TRUE(Eventually([&] {
+        if (!Inherits()) {
+            return true;
+        }
+        for (const Task &task : Tasks(1)) {
+            Jump(20 * rest_ms);
+            Reopen();
+            close();
+            Report(task, "", GFS_EABORTED, "the file is written again");
+        }
+        return false;
+    }));
+    EXPECT_GE(now_ms() - begin_ms, 20000);
 }
 
 TEST_F(Overdue, an_upload_is_stopped_when_its_name_is_gone)
