@@ -388,6 +388,29 @@ def removed_tree(tree):
     eventually("an empty tree", lambda: not os.listdir(ORIGIN / name))
 
 
+def remove_listed_without_masters(name):
+    """Whether the first removal in a directory that another node has listed brings its delegation."""
+    files = [Path(f"{name}/{n}/{k}") for n in range(12) for k in range(2)]
+    for file in files:
+        (FIRST / file).parent.mkdir(parents=True, exist_ok=True)
+        (FIRST / file).touch()
+    subprocess.run(["goosefs", "fs", "persist", "/"], check=True)
+    time.sleep(1.2)  # a changed directory is not leased for a second
+    for top in SECOND, SECOND, FIRST:
+        assert len(list((top / name).glob("*/*"))) == len(files)
+    for file in files[:-1]:
+        (FIRST / file).unlink()
+    delegated = returns_without_masters((FIRST / files[-1]).unlink)
+    send(signal.SIGCONT, masters())
+    assert not list((SECOND / name).glob("*/*"))
+    return delegated
+
+
+def removed_listed_tree(_tree):
+    send(signal.SIGCONT, masters())
+    assert any(remove_listed_without_masters(f"listed{n}") for n in range(ATTEMPTS))
+
+
 def change_looked_up_names(top, n):
     """Whether names that were only looked up change while the masters are frozen."""
 

@@ -14,18 +14,19 @@
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
 
-#define TRUST_NS    (GFS_DELEGATION_TRUST_MS * GFS_NS_PER_MS)
-#define BURST_NS    GFS_NS_PER_S          /* two changes within so long begin a delegation */
-#define AGAIN_NS    (125 * GFS_NS_PER_MS) /* before a directory is asked for again */
-#define NO_REPLY_NS GFS_NS_PER_S          /* ... or any, after a failed call */
-#define IDLE_NS     (2 * GFS_NS_PER_S)    /* without a change, a delegation ends */
-#define AGE_NS      (30 * GFS_NS_PER_S)   /* the next one may get other workers */
-#define RETRY_NS    (100 * GFS_NS_PER_MS)
-#define STOP_NS     (2 * GFS_NS_PER_S)
-#define LOG_MAX     (UINT64_C(16) << 20)
-#define EMPTIED_MIN 3 /* removals in so many directories are taken for the removal of a tree */
-#define PAGE        1000
-#define LISTINGS    3 /* changes that end meanwhile spoil one */
+#define TRUST_NS     (GFS_DELEGATION_TRUST_MS * GFS_NS_PER_MS)
+#define BURST_NS     GFS_NS_PER_S          /* two changes within so long begin a delegation */
+#define AGAIN_NS     (125 * GFS_NS_PER_MS) /* before a directory is asked for again */
+#define NO_REPLY_NS  GFS_NS_PER_S          /* ... or any, after a failed call */
+#define IDLE_NS      (2 * GFS_NS_PER_S)    /* without a change, a delegation ends */
+#define AGE_NS       (30 * GFS_NS_PER_S)   /* the next one may get other workers */
+#define RETRY_NS     (100 * GFS_NS_PER_MS)
+#define STOP_NS      (2 * GFS_NS_PER_S)
+#define LOG_MAX      (UINT64_C(16) << 20)
+#define EMPTIED_MIN  3 /* removals in so many directories are taken for the removal of a tree */
+#define REMOVALS_MIN 8 /* in a row without a delegation, before readers have to give way */
+#define PAGE         1000
+#define LISTINGS     3 /* changes that end meanwhile spoil one */
 
 /* ---- directories ---------------------------------------------------------------------------- */
 
@@ -83,13 +84,14 @@ void gfsi_delegation_note_move(struct gfsi_delegation *d, uint64_t parent, const
 /* ---- asking for a directory ----------------------------------------------------------------- */
 
 /* With the lease's mutex. */
-static bool is_worth_asking(struct gfsi_delegation *d, uint64_t dir, int64_t now)
+static bool is_worth_asking(struct gfsi_delegation *d, uint64_t dir, bool removes, int64_t now)
 {
     const struct gfsi_lease *lease = d->lease;
     const bool bursts = d->state == GFSI_DELEGATION_HELD || now - d->last_change < BURST_NS;
     const size_t at = dir % GFSI_DELEGATION_TRIED;
 
     d->last_change = now;
+    d->n_removals = bursts && removes ? d->n_removals + 1 : 0;
     if (!bursts || !lease->opts.delegates || lease->session == 0 || !lease->works || d->stop ||
         d->state == GFSI_DELEGATION_ENDING || now < d->not_before ||
         (d->tried[at].dir == dir && now < d->tried[at].again) ||
@@ -243,13 +245,14 @@ bool gfsi_delegation_acquire(struct gfsi_delegation *d, uint64_t dir, bool remov
     const int64_t asked = gfs_clock_mono();
 
     pthread_mutex_lock(&lease->mutex);
-    const bool asks = is_worth_asking(d, dir, asked);
+    const bool asks = is_worth_asking(d, dir, removes, asked);
     const bool flushes = gfsi_delegation_may_have(d, dir);
     const uint64_t stamp = gfsi_names_stamp(lease->names);
     const uint32_t era = lease->era;
     const uint64_t n_moves = d->n_moves;
     request.session = lease->session;
     request.delegation = d->grant.id;
+    request.recalls = d->n_removals >= REMOVALS_MIN;
     if (asks && removes && d->grant.id != 0 && ++d->n_emptied >= EMPTIED_MIN) {
         find_subtree(d, dir, &more);
     }

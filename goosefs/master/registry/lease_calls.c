@@ -163,7 +163,7 @@ static bool is_quiet_for(const struct gfsi_lease_dir *dir, uint64_t session, int
 }
 
 bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uint64_t session,
-                                uint64_t id)
+                                uint64_t id, bool recalls)
 {
     const struct gfsi_lease_session *s = gfsi_lease_session_find(l, session);
     const struct gfsi_lease_dir *dir = gfsi_lease_dir_find(l, id);
@@ -172,8 +172,9 @@ bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uin
         return false;
     }
 
-    return dir == NULL || (is_quiet_for(dir, session, dir->changed_until, now_ms) &&
-                           dir->n_holds == (gfsi_lease_hold_find(l, s, id) != NULL ? 1u : 0u));
+    return dir == NULL ||
+           (is_quiet_for(dir, session, dir->changed_until, now_ms) &&
+            (recalls || dir->n_holds == (gfsi_lease_hold_find(l, s, id) != NULL ? 1u : 0u)));
 }
 
 bool gfsi_leases_is_recalled(const struct gfsi_leases *l, uint64_t session, uint64_t id)

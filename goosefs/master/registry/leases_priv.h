@@ -96,9 +96,9 @@ struct gfsi_lease_answer {
  * the answer of the one before, or has no call. */
 int gfsi_leases_ask(struct gfsi_leases *l, int64_t now_ms, const struct gfsi_lease_ask *ask,
                     struct gfsi_lease_answer *out, struct gfsi_lease_answer *former);
-/* Whether the session gets leases, and nobody else has one on the directory or has changed it lately. */
+/* Whether the session gets leases, and nobody else has changed the directory lately or, unless it `recalls`, has one on it. */
 bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uint64_t session,
-                                uint64_t id);
+                                uint64_t id, bool recalls);
 /* Whether the session has yet to confirm a recall of the directory. */
 bool gfsi_leases_is_recalled(const struct gfsi_leases *l, uint64_t session, uint64_t id);
 /* The session's next answer comes at once, and asks the client to end its delegation. Nothing confirms that. */

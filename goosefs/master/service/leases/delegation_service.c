@@ -65,7 +65,8 @@ static const char *find_objection(struct gfsi_master_request *r,
     if (gfsi_master_view_write_type(r->view, dir, otherwise) != GFSI_ASYNC_THROUGH) {
         return "its write type is not ASYNC_THROUGH";
     }
-    if (!gfsi_master_lease_is_uncontended(r->m->leases, q->session, dir->id) ||
+    if (!gfsi_master_lease_is_uncontended(r->m->leases, q->session, dir->id,
+                                          q->recalls && dir->id == q->directory_id) ||
         !gfsi_master_delegations_admit(r->m->delegations, dir->id)) {
         return "other clients use it, or this client gets no leases at present";
     }

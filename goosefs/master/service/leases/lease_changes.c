@@ -181,12 +181,13 @@ bool gfsi_master_lease_is_gone(struct gfsi_master_leases *l, uint64_t session)
            gfsi_leases_is_gone(l->table, gfsi_master_now_ms(), session);
 }
 
-bool gfsi_master_lease_is_uncontended(struct gfsi_master_leases *l, uint64_t session, uint64_t dir)
+bool gfsi_master_lease_is_uncontended(struct gfsi_master_leases *l, uint64_t session, uint64_t dir,
+                                      bool recalls)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
 
     return gfsi_master_leases_leads(l) &&
-           gfsi_leases_is_uncontended(l->table, gfsi_master_now_ms(), session, dir);
+           gfsi_leases_is_uncontended(l->table, gfsi_master_now_ms(), session, dir, recalls);
 }
 
 bool gfsi_master_lease_is_recalled(struct gfsi_master_leases *l, uint64_t session, uint64_t dir)

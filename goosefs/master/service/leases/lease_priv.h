@@ -35,7 +35,8 @@ void gfsi_master_lease_end(struct gfsi_master_request *r);
 /* ---- delegations ---------------------------------------------------------------------------- */
 
 /* Whether a session would be the only one with a lease on the directory. */
-bool gfsi_master_lease_is_uncontended(struct gfsi_master_leases *l, uint64_t session, uint64_t dir);
+bool gfsi_master_lease_is_uncontended(struct gfsi_master_leases *l, uint64_t session, uint64_t dir,
+                                      bool recalls);
 /* Whether a session has yet to confirm a recall of the directory. */
 bool gfsi_master_lease_is_recalled(struct gfsi_master_leases *l, uint64_t session, uint64_t dir);
 /* Asks the client of a session to end its delegation. */

@@ -107,6 +107,20 @@ class Leases : public testing::Test
     uintptr_t calls = 0;
 };
 
+TEST_F(Leases, a_delegation_may_displace_readers_but_no_other_writer)
+{
+    Add(A);
+    Add(B);
+    ASSERT_EQ(Ask(B, {5}).granted.size(), 1u);
+    EXPECT_FALSE(gfsi_leases_is_uncontended(l, now, A, 5, false));
+    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5, true));
+
+    gfsi_lease_change change{};
+    ASSERT_EQ(Begin(&change, B, {5}), 1);
+    gfsi_leases_end(l, now, &change);
+    EXPECT_FALSE(gfsi_leases_is_uncontended(l, now, A, 5, true));
+}
+
 TEST_F(Leases, a_change_waits_until_the_holder_knows_of_it)
 {
     gfsi_lease_change change = {};
@@ -168,7 +182,7 @@ TEST_F(Leases, a_steady_writer_is_alone_again_a_second_after_the_other_one)
         if (i == 20) {
             gfsi_leases_end(l, now, &other);
         }
-        EXPECT_EQ(gfsi_leases_is_uncontended(l, now, A, 5), i >= 30) << i;
+        EXPECT_EQ(gfsi_leases_is_uncontended(l, now, A, 5, false), i >= 30) << i;
         EXPECT_EQ(Ask(A, {5}).granted.size(), i >= 30 ? 1u : 0u) << i;
     }
     gfsi_leases_end(l, now, &own[0]);
@@ -182,12 +196,12 @@ TEST_F(Leases, a_comparison_with_the_origin_delays_a_delegation_and_a_first_list
     EXPECT_TRUE(gfsi_leases_is_recalled(l, A, 5));
     EXPECT_EQ(Ask(A, {5}, Ask(A).answer.recall).granted.size(), 0u);
     EXPECT_FALSE(gfsi_leases_is_recalled(l, A, 5));
-    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5));
+    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5, false));
 
     gfsi_leases_contend(l, now, 5);
-    EXPECT_FALSE(gfsi_leases_is_uncontended(l, now, A, 5));
+    EXPECT_FALSE(gfsi_leases_is_uncontended(l, now, A, 5, false));
     Pass(GFSI_LEASE_HOT);
-    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5));
+    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5, false));
 }
 
 TEST_F(Leases, a_client_that_does_not_answer_delays_one_change)
@@ -389,7 +403,7 @@ TEST_F(FewLeases, a_session_at_its_limit_starts_over)
     const Said said = Ask(A, {4});
     EXPECT_EQ(said.answer.n, 3u);
     EXPECT_EQ(Ask(A, {4}, said.answer.recall).granted.size(), 1u);
-    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5));
+    EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5, false));
 }
 
 TEST_F(Leases, of_many_recalls_the_answer_says_all)
