@@ -212,7 +212,8 @@ int gfsi_worker_peer_stat(struct gfsi_worker_peer *peer, struct gfs_data_written
     if (rc == 0) {
         *out = (struct gfs_data_written){.length = le64toh(wire.length),
                                          .session = le64toh(wire.session),
-                                         .flags = le32toh(wire.flags)};
+                                         .flags = le32toh(wire.flags),
+                                         .crc = le32toh(wire.crc)};
     }
     return rc;
 }

@@ -159,6 +159,7 @@ static void finish(struct gfsi_worker_response *r)
     const struct gfs_data_written body = {
         .length = htole64(state.length),
         .session = htole64(state.session),
+        .crc = htole32(state.crc),
         .flags =
             htole32((state.ended ? GFS_DATA_ENDED : 0) | (state.in_doubt ? GFS_DATA_REBOOTED : 0)),
     };

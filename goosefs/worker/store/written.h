@@ -137,6 +137,7 @@ int gfsi_worker_written_check_boot(const struct gfsi_worker_written_file *file,
 struct gfsi_worker_written_state {
     uint64_t length;
     uint64_t session; /* the highest that was seen */
+    uint32_t crc;     /* of all bytes, as they were written; 0: not known */
     bool ended;
     bool in_doubt;
 };

@@ -393,6 +393,10 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
         *out = (struct gfsi_worker_written_state){
             .length = atomic_load(&file->length),
             .session = file->record.session,
+            .crc =
+                file->record.crc_length > 0 && file->record.crc_length == atomic_load(&file->length)
+                    ? file->record.crc
+                    : 0,
             .in_doubt = file->in_doubt,
             .ended = file->record.ended || file->record.boot != file->all->boot,
         };

@@ -11,6 +11,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/base/ticker.h>
 #include <gfs/base/zeros.h>
@@ -24,7 +25,7 @@
 
 #define CHUNK   (UINT32_C(1) << 20)
 #define TIMEOUT (5 * GFS_NS_PER_S)
-#define MAX     64
+#define MAX     256
 
 struct gfsi_worker_copies {
     const struct gfs_worker *worker;
@@ -34,13 +35,17 @@ struct gfsi_worker_copies {
     struct gfs_ticker *ticker;
 };
 
+/* A copy of damaged bytes would get a checksum that matches them, so the source's checksum is compared. */
 static int copy_bytes(struct gfsi_worker_copies *copies, struct gfsi_worker_written_file *file,
                       const struct gfs_write_ticket *ticket, struct gfsi_worker_peer *peer,
                       struct gfs_err *err)
 {
     char *buffer gfs_auto_free = malloc(CHUNK);
     struct gfsi_worker_pace pace = {.ticker = copies->ticker};
-    int rc = buffer != NULL ? 0 : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    struct gfs_data_written source = {.crc = 0};
+    uint32_t crc = 0;
+    int rc = buffer != NULL ? gfsi_worker_peer_stat(peer, &source, err)
+                            : gfs_err_set(err, GFS_ENOMEM, "out of memory");
 
     for (uint64_t at = 0; rc == 0 && at < ticket->length_max; at += CHUNK) {
         uint64_t left = ticket->length_max - at;
@@ -50,11 +55,15 @@ static int copy_bytes(struct gfsi_worker_copies *copies, struct gfsi_worker_writ
             return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
         }
         rc = gfsi_worker_peer_read(peer, at, buffer, len, err);
+        crc = rc == 0 ? gfs_crc32c(crc, buffer, len) : 0;
         rc = rc < 0 || gfs_is_zeros(buffer, len) /* a hole stays one */
                  ? rc
                  : gfsi_worker_written_write(file, ticket, at, buffer, len, err);
     }
-    return rc;
+    return rc == 0 && source.crc != 0 && source.length == ticket->length_max && source.crc != crc
+               ? gfs_err_set(err, GFS_ECORRUPT, "the copy on %s is not what was written",
+                             peer->address)
+               : rc;
 }
 
 /* Whether this worker has the whole file already, 1 or 0. A copy that the leader has not heard of was synced before its record

@@ -155,7 +155,7 @@ struct gfs_data_written {
     uint64_t length;
     uint64_t session; /* the highest that the worker has seen */
     uint32_t flags;   /* GFS_DATA_ENDED, GFS_DATA_REBOOTED */
-    uint32_t reserved;
+    uint32_t crc;     /* CRC-32C of a closed file, as it was written; 0: not known. From 0.3.0 on */
 } __attribute__((packed));
 
 #define GFS_DATA_ENDED                                                                             \

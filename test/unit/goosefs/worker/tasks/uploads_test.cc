@@ -203,6 +203,20 @@ TEST_F(Copies, AWorkerTakesAClosedFileOver)
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", static_cast<uint32_t>(data.size())).body, data);
 }
 
+TEST_F(Copies, DamageIsNotPassedOn)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    for (const auto &file : std::filesystem::recursive_directory_iterator(dir_)) {
+        if (file.is_regular_file() && file.path().string().find("/written/") != std::string::npos) {
+            std::fstream(file.path()).seekp(-1, std::ios::end) << '!';
+        }
+    }
+    master_.Copy(7, 5, Address());
+    EXPECT_EQ(master_.WaitForCopy(), GFS_ECORRUPT);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).header.status, GFS_ESTALE);
+}
+
 TEST_F(Copies, NothingIsTakenFromAStrangerAtAWorkersAddress)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "false"), 0);
