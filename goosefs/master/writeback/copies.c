@@ -1,5 +1,5 @@
 /* A writer replaces a worker that it loses. Nobody does that for a closed file, so the leader does: for files that
- * stay with the workers (MUST_CACHE), and for those whose upload fails. Others are at their origin sooner than copied.
+ * stay with the workers (MUST_CACHE), and for those whose upload fails or waits for another change. Others are at their origin sooner than copied.
  *
  *   (nothing) --- a worker is silent for GONE ---> runs --- reported ---> done --- recorded ---> rests
  *       ^                                            |                                             |
@@ -29,9 +29,9 @@
 #define GONE     (INT64_C(20) * 1000) /* ms; a worker that is started anew is back by then */
 #define EACH     5000                 /* ms between two searches */
 #define REST     (INT64_C(30) * 1000)
-#define SOON     1000 /* ms after a hand-over: its rest, and the next search */
+#define SOON     1000 /* ms after a recorded copy: its rest, and the next search */
 #define LOOK_MAX 2000 /* marks in one go */
-#define EACH_MAX 64   /* that one worker has to copy */
+#define EACH_MAX 256  /* that one worker has to copy */
 
 typedef Goosefs__V1__ListWorkersResponse workers_list;
 
@@ -100,19 +100,30 @@ static bool is_busy(const struct gfsi_master_follow *f, uint64_t worker)
     return n >= EACH_MAX;
 }
 
-/* Under the mutex. Whether the origin won't have the file soon. */
-static bool stays(struct gfsi_master_follow *f, uint64_t inode_id,
+/* Under the mutex. Whether the origin won't have the file soon. A file that only waits for its turn will be there. */
+static bool stays(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id,
                   const struct gfsi_master_holders *at)
 {
     const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
+    const struct gfsi_master_pause *pause = gfsi_master_pauses_find(f, inode_id);
+    struct gfsi_master_work work;
 
-    return at->kept || (step != NULL && step->state == GFSI_STEP_PAUSES);
+    if (at->kept || step != NULL) {
+        return at->kept || step->state == GFSI_STEP_PAUSES;
+    }
+
+    if (pause != NULL) {
+        return pause->rc != GFS_ECORRUPT; /* it does not say which copy is damaged */
+    }
+
+    return at->mark <= f->rested && gfsi_master_view_work(view, inode_id, &work) == 0 &&
+           work.kind == GFSI_WORK_WAITS;
 }
 
 /* Begins a copy to a worker that is none of the n `workers`, if there is a place for it. These have room for one more. */
-static bool begin(struct gfsi_master_follow *f, const workers_list *list,
-                  const struct gfsi_master_holders *at, uint64_t *workers, size_t n,
-                  struct gfsi_master_copy *copy)
+static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                  const workers_list *list, const struct gfsi_master_holders *at, uint64_t *workers,
+                  size_t n, struct gfsi_master_copy *copy)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_copy *place = find_place(f);
@@ -131,7 +142,7 @@ static bool begin(struct gfsi_master_follow *f, const workers_list *list,
         }
     }
 
-    if (place == NULL || !stays(f, copy->inode_id, at) || find_copy(f, at->writer) != NULL ||
+    if (place == NULL || !stays(f, view, copy->inode_id, at) || find_copy(f, at->writer) != NULL ||
         gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==
             0 ||
         is_busy(f, workers[n - 1])) {
@@ -170,7 +181,7 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
 
     if (copy.replaces == 0 || copy.from.worker == 0 ||
         gfsi_master_has_enough_staying(f->m, view, inode, at) ||
-        !begin(f, list, at, workers, at->n, &copy)) {
+        !begin(f, view, list, at, workers, at->n, &copy)) {
         return false;
     }
 
@@ -191,8 +202,8 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     size_t n;
 
     if (gfsi_master_view_holders(view, inode_id, &at) != 0 || at.n == 0 ||
-        gfsi_master_view_inode(view, inode_id, &inode) != 0 || (inode.flags & GFSI_OPEN) != 0 ||
-        inode.length == 0) {
+        gfsi_master_view_inode(view, inode_id, &inode) != 0 ||
+        (inode.flags & (GFSI_WRITTEN | GFSI_OPEN)) != GFSI_WRITTEN || inode.length == 0) {
         return;
     }
 
@@ -207,7 +218,7 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     }
 
     copy.from.worker = workers[0];
-    if (begin(f, list, &at, workers, n, &copy)) {
+    if (begin(f, view, list, &at, workers, n, &copy)) {
         gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
                  "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode_id,
                  inode.length, copy.from.worker, copy.to);
@@ -268,7 +279,7 @@ static size_t find_holders(struct gfsi_master_follow *f, struct gfsi_master_view
     return n + 1;
 }
 
-/* A worker may have many files to hand over, so their places are not kept for long. */
+/* A worker may have many files to copy, so their places are not kept for long. */
 static void hurry(struct gfsi_master_follow *f, uint64_t writer)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
@@ -307,7 +318,7 @@ static void record(struct gfsi_master_follow *f, const struct gfsi_master_copy *
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_HOLDERS;
     entry.holders = &holders;
     /* After a failure it is copied again. */
-    if (gfsi_master_propose(f->m, &entry, NULL, NULL) == 0 && copy->replaces != 0) {
+    if (gfsi_master_propose(f->m, &entry, NULL, NULL) == 0) {
         hurry(f, copy->writer);
     }
 }
@@ -394,8 +405,10 @@ static int fill(const struct gfsi_master_copy *copy, struct gfsi_master_view *vi
     char path[GFSI_PATH_MAX];
     struct gfs_write_ticket ticket = {
         .inode_id = copy->inode_id, .file_id = copy->writer, .path = path};
+    struct gfsi_master_holders at;
     int rc = gfsi_master_view_inode(view, copy->inode_id, &inode);
 
+    rc = rc != 0 ? rc : gfsi_master_view_holders(view, copy->inode_id, &at);
     rc = rc != 0 ? rc : gfsi_master_view_ufs_path(view, &inode, path, sizeof(path));
     if (rc != 0) {
         return rc;
@@ -443,7 +456,7 @@ int gfsi_master_copies_fill(struct gfsi_master_follow *f, struct gfsi_master_vie
 
         if (rc == 0) {
             response->copies[response->n_copies++] = task;
-        } else { /* it was removed, or there is no key yet */
+        } else { /* it was uploaded or removed, or there is no key yet */
             f->copies[i].state = GFSI_COPY_NONE;
         }
     }

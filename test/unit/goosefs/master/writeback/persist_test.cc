@@ -259,6 +259,24 @@ TEST_F(Copies, a_file_that_stays_with_the_workers_is_copied_when_one_is_lost)
     }));
 }
 
+TEST_F(Copies, a_file_that_waits_for_its_directory_is_copied)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
+    ASSERT_TRUE(Eventually([&] { return !Tasks(stays).empty(); }));
+
+    // The directory's name is taken until that upload has ended.
+    ASSERT_EQ(edit.Remove(dir, "x").code, 0);
+    ASSERT_EQ(edit.MakeDirectory(dir, "x").code, 0);
+    writer = WriteFile(Node("/m/x"), "y", "hello");
+    const std::vector<uint64_t> at = On("/m/x/y");
+    const uint64_t uploader = stays;
+    lost = at.at(0) == uploader ? at.at(1) : at.at(0);
+    stays = at[0] + at[1] - lost;
+    third = 6 - stays - lost;
+    EXPECT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    EXPECT_FALSE(std::filesystem::exists(origin.Sub("x")));
+}
+
 // A copy that was planned for another worker before may still end.
 TEST_F(Copies, only_the_report_of_the_planned_worker_counts)
 {
