@@ -15,7 +15,7 @@ gfs_component(worker
             server/request.c server/send.c server/server.c server/sources.c server/ticket.c
             server/ticket_keys.c
             spill/cleanup.c spill/log.c spill/read_back.c spill/snapshot.c spill/spill.c spill/victim.c
-            store/backing.c store/changes.c store/cleanup.c store/columns.c store/directory.c store/eviction_age.c
+            store/backing.c store/changes.c store/cleanup.c store/columns.c store/directory.c store/edit_map.c store/eviction_age.c
             store/extent.c store/hand_out.c store/index.c store/object.c store/pack_record.c store/packs.c store/packs_disk.c
             store/pin.c store/read.c store/record.c store/recover.c store/recover_extents.c
             store/recover_packs.c store/recover_written.c store/space.c store/store.c
@@ -25,7 +25,7 @@ gfs_component(worker
             tasks/copies.c tasks/labels.c tasks/loads.c tasks/loads_rate.c tasks/log_tails.c
             tasks/recheck.c
             tasks/seal.c tasks/upload_file.c tasks/upload_queue.c tasks/upload_results.c
-            tasks/upload_source.c tasks/uploads.c
+            tasks/upload_reuse.c tasks/upload_source.c tasks/uploads.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_data_proto gfs_http gfs_proto_goosefs gfs_rpc_tls gfs_sdk_worker gfs_ticket gfs_ufs gfs_dep_lmdb)
 
@@ -49,7 +49,7 @@ gfs_test(worker_test
 
 gfs_test(worker_verify_test SOURCES store/verify_test.cc DEPS gfs_worker gfs_data_proto gfs_ufs)
 
-gfs_test(worker_snapshot_test SOURCES spill/snapshot_test.cc
+gfs_test(worker_snapshot_test SOURCES spill/snapshot_test.cc tasks/upload_reuse_test.cc
     DEPS gfs_worker gfs_data_proto gfs_ticket gfs_ufs gfs_dep_json)
 
 gfs_fuzzer(spill_log_fuzz DEPS gfs_worker)

@@ -387,6 +387,19 @@ def edit_larger_than_cache(t):
         same(has_snapshot, t.store.scheme != "webhdfs", "a snapshot was made")
 
 
+@case()
+def edit_after_upload(t):
+    data = noise(129 * MIB, 10)  # the store may copy the second of its three parts
+    yield
+    t.dir.mkdir()
+    (t.dir / "big").write_bytes(data)
+    t.data_set.persist()
+    with open(t.dir / "big", "r+b") as big:
+        os.pwrite(big.fileno(), b"end", len(data))
+        os.pwrite(big.fileno(), b"patch", 0)
+    expect(t, {"big": b"patch" + data[5:] + b"end"})
+
+
 @case("versions", shared=False)
 def versioned_bucket(t):
     t.origin = t.new_origin("versioned")

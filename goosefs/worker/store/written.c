@@ -71,6 +71,7 @@ static void free_file(struct gfsi_worker_object *object)
     free(file->path);
     free(file->upload);
     free(file->streams);
+    gfsi_worker_edit_map_unref(file->edit_map);
     free(file);
 }
 

@@ -72,6 +72,8 @@ static bool lend(struct gfsi_worker_written_file *base, struct gfsi_worker_writt
         file->object.dir = base->object.dir;
     }
     file->spill = gfsi_worker_spill_log_ref(base->spill);
+    file->edit_map = gfsi_worker_edit_map_ref(base->edit_map);
+    file->last_edit = base->last_edit;
     file->record.label.base = base->id;
     file->crc = base->crc;
     file->crc_length = base->crc_length;

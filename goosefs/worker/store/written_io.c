@@ -164,6 +164,18 @@ static int check_length(const struct gfs_write_ticket *ticket, uint64_t from, ui
 
 /* ---- writing -------------------------------------------------------------------------------- */
 
+/* Under `io`, before bytes [from, to) are written or cut off. */
+static void begin_edit(struct gfsi_worker_written_file *file, uint64_t from, uint64_t to)
+{
+    if (file->edit_map == NULL &&
+        (to > GFSI_EDIT_CHUNK || atomic_load(&file->length) > GFSI_EDIT_CHUNK)) {
+        file->edit_map = gfsi_worker_edit_map_new();
+    }
+    file->last_edit = gfsi_worker_edit_map_note(file->edit_map, from, to);
+    gfsi_worker_written_unshare(file, from);
+    file->edits++;
+}
+
 /* Under `io`: bytes [offset, offset + len) have changed. */
 static void changed(struct gfsi_worker_written_file *file, uint64_t offset, const void *data,
                     size_t len)
@@ -222,8 +234,7 @@ static int write_once(struct gfsi_worker_written_file *file, const struct gfs_wr
         return rc;
     }
 
-    gfsi_worker_written_unshare(file, offset);
-    file->edits++;
+    begin_edit(file, offset, offset + len);
 
     size_t done = gfsi_worker_written_put_bytes(file, fd, data, len, at);
     int errnum = errno;
@@ -280,8 +291,7 @@ static int truncate_once(struct gfsi_worker_written_file *file,
     if (rc < 0) {
         return rc;
     }
-    gfsi_worker_written_unshare(file, length);
-    file->edits++;
+    begin_edit(file, length, atomic_load(&file->length));
     if (ftruncate(fd, (off_t)(GFSI_WRITTEN_HEADER + length)) < 0) {
         return gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
     }

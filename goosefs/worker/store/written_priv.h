@@ -10,6 +10,7 @@
 #include <sys/queue.h>
 
 #include "spill/spiller.h"
+#include "store/edit_map.h"
 #include "store/store_priv.h"
 #include "store/written.h"
 #include "store/written_record.h"
@@ -64,6 +65,8 @@ struct gfsi_worker_written_file {
     uint64_t shared;     /* bytes from the start that predecessors still serve */
     uint64_t push_from;  /* of the disk's file: written since the last push */
     uint64_t push_to;
+    struct gfsi_worker_edit_map *edit_map;     /* a reference, set once; NULL for a small file */
+    uint64_t last_edit;                        /* its number in that map */
     struct gfsi_worker_spill_streams *streams; /* owned; NULL for a small file */
     struct gfsi_worker_spill_job *spill_jobs;
 };

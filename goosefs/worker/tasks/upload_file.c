@@ -17,6 +17,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/parallel.h>
 
+#include "tasks/upload_reuse.h"
 #include "tasks/upload_source.h"
 
 #define PART     (UINT64_C(64) << 20)
@@ -25,8 +26,6 @@
     (UINT64_C(256) << 30)           /* of one file, where they go as zeros: an hour at 70 MB/s */
 #define HOLLOW  (UINT64_C(1) << 30) /* ... of which there may be many at a time */
 #define AT_ONCE 4                   /* parts of one file; the budget of the host counts for all */
-
-#define COPIES_AT_ONCE 8
 
 /* ---- uploads in parts ----------------------------------------------------------------------- */
 
@@ -75,18 +74,6 @@ static int choose_part(const struct gfsi_worker_upload_job *job,
                              job->what->length, gfs_ufs_display(job->ufs));
 }
 
-/* The part with this number, if the origin has it as it has to be. */
-static const struct gfs_ufs_part *find_part(const struct gfs_ufs_part *parts, size_t n,
-                                            uint32_t number, uint64_t size)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (parts[i].number == number) {
-            return parts[i].size == size ? &parts[i] : NULL;
-        }
-    }
-    return NULL;
-}
-
 /* Parts that several threads send. */
 struct sending {
     const struct gfsi_worker_upload_job *job;
@@ -114,7 +101,8 @@ static int send_part(void *arg, size_t i, struct gfs_err *err)
     const struct gfs_ufs_source source = {
         .length = part.length, .read = gfsi_worker_upload_read, .arg = &part};
     uint32_t number = (uint32_t)i + 1;
-    const struct gfs_ufs_part *old = find_part(s->there, s->n_there, number, source.length);
+    const struct gfs_ufs_part *old =
+        gfsi_worker_upload_find_part(s->there, s->n_there, number, source.length);
     int rc = 0;
 
     if (old != NULL) {
@@ -139,56 +127,6 @@ static bool is_whole(const struct sending *s)
     return !s->job->has_crc || crc == s->job->crc;
 }
 
-/* Lets the origin copy a part that the file's snapshot has unchanged (spill/snapshot.c). */
-static int copy_part(void *arg, size_t i, struct gfs_err *err)
-{
-    const struct sending *s = arg;
-    const struct gfsi_worker_upload_job *job = s->job;
-    const uint32_t number = (uint32_t)i + 1;
-    char path[GFSI_SPILL_PATH_MAX];
-    struct gfs_ufs_stat now;
-    const struct gfs_ufs_range from = {.path = path,
-                                       .version = now.version,
-                                       .offset = i * s->part_size,
-                                       .length = length_of(s, i)};
-    const struct gfsi_worker_spill_object object =
-        gfsi_worker_snapshot_find(job->file->spill, from.offset, from.offset + from.length);
-
-    if (object.number == 0 || find_part(s->there, s->n_there, number, from.length) != NULL) {
-        return 0;
-    }
-    gfsi_worker_spill_log_object_path(job->file->spill, object.number, path);
-
-    int rc = gfsi_worker_upload_check_wanted(job, err);
-
-    rc = rc < 0 ? rc : gfs_ufs_stat_path(job->ufs, path, &now, err);
-    rc = rc < 0 ? rc : gfsi_worker_snapshot_check(object, now.version, err);
-    return rc < 0 ? rc
-                  : gfs_ufs_copy_part(job->ufs, job->what->target.path, job->upload, number, &from,
-                                      err);
-}
-
-/* Returns the new s->there, which the caller frees, or NULL. Parts that the origin does not list afterwards are sent. */
-static struct gfs_ufs_part *copy_parts(struct sending *s)
-{
-    const struct gfsi_worker_upload_job *job = s->job;
-    struct gfs_ufs_part *there = NULL;
-    struct gfs_err err = GFS_ERR_INIT;
-
-    if (gfsi_worker_spill_log_info(job->file->spill).in_snapshot == 0) {
-        return NULL;
-    }
-    if (gfs_in_parallel(s->n, COPIES_AT_ONCE, copy_part, s, &err) < 0) {
-        gfs_info("worker", "the origin does not copy unchanged parts, so they are uploaded",
-                 "path=%s error=%s", GFS_Q(job->what->target.path), GFS_Q(err.text));
-    }
-    if (gfs_ufs_upload_parts(job->ufs, job->what->target.path, job->upload, &there, &s->n_there,
-                             NULL) == 0) {
-        s->there = there;
-    }
-    return there;
-}
-
 /* Sends what is not in `there`, and completes. */
 static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
                       const struct gfs_ufs_part *there, size_t n_there, char *version,
@@ -209,10 +147,16 @@ static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
-    struct gfs_ufs_part *listed = copy_parts(&s);
+    struct gfs_ufs_part *listed gfs_auto_free = NULL;
+
+    gfsi_worker_upload_copy_snapshot(job, part_size, there, n_there);
+    if (job->has_copies && gfs_ufs_upload_parts(job->ufs, job->what->target.path, job->upload,
+                                                &listed, &s.n_there, NULL) == 0) {
+        s.there = listed;
+    }
+
     int rc = gfs_in_parallel(n, AT_ONCE, send_part, &s, err);
 
-    free(listed);
     rc = rc < 0 || is_whole(&s) ? rc : gfsi_worker_upload_damaged(job, err);
     rc = rc < 0 ? rc : gfsi_worker_upload_check_wanted(job, err); /* the object is made now */
     return rc == 0 ? gfs_ufs_upload_complete(job->ufs, &job->what->target, job->upload, parts, n,
@@ -296,6 +240,30 @@ static int check_first(const struct gfsi_worker_upload_job *job, struct gfs_err 
     return rc;
 }
 
+static int upload_anew(struct gfsi_worker_upload_job *job, uint64_t part_size, char *version,
+                       struct gfs_err *err)
+{
+    int rc = gfs_ufs_upload_begin(job->ufs, &job->what->target, job->upload, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    rc = gfsi_worker_upload_copy_former(job, part_size, err);
+    rc = rc < 0 ? rc : note_upload(job, job->upload, err);
+    if (rc < 0) {
+        abort_upload(job);
+        return rc;
+    }
+    if (job->what->begun != NULL) {
+        job->what->begun(job->what->arg, job->upload);
+    }
+    rc = send_parts(job, part_size, NULL, 0, version, err);
+    if (rc == 0) {
+        gfsi_worker_upload_remember(job, version);
+    }
+    return rc;
+}
+
 static int upload_parts(struct gfsi_worker_upload_job *job, uint64_t part_size, char *version,
                         struct gfs_err *err)
 {
@@ -322,12 +290,7 @@ static int upload_parts(struct gfsi_worker_upload_job *job, uint64_t part_size, 
         rc = GFS_ENOENT;
     }
     if (rc == GFS_ENOENT) {
-        rc = gfs_ufs_upload_begin(job->ufs, target, job->upload, err);
-        rc = rc == 0 ? note_upload(job, job->upload, err) : rc;
-        if (rc == 0 && job->what->begun != NULL) {
-            job->what->begun(job->what->arg, job->upload);
-        }
-        rc = rc == 0 ? send_parts(job, part_size, NULL, 0, version, err) : rc;
+        rc = upload_anew(job, part_size, version, err);
     }
     if (rc == GFS_ECORRUPT || rc == GFS_EABORTED) { /* it can't be completed any more */
         abort_upload(job);
@@ -360,6 +323,8 @@ static int begin(struct gfsi_worker_upload_job *job, struct gfs_err *err)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 
     job->session = state.session;
+    job->edit_map = file->edit_map;
+    job->last_edit = file->last_edit;
     job->crc = file->record.crc;
     job->has_crc = state.length > 0 && file->record.crc_length == state.length;
     job->in_doubt = state.in_doubt;

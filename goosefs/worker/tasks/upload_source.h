@@ -15,8 +15,11 @@ struct gfsi_worker_upload_job {
     uint64_t session; /* the last one: a higher one changes the bytes */
     uint32_t crc;     /* of all, if `has_crc` */
     bool has_crc;
-    bool in_doubt; /* a reboot may have lost unsynced bytes */
-    uint64_t key;  /* of an upload in parts */
+    bool in_doubt;                         /* a reboot may have lost unsynced bytes */
+    struct gfsi_worker_edit_map *edit_map; /* these two are the file's */
+    uint64_t last_edit;
+    uint64_t key;    /* of an upload in parts */
+    bool has_copies; /* the origin may have copied some of its parts */
     char upload[GFS_UFS_UPLOAD_MAX + 1];
 };
 

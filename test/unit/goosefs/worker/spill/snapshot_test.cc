@@ -3,8 +3,7 @@
 
 #include <gfs/client/data_proto.h>
 
-#include "../../ufs/s3/mock_bucket.h"
-#include "../written_versions.h"
+#include "../written_in_bucket.h"
 
 namespace
 {
@@ -14,24 +13,13 @@ constexpr size_t kUnit = GFS_DATA_SNAPSHOT_UNIT;
 constexpr size_t kEnd = 3 * kUnit;
 constexpr size_t kLength = kEnd + 5;
 
-class Snapshot : public WrittenVersions
+class Snapshot : public WrittenInBucket
 {
   protected:
     void SetUp() override
     {
-        WrittenVersions::SetUp();
+        ASSERT_NO_FATAL_FAILURE(WrittenInBucket::SetUp());
         tiers_[0].quota = 6 * kMiB;
-        ASSERT_TRUE(MockBucket::Start());
-        MockBucket::Order("'reset': true, 'profile': 'aws'");
-
-        gfs_props *props = gfs_props_new();
-
-        gfs_props_set(props, "goosefs.underfs.s3.endpoint", MockBucket::Endpoint().c_str());
-        gfs_props_set(props, "goosefs.underfs.s3.connections", "1"); // uploads read while they send
-        gfs_props_set(props, "fs.s3a.access.key", "testkey");
-        gfs_props_set(props, "fs.s3a.secret.key", "testsecret");
-        EXPECT_EQ(0, gfs_ufs_open("s3://data/", props, nullptr, &ufs_, &err_)) << err_.text;
-        gfs_props_free(props);
         OpenSpilling();
 
         // Each segment starts with its number. The first unit is a hole, so nothing spills.
