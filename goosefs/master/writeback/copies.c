@@ -217,7 +217,7 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         return;
     }
 
-    copy.from.worker = workers[0];
+    copy.from.worker = workers[(size_t)(gfsi_master_now_ms() / REST) % n]; /* one may be damaged */
     if (begin(f, view, list, &at, workers, n, &copy)) {
         gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
                  "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode_id,
