@@ -335,10 +335,10 @@ int gfsi_worker_written_spill(struct gfsi_worker_written *written,
     }
     while (s->ended == ended && s->running > 0 && gfs_cond_wait(&s->changed, &s->mutex, deadline)) {
     }
-    if (s->ended != ended) {
+    if (s->ended != ended && gfs_clock_mono() < deadline) {
         return 0;
     }
-    if (s->running > 0) {
+    if (s->ended != ended || s->running > 0) {
         return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
     }
     s->not_before = starts && s->err.code != 0 ? gfs_clock_mono() + PAUSE_NS : s->not_before;

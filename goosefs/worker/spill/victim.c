@@ -114,8 +114,8 @@ static bool is_sent(const struct gfsi_worker_written_file *file, uint64_t segmen
     return gfsi_worker_spill_log_find(file->spill, segment).number != 0;
 }
 
-/* The first segment always stays: formats such as zip and HDF5 rewrite it last. So does the latest stream's. Other streams may
- * keep half of the quota, unless a write needs their room. */
+/* The first segment always stays: formats such as zip and HDF5 rewrite it last. So does the latest stream's. Other streams keep
+ * theirs until a write needs that room. */
 bool gfsi_worker_spill_choose_segment(struct gfsi_worker_spill_job *job, int fd)
 {
     const struct gfsi_worker_written_file *file = job->file;
@@ -138,8 +138,7 @@ bool gfsi_worker_spill_choose_segment(struct gfsi_worker_spill_job *job, int fd)
             job->segment = (uint32_t)segment;
         }
     }
-    return oldest == STREAMS_MAX || oldest * size >= file->object.dir->space.quota / 2 ||
-           (oldest > 0 && job->is_urgent && file->spill_jobs == NULL);
+    return oldest == STREAMS_MAX || (oldest > 0 && job->is_urgent && file->spill_jobs == NULL);
 }
 
 /* ---- files; under the store's mutex --------------------------------------------------------- */

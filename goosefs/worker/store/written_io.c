@@ -174,6 +174,7 @@ static void begin_edit(struct gfsi_worker_written_file *file, uint64_t from, uin
     file->last_edit = gfsi_worker_edit_map_note(file->edit_map, from, to);
     gfsi_worker_written_unshare(file, from);
     file->edits++;
+    atomic_store(&file->lacks_victim, false);
 }
 
 /* Under `io`: bytes [offset, offset + len) have changed. */
