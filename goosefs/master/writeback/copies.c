@@ -1,5 +1,6 @@
 /* A writer replaces a worker that it loses. Nobody does that for a closed file, so the leader does: for files that
- * stay with the workers (MUST_CACHE), and for those whose upload fails or waits for another change. Others are at their origin sooner than copied.
+ * stay with the workers (MUST_CACHE), and for those whose upload fails, or waits for another change or a silent origin.
+ * Others are at their origin sooner than copied.
  *
  *   (nothing) --- a worker is silent for GONE ---> runs --- reported ---> done --- recorded ---> rests
  *       ^                                            |                                             |
@@ -100,30 +101,35 @@ static bool is_busy(const struct gfsi_master_follow *f, uint64_t worker)
     return n >= EACH_MAX;
 }
 
-/* Under the mutex. Whether the origin won't have the file soon. A file that only waits for its turn will be there. */
-static bool stays(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id,
-                  const struct gfsi_master_holders *at)
+/* Under the mutex. Whether the origin won't have the file soon. */
+static bool stays(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                  const struct gfsi_master_inode *inode, const struct gfsi_master_holders *at)
 {
-    const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
-    const struct gfsi_master_pause *pause = gfsi_master_pauses_find(f, inode_id);
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode->id);
+    const struct gfsi_master_pause *pause = gfsi_master_pauses_find(f, inode->id);
     struct gfsi_master_work work;
 
-    if (at->kept || step != NULL) {
-        return at->kept || step->state == GFSI_STEP_PAUSES;
-    }
-
-    if (pause != NULL) {
+    if (pause != NULL && !at->kept) {
         return pause->rc != GFS_ECORRUPT; /* it does not say which copy is damaged */
     }
 
-    return at->mark <= f->rested && gfsi_master_view_work(view, inode_id, &work) == 0 &&
+    if (at->kept || gfsi_master_outage_lasts(f, inode->mount_id)) {
+        return true;
+    }
+
+    if (step != NULL) {
+        return step->state == GFSI_STEP_PAUSES;
+    }
+
+    return at->mark <= f->rested && gfsi_master_view_work(view, inode->id, &work) == 0 &&
            work.kind == GFSI_WORK_WAITS;
 }
 
 /* Begins a copy to a worker that is none of the n `workers`, if there is a place for it. These have room for one more. */
 static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                  const workers_list *list, const struct gfsi_master_holders *at, uint64_t *workers,
-                  size_t n, struct gfsi_master_copy *copy)
+                  const workers_list *list, const struct gfsi_master_inode *inode,
+                  const struct gfsi_master_holders *at, uint64_t *workers, size_t n,
+                  struct gfsi_master_copy *copy)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_copy *place = find_place(f);
@@ -142,7 +148,7 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         }
     }
 
-    if (place == NULL || !stays(f, view, copy->inode_id, at) || find_copy(f, at->writer) != NULL ||
+    if (place == NULL || !stays(f, view, inode, at) || find_copy(f, at->writer) != NULL ||
         gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==
             0 ||
         is_busy(f, workers[n - 1])) {
@@ -181,7 +187,7 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
 
     if (copy.replaces == 0 || copy.from.worker == 0 ||
         gfsi_master_has_enough_staying(f->m, view, inode, at) ||
-        !begin(f, view, list, at, workers, at->n, &copy)) {
+        !begin(f, view, list, inode, at, workers, at->n, &copy)) {
         return false;
     }
 
@@ -218,7 +224,7 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     }
 
     copy.from.worker = workers[(size_t)(gfsi_master_now_ms() / REST) % n]; /* one may be damaged */
-    if (begin(f, view, list, &at, workers, n, &copy)) {
+    if (begin(f, view, list, &inode, &at, workers, n, &copy)) {
         gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
                  "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode_id,
                  inode.length, copy.from.worker, copy.to);

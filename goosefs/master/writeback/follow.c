@@ -101,6 +101,7 @@ static void end_steps(struct gfsi_master_follow *f)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
 
     for (size_t i = 0; i < n; i++) {
+        gfsi_master_outage_note(f, ended[i]);
         if (ended[i]->rc == 0) {
             gfsi_master_late_step_done(f, ended[i]);
             gfsi_master_steps_remove(f, ended[i]);

@@ -19,6 +19,7 @@ void gfsi_master_pauses_keep(struct gfsi_master_follow *f, const struct gfsi_mas
             .inode_id = step->work.inode_id,
             .mark = step->work.mark,
             .next_ms = step->next_ms,
+            .mount_id = step->mount_id,
             .rc = (int16_t)step->rc,
             .failures = step->failures < UINT16_MAX ? (uint16_t)step->failures : UINT16_MAX,
         };

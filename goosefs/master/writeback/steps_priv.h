@@ -62,6 +62,7 @@ struct gfsi_master_pause {
     uint64_t inode_id;
     uint64_t mark;
     int64_t next_ms;
+    uint32_t mount_id;
     int16_t rc;
     uint16_t failures;
 };
@@ -111,6 +112,14 @@ struct gfsi_master_old_links {
     bool done;
 };
 
+#define GFSI_OUTAGES_MAX                                                                           \
+    256 /* by mount; one that is displaced begins again with its next failure */
+
+struct gfsi_master_outage {
+    uint32_t mount_id; /* 0: none */
+    int64_t since_ms;
+};
+
 #define GFSI_LATE_DELETES 4096
 
 /* Until when unanswered deletes may arrive (late_deletes.c). */
@@ -144,6 +153,7 @@ struct gfsi_master_follow {
     uint64_t beside; /* steps that the journal knows nothing of, so far */
     struct gfsi_master_metadata_steps metadata;
     char conflict[GFS_ERR_TEXT_MAX]; /* the last one */
+    struct gfsi_master_outage outages[GFSI_OUTAGES_MAX];
     struct gfsi_master_copy copies[GFSI_COPIES_MAX];
     uint64_t term;      /* 0: this master does not lead */
     int64_t sure_ms;    /* when it was last sure of that, and had applied all that was committed */
@@ -249,6 +259,12 @@ void gfsi_master_pauses_keep(struct gfsi_master_follow *f, const struct gfsi_mas
 struct gfsi_master_pause *gfsi_master_pauses_find(const struct gfsi_master_follow *f,
                                                   uint64_t inode_id);
 void gfsi_master_pauses_forget(struct gfsi_master_follow *f);
+
+/* ---- outage.c; under the mutex ---------------------------------------------------------------- */
+
+/* The step has ended. */
+void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
+bool gfsi_master_outage_lasts(const struct gfsi_master_follow *f, uint32_t mount_id);
 
 /* ---- waits.c ---------------------------------------------------------------------------------- */
 

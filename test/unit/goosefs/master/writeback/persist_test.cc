@@ -187,6 +187,25 @@ TEST_F(Persist, workers_cut_what_a_writer_has_sent_beyond_the_length_of_its_file
     EXPECT_TRUE(cuts().empty());
 }
 
+TEST_F(Persist, the_first_success_after_an_outage_ends_the_pauses)
+{
+    Beat(1);
+    WriteFile(dir, "x", "waits");
+    for (int failure = 0; failure < 10; failure++) { // the last pause has over four minutes
+        std::vector<Task> tasks;
+        ASSERT_TRUE(Eventually([&] {
+            Jump(4000);
+            return !(tasks = Tasks(1)).empty();
+        }));
+        Report(tasks[0], "", GFS_EUNAVAIL);
+    }
+    WriteFile(dir, "y", "new");
+    EXPECT_TRUE(Eventually([&] {
+        Upload(1);
+        return Content("x") == "waits";
+    }));
+}
+
 // ---- closed files that lose a worker ----
 
 class Copies : public Persist
@@ -275,6 +294,30 @@ TEST_F(Copies, a_file_that_waits_for_its_directory_is_copied)
     third = 6 - stays - lost;
     EXPECT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
     EXPECT_FALSE(std::filesystem::exists(origin.Sub("x")));
+}
+
+TEST_F(Copies, a_file_whose_upload_hangs_is_copied_once_another_has_timed_out)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
+    const uint64_t other = WriteFile(dir, "y", "other");
+    ASSERT_TRUE(Eventually([&] {
+        for (const uint64_t worker : {stays, lost, third}) {
+            for (const Task &task : Tasks(worker)) {
+                if (task.writer == other) {
+                    Report(task, "", GFS_ETIMEOUT);
+                    return true;
+                }
+            }
+        }
+        return false;
+    }));
+    EXPECT_TRUE(Eventually([&] {
+        IsCopyAsked(1000);
+        const Reply beat = Beat(third);
+        const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
+        return std::any_of(answer->copies, answer->copies + answer->n_copies,
+                           [&](const auto *copy) { return copy->writer == writer; });
+    }));
 }
 
 // A copy that was planned for another worker before may still end.
