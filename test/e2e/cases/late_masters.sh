@@ -12,6 +12,7 @@ stop_more() {
 expect "a data set" "${up[@]}"
 export GOOSEFS_CONF_DIR=$STATE/node/up/goosefs/default/up/conf
 expect "a stop" goosefs down
+rm "$STATE"/node/up/log/*.log # a slow first start has logged the timeout, too
 mount --bind -o ro "$journals" "$journals"
 "${up[@]}" >"$STATE/up.txt" 2>&1 &
 starter=$!
