@@ -252,7 +252,7 @@ int gfsi_client_ask_masters(struct gfs_client *client, enum gfs_client_method me
     }
 }
 
-union proved {
+union stamped {
     Goosefs__V1__CreateRequest create;
     Goosefs__V1__OpenWriteRequest open_write;
     Goosefs__V1__WriteProgressRequest write_progress;
@@ -260,25 +260,26 @@ union proved {
     Goosefs__V1__KeepLocksRequest keep_locks;
 };
 
-/* The request, with the client's proof if it has a place for one. */
-static const ProtobufCMessage *prove(const struct gfs_client *client, enum gfs_client_method method,
-                                     const ProtobufCMessage *request, union proved *copy)
+/* The request, with the client's proof and capabilities if it has a place for them. */
+static const ProtobufCMessage *stamp(const struct gfs_client *client, enum gfs_client_method method,
+                                     const ProtobufCMessage *request, union stamped *copy)
 {
-#define PROVE(name)                                                                                \
+#define STAMP(name, ...)                                                                           \
     case GFS_CLIENT_METHOD_##name:                                                                 \
         copy->name = *(const __typeof__(copy->name) *)(const void *)request;                       \
         copy->name.proof = client->proof;                                                          \
+        __VA_ARGS__;                                                                               \
         return &copy->name.base;
 
     switch (method) {
-        PROVE(create)
-        PROVE(open_write)
-        PROVE(write_progress)
-        PROVE(lock)
-        PROVE(keep_locks)
+        STAMP(create, copy->create.labels = true)
+        STAMP(open_write, copy->open_write.labels = true)
+        STAMP(write_progress, copy->write_progress.labels = true)
+        STAMP(lock, )
+        STAMP(keep_locks, )
     default: return request;
     }
-#undef PROVE
+#undef STAMP
 }
 
 int gfs_client_call(struct gfs_client *client, enum gfs_client_method method,
@@ -286,9 +287,9 @@ int gfs_client_call(struct gfs_client *client, enum gfs_client_method method,
                     struct gfs_err *err)
 {
     struct gfsi_lease *lease = __atomic_load_n(&client->lease, __ATOMIC_ACQUIRE);
-    union proved copy;
+    union stamped copy;
 
-    request = prove(client, method, request, &copy);
+    request = stamp(client, method, request, &copy);
     return lease != NULL ? gfsi_lease_call(lease, method, request, out, deadline, err)
                          : gfsi_client_ask_masters(client, method, request, out, deadline, err);
 }

@@ -44,9 +44,7 @@ void gfsi_master_fail(struct gfs_master *m, struct gfs_rpc_call *call, int code,
     gfs_rpc_fail(call, GFS_ENOTLEADER, "this master is not the leader");
 }
 
-/* ---- log lines ------------------------------------------------------------------------------ */
-
-static const void *field(const ProtobufCMessage *message, const char *name)
+const void *gfsi_master_message_field(const ProtobufCMessage *message, const char *name)
 {
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor, name);
@@ -54,14 +52,16 @@ static const void *field(const ProtobufCMessage *message, const char *name)
     return f == NULL ? NULL : (const char *)message + f->offset;
 }
 
+/* ---- log lines ------------------------------------------------------------------------------ */
+
 /* What is asked, whatever the method: the messages use the same names for it. */
 static void log_start(const struct gfsi_master_request *r)
 {
     const char *method = gfs_rpc_call_method(r->call);
-    Goosefs__V1__PathOrId *const *target = field(r->message, "target");
-    char *const *path = field(r->message, "path");
-    const uint64_t *parent = field(r->message, "parent_id");
-    char *const *name = field(r->message, "name");
+    Goosefs__V1__PathOrId *const *target = gfsi_master_message_field(r->message, "target");
+    char *const *path = gfsi_master_message_field(r->message, "path");
+    const uint64_t *parent = gfsi_master_message_field(r->message, "parent_id");
+    char *const *name = gfsi_master_message_field(r->message, "name");
 
     if (target != NULL && *target != NULL && (*target)->id != 0) {
         gfs_debug(GFSI_LOG, "request", "method=%s inode=%" PRIu64, method, (*target)->id);

@@ -208,6 +208,9 @@ int gfsi_master_info_sign_write_ticket(struct gfsi_master_request *r,
                                        const struct gfs_write_ticket *ticket,
                                        ProtobufCBinaryData *out, struct gfs_err *err);
 
+/* NULL: this type of message has no such field. */
+const void *gfsi_master_message_field(const ProtobufCMessage *message, const char *name);
+
 /* A ticket for the file that workers keep for a writer; session 0: to read it. `labelled`: only newer workers get it. */
 int gfsi_master_info_sign_written(struct gfsi_master_request *r,
                                   const struct gfsi_master_inode *inode, uint64_t writer,

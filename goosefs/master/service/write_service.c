@@ -178,6 +178,15 @@ int gfsi_master_write_check_length(struct gfsi_master_request *r,
                              length);
 }
 
+/* A worker of c1dc7b61 closes the connection at a ticket with a label. */
+static bool may_label(const struct gfsi_master_request *r, const struct gfsi_master_holders *at)
+{
+    const protobuf_c_boolean *wanted = gfsi_master_message_field(r->message, "labels");
+
+    return (wanted == NULL || *wanted) &&
+           gfsi_master_orphans_all_label(r->m->orphans, at->workers, at->n);
+}
+
 int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                            const struct gfsi_master_writer *writer, Goosefs__V1__WriteGrant *out,
                            struct gfs_err *err)
@@ -203,10 +212,8 @@ int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_mast
     }
 
     memcpy(out->workers, writer->at.workers, size);
-    return gfsi_master_info_sign_written(
-        r, inode, writer->at.writer, writer->session,
-        gfsi_master_orphans_all_label(r->m->orphans, writer->at.workers, writer->at.n),
-        &out->ticket, err);
+    return gfsi_master_info_sign_written(r, inode, writer->at.writer, writer->session,
+                                         may_label(r, &writer->at), &out->ticket, err);
 }
 
 int gfsi_master_write_hear(struct gfsi_master_request *r, struct gfsi_master_writer *writer,

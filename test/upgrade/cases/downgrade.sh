@@ -18,8 +18,15 @@ goosefs fs count / >/dev/null
 for n in "${MASTERS[@]}"; do
     goosefs "-Dgoosefs.master.rpc.addresses=127.0.0.$n:9200" fsadmin journal checkpoint
 done
+# An idle writer keeps the tickets that it got before the workers were replaced.
+mkfifo "$STATE/go"
+{ echo before && cat "$STATE/go"; } | tee "$STATE/native/idle" |
+    dd of="$STATE/first/local/idle" bs=1K oflag=sync status=none &
+IDLE_PID=$!
+wait_for 60 "the idle writer's first line" test -s "$STATE/second/local/idle"
 roll_workers
-roll_clients
+echo after >"$STATE/go"
+expect "the idle writer to go on" wait "$IDLE_PID"
 roll_masters
 
 # The journal has had delegations, but the new leader must not propose another one to old followers.

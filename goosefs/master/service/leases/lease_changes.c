@@ -9,10 +9,9 @@
 /* The client's own leases are not recalled: it knows what it changes. */
 uint64_t gfsi_master_lease_session_of(const ProtobufCMessage *message)
 {
-    const ProtobufCFieldDescriptor *f =
-        protobuf_c_message_descriptor_get_field_by_name(message->descriptor, "session");
+    const uint64_t *session = gfsi_master_message_field(message, "session");
 
-    return f == NULL ? 0 : *(const uint64_t *)(const void *)((const char *)message + f->offset);
+    return session == NULL ? 0 : *session;
 }
 
 static int add_dir(void *change, uint64_t dir)

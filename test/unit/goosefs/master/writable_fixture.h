@@ -25,6 +25,7 @@ class Editor
     std::string repeat;
     uint64_t rights = 0, to_rights = 0; // by which the caller was judged
     uint64_t proof = 0;                 // the client's secret
+    bool labels = true;
 
     Reply Create(uint64_t parent, const std::string &name, uint32_t client = 0,
                  bool exclusive = false)
@@ -39,6 +40,7 @@ class Editor
         q.gid = 100;
         q.rights = rights;
         q.proof = proof;
+        q.labels = labels;
         return Call("Create", q);
     }
     Reply CreateUnnamed(uint64_t parent, uint32_t client)
@@ -95,6 +97,7 @@ class Editor
         q.truncate = truncate;
         q.rights = rights;
         q.proof = proof;
+        q.labels = labels;
         return Call("OpenWrite", q);
     }
     struct Progress {
@@ -125,6 +128,7 @@ class Editor
         q.opened = p.opened;
         q.left = p.left;
         q.proof = proof;
+        q.labels = labels;
         return Call("WriteProgress", q);
     }
     Reply Remove(uint64_t parent, const std::string &name, bool directory = false)

@@ -179,7 +179,7 @@ TEST_F(Retention, removed_files_of_many_delegations_all_go)
     EXPECT_EQ(held.size(), 0U);
 }
 
-TEST_F(Retention, a_write_ticket_has_a_label_only_for_workers_that_know_labels)
+TEST_F(Retention, a_write_ticket_has_a_label_only_for_clients_and_workers_that_know_labels)
 {
     const auto path_in_ticket = [&](const std::string &name) {
         Exchange();
@@ -187,10 +187,13 @@ TEST_F(Retention, a_write_ticket_has_a_label_only_for_workers_that_know_labels)
         const ProtobufCBinaryData &bytes = made.As<Goosefs__V1__CreateResponse>()->write->ticket;
         gfs_write_ticket ticket = {};
         EXPECT_EQ(gfs_write_ticket_read(bytes.data, bytes.len, &ticket), 0);
-        EXPECT_EQ(ticket.label != nullptr, labels);
+        EXPECT_EQ(ticket.label != nullptr, labels && edit.labels);
         return std::string(ticket.path);
     };
     EXPECT_EQ(path_in_ticket("x"), "/m/x");
+    edit.labels = false;
+    EXPECT_EQ(path_in_ticket("z"), "z");
+    edit.labels = true;
     labels = false;
     EXPECT_EQ(path_in_ticket("y"), "y");
 }
