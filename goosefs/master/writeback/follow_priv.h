@@ -158,6 +158,7 @@ struct gfsi_master_step {
         told_sequence; /* its heartbeats from this one on show that it has the task; 0: not told */
     int64_t told_ms;
     bool stopped;     /* it was told to stop */
+    bool overwritten; /* it gave up, because a writer has changed the bytes */
     int64_t dirty_ms; /* since when the file has had unsaved changes; 0: no file */
     uint64_t dirty_keys[GFSI_DIRTY_KEYS];
     bool needs_copy; /* the next writer leaves the bytes alone that it uploads */

@@ -136,7 +136,7 @@ void gfsi_master_rest_given_up(struct gfsi_master_follow *f, const struct gfsi_m
     for (size_t i = 0; step->dirty_ms != 0 && i < GFSI_DIRTY_KEYS; i++) {
         struct gfsi_master_dirty *row = note(f, step->dirty_keys[i], step->dirty_ms, now_ms);
 
-        if (!step->stopped && now_ms - step->dirty_ms >= overdue_ms(f)) {
+        if (step->overwritten && !step->stopped && now_ms - step->dirty_ms >= overdue_ms(f)) {
             row->copy_ms = 1 + 1000 * (int32_t)(copy_s < COPY_MAX_S ? copy_s : COPY_MAX_S);
         }
     }

@@ -87,8 +87,8 @@ struct gfsi_master_dirty {
     int64_t held_ms;        /* when a writer began to wait for the upload; 0: never */
     uint64_t first_version; /* that is still open, and no other one was closed before; else 0 */
     bool open;
-    int32_t
-        copy_ms; /* not 0: a write in place has ended an overdue upload, and a copy is due at this age */
+    /* Not 0: a write in place has ended an overdue upload, and a copy is due at this age. */
+    int32_t copy_ms;
 };
 
 #define GFSI_METADATA_PAUSES 1024
@@ -112,8 +112,8 @@ struct gfsi_master_old_links {
     bool done;
 };
 
-#define GFSI_OUTAGES_MAX                                                                           \
-    256 /* by mount; one that is displaced begins again with its next failure */
+/* By mount; an outage that is displaced begins again with its next failure. */
+#define GFSI_OUTAGES_MAX 256
 
 struct gfsi_master_outage {
     uint32_t mount_id; /* 0: none */

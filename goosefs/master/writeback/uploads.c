@@ -277,6 +277,7 @@ void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_
             GFS_EUNAVAIL; /* by the origin: it counts as a failure, and is retried after a pause */
     }
 
+    step->overwritten = step->rc == GFS_EABORTED;
     gfsi_master_steps_end(f, step);
 }
 
