@@ -9,7 +9,7 @@
 
 /* What a file is taken for until its worker tells how full it is: so the files of one moment don't all go
  * to the same workers. */
-#define GUESS (UINT64_C(256) << 20)
+#define GUESS (INT64_C(256) << 20)
 
 #define LATE_MS 3000 /* heartbeats come each second */
 
@@ -18,7 +18,7 @@
 struct place {
     uint64_t worker;
     uint64_t host;
-    uint64_t free;
+    int64_t free; /* see rate_room(); negative after many guesses */
     int64_t beat_ms;
     int64_t failed_ms; /* when a client could not reach it */
     bool leaving;
@@ -84,28 +84,37 @@ static struct place *add(struct gfsi_master_placement *p, int64_t now_ms)
     return p->n == GFSI_WORKERS_MAX ? NULL : &p->v[p->n++];
 }
 
+/* Space that takes an eviction counts half. In a cache that has filled up, there is no other. */
+static int64_t rate_room(const Goosefs__V1__WorkerInfo *worker)
+{
+    uint64_t unused = 0;
+
+    for (size_t i = 0; i < worker->n_tiers; i++) {
+        const Goosefs__V1__TierInfo *tier = worker->tiers[i];
+
+        unused += tier->capacity > tier->used ? tier->capacity - tier->used : 0;
+    }
+
+    const uint64_t room = worker->has_room ? worker->room : unused;
+
+    return (int64_t)((room + (unused < room ? unused : room)) / 2);
+}
+
 void gfsi_master_placement_beat(struct gfsi_master_placement *p,
                                 const Goosefs__V1__WorkerInfo *worker, uint64_t host,
                                 int64_t now_ms)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
     struct place *place = find(p, worker->id);
-    uint64_t room = 0;
 
     place = place != NULL ? place : add(p, now_ms);
     if (place == NULL) {
         return;
     }
 
-    for (size_t i = 0; i < worker->n_tiers; i++) {
-        const Goosefs__V1__TierInfo *tier = worker->tiers[i];
-
-        room += tier->capacity > tier->used ? tier->capacity - tier->used : 0;
-    }
-
     *place = (struct place){.worker = worker->id,
                             .host = host,
-                            .free = worker->has_room && worker->room < room ? worker->room : room,
+                            .free = rate_room(worker),
                             .beat_ms = now_ms,
                             .leaving = worker->leaving != 0,
                             .decommissioned = worker->decommissioned != 0,
@@ -229,7 +238,7 @@ size_t gfsi_master_placement_choose(struct gfsi_master_placement *p, uint64_t ho
             break;
         }
 
-        best->free -= best->free < GUESS ? best->free : GUESS;
+        best->free -= GUESS;
         workers[(*n)++] = best->worker;
     }
 

@@ -62,6 +62,28 @@ TEST_F(Placement, a_worker_whose_disk_is_full_is_the_last_choice)
     EXPECT_EQ((Workers{2, 3, 1}), Choose(100, 3));
 }
 
+TEST_F(Placement, among_caches_without_unused_space_the_evictable_space_decides)
+{
+    Beat(1, 100, 0, 0, int64_t{1} << 30);
+    Beat(2, 200, 0, 0, int64_t{50} << 30);
+    EXPECT_EQ((Workers{2}), Choose(0, 1));
+}
+
+TEST_F(Placement, a_burst_between_two_heartbeats_is_spread_to_its_end)
+{
+    int files[3] = {};
+
+    for (uint64_t worker = 1; worker <= 3; worker++) {
+        Beat(worker, 100 * worker, 1);
+    }
+    for (int i = 0; i < 300; i++) {
+        files[Choose(0, 1).at(0) - 1]++;
+    }
+    for (int n : files) {
+        EXPECT_EQ(n, 100);
+    }
+}
+
 TEST_F(Placement, the_second_copy_is_on_another_host)
 {
     Beat(1, 100, 50);
