@@ -203,6 +203,13 @@ static void run(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
     }
 }
 
+/* Under the mutex. */
+static void remove_task(struct gfsi_worker_copies *copies, size_t i)
+{
+    goosefs__v1__copy_task__free_unpacked(copies->tasks[i], NULL);
+    memmove(copies->tasks + i, copies->tasks + i + 1, (--copies->n - i) * sizeof(copies->tasks[0]));
+}
+
 static int64_t tick(void *arg)
 {
     struct gfsi_worker_copies *copies = arg;
@@ -212,13 +219,12 @@ static int64_t tick(void *arg)
         return GFS_TICKER_IDLE;
     }
 
-    Goosefs__V1__CopyTask *task = copies->tasks[0]; /* only this thread removes tasks */
+    Goosefs__V1__CopyTask *task = copies->tasks[0]; /* only this thread removes the first */
 
     pthread_mutex_unlock(guard);
     run(copies, task);
     pthread_mutex_lock(guard);
-    goosefs__v1__copy_task__free_unpacked(task, NULL);
-    memmove(copies->tasks, copies->tasks + 1, --copies->n * sizeof(copies->tasks[0]));
+    remove_task(copies, 0);
     return 0;
 }
 
@@ -245,11 +251,35 @@ static bool has(const struct gfsi_worker_copies *copies, uint64_t writer)
     return false;
 }
 
+static bool is_listed(const Goosefs__V1__WorkerHeartbeatResponse *response, uint64_t writer)
+{
+    for (size_t i = 0; i < response->n_copies; i++) {
+        if (response->copies[i]->writer == writer) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Under the mutex. The leader lists all that it still wants: the other files were uploaded or removed. */
+static void drop_unlisted(struct gfsi_worker_copies *copies,
+                          const Goosefs__V1__WorkerHeartbeatResponse *response)
+{
+    for (size_t i = copies->n; i-- > 1;) {
+        if (!is_listed(response, copies->tasks[i]->writer)) {
+            remove_task(copies, i);
+        }
+    }
+}
+
 void gfsi_worker_copies_take(struct gfsi_worker_copies *copies,
                              const Goosefs__V1__WorkerHeartbeatResponse *response)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&copies->mutex);
 
+    if (response->proves_drops) {
+        drop_unlisted(copies, response);
+    }
     for (size_t i = 0; i < response->n_copies && copies->n < MAX; i++) {
         Goosefs__V1__CopyTask *task =
             has(copies, response->copies[i]->writer) ? NULL : dup_task(response->copies[i]);
