@@ -96,7 +96,7 @@ struct gfsi_lease_answer {
  * the answer of the one before, or has no call. */
 int gfsi_leases_ask(struct gfsi_leases *l, int64_t now_ms, const struct gfsi_lease_ask *ask,
                     struct gfsi_lease_answer *out, struct gfsi_lease_answer *former);
-/* Whether the session gets leases, and nobody else has changed the directory lately or, unless it `recalls`, has one on it. */
+/* Whether the session gets leases, and no other client has changed the directory lately or, unless it `recalls`, has one on it. */
 bool gfsi_leases_is_uncontended(const struct gfsi_leases *l, int64_t now_ms, uint64_t session,
                                 uint64_t id, bool recalls);
 /* Whether the session has yet to confirm a recall of the directory. */

@@ -137,7 +137,8 @@ int gfsi_worker_written_check_boot(const struct gfsi_worker_written_file *file,
 struct gfsi_worker_written_state {
     uint64_t length;
     uint64_t session; /* the highest that was seen */
-    uint32_t crc;     /* of all bytes, as they were written; 0: not known */
+    uint32_t crc;     /* of all bytes, as they were written; 0 unless `has_crc` */
+    bool has_crc;
     bool ended;
     bool in_doubt;
 };

@@ -375,6 +375,7 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
     if (rc < 0) {
         return rc;
     }
+    free(GFS_TAKE_PTR(file->streams));
     file->record.ended = true;
     file->record.synced = synced || (file->flushed == file->edits && !file->in_doubt);
     gfsi_worker_written_take_label(file, ticket);
@@ -398,16 +399,16 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
                              struct gfsi_worker_written_state *out, struct gfs_err *err)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+    const uint64_t length = atomic_load(&file->length);
+    const bool has_crc = length > 0 && file->record.crc_length == length;
     int rc = check_state(file, err);
 
     if (rc == 0) {
         *out = (struct gfsi_worker_written_state){
-            .length = atomic_load(&file->length),
+            .length = length,
             .session = file->record.session,
-            .crc =
-                file->record.crc_length > 0 && file->record.crc_length == atomic_load(&file->length)
-                    ? file->record.crc
-                    : 0,
+            .crc = has_crc ? file->record.crc : 0,
+            .has_crc = has_crc,
             .in_doubt = file->in_doubt,
             .ended = file->record.ended || file->record.boot != file->all->boot,
         };

@@ -85,19 +85,14 @@ struct sending {
     size_t n;
 };
 
-static uint64_t length_of(const struct sending *s, size_t i)
-{
-    uint64_t left = s->job->what->length - i * s->part_size;
-
-    return left < s->part_size ? left : s->part_size;
-}
-
 static int send_part(void *arg, size_t i, struct gfs_err *err)
 {
     const struct sending *s = arg;
     const struct gfsi_worker_upload_job *job = s->job;
     struct gfsi_worker_upload_range part = {
-        .job = job, .base = i * s->part_size, .length = length_of(s, i)};
+        .job = job,
+        .base = i * s->part_size,
+        .length = gfsi_worker_upload_part_length(s->job, s->part_size, i)};
     const struct gfs_ufs_source source = {
         .length = part.length, .read = gfsi_worker_upload_read, .arg = &part};
     uint32_t number = (uint32_t)i + 1;
@@ -122,7 +117,8 @@ static bool is_whole(const struct sending *s)
     uint32_t crc = s->crcs[0];
 
     for (size_t i = 1; i < s->n; i++) {
-        crc = gfs_crc32c_join(crc, s->crcs[i], length_of(s, i));
+        crc = gfs_crc32c_join(crc, s->crcs[i],
+                              gfsi_worker_upload_part_length(s->job, s->part_size, i));
     }
     return !s->job->has_crc || crc == s->job->crc;
 }
@@ -132,7 +128,7 @@ static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
                       const struct gfs_ufs_part *there, size_t n_there, char *version,
                       struct gfs_err *err)
 {
-    size_t n = (size_t)((job->what->length + part_size - 1) / part_size);
+    size_t n = gfsi_worker_upload_count_parts(job, part_size);
     struct gfs_ufs_part *parts gfs_auto_free = calloc(n, sizeof(*parts));
     uint32_t *crcs gfs_auto_free = calloc(n, sizeof(*crcs));
     struct sending s = {.job = job,
@@ -325,8 +321,8 @@ static int begin(struct gfsi_worker_upload_job *job, struct gfs_err *err)
     job->session = state.session;
     job->edit_map = file->edit_map;
     job->last_edit = file->last_edit;
-    job->crc = file->record.crc;
-    job->has_crc = state.length > 0 && file->record.crc_length == state.length;
+    job->crc = state.crc;
+    job->has_crc = state.has_crc;
     job->in_doubt = state.in_doubt;
     if (state.in_doubt && !job->has_crc && state.length > 0 && job->what->has_other) {
         return gfs_err_set(err, GFS_EUNKNOWN,

@@ -55,11 +55,11 @@ static int copy_part(void *arg, size_t i, struct gfs_err *err)
     const struct reuse *r = arg;
     const struct gfsi_worker_upload_job *job = r->job;
     const uint32_t number = (uint32_t)i + 1;
-    const uint64_t left = job->what->length - i * r->part_size;
+    const uint64_t length = gfsi_worker_upload_part_length(job, r->part_size, i);
     const struct gfs_ufs_range from = {.path = job->what->target.path,
                                        .version = r->former.version,
                                        .offset = i * r->part_size,
-                                       .length = left < r->part_size ? left : r->part_size};
+                                       .length = length};
     const int rc = gfsi_worker_upload_check_wanted(job, err);
 
     if (rc < 0 || gfsi_worker_upload_find_part(r->there, r->n_there, number, from.length) != NULL) {
@@ -87,7 +87,7 @@ static bool has_former(const struct reuse *r)
 
 static void copy_parts(struct reuse *r)
 {
-    const size_t n = (size_t)((r->job->what->length + r->part_size - 1) / r->part_size);
+    const size_t n = gfsi_worker_upload_count_parts(r->job, r->part_size);
     struct gfs_err err = GFS_ERR_INIT;
     const int rc = gfs_in_parallel(n, COPIES_AT_ONCE, copy_part, r, &err);
 

@@ -8,7 +8,7 @@
 /* Both try to copy parts, and set job->has_copies if they may have. Those count that the origin lists afterwards. */
 void gfsi_worker_upload_copy_snapshot(struct gfsi_worker_upload_job *job, uint64_t part_size,
                                       const struct gfs_ufs_part *there, size_t n_there);
-/* Only for a new upload that nobody can resume yet: after an error it may have a part of another writer's object. */
+/* Only for a new upload that no worker can resume yet: after an error it may have a part of another writer's object. */
 int gfsi_worker_upload_copy_former(struct gfsi_worker_upload_job *job, uint64_t part_size,
                                    struct gfs_err *err);
 

@@ -23,6 +23,20 @@ struct gfsi_worker_upload_job {
     char upload[GFS_UFS_UPLOAD_MAX + 1];
 };
 
+static inline size_t gfsi_worker_upload_count_parts(const struct gfsi_worker_upload_job *job,
+                                                    uint64_t part_size)
+{
+    return (size_t)((job->what->length + part_size - 1) / part_size);
+}
+
+static inline uint64_t gfsi_worker_upload_part_length(const struct gfsi_worker_upload_job *job,
+                                                      uint64_t part_size, size_t i)
+{
+    const uint64_t left = job->what->length - i * part_size;
+
+    return left < part_size ? left : part_size;
+}
+
 /* A part of the file, or all of it. */
 struct gfsi_worker_upload_range {
     const struct gfsi_worker_upload_job *job;
