@@ -388,6 +388,13 @@ def removed_tree(tree):
     eventually("an empty tree", lambda: not os.listdir(ORIGIN / name))
 
 
+def is_leased(top):
+    list(top.glob("*/*"))
+    leased = returns_without_masters(lambda: list(top.glob("*/*")))
+    send(signal.SIGCONT, masters())
+    return leased
+
+
 def remove_listed_without_masters(name):
     """Whether the first removal in a directory that another node has listed brings its delegation."""
     files = [Path(f"{name}/{n}/{k}") for n in range(12) for k in range(2)]
@@ -395,9 +402,8 @@ def remove_listed_without_masters(name):
         (FIRST / file).parent.mkdir(parents=True, exist_ok=True)
         (FIRST / file).touch()
     subprocess.run(["goosefs", "fs", "persist", "/"], check=True)
-    time.sleep(1.2)  # a changed directory is not leased for a second
-    for top in SECOND, SECOND, FIRST:
-        assert len(list((top / name).glob("*/*"))) == len(files)
+    eventually("the second mount's leases", lambda: is_leased(SECOND / name))
+    assert len(list((FIRST / name).glob("*/*"))) == len(files)
     for file in files[:-1]:
         (FIRST / file).unlink()
     delegated = returns_without_masters((FIRST / files[-1]).unlink)
