@@ -29,6 +29,7 @@ struct gfsi_http_host {
     unsigned gates;
     char name[272];
     struct gfsi_http_pace pace;
+    int64_t begun_ns; /* when the last request that kept a gap began, or will */
     TAILQ_HEAD(, waiter) waiters;
     struct gfs_metric *seconds;
     struct gfs_metric *errors;
@@ -188,6 +189,24 @@ static void admit(struct gfsi_http_host *host)
     }
 }
 
+/* Locked. */
+static void sleep_until(struct gfsi_http_gate *gate, int64_t until)
+{
+    while (!gate->cancelled && gfs_cond_wait(&gate->cancel, &gate->host->hosts->mutex, until)) {
+    }
+}
+
+/* Locked. */
+static void keep_gap(struct gfsi_http_gate *gate, int64_t deadline)
+{
+    struct gfsi_http_host *host = gate->host;
+    const int64_t now = gfs_clock_mono();
+    const int64_t turn = host->begun_ns + host->pace.gap_ns;
+
+    host->begun_ns = turn > now ? turn : now;
+    sleep_until(gate, turn < deadline ? turn : deadline);
+}
+
 int gfsi_http_gate_enter(struct gfsi_http_gate *gate, int64_t deadline, uint64_t *number,
                          struct gfs_err *err)
 {
@@ -207,6 +226,9 @@ int gfsi_http_gate_enter(struct gfsi_http_gate *gate, int64_t deadline, uint64_t
     }
     pthread_cond_destroy(&w.turn);
     if (w.entered) {
+        if (host->pace.gap_ns > 0) {
+            keep_gap(gate, deadline);
+        }
         *number = w.number;
         return 0;
     }
@@ -239,10 +261,16 @@ bool gfsi_http_gate_pause(struct gfsi_http_gate *gate, int64_t until)
     if (gate->cancelled || !gfsi_http_pace_repeat(&host->pace)) {
         return false;
     }
-    while (!gate->cancelled && gfs_cond_wait(&gate->cancel, &host->hosts->mutex, until)) {
-    }
+    sleep_until(gate, until);
     gfs_metric_add(host->repeats, gate->cancelled ? 0 : 1);
     return !gate->cancelled;
+}
+
+bool gfsi_http_gate_throttled(const struct gfsi_http_gate *gate)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&gate->host->hosts->mutex);
+
+    return gate->host->pace.gap_ns > 0;
 }
 
 void gfsi_http_gate_cancel(struct gfsi_http_gate *gate)

@@ -42,6 +42,9 @@ void gfsi_http_gate_leave(struct gfsi_http_gate *gate, uint64_t number,
 /* Waits before a repeat. False: the host gets no more repeats now, or the gate is cancelled. */
 bool gfsi_http_gate_pause(struct gfsi_http_gate *gate, int64_t until);
 
+/* Whether the host limits the rate of requests. */
+bool gfsi_http_gate_throttled(const struct gfsi_http_gate *gate);
+
 /* Ends all waiting, now and later. */
 void gfsi_http_gate_cancel(struct gfsi_http_gate *gate);
 bool gfsi_http_gate_cancelled(const struct gfsi_http_gate *gate); /* takes no lock */

@@ -5,7 +5,10 @@
  *   overloaded   the window is halved, once for all requests that were under way together
  *
  * A host that is down costs each caller its tries until the stock of repeats is empty. From then on a
- * request is sent once, so that repeats here and those of the callers above do not multiply. */
+ * request is sent once, so that repeats here and those of the callers above do not multiply.
+ *
+ * A host that limits the rate may refuse most requests even with a window of one. When its refusals have taken half
+ * of the stock, requests begin a gap apart. The gap follows the refusals as the window does, and repeats are free. */
 #ifndef GFSI_HTTP_PACE_H
 #define GFSI_HTTP_PACE_H
 
@@ -28,6 +31,8 @@ struct gfsi_http_pace {
     uint64_t begun;   /* requests so far: the number of the last one */
     uint64_t lowered; /* up to this number they ran in the window before it was halved */
     uint32_t spent;   /* of the stock of repeats */
+    int64_t gap_ns;   /* 0: the host is not known to limit the rate */
+    uint32_t grace;   /* failures in a row, with a gap, until the host counts as down */
 };
 
 /* Raises the maximum, and the window with it. */

@@ -30,6 +30,12 @@ static bool may_repeat(const struct gfsi_http_client *client, const struct gfsi_
            (!course->told || may_go_on(client, course) || request->on_restart != NULL);
 }
 
+/* Under a rate limit only the time counts: one request that fails may end the copy of a directory. */
+static bool has_tries_left(const struct gfsi_http_client *client, uint32_t tries)
+{
+    return tries < client->options.tries || (tries > 1 && gfsi_http_gate_throttled(&client->gate));
+}
+
 /* Waits for the time of the next try. False: there is none. */
 static bool wait_for_next(struct gfsi_http_client *client, const struct gfsi_http_course *course,
                           struct gfs_backoff *backoff, int64_t last)
@@ -64,7 +70,7 @@ int gfsi_http_perform(struct gfsi_http_client *client, const struct gfsi_http_re
 
     int rc = gfsi_http_try(client, course, err);
 
-    for (uint32_t tries = 1; rc < 0 && tries < client->options.tries; tries++) {
+    for (uint32_t tries = 1; rc < 0 && has_tries_left(client, tries); tries++) {
         if (!may_repeat(client, course) ||
             !wait_for_next(client, course, &backoff, start + client->options.limits->repeat_ns)) {
             break;

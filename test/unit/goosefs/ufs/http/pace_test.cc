@@ -1,4 +1,5 @@
 // How many requests a host gets, without a network.
+#include <algorithm>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -71,6 +72,44 @@ TEST_F(HttpPace, RepeatsEndWhileNothingIsServed)
     EXPECT_FALSE(gfsi_http_pace_repeat(&pace_));
     Round(GFSI_HTTP_SERVED);
     EXPECT_TRUE(gfsi_http_pace_repeat(&pace_));
+}
+
+// A token bucket of 50 requests a second, which answers within a millisecond.
+TEST_F(HttpPace, ARateLimitIsMetWithoutGivingUpARequest)
+{
+    double tokens = 10;
+    int served = 0, refused = 0;
+
+    for (double now = 0; now < 100;) {
+        const double step = std::max(1e-3, static_cast<double>(pace_.gap_ns) / 1e9);
+
+        now += step;
+        tokens = std::min(10.0, tokens + 50 * step);
+        const bool serves = tokens >= 1;
+        gfsi_http_pace_end(&pace_, gfsi_http_pace_begin(&pace_),
+                           serves ? GFSI_HTTP_SERVED : GFSI_HTTP_OVERLOADED);
+        ASSERT_TRUE(serves || gfsi_http_pace_repeat(&pace_));
+        tokens -= serves ? 1 : 0;
+        ++(serves ? served : refused);
+    }
+    EXPECT_GT(served, 4900);
+    EXPECT_LT(refused, served / 2);
+    for (int i = 0; i < 10; i++) {
+        Round(GFSI_HTTP_SERVED);
+    }
+    EXPECT_EQ(pace_.gap_ns, 0) << "the limit is gone";
+}
+
+TEST_F(HttpPace, AHostThatOnlyRefusesIsDown)
+{
+    int repeats = 0;
+
+    Round(GFSI_HTTP_SERVED);
+    do {
+        Round(GFSI_HTTP_OVERLOADED);
+        ASSERT_LT(repeats++, 2 * GFSI_HTTP_REPEATS_MAX);
+    } while (gfsi_http_pace_repeat(&pace_));
+    EXPECT_EQ(pace_.gap_ns, 0) << "callers would queue up for their errors";
 }
 
 } // namespace
