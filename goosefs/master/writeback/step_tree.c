@@ -73,14 +73,25 @@ static int join(const struct gfsi_master_job *job, const char *dir, const char *
                : gfs_err_set(job->err, GFS_ENAMETOOLONG, "a path below %s is too long", dir);
 }
 
+static bool is_logged(const struct tree *tree, const char *to, const struct gfs_ufs_stat *stat)
+{
+    char size[SIZE_TEXT];
+
+    return gfsi_master_moved_has(tree->targets, to + tree->to_len, size_text(stat, size));
+}
+
 static int skip_if_taken(void *arg, struct gfsi_master_job *job, size_t i)
 {
     const struct page *page = arg;
+    const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(page->listing, i);
     struct gfs_ufs_stat there;
     char to[GFSI_PATH_MAX];
-    int rc = join(job, page->tree->to, gfs_ufs_listing_at(page->listing, i)->name, to);
+    int rc = join(job, page->tree->to, entry->name, to);
 
-    rc = rc != 0 ? rc : gfs_ufs_stat_path(job->ufs, to, &there, job->err);
+    if (rc == 0 && !is_logged(page->tree, to, &entry->stat)) {
+        rc = gfs_ufs_stat_path(job->ufs, to, &there, job->err);
+    }
+
     page->skipped[i] = rc == 0;
     return rc == GFS_ENOENT ? 0 : rc;
 }
@@ -125,8 +136,6 @@ static bool is_refusal(int rc)
 static int is_copy(const struct tree *tree, const char *path, const struct gfs_ufs_stat *there,
                    const char *from, const struct gfs_ufs_stat *of)
 {
-    char size[SIZE_TEXT];
-
     if (there->type != of->type || of->type == GFS_UFS_DIRECTORY) {
         return there->type == of->type;
     }
@@ -135,7 +144,7 @@ static int is_copy(const struct tree *tree, const char *path, const struct gfs_u
         return 1;
     }
 
-    if (!gfsi_master_moved_has(tree->targets, path + tree->to_len, size_text(there, size))) {
+    if (!is_logged(tree, path, there)) {
         return 0;
     }
 
@@ -185,6 +194,15 @@ static bool takes_objects(const struct tree *tree)
            gfsi_master_step_probe(tree->job, path) == 0;
 }
 
+static void note_copy(struct tree *tree, const char *from, const struct gfs_ufs_stat *stat,
+                      const char *version)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&tree->results->mutex);
+
+    gfsi_master_moved_add(tree->sources, from + tree->from_len, stat->version);
+    gfsi_master_copied_note(tree->job, from, stat->version, version);
+}
+
 /* An object that can't be copied stays under its old name, so that the rest of the directory, and all that is written into
  * it, does not wait for ever. That needs an archived source, or a refusal that comes again while the target takes others. */
 static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_target *to,
@@ -200,9 +218,9 @@ static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_t
         stays = is_refusal(rc);
     }
 
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&tree->results->mutex);
-
     if (stays) {
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&tree->results->mutex);
+
         gfsi_master_conflict_uncopied(job, from, rc);
         gfsi_master_copied_beside(job, from);
         tree->results->uncopied = true;
@@ -210,11 +228,18 @@ static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_t
     }
 
     if (rc == 0) {
-        gfsi_master_moved_add(tree->sources, from + tree->from_len, stat->version);
-        gfsi_master_copied_note(job, from, stat->version, version);
+        note_copy(tree, from, stat, version);
     }
 
     return rc;
+}
+
+/* Whether a former attempt's copy needs no repeat. A source that is not older may have got other attributes since. */
+static bool is_finished(const struct tree *tree, const char *to, const struct gfs_ufs_stat *there,
+                        const struct gfs_ufs_stat *of)
+{
+    return of->type == GFS_UFS_FILE && there->mtime_ms > of->mtime_ms &&
+           is_logged(tree, to, there) && gfsi_master_same_etag(tree->job, there, of);
 }
 
 static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *from)
@@ -227,6 +252,11 @@ static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, cons
     taken = taken != 0 ? taken : make_way(tree, &entry->stat, from, to, &there);
     if (taken < 0) {
         return taken;
+    }
+
+    if (taken && is_finished(tree, to, &there, &entry->stat)) {
+        note_copy(tree, from, &entry->stat, there.version);
+        return 0;
     }
 
     const struct gfs_ufs_target target = {.path = to,
@@ -363,7 +393,7 @@ static int on_entry(struct tree *tree, const struct gfs_ufs_entry *entry)
     return tree->to != NULL ? copy_entry(tree, entry, from) : delete_entry(tree, entry, from);
 }
 
-/* The next attempt copies everything again, so a failure stops all branches. Returns the first one. */
+/* The next attempt walks the whole tree again, so a failure stops all branches. Returns the first one. */
 static int share_failure(const struct tree *tree, int rc)
 {
     struct results *results = tree->results;
