@@ -1,4 +1,4 @@
-/* Which origins do not answer write-back. An outage lasts from a step that gets no answer until one succeeds.
+/* Which origins take no write-back. An outage lasts from a step that gets no answer, or whose key is refused, until one succeeds.
  *
  * Meanwhile no file of the mount will be uploaded soon, whether its step hangs or waits for a turn (copies.c). Afterwards the
  * steps that have failed need not sit out their pauses, which may be minutes long by then. */
@@ -8,9 +8,9 @@
 
 #define LONG_MS 10000 /* a shorter outage leaves short pauses, and may be one file's trouble */
 
-static bool is_unanswered(int rc)
+static bool is_outage(int rc)
 {
-    return rc == GFS_EUNAVAIL || rc == GFS_ETIMEOUT;
+    return rc == GFS_EUNAVAIL || rc == GFS_ETIMEOUT || rc == GFS_EUNAUTH;
 }
 
 static void end_pauses(struct gfsi_master_follow *f, uint32_t mount_id, int64_t now_ms)
@@ -19,13 +19,13 @@ static void end_pauses(struct gfsi_master_follow *f, uint32_t mount_id, int64_t 
 
     TAILQ_FOREACH(step, &f->paused, in_list)
     {
-        if (step->mount_id == mount_id && is_unanswered(step->rc)) {
+        if (step->mount_id == mount_id && is_outage(step->rc)) {
             step->next_ms = now_ms;
         }
     }
 
     for (size_t i = 0; f->pauses != NULL && i < GFSI_PAUSES_MAX; i++) {
-        if (f->pauses[i].mount_id == mount_id && is_unanswered(f->pauses[i].rc)) {
+        if (f->pauses[i].mount_id == mount_id && is_outage(f->pauses[i].rc)) {
             f->pauses[i].next_ms = now_ms;
         }
     }
@@ -45,7 +45,7 @@ void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_mas
     }
 
     /* A file without a live worker fails with the same code. */
-    if (!lasts && is_unanswered(step->rc) &&
+    if (!lasts && is_outage(step->rc) &&
         (step->worker == 0 ||
          gfsi_master_placement_is_live(f->m->placement, step->worker, now_ms))) {
         *outage = (struct gfsi_master_outage){.mount_id = step->mount_id, .since_ms = now_ms};

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
@@ -12,13 +13,15 @@
 #include "quorum/transport_priv.h"
 #include "writeback/metadata_priv.h"
 
-#define TOUCH_MS 2000 /* between mtime and ctime after touch(1) */
+#define TOUCH_MS  2000   /* between mtime and ctime after touch(1) */
+#define DENIED_MS 120000 /* for which a denied change is retried: a policy takes time to spread */
 
 struct save {
     struct gfsi_master_job job;
     struct gfsi_master_origin *origin;
     bool at_bucket;
     bool touched;    /* the only change is a time of now */
+    bool insists;    /* a denial is taken for temporary */
     bool has_object; /* a further name has `object` */
     struct gfsi_master_link_object object;
     uint64_t version_id;
@@ -46,6 +49,7 @@ static int prepare(struct save *s)
     gfsi_master_job_know(&s->job, view, &inode);
     s->touched = !step->access.has_mode && ((inode.flags & GFSI_OWN) == 0 ||
                                             llabs(inode.mtime_ms - inode.ctime_ms) < TOUCH_MS);
+    s->insists = llabs(gfs_clock_wall_ms() - inode.ctime_ms) < DENIED_MS;
     s->has_object = (inode.flags & GFSI_LINK) != 0 &&
                     gfsi_master_view_link_object(view, &inode, &s->object) == 0;
     s->version_id = inode.version_id;
@@ -290,8 +294,8 @@ static int save(struct save *s)
         link ? save_link(s)
              : save_attributes(s, step->work.from, *s->job.known != '\0' ? s->job.known : NULL);
 
-    /* A key that may not write here has uploaded nothing here either. A hard link is worth the wait for a better one. */
-    if (rc == 0 || (may_pass(rc) && (rc != GFS_EPERM || link))) {
+    /* The key may be a read-only one. A hard link is worth any wait for a better key. */
+    if (rc == 0 || (may_pass(rc) && (rc != GFS_EPERM || s->insists || link))) {
         return rc;
     }
 

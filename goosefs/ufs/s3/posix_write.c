@@ -91,6 +91,11 @@ static int read_probe(void *arg, uint64_t offset, void *buffer, size_t len, stru
     return 0;
 }
 
+static bool may_pass(int rc)
+{
+    return gfs_err_retryable(rc) || rc == GFS_ECANCELLED || rc == GFS_EUNAUTH;
+}
+
 /* 1: the scratch object has kept its bytes and got the time. A store that twice fails to confirm the copy counts as one
  * without it. */
 static int copy_probe(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
@@ -111,30 +116,53 @@ static int copy_probe(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
         return 0;
     }
     if (copied < 0) {
-        return gfs_err_retryable(copied) || copied == GFS_ECANCELLED ? copied : 0;
+        return may_pass(copied) || rc == GFS_EPERM ? copied : 0;
     }
     return rc < 0 ? rc : after.stored.has_mtime && after.stored.mtime_ms == access.mtime_ms;
 }
 
-/* A store that knows no copy takes the request for a put without bytes. So the first one of a mount goes to a scratch
- * object, beside the real one: the key may be limited to that prefix. */
-static int check_self_copy(struct gfsi_s3 *s3, const char *beside, struct gfs_err *err)
+/* After an error that may pass, the next probe tries again. */
+static int remove_probe(struct gfsi_s3 *s3, struct gfs_err *err)
+{
+    struct gfs_err why = GFS_ERR_INIT;
+    const int rc = *s3->probe_path != '\0' ? gfsi_s3_remove(s3, s3->probe_path, NULL, &why) : 0;
+
+    if (may_pass(rc)) {
+        return gfs_err_set(err, rc, "%s", gfs_err_text(&why, rc));
+    }
+    *s3->probe_path = '\0';
+    return 0;
+}
+
+/* As copy_probe. The scratch object lies beside the real one: the key may be limited to that prefix. */
+static int probe_self_copy(struct gfsi_s3 *s3, const char *beside, struct gfs_err *err)
 {
     const struct gfs_ufs_source source = {.length = strlen(GFSI_S3_PROBE_TEXT), .read = read_probe};
+    const struct gfs_ufs_target target = {.path = s3->probe_path};
     const char *slash = strrchr(beside, '/');
     char name[GFSI_UFS_TEMP_MAX];
-    char path[GFS_UFS_PATH_MAX + GFSI_UFS_TEMP_MAX];
     char version[GFS_UFS_VERSION_MAX + 1];
-    const struct gfs_ufs_target target = {.path = path};
-    int rc = 0;
 
+    gfsi_ufs_temp_name(name);
+    snprintf(s3->probe_path, sizeof(s3->probe_path), "%.*s%s",
+             slash != NULL ? (int)(slash + 1 - beside) : 0, beside, name);
+
+    int rc = gfsi_s3_put(s3, &target, &source, version, err);
+
+    rc = rc < 0 ? rc : copy_probe(s3, target.path, err);
+
+    const int removed = remove_probe(s3, rc < 0 ? NULL : err);
+
+    return rc < 0 || removed == 0 ? rc : removed;
+}
+
+/* A store that knows no copy takes the request for a put without bytes. So the first one of a mount goes to a scratch object. */
+static int check_self_copy(struct gfsi_s3 *s3, const char *beside, struct gfs_err *err)
+{
     if (gfsi_ufs_ability(&s3->abilities, GFSI_CAN_COPY_ONTO_ITSELF) == GFS_UFS_ABILITY_UNKNOWN) {
-        gfsi_ufs_temp_name(name);
-        snprintf(path, sizeof(path), "%.*s%s", slash != NULL ? (int)(slash + 1 - beside) : 0,
-                 beside, name);
-        rc = gfsi_s3_put(s3, &target, &source, version, err);
-        rc = rc < 0 ? rc : copy_probe(s3, path, err);
-        (void)gfsi_s3_remove(s3, path, NULL, NULL);
+        int rc = remove_probe(s3, err);
+
+        rc = rc < 0 ? rc : probe_self_copy(s3, beside, err);
         if (rc < 0) {
             return rc;
         }

@@ -239,6 +239,21 @@ TEST_F(Overdue, the_next_version_is_a_copy_after_a_write_in_place_has_ended_the_
     }));
 }
 
+TEST_F(Overdue, the_loss_of_an_uploader_is_no_write_in_place)
+{
+    Beat(1);
+    Beat(2);
+    WriteFile(dir, "x", std::string(1 << 20, 'x'));
+    uint64_t first = 0;
+    ASSERT_TRUE(Eventually([&] {
+        first = !Tasks(1).empty() ? 1 : !Tasks(2).empty() ? 2 : 0;
+        return first != 0;
+    }));
+    Jump(11000);
+    ASSERT_TRUE(Eventually([&] { return !Tasks(3 - first).empty(); }));
+    EXPECT_TRUE(Eventually([&] { return !Tasks(3 - first).empty() && Inherits(); }));
+}
+
 TEST_F(Overdue, a_larger_file_is_copied_less_often)
 {
     const auto now_ms = [] { return gfs_clock_mono() / GFS_NS_PER_MS + gfs_test_mono_jump_ms; };
