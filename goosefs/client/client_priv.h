@@ -56,6 +56,7 @@ struct gfsi_client_worker {
     unsigned n_conns;                   /* idle and in use, of both kinds */
     int64_t suspect_until;              /* monotonic ns; asked last until then */
     int64_t silent_until;               /* monotonic ns; it did not answer a ping */
+    unsigned silences;                  /* such pings in a row */
     int64_t local_until;                /* monotonic ns; its socket is left alone until then */
     int64_t away_until; /* monotonic ns; it is not on this machine, or an older one */
     int64_t slow_until; /* monotonic ns; writers make no new connection to its socket until then */

@@ -102,7 +102,8 @@ void gfsi_client_worker_note(struct gfsi_client_worker *worker, int code)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&worker->mutex);
     if (code == 0) {
-        worker->suspect_until = 0;
+        worker->suspect_until = worker->silent_until = 0;
+        worker->silences = 0;
     } else if (code == GFS_EUNAVAIL || code == GFS_ETIMEOUT || code == GFS_EPROTO) {
         worker->suspect_until = gfs_clock_mono() + (code == GFS_ETIMEOUT ? HUNG_NS : SUSPECT_NS);
     }

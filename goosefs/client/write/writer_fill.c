@@ -14,9 +14,11 @@
 #define LOCK_MS       100
 #define CALLERS_TRIES 100 /* half a millisecond each */
 #define POLLERS_MAX   16  /* writers that ask the masters for a worker which the list lacks */
+#define GREETINGS_MAX 6   /* workers that fail in a row, before a file goes on with fewer copies */
 #define PING_NS       (200 * GFS_NS_PER_MS) /* until a worker that was away answers */
 #define LISTED_NS     (1 * GFS_NS_PER_S)    /* until the list has a worker that was named */
-#define SILENT_NS     (1 * GFS_NS_PER_S)    /* after that it is not asked */
+#define SILENT_NS     (1 * GFS_NS_PER_S)    /* without a ping, for each further unanswered one */
+#define SILENCES_MAX  10
 
 /* A caller holds `turn` for minutes while it waits for room. The thread that fills copies for all writers must not wait
  * that long. NULL: not `patient`, and the mutex was not free within LOCK_MS. */
@@ -33,6 +35,31 @@ static pthread_mutex_t *lock_within(pthread_mutex_t *mutex, bool patient)
 }
 
 /* ---- candidates ----------------------------------------------------------------------------- */
+
+/* All writers ask about the same workers: one answer is good for a moment. */
+static bool answers(struct gfs_client *client, struct gfsi_client_worker *worker)
+{
+    pthread_mutex_lock(&worker->mutex);
+    const bool silent = worker->silent_until > gfs_clock_mono();
+    pthread_mutex_unlock(&worker->mutex);
+    if (silent) {
+        return false;
+    }
+    const int64_t begin = gfs_clock_mono();
+    const int rc = gfsi_client_worker_ping(client, worker, begin + PING_NS);
+    if (rc == 0) {
+        gfsi_client_worker_note(worker, 0);
+        return true;
+    }
+    if (rc == GFS_ETIMEOUT) { /* a refusal is quick, and may be over with the next ping */
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&worker->mutex);
+        if (worker->silent_until <= begin) { /* else another thread has counted this silence */
+            worker->silent_until = gfs_clock_mono() + worker->silences * SILENT_NS;
+            worker->silences += worker->silences < SILENCES_MAX;
+        }
+    }
+    return false;
+}
 
 /* Sends a request that changes nothing to one worker, with the candidate's ticket. */
 static int ask_one(struct gfs_writer *w, const struct gfsi_write_candidate *c,
@@ -60,7 +87,11 @@ static int greet(struct gfs_writer *w, struct gfsi_write_candidate *c,
                  struct gfsi_client_worker *worker)
 {
     struct gfsi_write_lane lane;
+    if (gfsi_client_worker_is_suspect(worker, gfs_clock_mono()) && !answers(w->client, worker)) {
+        return GFS_EUNAVAIL; /* else each file would wait out a connect timeout */
+    }
     int rc = ask_one(w, c, worker, GFS_DATA_STAT, &lane);
+    gfsi_client_worker_note(worker, rc);
     const bool lost = rc == GFS_ESTALE;
     if (rc == 0 && (lane.written.flags & GFS_DATA_ENDED) != 0) {
         note_reboot(w, c->worker);
@@ -114,8 +145,11 @@ static void admit(struct gfs_writer *w, const struct gfsi_write_candidate *greet
         c->ticket = NULL;
         c->answers = false;
         gfsi_writer_note_failed_fill(w, c, rc);
+        w->ask_again =
+            ++w->failed_greetings < GREETINGS_MAX ? 0 : gfs_clock_mono() + GFSI_ASK_AGAIN_NS;
         return;
     }
+    w->failed_greetings = 0;
     w->copies[w->n_copies++] = (struct gfsi_write_copy){
         .worker = c->worker,
         .ticket = c->ticket,
@@ -153,28 +187,6 @@ static bool admit_one(struct gfs_writer *w, bool patient)
 }
 
 /* ---- new workers ---------------------------------------------------------------------------- */
-
-/* All writers ask about the same workers: one answer is good for a moment. */
-static bool answers(struct gfs_client *client, struct gfsi_client_worker *worker)
-{
-    pthread_mutex_lock(&worker->mutex);
-    const bool silent = worker->silent_until > gfs_clock_mono();
-    pthread_mutex_unlock(&worker->mutex);
-    if (silent) {
-        return false;
-    }
-    const int64_t deadline = gfs_clock_mono() + PING_NS;
-    const int rc = gfsi_client_worker_ping(client, worker, deadline);
-    if (rc == 0) {
-        gfsi_client_worker_note(worker, 0);
-        return true;
-    }
-    if (gfs_clock_mono() >= deadline) { /* a refusal is quick, and may be over with the next ping */
-        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&worker->mutex);
-        worker->silent_until = gfs_clock_mono() + SILENT_NS;
-    }
-    return false;
-}
 
 void gfsi_writer_look_for_former(struct gfs_writer *w)
 {

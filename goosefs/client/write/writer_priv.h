@@ -137,7 +137,8 @@ struct gfs_writer {
     uint64_t holders;     /* the sum of the ids of the workers that they know to have all bytes */
     int64_t told;         /* when they heard of it last, monotonic ns */
     int64_t ask_again;    /* for another worker, not before; 0: at once */
-    atomic_int lost;      /* why it can't be written any more; 0: it can */
+    unsigned failed_greetings; /* of new workers, in a row */
+    atomic_int lost;           /* why it can't be written any more; 0: it can */
 
     unsigned refs; /* under the client's mutex, as: */
     bool listed;

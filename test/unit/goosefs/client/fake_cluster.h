@@ -79,6 +79,7 @@ struct FakeCluster {
     std::function<void()> on_set_attributes; // before the answer
     std::string replace_ticket = "write";    // of the session that `replace` begins
     std::vector<uint64_t> replacements;
+    size_t named_max = SIZE_MAX;      // workers in a grant
     std::vector<uint64_t> written_on; // says GetStatus
     std::atomic<int> lists{0};        // of workers that were asked for
     int grants = 0;                   // given again

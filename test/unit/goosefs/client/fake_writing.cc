@@ -31,7 +31,8 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
             {r->opens != 0, r->closes != 0, r->replace != 0, r->length, workers, r->left != 0});
         if (r->replace) {
             for (uint64_t more : self->cluster_->replacements) {
-                if (std::count(r->without, r->without + r->n_without, more) == 0 &&
+                if (workers.size() < self->cluster_->named_max &&
+                    std::count(r->without, r->without + r->n_without, more) == 0 &&
                     std::count(workers.begin(), workers.end(), more) == 0) {
                     workers.push_back(more);
                 }

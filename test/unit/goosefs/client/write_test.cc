@@ -284,6 +284,24 @@ TEST_F(WriteTest, WhenSyncReturnsAnotherWorkerHasTheFile)
     EXPECT_EQ(Progress().back().workers, (std::vector<uint64_t>{11, 33}));
 }
 
+TEST_F(WriteTest, SyncGoesOnToTheNextWorkerWhenTheReplacementIsDeadToo)
+{
+    {
+        std::lock_guard<std::mutex> guard(cluster_.mutex);
+        workers_.push_back(std::make_unique<FakeWorker>(44));
+        cluster_.workers.push_back(workers_.back().get());
+        cluster_.replacements = {33, 44};
+        cluster_.named_max = 2;
+    }
+    workers_[1]->Stop();
+    workers_[2]->Stop();
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    ASSERT_EQ(gfs_writer_sync(writer_, 0, &err_), 0) << err_.text;
+    EXPECT_EQ(workers_[3]->Written(), "abc");
+    EXPECT_GE(workers_[3]->syncs, 1);
+}
+
 TEST_F(WriteTest, SyncUsesAWorkerThatIsNewerThanTheClientsList)
 {
     workers_[1]->live = workers_[2]->live = false;
