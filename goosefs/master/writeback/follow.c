@@ -100,6 +100,7 @@ static void end_steps(struct gfsi_master_follow *f)
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
 
+    f->progressed |= n_done > 0;
     for (size_t i = 0; i < n; i++) {
         gfsi_master_outage_note(f, ended[i]);
         if (ended[i]->rc == 0) {
@@ -112,22 +113,6 @@ static void end_steps(struct gfsi_master_follow *f)
 }
 
 /* ---- the begin of steps --------------------------------------------------------------------- */
-
-/* A worker that lives and has the file; after a failure, another one, unless the origin's object was in the way. */
-static bool find_worker(struct gfsi_master_follow *f, struct gfsi_master_step *step)
-{
-    const struct gfsi_master_work *work = &step->work;
-    const size_t first = step->failures - (step->looks && step->failures > 0 ? 1 : 0);
-
-    for (size_t i = 0; i < work->n_workers; i++) {
-        step->worker = work->workers[(first + i) % work->n_workers];
-        if (gfsi_master_placement_is_live(f->m->placement, step->worker, gfsi_master_now_ms())) {
-            return true;
-        }
-    }
-
-    return false;
-}
 
 /* The begin is recorded: from now on the mark and the paths of this moment count. */
 static int take_over(struct gfsi_master_follow *f, struct gfsi_master_step *step, uint64_t index)
@@ -159,18 +144,9 @@ static int take_over(struct gfsi_master_follow *f, struct gfsi_master_step *step
         gfsi_master_rest_begun(f, step, &inode);
     }
 
-    return 0;
-}
-
-static int start(struct gfsi_master_follow *f, struct gfsi_master_step *step, uint64_t index)
-{
-    int rc = index == 0 ? GFS_EABORTED : take_over(f, step, index);
-
-    if (rc == 0 && gfsi_master_step_is_upload(step) && !find_worker(f, step)) {
-        return gfs_err_set(&step->err, GFS_EUNAVAIL, "no worker that has the file is there");
-    }
-
-    return rc;
+    return gfsi_master_step_is_upload(step) && !gfsi_master_uploader_choose(f, step)
+               ? gfs_err_set(&step->err, GFS_EUNAVAIL, "no worker that has the file is there")
+               : 0;
 }
 
 static void begin_steps(struct gfsi_master_follow *f)
@@ -183,7 +159,7 @@ static void begin_steps(struct gfsi_master_follow *f)
     for (size_t i = 0; i < n; i++) {
         struct gfsi_master_step *step = steps[i];
 
-        step->rc = start(f, step, index);
+        step->rc = index == 0 ? GFS_EABORTED : take_over(f, step, index);
         if (step->rc != 0) {
             gfsi_master_steps_move(step, GFSI_STEP_ENDED);
         } else if (gfsi_master_step_run_at_once(step)) {

@@ -17,6 +17,8 @@
 #define LOOK_MAX    2000 /* pieces of work that are looked at in one go */
 #define CROWDED_MS  100  /* between two goes, when most of the list waits for its turn */
 #define CROWDED_MIN 500  /* ... in one go */
+#define IDLE_MS     250  /* for each full go of a pass without progress, before the next pass */
+#define IDLE_MAX_MS 5000
 
 /* Of GFSI_STEPS_ACTIVE_MAX. */
 #define SHARE_MAX       384 /* of one user on one client */
@@ -132,6 +134,7 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         step->failing_ms = known->failing_ms;
         step->damaged = known->work.writer == work->writer ? known->damaged : 0;
         step->losses = known->work.writer == work->writer ? known->losses : 0;
+        step->worker = before.failures > 0 ? known->worker : 0;
         step->told = known->told && before.failures > 0;
         step->last_resort = known->last_resort;
         gfsi_master_steps_remove(f, known);
@@ -309,31 +312,47 @@ void gfsi_master_look_begin(struct gfsi_master_follow *f)
 {
     f->all_at = f->new_at = (struct gfsi_master_todo){0, 0, 0};
     f->new_to = f->noted_to = gfsi_master_ns_applied(f->m->ns);
-    f->look_ms = 0;
+    f->look_ms = f->idle_ms = 0;
+    f->pass_goes = 0;
     f->n_too_long = 0;
 }
 
-bool gfsi_master_choose(struct gfsi_master_follow *f)
+/* One go through the whole list. False: the next one has to wait. */
+static bool look_at_all(struct gfsi_master_follow *f)
 {
-    int64_t now_ms = gfsi_master_now_ms();
+    const int64_t now_ms = gfsi_master_now_ms();
 
-    f->share_is_full = false;
-    look_for_overdue(f);
+    if (now_ms < f->look_ms || (now_ms < f->idle_ms && !f->progressed)) {
+        return false;
+    }
 
-    bool more = look_at_new(f);
-
-    if (now_ms < f->look_ms) {
-        return more;
+    if (f->pass_goes == 0) {
+        f->progressed = false;
+        f->idle_ms = 0;
     }
 
     f->crowded = 0;
 
-    bool more_of_all = go_on(f, &f->all_at, 0);
+    const bool more = go_on(f, &f->all_at, 0);
 
-    if (!more_of_all) {
+    if (more) {
+        f->pass_goes += f->pass_goes < IDLE_MAX_MS / IDLE_MS;
+    } else {
         gfsi_master_too_long_tell(f);
+        f->idle_ms = now_ms + (int64_t)f->pass_goes * IDLE_MS;
+        f->pass_goes = 0;
     }
 
     f->look_ms = f->crowded >= CROWDED_MIN ? now_ms + CROWDED_MS : 0;
-    return more || (more_of_all && f->look_ms == 0);
+    return more && f->look_ms == 0;
+}
+
+bool gfsi_master_choose(struct gfsi_master_follow *f)
+{
+    f->share_is_full = false;
+    look_for_overdue(f);
+
+    const bool more = look_at_new(f);
+
+    return look_at_all(f) || more;
 }

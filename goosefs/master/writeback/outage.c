@@ -6,11 +6,26 @@
 
 #include "registry/placement_priv.h"
 
-#define LONG_MS 10000 /* a shorter outage leaves short pauses, and may be one file's trouble */
+#define LONG_MS   10000 /* a shorter outage leaves short pauses, and may be one file's trouble */
+#define SPREAD_MS 10 /* between the retries in a long outage, as far as the longest pause allows */
 
-static bool is_outage(int rc)
+bool gfsi_master_is_outage(int rc)
 {
     return rc == GFS_EUNAVAIL || rc == GFS_ETIMEOUT || rc == GFS_EUNAUTH;
+}
+
+/* A file without a live worker fails with the same code. */
+static bool has_met_outage(const struct gfsi_master_follow *f, const struct gfsi_master_step *step)
+{
+    return gfsi_master_is_outage(step->rc) &&
+           (step->worker == 0 ||
+            gfsi_master_placement_is_live(f->m->placement, step->worker, gfsi_master_now_ms()));
+}
+
+static bool is_long(const struct gfsi_master_follow *f, uint32_t mount_id)
+{
+    return gfsi_master_outage_lasts(f, mount_id) &&
+           gfsi_master_now_ms() - f->outages[mount_id % GFSI_OUTAGES_MAX].since_ms >= LONG_MS;
 }
 
 static void end_pauses(struct gfsi_master_follow *f, uint32_t mount_id, int64_t now_ms)
@@ -19,13 +34,13 @@ static void end_pauses(struct gfsi_master_follow *f, uint32_t mount_id, int64_t 
 
     TAILQ_FOREACH(step, &f->paused, in_list)
     {
-        if (step->mount_id == mount_id && is_outage(step->rc)) {
+        if (step->mount_id == mount_id && gfsi_master_is_outage(step->rc)) {
             step->next_ms = now_ms;
         }
     }
 
     for (size_t i = 0; f->pauses != NULL && i < GFSI_PAUSES_MAX; i++) {
-        if (f->pauses[i].mount_id == mount_id && is_outage(f->pauses[i].rc)) {
+        if (f->pauses[i].mount_id == mount_id && gfsi_master_is_outage(f->pauses[i].rc)) {
             f->pauses[i].next_ms = now_ms;
         }
     }
@@ -38,18 +53,29 @@ void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_mas
     const bool lasts = gfsi_master_outage_lasts(f, step->mount_id);
 
     if (lasts && step->rc == 0) {
-        outage->mount_id = 0;
-        if (now_ms - outage->since_ms >= LONG_MS) {
+        if (is_long(f, step->mount_id)) {
             end_pauses(f, step->mount_id, now_ms);
         }
+        outage->mount_id = 0;
     }
 
-    /* A file without a live worker fails with the same code. */
-    if (!lasts && is_outage(step->rc) &&
-        (step->worker == 0 ||
-         gfsi_master_placement_is_live(f->m->placement, step->worker, now_ms))) {
+    if (!lasts && has_met_outage(f, step)) {
         *outage = (struct gfsi_master_outage){.mount_id = step->mount_id, .since_ms = now_ms};
     }
+}
+
+int64_t gfsi_master_outage_pause_ms(struct gfsi_master_follow *f,
+                                    const struct gfsi_master_step *step)
+{
+    struct gfsi_master_outage *outage = &f->outages[step->mount_id % GFSI_OUTAGES_MAX];
+    const int64_t now_ms = gfsi_master_now_ms();
+
+    if (!is_long(f, step->mount_id) || !has_met_outage(f, step)) {
+        return 0;
+    }
+
+    outage->queue_ms = (outage->queue_ms > now_ms ? outage->queue_ms : now_ms) + SPREAD_MS;
+    return outage->queue_ms - now_ms;
 }
 
 bool gfsi_master_outage_lasts(const struct gfsi_master_follow *f, uint32_t mount_id)

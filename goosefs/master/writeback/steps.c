@@ -78,6 +78,9 @@ void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_ste
         return;
     }
 
+    const int64_t least = gfsi_master_outage_pause_ms(f, step);
+
+    pause = pause > least ? pause : least;
     step->failures++;
     step->next_ms = gfsi_master_now_ms() + (pause < PAUSE_MAX ? pause : PAUSE_MAX);
     if (gfsi_master_step_looks_next(step)) {

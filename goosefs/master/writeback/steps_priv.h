@@ -118,6 +118,15 @@ struct gfsi_master_old_links {
 struct gfsi_master_outage {
     uint32_t mount_id; /* 0: none */
     int64_t since_ms;
+    int64_t queue_ms; /* of the last retry that was put off */
+};
+
+#define GFSI_CUT_OFF_MAX 4096 /* by worker and mount, and displaced in the same way */
+
+/* A worker whose last upload to a mount's origin has failed (uploader.c). */
+struct gfsi_master_cut_off {
+    uint64_t key; /* 0: none */
+    int64_t tried_ms;
 };
 
 #define GFSI_LATE_DELETES 4096
@@ -154,6 +163,7 @@ struct gfsi_master_follow {
     struct gfsi_master_metadata_steps metadata;
     char conflict[GFS_ERR_TEXT_MAX]; /* the last one */
     struct gfsi_master_outage outages[GFSI_OUTAGES_MAX];
+    struct gfsi_master_cut_off cut_off[GFSI_CUT_OFF_MAX];
     struct gfsi_master_copy copies[GFSI_COPIES_MAX];
     uint64_t term;      /* 0: this master does not lead */
     int64_t sure_ms;    /* when it was last sure of that, and had applied all that was committed */
@@ -181,6 +191,9 @@ struct gfsi_master_follow {
     uint64_t full_share; /* ... one that has all of its steps, if the next is set */
     bool share_is_full;
     int64_t look_ms;                   /* not before the list is looked at again */
+    unsigned pass_goes;                /* full ones, in this pass through the list */
+    bool progressed;                   /* since that began, a step has succeeded */
+    int64_t idle_ms;                   /* else the next pass waits until then */
     struct gfsi_master_todo copies_at; /* where the search for lost copies goes on */
     int64_t copies_ms;                 /* ... and when */
     uint64_t silent[GFSI_SILENT_MAX];  /* inodes whose writers are gone */
@@ -265,6 +278,18 @@ void gfsi_master_pauses_forget(struct gfsi_master_follow *f);
 /* The step has ended. */
 void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 bool gfsi_master_outage_lasts(const struct gfsi_master_follow *f, uint32_t mount_id);
+/* Whether an error is about the origin as a whole. */
+bool gfsi_master_is_outage(int rc);
+/* The least pause of a step that has failed; 0 except in a long outage. */
+int64_t gfsi_master_outage_pause_ms(struct gfsi_master_follow *f,
+                                    const struct gfsi_master_step *step);
+
+/* ---- uploader.c; under the mutex -------------------------------------------------------------- */
+
+/* Sets step->worker, which comes as that of the failed attempt before, or 0. False: no live worker has the file. */
+bool gfsi_master_uploader_choose(struct gfsi_master_follow *f, struct gfsi_master_step *step);
+/* The worker has reported the end of the step's upload. */
+void gfsi_master_uploader_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 
 /* ---- waits.c ---------------------------------------------------------------------------------- */
 

@@ -278,6 +278,7 @@ void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_
     }
 
     step->overwritten = step->rc == GFS_EABORTED;
+    gfsi_master_uploader_note(f, step);
     gfsi_master_steps_end(f, step);
 }
 

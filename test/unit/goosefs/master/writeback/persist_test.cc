@@ -206,6 +206,36 @@ TEST_F(Persist, the_first_success_after_an_outage_ends_the_pauses)
     }));
 }
 
+TEST_F(Persist, a_worker_that_cannot_reach_the_origin_is_avoided_until_a_probe_succeeds)
+{
+    // The worker that gets the next attempt, which ends as given.
+    const auto attempt = [&](int error) {
+        uint64_t worker = 0;
+        EXPECT_TRUE(Eventually([&] {
+            worker = !Tasks(1).empty() ? 1 : !Tasks(2).empty() ? 2 : 0;
+            return worker != 0;
+        }));
+        error != 0 ? Report(Tasks(worker).at(0), "", error) : Upload(worker);
+        return worker;
+    };
+    const auto write = [&](const char *name) {
+        Beat(1);
+        Beat(2);
+        WriteFile(dir, name, "bytes");
+    };
+
+    write("first");
+    ASSERT_EQ(attempt(GFS_ETIMEOUT), 1u);
+    EXPECT_EQ(attempt(0), 2u);
+    write("second");
+    EXPECT_EQ(attempt(0), 2u);
+    Jump(61000);
+    write("probe");
+    EXPECT_EQ(attempt(0), 1u);
+    write("later");
+    EXPECT_EQ(attempt(0), 1u);
+}
+
 // ---- closed files that lose a worker ----
 
 class Copies : public Persist
