@@ -37,16 +37,16 @@ static pthread_mutex_t *lock_within(pthread_mutex_t *mutex, bool patient)
 /* ---- candidates ----------------------------------------------------------------------------- */
 
 /* All writers ask about the same workers: one answer is good for a moment. */
-static bool answers(struct gfs_client *client, struct gfsi_client_worker *worker)
+static bool answers(struct gfs_writer *w, struct gfsi_client_worker *worker)
 {
     pthread_mutex_lock(&worker->mutex);
     const bool silent = worker->silent_until > gfs_clock_mono();
     pthread_mutex_unlock(&worker->mutex);
-    if (silent) {
+    if (silent && atomic_load(&w->syncs) == 0) {
         return false;
     }
     const int64_t begin = gfs_clock_mono();
-    const int rc = gfsi_client_worker_ping(client, worker, begin + PING_NS);
+    const int rc = gfsi_client_worker_ping(w->client, worker, begin + PING_NS);
     if (rc == 0) {
         gfsi_client_worker_note(worker, 0);
         return true;
@@ -87,7 +87,8 @@ static int greet(struct gfs_writer *w, struct gfsi_write_candidate *c,
                  struct gfsi_client_worker *worker)
 {
     struct gfsi_write_lane lane;
-    if (gfsi_client_worker_is_suspect(worker, gfs_clock_mono()) && !answers(w->client, worker)) {
+    if (atomic_load(&w->syncs) == 0 && gfsi_client_worker_is_suspect(worker, gfs_clock_mono()) &&
+        !answers(w, worker)) {
         return GFS_EUNAVAIL; /* else each file would wait out a connect timeout */
     }
     int rc = ask_one(w, c, worker, GFS_DATA_STAT, &lane);
@@ -202,7 +203,7 @@ void gfsi_writer_look_for_former(struct gfs_writer *w)
                                 c->full_until <= gfs_clock_mono());
         }
         pthread_mutex_unlock(&w->mutex);
-        if (!former || !answers(w->client, workers->list[i])) {
+        if (!former || !answers(w, workers->list[i])) {
             continue;
         }
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
@@ -265,12 +266,15 @@ static bool find_more(struct gfs_writer *w)
     pthread_mutex_lock(&w->mutex);
     const bool due = w->n_copies < w->wanted && w->lost == 0 &&
                      (w->ask_again == 0 || (polls && now >= w->ask_again));
+    const bool goes_on = w->ask_again == 0 && w->failed_greetings > 0;
     w->ask_again = due ? now + GFSI_ASK_AGAIN_NS : w->ask_again;
     pthread_mutex_unlock(&w->mutex);
     if (!due) {
         return false;
     }
-    gfsi_writer_look_for_former(w);
+    if (!goes_on) { /* else the worker that has just failed may be named again */
+        gfsi_writer_look_for_former(w);
+    }
     const int rc = gfsi_writer_report(w, GFSI_REPORT_REPLACE, now + STEP_NS, &err);
     if (rc < 0) {
         gfs_debug("client", "the masters name no other worker", "inode=%" PRIu64 " error=%s",

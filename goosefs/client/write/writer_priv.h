@@ -95,6 +95,7 @@ struct gfs_writer {
     pthread_mutex_t turn;
     pthread_mutex_t telling;
     atomic_uint callers;      /* that wait for `turn` */
+    atomic_uint syncs;        /* in progress: each worker is tried, whatever is known of it */
     atomic_bool renewed;      /* the copies have tickets of a session that no worker has begun */
     atomic_bool begun;        /* a copy was sound, so a copy in doubt means a later reboot */
     atomic_bool awaits_close; /* the program that has created the file has yet to close it */

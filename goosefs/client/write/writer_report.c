@@ -297,7 +297,7 @@ static int report_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *e
     return later ? 1 : gfs_writer_report(w, deadline, err);
 }
 
-int gfs_writer_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+static int sync_all(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
     /* A worker that fails in the end is replaced, too. Each one can do so once. */
     for (int round = 1;; round++) {
@@ -312,6 +312,14 @@ int gfs_writer_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
             return rc;
         }
     }
+}
+
+int gfs_writer_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    atomic_fetch_add(&w->syncs, 1);
+    const int rc = sync_all(w, deadline, err);
+    atomic_fetch_sub(&w->syncs, 1);
+    return rc;
 }
 
 bool gfs_writer_is_through(struct gfs_writer *w)
