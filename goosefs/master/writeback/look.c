@@ -317,7 +317,7 @@ void gfsi_master_look_begin(struct gfsi_master_follow *f)
     f->n_too_long = 0;
 }
 
-/* One go through the whole list. False: the next one has to wait. */
+/* One go of the pass through the whole list. False: the next one has to wait. */
 static bool look_at_all(struct gfsi_master_follow *f)
 {
     const int64_t now_ms = gfsi_master_now_ms();
@@ -336,7 +336,7 @@ static bool look_at_all(struct gfsi_master_follow *f)
     const bool more = go_on(f, &f->all_at, 0);
 
     if (more) {
-        f->pass_goes += f->pass_goes < IDLE_MAX_MS / IDLE_MS;
+        f->pass_goes += !gfsi_master_follow_is_full(f) && f->pass_goes < IDLE_MAX_MS / IDLE_MS;
     } else {
         gfsi_master_too_long_tell(f);
         f->idle_ms = now_ms + (int64_t)f->pass_goes * IDLE_MS;

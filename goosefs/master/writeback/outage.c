@@ -28,24 +28,6 @@ static bool is_long(const struct gfsi_master_follow *f, uint32_t mount_id)
            gfsi_master_now_ms() - f->outages[mount_id % GFSI_OUTAGES_MAX].since_ms >= LONG_MS;
 }
 
-static void end_pauses(struct gfsi_master_follow *f, uint32_t mount_id, int64_t now_ms)
-{
-    struct gfsi_master_step *step = NULL;
-
-    TAILQ_FOREACH(step, &f->paused, in_list)
-    {
-        if (step->mount_id == mount_id && gfsi_master_is_outage(step->rc)) {
-            step->next_ms = now_ms;
-        }
-    }
-
-    for (size_t i = 0; f->pauses != NULL && i < GFSI_PAUSES_MAX; i++) {
-        if (f->pauses[i].mount_id == mount_id && gfsi_master_is_outage(f->pauses[i].rc)) {
-            f->pauses[i].next_ms = now_ms;
-        }
-    }
-}
-
 void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step)
 {
     struct gfsi_master_outage *outage = &f->outages[step->mount_id % GFSI_OUTAGES_MAX];
@@ -54,7 +36,7 @@ void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_mas
 
     if (lasts && step->rc == 0) {
         if (is_long(f, step->mount_id)) {
-            end_pauses(f, step->mount_id, now_ms);
+            gfsi_master_pauses_cut(f, step->mount_id, now_ms);
         }
         outage->mount_id = 0;
     }
@@ -74,7 +56,11 @@ int64_t gfsi_master_outage_pause_ms(struct gfsi_master_follow *f,
         return 0;
     }
 
-    outage->queue_ms = (outage->queue_ms > now_ms ? outage->queue_ms : now_ms) + SPREAD_MS;
+    if (outage->queue_ms < now_ms || outage->queue_ms > now_ms + GFSI_PAUSE_MAX_MS) {
+        outage->queue_ms = now_ms;
+    }
+
+    outage->queue_ms += SPREAD_MS;
     return outage->queue_ms - now_ms;
 }
 

@@ -34,6 +34,35 @@ struct gfsi_master_pause *gfsi_master_pauses_find(const struct gfsi_master_follo
     return pause != NULL && pause->inode_id == inode_id ? pause : NULL;
 }
 
+static bool is_meant(uint32_t wanted_id, uint32_t mount_id, int rc)
+{
+    return wanted_id == 0 || (mount_id == wanted_id && gfsi_master_is_outage(rc));
+}
+
+void gfsi_master_pauses_cut(struct gfsi_master_follow *f, uint32_t mount_id, int64_t end_ms)
+{
+    struct gfsi_master_step *step = NULL;
+
+    TAILQ_FOREACH(step, &f->paused, in_list)
+    {
+        if (step->next_ms > end_ms && is_meant(mount_id, step->mount_id, step->rc)) {
+            step->next_ms = end_ms;
+        }
+    }
+
+    for (size_t i = 0; f->pauses != NULL && i < GFSI_PAUSES_MAX; i++) {
+        struct gfsi_master_pause *pause = &f->pauses[i];
+
+        if (pause->next_ms > end_ms && is_meant(mount_id, pause->mount_id, pause->rc)) {
+            pause->next_ms = end_ms;
+        }
+    }
+
+    for (size_t i = 0; mount_id == 0 && i < GFSI_OUTAGES_MAX; i++) {
+        f->outages[i].queue_ms = 0;
+    }
+}
+
 void gfsi_master_pauses_forget(struct gfsi_master_follow *f)
 {
     free(f->pauses);

@@ -229,6 +229,7 @@ void gfsi_master_let_rest(struct gfsi_master_follow *f)
     const int64_t now_ms = gfsi_master_now_ms();
 
     f->noted_to = f->holds && f->rested < f->noted_to ? f->rested : f->noted_to;
+    f->progressed |= hurries;
     f->hurries = false;
     f->holds = false;
     pthread_mutex_unlock(&f->mutex);

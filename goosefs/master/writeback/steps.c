@@ -13,7 +13,6 @@
 #include "writeback/metadata_priv.h"
 
 #define PAUSE_MIN 500 /* ms; doubles with each failure */
-#define PAUSE_MAX (5 * 60 * 1000)
 
 struct gfsi_master_step *gfsi_master_steps_find(struct gfsi_master_follow *f, uint64_t inode_id)
 {
@@ -70,7 +69,7 @@ static void find_cause(struct gfsi_master_step *step)
 
 void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_step *step)
 {
-    int64_t pause = step->failures < 16 ? (int64_t)PAUSE_MIN << step->failures : PAUSE_MAX;
+    int64_t pause = step->failures < 16 ? (int64_t)PAUSE_MIN << step->failures : GFSI_PAUSE_MAX_MS;
 
     if (step->rc == GFS_EABORTED || step->rc == GFS_ECANCELLED) {
         gfsi_master_rest_given_up(f, step);
@@ -82,7 +81,7 @@ void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_ste
 
     pause = pause > least ? pause : least;
     step->failures++;
-    step->next_ms = gfsi_master_now_ms() + (pause < PAUSE_MAX ? pause : PAUSE_MAX);
+    step->next_ms = gfsi_master_now_ms() + (pause < GFSI_PAUSE_MAX_MS ? pause : GFSI_PAUSE_MAX_MS);
     if (gfsi_master_step_looks_next(step)) {
         gfs_debug(GFSI_LOG, "the origin has something else, and is looked at again",
                   "inode=%" PRIu64 " why=%s", step->work.inode_id,

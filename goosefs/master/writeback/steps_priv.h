@@ -14,6 +14,7 @@
 
 #define GFSI_POOL_SHARE(mount_id) (UINT64_MAX - (mount_id)) /* readers have their own */
 
+#define GFSI_PAUSE_MAX_MS 300000 /* of a step that has failed */
 #define GFSI_UNNEEDED_MAX 262144
 #define GFSI_SILENT_MAX   64      /* writers that are ended in one go */
 #define GFSI_PAUSES_MAX   1048573 /* a prime: the ids of delegations are a power of two apart */
@@ -190,10 +191,10 @@ struct gfsi_master_follow {
     size_t crowded;      /* pieces of work that wait for their turn, in this look */
     uint64_t full_share; /* ... one that has all of its steps, if the next is set */
     bool share_is_full;
-    int64_t look_ms;                   /* not before the list is looked at again */
-    unsigned pass_goes;                /* full ones, in this pass through the list */
-    bool progressed;                   /* since that began, a step has succeeded */
-    int64_t idle_ms;                   /* else the next pass waits until then */
+    int64_t look_ms;    /* not before the list is looked at again */
+    unsigned pass_goes; /* full ones, in this pass through the list */
+    bool progressed;    /* since that began, a step has succeeded or a client has waited */
+    int64_t idle_ms;    /* else the next pass waits until then */
     struct gfsi_master_todo copies_at; /* where the search for lost copies goes on */
     int64_t copies_ms;                 /* ... and when */
     uint64_t silent[GFSI_SILENT_MAX];  /* inodes whose writers are gone */
@@ -271,6 +272,8 @@ void gfsi_master_pauses_keep(struct gfsi_master_follow *f, const struct gfsi_mas
 /* NULL: there is none. With more than GFSI_PAUSES_MAX of them, some are forgotten, and tried again at once. */
 struct gfsi_master_pause *gfsi_master_pauses_find(const struct gfsi_master_follow *f,
                                                   uint64_t inode_id);
+/* Pauses of both kinds end by `end_ms`: those that an outage of the mount has caused, or with mount 0 all. */
+void gfsi_master_pauses_cut(struct gfsi_master_follow *f, uint32_t mount_id, int64_t end_ms);
 void gfsi_master_pauses_forget(struct gfsi_master_follow *f);
 
 /* ---- outage.c; under the mutex ---------------------------------------------------------------- */

@@ -401,11 +401,6 @@ int gfsi_master_follow_wanted(struct gfsi_master_follow *f, uint64_t inode_id)
 void gfsi_master_follow_all_wanted(struct gfsi_master_follow *f)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    const int64_t soon_ms = gfsi_master_now_ms() + WANTED_MS;
-    struct gfsi_master_step *step;
 
-    TAILQ_FOREACH(step, &f->paused, in_list)
-    {
-        step->next_ms = step->next_ms < soon_ms ? step->next_ms : soon_ms;
-    }
+    gfsi_master_pauses_cut(f, 0, gfsi_master_now_ms() + WANTED_MS);
 }
