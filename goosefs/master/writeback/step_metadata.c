@@ -13,8 +13,9 @@
 #include "quorum/transport_priv.h"
 #include "writeback/metadata_priv.h"
 
-#define TOUCH_MS  2000   /* between mtime and ctime after touch(1) */
-#define DENIED_MS 120000 /* for which a denied change is retried: a policy takes time to spread */
+#define TOUCH_MS 2000 /* between mtime and ctime after touch(1) */
+#define DENIED_MS                                                                                  \
+    120000 /* for which a denied chmod or chown is retried: a policy takes time to spread */
 
 struct save {
     struct gfsi_master_job job;
@@ -49,7 +50,8 @@ static int prepare(struct save *s)
     gfsi_master_job_know(&s->job, view, &inode);
     s->touched = !step->access.has_mode && ((inode.flags & GFSI_OWN) == 0 ||
                                             llabs(inode.mtime_ms - inode.ctime_ms) < TOUCH_MS);
-    s->insists = llabs(gfs_clock_wall_ms() - inode.ctime_ms) < DENIED_MS;
+    s->insists =
+        step->metadata.access && llabs(gfs_clock_wall_ms() - step->metadata.first_ms) < DENIED_MS;
     s->has_object = (inode.flags & GFSI_LINK) != 0 &&
                     gfsi_master_view_link_object(view, &inode, &s->object) == 0;
     s->version_id = inode.version_id;
