@@ -30,7 +30,7 @@ static void speed_up(struct gfsi_http_pace *pace)
     pace->spent -= pace->spent > 0 ? 1 : 0;
     /* Steady at a quarter of refusals: fewer, which may be random, end the gap. */
     pace->gap_ns = pace->gap_ns > GAP_MIN ? pace->gap_ns * 4 / 5 : 0;
-    pace->grace = GRACE;
+    pace->grace = pace->gap_ns < GAP_MAX / 4 ? GRACE : pace->grace;
 }
 
 static void slow_down(struct gfsi_http_pace *pace)

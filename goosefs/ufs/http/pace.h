@@ -32,7 +32,8 @@ struct gfsi_http_pace {
     uint64_t lowered; /* up to this number they ran in the window before it was halved */
     uint32_t spent;   /* of the stock of repeats */
     int64_t gap_ns;   /* 0: the host is not known to limit the rate */
-    uint32_t grace;   /* failures in a row, with a gap, until the host counts as down */
+    uint32_t
+        grace; /* failures until a gap counts as no help: the host is down, or refuses at random */
 };
 
 /* Raises the maximum, and the window with it. */

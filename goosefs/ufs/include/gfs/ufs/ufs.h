@@ -108,7 +108,7 @@ struct gfs_ufs_limits {
     int64_t metadata_timeout_ns; /* one stat, or the page of one listing; 60 s */
     const char *local_roots;     /* directories (comma-separated, absolute) below which file:// may
                                     lie; "": nowhere. Borrowed by gfs_ufs_open */
-    uint32_t tries;              /* of one request, the first included; 5 */
+    uint32_t tries;              /* of one request, the first included, unless throttled; 5 */
     int64_t repeat_ns;           /* no try begins later than so long after the first; 15 s */
     struct gfs_ufs_hosts *hosts; /* shared with other mounts, borrowed; NULL: with none */
     uint64_t *

@@ -100,6 +100,16 @@ TEST_F(HttpPace, ARateLimitIsMetWithoutGivingUpARequest)
     EXPECT_EQ(pace_.gap_ns, 0) << "the limit is gone";
 }
 
+TEST_F(HttpPace, RefusalsThatDoNotDependOnTheRateEndTheGap)
+{
+    pace_.gap_ns = 1000000;
+    for (int i = 1; i < 1000; i++) {
+        gfsi_http_pace_end(&pace_, gfsi_http_pace_begin(&pace_),
+                           i % 3 != 0 ? GFSI_HTTP_SERVED : GFSI_HTTP_OVERLOADED);
+    }
+    EXPECT_EQ(pace_.gap_ns, 0);
+}
+
 TEST_F(HttpPace, AHostThatOnlyRefusesIsDown)
 {
     int repeats = 0;
