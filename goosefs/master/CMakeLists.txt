@@ -37,7 +37,7 @@ gfs_component(master
             origin/ahead.c origin/away.c origin/default_access.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
             origin/comparison.c origin/refresh.c origin/refresh_jobs.c service/appear.c
             quorum/callbacks.c quorum/founding.c quorum/identity.c quorum/journal.c quorum/link.c
-            quorum/members.c quorum/propose.c quorum/rejoin.c quorum/space.c quorum/ticket_key.c
+            quorum/members.c quorum/propose.c quorum/rejoin.c quorum/space.c quorum/step_down.c quorum/ticket_key.c
             quorum/transport.c
             registry/cachemap.c registry/lease_calls.c registry/lease_table.c registry/leases.c registry/placement.c
             registry/registry.c registry/zones.c registry/load.c registry/load_parts.c

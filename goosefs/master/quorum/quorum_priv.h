@@ -84,6 +84,13 @@ void gfsi_master_ticket_keys_check(struct gfs_master *m);
 /* Notices that the disk is full, or no longer. A leader whose disk is full hands over to a master that
  * has space. Blocks for a moment while it asks the others; not on Raft's or the RPC's threads. */
 void gfsi_master_space_look(struct gfs_master *m);
+/* This master's disk is full, and another one may be about to lead. Any thread. */
+bool gfsi_master_space_may_be_elsewhere(struct gfs_master *m);
+
+/* Begins a transfer to a voter that has space and has applied that entry. False: there is none. Blocks as above. */
+bool gfsi_master_step_down(struct gfs_master *m, uint64_t applied, const char *why);
+/* The tick of a thread that never waits for the disk; `arg` is the master. */
+int64_t gfsi_master_watch_stall(void *arg);
 
 /* ---- founding.c: arg is the master ---------------------------------------------------------- */
 

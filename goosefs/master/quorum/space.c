@@ -5,55 +5,9 @@
  */
 #include "quorum/quorum_priv.h"
 
-#include <inttypes.h>
-
-#include "goosefs_master.pb-c.h"
 #include "namespace/ns_priv.h"
 
-#define ASK_NS  (300 * GFS_NS_PER_MS) /* for one master to answer */
-#define REST_NS (5 * GFS_NS_PER_S)    /* when no other one could lead */
-
-static bool has_space(struct gfs_master *m, const char *rpc)
-{
-    const Goosefs__V1__GetMasterInfoRequest request = GOOSEFS__V1__GET_MASTER_INFO_REQUEST__INIT;
-    ProtobufCMessage *message = NULL;
-    bool space;
-
-    if (gfsi_master_call_other(m, rpc, "GetMasterInfo", &request.base, ASK_NS, &message) != 0) {
-        return false;
-    }
-
-    space = !((const Goosefs__V1__GetMasterInfoResponse *)(const void *)message)->disk_full;
-    protobuf_c_message_free_unpacked(message, NULL);
-    return space;
-}
-
-static void on_handed_over(void *arg, int status)
-{
-    (void)arg;
-    if (status != RAFT_NODE_OK) {
-        gfs_warn(GFSI_LOG, "leadership not handed over", "why=%s",
-                 GFS_Q(raft_node_strerror(status)));
-    }
-}
-
-/* Another master takes changes, if there is one whose disk is not full. */
-static void give_up_leadership(struct gfs_master *m)
-{
-    struct raft_node_info info;
-
-    raft_node_status(m->node, &info);
-    for (size_t i = 0; i < info.n_peers; i++) {
-        const struct raft_node_peer_status *peer = &info.peers[i];
-        const struct gfsi_master_member *member = gfsi_master_members_find(&m->members, peer->id);
-
-        if (peer->id != info.id && peer->voter && member != NULL && has_space(m, member->rpc)) {
-            gfs_info(GFSI_LOG, "hands leadership over, for its disk is full", "to=%s", member->rpc);
-            raft_node_transfer(m->node, peer->id, on_handed_over, m);
-            return;
-        }
-    }
-}
+#define REST_NS (5 * GFS_NS_PER_S) /* when no other one could lead */
 
 void gfsi_master_space_look(struct gfs_master *m)
 {
@@ -72,8 +26,18 @@ void gfsi_master_space_look(struct gfs_master *m)
                  GFS_Q(m->opts.journal_dir));
     }
 
-    if (full && raft_node_is_leader(m->node) && gfs_clock_mono() >= m->give_up_next) {
-        give_up_leadership(m);
+    if (!full || !raft_node_is_leader(m->node)) {
+        atomic_store(&m->leads_full, false);
+    } else if (gfs_clock_mono() >= m->give_up_next) {
+        atomic_store(&m->leads_full, !gfsi_master_step_down(m, 0, "its disk is full"));
         m->give_up_next = gfs_clock_mono() + REST_NS;
     }
+}
+
+bool gfsi_master_space_may_be_elsewhere(struct gfs_master *m)
+{
+    struct raft_node_info info;
+
+    raft_node_status(m->node, &info);
+    return (info.full || atomic_load(&m->full)) && !atomic_load(&m->leads_full);
 }

@@ -30,7 +30,9 @@ void gfsi_master_fail(struct gfs_master *m, struct gfs_rpc_call *call, int code,
     gfs_debug(GFSI_LOG, "request refused", "code=%s why=%s", gfs_err_name(code),
               GFS_Q(gfs_err_text(err, code)));
     if (code != GFS_ENOTLEADER) {
-        gfs_rpc_fail_err(call, code, err);
+        const bool passes = code == GFS_ENOSPC && gfsi_master_space_may_be_elsewhere(m);
+
+        gfs_rpc_fail_err(call, passes ? GFS_EUNAVAIL : code, err);
         return;
     }
 

@@ -153,7 +153,10 @@ TEST_F(MasterDisk, that_is_full_costs_the_leadership_and_nothing_else)
 {
     int leader = LeaderNow();
     disks[static_cast<size_t>(leader - 1)]->Fill();
-    EXPECT_TRUE(WriteUntil([&](const Reply &) { return LeaderNow() != leader; }));
+    EXPECT_TRUE(WriteUntil([&](const Reply &reply) {
+        EXPECT_NE(reply.code, GFS_ENOSPC) << "clients would not repeat the call";
+        return LeaderNow() != leader;
+    }));
     EXPECT_EQ(Change("/n").code, 0);
     EXPECT_TRUE(Eventually([&] { return At(leader).Stat("/m").code == 0; })); // it reads on
     ExpectAllLive();
