@@ -208,6 +208,10 @@ static void answer(struct count *c)
     char conflict[GFS_ERR_TEXT_MAX];
 
     if (c->error[0] == '\0') {
+        gfsi_master_follow_name_trouble(c->r->m->follow, c->r->view, c->error);
+    }
+
+    if (c->error[0] == '\0') {
         gfsi_master_follow_too_long(c->r->m->follow, c->error);
     }
 

@@ -75,6 +75,9 @@ int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_vi
 /* For how long the change that has been failing longest does so, and the cause of its last failure; 0: none fails. */
 int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                                       char cause[GFSI_CAUSE_MAX]);
+/* Why uploads to a name fail, whichever file has the name now; else "". */
+void gfsi_master_follow_name_trouble(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                                     char out[GFS_ERR_TEXT_MAX]);
 /* Why the origin does not have an inode's change yet, if something failed; else "". */
 void gfsi_master_follow_trouble(struct gfsi_master_follow *f, uint64_t inode_id,
                                 char out[GFS_ERR_TEXT_MAX]);

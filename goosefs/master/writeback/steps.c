@@ -102,6 +102,7 @@ void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_ste
     find_cause(step);
     step->failing_ms = *step->why != '\0' ? step->failing_ms : gfsi_master_now_ms();
     gfs_str_copy(step->why, sizeof(step->why), gfs_err_text(&step->err, step->rc));
+    gfsi_master_failing_note(f, step);
     gfsi_master_steps_pause(f, step);
 }
 

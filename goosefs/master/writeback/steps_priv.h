@@ -130,6 +130,19 @@ struct gfsi_master_cut_off {
     int64_t tried_ms;
 };
 
+#define GFSI_FAILING_NAMES 256
+
+/* A name whose last upload has failed (failing.c). */
+struct gfsi_master_failing_name {
+    uint64_t key; /* 0: none */
+    uint64_t parent_id;
+    int64_t since_ms;
+    int64_t last_ms;
+    char name[GFSI_NAME_MAX + 1];
+    char why[GFS_ERR_TEXT_MAX];
+    char cause[GFSI_CAUSE_MAX];
+};
+
 #define GFSI_LATE_DELETES 4096
 
 /* Until when unanswered deletes may arrive (late_deletes.c). */
@@ -165,6 +178,7 @@ struct gfsi_master_follow {
     char conflict[GFS_ERR_TEXT_MAX]; /* the last one */
     struct gfsi_master_outage outages[GFSI_OUTAGES_MAX];
     struct gfsi_master_cut_off cut_off[GFSI_CUT_OFF_MAX];
+    struct gfsi_master_failing_name failing[GFSI_FAILING_NAMES];
     struct gfsi_master_copy copies[GFSI_COPIES_MAX];
     uint64_t term;      /* 0: this master does not lead */
     int64_t sure_ms;    /* when it was last sure of that, and had applied all that was committed */
@@ -286,6 +300,12 @@ bool gfsi_master_is_outage(int rc);
 /* The least pause of a step that has failed; 0 except in a long outage. */
 int64_t gfsi_master_outage_pause_ms(struct gfsi_master_follow *f,
                                     const struct gfsi_master_step *step);
+
+/* ---- failing.c; under the mutex --------------------------------------------------------------- */
+
+/* The step has failed; it has succeeded. */
+void gfsi_master_failing_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
+void gfsi_master_failing_end(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 
 /* ---- uploader.c; under the mutex -------------------------------------------------------------- */
 

@@ -338,46 +338,6 @@ void gfsi_master_uploads_record(struct gfsi_master_follow *f)
     }
 }
 
-int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                                      char cause[GFSI_CAUSE_MAX])
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    const struct gfsi_master_step_list *const lists[] = {&f->paused, &f->active};
-    const int64_t now_ms = gfsi_master_now_ms();
-    const struct gfsi_master_step *step;
-    struct gfsi_master_holders at;
-    int64_t longest = 0;
-
-    *cause = '\0';
-    for (size_t i = 0; i < 2; i++) {
-        TAILQ_FOREACH(step, lists[i], in_list)
-        {
-            /* A paused step outlives the file that was removed meanwhile. */
-            if (*step->why != '\0' && now_ms - step->failing_ms > longest &&
-                gfsi_master_view_holders(view, step->work.inode_id, &at) == 0) {
-                longest = now_ms - step->failing_ms;
-                memcpy(cause, step->cause, GFSI_CAUSE_MAX);
-            }
-        }
-    }
-
-    return longest;
-}
-
-void gfsi_master_follow_trouble(struct gfsi_master_follow *f, uint64_t inode_id,
-                                char out[GFS_ERR_TEXT_MAX])
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
-    const struct gfsi_master_pause *pause =
-        step == NULL ? gfsi_master_pauses_find(f, inode_id) : NULL;
-
-    gfs_str_copy(out, GFS_ERR_TEXT_MAX,
-                 step != NULL    ? step->why
-                 : pause != NULL ? gfs_err_string(pause->rc)
-                                 : "");
-}
-
 int gfsi_master_follow_wanted(struct gfsi_master_follow *f, uint64_t inode_id)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);

@@ -14,8 +14,16 @@ failing_for() { # failing_for TEST SECONDS
 }
 expect "no failure at first" failing_for -eq 0
 
-echo checkpoint >"$MNT/model.pt"
-wait_for 30 "the threshold of the alert" failing_for -ge 15
+# Each version is another inode.
+saves=0
+fails_while_saved() {
+    if [ $((SECONDS / 4)) -ge $saves ]; then
+        saves=$((SECONDS / 4 + 1))
+        echo checkpoint >"$MNT/model.tmp" && mv "$MNT/model.tmp" "$MNT/model.pt"
+    fi
+    failing_for -ge 15
+}
+wait_for 60 "the threshold of the alert" fails_while_saved
 expect "the store's code, and no path" grep -Eq '\{error="(403 )?QuotaExceeded"\}' "$STATE/metric.txt"
 curl -fs "${page}api/v1/master/info" | python3 -c \
     'import json, sys; h = json.load(sys.stdin)["health"]; print(h["state"], h["text"])' >"$STATE/health.txt"
