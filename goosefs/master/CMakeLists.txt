@@ -26,7 +26,7 @@ gfs_component(master
     SOURCES counters.c master.c rights.c
             web/events.c web/files.c web/forward.c web/health.c web/history.c web/overview.c web/questions.c
             web/routes.c web/series.c web/totals.c ${CMAKE_CURRENT_BINARY_DIR}/web_page.c
-            writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copies.c writeback/deletes.c writeback/follow.c writeback/follow_step.c writeback/late.c
+            writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copies.c writeback/copy_tasks.c writeback/deletes.c writeback/follow.c writeback/follow_step.c writeback/late.c
             writeback/late_deletes.c writeback/late_dirs.c registry/lockers.c writeback/quota.c writeback/rest.c writeback/uploaded.c writeback/uploader.c writeback/silent.c writeback/step_fork.c origin/copy_budget.c writeback/step_make.c writeback/step_move.c writeback/step_tree.c
             writeback/steps.c writeback/uploads.c writeback/write_id.c writeback/writers.c writeback/look.c writeback/failing.c writeback/outage.c writeback/pauses.c
             writeback/contention.c writeback/old_links.c writeback/rest_clock.c
