@@ -261,6 +261,9 @@ static void check_workers(struct doctor *d, const struct gfsi_cli_cluster *c)
         if (!w->live && !w->leaving && !w->decommissioned) {
             found(d, WORKER, c->workers_ms - w->heartbeat_age_ms, "worker %s is lost", w->host);
         }
+        if (w->live && *w->disk_error != '\0' && !w->decommissioned) {
+            found(d, WORKER, 0, "worker %s has a failed disk (%s)", w->host, w->disk_error);
+        }
         if (w->live && w->has_room && w->room < ROOM_MIN) {
             found(d, FULL, 0, "worker %s has room for %" PRIu64 " KiB of writes", w->host,
                   w->room >> 10);

@@ -39,7 +39,9 @@ static size_t count_lost(struct gfs_master *m)
     size_t n = 0;
 
     for (size_t i = 0; list != NULL && i < list->n_workers; i++) {
-        n += !list->workers[i]->live && !list->workers[i]->decommissioned ? 1 : 0;
+        const Goosefs__V1__WorkerInfo *w = list->workers[i];
+
+        n += (!w->live || *w->disk_error != '\0') && !w->decommissioned ? 1 : 0;
     }
 
     goosefs__v1__list_workers_response__free_unpacked(list, NULL);

@@ -23,6 +23,7 @@ struct place {
     int64_t failed_ms; /* when a client could not reach it */
     bool leaving;
     bool decommissioned;
+    bool disk_failed;
     bool full; /* its quota or its disk, which may be the smaller one */
 };
 
@@ -118,6 +119,7 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
                             .beat_ms = now_ms,
                             .leaving = worker->leaving != 0,
                             .decommissioned = worker->decommissioned != 0,
+                            .disk_failed = *worker->disk_error != '\0',
                             .full = worker->has_room && worker->room < ROOM_MIN};
 }
 
@@ -148,6 +150,23 @@ bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t wor
     const struct place *place = find(p, worker);
 
     return place != NULL && is_live(p, place, now_ms);
+}
+
+bool gfsi_master_placement_is_sound(struct gfsi_master_placement *p, uint64_t worker,
+                                    int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+    const struct place *place = find(p, worker);
+
+    return place != NULL && is_live(p, place, now_ms) && !place->disk_failed;
+}
+
+bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t worker)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+    const struct place *place = find(p, worker);
+
+    return place != NULL && place->disk_failed;
 }
 
 bool gfsi_master_placement_heard(struct gfsi_master_placement *p, uint64_t worker, int64_t since_ms)
@@ -209,6 +228,10 @@ static bool is_better(const struct place *a, bool a_good, const struct place *b,
 {
     bool a_well = a->failed_ms == 0 && !a->full && now_ms - a->beat_ms <= LATE_MS;
     bool b_well = b->failed_ms == 0 && !b->full && now_ms - b->beat_ms <= LATE_MS;
+
+    if (a->disk_failed != b->disk_failed) {
+        return b->disk_failed;
+    }
 
     return a_well != b_well ? a_well : a_good != b_good ? a_good : a->free > b->free;
 }

@@ -24,6 +24,12 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
 bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t worker,
                                    int64_t now_ms);
 
+/* Whether its last heartbeat has reported a failed disk. It may still serve its copies, but they do not count. */
+bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t worker);
+/* Live, and without a failed disk. */
+bool gfsi_master_placement_is_sound(struct gfsi_master_placement *p, uint64_t worker,
+                                    int64_t now_ms);
+
 /* Whether anything was heard of a worker since then, also that it leaves. */
 bool gfsi_master_placement_heard(struct gfsi_master_placement *p, uint64_t worker,
                                  int64_t since_ms);

@@ -51,7 +51,7 @@ static void count_holders(struct count *c, const struct gfsi_master_holders *at)
     size_t n = 0;
 
     for (size_t i = 0; i < at->n; i++) {
-        live[i] = gfsi_master_placement_is_live(c->r->m->placement, at->workers[i], now);
+        live[i] = gfsi_master_placement_is_sound(c->r->m->placement, at->workers[i], now);
         n += live[i];
     }
 

@@ -262,7 +262,7 @@ int gfsi_master_write_propose(struct gfsi_master_request *r, Goosefs__V1__WriteE
 static void add_heir(struct gfsi_master_request *r, uint64_t worker, Goosefs__V1__WriteGrant *out)
 {
     if (out->n_heirs < GFSI_HOLDERS_MAX &&
-        gfsi_master_placement_is_live(r->m->placement, worker, gfsi_master_now_ms()) &&
+        gfsi_master_placement_is_sound(r->m->placement, worker, gfsi_master_now_ms()) &&
         !gfsi_master_is_decommissioned(r->view, worker) &&
         gfsi_master_orphans_all_label(r->m->orphans, &worker, 1)) {
         out->heirs[out->n_heirs++] = worker;

@@ -9,8 +9,8 @@
  * A worker copies one file after the other, and not as fast as it can, so this can't take much of a network. What is lost with this leader, the
  * next one finds again.
  *
- * The same files are handed over when one of their workers is decommissioned: the new worker takes its place in the mark.
- * That needs no knowledge of silent workers, so a new leader begins with it at once. */
+ * The same files are handed over when one of their workers is decommissioned, or has a failed disk: the new worker takes its
+ * place in the mark. That needs no knowledge of silent workers, so a new leader begins with it at once. */
 #include "writeback/copies_priv.h"
 
 #include <inttypes.h>
@@ -34,6 +34,12 @@
 typedef Goosefs__V1__ListWorkersResponse workers_list;
 
 /* ---- which files ---------------------------------------------------------------------------- */
+
+static bool must_leave(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t worker)
+{
+    return gfsi_master_is_decommissioned(view, worker) ||
+           gfsi_master_placement_disk_failed(f->m->placement, worker);
+}
 
 /* Of the workers that have a file, those that were heard of not long ago. */
 static size_t find_present(struct gfsi_master_follow *f, const struct gfsi_master_holders *at,
@@ -148,7 +154,7 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     if (place == NULL || !stays(f, view, inode, at) || find_copy(f, at->writer) != NULL ||
         gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==
             0 ||
-        is_busy(f, workers[n - 1])) {
+        must_leave(f, view, workers[n - 1]) || is_busy(f, workers[n - 1])) {
         return false;
     }
 
@@ -161,8 +167,8 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     return true;
 }
 
-/* Begins to hand a file over, if it needs a decommissioned worker. Its live workers take turns as the source: one of them
- * may have lost the bytes. */
+/* Begins to hand a file over, if it needs a worker that it must leave. Its live workers take turns as the source: one of them
+ * may have lost the bytes. A failed disk is the source only if there is no other. */
 static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                       const workers_list *list, const struct gfsi_master_inode *inode,
                       const struct gfsi_master_holders *at)
@@ -176,10 +182,17 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
         uint64_t worker = at->workers[(i + turn) % at->n];
 
         workers[i] = worker;
-        copy.replaces = gfsi_master_is_decommissioned(view, worker) ? worker : copy.replaces;
+        copy.replaces = must_leave(f, view, worker) ? worker : copy.replaces;
         copy.from.worker = gfsi_master_placement_is_live(f->m->placement, worker, now_ms)
                                ? worker
                                : copy.from.worker;
+    }
+
+    for (size_t i = 0;
+         i < at->n && gfsi_master_placement_disk_failed(f->m->placement, copy.from.worker); i++) {
+        if (gfsi_master_placement_is_sound(f->m->placement, workers[i], now_ms)) {
+            copy.from.worker = workers[i];
+        }
     }
 
     if (copy.replaces == 0 || copy.from.worker == 0 ||
@@ -188,7 +201,7 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
         return false;
     }
 
-    gfs_info(GFSI_LOG, "a written file leaves a decommissioned worker",
+    gfs_info(GFSI_LOG, "a written file leaves a decommissioned or failed worker",
              "inode=%" PRIu64 " bytes=%" PRIu64 " worker=%016" PRIx64 " to=%016" PRIx64, inode->id,
              inode->length, copy.replaces, copy.to);
     return true;
@@ -259,8 +272,7 @@ static size_t find_holders(struct gfsi_master_follow *f, struct gfsi_master_view
     size_t n;
 
     if (gfsi_master_view_inode(view, copy->inode_id, &inode) != 0 ||
-        gfsi_master_view_holders(view, copy->inode_id, &at) != 0 ||
-        gfsi_master_is_decommissioned(view, copy->to)) {
+        gfsi_master_view_holders(view, copy->inode_id, &at) != 0 || must_leave(f, view, copy->to)) {
         return 0;
     }
 
@@ -270,7 +282,7 @@ static size_t find_holders(struct gfsi_master_follow *f, struct gfsi_master_view
             out[i] = at.workers[i] == copy->replaces ? copy->to : at.workers[i];
         }
 
-        return found && gfsi_master_is_decommissioned(view, copy->replaces) ? at.n : 0;
+        return found && must_leave(f, view, copy->replaces) ? at.n : 0;
     }
 
     n = find_present(f, &at, out);

@@ -101,7 +101,7 @@ bool gfsi_master_has_enough_staying(struct gfs_master *m, struct gfsi_master_vie
     size_t n = 0;
 
     for (size_t i = 0; i < at->n; i++) {
-        n += gfsi_master_placement_is_live(m->placement, at->workers[i], now_ms) &&
+        n += gfsi_master_placement_is_sound(m->placement, at->workers[i], now_ms) &&
              !gfsi_master_is_decommissioned(view, at->workers[i]);
     }
 

@@ -135,7 +135,7 @@ static bool is_spare(const struct check *c, const struct report *r)
 
     for (size_t i = 0; i < r->at.n; i++) {
         reached = reached ||
-                  gfsi_master_placement_is_live(c->f->m->placement, r->at.workers[i], c->now_ms);
+                  gfsi_master_placement_is_sound(c->f->m->placement, r->at.workers[i], c->now_ms);
     }
 
     return reached &&

@@ -55,7 +55,7 @@ struct gfsi_master_copy {
     struct gfsi_master_copy_source from;
     struct gfsi_master_copy_source other; /* in case the copy of `from` is in doubt */
     uint64_t to;
-    uint64_t replaces; /* a decommissioned worker, whose place `to` takes; 0: one was lost */
+    uint64_t replaces; /* a worker that must be left, whose place `to` takes; 0: one was lost */
     int64_t rests_ms;
 };
 

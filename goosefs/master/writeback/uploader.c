@@ -25,7 +25,7 @@ void gfsi_master_uploader_note(struct gfsi_master_follow *f, const struct gfsi_m
     }
 }
 
-/* The first live worker that is not cut off, or is due for a probe; else the one that was tried longest ago. */
+/* The first sound worker that is not cut off, or is due for a probe; else the one that was tried longest ago. */
 static size_t choose_first(struct gfsi_master_follow *f, const struct gfsi_master_step *step)
 {
     const int64_t now_ms = gfsi_master_now_ms();
@@ -36,7 +36,7 @@ static size_t choose_first(struct gfsi_master_follow *f, const struct gfsi_maste
         const uint64_t key = key_of(f, step->work.workers[i], step->mount_id);
         struct gfsi_master_cut_off *row = &f->cut_off[key % GFSI_CUT_OFF_MAX];
 
-        if (!gfsi_master_placement_is_live(f->m->placement, step->work.workers[i], now_ms)) {
+        if (!gfsi_master_placement_is_sound(f->m->placement, step->work.workers[i], now_ms)) {
             continue;
         }
 

@@ -110,6 +110,8 @@ static int start_threads(struct gfsi_worker_store *store, struct gfs_err *err)
     rc = rc < 0 ? rc
                 : gfs_ticker_start("written-push", gfsi_worker_written_push_tick, store->written,
                                    &store->written->pusher, err);
+    rc = rc < 0 ? rc
+                : gfs_ticker_start("health", gfsi_worker_health_tick, store, &store->health, err);
     rc = rc < 0 ? rc : gfsi_worker_verify_start(store, err);
     return rc < 0 || gfsi_worker_fetcher_start(store)
                ? rc
@@ -173,6 +175,7 @@ static void stop_threads(struct gfsi_worker_store *store)
     for (unsigned i = 0; i < store->n_threads; i++) {
         pthread_join(store->threads[i], NULL);
     }
+    store->health = gfs_ticker_free(store->health);
     gfsi_worker_verify_stop(store);
     gfsi_worker_written_stop(store->written);
     gfs_ticker_stop(store->cleanup);

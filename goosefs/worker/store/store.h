@@ -226,6 +226,9 @@ struct gfsi_worker_tier_usage {
 size_t gfsi_worker_store_usage(struct gfsi_worker_store *store, struct gfsi_worker_tier_usage *out,
                                size_t max);
 
+/* What is wrong with one of the disks, as a constant text; "": nothing. Waits for nothing. */
+const char *gfsi_worker_store_disk_error(const struct gfsi_worker_store *store);
+
 /* How long files stay after their last use; 0: none is evicted, or only those that were not used for an hour. */
 uint32_t gfsi_worker_store_kept_s(struct gfsi_worker_store *store);
 

@@ -26,6 +26,8 @@ struct gfsi_worker_dir {
     bool has_backings;   /* its file system can do what backing files need */
     bool admits_orphans; /* FORMAT says so; atomic */
     int lock_fd;
+    int error;          /* errno of the last probe (health.c); atomic */
+    int64_t probing_ns; /* since when one runs, or 0; atomic */
     struct gfsi_worker_space space;
     struct gfsi_worker_space_entry damaged; /* the room of written files that were set aside */
     struct gfs_metric *used;
@@ -118,6 +120,7 @@ struct gfsi_worker_store {
     struct gfsi_worker_held held[GFSI_HELD_MAX];
     size_t n_held;
     struct gfs_ticker *cleanup;
+    struct gfs_ticker *health;
     int64_t flush_ns;    /* since when records are out of date; 0: none is */
     unsigned n_cleaning; /* threads that destroy an object or write records */
     unsigned waiters;    /* for `idle`: records are written without delay */
@@ -197,6 +200,12 @@ bool gfsi_worker_dir_commit(struct gfsi_worker_dir *dir);
 /* Writes bytes of an object; returns how many. Fewer than `len`: errno says why. */
 size_t gfsi_worker_dir_write(const struct gfsi_worker_dir *dir, int fd, const char *data,
                              size_t len, uint64_t offset);
+
+/* ---- health.c; no lock ---- */
+
+int64_t gfsi_worker_health_tick(void *arg);
+/* A constant text, or NULL if the disk works. */
+const char *gfsi_worker_dir_error(const struct gfsi_worker_dir *dir);
 
 /* ---- cleanup.c ---- */
 

@@ -9,6 +9,7 @@
 
 #include "store/written_priv.h"
 
+#define INODES_MIN 16                 /* free ones, below which a disk is full */
 #define RELEASE_NS (5 * GFS_NS_PER_S) /* from the end of an upload until its file may be evicted */
 #define BEGIN_NS                                                                                   \
     (15 * GFS_NS_PER_S) /* from a close until the upload has begun, also after an election */
@@ -98,6 +99,21 @@ size_t gfsi_worker_written_put_bytes(struct gfsi_worker_written_file *file, int 
     return done;
 }
 
+/* Locked. */
+static bool is_better(const struct gfsi_worker_dir *a, const struct gfsi_worker_dir *b)
+{
+    const bool a_works = gfsi_worker_dir_error(a) == NULL;
+
+    if (a->in_memory != b->in_memory) {
+        return b->in_memory;
+    }
+    if (a_works != (gfsi_worker_dir_error(b) == NULL)) {
+        return a_works;
+    }
+    return a->space.quota - a->space.bytes[GFSI_PRIORITY_DIRTY] >
+           b->space.quota - b->space.bytes[GFSI_PRIORITY_DIRTY];
+}
+
 struct gfsi_worker_dir *gfsi_worker_written_choose(struct gfsi_worker_written *written)
 {
     struct gfsi_worker_store *store = written->store;
@@ -105,12 +121,7 @@ struct gfsi_worker_dir *gfsi_worker_written_choose(struct gfsi_worker_written *w
     struct gfsi_worker_dir *best = &store->dirs[0];
 
     for (struct gfsi_worker_dir *dir = best + 1; dir < store->dirs + store->n_dirs; dir++) {
-        const uint64_t room = dir->space.quota - dir->space.bytes[GFSI_PRIORITY_DIRTY];
-        const uint64_t best_room = best->space.quota - best->space.bytes[GFSI_PRIORITY_DIRTY];
-
-        if (dir->in_memory == best->in_memory ? room > best_room : best->in_memory) {
-            best = dir;
-        }
+        best = is_better(dir, best) ? dir : best;
     }
     return best;
 }
@@ -129,6 +140,9 @@ static uint64_t room_of(struct gfsi_worker_written *written, uint32_t i)
     const uint64_t room = dir->space.quota > stays ? dir->space.quota - stays : 0;
     const uint64_t on_disk = known ? (uint64_t)st.f_bavail * st.f_frsize + cached : room;
 
+    if (known && st.f_files > 0 && st.f_favail < INODES_MIN) {
+        return 0;
+    }
     return on_disk < room ? on_disk : room;
 }
 

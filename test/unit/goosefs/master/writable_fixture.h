@@ -284,6 +284,7 @@ class WritableMount : public testing::Test
         w.id = id;
         w.host = host.data();
         w.data_address = data.data();
+        w.disk_error = const_cast<char *>(id == failed_disk ? "Input/output error" : "");
         w.n_tiers = 1;
         w.tiers = tiers;
         q.worker = &w;
@@ -328,6 +329,7 @@ class WritableMount : public testing::Test
     Cluster cluster;
     std::vector<std::pair<uint64_t, uint64_t>> written; // inode and writer, on every worker
     uint64_t written_length = 0;                        // of each
+    uint64_t failed_disk = 0;                           // the worker that reports one
     uint64_t written_version = 0;                       // the same
     bool written_in_doubt = false;                      // the same
     bool short_of_room = false;                         // says each worker

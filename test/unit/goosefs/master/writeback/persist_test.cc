@@ -308,6 +308,26 @@ TEST_F(Copies, a_file_that_stays_with_the_workers_is_copied_when_one_is_lost)
     }));
 }
 
+TEST_F(Copies, a_live_worker_with_a_failed_disk_is_replaced_and_gets_no_new_file)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    failed_disk = lost;
+    ASSERT_TRUE(Eventually([&] {
+        Beat(lost);
+        return IsCopyAsked(1000);
+    }));
+    ReportCopy(0);
+    const std::vector<uint64_t> now = {stays, third};
+    EXPECT_TRUE(Eventually([&] { return On("/m/x") == now; }));
+
+    for (uint64_t w : {1, 2, 3}) {
+        Beat(w);
+    }
+    WriteFile(dir, "y", "new");
+    EXPECT_EQ(On("/m/y"), now);
+    EXPECT_NE(HttpGet(1, "/metrics").find("goosefs_master_workers_lost 1\n"), std::string::npos);
+}
+
 TEST_F(Copies, a_file_that_waits_for_its_directory_is_copied)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
