@@ -1,4 +1,4 @@
-// Masters on disks that fill up, and have space again later. Needs the right to mount.
+// Masters on disks that fill up or hang, and recover later. Needs the right to mount.
 #include <fcntl.h>
 #include <sys/mount.h>
 
@@ -17,10 +17,14 @@ namespace
 class SmallDisk
 {
   public:
-    explicit SmallDisk(const std::string &dir) : dir_(dir)
+    SmallDisk(const std::string &dir, bool ext4) : dir_(dir)
     {
         std::filesystem::create_directories(dir);
-        mounted = mount("small", dir.c_str(), "tmpfs", 0, "size=96m") == 0;
+        const std::string image = dir + ".img";
+        const std::string make =
+            "mkfs.ext4 -q " + image + " 200m && mount -o loop " + image + " " + dir;
+        mounted = ext4 ? system(make.c_str()) == 0
+                       : mount("small", dir.c_str(), "tmpfs", 0, "size=96m") == 0;
     }
     ~SmallDisk()
     {
@@ -40,6 +44,12 @@ class SmallDisk
     void Free()
     {
         EXPECT_EQ(unlink((dir_ + "/filler").c_str()), 0);
+    }
+    // Until the result is closed, or this process dies.
+    FILE *Freeze()
+    {
+        return popen(("setsid -w sh -c 'fsfreeze -f $0 && cat && fsfreeze -u $0' " + dir_).c_str(),
+                     "w");
     }
     bool mounted = false;
 
@@ -92,9 +102,9 @@ class MasterDisk : public testing::Test
     void SetUp() override
     {
         for (int i = 1; i <= 3; i++) {
-            disks.push_back(std::make_unique<SmallDisk>(state.Sub(std::to_string(i))));
+            disks.push_back(std::make_unique<SmallDisk>(state.Sub(std::to_string(i)), ext4));
             if (!disks.back()->mounted) {
-                GTEST_SKIP() << "mounting is not allowed here";
+                GTEST_SKIP() << (ext4 ? "needs loop devices" : "mounting is not allowed here");
             }
         }
         masters = std::make_unique<Processes>(state.path, 1000000);
@@ -142,6 +152,7 @@ class MasterDisk : public testing::Test
             EXPECT_TRUE(masters->Lives(i)) << "master " << i;
         }
     }
+    bool ext4 = false;
     Origin origin;
     Scratch state;
     std::vector<std::unique_ptr<SmallDisk>> disks;
@@ -167,6 +178,33 @@ TEST_F(MasterDisk, that_is_full_costs_the_leadership_and_nothing_else)
         Reply info = At(leader).Info();
         return info.code == 0 && !info.As<Goosefs__V1__GetMasterInfoResponse>()->disk_full;
     }));
+}
+
+class FrozenDisk : public MasterDisk
+{
+  protected:
+    FrozenDisk()
+    {
+        ext4 = true;
+    }
+};
+
+TEST_F(FrozenDisk, costs_the_leadership_and_nothing_else)
+{
+    const int leader = LeaderNow();
+    FILE *frozen = disks[static_cast<size_t>(leader - 1)]->Freeze();
+
+    ASSERT_NE(frozen, nullptr);
+    EXPECT_TRUE(Eventually(
+        [&] {
+            At(leader).List("/m", false, "", 1, 0);
+            return At(leader % 3 + 1).Mount("/n", origin.Uri()).code == 0 ||
+                   At((leader + 1) % 3 + 1).Mount("/n", origin.Uri()).code == 0;
+        },
+        120));
+    EXPECT_EQ(pclose(frozen), 0);
+    EXPECT_TRUE(Eventually([&] { return At(leader).Stat("/n").code == 0; }));
+    ExpectAllLive();
 }
 
 TEST_F(MasterDisk, that_is_full_everywhere_refuses_changes_and_reads_go_on)
