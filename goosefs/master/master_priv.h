@@ -144,6 +144,7 @@ struct gfs_master {
     atomic_bool full;       /* no room on the disk for what is to come: takes no changes */
     int64_t give_up_next;   /* when a full leader looks for another one again; expirer only */
     atomic_bool leads_full; /* ... and it has found none */
+    atomic_uint successor;  /* the peer that is asked next */
     struct gfs_ticker *stall_watch;
     struct gfsi_master_stall { /* that thread's own */
         uint64_t applied;

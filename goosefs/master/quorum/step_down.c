@@ -38,7 +38,9 @@ bool gfsi_master_step_down(struct gfs_master *m, uint64_t applied, const char *w
 
     raft_node_status(m->node, &info);
     for (size_t i = 0; i < info.n_peers; i++) {
-        const struct raft_node_peer_status *peer = &info.peers[i];
+        /* In turns: a transfer to a follower that lags times out. */
+        const struct raft_node_peer_status *peer =
+            &info.peers[atomic_fetch_add(&m->successor, 1) % info.n_peers];
         const struct gfsi_master_member *member = gfsi_master_members_find(&m->members, peer->id);
 
         if (peer->id != info.id && peer->voter && member != NULL &&
