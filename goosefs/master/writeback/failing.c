@@ -26,11 +26,12 @@ void gfsi_master_failing_note(struct gfsi_master_follow *f, const struct gfsi_ma
     struct gfsi_master_failing_name *row = row_of(f, step);
     const char *slash = strrchr(step->work.to, '/');
 
-    if (step->work.kind != GFSI_WORK_UPLOAD) {
+    if (step->work.kind != GFSI_WORK_UPLOAD ||
+        (row->key != step->dirty_keys[1] && is_recent(row))) {
         return;
     }
 
-    if (row->key != step->dirty_keys[1] || !is_recent(row)) {
+    if (!is_recent(row)) {
         row->key = step->dirty_keys[1];
         row->since_ms = gfsi_master_now_ms();
         row->parent_id = step->parent_id;
