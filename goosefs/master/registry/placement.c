@@ -161,12 +161,13 @@ bool gfsi_master_placement_is_sound(struct gfsi_master_placement *p, uint64_t wo
     return place != NULL && is_live(p, place, now_ms) && !place->disk_failed;
 }
 
-bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t worker)
+bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t worker,
+                                       int64_t now_ms)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
     const struct place *place = find(p, worker);
 
-    return place != NULL && place->disk_failed;
+    return place != NULL && is_live(p, place, now_ms) && place->disk_failed;
 }
 
 bool gfsi_master_placement_heard(struct gfsi_master_placement *p, uint64_t worker, int64_t since_ms)
@@ -201,7 +202,7 @@ size_t gfsi_master_placement_others(struct gfsi_master_placement *p, const uint6
     size_t others = 0;
 
     for (size_t i = 0; i < p->n; i++) {
-        others += can_be_added(p, &p->v[i], workers, n, now_ms) ? 1 : 0;
+        others += can_be_added(p, &p->v[i], workers, n, now_ms) && !p->v[i].disk_failed ? 1 : 0;
     }
 
     return others;

@@ -24,8 +24,9 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
 bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t worker,
                                    int64_t now_ms);
 
-/* Whether its last heartbeat has reported a failed disk. It may still serve its copies, but they do not count. */
-bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t worker);
+/* Live, but with a failed disk. It may still serve its copies, but they do not count. */
+bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t worker,
+                                       int64_t now_ms);
 /* Live, and without a failed disk. */
 bool gfsi_master_placement_is_sound(struct gfsi_master_placement *p, uint64_t worker,
                                     int64_t now_ms);
@@ -38,7 +39,7 @@ bool gfsi_master_placement_heard(struct gfsi_master_placement *p, uint64_t worke
 void gfsi_master_placement_decommission(struct gfsi_master_placement *p, uint64_t worker,
                                         bool decommissioned);
 
-/* How many workers can be chosen, besides these. */
+/* How many sound workers can be chosen, besides these. */
 size_t gfsi_master_placement_others(struct gfsi_master_placement *p, const uint64_t *workers,
                                     size_t n, int64_t now_ms);
 

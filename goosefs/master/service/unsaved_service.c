@@ -43,16 +43,16 @@ static Goosefs__V1__UnsavedWorker *find_worker(struct count *c, uint64_t id)
     return &c->workers[i];
 }
 
-/* While none of its workers lives, each counts as the only one. */
+/* While none of its workers is sound, each counts as the only one. */
 static void count_holders(struct count *c, const struct gfsi_master_holders *at)
 {
     int64_t now = gfsi_master_now_ms();
-    bool live[GFSI_HOLDERS_MAX];
+    bool sound[GFSI_HOLDERS_MAX];
     size_t n = 0;
 
     for (size_t i = 0; i < at->n; i++) {
-        live[i] = gfsi_master_placement_is_sound(c->r->m->placement, at->workers[i], now);
-        n += live[i];
+        sound[i] = gfsi_master_placement_is_sound(c->r->m->placement, at->workers[i], now);
+        n += sound[i];
     }
 
     for (size_t i = 0; i < at->n; i++) {
@@ -60,7 +60,7 @@ static void count_holders(struct count *c, const struct gfsi_master_holders *at)
 
         if (worker != NULL) {
             worker->files++;
-            worker->alone += n == 0 || (n == 1 && live[i]);
+            worker->alone += n == 0 || (n == 1 && sound[i]);
         }
     }
 }

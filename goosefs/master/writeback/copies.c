@@ -35,10 +35,22 @@ typedef Goosefs__V1__ListWorkersResponse workers_list;
 
 /* ---- which files ---------------------------------------------------------------------------- */
 
+static bool disk_failed(struct gfsi_master_follow *f, uint64_t worker)
+{
+    return gfsi_master_placement_disk_failed(f->m->placement, worker, gfsi_master_now_ms());
+}
+
 static bool must_leave(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t worker)
 {
-    return gfsi_master_is_decommissioned(view, worker) ||
-           gfsi_master_placement_disk_failed(f->m->placement, worker);
+    return gfsi_master_is_decommissioned(view, worker) || disk_failed(f, worker);
+}
+
+/* A worker with one failed disk may have another. That is better than no copy, but no reason to give one up. */
+static bool is_target(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                      const struct gfsi_master_copy *copy, uint64_t worker)
+{
+    return copy->replaces != 0 ? !must_leave(f, view, worker)
+                               : !gfsi_master_is_decommissioned(view, worker);
 }
 
 /* Of the workers that have a file, those that were heard of not long ago. */
@@ -151,10 +163,18 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         }
     }
 
-    if (place == NULL || !stays(f, view, inode, at) || find_copy(f, at->writer) != NULL ||
+    if (copy->other.worker != 0 && disk_failed(f, copy->from.worker)) {
+        const uint64_t failed = copy->from.worker;
+
+        copy->from.worker = copy->other.worker;
+        copy->other.worker = failed;
+    }
+
+    if (place == NULL || find_copy(f, at->writer) != NULL ||
+        (!disk_failed(f, copy->replaces) && !stays(f, view, inode, at)) ||
         gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==
             0 ||
-        must_leave(f, view, workers[n - 1]) || is_busy(f, workers[n - 1])) {
+        !is_target(f, view, copy, workers[n - 1]) || is_busy(f, workers[n - 1])) {
         return false;
     }
 
@@ -168,7 +188,7 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
 }
 
 /* Begins to hand a file over, if it needs a worker that it must leave. Its live workers take turns as the source: one of them
- * may have lost the bytes. A failed disk is the source only if there is no other. */
+ * may have lost the bytes. */
 static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                       const workers_list *list, const struct gfsi_master_inode *inode,
                       const struct gfsi_master_holders *at)
@@ -177,25 +197,22 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
     uint64_t workers[GFSI_HOLDERS_MAX + 1];
     int64_t now_ms = gfsi_master_now_ms();
     size_t turn = (size_t)(now_ms / REST);
+    size_t live = 0;
 
     for (size_t i = 0; i < at->n; i++) {
         uint64_t worker = at->workers[(i + turn) % at->n];
 
         workers[i] = worker;
         copy.replaces = must_leave(f, view, worker) ? worker : copy.replaces;
-        copy.from.worker = gfsi_master_placement_is_live(f->m->placement, worker, now_ms)
-                               ? worker
-                               : copy.from.worker;
-    }
-
-    for (size_t i = 0;
-         i < at->n && gfsi_master_placement_disk_failed(f->m->placement, copy.from.worker); i++) {
-        if (gfsi_master_placement_is_sound(f->m->placement, workers[i], now_ms)) {
-            copy.from.worker = workers[i];
+        if (gfsi_master_placement_is_live(f->m->placement, worker, now_ms)) {
+            copy.from.worker = worker;
+            live++;
         }
     }
 
-    if (copy.replaces == 0 || copy.from.worker == 0 ||
+    /* A silent holder is replaced before a failed disk, whose copy may be readable. */
+    if (copy.replaces == 0 || live == 0 ||
+        (live < at->n && !gfsi_master_is_decommissioned(view, copy.replaces)) ||
         gfsi_master_has_enough_staying(f->m, view, inode, at) ||
         !begin(f, view, list, inode, at, workers, at->n, &copy)) {
         return false;
@@ -272,7 +289,8 @@ static size_t find_holders(struct gfsi_master_follow *f, struct gfsi_master_view
     size_t n;
 
     if (gfsi_master_view_inode(view, copy->inode_id, &inode) != 0 ||
-        gfsi_master_view_holders(view, copy->inode_id, &at) != 0 || must_leave(f, view, copy->to)) {
+        gfsi_master_view_holders(view, copy->inode_id, &at) != 0 ||
+        !is_target(f, view, copy, copy->to)) {
         return 0;
     }
 
@@ -395,6 +413,13 @@ void gfsi_master_copies_report(struct gfsi_master_follow *f,
 
     if (copy == NULL || copy->state != GFSI_COPY_RUNS ||
         (q->copied_to != 0 && q->copied_to != copy->to)) {
+        return;
+    }
+
+    /* The sound worker's copy is damaged, so the failed disk has the last one. */
+    if (q->error == GFS_ECORRUPT && disk_failed(f, copy->other.worker)) {
+        copy->from = copy->other;
+        copy->other = (struct gfsi_master_copy_source){.worker = 0};
         return;
     }
 

@@ -13,7 +13,6 @@
 #include "writeback/metadata_priv.h"
 #include "writeback/timeline_priv.h"
 #include "quorum/quorum_priv.h"
-#include "registry/placement_priv.h"
 
 #define TICK      (250 * GFS_NS_PER_MS) /* to notice workers that are gone, and pauses that are over */
 #define HAND_OVER 5000 /* ms that a former leader's last request may still change something */
@@ -187,8 +186,7 @@ static void take_from_silent(struct gfsi_master_follow *f)
     TAILQ_FOREACH(step, &f->active, in_list)
     {
         if (step->state == GFSI_STEP_UPLOADS &&
-            (step->term != f->term ||
-             !gfsi_master_placement_is_live(f->m->placement, step->worker, gfsi_master_now_ms()))) {
+            (step->term != f->term || gfsi_master_uploader_is_gone(f, step))) {
             gfsi_master_late_note(f, step);
             step->rc = GFS_EABORTED;
             step->state = GFSI_STEP_ENDED;

@@ -326,7 +326,7 @@ static bool look_at_all(struct gfsi_master_follow *f)
         return false;
     }
 
-    if (f->pass_goes == 0) {
+    if (f->all_at.mount_id == 0) {
         f->progressed = false;
         f->idle_ms = 0;
     }

@@ -312,6 +312,9 @@ void gfsi_master_failing_end(struct gfsi_master_follow *f, const struct gfsi_mas
 
 /* Sets step->worker, which comes as that of the failed attempt before, or 0. False: no live worker has the file. */
 bool gfsi_master_uploader_choose(struct gfsi_master_follow *f, struct gfsi_master_step *step);
+/* Whether the upload should be taken from its worker. */
+bool gfsi_master_uploader_is_gone(const struct gfsi_master_follow *f,
+                                  const struct gfsi_master_step *step);
 /* The worker has reported the end of the step's upload. */
 void gfsi_master_uploader_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 

@@ -84,3 +84,22 @@ bool gfsi_master_uploader_choose(struct gfsi_master_follow *f, struct gfsi_maste
 
     return false;
 }
+
+/* A later attempt stays on a failed disk: the other copies may be worse. */
+bool gfsi_master_uploader_is_gone(const struct gfsi_master_follow *f,
+                                  const struct gfsi_master_step *step)
+{
+    const int64_t now_ms = gfsi_master_now_ms();
+
+    if (gfsi_master_placement_is_sound(f->m->placement, step->worker, now_ms)) {
+        return false;
+    }
+
+    for (size_t i = 0; step->failures == 0 && i < step->work.n_workers; i++) {
+        if (gfsi_master_placement_is_sound(f->m->placement, step->work.workers[i], now_ms)) {
+            return true;
+        }
+    }
+
+    return !gfsi_master_placement_is_live(f->m->placement, step->worker, now_ms);
+}

@@ -68,12 +68,18 @@ const char *gfsi_worker_dir_error(const struct gfsi_worker_dir *dir)
     return probing_ns != 0 && gfs_clock_mono() - probing_ns > HUNG_NS ? "it hangs" : NULL;
 }
 
+/* Beside a disk, memory gets no written files. */
 const char *gfsi_worker_store_disk_error(const struct gfsi_worker_store *store)
 {
+    bool has_disk = false;
+
+    for (size_t i = 0; i < store->n_dirs; i++) {
+        has_disk |= !store->dirs[i].in_memory;
+    }
     for (size_t i = 0; i < store->n_dirs; i++) {
         const char *error = gfsi_worker_dir_error(&store->dirs[i]);
 
-        if (error != NULL) {
+        if (error != NULL && (!has_disk || !store->dirs[i].in_memory)) {
             return error;
         }
     }

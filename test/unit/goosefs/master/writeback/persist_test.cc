@@ -328,6 +328,48 @@ TEST_F(Copies, a_live_worker_with_a_failed_disk_is_replaced_and_gets_no_new_file
     EXPECT_NE(HttpGet(1, "/metrics").find("goosefs_master_workers_lost 1\n"), std::string::npos);
 }
 
+TEST_F(Copies, a_failed_disk_keeps_its_copy_until_the_silent_holder_is_replaced)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    Jump(11000);
+    failed_disk = stays;
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    ReportCopy(0);
+    const std::vector<uint64_t> now = {stays, third};
+    ASSERT_TRUE(Eventually([&] { return On("/m/x") == now; }));
+
+    // The third worker falls silent, and the lost one is back.
+    for (int i = 0; i < 20; i++) {
+        Jump(11000);
+        Beat(stays);
+        EXPECT_EQ(Dropped(lost), std::vector<uint64_t>{});
+    }
+}
+
+TEST_F(Copies, a_failed_disk_is_the_source_when_the_other_copy_is_damaged)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    failed_disk = lost;
+    ASSERT_TRUE(Eventually([&] {
+        Beat(lost);
+        return IsCopyAsked(1000);
+    }));
+    ReportCopy(GFS_ECORRUPT);
+    std::swap(stays, lost);
+    EXPECT_TRUE(IsCopyAsked(0));
+}
+
+TEST_F(Copies, an_upload_is_taken_from_a_failed_disk)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
+    ASSERT_TRUE(Eventually([&] { return Tasks(lost).empty() && !Tasks(stays).empty(); }));
+    failed_disk = stays;
+    EXPECT_TRUE(Eventually([&] {
+        Beat(stays);
+        return !Tasks(lost).empty();
+    }));
+}
+
 TEST_F(Copies, a_file_that_waits_for_its_directory_is_copied)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
