@@ -12,7 +12,6 @@
 #include <gfs/base/pool.h>
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
-#include <gfs/base/ticker.h>
 #include <gfs/http/http.h>
 #include <gfs/rpc/pollers.h>
 #include <gfs/sdk/master.h>
@@ -377,9 +376,7 @@ int gfs_master_start(struct gfs_master *m, struct gfs_err *err)
 
     m->expirer_runs = true;
     rc = gfsi_master_rejoin_start(m, err);
-    rc = rc != 0
-             ? rc
-             : gfs_ticker_start("stall-watch", gfsi_master_watch_stall, m, &m->stall_watch, err);
+    rc = rc != 0 ? rc : gfsi_master_stall_watch_start(m, err);
     rc = rc != 0 ? rc : gfsi_master_ttls_start(m->ttls, err);
     rc = rc != 0 ? rc : gfsi_master_restore_start(m->restore, err);
     if (rc != 0) {
@@ -419,8 +416,8 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     pthread_cond_broadcast(&m->changed);
     pthread_mutex_unlock(&m->mutex);
 
-    m->stall_watch = gfs_ticker_free(m->stall_watch);
     gfsi_master_journal_hand_over(m, timeout_ms);
+    gfsi_master_stall_watch_stop(m);
     atomic_store(&m->stopping, true);
     gfsi_master_journal_stop(m, time_left(deadline));
     if (m->origins != NULL) {

@@ -139,17 +139,19 @@ struct gfs_master {
 
     uint64_t applied_term; /* of the last entry that this process has applied; apply thread only */
     _Atomic uint64_t
-        term_first_index;   /* ... and the first index that it has applied of that term */
-    bool stalled;           /* no room to apply an entry; apply thread only */
-    atomic_bool full;       /* no room on the disk for what is to come: takes no changes */
-    int64_t give_up_next;   /* when a full leader looks for another one again; expirer only */
-    atomic_bool leads_full; /* ... and it has found none */
-    atomic_uint successor;  /* the peer that is asked next */
-    struct gfs_ticker *stall_watch;
-    struct gfsi_master_stall { /* that thread's own */
+        term_first_index;      /* ... and the first index that it has applied of that term */
+    bool stalled;              /* no room to apply an entry; apply thread only */
+    atomic_bool full;          /* no room on the disk for what is to come: takes no changes */
+    int64_t give_up_next;      /* when a full leader looks for another one again; expirer only */
+    atomic_bool leads_full;    /* ... and it has found none */
+    atomic_uint successor;     /* the peer that is asked next */
+    struct gfsi_master_stall { /* quorum/step_down.c */
+        struct gfs_ticker *probe;
+        struct gfs_ticker *watch;
+        atomic_uint view_ticks; /* since the probe has last opened a view */
+        unsigned apply_ticks;   /* since these two were noted */
         uint64_t applied;
-        uint64_t appended;
-        unsigned ticks; /* since then, in which nothing was applied */
+        uint64_t committed;
     } stall;
 
     pthread_t expirer; /* notices silent workers */

@@ -89,8 +89,9 @@ bool gfsi_master_space_may_be_elsewhere(struct gfs_master *m);
 
 /* Begins a transfer to a voter that has space and has applied that entry. False: there is none. Blocks as above. */
 bool gfsi_master_step_down(struct gfs_master *m, uint64_t applied, const char *why);
-/* The tick of a thread that never waits for the disk; `arg` is the master. */
-int64_t gfsi_master_watch_stall(void *arg);
+/* Has a leader step down whose disk hangs. */
+int gfsi_master_stall_watch_start(struct gfs_master *m, struct gfs_err *err);
+void gfsi_master_stall_watch_stop(struct gfs_master *m);
 
 /* ---- founding.c: arg is the master ---------------------------------------------------------- */
 

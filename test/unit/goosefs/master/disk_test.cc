@@ -189,7 +189,7 @@ class FrozenDisk : public MasterDisk
     }
 };
 
-TEST_F(FrozenDisk, costs_the_leadership_and_nothing_else)
+TEST_F(FrozenDisk, costs_even_an_idle_master_the_leadership)
 {
     const int leader = LeaderNow();
     FILE *frozen = disks[static_cast<size_t>(leader - 1)]->Freeze();
@@ -197,7 +197,6 @@ TEST_F(FrozenDisk, costs_the_leadership_and_nothing_else)
     ASSERT_NE(frozen, nullptr);
     EXPECT_TRUE(Eventually(
         [&] {
-            At(leader).List("/m", false, "", 1, 0);
             return At(leader % 3 + 1).Mount("/n", origin.Uri()).code == 0 ||
                    At((leader + 1) % 3 + 1).Mount("/n", origin.Uri()).code == 0;
         },
