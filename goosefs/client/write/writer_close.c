@@ -13,7 +13,7 @@ static void begin_end(struct gfs_writer *w)
 {
     gfsi_writer_fill_all(w);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    w->ends = true;
+    w->fills = false;
     w->completed = false; /* the last report has the new copies */
 }
 

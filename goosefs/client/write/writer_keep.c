@@ -58,8 +58,7 @@ static void report_if_due(struct gfs_writer *w)
 static bool fill_step(struct gfs_writer *w, char *buf)
 {
     pthread_mutex_lock(&w->mutex);
-    /* Until it is opened it holds `turn`, for as long as a copy takes. */
-    const bool fills = w->lost == 0 && w->opened && !w->ends;
+    const bool fills = w->lost == 0 && w->fills;
     pthread_mutex_unlock(&w->mutex);
     const bool more = fills && gfsi_writer_fill(w, buf, false);
 

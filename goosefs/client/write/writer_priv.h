@@ -116,7 +116,7 @@ struct gfs_writer {
     bool through;        /* the origin has the file when it is closed */
     bool may_linger;     /* as of the last grant */
     bool opened;         /* the masters know it as the writer: it brings no bytes any more */
-    bool ends;           /* it is being closed, and gets no further copies */
+    bool fills;          /* between open and close: the background thread may add copies */
     struct gfsi_write_copy copies[GFSI_COPIES_MAX];
     size_t n_copies;
     struct gfsi_write_candidate candidates[GFSI_COPIES_MAX];

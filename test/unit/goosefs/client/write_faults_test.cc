@@ -30,6 +30,19 @@ TEST_F(WriteFaultsTest, ASuccessorCompletesACopyThatMissedTheLastAppend)
     EXPECT_EQ(workers_[1]->received, 12U);
 }
 
+TEST_F(WriteFaultsTest, ASuccessorWaitsForTheOnlyHolderAlthoughAStaleWorkerAnswers)
+{
+    const int64_t back = gfs_clock_mono() + 2 * GFS_NS_PER_S; // two rounds of the filling thread
+
+    granted_ = {11};
+    workers_[0]->SetWritten("new and long");
+    workers_[1]->SetWritten("old");
+    workers_[0]->fails = [back](uint16_t) { return gfs_clock_mono() < back ? GFS_EUNAVAIL : 0; };
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
+    ASSERT_EQ(Write("!", 12), 0) << err_.text;
+    ExpectBoth("new and long!");
+}
+
 TEST_F(WriteFaultsTest, ASuccessorRefillsARebootedWorker)
 {
     workers_[0]->SetWritten("old and long");

@@ -34,7 +34,6 @@ class WriteTest : public MasterTest
     int Open(gfs_writer_from from = GFS_WRITER_CREATED, uint64_t length = 0, bool copy = false)
     {
         std::string write = "write", read = "ticket";
-        std::vector<uint64_t> ids = {11, 22};
         Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
         Goosefs__V1__WriteGrant grant = GOOSEFS__V1__WRITE_GRANT__INIT;
         info.id = 77;
@@ -43,8 +42,8 @@ class WriteTest : public MasterTest
         info.ticket = {read.size(), reinterpret_cast<uint8_t *>(read.data())};
         grant.writer = UINT64_C(5) << 32;
         grant.ticket = {write.size(), reinterpret_cast<uint8_t *>(write.data())};
-        grant.n_workers = ids.size();
-        grant.workers = ids.data();
+        grant.n_workers = granted_.size();
+        grant.workers = granted_.data();
         grant.copy = copy;
         grant.copies = 2;
         grant.n_heirs = heirs_.size();
@@ -106,5 +105,6 @@ class WriteTest : public MasterTest
     std::vector<std::unique_ptr<FakeWorker>> workers_;
     gfs_writer *writer_ = nullptr;
     uint64_t length_max_ = 0;
+    std::vector<uint64_t> granted_ = {11, 22};
     std::vector<uint64_t> heirs_;
 };
