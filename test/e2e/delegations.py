@@ -403,7 +403,8 @@ def remove_listed_without_masters(name):
         (FIRST / file).touch()
     subprocess.run(["goosefs", "fs", "persist", "/"], check=True)
     eventually("the second mount's leases", lambda: is_leased(SECOND / name))
-    assert len(list((FIRST / name).glob("*/*"))) == len(files)
+    for top in SECOND, FIRST:
+        assert len(list((top / name).glob("*/*"))) == len(files)
     for file in files[:-1]:
         (FIRST / file).unlink()
     delegated = returns_without_masters((FIRST / files[-1]).unlink)
