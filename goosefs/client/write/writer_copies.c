@@ -6,7 +6,7 @@
  *                                      +---------------------------------------+-------------------+
  *                                                       a change fails there
  *
- * Copies get all changes. A candidate gets none, but its `from` follows them: a worker that was away for a
+ * Copies get all changes of the bytes that they have. A candidate gets none, but its `from` follows them: a worker that was away for a
  * moment gets only what it lacks. */
 #include "write/writer_priv.h"
 
@@ -133,9 +133,16 @@ size_t gfsi_writer_sources(struct gfs_writer *w, const struct gfsi_client_worker
     return n;
 }
 
+/* A write ahead of a copy's fill would leave a hole there, which readers with an earlier ticket would see as zeros. */
+static bool skips(const struct gfsi_write_copy *copy, const struct gfsi_write_request *request)
+{
+    return copy->complete ? request->fills
+                          : request->type == GFS_DATA_WRITE && request->offset > copy->copied;
+}
+
 /* One for each copy, in their order. */
 static size_t make_lanes(struct gfs_writer *w, const struct gfsi_client_workers *workers,
-                         bool fills, struct gfsi_write_lane *lanes)
+                         const struct gfsi_write_request *request, struct gfsi_write_lane *lanes)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     const int64_t now = gfs_clock_mono();
@@ -146,7 +153,7 @@ static size_t make_lanes(struct gfs_writer *w, const struct gfsi_client_workers 
         lanes[i] = (struct gfsi_write_lane){
             .worker = gfsi_client_workers_find(workers, copy->worker),
             .ticket = ref(copy->ticket),
-            .skip = fills && copy->complete,
+            .skip = skips(copy, request),
             .create = !copy->made,
             .complete = copy->complete,
         };
@@ -168,7 +175,7 @@ int gfsi_writer_ask_all(struct gfs_writer *w, const struct gfsi_write_request *r
     if (workers == NULL) {
         return gfs_err_set(err, now.code, "%s", now.text);
     }
-    const size_t n = make_lanes(w, workers, request->fills, lanes);
+    const size_t n = make_lanes(w, workers, request, lanes);
     gfsi_write_exchange(request, lanes, n, deadline);
     for (size_t i = 0; i < n; i++) {
         gfsi_writer_ticket_put(w, lanes[i].ticket);

@@ -297,6 +297,19 @@ static struct gfsi_write_copy *find_incomplete(struct gfs_writer *w)
     return NULL;
 }
 
+/* With `turn`, after a copy's last bytes. A worker that had the file before may have more. Bytes that a program has synced must
+ * be on the disk before the journal names the copy: after a power failure the longest copy wins. */
+static int end_copy(struct gfs_writer *w, uint64_t length, struct gfs_err *err)
+{
+    const int64_t deadline = gfs_clock_mono() + STEP_NS;
+    struct gfsi_write_request cut = {
+        .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = length, .fills = true};
+    struct gfsi_write_request sync = {.client = w->client, .type = GFS_DATA_SYNC, .fills = true};
+    const int rc = gfsi_writer_change(w, &cut, deadline, err);
+
+    return rc == 0 && w->durable ? gfsi_writer_change(w, &sync, deadline, err) : rc;
+}
+
 /* With `turn`, so nothing changes. Copies the next bytes. */
 static int copy_some(struct gfs_writer *w, uint64_t offset, char *buf, size_t *out_n)
 {
@@ -309,17 +322,13 @@ static int copy_some(struct gfs_writer *w, uint64_t offset, char *buf, size_t *o
     request.length = n > 0 ? (size_t)n : 0;
     rc = n > 0 ? gfsi_writer_change(w, &request, deadline, &err) : rc;
     if (rc == 0 && (size_t)n < GFSI_COPY_STEP) {
-        /* The end: a worker that had the file before may have more. */
-        request.type = GFS_DATA_TRUNCATE;
-        request.offset = offset + (uint64_t)n;
-        request.length = 0;
-        rc = gfsi_writer_change(w, &request, deadline, &err);
+        rc = end_copy(w, offset + request.length, &err);
     }
     if (rc < 0) {
         gfs_debug("client", "a copy waits", "inode=%" PRIu64 " error=%s", w->inode_id,
                   GFS_Q(gfs_err_text(&err, rc)));
     }
-    *out_n = request.type == GFS_DATA_WRITE ? request.length : (size_t)(n > 0 ? n : 0);
+    *out_n = request.length;
     return rc;
 }
 

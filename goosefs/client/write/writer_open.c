@@ -13,7 +13,8 @@
 #define GIVE_UP_NS (2 * GFS_NS_PER_S)   /* without an answer, the masters find out by themselves */
 #define STARTS_MAX 4                    /* of one copy; the last one stays with its workers */
 #define POLL_NS    (50 * GFS_NS_PER_MS) /* for a snapshot */
-#define AWAY_NS    (2 * GFS_NS_PER_S)   /* ... and for a worker that starts */
+#define SOUND_NS   (30 * GFS_NS_PER_S)  /* a takeover waits for a copy that is not in doubt */
+#define AWAY_NS    (2 * GFS_NS_PER_S)   /* a snapshot waits for a worker that starts */
 
 /* A bucket copies about so many bytes for the price of one that is downloaded, spilled and uploaded. */
 #define SNAPSHOT_GAIN 8
@@ -95,8 +96,37 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
     return present == n && complete < n ? 1 : 0;
 }
 
+/* Whether only a worker that is away can have a sound copy. */
+static bool lacks_sound(const struct gfsi_write_lane *lanes, size_t n)
+{
+    bool away = false;
+
+    for (size_t i = 0; i < n; i++) {
+        if (lanes[i].rc == 0 && !gfsi_write_lane_has_rebooted(&lanes[i])) {
+            return false;
+        }
+        away = away || gfsi_writer_may_pass(lanes[i].rc);
+    }
+    return away;
+}
+
+/* The predecessor's report of one more copy may have been committed after the grant. That copy gets no changes from this writer,
+ * so a later entry has to remove it. A refusal is left to the next report: the predecessor may have closed the file. */
+static int confirm_holders(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    pthread_mutex_lock(&w->mutex);
+    const bool reports = w->n_copies < w->wanted;
+    w->changes += reports ? 1 : 0;
+    pthread_mutex_unlock(&w->mutex);
+
+    const int rc = reports ? gfsi_writer_report(w, GFSI_REPORT_STATE, deadline, err) : 0;
+    return gfs_err_retryable(rc) ? rc : 0;
+}
+
 static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
+    const int64_t begin = gfs_clock_mono(), half = (deadline - begin) / 2;
+    const int64_t sound_until = begin + (half < SOUND_NS ? half : SOUND_NS);
     struct gfs_rpc_retry retry;
     gfs_rpc_retry_init(&retry, deadline, NULL);
     for (;;) {
@@ -107,6 +137,7 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
         pthread_mutex_lock(&w->turn);
         int rc = gfsi_writer_ask_all(w, &request, lanes, deadline, &now);
         const size_t n = rc < 0 ? 0 : (size_t)rc;
+        rc = lacks_sound(lanes, n) && gfs_clock_mono() < sound_until ? GFS_EUNAVAIL : rc;
         rc = rc < 0 ? rc : find_present(w, lanes, n);
         pthread_mutex_unlock(&w->turn);
         for (size_t i = 0; rc < 0 && i < n; i++) {
@@ -117,7 +148,7 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
             gfsi_writer_catch_up(w);
         }
         if (rc >= 0) {
-            return 0;
+            return confirm_holders(w, deadline, err);
         }
         if (!gfs_err_retryable(rc) || !gfs_rpc_retry_delay(&retry, GFS_EUNAVAIL, &delay)) {
             return gfs_err_set(err, rc, "no worker has what was written: %s",
@@ -347,6 +378,7 @@ int gfs_writer_open_cut(struct gfs_client *client, const Goosefs__V1__FileInfo *
     }
 
     w->opened = !grant->copy;
+    w->durable = from == GFS_WRITER_OPENED;
     w->awaits_close = from == GFS_WRITER_CREATED;
     if (from == GFS_WRITER_CREATED) { /* the masters have just named all that live */
         w->ask_again = gfs_clock_mono() + GFSI_ASK_AGAIN_NS;

@@ -105,6 +105,7 @@ struct gfs_writer {
     bool untold;              /* the same: the masters don't know that a copy lacks something */
     bool ragged;   /* the same: copies may have bytes of a failed change behind the end */
     bool unfenced; /* the same: a copy's worker may still carry out a change that has timed out */
+    bool durable;  /* the same: some bytes may have been synced */
     bool brings;   /* the same: the file's present bytes are on their way to the workers */
     bool brought;  /* the same: the workers have some of these bytes */
     bool anew;     /* the same: others get them now, from the beginning */

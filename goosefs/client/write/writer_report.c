@@ -258,6 +258,7 @@ int gfsi_writer_finish(struct gfs_writer *w, enum gfs_data_type type, int64_t de
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     int rc = gfsi_writer_make_all(w, deadline, err);
     if (rc == 0 && type == GFS_DATA_SYNC) { /* a successor adopts the workers' length */
+        w->durable = true;
         rc = gfsi_writer_cut_ragged(w, UINT64_MAX, deadline, err);
     }
     return rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);

@@ -71,7 +71,7 @@ struct FakeCluster {
         bool opens, closes, replace;
         uint64_t length;
         std::vector<uint64_t> workers;
-        bool left;
+        bool left, changed;
     };
     std::vector<Progress> progress;
     int refused_closes = 0; // so many of the next ones find that the file is not open

@@ -27,8 +27,8 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
         }
         self->cluster_->mtime_ms = r->mtime_ms;
         workers.assign(r->workers, r->workers + r->n_workers);
-        self->cluster_->progress.push_back(
-            {r->opens != 0, r->closes != 0, r->replace != 0, r->length, workers, r->left != 0});
+        self->cluster_->progress.push_back({r->opens != 0, r->closes != 0, r->replace != 0,
+                                            r->length, workers, r->left != 0, r->changed != 0});
         if (r->replace) {
             for (uint64_t more : self->cluster_->replacements) {
                 if (workers.size() < self->cluster_->named_max &&

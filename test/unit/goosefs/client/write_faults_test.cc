@@ -43,6 +43,55 @@ TEST_F(WriteFaultsTest, ASuccessorWaitsForTheOnlyHolderAlthoughAStaleWorkerAnswe
     ExpectBoth("new and long!");
 }
 
+TEST_F(WriteFaultsTest, ASuccessorWaitsForASoundCopy)
+{
+    workers_[0]->SetWritten("old");
+    workers_[0]->rebooted = true;
+    workers_[1]->SetWritten("new");
+    workers_[1]->fails = [n = std::make_shared<std::atomic<int>>(0)](uint16_t) {
+        return ++*n <= 2 ? GFS_EUNAVAIL : 0;
+    };
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
+    ExpectBoth("new");
+}
+
+TEST_F(WriteFaultsTest, ASuccessorOverridesALateReportOfMoreHolders)
+{
+    granted_ = {11};
+    workers_[0]->SetWritten("new");
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
+    ASSERT_FALSE(Progress().empty());
+    EXPECT_TRUE(Progress().front().changed);
+    EXPECT_EQ(Progress().front().workers, granted_);
+}
+
+TEST_F(WriteFaultsTest, ANewCopyOfSyncedBytesIsSyncedBeforeTheJournalNamesIt)
+{
+    const auto last = std::make_shared<std::atomic<int>>(0);
+
+    granted_ = {11};
+    workers_[0]->SetWritten("synced");
+    workers_[1]->fails = [last](uint16_t type) {
+        *last = type == GFS_DATA_WRITE || type == GFS_DATA_SYNC ? type : last->load();
+        return 0;
+    };
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 6), 0) << err_.text;
+    ASSERT_TRUE(Eventually([&] { return Progress().back().workers.size() == 2; }, 20));
+    EXPECT_EQ(*last, GFS_DATA_SYNC);
+}
+
+TEST_F(WriteFaultsTest, AnAppendLeavesNoHoleInACopyThatIsBeingFilled)
+{
+    workers_[0]->SetWritten("written before");
+    workers_[0]->status = GFS_EINVAL; // of reads
+    workers_[1]->SetWritten("wri");
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
+    ASSERT_EQ(Write("!", 14), 0) << err_.text;
+    EXPECT_EQ(workers_[1]->Written(), "wri");
+    workers_[0]->status = 0;
+    ExpectBoth("written before!");
+}
+
 TEST_F(WriteFaultsTest, ASuccessorRefillsARebootedWorker)
 {
     workers_[0]->SetWritten("old and long");
