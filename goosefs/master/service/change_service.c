@@ -143,6 +143,13 @@ static int reply_gone(struct gfsi_master_request *r)
     return 0;
 }
 
+/* A client takes the grant of a Create for that of an empty file, and would cut unreported bytes off. But another node may have
+ * given the name to a file that this client writes already; that changes the ctime. */
+static bool is_pristine(const struct gfsi_master_inode *inode)
+{
+    return inode->length == 0 && inode->ctime_ms == inode->mtime_ms;
+}
+
 static int reply_create(struct gfsi_master_request *r, struct gfs_err *err)
 {
     const Goosefs__V1__CreateRequest *q = (const Goosefs__V1__CreateRequest *)r->message;
@@ -160,7 +167,8 @@ static int reply_create(struct gfsi_master_request *r, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_info_entry(r, &inode, &info, err);
     if (rc == 0 && q->client != 0 && (inode.flags & GFSI_OPEN) != 0 &&
         gfsi_master_view_holders(r->view, inode.id, &at) == 0 &&
-        gfsi_master_write_is_of(&at, q->client, q->proof)) {
+        gfsi_master_write_is_of(&at, q->client, q->proof) &&
+        (q->exclusive || is_pristine(&inode))) {
         rc = gfsi_master_write_grant(r, &inode, true, &grant, err);
         response.write = &grant;
     }

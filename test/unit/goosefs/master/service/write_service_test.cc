@@ -195,6 +195,19 @@ TEST_F(Writers, a_close_holds_when_the_next_writer_comes_before_its_answer)
     EXPECT_EQ(edit.WriteProgress(id, other, {.length = 1}).code, 0) << "it is still the next one's";
 }
 
+TEST_F(Writers, a_create_gets_no_grant_for_a_file_that_was_open_under_another_name)
+{
+    const Reply made = edit.Create(dir, "x", 7);
+    const Goosefs__V1__FileInfo *info = Created(made)->info;
+    ASSERT_TRUE(Eventually([&] { return gfs_clock_wall_ms() > info->mtime_ms; }));
+    EXPECT_NE(Created(edit.Create(dir, "x", 7))->write, nullptr);
+
+    ASSERT_EQ(edit.Rename(dir, "x", dir, "y").code, 0);
+    const Reply found = edit.Create(dir, "y", 7);
+    EXPECT_EQ(Created(found)->info->id, info->id);
+    EXPECT_EQ(Created(found)->write, nullptr);
+}
+
 TEST_F(Writers, a_silent_writer_is_replaced_and_what_it_reported_stays)
 {
     const Reply made = edit.Create(dir, "x", 7);
