@@ -22,7 +22,7 @@ gfs_component(worker
             store/verify.c store/version.c store/written.c store/written_disk.c store/written_inherit.c
             store/written_io.c store/written_label.c store/written_list.c store/written_open.c
             store/written_push.c store/written_record.c store/written_space.c
-            tasks/copies.c tasks/labels.c tasks/loads.c tasks/loads_rate.c tasks/log_tails.c
+            tasks/copies.c tasks/replica.c tasks/labels.c tasks/loads.c tasks/loads_rate.c tasks/log_tails.c
             tasks/recheck.c
             tasks/seal.c tasks/upload_file.c tasks/upload_queue.c tasks/upload_results.c
             tasks/upload_reuse.c tasks/upload_source.c tasks/uploads.c

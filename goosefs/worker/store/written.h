@@ -145,6 +145,8 @@ struct gfsi_worker_written_state {
 
 /* Whether a reboot may have lost unsynced bytes (docs/decisions/015-written-files-on-workers.md). Waits for nothing. */
 bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file);
+/* A closed file has failed its checksum. It is in doubt as after a reboot: used only if no other copy is, and never as cache. */
+void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file);
 
 /* The file was in doubt, and has matched its checksum. False: a writer has begun a session since. */
 bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file);

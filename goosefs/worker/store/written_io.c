@@ -71,6 +71,21 @@ bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file
     return file->in_doubt;
 }
 
+void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    file->record.boot = ~file->all->boot;
+    file->record.synced = false;
+    if (gfsi_worker_written_note(file, false, NULL) < 0) {
+        gfsi_worker_written_show(file);
+    }
+
+    pthread_mutex_t *store gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
+
+    gfsi_worker_written_withdraw(file);
+}
+
 bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);

@@ -1,7 +1,4 @@
-/* Copies a closed file from another worker when the leader asks for it, because a worker that had it is lost.
- *
- * The file does not change any more, so a copy that breaks off is begun anew. It counts when the leader has heard of
- * its end. One at a time, and not as fast as the network can: clients come first. */
+/* The leader's tasks to copy closed files from other workers, one at a time. A copy counts when the leader has heard of its end. */
 #include "tasks/copies.h"
 
 #include <inttypes.h>
@@ -10,22 +7,14 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/clock.h>
-#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/base/ticker.h>
-#include <gfs/base/zeros.h>
 
 #include "heartbeat/link.h"
-#include "tasks/recheck.h"
-#include "tasks/uploads.h"
+#include "tasks/replica.h"
 #include "worker_priv.h"
-#include "store/written.h"
-#include "fetch/peer_client.h"
 
-#define CHUNK   (UINT32_C(1) << 20)
-#define TIMEOUT (5 * GFS_NS_PER_S)
-#define MAX     256
+#define MAX 256
 
 struct gfsi_worker_copies {
     const struct gfs_worker *worker;
@@ -35,158 +24,12 @@ struct gfsi_worker_copies {
     struct gfs_ticker *ticker;
 };
 
-/* A copy of damaged bytes would get a checksum that matches them, so the source's checksum is compared. */
-static int copy_bytes(struct gfsi_worker_copies *copies, struct gfsi_worker_written_file *file,
-                      const struct gfs_write_ticket *ticket, struct gfsi_worker_peer *peer,
-                      struct gfs_err *err)
-{
-    char *buffer gfs_auto_free = malloc(CHUNK);
-    struct gfsi_worker_pace pace = {.ticker = copies->ticker};
-    struct gfs_data_written source = {.crc = 0};
-    uint32_t crc = 0;
-    int rc = buffer != NULL ? gfsi_worker_peer_stat(peer, &source, err)
-                            : gfs_err_set(err, GFS_ENOMEM, "out of memory");
-
-    for (uint64_t at = 0; rc == 0 && at < ticket->length_max; at += CHUNK) {
-        uint64_t left = ticket->length_max - at;
-        uint32_t len = left < CHUNK ? (uint32_t)left : CHUNK;
-
-        if (!gfsi_worker_pace_wait(&pace, len)) {
-            return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
-        }
-        rc = gfsi_worker_peer_read(peer, at, buffer, len, err);
-        crc = rc == 0 ? gfs_crc32c(crc, buffer, len) : 0;
-        rc = rc < 0 || gfs_is_zeros(buffer, len) /* a hole stays one */
-                 ? rc
-                 : gfsi_worker_written_write(file, ticket, at, buffer, len, err);
-    }
-    return rc == 0 && source.crc != 0 && source.length == ticket->length_max && source.crc != crc
-               ? gfs_err_set(err, GFS_ECORRUPT, "the copy on %s is not what was written",
-                             peer->address)
-               : rc;
-}
-
-/* Whether this worker has the whole file already, 1 or 0. A copy that the leader has not heard of was synced before its record
- * said that it has ended. A writer's file, from before this worker was taken for lost, may never have been synced. */
-static int is_there(struct gfsi_worker_copies *copies, const struct gfs_write_ticket *ticket,
-                    struct gfs_err *err)
-{
-    struct gfsi_worker_written *written = gfsi_worker_store_written(copies->worker->store);
-    struct gfsi_worker_written_file *file = NULL;
-    struct gfsi_worker_written_entry entry;
-    int there = gfsi_worker_written_describe(written, ticket->file_id, &entry) == 0 &&
-                entry.ended && !entry.failed && entry.length == ticket->length_max &&
-                gfsi_worker_written_find(written, ticket, &file, NULL) == 0;
-
-    if (there && entry.session != GFSI_WRITTEN_COPY) {
-        struct gfsi_worker_pace pace = {.ticker = copies->ticker};
-
-        there = (entry.label.flags & GFS_LABEL_CLOSED) != 0
-                    ? gfsi_worker_recheck_file(&pace, file, &entry, err)
-                    : 0;
-    }
-    gfsi_worker_written_unref(file);
-    return there;
-}
-
-/* 1, 0, or an error that may pass. */
-static int has_sound_copy(struct gfsi_worker_peer *peer, uint64_t length, struct gfs_err *err)
-{
-    struct gfs_data_written state;
-    struct gfs_err why = GFS_ERR_INIT;
-    const int rc = gfsi_worker_peer_stat(peer, &state, &why);
-
-    return gfs_err_retryable(rc)
-               ? gfs_err_set(err, rc, "%s", why.text)
-               : rc == 0 && state.length >= length && (state.flags & GFS_DATA_REBOOTED) == 0;
-}
-
-/* `peer` names the task's first source. The new copy may replace the only sound one, so the second source has to answer before
- * a copy in doubt is used. */
-static int open_source(const Goosefs__V1__CopyTask *task, struct gfsi_worker_peer *peer,
-                       struct gfs_err *err)
-{
-    struct gfsi_worker_peer other = *peer;
-    int rc = gfsi_worker_peer_open(peer, err);
-
-    if (rc < 0 || task->other_address[0] == '\0') {
-        return rc;
-    }
-    rc = has_sound_copy(peer, task->length, err);
-    if (rc != 0) {
-        return rc < 0 ? rc : 0;
-    }
-    other.address = task->other_address;
-    other.worker = task->other_worker;
-    rc = gfsi_worker_peer_open(&other, err);
-    rc = rc < 0 ? rc : has_sound_copy(&other, task->length, err);
-    if (rc <= 0) {
-        gfsi_worker_peer_close(&other);
-        return rc;
-    }
-    gfsi_worker_peer_close(peer);
-    *peer = other;
-    return 0;
-}
-
-static int copy(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *task,
-                struct gfs_err *err)
-{
-    struct gfsi_worker_written *written = gfsi_worker_store_written(copies->worker->store);
-    struct gfsi_worker_written_file *file = NULL;
-    const struct gfs_write_ticket ticket = {.inode_id = task->inode_id,
-                                            .file_id = task->writer,
-                                            .session = GFSI_WRITTEN_COPY,
-                                            .length_max = task->length,
-                                            .mount_id = task->mount_id,
-                                            .path = task->path};
-    struct gfsi_worker_peer peer = {.address = task->address,
-                                    .hosts = copies->worker->hosts,
-                                    .ticket = task->ticket.data,
-                                    .ticket_len = task->ticket.len,
-                                    .worker = task->worker,
-                                    .tickets = copies->worker->tickets,
-                                    .timeout_ns = TIMEOUT,
-                                    .fd = -1};
-
-    const int there = is_there(copies, &ticket, err);
-
-    if (there != 0) {
-        return there < 0 ? there : 0;
-    }
-
-    char last = 0;
-    int rc = open_source(task, &peer, err);
-
-    /* What is here from before goes only once the source has shown that it has the file to its end. */
-    rc = rc < 0 || task->length == 0
-             ? rc
-             : gfsi_worker_peer_read(&peer, task->length - 1, &last, 1, err);
-    rc = rc < 0 ? rc : gfsi_worker_uploads_may_cut(written, task->writer, task->length, true, err);
-    if (rc < 0) {
-        gfsi_worker_peer_close(&peer);
-        return rc;
-    }
-    gfsi_worker_written_drop_durably(written, task->writer);
-    rc = gfsi_worker_written_get(written, &ticket, true, &file, err);
-    rc = rc < 0 ? rc : copy_bytes(copies, file, &ticket, &peer, err);
-    rc = rc < 0 ? rc : gfsi_worker_written_truncate(file, &ticket, task->length, err);
-    rc = rc < 0 ? rc : gfsi_worker_written_sync(file, &ticket, err);
-    rc = rc < 0 ? rc : gfsi_worker_written_end(file, &ticket, err);
-    gfsi_worker_peer_close(&peer);
-    gfsi_worker_written_unref(file);
-    if (rc < 0) {
-        gfsi_worker_written_drop_durably(written, task->writer);
-    }
-    return rc;
-}
-
 static void run(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *task)
 {
     Goosefs__V1__ReportUploadRequest request = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
     ProtobufCMessage *answer = NULL;
     struct gfs_err err = GFS_ERR_INIT;
-    int rc = copy(copies, task, &err);
+    int rc = gfsi_worker_replica_make(copies->worker, copies->ticker, task, &err);
 
     gfs_info("worker", "a file that had lost a worker is copied",
              "file=%" PRIx64 " from=%s bytes=%" PRIu64 " error=%s", task->writer,

@@ -137,10 +137,11 @@ class Master
         another_ = 1;
     }
     // The worker "w2" is to have a file that another one has.
-    void Copy(uint64_t writer, uint64_t length, const std::string &address)
+    void Copy(uint64_t writer, uint64_t length, const std::string &address,
+              const std::string &other = "")
     {
         std::lock_guard<std::mutex> guard(mutex_);
-        copy_ = {writer, length, address};
+        copy_ = {writer, length, address, other};
     }
     int WaitForCopy()
     {
@@ -315,6 +316,7 @@ class Master
         copy.mount_id = kMount;
         copy.path = path;
         copy.address = &m->copy_.address[0];
+        copy.other_address = m->copy_.other.data();
         copy.worker = m->id_ + m->another_;
         response.n_copies = m->copy_.writer != 0 && std::string(q->worker->host) == "w2" ? 1 : 0;
         response.copies = copies;
@@ -361,7 +363,8 @@ class Master
     struct {
         uint64_t writer, length;
         std::string address;
-    } copy_ = {0, 0, ""};
+        std::string other;
+    } copy_ = {0, 0, "", ""};
     int copied_ = 1;
     uint64_t id_ = 0; // of "w"
     uint64_t another_ = 0;

@@ -422,6 +422,24 @@ TEST_F(WrittenUpload, a_damaged_copy_leaves_no_part_for_another_worker_to_comple
     EXPECT_EQ(0, bucket_.parts_received);
 }
 
+TEST_F(WrittenUpload, a_damaged_copy_stays_in_doubt)
+{
+    gfsi_worker_written_entry entry;
+
+    OpenDirectory();
+    Write(Random(2 * kMiB));
+    Damage();
+    EXPECT_EQ(GFS_ECORRUPT, Upload());
+    Close();
+    Open();
+    gfsi_worker_written_page page = {};
+    page.entries = &entry;
+    page.max = 1;
+    ASSERT_EQ(gfsi_worker_written_list(gfsi_worker_store_written(store_), &page), 1U);
+    EXPECT_TRUE(entry.in_doubt);
+    EXPECT_EQ(entry.version_id, 0U) << "it is served as cache";
+}
+
 TEST_F(WrittenUpload, another_writer_begins_the_upload_anew)
 {
     OpenBucket();

@@ -191,7 +191,19 @@ TEST_F(SlowBucket, ManySmallFilesAreOnTheirWayAtTheSameTime)
 
 // ---- copies ----
 
-using Copies = TwoWorkers;
+class Copies : public TwoWorkers
+{
+  protected:
+    void Damage()
+    {
+        for (const auto &file : std::filesystem::recursive_directory_iterator(dir_)) {
+            if (file.is_regular_file() &&
+                file.path().string().find("/written/") != std::string::npos) {
+                std::fstream(file.path()).seekp(-1, std::ios::end) << '!';
+            }
+        }
+    }
+};
 
 TEST_F(Copies, AWorkerTakesAClosedFileOver)
 {
@@ -207,14 +219,41 @@ TEST_F(Copies, DamageIsNotPassedOn)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
     ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
-    for (const auto &file : std::filesystem::recursive_directory_iterator(dir_)) {
-        if (file.is_regular_file() && file.path().string().find("/written/") != std::string::npos) {
-            std::fstream(file.path()).seekp(-1, std::ios::end) << '!';
-        }
-    }
+    Damage();
     master_.Copy(7, 5, Address());
     EXPECT_EQ(master_.WaitForCopy(), GFS_ECORRUPT);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).header.status, GFS_ESTALE);
+}
+
+TEST_F(Copies, AGoodCopyFromBeforeOutlivesADamagedSource)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    Damage();
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+    master_.Copy(7, 5, Address());
+    EXPECT_EQ(master_.WaitForCopy(), GFS_ECORRUPT);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+TEST_F(Copies, TheSecondSourceServesWhenTheFirstIsDamaged)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    Damage();
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+    master_.Copy(7, 5, Address(), "127.0.0.1:" + std::to_string(gfs_worker_data_port(other_)));
+    EXPECT_EQ(master_.WaitForCopy(), 0);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+TEST_F(Copies, ADelayedWriteDoesNotChangeAReplica)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "new"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Copy(7, 3, Address());
+    ASSERT_EQ(master_.WaitForCopy(), 0);
+    EXPECT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "old").header.status, GFS_EPRECONDITION);
 }
 
 TEST_F(Copies, NothingIsTakenFromAStrangerAtAWorkersAddress)
