@@ -32,7 +32,7 @@ gfs_component(master
             writeback/contention.c writeback/old_links.c writeback/rest_clock.c
             writeback/copied.c writeback/moved.c writeback/waits.c writeback/abandoned.c writeback/decommission.c
             writeback/metadata.c writeback/step_metadata.c writeback/rclone_links.c origin/stored_access.c
-            writeback/retention.c writeback/step_copy.c writeback/timeline.c writeback/orphans.c service/orphans_service.c
+            writeback/retention.c writeback/step_copy.c writeback/timeline.c writeback/inventory.c writeback/orphans.c service/orphans_service.c
             service/decommission_service.c service/mount_amend.c service/mount_pin.c
             origin/ahead.c origin/away.c origin/default_access.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
             origin/comparison.c origin/refresh.c origin/refresh_jobs.c service/appear.c

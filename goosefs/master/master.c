@@ -26,6 +26,7 @@
 #include "origin/origin_priv.h"
 #include "origin/refresh_priv.h"
 #include "quorum/quorum_priv.h"
+#include "writeback/inventory_priv.h"
 #include "writeback/orphans_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
@@ -256,6 +257,7 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_writers_new(GFSI_WRITERS_MAX, &m->writers);
     rc = rc != 0 ? rc : gfsi_master_contention_new(&m->contention);
     rc = rc != 0 ? rc : gfsi_master_orphans_new(m->placement, &m->orphans);
+    rc = rc != 0 ? rc : gfsi_master_inventory_new(m->placement, &m->inventory);
     rc = rc != 0 ? rc : gfsi_master_lockers_new(GFSI_LOCKED_MAX, &m->lockers);
     rc = rc != 0 ? rc : gfsi_master_pins_new(m, &m->pins);
     rc = rc != 0 ? rc : gfsi_master_leases_new(m, &m->leases);
@@ -469,6 +471,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_zones_free(m->zones);
     gfsi_master_contention_free(m->contention);
     gfsi_master_writers_free(m->writers);
+    gfsi_master_inventory_free(m->inventory);
     gfsi_master_orphans_free(m->orphans);
     gfsi_master_lockers_free(m->lockers);
     gfsi_master_leases_free(m->leases);

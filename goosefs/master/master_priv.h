@@ -112,6 +112,7 @@ struct gfs_master {
     struct gfsi_master_contention *contention;
     struct gfsi_master_writers *writers;
     struct gfsi_master_orphans *orphans;
+    struct gfsi_master_inventory *inventory;
     struct gfsi_master_lockers *lockers;
     struct gfsi_master_follow *follow;
     struct gfsi_master_pins *pins;

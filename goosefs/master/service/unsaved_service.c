@@ -6,7 +6,7 @@
 #include "writeback/metadata_priv.h"
 #include "writeback/writers_priv.h"
 #include "writeback/orphans_priv.h"
-#include "registry/placement_priv.h"
+#include "writeback/inventory_priv.h"
 #include "service/leases/delegation_priv.h"
 
 #define CHANGES_MAX 100000
@@ -44,14 +44,14 @@ static Goosefs__V1__UnsavedWorker *find_worker(struct count *c, uint64_t id)
 }
 
 /* While none of its workers is sound, each counts as the only one. */
-static void count_holders(struct count *c, const struct gfsi_master_holders *at)
+static void count_holders(struct count *c, const struct gfsi_master_inode *inode,
+                          const struct gfsi_master_holders *at)
 {
-    int64_t now = gfsi_master_now_ms();
     bool sound[GFSI_HOLDERS_MAX];
     size_t n = 0;
 
     for (size_t i = 0; i < at->n; i++) {
-        sound[i] = gfsi_master_placement_is_sound(c->r->m->placement, at->workers[i], now);
+        sound[i] = gfsi_master_inventory_counts(c->r->m->inventory, at->workers[i], inode, at);
         n += sound[i];
     }
 
@@ -115,7 +115,7 @@ static int count_one(struct count *c, uint64_t id)
     }
 
     c->response.bytes += inode.length;
-    count_holders(c, &at);
+    count_holders(c, &inode, &at);
     return 0;
 }
 
@@ -155,7 +155,7 @@ static int count_delegations(struct count *c)
         struct gfsi_master_holders at = {.n = d.n_workers};
 
         memcpy(at.workers, d.workers, sizeof(at.workers));
-        count_holders(c, &at);
+        count_holders(c, &(struct gfsi_master_inode){.flags = GFSI_OPEN}, &at);
         c->response.changes++;
     }
 

@@ -10,7 +10,9 @@
  * next one finds again.
  *
  * The same files are handed over when one of their workers is decommissioned, or has a failed disk: the new worker takes its
- * place in the mark. That needs no knowledge of silent workers, so a new leader begins with it at once. */
+ * place in the mark. That needs no knowledge of silent workers, so a new leader begins with it at once.
+ *
+ * A holder that lacks a good copy (inventory_priv.h) gets the same task, and the mark stays as it is. */
 #include "writeback/copies_priv.h"
 
 #include <inttypes.h>
@@ -20,6 +22,7 @@
 #include <gfs/base/str.h>
 
 #include "writeback/decommission_priv.h"
+#include "writeback/inventory_priv.h"
 #include "writeback/writers_priv.h"
 #include "quorum/quorum_priv.h"
 #include "registry/placement_priv.h"
@@ -140,7 +143,8 @@ static bool stays(struct gfsi_master_follow *f, struct gfsi_master_view *view,
            work.kind == GFSI_WORK_WAITS;
 }
 
-/* Begins a copy to a worker that is none of the n `workers`, if there is a place for it. These have room for one more. */
+/* Begins a copy, if there is a place for it: to copy->to, or else to a worker that is none of the n `workers`. These have room
+ * for one more. */
 static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                   const workers_list *list, const struct gfsi_master_inode *inode,
                   const struct gfsi_master_holders *at, uint64_t *workers, size_t n,
@@ -171,16 +175,21 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     }
 
     if (place == NULL || find_copy(f, at->writer) != NULL ||
-        (!disk_failed(f, copy->replaces) && !stays(f, view, inode, at)) ||
-        gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(), workers, &n) ==
-            0 ||
-        !is_target(f, view, copy, workers[n - 1]) || is_busy(f, workers[n - 1])) {
+        (!disk_failed(f, copy->replaces) && !stays(f, view, inode, at))) {
+        return false;
+    }
+
+    if (copy->to == 0 && gfsi_master_placement_choose(f->m->placement, 0, 1, gfsi_master_now_ms(),
+                                                      workers, &n) > 0) {
+        copy->to = workers[n - 1];
+    }
+
+    if (copy->to == 0 || !is_target(f, view, copy, copy->to) || is_busy(f, copy->to)) {
         return false;
     }
 
     copy->state = GFSI_COPY_RUNS;
     copy->writer = at->writer;
-    copy->to = workers[n - 1];
     find_address(list, &copy->from);
     find_address(list, &copy->other);
     *place = *copy;
@@ -224,6 +233,33 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
     return true;
 }
 
+/* Begins to replace a holder's bad copy by a good one. */
+static bool repair(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                   const workers_list *list, const struct gfsi_master_inode *inode,
+                   const struct gfsi_master_holders *at)
+{
+    struct gfsi_master_copy copy = {.inode_id = inode->id, .repairs = true};
+
+    for (size_t i = 0; i < at->n; i++) {
+        const uint64_t worker = at->workers[i];
+
+        if (gfsi_master_inventory_counts(f->m->inventory, worker, inode, at)) {
+            copy.from.worker = worker;
+        } else if (gfsi_master_placement_is_sound(f->m->placement, worker, gfsi_master_now_ms())) {
+            copy.to = worker;
+        }
+    }
+
+    if (copy.from.worker == 0 || copy.to == 0 || !begin(f, view, list, inode, at, NULL, 0, &copy)) {
+        return false;
+    }
+
+    gfs_info(GFSI_LOG, "a worker's copy of a written file is missing or damaged, and is repaired",
+             "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode->id,
+             inode->length, copy.from.worker, copy.to);
+    return true;
+}
+
 /* Begins the copy of a file that has lost a worker, if there is a place for it. */
 static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                  const workers_list *list, uint64_t inode_id)
@@ -241,7 +277,8 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     }
 
     /* A new leader has to hear of all workers before it takes one for lost. */
-    if (hand_over(f, view, list, &inode, &at) || gfsi_master_now_ms() - f->begins_ms < GONE) {
+    if (hand_over(f, view, list, &inode, &at) || repair(f, view, list, &inode, &at) ||
+        gfsi_master_now_ms() - f->begins_ms < GONE) {
         return;
     }
 
@@ -390,7 +427,12 @@ void gfsi_master_copies_turn(struct gfsi_master_follow *f)
     workers_list *list;
 
     while (next_done(f, &copy)) {
-        record(f, &copy);
+        gfsi_master_inventory_note(f->m->inventory, copy.to, copy.writer, true);
+        if (copy.repairs) {
+            hurry(f, copy.writer);
+        } else {
+            record(f, &copy);
+        }
     }
 
     if (gfsi_master_now_ms() < f->copies_ms) {
@@ -413,13 +455,6 @@ void gfsi_master_copies_report(struct gfsi_master_follow *f,
 
     if (copy == NULL || copy->state != GFSI_COPY_RUNS ||
         (q->copied_to != 0 && q->copied_to != copy->to)) {
-        return;
-    }
-
-    /* The sound worker's copy is damaged, so the failed disk has the last one. */
-    if (q->error == GFS_ECORRUPT && disk_failed(f, copy->other.worker)) {
-        copy->from = copy->other;
-        copy->other = (struct gfsi_master_copy_source){.worker = 0};
         return;
     }
 

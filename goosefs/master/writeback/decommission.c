@@ -10,6 +10,7 @@
 
 #include "writeback/writers_priv.h"
 #include "quorum/quorum_priv.h"
+#include "writeback/inventory_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 
@@ -97,11 +98,10 @@ bool gfsi_master_has_enough_staying(struct gfs_master *m, struct gfsi_master_vie
                                     const struct gfsi_master_inode *inode,
                                     const struct gfsi_master_holders *at)
 {
-    int64_t now_ms = gfsi_master_now_ms();
     size_t n = 0;
 
     for (size_t i = 0; i < at->n; i++) {
-        n += gfsi_master_placement_is_sound(m->placement, at->workers[i], now_ms) &&
+        n += gfsi_master_inventory_counts(m->inventory, at->workers[i], inode, at) &&
              !gfsi_master_is_decommissioned(view, at->workers[i]);
     }
 

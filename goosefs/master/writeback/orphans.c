@@ -190,7 +190,7 @@ bool gfsi_master_orphans_note(struct gfsi_master_orphans *o, uint64_t term, uint
     return row->discarded;
 }
 
-void gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
+bool gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
                               const Goosefs__V1__WorkerHeartbeatRequest *beat)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&o->mutex);
@@ -198,7 +198,7 @@ void gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
     struct worker *w = add_worker(o, beat->worker->id);
 
     if (w == NULL) {
-        return;
+        return false;
     }
 
     const bool begins = w->at_start || beat->sequence == 0;
@@ -215,6 +215,8 @@ void gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
         w->awaited = w->overflow = false;
         sweep(o, w->id);
     }
+
+    return ends && w->pass_term != 0;
 }
 
 bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t *workers, size_t n)

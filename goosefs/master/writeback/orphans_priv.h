@@ -27,8 +27,9 @@ bool gfsi_master_orphans_note(struct gfsi_master_orphans *o, uint64_t term, uint
                               const Goosefs__V1__WrittenFile *file);
 
 /* After each heartbeat, on every master. `term`: in which its files were compared with the journal; 0: they were not. At
- * the end of the worker's list, orphans that it has not reported again are forgotten. */
-void gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
+ * the end of the worker's list, orphans that it has not reported again are forgotten.
+ * True: the heartbeat ends a pass that was checked whole. */
+bool gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
                               const Goosefs__V1__WorkerHeartbeatRequest *beat);
 
 /* Whether all of these workers are known to accept tickets with labels. */

@@ -15,6 +15,7 @@ void gfsi_master_pauses_keep(struct gfsi_master_follow *f, const struct gfsi_mas
     }
 
     if (f->pauses != NULL) { /* else it is tried again at once */
+        f->pauses_end_ms = step->next_ms > f->pauses_end_ms ? step->next_ms : f->pauses_end_ms;
         *place_of(f, step->work.inode_id) = (struct gfsi_master_pause){
             .inode_id = step->work.inode_id,
             .mark = step->work.mark,
@@ -50,7 +51,7 @@ void gfsi_master_pauses_cut(struct gfsi_master_follow *f, uint32_t mount_id, int
         }
     }
 
-    for (size_t i = 0; f->pauses != NULL && i < GFSI_PAUSES_MAX; i++) {
+    for (size_t i = 0; f->pauses != NULL && f->pauses_end_ms > end_ms && i < GFSI_PAUSES_MAX; i++) {
         struct gfsi_master_pause *pause = &f->pauses[i];
 
         if (pause->next_ms > end_ms && is_meant(mount_id, pause->mount_id, pause->rc)) {
@@ -58,6 +59,7 @@ void gfsi_master_pauses_cut(struct gfsi_master_follow *f, uint32_t mount_id, int
         }
     }
 
+    f->pauses_end_ms = mount_id == 0 ? end_ms : f->pauses_end_ms;
     for (size_t i = 0; mount_id == 0 && i < GFSI_OUTAGES_MAX; i++) {
         f->outages[i].queue_ms = 0;
     }

@@ -17,7 +17,7 @@
 #include "writeback/timeline_priv.h"
 #include "writeback/writers_priv.h"
 #include "writeback/orphans_priv.h"
-#include "registry/placement_priv.h"
+#include "writeback/inventory_priv.h"
 #include "namespace/delegation_priv.h"
 
 #define KEPT_MS    (INT64_C(60) * 1000) /* readers who have just looked a file up go on */
@@ -128,14 +128,14 @@ static bool may_become_current(const struct check *c, const struct report *r)
             (r->label.time_ms != 0 && gfsi_master_writers_is_new(m->writers, c->f->term)));
 }
 
-/* A copy beside those that the journal counts on is spare only while one of these can be reached. */
+/* A copy beside those that the journal counts on is spare only while one of these is good, and can be reached. */
 static bool is_spare(const struct check *c, const struct report *r)
 {
     bool reached = false;
 
     for (size_t i = 0; i < r->at.n; i++) {
-        reached = reached ||
-                  gfsi_master_placement_is_sound(c->f->m->placement, r->at.workers[i], c->now_ms);
+        reached = reached || gfsi_master_inventory_counts(c->f->m->inventory, r->at.workers[i],
+                                                          &r->inode, &r->at);
     }
 
     return reached &&
@@ -340,6 +340,10 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
     }
 
     r.current = r.exists && mark_rc == 0 && r.at.writer == file->writer;
+    if (r.current && file->length >= r.inode.length && !file->failed && !file->in_doubt) {
+        gfsi_master_inventory_note(c->f->m->inventory, c->beat->worker->id, file->writer, false);
+    }
+
     return decide(c, &r);
 }
 
@@ -403,9 +407,17 @@ int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_vi
     const bool decides = leads && f->term != 0 && f->sure_ms != 0 &&
                          c.now_ms - f->sure_ms <= SURE_MS &&
                          (!c.state.written || (c.timeline != 0 && c.state.applied_term == f->term));
+
+    gfsi_master_inventory_beat(f->m->inventory, leads ? f->term : 0, beat->worker->id,
+                               c.state.applied_index);
+
     const int rc = decides ? check_files(&c) : 0;
 
     response->ignores_written = !leads;
-    gfsi_master_orphans_beat(f->m->orphans, decides && rc == 0 ? f->term : 0, beat);
+    if (gfsi_master_orphans_beat(f->m->orphans, decides && rc == 0 ? f->term : 0, beat) &&
+        beat->labels) {
+        gfsi_master_inventory_end_pass(f->m->inventory, beat->worker->id, c.state.applied_index);
+    }
+
     return rc;
 }

@@ -53,9 +53,10 @@ struct gfsi_master_copy {
     uint64_t inode_id;
     uint64_t writer;
     struct gfsi_master_copy_source from;
-    struct gfsi_master_copy_source other; /* in case the copy of `from` is in doubt */
+    struct gfsi_master_copy_source other; /* in case the copy of `from` is in doubt or unreadable */
     uint64_t to;
     uint64_t replaces; /* a worker that must be left, whose place `to` takes; 0: one was lost */
+    bool repairs;      /* `to` is a holder already */
     int64_t rests_ms;
 };
 
@@ -169,6 +170,7 @@ struct gfsi_master_follow {
     size_t n_active;
     size_t n_paused;
     struct gfsi_master_pause *pauses;    /* by inode; NULL until `paused` was full */
+    int64_t pauses_end_ms;               /* none of them ends later */
     char too_long[GFS_ERR_TEXT_MAX];     /* changes that their origin can't take */
     TAILQ_HEAD(, gfsi_master_late) late; /* the one that was noted first in front */
     struct gfs_map late_by_inode;

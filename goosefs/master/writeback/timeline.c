@@ -174,10 +174,11 @@ int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
     const bool current = gfsi_master_view_holders(view, inode->id, &at) == 0 && at.writer == writer;
 
     /* A master of c1dc7b61 would list spilled segments as ordinary files, which users could delete. */
-    if ((!current || (inode->flags & GFSI_OPEN) != 0) &&
-        (gfsi_master_transport_has_older(m->transport) ||
-         (current ? gfsi_master_keeps_written(m, view, inode, &at)
-                  : gfsi_master_keeps(m, view, inode)))) {
+    if (current && (inode->flags & GFSI_OPEN) == 0
+            ? at.kept
+            : gfsi_master_transport_has_older(m->transport) ||
+                  (current ? gfsi_master_keeps_written(m, view, inode, &at)
+                           : gfsi_master_keeps(m, view, inode))) {
         out->flags |= GFS_LABEL_KEPT;
     }
 

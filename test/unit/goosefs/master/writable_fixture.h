@@ -300,7 +300,8 @@ class WritableMount : public testing::Test
             list.push_back(&files[i]);
         }
         q.written = list.data();
-        q.n_written = list.size();
+        q.n_written = id == wiped ? 0 : list.size();
+        q.labels = q.written_ends = wiped != 0;
         q.short_of_room = short_of_room;
         q.keeps_logs = keeps_logs;
         q.sequence = sequence;
@@ -329,9 +330,10 @@ class WritableMount : public testing::Test
     Cluster cluster;
     std::vector<std::pair<uint64_t, uint64_t>> written; // inode and writer, on every worker
     uint64_t written_length = 0;                        // of each
-    uint64_t failed_disk = 0;                           // the worker that reports one
     uint64_t written_version = 0;                       // the same
     bool written_in_doubt = false;                      // the same
+    uint64_t failed_disk = 0;                           // the worker that reports one
+    uint64_t wiped = 0;                                 // the worker that lists no file
     bool short_of_room = false;                         // says each worker
     bool keeps_logs = false;                            // the same
     uint64_t sequence = 0; // of each beat; 0: the worker has just been started

@@ -27,7 +27,7 @@ enum gfs_label_flags {
     GFS_LABEL_LOG = 1u << 5, /* the log of a delegation, and no file of a user */
     /* The file starts with the bytes of `base`, and has none of its own yet. docs/decisions/045-edits-without-a-copy.md */
     GFS_LABEL_INHERITS = 1u << 6,
-    GFS_LABEL_KEPT = 1u << 7, /* open, and no part of it may be spilled to the origin */
+    GFS_LABEL_KEPT = 1u << 7, /* no part of it may be spilled to the origin */
 };
 
 struct gfs_label {

@@ -346,7 +346,7 @@ TEST_F(Copies, a_failed_disk_keeps_its_copy_until_the_silent_holder_is_replaced)
     }
 }
 
-TEST_F(Copies, a_failed_disk_is_the_source_when_the_other_copy_is_damaged)
+TEST_F(Copies, a_failed_disk_is_the_second_source)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
     failed_disk = lost;
@@ -354,9 +354,21 @@ TEST_F(Copies, a_failed_disk_is_the_source_when_the_other_copy_is_damaged)
         Beat(lost);
         return IsCopyAsked(1000);
     }));
-    ReportCopy(GFS_ECORRUPT);
-    std::swap(stays, lost);
-    EXPECT_TRUE(IsCopyAsked(0));
+    const Reply beat = Beat(third);
+    const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
+    ASSERT_EQ(answer->n_copies, 1U);
+    EXPECT_EQ(answer->copies[0]->other_address, "worker-" + std::to_string(lost) + ":1");
+}
+
+TEST_F(Copies, a_holder_without_the_file_is_repaired)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    written_length = 5;
+    third = wiped = lost;
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    ReportCopy(0);
+    EXPECT_FALSE(IsCopyAsked(0));
+    EXPECT_EQ(On("/m/x"), (std::vector<uint64_t>{stays, lost}));
 }
 
 TEST_F(Copies, an_upload_is_taken_from_a_failed_disk)

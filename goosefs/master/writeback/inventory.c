@@ -1,0 +1,167 @@
+#include "writeback/inventory_priv.h"
+
+#include <stdlib.h>
+
+#include <gfs/base/auto.h>
+#include <gfs/base/map.h>
+
+#include "master_priv.h"
+#include "registry/placement_priv.h"
+
+#define ROWS_MAX 1000000 /* 40 MB. A worker whose copies do not all fit is not judged. */
+
+struct row {
+    struct gfs_map_node link; /* by writer */
+    uint64_t pass;            /* the last one that vouches for the copy */
+};
+
+struct worker {
+    struct gfs_map_node link; /* by id */
+    struct gfs_map rows;
+    uint64_t pass;
+    uint64_t begun;  /* a journal index from before this pass */
+    uint64_t judged; /* `rows` has each good copy whose mark is not later */
+};
+
+struct gfsi_master_inventory {
+    pthread_mutex_t mutex;
+    struct gfsi_master_placement *placement;
+    struct gfs_map workers;
+    uint64_t term;
+    size_t n_rows;
+};
+
+int gfsi_master_inventory_new(struct gfsi_master_placement *placement,
+                              struct gfsi_master_inventory **out)
+{
+    struct gfsi_master_inventory *all = calloc(1, sizeof(*all));
+
+    if (all == NULL) {
+        return GFS_ENOMEM;
+    }
+
+    pthread_mutex_init(&all->mutex, NULL);
+    all->placement = placement;
+    *out = all;
+    return 0;
+}
+
+static struct worker *find_worker(const struct gfsi_master_inventory *all, uint64_t id)
+{
+    return GFS_MAP_FIND(&all->workers, id, struct worker, link);
+}
+
+static void sweep(struct gfsi_master_inventory *all, struct worker *w, uint64_t before_pass)
+{
+    GFS_MAP_EACH (row, &w->rows, struct row, link) {
+        if (row->pass < before_pass) {
+            gfs_map_remove(&w->rows, &row->link);
+            free(row);
+            all->n_rows--;
+        }
+    }
+
+    if (w->rows.n == 0) {
+        gfs_map_fini(&w->rows);
+    }
+}
+
+static void forget_workers(struct gfsi_master_inventory *all, bool also_live)
+{
+    GFS_MAP_EACH (w, &all->workers, struct worker, link) {
+        if (also_live ||
+            !gfsi_master_placement_is_live(all->placement, w->link.key, gfsi_master_now_ms())) {
+            sweep(all, w, UINT64_MAX);
+            gfs_map_remove(&all->workers, &w->link);
+            free(w);
+        }
+    }
+}
+
+void gfsi_master_inventory_free(struct gfsi_master_inventory *all)
+{
+    if (all != NULL) {
+        forget_workers(all, true);
+        gfs_map_fini(&all->workers);
+        pthread_mutex_destroy(&all->mutex);
+        free(all);
+    }
+}
+
+void gfsi_master_inventory_beat(struct gfsi_master_inventory *all, uint64_t term, uint64_t worker,
+                                uint64_t index)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+
+    if (term != all->term) {
+        forget_workers(all, true);
+        all->term = term;
+    }
+
+    struct worker *w = term != 0 && find_worker(all, worker) == NULL ? calloc(1, sizeof(*w)) : NULL;
+
+    if (w != NULL) {
+        forget_workers(all, false);
+        w->begun = index;
+        gfs_map_insert(&all->workers, &w->link, worker);
+    }
+}
+
+void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t worker, uint64_t writer,
+                                bool is_new)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    struct worker *w = find_worker(all, worker);
+
+    if (w == NULL) {
+        return;
+    }
+
+    struct row *row = GFS_MAP_FIND(&w->rows, writer, struct row, link);
+
+    if (row == NULL) {
+        row = all->n_rows < ROWS_MAX ? malloc(sizeof(*row)) : NULL;
+        if (row == NULL) {
+            w->begun = w->judged = 0;
+            return;
+        }
+        gfs_map_insert(&w->rows, &row->link, writer);
+        all->n_rows++;
+    }
+    row->pass = w->pass + (is_new ? 1 : 0);
+}
+
+void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t worker,
+                                    uint64_t index)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    struct worker *w = find_worker(all, worker);
+
+    if (w != NULL) {
+        sweep(all, w, w->pass++);
+        w->judged = w->begun;
+        w->begun = index;
+    }
+}
+
+static bool lacks(struct gfsi_master_inventory *all, uint64_t worker,
+                  const struct gfsi_master_inode *inode, const struct gfsi_master_holders *at)
+{
+    /* An empty file needs no copy, and a removed one is not part of a pass. */
+    if ((inode->flags & GFSI_OPEN) != 0 || inode->length == 0 || gfsi_master_is_removed(inode)) {
+        return false;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    const struct worker *w = find_worker(all, worker);
+
+    return w != NULL && at->mark <= w->judged && gfs_map_find(&w->rows, at->writer) == NULL;
+}
+
+bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,
+                                  const struct gfsi_master_inode *inode,
+                                  const struct gfsi_master_holders *at)
+{
+    return gfsi_master_placement_is_sound(all->placement, worker, gfsi_master_now_ms()) &&
+           !lacks(all, worker, inode, at);
+}

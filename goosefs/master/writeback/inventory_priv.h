@@ -1,0 +1,30 @@
+/* Which holders really have their closed dirty files. The journal names a worker also if its copy is missing, short, damaged
+ * or in doubt after a reboot. Soft state of the leader, from the workers' lists of written files. Any thread. */
+#ifndef GFSI_INVENTORY_PRIV_H
+#define GFSI_INVENTORY_PRIV_H
+
+#include "writeback/writers_priv.h"
+
+struct gfsi_master_inventory;
+struct gfsi_master_placement;
+
+int gfsi_master_inventory_new(struct gfsi_master_placement *placement,
+                              struct gfsi_master_inventory **out);
+void gfsi_master_inventory_free(struct gfsi_master_inventory *all); /* NULL is fine */
+
+/* Before the files of a heartbeat are checked at journal `index`. `term` 0: this master does not lead. */
+void gfsi_master_inventory_beat(struct gfsi_master_inventory *all, uint64_t term, uint64_t worker,
+                                uint64_t index);
+/* The worker has a good copy. `is_new`: just made, so that the current pass through its list may miss it. */
+void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t worker, uint64_t writer,
+                                bool is_new);
+/* A whole pass through the worker's list was checked. */
+void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t worker,
+                                    uint64_t index);
+
+/* Whether a holder's copy counts: the worker is sound, and is not known to lack it. */
+bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,
+                                  const struct gfsi_master_inode *inode,
+                                  const struct gfsi_master_holders *at);
+
+#endif
