@@ -23,7 +23,9 @@ def check(path, model):
     found = path.read_bytes()
     if found != model:
         at = len(os.path.commonprefix([found, bytes(model)]))
-        raise AssertionError(f"{len(found)} bytes for {len(model)}, differing from {at}")
+        raise AssertionError(
+            f"{len(found)} bytes for {len(model)}, differing from {at}"
+        )
 
 
 def change(fd, model, rng):

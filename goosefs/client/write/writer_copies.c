@@ -161,7 +161,7 @@ static size_t make_lanes(struct gfs_writer *w, const struct gfsi_client_workers 
         well += copy->complete && !suspect[i] ? 1 : 0;
     }
     /* To find out once more that a worker is away would cost the caller a moment for each file. */
-    for (size_t i = 0; well > 0 && i < w->n_copies; i++) {
+    for (size_t i = 0; well > 0 && !request->insists && i < w->n_copies; i++) {
         lanes[i].worker = suspect[i] ? NULL : lanes[i].worker;
     }
     return w->n_copies;

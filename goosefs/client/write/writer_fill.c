@@ -11,6 +11,7 @@
 #include <gfs/base/log.h>
 
 #define STEP_NS       (5 * GFS_NS_PER_S) /* one writer does not keep the others waiting for longer */
+#define SYNC_NS       (30 * GFS_NS_PER_S)
 #define LOCK_MS       100
 #define CALLERS_TRIES 100 /* half a millisecond each */
 #define POLLERS_MAX   16  /* writers that ask the masters for a worker which the list lacks */
@@ -301,13 +302,13 @@ static struct gfsi_write_copy *find_incomplete(struct gfs_writer *w)
  * be on the disk before the journal names the copy: after a power failure the longest copy wins. */
 static int end_copy(struct gfs_writer *w, uint64_t length, struct gfs_err *err)
 {
-    const int64_t deadline = gfs_clock_mono() + STEP_NS;
     struct gfsi_write_request cut = {
         .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = length, .fills = true};
     struct gfsi_write_request sync = {.client = w->client, .type = GFS_DATA_SYNC, .fills = true};
-    const int rc = gfsi_writer_change(w, &cut, deadline, err);
+    const int rc = gfsi_writer_change(w, &cut, gfs_clock_mono() + STEP_NS, err);
 
-    return rc == 0 && w->durable ? gfsi_writer_change(w, &sync, deadline, err) : rc;
+    return rc == 0 && w->durable ? gfsi_writer_change(w, &sync, gfs_clock_mono() + SYNC_NS, err)
+                                 : rc;
 }
 
 /* With `turn`, so nothing changes. Copies the next bytes. */

@@ -129,8 +129,9 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
     const int64_t sound_until = begin + (half < SOUND_NS ? half : SOUND_NS);
     struct gfs_rpc_retry retry;
     gfs_rpc_retry_init(&retry, deadline, NULL);
-    for (;;) {
-        struct gfsi_write_request request = {.client = w->client, .type = GFS_DATA_STAT};
+    for (bool again = false;; again = true) {
+        struct gfsi_write_request request = {
+            .client = w->client, .type = GFS_DATA_STAT, .insists = again};
         struct gfsi_write_lane lanes[GFSI_COPIES_MAX];
         struct gfs_err now = GFS_ERR_INIT;
         int64_t delay;

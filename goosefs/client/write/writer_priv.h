@@ -56,6 +56,7 @@ struct gfsi_write_request {
     const struct gfsi_client_ticket *former; /* of GFS_DATA_SNAPSHOT */
     const struct gfs_buf *closes; /* frames without an answer, ahead of a single piece; or NULL */
     bool fills;                   /* only for workers that lack something */
+    bool insists;                 /* also for workers that have just failed */
 };
 
 /* writer_exchange.c. Returns when each lane has answered or failed. */

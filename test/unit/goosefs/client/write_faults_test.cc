@@ -49,7 +49,7 @@ TEST_F(WriteFaultsTest, ASuccessorWaitsForASoundCopy)
     workers_[0]->rebooted = true;
     workers_[1]->SetWritten("new");
     workers_[1]->fails = [n = std::make_shared<std::atomic<int>>(0)](uint16_t) {
-        return ++*n <= 2 ? GFS_EUNAVAIL : 0;
+        return ++*n <= 2 ? GFS_ETIMEOUT : 0;
     };
     ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
     ExpectBoth("new");
