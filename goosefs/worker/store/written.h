@@ -147,6 +147,9 @@ struct gfsi_worker_written_state {
 bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file);
 /* A closed file has failed its checksum. It is in doubt as after a reboot: used only if no other copy is, and never as cache. */
 void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file);
+/* Restores bytes of a closed file from a good copy. Its session and its recorded checksum stay. */
+int gfsi_worker_written_mend(struct gfsi_worker_written_file *file, uint64_t offset,
+                             const void *data, size_t len, struct gfs_err *err);
 
 /* The file was in doubt, and has matched its checksum. False: a writer has begun a session since. */
 bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file);

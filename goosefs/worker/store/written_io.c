@@ -231,20 +231,16 @@ static bool appends_without_holes(const struct gfsi_worker_written_file *file, u
            file->spill == NULL;
 }
 
-static int write_once(struct gfsi_worker_written_file *file, const struct gfs_write_ticket *ticket,
-                      uint64_t offset, const void *data, size_t len, struct gfs_err *err)
+/* Under `io`. */
+static int write_bytes(struct gfsi_worker_written_file *file, uint64_t offset, const void *data,
+                       size_t len, struct gfs_err *err)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
-    uint64_t at = GFSI_WRITTEN_HEADER + offset;
-    int rc = check_writer(file, ticket, err);
-
-    rc = rc == 0 ? check_length(ticket, offset, len, err) : rc;
-
-    int fd = rc == 0 ? gfsi_worker_written_fd(file, err) : rc;
+    const uint64_t at = GFSI_WRITTEN_HEADER + offset;
+    const int fd = gfsi_worker_written_fd(file, err);
     const bool exact = appends_without_holes(file, offset);
     const uint64_t new_from = exact ? gfsi_worker_space_round(at) : at;
+    int rc = fd >= 0 ? gfsi_worker_written_unspill(file, fd, offset, offset + len, err) : fd;
 
-    rc = fd >= 0 ? gfsi_worker_written_unspill(file, fd, offset, offset + len, err) : fd;
     rc = rc == 0 ? gfsi_worker_written_reserve(file, fd, new_from, at + len, err) : rc;
     if (rc < 0) {
         return rc;
@@ -261,6 +257,16 @@ static int write_once(struct gfsi_worker_written_file *file, const struct gfs_wr
         gfsi_worker_written_trim(file, fd);
     }
     return done == len ? 0 : gfs_err_set_errno(err, errnum, "file %" PRIu64, file->id);
+}
+
+static int write_once(struct gfsi_worker_written_file *file, const struct gfs_write_ticket *ticket,
+                      uint64_t offset, const void *data, size_t len, struct gfs_err *err)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+    int rc = check_writer(file, ticket, err);
+
+    rc = rc == 0 ? check_length(ticket, offset, len, err) : rc;
+    return rc == 0 ? write_bytes(file, offset, data, len, err) : rc;
 }
 
 int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
@@ -343,6 +349,15 @@ static int check_unshared(const struct gfsi_worker_written_file *file, struct gf
                ? check_state(file, err)
                : gfs_err_set(err, GFS_EPRECONDITION,
                              "file %" PRIu64 " shares its bytes with another version", file->id);
+}
+
+int gfsi_worker_written_mend(struct gfsi_worker_written_file *file, uint64_t offset,
+                             const void *data, size_t len, struct gfs_err *err)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+    const int rc = check_unshared(file, err);
+
+    return rc == 0 ? write_bytes(file, offset, data, len, err) : rc;
 }
 
 /* A version that begins to borrow before the flush has ended takes the bytes over without syncs (written_inherit.c). */

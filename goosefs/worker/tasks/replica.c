@@ -1,5 +1,6 @@
 /* The file does not change any more, so a copy that breaks off is begun anew. A copy from before may be the last good one. It is
- * replaced only after the source has been read to its end, has matched its checksum, and differs. */
+ * replaced only after the source has been read to its end, has matched its checksum, and differs. A holder's copy is mended
+ * in place, because it has the synced bytes even if it has lost others. */
 #include "tasks/replica.h"
 
 #include <stdlib.h>
@@ -29,19 +30,35 @@ struct job {
     struct gfsi_worker_pace pace;
     struct gfs_write_ticket ticket;
     struct gfsi_worker_written_file *file; /* on this worker, or NULL */
-    bool is_same;                          /* `file` has the bytes that were compared so far */
-    char *theirs, *ours;                   /* CHUNK bytes each */
+    bool is_held;                          /* the journal counts on `file` */
+    uint64_t held_length;
+    bool is_same;        /* `file` has the bytes that were compared so far */
+    char *theirs, *ours; /* CHUNK bytes each */
 };
 
 typedef int chunk_fn(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err);
 
+static bool has_chunk(struct job *job, uint64_t at, uint32_t len)
+{
+    return gfsi_worker_written_read(job->file, at, job->ours, len, NULL) >= 0 &&
+           memcmp(job->ours, job->theirs, len) == 0;
+}
+
 static int compare_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
 {
     (void)err;
-    job->is_same = job->is_same &&
-                   gfsi_worker_written_read(job->file, at, job->ours, len, NULL) >= 0 &&
-                   memcmp(job->ours, job->theirs, len) == 0;
+    job->is_same = job->is_same && has_chunk(job, at, len);
     return 0;
+}
+
+static int mend_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
+{
+    const bool is_hole = at >= job->held_length && at + len < job->ticket.length_max &&
+                         gfs_is_zeros(job->theirs, len);
+
+    return is_hole || has_chunk(job, at, len)
+               ? 0
+               : gfsi_worker_written_mend(job->file, at, job->theirs, len, err);
 }
 
 static int store_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
@@ -75,23 +92,26 @@ static int read_source(struct job *job, struct source *source, chunk_fn *take, s
                : rc;
 }
 
-/* Finds a copy from before, unless it is a replica that broke off. 1: it is known to be whole; 0: a source has to tell. */
+/* Finds a copy from before, unless it has failed or broke off. 1: it is known to be whole; 0: a source has to tell. */
 static int find_own(struct job *job, struct gfs_err *err)
 {
     struct gfsi_worker_written_entry entry;
 
     if (gfsi_worker_written_describe(job->written, job->ticket.file_id, &entry) < 0 ||
-        (entry.session == GFSI_WRITTEN_COPY && !entry.ended) ||
-        gfsi_worker_written_find(job->written, &job->ticket, &job->file, NULL) < 0 ||
-        entry.failed || entry.length != job->ticket.length_max) {
+        entry.failed || (entry.session == GFSI_WRITTEN_COPY && !entry.ended) ||
+        gfsi_worker_written_find(job->written, &job->ticket, &job->file, NULL) < 0) {
+        return 0;
+    }
+
+    job->is_held = (entry.label.flags & GFS_LABEL_CLOSED) != 0;
+    job->held_length = entry.length;
+    if (entry.length != job->ticket.length_max) {
         return 0;
     }
     if (entry.session == GFSI_WRITTEN_COPY && !entry.in_doubt) {
         return 1;
     }
-    return (entry.label.flags & GFS_LABEL_CLOSED) != 0
-               ? gfsi_worker_recheck_file(&job->pace, job->file, &entry, err)
-               : 0;
+    return job->is_held ? gfsi_worker_recheck_file(&job->pace, job->file, &entry, err) : 0;
 }
 
 static int keep_own(struct job *job, struct gfs_err *err)
@@ -111,33 +131,45 @@ static void drop_own(struct job *job)
     gfsi_worker_written_drop_durably(job->written, job->ticket.file_id);
 }
 
-static int copy_from(struct job *job, struct source *source, struct gfs_err *err)
+static int copy_anew(struct job *job, struct source *source, struct gfs_err *err)
 {
     const struct gfs_write_ticket *ticket = &job->ticket;
-    int rc =
-        gfsi_worker_uploads_may_cut(job->written, ticket->file_id, ticket->length_max, true, err);
-
-    job->is_same = job->file != NULL;
-    rc = rc < 0 || job->file == NULL ? rc : read_source(job, source, compare_chunk, err);
-    if (rc < 0 || job->is_same) {
-        return rc < 0 ? rc : keep_own(job, err);
-    }
 
     drop_own(job);
-    rc = gfsi_worker_written_get(job->written, ticket, true, &job->file, err);
+
+    int rc = gfsi_worker_written_get(job->written, ticket, true, &job->file, err);
+
     rc = rc < 0 ? rc : read_source(job, source, store_chunk, err);
+
+    const bool is_read = rc == 0;
+
     rc = rc < 0 ? rc : gfsi_worker_written_truncate(job->file, ticket, ticket->length_max, err);
     rc = rc < 0 ? rc : gfsi_worker_written_sync(job->file, ticket, err);
     rc = rc < 0 ? rc : gfsi_worker_written_end(job->file, ticket, err);
-    if (rc < 0) {
-        drop_own(job);
-    } else { /* it has forgotten the writer's session, so a delayed write would begin one */
+    if (rc == 0) { /* it has forgotten the writer's session, so a delayed write would begin one */
         gfsi_worker_uploads_seal(job->written, ticket);
+    } else if (!is_read || rc != GFS_EPRECONDITION) { /* else an upload uses it already */
+        drop_own(job);
     }
     return rc;
 }
 
-/* 1: its copy is in doubt, and is not the last resort yet. */
+static int copy_from(struct job *job, struct source *source, struct gfs_err *err)
+{
+    int rc = gfsi_worker_uploads_may_cut(job->written, job->ticket.file_id, job->ticket.length_max,
+                                         true, err);
+
+    job->is_same = job->file != NULL;
+    rc = rc < 0 || job->file == NULL ? rc : read_source(job, source, compare_chunk, err);
+    if (rc == 0 && !job->is_same && !job->is_held) {
+        return copy_anew(job, source, err);
+    }
+
+    rc = rc < 0 || job->is_same ? rc : read_source(job, source, mend_chunk, err);
+    return rc < 0 ? rc : keep_own(job, err);
+}
+
+/* GFS_EUNKNOWN: its copy is in doubt, and is not used. */
 static int try_source(struct job *job, struct source *source, bool last_resort, struct gfs_err *err)
 {
     int rc = gfsi_worker_peer_open(&source->peer, err);
@@ -145,33 +177,34 @@ static int try_source(struct job *job, struct source *source, bool last_resort, 
     rc = rc < 0 ? rc : gfsi_worker_peer_stat(&source->peer, &source->state, err);
     if (rc == 0 && source->state.length < job->ticket.length_max) {
         rc = gfs_err_set(err, GFS_ERANGE, "the copy on %s is short", source->peer.address);
-    } else if (rc == 0) {
-        rc = last_resort || (source->state.flags & GFS_DATA_REBOOTED) == 0
-                 ? copy_from(job, source, err)
-                 : 1;
+    } else if (rc == 0 && !last_resort && (source->state.flags & GFS_DATA_REBOOTED) != 0) {
+        rc = gfs_err_set(err, GFS_EUNKNOWN, "the copy on %s is in doubt", source->peer.address);
     }
+
+    rc = rc < 0 ? rc : copy_from(job, source, err);
     gfsi_worker_peer_close(&source->peer);
     return rc;
 }
 
 static bool is_bad_copy(int rc)
 {
-    return rc == GFS_ECORRUPT || rc == GFS_EIO || rc == GFS_ESTALE || rc == GFS_ENOENT ||
-           rc == GFS_ERANGE;
+    return rc == GFS_EUNKNOWN || rc == GFS_ECORRUPT || rc == GFS_EIO || rc == GFS_ESTALE ||
+           rc == GFS_ENOENT || rc == GFS_ERANGE;
 }
 
-/* The new copy may replace the only sound one. So a copy in doubt is used only when each other source has proven bad. */
+/* The new copy may replace the only sound one. So a source in doubt is used only when the other one has proven bad, and never
+ * to overwrite a holder's copy. */
 static int try_sources(struct job *job, struct source *sources, size_t n, struct gfs_err *err)
 {
-    struct source *doubtful[2];
-    size_t n_doubtful = 0;
-    int rc = 1;
+    int rc = GFS_EUNKNOWN;
 
-    for (size_t i = 0; i < n + n_doubtful && (rc == 1 || is_bad_copy(rc)); i++) {
-        rc = try_source(job, i < n ? &sources[i] : doubtful[i - n], i >= n, err);
-        if (rc == 1) {
-            doubtful[n_doubtful++] = &sources[i];
-        }
+    for (size_t i = 0; i < n && is_bad_copy(rc); i++) {
+        rc = try_source(job, &sources[i], false, err);
+    }
+    for (size_t i = 0; i < n && is_bad_copy(rc) && !job->is_held; i++) {
+        rc = (sources[i].state.flags & GFS_DATA_REBOOTED) != 0
+                 ? try_source(job, &sources[i], true, err)
+                 : rc;
     }
     return rc;
 }

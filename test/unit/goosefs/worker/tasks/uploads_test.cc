@@ -241,10 +241,32 @@ TEST_F(Copies, TheSecondSourceServesWhenTheFirstIsDamaged)
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
     ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
     Damage();
-    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "hello").header.status, 0);
-    master_.Copy(7, 5, Address(), "127.0.0.1:" + std::to_string(gfs_worker_data_port(other_)));
+    gfs_metrics *metrics = gfs_metrics_new();
+    gfs_worker *third = Start("w3", metrics);
+    EXPECT_EQ(Ask(third, GFS_DATA_WRITE, 7, "hello").header.status, 0);
+    master_.Copy(7, 5, Address(), "127.0.0.1:" + std::to_string(gfs_worker_data_port(third)));
     EXPECT_EQ(master_.WaitForCopy(), 0);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, "hello");
+    gfs_worker_stop(third);
+    gfs_metrics_free(metrics);
+}
+
+TEST_F(Copies, AHoldersShortCopyIsMendedInPlace)
+{
+    const std::string data = "synced" + std::string(3 << 20, '\0');
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, data), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "synced").header.status, 0);
+    master_.Label("w2", 7, GFS_LABEL_CLOSED, data.size());
+    for (const auto &entry : std::filesystem::recursive_directory_iterator(dir_ + "/cache-w2")) {
+        if (entry.path().filename() == "7-3ef") { // file id and inode id
+            std::filesystem::create_hard_link(entry.path(), dir_ + "/before");
+        }
+    }
+    master_.Copy(7, data.size(), Address());
+    ASSERT_EQ(master_.WaitForCopy(), 0);
+    EXPECT_EQ(std::filesystem::hard_link_count(dir_ + "/before"), 2U);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", static_cast<uint32_t>(data.size())).body, data);
 }
 
 TEST_F(Copies, ADelayedWriteDoesNotChangeAReplica)
