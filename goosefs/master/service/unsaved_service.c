@@ -7,6 +7,7 @@
 #include "writeback/writers_priv.h"
 #include "writeback/orphans_priv.h"
 #include "writeback/inventory_priv.h"
+#include "registry/placement_priv.h"
 #include "service/leases/delegation_priv.h"
 
 #define CHANGES_MAX 100000
@@ -52,6 +53,15 @@ static void count_holders(struct count *c, const struct gfsi_master_inode *inode
 
     for (size_t i = 0; i < at->n; i++) {
         sound[i] = gfsi_master_inventory_counts(c->r->m->inventory, at->workers[i], inode, at);
+        n += sound[i];
+    }
+
+    /* Without a good copy no repair will come, and a rollout must not wait for one. */
+    const bool is_beyond_repair = n == 0;
+
+    for (size_t i = 0; is_beyond_repair && i < at->n; i++) {
+        sound[i] = gfsi_master_placement_is_sound(c->r->m->placement, at->workers[i],
+                                                  gfsi_master_now_ms());
         n += sound[i];
     }
 

@@ -233,42 +233,64 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
     return true;
 }
 
-/* Begins to replace a holder's bad copy by a good one. */
-static bool repair(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+/* Begins to mend a holder's bad copy from a good one. */
+static void repair(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                    const workers_list *list, const struct gfsi_master_inode *inode,
                    const struct gfsi_master_holders *at)
 {
     struct gfsi_master_copy copy = {.inode_id = inode->id, .repairs = true};
+    uint64_t sources[GFSI_HOLDERS_MAX + 1];
+    size_t n = 0;
 
     for (size_t i = 0; i < at->n; i++) {
         const uint64_t worker = at->workers[i];
 
         if (gfsi_master_inventory_counts(f->m->inventory, worker, inode, at)) {
-            copy.from.worker = worker;
+            copy.from.worker = sources[n++] = worker;
         } else if (gfsi_master_placement_is_sound(f->m->placement, worker, gfsi_master_now_ms())) {
             copy.to = worker;
         }
     }
 
-    if (copy.from.worker == 0 || copy.to == 0 || !begin(f, view, list, inode, at, NULL, 0, &copy)) {
+    if (n > 0 && copy.to != 0 && begin(f, view, list, inode, at, sources, n, &copy)) {
+        gfs_info(GFSI_LOG,
+                 "a worker's copy of a written file is missing or damaged, and is repaired",
+                 "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64,
+                 inode->id, inode->length, copy.from.worker, copy.to);
+    }
+}
+
+/* Begins the copy of a file that has lost a worker. */
+static bool replace_lost(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                         const workers_list *list, const struct gfsi_master_inode *inode,
+                         const struct gfsi_master_holders *at)
+{
+    struct gfsi_master_copy copy = {.inode_id = inode->id};
+    uint64_t workers[GFSI_HOLDERS_MAX + 1];
+    const size_t n = find_present(f, at, workers);
+
+    /* A new leader has to hear of all workers before it takes one for lost. */
+    if (gfsi_master_now_ms() - f->begins_ms < GONE || n == 0 ||
+        n >= gfsi_master_copies_of(f->m, view, inode->mount_id)) {
         return false;
     }
 
-    gfs_info(GFSI_LOG, "a worker's copy of a written file is missing or damaged, and is repaired",
+    copy.from.worker = workers[(size_t)(gfsi_master_now_ms() / REST) % n]; /* one may be damaged */
+    if (!begin(f, view, list, inode, at, workers, n, &copy)) {
+        return false;
+    }
+
+    gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
              "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode->id,
              inode->length, copy.from.worker, copy.to);
     return true;
 }
 
-/* Begins the copy of a file that has lost a worker, if there is a place for it. */
 static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                  const workers_list *list, uint64_t inode_id)
 {
-    uint64_t workers[GFSI_HOLDERS_MAX + 1];
     struct gfsi_master_inode inode;
     struct gfsi_master_holders at;
-    struct gfsi_master_copy copy = {.inode_id = inode_id};
-    size_t n;
 
     if (gfsi_master_view_holders(view, inode_id, &at) != 0 || at.n == 0 ||
         gfsi_master_view_inode(view, inode_id, &inode) != 0 ||
@@ -276,22 +298,8 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         return;
     }
 
-    /* A new leader has to hear of all workers before it takes one for lost. */
-    if (hand_over(f, view, list, &inode, &at) || repair(f, view, list, &inode, &at) ||
-        gfsi_master_now_ms() - f->begins_ms < GONE) {
-        return;
-    }
-
-    n = find_present(f, &at, workers);
-    if (n == 0 || n >= gfsi_master_copies_of(f->m, view, inode.mount_id)) {
-        return;
-    }
-
-    copy.from.worker = workers[(size_t)(gfsi_master_now_ms() / REST) % n]; /* one may be damaged */
-    if (begin(f, view, list, &inode, &at, workers, n, &copy)) {
-        gfs_info(GFSI_LOG, "a written file has lost a worker, and is copied",
-                 "inode=%" PRIu64 " bytes=%" PRIu64 " from=%016" PRIx64 " to=%016" PRIx64, inode_id,
-                 inode.length, copy.from.worker, copy.to);
+    if (!hand_over(f, view, list, &inode, &at) && !replace_lost(f, view, list, &inode, &at)) {
+        repair(f, view, list, &inode, &at);
     }
 }
 

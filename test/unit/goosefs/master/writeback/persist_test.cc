@@ -274,6 +274,13 @@ class Copies : public Persist
                answer->copies[0]->address == "worker-" + std::to_string(stays) + ":1" &&
                answer->copies[0]->ticket.len > 0;
     }
+    uint64_t OnlyCopies()
+    {
+        const Goosefs__V1__GetUnsavedRequest q = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
+        const Reply reply = OnLeader("GetUnsaved", &q.base);
+        const auto *unsaved = reply.As<Goosefs__V1__GetUnsavedResponse>();
+        return unsaved->workers[0]->alone + unsaved->workers[1]->alone;
+    }
     void ReportCopy(int error, uint64_t by = 0)
     {
         Goosefs__V1__ReportUploadRequest q = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
@@ -366,9 +373,24 @@ TEST_F(Copies, a_holder_without_the_file_is_repaired)
     written_length = 5;
     third = wiped = lost;
     ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    EXPECT_EQ(OnlyCopies(), 1U);
     ReportCopy(0);
-    EXPECT_FALSE(IsCopyAsked(0));
+    EXPECT_TRUE(Eventually([&] { return OnlyCopies() == 0; }));
     EXPECT_EQ(On("/m/x"), (std::vector<uint64_t>{stays, lost}));
+}
+
+TEST_F(Copies, a_file_without_a_good_copy_holds_up_no_rollout)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    written_length = 5;
+    third = wiped = lost;
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    written_in_doubt = true;
+    EXPECT_TRUE(Eventually([&] {
+        Beat(stays);
+        Beat(lost);
+        return OnlyCopies() == 0;
+    }));
 }
 
 TEST_F(Copies, an_upload_is_taken_from_a_failed_disk)
