@@ -99,6 +99,9 @@ static int lose(struct gfs_writer *w, int rc, struct gfs_err *err)
     }
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     w->lost = rc;
+    if (rc == GFS_EPRECONDITION && !w->opened) {
+        return rc; /* a new leader has given the file to another client: the caller opens it again */
+    }
     return gfs_err_wrap(err, GFS_EIO, "the file can't be written any more");
 }
 

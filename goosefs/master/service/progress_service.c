@@ -136,7 +136,7 @@ static int progress_of_copy(struct gfsi_master_request *r, const struct gfsi_mas
               : q->node != inode->node ||
                     !gfsi_master_writers_is_new(r->m->writers, gfsi_master_write_term(r))) {
         /* Who wants to begin does not wait for what can't come any more. */
-        return gfs_err_set(err, q->opens ? GFS_ECHANGED : GFS_EABORTED,
+        return gfs_err_set(err, q->opens || q->replace ? GFS_ECHANGED : GFS_EABORTED,
                            "the file has to be opened again");
     }
 

@@ -74,8 +74,9 @@ struct FakeCluster {
         bool left, changed;
     };
     std::vector<Progress> progress;
-    int refused_closes = 0; // so many of the next ones find that the file is not open
-    int64_t mtime_ms = 0;   // as last reported or set
+    bool has_other_writer = false; // each report is refused
+    int refused_closes = 0;        // so many of the next ones find that the file is not open
+    int64_t mtime_ms = 0;          // as last reported or set
     std::function<void()> on_set_attributes; // before the answer
     std::string replace_ticket = "write";    // of the session that `replace` begins
     std::vector<uint64_t> replacements;

@@ -20,6 +20,10 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
     {
         std::lock_guard<std::mutex> guard(self->cluster_->mutex);
         ticket = self->cluster_->replace_ticket;
+        if (self->cluster_->has_other_writer) {
+            gfs_rpc_fail(call, GFS_EPRECONDITION, "another client writes the file");
+            return;
+        }
         if (r->closes && self->cluster_->refused_closes > 0) {
             self->cluster_->refused_closes--;
             gfs_rpc_fail(call, GFS_EPRECONDITION, "the file is not open");

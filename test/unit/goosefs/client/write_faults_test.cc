@@ -207,6 +207,19 @@ TEST_F(WriteFaultsTest, MastersHearOfAWriterWhileItsCloseWaitsForWorkers)
     EXPECT_FALSE(Progress().front().closes);
 }
 
+TEST_F(WriteFaultsTest, ACopyThatAnotherClientHasOvertakenIsNoLoss)
+{
+    for (const auto &worker : workers_) {
+        worker->caches = true;
+    }
+    workers_[1]->write_status = GFS_EBUSY;
+    {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.has_other_writer = true;
+    }
+    EXPECT_EQ(Open(GFS_WRITER_OPENED, 1000, true), GFS_EPRECONDITION) << err_.text;
+}
+
 TEST_F(WriteFaultsTest, ACopyOutlivesItsTicket)
 {
     for (const auto &worker : workers_) {

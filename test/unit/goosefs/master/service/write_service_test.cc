@@ -262,6 +262,7 @@ TEST_F(Writers, who_was_silent_hears_at_once_that_its_file_is_another_one_s)
     ASSERT_EQ(closed.code, 0) << closed.text;
     const uint64_t node = closed.As<Goosefs__V1__WriteProgressResponse>()->info->node;
     EXPECT_EQ(Once(id, former, {.length = 9}).code, GFS_EABORTED) << "it may be a copy in progress";
+    EXPECT_EQ(Once(id, former, {.replace = true}).code, GFS_ECHANGED) << "a write waits for this";
     EXPECT_EQ(Once(id, former, {.length = 9, .opened = true}).code, GFS_EPRECONDITION);
     EXPECT_EQ(Once(id, former, {.length = 9, .closes = true, .node = node, .opened = true}).code,
               GFS_EPRECONDITION);
