@@ -6,8 +6,8 @@
  *                                      +---------------------------------------+-------------------+
  *                                                       a change fails there
  *
- * Copies get all changes of the bytes that they have. A candidate gets none, but its `from` follows them: a worker that was away for a
- * moment gets only what it lacks. */
+ * Copies get all changes of the bytes that they have. A candidate gets none, but its `from` follows them: a worker
+ * that was away for a moment gets only what it lacks. */
 #include "write/writer_priv.h"
 
 #include <inttypes.h>

@@ -143,6 +143,21 @@ static bool parse_id(struct gfsi_master_str text, uint32_t *out)
     return true;
 }
 
+/* `at` NULL: the journal does not name the file yet. A closed file spills only while it is replicated. */
+static bool forbids_spilling(struct gfs_master *m, struct gfsi_master_view *view,
+                             const struct gfsi_master_inode *inode,
+                             const struct gfsi_master_holders *at)
+{
+    if (at != NULL && (inode->flags & GFSI_OPEN) == 0) {
+        return at->kept;
+    }
+
+    /* A master of c1dc7b61 would list spilled segments as ordinary files, which users could delete. */
+    return gfsi_master_transport_has_older(m->transport) ||
+           (at != NULL ? gfsi_master_keeps_written(m, view, inode, at)
+                       : gfsi_master_keeps(m, view, inode));
+}
+
 int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
                            const struct gfsi_master_inode *inode, uint64_t writer, uint64_t worker,
                            struct gfs_label *out, char path[GFSI_PATH_MAX])
@@ -173,12 +188,7 @@ int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
 
     const bool current = gfsi_master_view_holders(view, inode->id, &at) == 0 && at.writer == writer;
 
-    /* A master of c1dc7b61 would list spilled segments as ordinary files, which users could delete. */
-    if (current && (inode->flags & GFSI_OPEN) == 0
-            ? at.kept
-            : gfsi_master_transport_has_older(m->transport) ||
-                  (current ? gfsi_master_keeps_written(m, view, inode, &at)
-                           : gfsi_master_keeps(m, view, inode))) {
+    if (forbids_spilling(m, view, inode, current ? &at : NULL)) {
         out->flags |= GFS_LABEL_KEPT;
     }
 
