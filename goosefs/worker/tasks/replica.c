@@ -31,7 +31,7 @@ struct job {
     struct gfs_write_ticket ticket;
     struct gfsi_worker_written_file *file; /* on this worker, or NULL */
     bool is_held;                          /* the journal counts on `file` */
-    uint64_t held_length;
+    uint64_t own_length;
     bool is_same;        /* `file` has the bytes that were compared so far */
     char *theirs, *ours; /* CHUNK bytes each */
 };
@@ -40,7 +40,8 @@ typedef int chunk_fn(struct job *job, uint64_t at, uint32_t len, struct gfs_err 
 
 static bool has_chunk(struct job *job, uint64_t at, uint32_t len)
 {
-    return gfsi_worker_written_read(job->file, at, job->ours, len, NULL) >= 0 &&
+    return at + len <= job->own_length &&
+           gfsi_worker_written_read(job->file, at, job->ours, len, NULL) >= 0 &&
            memcmp(job->ours, job->theirs, len) == 0;
 }
 
@@ -53,7 +54,7 @@ static int compare_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_
 
 static int mend_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
 {
-    const bool is_hole = at >= job->held_length && at + len < job->ticket.length_max &&
+    const bool is_hole = at >= job->own_length && at + len < job->ticket.length_max &&
                          gfs_is_zeros(job->theirs, len);
 
     return is_hole || has_chunk(job, at, len)
@@ -104,7 +105,7 @@ static int find_own(struct job *job, struct gfs_err *err)
     }
 
     job->is_held = (entry.label.flags & GFS_LABEL_CLOSED) != 0;
-    job->held_length = entry.length;
+    job->own_length = entry.length;
     if (entry.length != job->ticket.length_max) {
         return 0;
     }
