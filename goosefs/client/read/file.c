@@ -199,13 +199,17 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
         gfs_debug("client", "worker failed", "worker=%s error=%s next=%s", order[i]->address,
                   GFS_Q(gfs_err_text(&one, rc)), i + 1 < n_order ? order[i + 1]->address : "-");
     }
+    if (n_order < ask->ticket->n_workers && (in_doubt || rc == GFS_ESTALE)) {
+        *out_permanent = false; /* a restarted master may not list the other holder yet */
+    }
     return in_doubt ? GFS_EUNKNOWN : rc;
 }
 
 /* A copy in doubt is the last resort. */
 static int ask_sound_first(struct gfs_client_file *file, const struct gfsi_client_workers *workers,
                            const struct gfsi_client_ask *ask, struct gfsi_client_chunk *chunks,
-                           size_t n, int64_t deadline, bool *out_permanent, struct gfs_err *err)
+                           size_t n, int64_t begin, int64_t deadline, bool *out_permanent,
+                           struct gfs_err *err)
 {
     struct gfsi_client_ask strict = *ask;
 
@@ -214,16 +218,19 @@ static int ask_sound_first(struct gfs_client_file *file, const struct gfsi_clien
 
     const int rc = ask_in_turn(file, workers, &strict, chunks, n, deadline, out_permanent, err);
 
-    return rc == GFS_EUNKNOWN && strict.flags != ask->flags
-               ? ask_in_turn(file, workers, ask, chunks, n, deadline, out_permanent, err)
-               : rc;
+    if (rc != GFS_EUNKNOWN || strict.flags == ask->flags) {
+        return rc;
+    }
+    return !*out_permanent && gfsi_client_awaits_sound(file->client, begin, deadline)
+               ? GFS_EUNAVAIL
+               : ask_in_turn(file, workers, ask, chunks, n, deadline, out_permanent, err);
 }
 
 /* Until it is done or the deadline, with one ticket. *out_moved: other workers may have the file by now, which the
  * next ticket names. */
 static int ask_with_ticket(struct gfs_client_file *file, const struct gfsi_client_ask *ask,
                            struct gfsi_client_chunk *chunks, size_t n, struct gfs_rpc_retry *retry,
-                           int64_t deadline, bool *out_moved, struct gfs_err *err)
+                           int64_t begin, int64_t deadline, bool *out_moved, struct gfs_err *err)
 {
     struct gfs_client *client = file->client;
     *out_moved = false;
@@ -234,7 +241,8 @@ static int ask_with_ticket(struct gfs_client_file *file, const struct gfsi_clien
             return gfs_err_set(err, now.code, "%s", now.text);
         }
         bool permanent = false;
-        const int rc = ask_sound_first(file, workers, ask, chunks, n, deadline, &permanent, &now);
+        const int rc =
+            ask_sound_first(file, workers, ask, chunks, n, begin, deadline, &permanent, &now);
         gfsi_client_workers_release(client, workers);
         if (rc == 0) {
             return 0;
@@ -267,6 +275,7 @@ static int ask_until_done(struct gfs_client_file *file, enum gfs_data_type type,
                           struct gfsi_client_chunk *chunks, size_t n, int64_t deadline,
                           struct gfs_err *err)
 {
+    const int64_t begin = gfs_clock_mono();
     int rc = 0;
     struct gfs_rpc_retry retry;
     gfs_rpc_retry_init(&retry, deadline, NULL);
@@ -274,7 +283,7 @@ static int ask_until_done(struct gfs_client_file *file, enum gfs_data_type type,
         struct gfsi_client_ticket *ticket = gfsi_client_ticket_get(file);
         const struct gfsi_client_ask ask = {.client = file->client, .ticket = ticket, .type = type};
         bool moved = false;
-        rc = ask_with_ticket(file, &ask, chunks, n, &retry, deadline, &moved, err);
+        rc = ask_with_ticket(file, &ask, chunks, n, &retry, begin, deadline, &moved, err);
         const bool renew = file->node != GFS_CLIENT_NO_NODE &&
                            (moved || rc == GFS_EUNAUTH || rc == GFS_ECHANGED || rc == GFS_ESTALE);
         const int renewed = renew ? gfsi_client_ticket_renew(file, ticket, rc, deadline, err) : 0;

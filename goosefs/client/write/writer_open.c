@@ -13,8 +13,7 @@
 #define GIVE_UP_NS (2 * GFS_NS_PER_S)   /* without an answer, the masters find out by themselves */
 #define STARTS_MAX 4                    /* of one copy; the last one stays with its workers */
 #define POLL_NS    (50 * GFS_NS_PER_MS) /* for a snapshot */
-#define SOUND_NS   (30 * GFS_NS_PER_S)  /* a takeover waits for a copy that is not in doubt */
-#define AWAY_NS    (2 * GFS_NS_PER_S)   /* a snapshot waits for a worker that starts */
+#define AWAY_NS    (2 * GFS_NS_PER_S)   /* ... and for a worker that starts */
 
 /* A bucket copies about so many bytes for the price of one that is downloaded, spilled and uploaded. */
 #define SNAPSHOT_GAIN 8
@@ -96,18 +95,19 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
     return present == n && complete < n ? 1 : 0;
 }
 
-/* Whether only a worker that is away can have a sound copy. */
-static bool lacks_sound(const struct gfsi_write_lane *lanes, size_t n)
+/* Whether a copy in doubt has answered, and only a holder that is away, or was not asked, can have a sound one. */
+static bool lacks_sound(const struct gfsi_write_lane *lanes, size_t n, size_t holders)
 {
-    bool away = false;
+    bool away = n < holders, in_doubt = false;
 
     for (size_t i = 0; i < n; i++) {
         if (lanes[i].rc == 0 && !gfsi_write_lane_has_rebooted(&lanes[i])) {
             return false;
         }
+        in_doubt = in_doubt || lanes[i].rc == 0;
         away = away || gfsi_writer_may_pass(lanes[i].rc);
     }
-    return away;
+    return in_doubt && away;
 }
 
 /* The predecessor's report of one more copy may have been committed after the grant. That copy gets no changes from this writer,
@@ -125,8 +125,7 @@ static int confirm_holders(struct gfs_writer *w, int64_t deadline, struct gfs_er
 
 static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
-    const int64_t begin = gfs_clock_mono(), half = (deadline - begin) / 2;
-    const int64_t sound_until = begin + (half < SOUND_NS ? half : SOUND_NS);
+    const int64_t begin = gfs_clock_mono();
     struct gfs_rpc_retry retry;
     gfs_rpc_retry_init(&retry, deadline, NULL);
     for (bool again = false;; again = true) {
@@ -138,7 +137,9 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
         pthread_mutex_lock(&w->turn);
         int rc = gfsi_writer_ask_all(w, &request, lanes, deadline, &now);
         const size_t n = rc < 0 ? 0 : (size_t)rc;
-        rc = lacks_sound(lanes, n) && gfs_clock_mono() < sound_until ? GFS_EUNAVAIL : rc;
+        rc = lacks_sound(lanes, n, n) && gfsi_client_awaits_sound(w->client, begin, deadline)
+                 ? GFS_EUNAVAIL
+                 : rc;
         rc = rc < 0 ? rc : find_present(w, lanes, n);
         pthread_mutex_unlock(&w->turn);
         for (size_t i = 0; rc < 0 && i < n; i++) {
@@ -197,7 +198,8 @@ static int bring_all(struct gfs_writer *w, struct gfs_client_file *file, char *b
 
 /* With `turn`. Asks the grant's heirs to start the new file with the bytes that they hold. Those that do become the
  * copies. False: none did, and nothing has changed. */
-static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, int64_t deadline)
+static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, size_t holders,
+                    int64_t deadline)
 {
     const struct gfsi_write_request request = {
         .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = w->state.length};
@@ -222,6 +224,9 @@ static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, 
     }
     gfsi_write_exchange(&request, lanes, n, deadline);
     gfsi_client_workers_release(w->client, workers);
+    if (lacks_sound(lanes, n, holders)) {
+        return false; /* a copy waits for the sound bytes, as any reader does */
+    }
 
     uint64_t heirs[GFSI_COPIES_MAX];
     size_t n_heirs = 0;
@@ -337,7 +342,7 @@ static int open_existing(struct gfs_writer *w, const Goosefs__V1__FileInfo *info
 {
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     const int64_t step_ns = deadline - gfs_clock_mono();
-    const bool inherited = inherit(w, grant, deadline);
+    const bool inherited = inherit(w, grant, info->n_written_on, deadline);
     int rc = inherited ? 0 : bring(w, info, keep > 0 ? keep : UINT64_MAX, step_ns, err);
     rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_OPENS, gfs_clock_mono() + step_ns, err);
 

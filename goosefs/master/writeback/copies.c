@@ -2,7 +2,7 @@
  * stay with the workers (MUST_CACHE), and for those whose upload fails, or waits for another change or a silent origin.
  * Others are at their origin sooner than copied.
  *
- *   (nothing) --- a worker is silent for GONE ---> runs --- reported ---> done --- recorded ---> rests
+ *   (nothing) --- a worker is silent for 20 s ---> runs --- reported ---> done --- recorded ---> rests
  *       ^                                            |                                             |
  *       +--------------------------------------------+--- failed, or a worker of it is lost -------+
  *
@@ -28,8 +28,7 @@
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 
-#define GONE     (INT64_C(20) * 1000) /* ms; a worker that is started anew is back by then */
-#define EACH     5000                 /* ms between two searches */
+#define EACH     5000 /* ms between two searches */
 #define REST     (INT64_C(30) * 1000)
 #define SOON     1000 /* ms after a recorded copy: its rest, and the next search */
 #define LOOK_MAX 2000 /* marks in one go */
@@ -60,7 +59,7 @@ static bool is_target(struct gfsi_master_follow *f, struct gfsi_master_view *vie
 static size_t find_present(struct gfsi_master_follow *f, const struct gfsi_master_holders *at,
                            uint64_t out[GFSI_HOLDERS_MAX])
 {
-    int64_t since_ms = gfsi_master_now_ms() - GONE;
+    int64_t since_ms = gfsi_master_now_ms() - GFSI_WORKER_GONE;
     size_t n = 0;
 
     for (size_t i = 0; i < at->n; i++) {
@@ -270,7 +269,7 @@ static bool replace_lost(struct gfsi_master_follow *f, struct gfsi_master_view *
     const size_t n = find_present(f, at, workers);
 
     /* A new leader has to hear of all workers before it takes one for lost. */
-    if (gfsi_master_now_ms() - f->begins_ms < GONE || n == 0 ||
+    if (gfsi_master_now_ms() - f->begins_ms < GFSI_WORKER_GONE || n == 0 ||
         n >= gfsi_master_copies_of(f->m, view, inode->mount_id)) {
         return false;
     }

@@ -30,9 +30,10 @@ struct gfsi_master_unneeded {
 TAILQ_HEAD(gfsi_master_step_list, gfsi_master_step);
 struct gfsi_master_late; /* late.c */
 
-#define GFSI_COPIES_MAX        1024 /* that run or rest */
-#define GFSI_WORKER_COPIES_MAX 256  /* that one worker has to copy */
-#define GFSI_ADDRESS_MAX       300  /* "host:port" */
+#define GFSI_COPIES_MAX        1024  /* that run or rest */
+#define GFSI_WORKER_COPIES_MAX 256   /* that one worker has to copy */
+#define GFSI_WORKER_GONE       20000 /* ms; a worker that is started anew is back by then */
+#define GFSI_ADDRESS_MAX       300   /* "host:port" */
 
 /* A closed file that one worker copies from another (copies.c). */
 enum gfsi_master_copy_state {

@@ -18,12 +18,19 @@
 #define REPEAT_MS   1000 /* a task is told again: a worker gives up one of which it hears nothing */
 #define WANTED_MS   1000 /* before the next try, when somebody waits */
 
+/* Whether a copy in doubt has to leave the upload to another holder, also one that may be about to register. */
 static bool has_other(const struct gfsi_master_follow *f, const struct gfsi_master_step *step)
 {
-    for (size_t i = 0; !step->last_resort && i < step->work.n_workers; i++) {
-        if (step->work.workers[i] != step->worker &&
-            gfsi_master_placement_is_live(f->m->placement, step->work.workers[i],
-                                          gfsi_master_now_ms())) {
+    const int64_t now_ms = gfsi_master_now_ms(), since_ms = now_ms - GFSI_WORKER_GONE;
+
+    for (size_t i = 0; i < step->work.n_workers; i++) {
+        const uint64_t worker = step->work.workers[i];
+
+        if (worker != step->worker &&
+            (gfsi_master_placement_is_live(f->m->placement, worker, now_ms)
+                 ? !step->last_resort
+                 : f->begins_ms > since_ms ||
+                       gfsi_master_placement_heard(f->m->placement, worker, since_ms))) {
             return true;
         }
     }

@@ -281,6 +281,7 @@ class FakeWorker
     std::atomic<uint64_t> received{0};       // bytes that were written
     std::atomic<uint64_t> snapshot_end{0};   // at the second request; 0: it ends the connection
     std::atomic<bool> rebooted{false};       // STAT says so until the next change
+    std::atomic<bool> inherits_doubt{false}; // says the answer to the next change
     std::function<int(uint16_t type)> fails; // the status of a change, after its session has begun
     std::atomic<int> syncs{0}, closes{0};
 

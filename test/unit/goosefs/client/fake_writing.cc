@@ -144,6 +144,7 @@ bool FakeWorker::Change(int fd, const gfs_data_header &request, const gfs_data_t
         answer.flags =
             request.type == GFS_DATA_STAT && rebooted ? GFS_DATA_ENDED | GFS_DATA_REBOOTED : 0;
         rebooted = answer.flags != 0;
+        answer.flags |= inherits_doubt.exchange(false) ? GFS_DATA_REBOOTED : 0;
         header.status = static_cast<int16_t>(fails ? fails(request.type) : 0);
     }
     {

@@ -55,6 +55,37 @@ TEST_F(WriteFaultsTest, ASuccessorWaitsForASoundCopy)
     ExpectBoth("new");
 }
 
+TEST_F(WriteFaultsTest, AReaderWaitsForASoundCopy)
+{
+    workers_[1]->SetWritten("old");
+    workers_[1]->rebooted = true;
+    workers_[2]->SetWritten("new");
+    workers_[2]->judge = [n = std::make_shared<std::atomic<int>>(0)](const std::string &) {
+        return ++*n <= 3 ? GFS_EBUSY : 0;
+    };
+    {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.written_on = {22, 33};
+    }
+    gfs_client_file *file = OpenWritten(3);
+    char bytes[4] = "";
+    EXPECT_EQ(gfs_client_file_pread(file, bytes, 3, 0, In(kLong), &err_), 3) << err_.text;
+    EXPECT_STREQ(bytes, "new");
+    gfs_client_file_close(file);
+}
+
+TEST_F(WriteFaultsTest, ACopyInDoubtIsNotInheritedWhileAnotherHeirIsAway)
+{
+    heirs_ = {22, 33};
+    workers_[1]->inherits_doubt = true;
+    workers_[2]->write_status = GFS_EUNAVAIL;
+    for (const auto &worker : workers_) {
+        worker->caches = true;
+    }
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 100000, true), 0) << err_.text;
+    EXPECT_EQ(workers_[1]->received, 100000U);
+}
+
 TEST_F(WriteFaultsTest, ASuccessorOverridesALateReportOfMoreHolders)
 {
     granted_ = {11};

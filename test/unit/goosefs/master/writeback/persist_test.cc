@@ -501,6 +501,22 @@ TEST_F(Copies, a_rebooted_worker_may_pass_an_upload_on_unless_the_other_one_has)
     EXPECT_FALSE(answer(stays, GFS_EUNKNOWN)) << "the other worker keeps failing";
 }
 
+TEST_F(Copies, a_rebooted_worker_waits_for_a_holder_that_has_just_gone)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
+    std::vector<Task> tasks;
+    Jump(6000);
+    Beat(stays);
+    Jump(6000);
+    ASSERT_TRUE(Eventually([&] { return !(tasks = Tasks(stays)).empty(); }));
+    EXPECT_TRUE(tasks[0].has_other);
+    Report(tasks[0], "", GFS_EUNKNOWN);
+    EXPECT_TRUE(Eventually([&] {
+        Jump(1000);
+        return !(tasks = Tasks(stays)).empty() && !tasks[0].has_other;
+    }));
+}
+
 TEST_F(Copies, a_conflict_does_not_make_a_rebooted_worker_the_last_resort)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
