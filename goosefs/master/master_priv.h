@@ -87,6 +87,7 @@ struct gfs_master {
     char cluster[128];
     int write_type; /* enum gfsi_master_write_type */
     int64_t start_ms;
+    bool restarted;       /* it has found a journal */
     atomic_bool stopping; /* calls are sent to another master */
 
     struct gfs_rpc_identity *identity; /* NULL: plain text */

@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <gfs/base/str.h>
 
@@ -134,6 +135,7 @@ static int open_node(struct gfs_master *m, struct gfs_err *err)
         return gfs_err_set(err, GFS_ENAMETOOLONG, "goosefs.master.journal.folder is too long");
     }
 
+    m->restarted = access(dir, F_OK) == 0;
     rc = raft_node_open(&opts, &m->node);
     return rc == RAFT_NODE_OK ? 0 : open_failed(m, dir, rc, err);
 }

@@ -11,7 +11,8 @@
  * to the same workers. */
 #define GUESS (INT64_C(256) << 20)
 
-#define LATE_MS 3000 /* heartbeats come each second */
+#define LATE_MS   3000 /* heartbeats come each second */
+#define SETTLE_MS 2000 /* after the first heartbeat: each live worker has tried to register */
 
 #define ROOM_MIN (UINT64_C(16) << 20) /* with less, a worker is the last choice */
 
@@ -30,6 +31,7 @@ struct place {
 struct gfsi_master_placement {
     pthread_mutex_t mutex;
     int64_t timeout_ms;
+    int64_t first_beat_ms;
     size_t n;
     struct place v[GFSI_WORKERS_MAX];
 };
@@ -108,6 +110,7 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
     struct place *place = find(p, worker->id);
 
+    p->first_beat_ms = p->n == 0 ? now_ms : p->first_beat_ms;
     place = place != NULL ? place : add(p, now_ms);
     if (place == NULL) {
         return;
@@ -168,6 +171,14 @@ bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t
     const struct place *place = find(p, worker);
 
     return place != NULL && is_live(p, place, now_ms) && place->disk_failed;
+}
+
+bool gfsi_master_placement_expects_more(struct gfsi_master_placement *p, size_t want,
+                                        int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+
+    return p->n < want && (p->n == 0 || now_ms - p->first_beat_ms < SETTLE_MS);
 }
 
 bool gfsi_master_placement_heard(struct gfsi_master_placement *p, uint64_t worker, int64_t since_ms)

@@ -31,6 +31,10 @@ bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t
 bool gfsi_master_placement_is_sound(struct gfsi_master_placement *p, uint64_t worker,
                                     int64_t now_ms);
 
+/* Fewer than `want` workers have registered, and others have not had the time yet. */
+bool gfsi_master_placement_expects_more(struct gfsi_master_placement *p, size_t want,
+                                        int64_t now_ms);
+
 /* Whether anything was heard of a worker since then, also that it leaves. */
 bool gfsi_master_placement_heard(struct gfsi_master_placement *p, uint64_t worker,
                                  int64_t since_ms);

@@ -84,6 +84,9 @@ struct gfsi_master_whereabouts gfsi_master_removed_find(struct gfsi_master_reque
 
 struct gfsi_master_writer; /* writeback/writers_priv.h */
 
+/* UNAVAIL while a restarted master would give a file too few copies, only because it has not heard of all workers. */
+int gfsi_master_write_await_workers(struct gfsi_master_request *r, uint32_t mount_id,
+                                    struct gfs_err *err);
 /* A number for a writer of this client, and workers for it. `proof`: as it came. UNAVAIL: there are none. */
 int gfsi_master_write_place(struct gfsi_master_request *r, const struct gfsi_master_inode *at,
                             uint32_t client, uint64_t proof, struct gfsi_master_holders *out,

@@ -54,6 +54,7 @@ static int reply_progress(struct gfsi_master_request *r, const struct gfsi_maste
     Goosefs__V1__FileInfo info;
     int rc = gfsi_master_info_entry(r, inode, &info, err);
 
+    rc = rc == 0 && q->replace ? gfsi_master_write_await_workers(r, inode->mount_id, err) : rc;
     if (rc == 0 && writer != NULL) {
         if (q->replace) {
             add_workers(r, inode, writer);

@@ -44,10 +44,25 @@ static size_t copies_of(const struct gfsi_master_request *r, uint32_t mount_id)
     return gfsi_master_copies_of(r->m, r->view, mount_id);
 }
 
+int gfsi_master_write_await_workers(struct gfsi_master_request *r, uint32_t mount_id,
+                                    struct gfs_err *err)
+{
+    return r->m->restarted && gfsi_master_placement_expects_more(
+                                  r->m->placement, copies_of(r, mount_id), gfsi_master_now_ms())
+               ? gfs_err_set(err, GFS_EUNAVAIL, "the workers have yet to register with this master")
+               : 0;
+}
+
 int gfsi_master_write_place(struct gfsi_master_request *r, const struct gfsi_master_inode *at,
                             uint32_t client, uint64_t proof, struct gfsi_master_holders *out,
                             struct gfs_err *err)
 {
+    const int rc = gfsi_master_write_await_workers(r, at->mount_id, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+
     *out = (struct gfsi_master_holders){
         .writer = (uint64_t)client << 32 | gfsi_master_writers_number(r->m->writers, 1),
         .proof = gfsi_master_proof(proof),

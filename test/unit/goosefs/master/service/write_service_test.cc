@@ -195,6 +195,20 @@ TEST_F(Writers, a_close_holds_when_the_next_writer_comes_before_its_answer)
     EXPECT_EQ(edit.WriteProgress(id, other, {.length = 1}).code, 0) << "it is still the next one's";
 }
 
+TEST_F(Writers, a_restarted_leader_waits_for_a_second_worker)
+{
+    const int leader = cluster.Leader();
+    cluster.Stop(leader, 0);
+    ASSERT_EQ(cluster.Start(leader), 0) << cluster.error;
+
+    const int64_t begin = gfs_clock_mono();
+    ASSERT_EQ(Beat(1).code, 0);
+    const Reply made = edit.Create(dir, "x", 7);
+    ASSERT_EQ(made.code, 0) << made.text;
+    EXPECT_EQ(Workers(Created(made)->write), std::vector<uint64_t>{1});
+    EXPECT_GT(gfs_clock_mono() - begin, 1900 * GFS_NS_PER_MS);
+}
+
 TEST_F(Writers, a_create_gets_no_grant_for_a_file_that_was_open_under_another_name)
 {
     const Reply made = edit.Create(dir, "x", 7);
