@@ -390,16 +390,19 @@ static int upload(struct gfsi_worker_upload_job *job, char *version, struct gfs_
     return rc;
 }
 
-/* A small file stays as cache in a pack, if there is room. */
-static void pack(struct gfsi_worker_written_file *file, uint64_t version_id)
+/* A small file stays as cache in a pack, if there is room. An upload that found another worker's object has verified nothing. */
+static void pack(const struct gfsi_worker_upload_job *job)
 {
+    struct gfsi_worker_written_file *file = job->file;
+    const uint64_t version_id = job->what->version_id;
     const uint64_t size = atomic_load(&file->length);
     const uint32_t length = size <= file->object.store->config.small_max ? (uint32_t)size : 0;
     char *data gfs_auto_free = version_id != 0 && length > 0 ? malloc(length) : NULL;
     const int fd = data != NULL ? gfsi_worker_written_fd(file, NULL) : -1;
 
     if (fd >= 0 && pread(fd, data, length, GFSI_WRITTEN_HEADER) == (ssize_t)length &&
-        !atomic_load(&file->overwritten)) {
+        !atomic_load(&file->overwritten) &&
+        (job->has_crc ? gfs_crc32c(0, data, length) == job->crc : !job->in_doubt)) {
         (void)gfsi_worker_packs_put(file->object.dir, file->inode_id, version_id, data, length, 0);
     }
 }
@@ -424,7 +427,7 @@ int gfsi_worker_written_upload(struct gfsi_worker_written *written,
 
     if (rc == 0) {
         atomic_store(&written->uploaded_ns, gfs_clock_mono());
-        pack(job.file, what->version_id);
+        pack(&job);
     }
     atomic_fetch_sub(&written->uploading, 1);
     gfsi_worker_written_unref(job.file);

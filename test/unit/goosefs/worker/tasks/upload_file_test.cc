@@ -158,10 +158,10 @@ class WrittenUpload : public Store
     int Upload(const char *replaces = nullptr, const char *id = "w1")
     {
         const uint64_t length = sparse_ != 0 ? sparse_ : data_.size();
-        gfsi_worker_upload what = {1,        length,    {"dir/f", replaces, id, nullptr},
-                                   5 * kMiB, others_,   nullptr,
-                                   wanted_,  &pieces_,  hollow_,
-                                   0,        has_other_};
+        gfsi_worker_upload what = {1,           length,    {"dir/f", replaces, id, nullptr},
+                                   5 * kMiB,    others_,   nullptr,
+                                   wanted_,     &pieces_,  hollow_,
+                                   version_id_, has_other_};
 
         version_[0] = '\0';
         Share();
@@ -196,7 +196,20 @@ class WrittenUpload : public Store
         Open();
     }
 
+    bool IsPacked(const std::string &bytes) const
+    {
+        std::stringstream packs;
+
+        for (const auto &e : std::filesystem::recursive_directory_iterator(dir_)) {
+            if (e.is_regular_file() && e.path().string().find("/packs/") != std::string::npos) {
+                packs << std::ifstream(e.path()).rdbuf();
+            }
+        }
+        return packs.str().find(bytes) != std::string::npos;
+    }
+
     bool has_other_ = false;
+    uint64_t version_id_ = 0;
 
     // As the masters that rename the file when so many pieces are sent.
     static bool WantsFew(void *arg)
@@ -420,6 +433,22 @@ TEST_F(WrittenUpload, a_damaged_copy_leaves_no_part_for_another_worker_to_comple
     Damage();
     EXPECT_EQ(GFS_ECORRUPT, Upload());
     EXPECT_EQ(0, bucket_.parts_received);
+}
+
+TEST_F(WrittenUpload, a_damaged_copy_is_not_cached_when_the_origin_has_the_file_already)
+{
+    Close();
+    config_.small_max = 4096;
+    Open();
+    OpenDirectory();
+    Write("hello");
+    version_id_ = 5;
+    ASSERT_EQ(0, Upload()) << err_.text;
+    EXPECT_TRUE(IsPacked("hello"));
+    Damage();
+    version_id_ = 6;
+    ASSERT_EQ(0, Upload("")) << err_.text;
+    EXPECT_FALSE(IsPacked("hel!o"));
 }
 
 TEST_F(WrittenUpload, a_damaged_copy_stays_in_doubt)
