@@ -19,8 +19,7 @@
 #include <gfs/base/hash.h>
 #include <gfs/base/str.h>
 
-#define SOUND_NS                                                                                   \
-    (20 * GFS_NS_PER_S) /* a worker that restarts, or registers anew, is back by then */
+#define SOUND_NS (20 * GFS_NS_PER_S) /* a worker that restarts is back by then */
 #define DOUBT_NS (60 * GFS_NS_PER_S) /* after such a wait in vain, other calls do not repeat it */
 
 #define DEFAULT_RETRY_NS (120 * GFS_NS_PER_S)
@@ -234,15 +233,16 @@ bool gfsi_client_closed(struct gfs_client *client)
     return client->closed;
 }
 
-bool gfsi_client_awaits_sound(struct gfs_client *client, int64_t begin, int64_t deadline)
+bool gfsi_client_awaits_sound(struct gfs_client *client, int64_t *since, int64_t deadline)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&client->mutex);
     const int64_t now = gfs_clock_mono();
 
-    if (now - begin >= SOUND_NS) {
+    *since = *since != 0 ? *since : now;
+    if (now - *since >= SOUND_NS) {
         client->takes_doubt_until = now + DOUBT_NS;
     }
-    return now >= client->takes_doubt_until && now - begin < deadline - now;
+    return now >= client->takes_doubt_until && now - *since < deadline - now;
 }
 
 bool gfsi_client_sleep(struct gfs_client *client, int64_t until)

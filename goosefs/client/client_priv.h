@@ -121,10 +121,11 @@ struct gfs_client {
 
     TAILQ_HEAD(, gfs_writer) writers; /* files that are open for writing */
     size_t n_writers;
-    int64_t takes_doubt_until; /* a sound copy was waited for in vain */
-    bool short_of_workers;     /* they have fewer than are configured, and the log says so */
+    bool short_of_workers; /* they have fewer than are configured, and the log says so */
     struct gfs_ticker *reporter, *filler; /* writer_keep.c */
     char *fill_buf;                       /* the filler's own */
+
+    int64_t takes_doubt_until; /* a sound copy was waited for in vain */
 
     struct gfsi_lease *lease; /* NULL: the masters are asked each time */
 };
@@ -137,8 +138,8 @@ int gfsi_client_ask_masters(struct gfs_client *client, enum gfs_client_method me
 /* Sleeps until `until` (monotonic ns); false when the client is closed. */
 bool gfsi_client_sleep(struct gfs_client *client, int64_t until);
 bool gfsi_client_closed(struct gfs_client *client);
-/* Only a worker that is away can have a copy that is not in doubt. Whether a call that began at `begin` goes on waiting for it. */
-bool gfsi_client_awaits_sound(struct gfs_client *client, int64_t begin, int64_t deadline);
+/* Only a worker that is away can have a copy that is not in doubt. Whether a call goes on waiting for it. *since: 0 at first. */
+bool gfsi_client_awaits_sound(struct gfs_client *client, int64_t *since, int64_t deadline);
 int64_t gfsi_client_deadline(const struct gfs_client *client, int64_t deadline);
 
 /* discovery.c: asks all masters for the leader. One thread asks, others wait for its result.

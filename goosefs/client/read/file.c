@@ -208,7 +208,7 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
 /* A copy in doubt is the last resort. */
 static int ask_sound_first(struct gfs_client_file *file, const struct gfsi_client_workers *workers,
                            const struct gfsi_client_ask *ask, struct gfsi_client_chunk *chunks,
-                           size_t n, int64_t begin, int64_t deadline, bool *out_permanent,
+                           size_t n, int64_t *doubt_since, int64_t deadline, bool *out_permanent,
                            struct gfs_err *err)
 {
     struct gfsi_client_ask strict = *ask;
@@ -221,7 +221,7 @@ static int ask_sound_first(struct gfs_client_file *file, const struct gfsi_clien
     if (rc != GFS_EUNKNOWN || strict.flags == ask->flags) {
         return rc;
     }
-    return !*out_permanent && gfsi_client_awaits_sound(file->client, begin, deadline)
+    return !*out_permanent && gfsi_client_awaits_sound(file->client, doubt_since, deadline)
                ? GFS_EUNAVAIL
                : ask_in_turn(file, workers, ask, chunks, n, deadline, out_permanent, err);
 }
@@ -230,7 +230,8 @@ static int ask_sound_first(struct gfs_client_file *file, const struct gfsi_clien
  * next ticket names. */
 static int ask_with_ticket(struct gfs_client_file *file, const struct gfsi_client_ask *ask,
                            struct gfsi_client_chunk *chunks, size_t n, struct gfs_rpc_retry *retry,
-                           int64_t begin, int64_t deadline, bool *out_moved, struct gfs_err *err)
+                           int64_t *doubt_since, int64_t deadline, bool *out_moved,
+                           struct gfs_err *err)
 {
     struct gfs_client *client = file->client;
     *out_moved = false;
@@ -242,7 +243,7 @@ static int ask_with_ticket(struct gfs_client_file *file, const struct gfsi_clien
         }
         bool permanent = false;
         const int rc =
-            ask_sound_first(file, workers, ask, chunks, n, begin, deadline, &permanent, &now);
+            ask_sound_first(file, workers, ask, chunks, n, doubt_since, deadline, &permanent, &now);
         gfsi_client_workers_release(client, workers);
         if (rc == 0) {
             return 0;
@@ -275,7 +276,7 @@ static int ask_until_done(struct gfs_client_file *file, enum gfs_data_type type,
                           struct gfsi_client_chunk *chunks, size_t n, int64_t deadline,
                           struct gfs_err *err)
 {
-    const int64_t begin = gfs_clock_mono();
+    int64_t doubt_since = 0;
     int rc = 0;
     struct gfs_rpc_retry retry;
     gfs_rpc_retry_init(&retry, deadline, NULL);
@@ -283,7 +284,7 @@ static int ask_until_done(struct gfs_client_file *file, enum gfs_data_type type,
         struct gfsi_client_ticket *ticket = gfsi_client_ticket_get(file);
         const struct gfsi_client_ask ask = {.client = file->client, .ticket = ticket, .type = type};
         bool moved = false;
-        rc = ask_with_ticket(file, &ask, chunks, n, &retry, begin, deadline, &moved, err);
+        rc = ask_with_ticket(file, &ask, chunks, n, &retry, &doubt_since, deadline, &moved, err);
         const bool renew = file->node != GFS_CLIENT_NO_NODE &&
                            (moved || rc == GFS_EUNAUTH || rc == GFS_ECHANGED || rc == GFS_ESTALE);
         const int renewed = renew ? gfsi_client_ticket_renew(file, ticket, rc, deadline, err) : 0;

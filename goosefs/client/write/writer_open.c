@@ -125,7 +125,7 @@ static int confirm_holders(struct gfs_writer *w, int64_t deadline, struct gfs_er
 
 static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
-    const int64_t begin = gfs_clock_mono();
+    int64_t doubt_since = 0;
     struct gfs_rpc_retry retry;
     gfs_rpc_retry_init(&retry, deadline, NULL);
     for (bool again = false;; again = true) {
@@ -137,7 +137,7 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
         pthread_mutex_lock(&w->turn);
         int rc = gfsi_writer_ask_all(w, &request, lanes, deadline, &now);
         const size_t n = rc < 0 ? 0 : (size_t)rc;
-        rc = lacks_sound(lanes, n, n) && gfsi_client_awaits_sound(w->client, begin, deadline)
+        rc = lacks_sound(lanes, n, n) && gfsi_client_awaits_sound(w->client, &doubt_since, deadline)
                  ? GFS_EUNAVAIL
                  : rc;
         rc = rc < 0 ? rc : find_present(w, lanes, n);
