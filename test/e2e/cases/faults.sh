@@ -13,6 +13,9 @@ RANDOM=$seed
 BUCKET="$ORIGIN/bucket"
 mkdir -p "$STATE/native" "$BUCKET"
 
+# A mount ends if its client and its keeper are gone together (docs/semantics.md), and a restart may take longer than a pause.
+are_held() { client_of first && client_of second; }
+
 program=$(store_program)
 start_store "$program" "$ORIGIN"
 start_writable "${workers[@]}" --option "fs.s3a.endpoint=$STORE_URL" --option "fs.s3a.access.key=$STORE_KEY" \
@@ -28,6 +31,7 @@ until=$((SECONDS + ${GFS_WRITES_SECONDS:-60}))
 while [ $SECONDS -lt $until ] && kill -0 "$writers" 2>/dev/null; do
     sleep "${GFS_WRITES_PAUSE:-1}.$((RANDOM % 10))"
     kind=${kinds[RANDOM % ${#kinds[@]}]}
+    [[ $kind != @(fuse|keeper) ]] || wait_for 60 "keeper and clients" are_held
     if [ "$kind" != origin ]; then
         kill_some "$kind"
     else
@@ -39,6 +43,7 @@ while [ $SECONDS -lt $until ] && kill -0 "$writers" 2>/dev/null; do
 done
 status=0
 wait "$writers" || status=$?
+wait_for 60 "keeper and clients" are_held
 grep -m 5 -A 20 ^WRONG "$STATE/writers.txt" || true
 tail -1 "$STATE/writers.txt"
 echo "killed $(wc -l <"$STATE/kills.txt"), origin away $away times; again: GFS_WRITES_SEED=$seed"
