@@ -46,7 +46,7 @@ case_loads() {
     check "loads: a DataLoad waits for its data set and is Complete" eventually 240 operation_is dataload once Complete
     check "loads: ... and all of it is cached" eventually 60 is_cached
     dataload three 3 >/dev/null
-    check "loads: more copies than workers are Failed" eventually 120 operation_is dataload three Failed
+    check "loads: more copies than workers mean all workers" eventually 120 operation_is dataload three Complete
     dataload twice 2 >/dev/null
     dataprocess >/dev/null
     k delete "$(k get pods -l release=hbase,role=goosefs-worker -o name | head -n 1)" --wait=false >/dev/null
