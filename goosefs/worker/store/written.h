@@ -85,6 +85,12 @@ int gfsi_worker_written_find(struct gfsi_worker_written *written,
                              const struct gfs_write_ticket *ticket,
                              struct gfsi_worker_written_file **out, struct gfs_err *err);
 
+/* A new file, with a pin, for the bytes of another worker's; the ticket's session is GFSI_WRITTEN_COPY. Until it is ended, a restart
+ * finds it failed: the journal may name this worker already, and a copy in doubt has to have all synced bytes. GFS_EEXIST: there is one. */
+int gfsi_worker_written_create_replica(struct gfsi_worker_written *written,
+                                       const struct gfs_write_ticket *ticket,
+                                       struct gfsi_worker_written_file **out, struct gfs_err *err);
+
 /* GFS_DATA_SNAPSHOT: the first call creates the file, which is empty until the origin has copied `former`. *out gets a pin.
  * GFS_EPRECONDITION: the client is to write the bytes; the text says why. */
 int gfsi_worker_written_snapshot(struct gfsi_worker_written *written,

@@ -196,7 +196,8 @@ int gfsi_worker_written_note(struct gfsi_worker_written_file *file, bool durable
     struct gfsi_worker_written_record record = file->record;
 
     record.number++;
-    record.failed = atomic_load(&file->failed);
+    record.failed = atomic_load(&file->failed) ||
+                    (file->is_replica && record.session == GFSI_WRITTEN_COPY && !record.ended);
 
     /* A superseded file has no header any more. */
     int rc =

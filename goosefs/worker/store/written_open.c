@@ -64,7 +64,7 @@ static int enter_new(struct gfsi_worker_written_file *file, struct gfs_err *err)
 
 /* Makes the file of a ticket. GFS_EEXIST: another thread was faster. */
 static int make(struct gfsi_worker_written *written, const struct gfs_write_ticket *ticket,
-                struct gfsi_worker_written_file **out, struct gfs_err *err)
+                bool is_replica, struct gfsi_worker_written_file **out, struct gfs_err *err)
 {
     struct gfsi_worker_written_file *file = gfsi_worker_written_file_new(
         gfsi_worker_written_choose(written), ticket->file_id, ticket->inode_id, ticket->path, "");
@@ -72,6 +72,7 @@ static int make(struct gfsi_worker_written *written, const struct gfs_write_tick
     if (file == NULL) {
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
+    file->is_replica = is_replica;
     file->record.mount_id = ticket->mount_id;
     file->record.session = ticket->session;
     file->record.boot = written->boot;
@@ -102,6 +103,29 @@ static int make(struct gfsi_worker_written *written, const struct gfs_write_tick
     return rc;
 }
 
+/* The same. A full cache begins to spill, so that a later call finds room. */
+static int make_or_spill(struct gfsi_worker_written *written, const struct gfs_write_ticket *ticket,
+                         bool is_replica, struct gfsi_worker_written_file **out,
+                         struct gfs_err *err)
+{
+    const uint64_t ended = written->spiller.ended;
+    const int rc = make(written, ticket, is_replica, out, err);
+
+    if ((rc == GFS_ENOSPC || rc == GFS_EBUSY) &&
+        gfsi_worker_written_spill(written, gfsi_worker_written_choose(written), rc, ended, 0,
+                                  NULL) != rc) {
+        return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
+    }
+    return rc;
+}
+
+int gfsi_worker_written_create_replica(struct gfsi_worker_written *written,
+                                       const struct gfs_write_ticket *ticket,
+                                       struct gfsi_worker_written_file **out, struct gfs_err *err)
+{
+    return make_or_spill(written, ticket, true, out, err);
+}
+
 /* Whether a writer that the journal does not know yet starts a copy. It has not heard that the file borrows. */
 static bool starts_over(struct gfsi_worker_written_file *file,
                         const struct gfs_write_ticket *ticket)
@@ -128,13 +152,6 @@ int gfsi_worker_written_get(struct gfsi_worker_written *written,
         return rc;
     }
 
-    const uint64_t ended = written->spiller.ended;
-
-    rc = make(written, ticket, out, err);
-    if ((rc == GFS_ENOSPC || rc == GFS_EBUSY) &&
-        gfsi_worker_written_spill(written, gfsi_worker_written_choose(written), rc, ended, 0,
-                                  NULL) != rc) {
-        return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
-    }
+    rc = make_or_spill(written, ticket, false, out, err);
     return rc == GFS_EEXIST ? gfsi_worker_written_find(written, ticket, out, err) : rc;
 }

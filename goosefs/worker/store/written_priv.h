@@ -56,6 +56,7 @@ struct gfsi_worker_written_file {
     char *path; /* these two are the record's texts; the path changes under both mutexes */
     char *upload;
     bool found;          /* by the start of this process: it has things to lose */
+    bool is_replica;     /* made by gfsi_worker_written_create_replica */
     bool named;          /* the directory has it on disk */
     bool recorded;       /* the newest record is on disk */
     uint64_t edits;      /* counts the changes of its bytes, from 1 ... */

@@ -138,7 +138,7 @@ static int copy_anew(struct job *job, struct source *source, struct gfs_err *err
 
     drop_own(job);
 
-    int rc = gfsi_worker_written_get(job->written, ticket, true, &job->file, err);
+    int rc = gfsi_worker_written_create_replica(job->written, ticket, &job->file, err);
 
     rc = rc < 0 ? rc : read_source(job, source, store_chunk, err);
 
@@ -147,7 +147,9 @@ static int copy_anew(struct job *job, struct source *source, struct gfs_err *err
     rc = rc < 0 ? rc : gfsi_worker_written_truncate(job->file, ticket, ticket->length_max, err);
     rc = rc < 0 ? rc : gfsi_worker_written_sync(job->file, ticket, err);
     rc = rc < 0 ? rc : gfsi_worker_written_end(job->file, ticket, err);
-    if (rc == 0) { /* it has forgotten the writer's session, so a delayed write would begin one */
+    if (rc == 0) {
+        rc = keep_own(job, err); /* syncs the record of the end */
+        /* The file has forgotten the writer's session, so a delayed write would begin one. */
         gfsi_worker_uploads_seal(job->written, ticket);
     } else if (!is_read || rc != GFS_EPRECONDITION) { /* else an upload uses it already */
         drop_own(job);

@@ -262,6 +262,26 @@ TEST_F(WrittenPower, a_copy_in_doubt_does_not_become_cache_by_a_failed_upload)
     EXPECT_EQ(GFS_ESTALE, Inherit(2, 55, data.size()));
 }
 
+TEST_F(WrittenPower, a_replica_is_served_after_a_failure_only_if_it_was_complete)
+{
+    for (const uint64_t id : {1, 2}) {
+        const gfs_write_ticket ticket = {kInode, id, GFSI_WRITTEN_COPY, 100, 1, "/f", nullptr};
+        File *file = nullptr;
+
+        ASSERT_EQ(0, gfsi_worker_written_create_replica(All(), &ticket, &file, &err_));
+        gfsi_worker_written_unref(file);
+        ASSERT_EQ(0, Write({id}, 5, "point"));
+        ASSERT_EQ(0, Sync({id})); // the kernel may write back any part at any time
+    }
+    ASSERT_EQ(0, Write({1}, 0, "check"));
+    ASSERT_EQ(0, Write({2}, 0, "check"));
+    ASSERT_EQ(0, End({2}));
+    ASSERT_EQ(0, Sync({2, 0, 0}));
+    Fail();
+    EXPECT_EQ(gfs_err_name(GFS_EIO), WrittenVersions::Content(1));
+    EXPECT_EQ("checkpoint", WrittenVersions::Content(2));
+}
+
 TEST_F(WrittenPower, a_copy_that_is_made_anew_on_another_disk_is_the_one_that_survives)
 {
     Close();
