@@ -239,7 +239,7 @@ bool gfsi_client_awaits_sound(struct gfs_client *client, int64_t *since, int64_t
     const int64_t now = gfs_clock_mono();
 
     *since = *since != 0 ? *since : now;
-    if (now - *since >= SOUND_NS) {
+    if (now - *since >= SOUND_NS || now - *since >= client->retry_ns / 3) {
         client->takes_doubt_until = now + DOUBT_NS;
     }
     return now >= client->takes_doubt_until && now - *since < deadline - now;

@@ -74,6 +74,35 @@ TEST_F(WriteFaultsTest, AReaderWaitsForASoundCopy)
     gfs_client_file_close(file);
 }
 
+TEST_F(WriteFaultsTest, OnlyTheFirstReadWaitsForAnAbsentHolderWithAShortRetryDuration)
+{
+    const std::string masters = Masters();
+    const auto asked = std::make_shared<std::atomic<int>>(0);
+    gfs_client_opts opts = {};
+
+    opts.masters = masters.c_str();
+    opts.retry_ns = 6 * kSecond;
+    client_ = gfs_client_free(client_);
+    ASSERT_EQ(gfs_client_new(&opts, &client_, &err_), 0) << err_.text;
+    workers_[1]->SetWritten("old");
+    workers_[1]->rebooted = true;
+    workers_[2]->judge = [asked](const std::string &) {
+        ++*asked;
+        return GFS_EBUSY;
+    };
+    {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.written_on = {22, 33};
+    }
+    gfs_client_file *file = OpenWritten(3);
+    char bytes[4] = "";
+    EXPECT_EQ(gfs_client_file_pread(file, bytes, 3, 0, 0, &err_), 3) << err_.text;
+    EXPECT_GT(asked->exchange(0), 2);
+    EXPECT_EQ(gfs_client_file_pread(file, bytes, 3, 0, 0, &err_), 3) << err_.text;
+    EXPECT_LE(*asked, 2); // for a sound copy, and for any
+    gfs_client_file_close(file);
+}
+
 TEST_F(WriteFaultsTest, ACopyInDoubtIsNotInheritedWhileAnotherHeirIsAway)
 {
     heirs_ = {22, 33};
