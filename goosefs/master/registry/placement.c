@@ -219,6 +219,20 @@ size_t gfsi_master_placement_others(struct gfsi_master_placement *p, const uint6
     return others;
 }
 
+bool gfsi_master_placement_can_choose(struct gfsi_master_placement *p, const uint64_t *workers,
+                                      size_t n, int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+
+    for (size_t i = 0; i < p->n; i++) {
+        if (can_be_added(p, &p->v[i], workers, n, now_ms)) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
 /* How good a worker's host is: for the first copy the writer's, then any that has none yet. */
 static bool is_good_host(struct gfsi_master_placement *p, const struct place *place, uint64_t host,
                          const uint64_t *workers, size_t n)

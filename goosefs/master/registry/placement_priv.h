@@ -47,6 +47,10 @@ void gfsi_master_placement_decommission(struct gfsi_master_placement *p, uint64_
 size_t gfsi_master_placement_others(struct gfsi_master_placement *p, const uint64_t *workers,
                                     size_t n, int64_t now_ms);
 
+/* Whether gfsi_master_placement_choose() would add a worker to these. Reserves no room. */
+bool gfsi_master_placement_can_choose(struct gfsi_master_placement *p, const uint64_t *workers,
+                                      size_t n, int64_t now_ms);
+
 /* A client could not reach a worker. Until its next heartbeat it is chosen last. */
 void gfsi_master_placement_failed(struct gfsi_master_placement *p, uint64_t worker, int64_t now_ms);
 

@@ -149,6 +149,12 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                   const struct gfsi_master_holders *at, uint64_t *workers, size_t n,
                   struct gfsi_master_copy *copy)
 {
+    /* First, because with fewer workers than copies each search comes here for every dirty file. */
+    if (copy->to == 0 &&
+        !gfsi_master_placement_can_choose(f->m->placement, workers, n, gfsi_master_now_ms())) {
+        return false;
+    }
+
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_copy *place = find_place(f);
     const struct gfsi_master_step *step = gfsi_master_steps_find(f, copy->inode_id);

@@ -52,6 +52,19 @@ using Workers = std::vector<uint64_t>;
 
 } // namespace
 
+TEST_F(Placement, only_a_live_worker_that_stays_and_lacks_the_file_can_be_chosen)
+{
+    const uint64_t holder = 1;
+
+    Beat(1, 100, 10);
+    EXPECT_FALSE(gfsi_master_placement_can_choose(placement_, &holder, 1, 0));
+    Beat(2, 200, 10);
+    EXPECT_TRUE(gfsi_master_placement_can_choose(placement_, &holder, 1, 0));
+    EXPECT_FALSE(gfsi_master_placement_can_choose(placement_, &holder, 1, 2000));
+    gfsi_master_placement_decommission(placement_, 2, true);
+    EXPECT_FALSE(gfsi_master_placement_can_choose(placement_, &holder, 1, 0));
+}
+
 // Its quota promises more than there is.
 TEST_F(Placement, a_worker_whose_disk_is_full_is_the_last_choice)
 {
