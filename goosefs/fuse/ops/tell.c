@@ -121,9 +121,16 @@ int gfsi_fuse_reply_create(fuse_req_t req, const struct gfs_fuse_attr *attr,
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&gfsi_fuse_worker_self()->telling);
     struct gfs_fuse *fuse = fuse_req_userdata(req);
+    struct gfs_fuse_attr told = *attr;
     struct fuse_entry_param entry;
 
-    gfsi_fuse_entry_from_attr(fuse, attr, &entry);
+    /* open(2) checks a new file's permissions next, which would cost a GETATTR. The kernel drops size and dates with its own first
+     * write, and another node's change waits until the name has expired. */
+    told.open = attr->open && (hidden || attr->size > 0);
+    gfsi_fuse_entry_from_attr(fuse, &told, &entry);
+    if (attr->open && entry.attr_timeout > entry.entry_timeout) {
+        entry.attr_timeout = entry.entry_timeout;
+    }
     entry.attr.st_nlink = hidden ? 0 : entry.attr.st_nlink;
     gfsi_fuse_inode_count_lookups(&fuse->inodes, attr->node, 1);
 
