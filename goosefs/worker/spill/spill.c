@@ -327,6 +327,12 @@ int gfsi_worker_written_spill(struct gfsi_worker_written *written,
 {
     struct gfsi_worker_spiller *s = &written->spiller;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s->mutex);
+
+    /* Jobs that are not urgent may all end without a segment, so a failed write waits to start its own. */
+    while (full != 0 && s->ended == ended && s->running == GFSI_SPILLS_MAX &&
+           gfs_cond_wait(&s->changed, &s->mutex, deadline)) {
+    }
+
     const bool starts = s->use_origin != NULL && gfs_clock_mono() >= s->not_before;
 
     if (starts && s->running < GFSI_SPILLS_MAX) {

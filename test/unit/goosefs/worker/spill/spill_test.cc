@@ -126,6 +126,35 @@ TEST_F(WrittenSpill, streams_give_up_their_segments_when_nothing_else_frees_room
     EXPECT_TRUE(Content(1) == data_.substr(0, 8 * kMiB));
 }
 
+TEST_F(WrittenSpill, concurrent_streams_are_not_refused_while_a_segment_can_go)
+{
+    constexpr size_t kStreams = 8;
+    constexpr size_t kPiece = 64 << 10;
+    const Ticket kept = {2, GFS_LABEL_CURRENT | GFS_LABEL_KEPT};
+    std::vector<std::thread> streams;
+
+    tiers_[0].quota = 20 * kMiB;
+    Reopen();
+    ASSERT_EQ(0, WriteAll(kept, 0, data_.substr(0, 15 * kMiB)));
+    ASSERT_EQ(0, Truncate({1}, kStreams * kMiB, true));
+    for (size_t i = 0; i < kStreams; i++) {
+        streams.emplace_back([&, i] {
+            for (size_t at = i * kMiB; at < (i + 1) * kMiB; at += kPiece) {
+                EXPECT_EQ(0, Patiently([&] {
+                              return With({1}, false, [&](File *file, auto *ticket) {
+                                  return gfsi_worker_written_write(file, ticket, at, &data_[at],
+                                                                   kPiece, nullptr);
+                              });
+                          }));
+            }
+        });
+    }
+    for (std::thread &stream : streams) {
+        stream.join();
+    }
+    EXPECT_TRUE(Content(1) == data_.substr(0, kStreams * kMiB));
+}
+
 TEST_F(WrittenSpill, a_larger_file_with_nothing_to_spill_is_passed_over)
 {
     tiers_[0].quota = 7 * kMiB;
