@@ -169,7 +169,10 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
 
     /* The place that is written now has the older record. Until the newer one is on disk, it is all that a
      * power failure may leave. A new file without a name on disk has nothing to lose, and a failure is recorded also if syncs keep failing. */
-    int rc = (file->named || file->found) && !file->recorded && !record->failed
+    const bool keeps_newer = (file->named || file->found) && !file->recorded;
+    /* A replica's bytes precede the record that lets it count. */
+    const bool ends_replica = file->record.failed;
+    int rc = (keeps_newer || ends_replica) && !record->failed
                  ? gfsi_worker_written_sync_data(file, fd, err)
                  : 0;
 

@@ -282,6 +282,38 @@ TEST_F(WrittenPower, a_replica_is_served_after_a_failure_only_if_it_was_complete
     EXPECT_EQ("checkpoint", WrittenVersions::Content(2));
 }
 
+TEST_F(WrittenPower, an_upload_that_ends_a_replica_syncs_its_bytes_before_its_record)
+{
+    for (uint64_t id = 1; id <= 3; id++) {
+        const gfs_write_ticket ticket = {kInode, id, GFSI_WRITTEN_COPY, 100, 1, "/f", nullptr};
+        File *file = nullptr;
+
+        ASSERT_EQ(0, gfsi_worker_written_create_replica(All(), &ticket, &file, &err_));
+        gfsi_worker_written_unref(file);
+        ASSERT_EQ(0, Write({id}, 0, "checkpoint"));
+
+        // Name, length and header have reached the disk by themselves.
+        const std::string path = FilesIn("/" + std::to_string(id) + "-4d").at(0);
+        g_disk.on_failure = [&] {
+            struct stat st = {};
+
+            EXPECT_EQ(0, stat(path.c_str(), &st));
+            std::string &data = g_disk.bytes[g_disk.names[path] = st.st_ino];
+            data.resize(static_cast<size_t>(st.st_size));
+            std::ifstream(path).read(data.data(), st.st_size - 10);
+        };
+        g_disk.events = static_cast<long>(id) - 1;
+        ASSERT_EQ(0, End({id, 0, GFSI_WRITTEN_MASTERS}));
+        ASSERT_EQ(0, Sync({id, 0, 0}));
+        ASSERT_FALSE(g_disk.on.exchange(true));
+        g_disk.events = -1;
+        Fail();
+
+        const std::string found = WrittenVersions::Content(id);
+        EXPECT_TRUE(found == gfs_err_name(GFS_EIO) || found == "checkpoint") << id;
+    }
+}
+
 TEST_F(WrittenPower, a_copy_that_is_made_anew_on_another_disk_is_the_one_that_survives)
 {
     Close();
