@@ -125,6 +125,9 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
                                  const struct gfs_write_ticket *ticket, uint64_t length,
                                  struct gfs_err *err);
 
+/* Of all bytes that the file has now. The end of the session records it. */
+void gfsi_worker_written_set_crc(struct gfsi_worker_written_file *file, uint32_t crc);
+
 /* What was written before this call is on disk when it returns 0, and so is the file's name. A ticket for reading will do,
  * unless the file shares its bytes with another version: GFS_EPRECONDITION. */
 int gfsi_worker_written_sync(struct gfsi_worker_written_file *file,

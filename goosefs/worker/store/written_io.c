@@ -341,6 +341,14 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
     return rc;
 }
 
+void gfsi_worker_written_set_crc(struct gfsi_worker_written_file *file, uint32_t crc)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    file->crc = crc;
+    file->crc_length = atomic_load(&file->length);
+}
+
 static int check_unshared(const struct gfsi_worker_written_file *file, struct gfs_err *err)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);

@@ -32,6 +32,7 @@ struct job {
     struct gfsi_worker_written_file *file; /* on this worker, or NULL */
     bool is_held;                          /* the journal counts on `file` */
     uint64_t own_length;
+    uint32_t crc;        /* of the source's bytes, once all were read */
     bool is_same;        /* `file` has the bytes that were compared so far */
     char *theirs, *ours; /* CHUNK bytes each */
 };
@@ -86,6 +87,7 @@ static int read_source(struct job *job, struct source *source, chunk_fn *take, s
         crc = rc == 0 ? gfs_crc32c(crc, job->theirs, len) : 0;
         rc = rc < 0 ? rc : take(job, at, len, err);
     }
+    job->crc = crc;
     return rc == 0 && source->state.crc != 0 && source->state.length == length &&
                    source->state.crc != crc
                ? gfs_err_set(err, GFS_ECORRUPT, "the copy on %s is not what was written",
@@ -145,7 +147,10 @@ static int copy_anew(struct job *job, struct source *source, struct gfs_err *err
     const bool is_read = rc == 0;
 
     rc = rc < 0 ? rc : gfsi_worker_written_truncate(job->file, ticket, ticket->length_max, err);
-    rc = rc < 0 ? rc : gfsi_worker_written_sync(job->file, ticket, err);
+    if (rc == 0) { /* the store computes none across a hole */
+        gfsi_worker_written_set_crc(job->file, job->crc);
+        rc = gfsi_worker_written_sync(job->file, ticket, err);
+    }
     rc = rc < 0 ? rc : gfsi_worker_written_end(job->file, ticket, err);
     if (rc == 0) {
         rc = keep_own(job, err); /* syncs the record of the end */

@@ -440,7 +440,7 @@ class Uploads : public testing::Test
     static DataClient::Answer Ask(gfs_worker *worker, uint16_t type, uint64_t writer,
                                   const std::string &data, uint32_t length = 0, uint64_t offset = 0)
     {
-        const uint64_t session = type == GFS_DATA_READ ? 0 : 2;
+        const uint64_t session = type == GFS_DATA_READ || type == GFS_DATA_STAT ? 0 : 2;
         const gfs_write_ticket ticket = {writer + 1000, writer, session, 1 << 30,
                                          kMount,        "x",    nullptr};
         const gfs_ticket_key key = DataClient::Key();

@@ -1,5 +1,10 @@
 // A whole worker that a master asks to put written files to their origin, and to drop them.
+#include <poll.h>
+
+#include <gfs/base/crc32c.h>
+
 #include "../uploads_fixture.h"
+#include "support/net.h"
 
 namespace
 {
@@ -215,6 +220,21 @@ TEST_F(Copies, AWorkerTakesAClosedFileOver)
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", static_cast<uint32_t>(data.size())).body, data);
 }
 
+TEST_F(Copies, AReplicaWithHolesHasItsSourcesChecksum)
+{
+    const std::string data = "begin" + std::string(3 << 20, '\0');
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, data), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Copy(7, data.size(), Address());
+    ASSERT_EQ(master_.WaitForCopy(), 0);
+
+    const std::string answer = Ask(other_, GFS_DATA_STAT, 7, "").body;
+    gfs_data_written state = {};
+    ASSERT_EQ(answer.size(), sizeof(state));
+    memcpy(&state, answer.data(), sizeof(state));
+    EXPECT_EQ(state.crc, gfs_crc32c(0, data.data(), data.size()));
+}
+
 TEST_F(Copies, DamageIsNotPassedOn)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
@@ -267,6 +287,64 @@ TEST_F(Copies, AHoldersShortCopyIsMendedInPlace)
     ASSERT_EQ(master_.WaitForCopy(), 0);
     EXPECT_EQ(std::filesystem::hard_link_count(dir_ + "/before"), 2U);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", static_cast<uint32_t>(data.size())).body, data);
+}
+
+// Passes bytes between two sockets until `source` has sent `limit`.
+bool Relay(int reader, int source, size_t limit)
+{
+    pollfd ends[] = {{reader, POLLIN, 0}, {source, POLLIN, 0}};
+    char bytes[4096];
+
+    for (size_t sent = 0; sent < limit;) {
+        if (poll(ends, 2, 60000) <= 0) {
+            return false;
+        }
+        const int from = ends[0].revents != 0 ? 0 : 1;
+        const ssize_t n = read(ends[from].fd, bytes, sizeof(bytes));
+        if (n <= 0 || send(ends[1 - from].fd, bytes, static_cast<size_t>(n), MSG_NOSIGNAL) != n) {
+            return false;
+        }
+        sent += from == 1 ? static_cast<size_t>(n) : 0;
+    }
+    return true;
+}
+
+// std::filesystem::copy refuses the worker's socket.
+void CopyFiles(const std::filesystem::path &from, const std::filesystem::path &to)
+{
+    for (const auto &entry : std::filesystem::recursive_directory_iterator(from)) {
+        if (entry.is_regular_file()) {
+            const std::filesystem::path copy = to / entry.path().lexically_relative(from);
+
+            std::filesystem::create_directories(copy.parent_path());
+            std::filesystem::copy_file(entry.path(), copy);
+        }
+    }
+}
+
+TEST_F(Copies, AWorkerThatWasKilledDuringACopyServesNoneOfIt)
+{
+    const std::string data(3 << 20, 'x');
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, data), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+
+    uint16_t port = 0;
+    const int listener = Listen(&port);
+    master_.Copy(7, data.size(), "127.0.0.1:" + std::to_string(port));
+    const int reader = accept4(listener, nullptr, nullptr, SOCK_CLOEXEC);
+    const int source = Connect(gfs_worker_data_port(worker_));
+    EXPECT_TRUE(Relay(reader, source, data.size() / 2));
+    // The first chunk is stored, and the worker waits for the second: this is what a kill leaves.
+    CopyFiles(dir_ + "/cache-w2", dir_ + "/cache-killed");
+    for (const int fd : {listener, reader, source}) {
+        close(fd);
+    }
+
+    gfs_metrics *metrics = gfs_metrics_new();
+    gfs_worker *restarted = Start("killed", metrics);
+    EXPECT_EQ(Ask(restarted, GFS_DATA_READ, 7, "", 5).header.status, GFS_EIO);
+    gfs_worker_stop(restarted);
+    gfs_metrics_free(metrics);
 }
 
 TEST_F(Copies, ADelayedWriteDoesNotChangeAReplica)
