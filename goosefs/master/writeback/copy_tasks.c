@@ -41,6 +41,7 @@ static int fill(const struct gfsi_master_copy *copy, struct gfsi_master_view *vi
     int rc = gfsi_master_view_inode(view, copy->inode_id, &inode);
 
     rc = rc != 0 ? rc : gfsi_master_view_holders(view, copy->inode_id, &at);
+    rc = rc == 0 && at.writer != copy->writer ? GFS_ESTALE : rc;
     rc = rc != 0 ? rc : gfsi_master_view_ufs_path(view, &inode, path, sizeof(path));
     if (rc != 0) {
         return rc;
@@ -88,7 +89,7 @@ int gfsi_master_copies_fill(struct gfsi_master_follow *f, struct gfsi_master_vie
 
         if (rc == 0) {
             response->copies[response->n_copies++] = task;
-        } else { /* it was uploaded or removed, or there is no key yet */
+        } else { /* it was uploaded, rewritten or removed, or there is no key yet */
             f->copies[i].state = GFSI_COPY_NONE;
         }
     }
