@@ -2,8 +2,10 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/ticket/disk_error.h>
 
 #include "registry/registry_priv.h"
 
@@ -25,6 +27,7 @@ struct place {
     bool leaving;
     bool decommissioned;
     bool disk_failed;
+    bool disk_hangs;
     bool full; /* its quota or its disk, which may be the smaller one */
 };
 
@@ -123,6 +126,7 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
                             .leaving = worker->leaving != 0,
                             .decommissioned = worker->decommissioned != 0,
                             .disk_failed = *worker->disk_error != '\0',
+                            .disk_hangs = strcmp(worker->disk_error, GFS_DISK_HANGS) == 0,
                             .full = worker->has_room && worker->room < ROOM_MIN};
 }
 
@@ -153,6 +157,15 @@ bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t wor
     const struct place *place = find(p, worker);
 
     return place != NULL && is_live(p, place, now_ms);
+}
+
+bool gfsi_master_placement_ends_tasks(struct gfsi_master_placement *p, uint64_t worker,
+                                      int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+    const struct place *place = find(p, worker);
+
+    return place != NULL && is_live(p, place, now_ms) && !place->disk_hangs;
 }
 
 bool gfsi_master_placement_is_sound(struct gfsi_master_placement *p, uint64_t worker,

@@ -27,6 +27,9 @@ bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t wor
 /* Live, but with a failed disk. It may still serve its copies, but they do not count. */
 bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t worker,
                                        int64_t now_ms);
+/* Live, and no disk hangs: an upload or a copy there ends, if only with an error. */
+bool gfsi_master_placement_ends_tasks(struct gfsi_master_placement *p, uint64_t worker,
+                                      int64_t now_ms);
 /* Live, and without a failed disk. */
 bool gfsi_master_placement_is_sound(struct gfsi_master_placement *p, uint64_t worker,
                                     int64_t now_ms);

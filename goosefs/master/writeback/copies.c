@@ -189,7 +189,8 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         copy->to = workers[n - 1];
     }
 
-    if (copy->to == 0 || !is_target(f, view, copy, copy->to) || is_busy(f, copy->to)) {
+    if (!gfsi_master_placement_ends_tasks(f->m->placement, copy->to, gfsi_master_now_ms()) ||
+        !is_target(f, view, copy, copy->to) || is_busy(f, copy->to)) {
         return false;
     }
 
@@ -238,7 +239,7 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
     return true;
 }
 
-/* Begins to mend a holder's bad copy from a good one. */
+/* Begins to mend a holder's bad copy from a good one, which may be on a failing disk. */
 static void repair(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                    const workers_list *list, const struct gfsi_master_inode *inode,
                    const struct gfsi_master_holders *at)
@@ -250,7 +251,8 @@ static void repair(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     for (size_t i = 0; i < at->n; i++) {
         const uint64_t worker = at->workers[i];
 
-        if (gfsi_master_inventory_counts(f->m->inventory, worker, inode, at)) {
+        if (gfsi_master_placement_ends_tasks(f->m->placement, worker, gfsi_master_now_ms()) &&
+            !gfsi_master_inventory_lacks(f->m->inventory, worker, inode, at)) {
             copy.from.worker = sources[n++] = worker;
         } else if (gfsi_master_placement_is_sound(f->m->placement, worker, gfsi_master_now_ms())) {
             copy.to = worker;
@@ -406,7 +408,7 @@ static void record(struct gfsi_master_follow *f, const struct gfsi_master_copy *
     }
 }
 
-/* The next one that is to be recorded, which rests from now on. Others whose worker is lost, or whose rest is over,
+/* The next one that is to be recorded, which rests from now on. Others whose worker is lost or hangs, or whose rest is over,
  * make room. */
 static bool next_done(struct gfsi_master_follow *f, struct gfsi_master_copy *out)
 {
@@ -426,7 +428,7 @@ static bool next_done(struct gfsi_master_follow *f, struct gfsi_master_copy *out
         if ((copy->state == GFSI_COPY_RESTS && copy->rests_ms <= now_ms) ||
             (copy->state == GFSI_COPY_RUNS &&
              (!gfsi_master_placement_is_live(f->m->placement, copy->from.worker, now_ms) ||
-              !gfsi_master_placement_is_live(f->m->placement, copy->to, now_ms)))) {
+              !gfsi_master_placement_ends_tasks(f->m->placement, copy->to, now_ms)))) {
             copy->state = GFSI_COPY_NONE;
         }
     }

@@ -144,8 +144,9 @@ void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t 
     }
 }
 
-static bool lacks(struct gfsi_master_inventory *all, uint64_t worker,
-                  const struct gfsi_master_inode *inode, const struct gfsi_master_holders *at)
+bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
+                                 const struct gfsi_master_inode *inode,
+                                 const struct gfsi_master_holders *at)
 {
     /* An empty file needs no copy, and a removed one is not part of a pass. */
     if ((inode->flags & GFSI_OPEN) != 0 || inode->length == 0 || gfsi_master_is_removed(inode)) {
@@ -163,5 +164,5 @@ bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t wo
                                   const struct gfsi_master_holders *at)
 {
     return gfsi_master_placement_is_sound(all->placement, worker, gfsi_master_now_ms()) &&
-           !lacks(all, worker, inode, at);
+           !gfsi_master_inventory_lacks(all, worker, inode, at);
 }

@@ -22,6 +22,10 @@ void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t work
 void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t worker,
                                     uint64_t index);
 
+/* Whether a holder is known to have no good copy. */
+bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
+                                 const struct gfsi_master_inode *inode,
+                                 const struct gfsi_master_holders *at);
 /* Whether a holder's copy counts: the worker is sound, and is not known to lack it. */
 bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,
                                   const struct gfsi_master_inode *inode,

@@ -70,6 +70,28 @@ static size_t choose_next(const struct gfsi_master_step *step)
     return step->looks ? last : last + 1;
 }
 
+static bool any_holder(const struct gfsi_master_follow *f, const struct gfsi_master_step *step,
+                       bool (*is)(struct gfsi_master_placement *, uint64_t, int64_t))
+{
+    for (size_t i = 0; i < step->work.n_workers; i++) {
+        if (is(f->m->placement, step->work.workers[i], gfsi_master_now_ms())) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+/* A disk that seems to hang may only be slow, so it stays the last resort. */
+static bool may_upload(const struct gfsi_master_follow *f, const struct gfsi_master_step *step)
+{
+    const int64_t now_ms = gfsi_master_now_ms();
+
+    return gfsi_master_placement_ends_tasks(f->m->placement, step->worker, now_ms) ||
+           (gfsi_master_placement_is_live(f->m->placement, step->worker, now_ms) &&
+            !any_holder(f, step, gfsi_master_placement_ends_tasks));
+}
+
 bool gfsi_master_uploader_choose(struct gfsi_master_follow *f, struct gfsi_master_step *step)
 {
     const struct gfsi_master_work *work = &step->work;
@@ -77,7 +99,7 @@ bool gfsi_master_uploader_choose(struct gfsi_master_follow *f, struct gfsi_maste
 
     for (size_t i = 0; i < work->n_workers; i++) {
         step->worker = work->workers[(first + i) % work->n_workers];
-        if (gfsi_master_placement_is_live(f->m->placement, step->worker, gfsi_master_now_ms())) {
+        if (may_upload(f, step)) {
             return true;
         }
     }
@@ -89,17 +111,10 @@ bool gfsi_master_uploader_choose(struct gfsi_master_follow *f, struct gfsi_maste
 bool gfsi_master_uploader_is_gone(const struct gfsi_master_follow *f,
                                   const struct gfsi_master_step *step)
 {
-    const int64_t now_ms = gfsi_master_now_ms();
-
-    if (gfsi_master_placement_is_sound(f->m->placement, step->worker, now_ms)) {
+    if (gfsi_master_placement_is_sound(f->m->placement, step->worker, gfsi_master_now_ms())) {
         return false;
     }
 
-    for (size_t i = 0; step->failures == 0 && i < step->work.n_workers; i++) {
-        if (gfsi_master_placement_is_sound(f->m->placement, step->work.workers[i], now_ms)) {
-            return true;
-        }
-    }
-
-    return !gfsi_master_placement_is_live(f->m->placement, step->worker, now_ms);
+    return !may_upload(f, step) ||
+           (step->failures == 0 && any_holder(f, step, gfsi_master_placement_is_sound));
 }

@@ -7,6 +7,7 @@
 
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
+#include <gfs/ticket/disk_error.h>
 
 #include "store/store_priv.h"
 
@@ -57,15 +58,18 @@ int64_t gfsi_worker_health_tick(void *arg)
     return PROBE_NS;
 }
 
-const char *gfsi_worker_dir_error(const struct gfsi_worker_dir *dir)
+static bool hangs(const struct gfsi_worker_dir *dir)
 {
     const int64_t probing_ns = __atomic_load_n(&dir->probing_ns, __ATOMIC_RELAXED);
+
+    return probing_ns != 0 && gfs_clock_mono() - probing_ns > HUNG_NS;
+}
+
+const char *gfsi_worker_dir_error(const struct gfsi_worker_dir *dir)
+{
     const int error = __atomic_load_n(&dir->error, __ATOMIC_RELAXED);
 
-    if (error != 0) {
-        return strerrordesc_np(error);
-    }
-    return probing_ns != 0 && gfs_clock_mono() - probing_ns > HUNG_NS ? "it hangs" : NULL;
+    return hangs(dir) ? GFS_DISK_HANGS : error != 0 ? strerrordesc_np(error) : NULL;
 }
 
 /* Beside a disk, memory gets no written files. */
@@ -74,6 +78,9 @@ const char *gfsi_worker_store_disk_error(const struct gfsi_worker_store *store)
     bool has_disk = false;
 
     for (size_t i = 0; i < store->n_dirs; i++) {
+        if (hangs(&store->dirs[i])) {
+            return GFS_DISK_HANGS;
+        }
         has_disk |= !store->dirs[i].in_memory;
     }
     for (size_t i = 0; i < store->n_dirs; i++) {

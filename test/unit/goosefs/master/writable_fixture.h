@@ -284,7 +284,7 @@ class WritableMount : public testing::Test
         w.id = id;
         w.host = host.data();
         w.data_address = data.data();
-        w.disk_error = const_cast<char *>(id == failed_disk ? "Input/output error" : "");
+        w.disk_error = const_cast<char *>(id == failed_disk ? disk_error : "");
         w.n_tiers = 1;
         w.tiers = tiers;
         q.worker = &w;
@@ -333,10 +333,11 @@ class WritableMount : public testing::Test
     uint64_t written_version = 0;                       // the same
     bool written_in_doubt = false;                      // the same
     uint64_t failed_disk = 0;                           // the worker that reports one
-    uint64_t wiped = 0;                                 // the worker that lists no file
-    bool short_of_room = false;                         // says each worker
-    bool keeps_logs = false;                            // the same
-    uint64_t sequence = 0; // of each beat; 0: the worker has just been started
+    const char *disk_error = "Input/output error";
+    uint64_t wiped = 0;         // the worker that lists no file
+    bool short_of_room = false; // says each worker
+    bool keeps_logs = false;    // the same
+    uint64_t sequence = 0;      // of each beat; 0: the worker has just been started
     Editor edit{
         [this](const char *method, const ProtobufCMessage *q) { return OnLeader(method, q); }};
 };
