@@ -72,6 +72,11 @@ const char *gfsi_worker_dir_error(const struct gfsi_worker_dir *dir)
     return hangs(dir) ? GFS_DISK_HANGS : error != 0 ? strerrordesc_np(error) : NULL;
 }
 
+bool gfsi_worker_dir_is_read_only(const struct gfsi_worker_dir *dir)
+{
+    return probe(dir) == EROFS;
+}
+
 /* Beside a disk, memory gets no written files. */
 const char *gfsi_worker_store_disk_error(const struct gfsi_worker_store *store)
 {

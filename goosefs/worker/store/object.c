@@ -234,6 +234,10 @@ int gfsi_worker_object_open(struct gfsi_worker_object *object, int create, struc
 
     int fd gfs_auto_fd = open(path, flags, 0600);
 
+    /* An error has made the file system read-only, and this may be the last copy. Writes fail with EBADF then. */
+    if (fd < 0 && errno == EROFS && object->type->kind == GFSI_KIND_WRITTEN && create == 0) {
+        fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    }
     if (fd < 0) {
         return gfs_err_set_errno(err, errno, "%s", path);
     }

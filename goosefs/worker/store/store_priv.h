@@ -206,6 +206,8 @@ size_t gfsi_worker_dir_write(const struct gfsi_worker_dir *dir, int fd, const ch
 int64_t gfsi_worker_health_tick(void *arg);
 /* A constant text, or NULL if the disk works. */
 const char *gfsi_worker_dir_error(const struct gfsi_worker_dir *dir);
+/* Asks the file system. */
+bool gfsi_worker_dir_is_read_only(const struct gfsi_worker_dir *dir);
 
 /* ---- cleanup.c ---- */
 

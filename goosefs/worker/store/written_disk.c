@@ -156,6 +156,14 @@ int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd
     return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
 }
 
+/* On a read-only file system the sync would fail, and so condemn a file whose bytes are intact. */
+static int sync_before_record(struct gfsi_worker_written_file *file, int fd, struct gfs_err *err)
+{
+    return gfsi_worker_dir_is_read_only(file->object.dir)
+               ? gfs_err_set_errno(err, EROFS, "record of file %" PRIx64, file->id)
+               : gfsi_worker_written_sync_data(file, fd, err);
+}
+
 int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
                                    const struct gfsi_worker_written_record *record, bool durable,
                                    struct gfs_err *err)
@@ -172,9 +180,8 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
     const bool keeps_newer = (file->named || file->found) && !file->recorded;
     /* A replica's bytes precede the record that lets it count. */
     const bool ends_replica = file->record.failed;
-    int rc = (keeps_newer || ends_replica) && !record->failed
-                 ? gfsi_worker_written_sync_data(file, fd, err)
-                 : 0;
+    int rc =
+        (keeps_newer || ends_replica) && !record->failed ? sync_before_record(file, fd, err) : 0;
 
     if (rc == 0 && (record->label.flags & GFS_LABEL_ORPHAN) != 0) {
         rc = gfsi_worker_dir_admit_orphans(file->object.dir, err);

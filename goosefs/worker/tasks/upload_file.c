@@ -46,7 +46,11 @@ static int note_upload(struct gfsi_worker_upload_job *job, const char *upload, s
     file->record.upload = copy;
     file->record.upload_key = job->key;
     file->record.version_id = 0;
-    return gfsi_worker_written_note(file, false, err);
+
+    const int rc = gfsi_worker_written_note(file, false, err);
+
+    /* The leader knows the upload too, so a disk that takes no record need not keep the bytes from the origin. */
+    return atomic_load(&file->failed) ? rc : 0;
 }
 
 static void abort_upload(const struct gfsi_worker_upload_job *job)
