@@ -147,7 +147,7 @@ bool gfsi_worker_spill_job_end(struct gfsi_worker_spill_job *job)
 }
 
 /* GFS_ENODATA: the file has no segment that can go. 1: the same, and the write that waits is to try another file. */
-static int begin(struct gfsi_worker_spill_job *job, int fd, struct gfs_err *err)
+static int begin(struct gfsi_worker_spill_job *job, int *out_fd, struct gfs_err *err)
 {
     struct gfsi_worker_written_file *file = job->file;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
@@ -155,6 +155,14 @@ static int begin(struct gfsi_worker_spill_job *job, int fd, struct gfs_err *err)
     if (!is_open(file)) {
         return GFS_ENODATA;
     }
+
+    /* Not before: a file that still borrows has a descriptor that its first write closes. */
+    const int fd = gfsi_worker_written_fd(file, err);
+
+    if (fd < 0) {
+        return fd;
+    }
+    *out_fd = fd;
     if (!gfsi_worker_spill_choose_segment(job, fd)) {
         const bool is_final = job->is_urgent && file->spill_jobs == NULL;
 
@@ -241,8 +249,8 @@ static int spill_segment(struct gfsi_worker_spill_job *job, struct gfs_err *err)
 {
     struct gfsi_worker_written_file *file = job->file;
     const struct gfsi_worker_spiller *s = &file->all->spiller;
-    const int fd = gfsi_worker_written_fd(file, err);
-    int rc = fd < 0 ? fd : begin(job, fd, err);
+    int fd = -1;
+    int rc = begin(job, &fd, err);
 
     if (rc != 0) {
         return rc;
