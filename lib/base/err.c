@@ -128,6 +128,8 @@ int gfs_err_from_errno(int errnum)
     switch (errnum) {
     case EPERM: return GFS_EPERM;
     case EAGAIN: return GFS_EBUSY;
+    case EMFILE:
+    case ENFILE: return GFS_ENOMEM; /* passes, and says nothing about a disk */
     case EDQUOT: return GFS_ENOSPC;
     case ECONNREFUSED:
     case ECONNRESET:

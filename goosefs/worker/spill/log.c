@@ -290,7 +290,8 @@ static int load(const char *folder, uint64_t id, bool discarded, struct gfsi_wor
     }
 
     int fd gfs_auto_fd = open_log(log, discarded);
-    int rc = fd >= 0 ? 0 : failed(log, err);
+    /* A killed process may have left an entry unsynced, and a power failure must not undo what this one acts on. */
+    int rc = fd >= 0 && fdatasync(fd) == 0 ? 0 : failed(log, err);
 
     for (uint32_t number = 0; rc == 0; number++) {
         struct entry entry = {.check = 0};

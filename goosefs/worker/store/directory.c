@@ -185,6 +185,9 @@ static int scan(const char *path, gfsi_worker_visit_file *visit, void *arg)
     const struct dirent *entry = NULL;
     int rc = 0;
 
+    if (dir == NULL && gfsi_worker_error_fails_start(gfs_err_from_errno(errno))) {
+        return gfs_err_from_errno(errno);
+    }
     if (dir == NULL) {
         gfs_warn("worker", "a directory can't be read, its files are missing", "path=%s errno=%d",
                  GFS_Q(path), errno);
@@ -208,9 +211,15 @@ int gfsi_worker_dir_scan(const struct gfsi_worker_dir *dir, const char *name, bo
             snprintf(path + n, sizeof(path) - (size_t)n, "/%02x", i);
         }
         rc = gfs_mkdirs(path, 0700, err);
-        rc = rc < 0 ? rc : scan(path, visit, arg);
+        if (rc < 0) {
+            return rc;
+        }
+        rc = scan(path, visit, arg);
     }
-    return rc == GFS_ENOMEM ? gfs_err_set(err, rc, "out of memory") : rc;
+    return rc < 0
+               ? gfs_err_set(err, rc, "the files in %s: %s", path,
+                             rc == GFS_ENOMEM ? "out of memory or descriptors" : gfs_err_string(rc))
+               : 0;
 }
 
 size_t gfsi_worker_dir_write(const struct gfsi_worker_dir *dir, int fd, const char *data,

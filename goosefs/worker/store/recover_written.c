@@ -40,7 +40,7 @@ static int read_record(int fd, const char *name, uint8_t header[GFSI_WRITTEN_HEA
     int rc = GFS_ECORRUPT;
 
     if (n < 0) {
-        return GFS_EIO;
+        return errno == ENOMEM ? GFS_ENOMEM : GFS_EIO;
     }
     memset(header + n, 0, GFSI_WRITTEN_HEADER - (size_t)n);
     for (unsigned i = 0; i < 2; i++) {
@@ -72,7 +72,7 @@ static void charge(struct gfsi_worker_dir *dir, struct gfsi_worker_space_entry *
 }
 
 /* A file without its log would read as zeros where it was spilled. A cut may have ended before its objects were released. */
-static void load_spill_log(struct gfsi_worker_written_file *file)
+static int load_spill_log(struct gfsi_worker_written_file *file)
 {
     struct gfsi_worker_spill_log *log = NULL;
     struct gfs_err err = GFS_ERR_INIT;
@@ -81,11 +81,13 @@ static void load_spill_log(struct gfsi_worker_written_file *file)
     const int fd = rc == 0 ? gfsi_worker_written_fd(file, &err) : rc;
 
     file->spill = log;
-    if (fd < 0 || gfsi_worker_written_cut_spilled(file, fd, &err) < 0) {
+    rc = fd < 0 ? fd : gfsi_worker_written_cut_spilled(file, fd, &err);
+    if (rc < 0) {
         gfs_warn("worker", "a written file has failed", "file=%" PRIx64 " error=%s", file->id,
                  GFS_Q(err.text));
         atomic_store(&file->failed, true);
     }
+    return gfsi_worker_error_fails_start(rc) ? rc : 0;
 }
 
 static int enter(struct gfsi_worker_dir *dir, const struct gfsi_worker_written_record *record,
@@ -93,7 +95,7 @@ static int enter(struct gfsi_worker_dir *dir, const struct gfsi_worker_written_r
 {
     struct gfsi_worker_written_file *file = gfsi_worker_written_file_new(
         dir, record->file_id, record->inode_id, record->path, record->upload);
-    const int rc = file != NULL ? gfsi_worker_written_enter(file, NULL) : GFS_ENOMEM;
+    int rc = file != NULL ? gfsi_worker_written_enter(file, NULL) : GFS_ENOMEM;
 
     if (rc < 0) {
         if (file != NULL) {
@@ -116,13 +118,11 @@ static int enter(struct gfsi_worker_dir *dir, const struct gfsi_worker_written_r
         record->crc_length > 0 || file->length == 0 ? record->crc_length : UINT64_MAX;
     charge(dir, &file->object.space, st);
     gfsi_worker_written_show(file);
-    if (record->spill_id != 0) {
-        load_spill_log(file);
-    }
+    rc = record->spill_id != 0 ? load_spill_log(file) : 0;
     if (record->ended && record->sealed && record->boot == file->all->boot) {
         gfsi_worker_written_serve(file, record->version_id); /* else the disk may have lost some */
     }
-    return 0;
+    return rc;
 }
 
 /* 1: the file has nothing that anybody was promised. */
@@ -134,13 +134,13 @@ static int load_file(struct gfsi_worker_dir *dir, int at, const char *name)
     struct stat st;
 
     if (fd < 0 || fstat(fd, &st) < 0) {
-        return GFS_EIO;
+        return gfs_err_from_errno(errno);
     }
 
     int rc = read_record(fd, name, header, &record);
 
     if (rc < 0) {
-        return rc == GFS_ENOENT && st.st_size <= GFSI_WRITTEN_HEADER ? 1 : GFS_ECORRUPT;
+        return rc == GFS_ENOENT && st.st_size <= GFSI_WRITTEN_HEADER ? 1 : rc;
     }
     return enter(dir, &record, &st);
 }
@@ -176,23 +176,43 @@ static void set_aside(struct gfsi_worker_dir *dir, int at, const char *path, con
     }
 }
 
-static int visit_file(void *dir, int dir_fd, const char *dir_path, const char *name)
+struct scan {
+    struct gfsi_worker_dir *dir;
+    char synced[GFSI_STORE_PATH]; /* the subdirectory of the last file */
+};
+
+static int visit_file(void *arg, int dir_fd, const char *dir_path, const char *name)
 {
+    struct scan *scan = arg;
+    struct gfsi_worker_dir *dir = scan->dir;
+
+    /* A killed process may have left a rename unsynced (written_inherit.c), which later records rely on. */
+    if (strcmp(scan->synced, dir_path) != 0) {
+        snprintf(scan->synced, sizeof(scan->synced), "%s", dir_path);
+        if (fsync(dir_fd) < 0) {
+            return gfs_err_from_errno(errno);
+        }
+    }
+
     const int rc = is_damaged(name) ? GFS_ECORRUPT : load_file(dir, dir_fd, name);
 
+    if (gfsi_worker_error_fails_start(rc)) {
+        return rc;
+    }
     if (rc == 1) {
         unlinkat(dir_fd, name, 0);
-    } else if (rc < 0 && rc != GFS_ENOMEM) {
+    } else if (rc < 0) {
         set_aside(dir, dir_fd, dir_path, name);
     }
-    return rc == GFS_ENOMEM ? rc : 0;
+    return 0;
 }
 
 int gfsi_worker_recover_written(struct gfsi_worker_dir *dir, struct gfs_err *err)
 {
     char path[GFSI_STORE_PATH];
     const char *const above[] = {path, dir->folder, dir->tier.path};
-    int rc = gfsi_worker_dir_scan(dir, "written", true, visit_file, dir, err);
+    struct scan scan = {.dir = dir};
+    int rc = gfsi_worker_dir_scan(dir, "written", true, visit_file, &scan, err);
 
     /* The names of all directories above, once: a file that is synced then has to sync its own only. */
     snprintf(path, sizeof(path), "%s/written", dir->folder);

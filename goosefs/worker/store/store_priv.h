@@ -187,6 +187,11 @@ int gfsi_worker_dir_open(struct gfsi_worker_dir *dir, struct gfs_err *err);
 void gfsi_worker_dir_close(struct gfsi_worker_dir *dir);
 /* Before an orphan's record is written: makes FORMAT keep earlier releases out. */
 int gfsi_worker_dir_admit_orphans(struct gfsi_worker_dir *dir, struct gfs_err *err);
+/* An error of this process, not of the disk. It fails the start: files that were passed over would count as lost. */
+static inline bool gfsi_worker_error_fails_start(int code)
+{
+    return code == GFS_ENOMEM || code == GFS_EPERM;
+}
 /* Calls `visit` for each file of the subdirectory `name`, or with `fans_out` of the GFSI_SUBDIRS below it, and makes these
  * directories if they are missing. An error of `visit` ends the scan. */
 typedef int gfsi_worker_visit_file(void *arg, int dir_fd, const char *dir_path, const char *name);

@@ -1,4 +1,6 @@
 // A file that outgrows the cache: its segments go to the origin and come back, and no byte is lost on the way.
+#include <sys/resource.h>
+
 #include "../written_versions.h"
 
 namespace
@@ -163,6 +165,25 @@ TEST_F(WrittenSpill, a_larger_file_with_nothing_to_spill_is_passed_over)
     ASSERT_EQ(0, Write({1}, 2 * kMiB - 1, "in both full segments"));
     ASSERT_EQ(0, WriteAll({2}, 0, data_.substr(0, 6 * kMiB))) << err_.text;
     EXPECT_TRUE(Content(2) == data_.substr(0, 6 * kMiB));
+}
+
+TEST_F(WrittenSpill, a_start_without_enough_descriptors_gives_no_file_up)
+{
+    rlimit limit = {};
+
+    ASSERT_EQ(0, WriteAll({1}, 0, data_));
+    ASSERT_EQ(0, End({1}));
+    Close();
+    ASSERT_EQ(0, getrlimit(RLIMIT_NOFILE, &limit));
+    for (rlimit low = {0, limit.rlim_max}; store_ == nullptr; low.rlim_cur++) {
+        ASSERT_EQ(0, setrlimit(RLIMIT_NOFILE, &low));
+        (void)TryOpen();
+        ASSERT_EQ(0, setrlimit(RLIMIT_NOFILE, &limit));
+        ASSERT_LT(low.rlim_cur, 1000U) << err_.text;
+    }
+    EXPECT_EQ(0, Sync({1, 0, 0})) << err_.text;
+    Reopen();
+    EXPECT_TRUE(Content(1) == data_);
 }
 
 TEST_F(WrittenSpill, a_file_that_fits_is_not_spilled)

@@ -516,6 +516,47 @@ TEST_F(WrittenPower, a_spilled_file_keeps_its_synced_bytes_after_a_failure_at_an
     EXPECT_FALSE(FilesIn("/.goosefs-spill/").empty());
 }
 
+// A sync that is left out stands for a kill before it.
+TEST_F(WrittenPower, a_start_syncs_the_spill_log_that_a_killed_process_has_changed)
+{
+    constexpr size_t kMiB = 1 << 20;
+    std::string data = Noise(6 * kMiB);
+
+    tiers_[0].quota = 4 * kMiB;
+    Close();
+    OpenSpilling();
+    ASSERT_EQ(0, WriteAll({1}, 0, data));
+    ASSERT_EQ(0, Sync({1}));
+    tiers_[0].quota = 16 * kMiB;
+    Close();
+    OpenSpilling();
+    g_disk.on = false;
+    ASSERT_EQ(0, WriteAll({1}, kMiB, data.substr(kMiB, 1))); // its segment comes back
+    Close();
+    g_disk.on = true;
+    OpenSpilling();
+    ASSERT_EQ(0, WriteAll({1}, kMiB, "patched"));
+    ASSERT_EQ(0, Sync({1}));
+    Fail();
+    EXPECT_TRUE(WrittenVersions::Content(1) == data.replace(kMiB, 7, "patched"));
+}
+
+TEST_F(WrittenPower, a_start_syncs_the_rename_that_a_killed_process_has_made)
+{
+    ASSERT_EQ(0, Write({1}, 0, "log", true));
+    ASSERT_EQ(0, Sync({1}));
+    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, Inherit(2, 1, 3));
+    g_disk.on = false;
+    ASSERT_EQ(0, Write({2}, 3, "ged"));
+    Close();
+    g_disk.on = true;
+    Open();
+    ASSERT_EQ(0, End({2, GFS_LABEL_CURRENT, 2}));
+    Fail();
+    EXPECT_EQ("log", WrittenVersions::Content(2).substr(0, 3));
+}
+
 TEST_F(WrittenPower, a_long_sequential_write_is_flushed_before_its_sync)
 {
     const std::string piece(size_t{1} << 20, 'x');
