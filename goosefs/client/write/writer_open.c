@@ -73,9 +73,15 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
         absent += lanes[i].rc == GFS_ESTALE ? 1 : 0;
         length = whole && lanes[i].written.length > length ? lanes[i].written.length : length;
     }
-    if (present == 0) {
-        /* If none has it, nothing was written yet: the copies are complete, of nothing. */
-        return absent < n ? GFS_EUNAVAIL : w->state.length == 0 ? 0 : GFS_EIO;
+    if (present == 0 && (absent == 0 || w->state.length > 0)) {
+        return absent < n ? GFS_EUNAVAIL : GFS_EIO;
+    }
+    if (present == 0) { /* nothing was written yet: the workers that have answered lack no byte */
+        for (size_t i = 0; i < n; i++) {
+            w->copies[i].complete = lanes[i].rc == GFS_ESTALE;
+        }
+        w->untold = absent < n;
+        return 0;
     }
     for (size_t i = 0; i < n; i++) {
         const bool whole = counts(lanes, n, i);
@@ -95,8 +101,10 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
     return present == n && complete < n ? 1 : 0;
 }
 
-/* Whether a copy in doubt has answered, and only a holder that is away, or was not asked, can have a sound one. */
-static bool lacks_sound(const struct gfsi_write_lane *lanes, size_t n, size_t holders)
+/* Whether only a holder that is away, or was not asked, can have a sound copy. Another one has answered that its copy is in doubt,
+ * or, with `may_be_empty`, that it has none: a reboot can have cost it the whole file. */
+static bool lacks_sound(const struct gfsi_write_lane *lanes, size_t n, size_t holders,
+                        bool may_be_empty)
 {
     bool away = n < holders, in_doubt = false;
 
@@ -104,7 +112,7 @@ static bool lacks_sound(const struct gfsi_write_lane *lanes, size_t n, size_t ho
         if (lanes[i].rc == 0 && !gfsi_write_lane_has_rebooted(&lanes[i])) {
             return false;
         }
-        in_doubt = in_doubt || lanes[i].rc == 0;
+        in_doubt = in_doubt || lanes[i].rc == 0 || (may_be_empty && lanes[i].rc == GFS_ESTALE);
         away = away || gfsi_writer_may_pass(lanes[i].rc);
     }
     return in_doubt && away;
@@ -137,7 +145,8 @@ static int go_on(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
         pthread_mutex_lock(&w->turn);
         int rc = gfsi_writer_ask_all(w, &request, lanes, deadline, &now);
         const size_t n = rc < 0 ? 0 : (size_t)rc;
-        rc = lacks_sound(lanes, n, n) && gfsi_client_awaits_sound(w->client, &doubt_since, deadline)
+        rc = lacks_sound(lanes, n, n, w->state.length == 0) &&
+                     gfsi_client_awaits_sound(w->client, &doubt_since, deadline)
                  ? GFS_EUNAVAIL
                  : rc;
         rc = rc < 0 ? rc : find_present(w, lanes, n);
@@ -224,7 +233,7 @@ static bool inherit(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, 
     }
     gfsi_write_exchange(&request, lanes, n, deadline);
     gfsi_client_workers_release(w->client, workers);
-    if (lacks_sound(lanes, n, holders)) {
+    if (lacks_sound(lanes, n, holders, false)) {
         return false; /* a copy waits for the sound bytes, as any reader does */
     }
 

@@ -31,7 +31,8 @@ class WriteTest : public MasterTest
         MasterTest::TearDown();
         workers_.clear();
     }
-    int Open(gfs_writer_from from = GFS_WRITER_CREATED, uint64_t length = 0, bool copy = false)
+    int Open(gfs_writer_from from = GFS_WRITER_CREATED, uint64_t length = 0, bool copy = false,
+             int64_t patience = kLong)
     {
         std::string write = "write", read = "ticket";
         Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
@@ -51,7 +52,7 @@ class WriteTest : public MasterTest
         grant.inherit_ticket = grant.ticket;
         grant.length_max = length_max_;
         err_ = GFS_ERR_INIT;
-        return gfs_writer_open(client_, &info, &grant, from, In(kLong), &writer_, &err_);
+        return gfs_writer_open(client_, &info, &grant, from, In(patience), &writer_, &err_);
     }
     int Write(const std::string &data, uint64_t offset, int64_t deadline = 0)
     {

@@ -579,6 +579,16 @@ TEST_F(WriteTest, ASuccessorGoesOnWithAFileThatNothingWasWrittenTo)
     EXPECT_EQ(workers_[1]->Written(), "abc");
 }
 
+TEST_F(WriteTest, ASuccessorGoesOnWithAnEmptyFileWhoseOtherWorkerStaysAway)
+{
+    workers_[0]->Stop();
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 0, false, 4 * kSecond), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0, In(10 * kSecond)), 0) << err_.text;
+    EXPECT_EQ(workers_[1]->Written(), "abc");
+    ASSERT_FALSE(Progress().empty());
+    EXPECT_EQ(Progress().front().workers, std::vector<uint64_t>{22});
+}
+
 TEST_F(WriteTest, WhoEmptiesAFileNeedsNoWorkerThatStillHasIt)
 {
     ASSERT_EQ(Open(GFS_WRITER_EMPTIED, 5), 0) << err_.text; // both have lost it
