@@ -106,7 +106,8 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     gfsi_fuse_writer_stat(t, w, &last);
     gfsi_fuse_pages_length(t, w->node, 0, last.size);
     int rc = t->writing->close(t->backend->ctx, w->writer);
-    if (rc != 0 && rc != GFS_ESTALE && rc != GFS_ENOENT) { /* it may have been removed meanwhile */
+    const bool failed = rc != 0 && rc != GFS_ESTALE && rc != GFS_ENOENT; /* else it was removed */
+    if (failed) {
         gfs_warn("fuse", "a written file was not closed properly", "inode=%llu error=%s",
                  (unsigned long long)w->node, gfs_err_name(rc));
     }
@@ -123,7 +124,7 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
         gfsi_fuse_writer_mark_lost(w);
     }
     /* Without a handle the masters close the file, with as much as they can learn of. */
-    if (w->changed && has_handles && gfs_err_retryable(rc)) {
+    if (w->changed && has_handles && failed && !gone) {
         w->inherited = w->timed_out = true;
         w->attr = last;
     }

@@ -17,6 +17,7 @@
 #define IDLE_MAX  (64 << 20)         /* a larger file stays open in a pause, to spare its upload */
 #define CANCEL_NS (100 * GFS_NS_PER_MS) /* between looks for a signal */
 #define OTHERS_NS (5 * GFS_NS_PER_S)    /* close(2) waits for writes by others at the same moment */
+#define USERS_NS  (120 * GFS_NS_PER_S)  /* ... and for other uses of the writer */
 
 /* ---- the thread that ends what is not used -------------------------------------------------- */
 
@@ -387,20 +388,31 @@ int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node)
     return rc;
 }
 
-/* The file's writer when nobody uses it at this moment. NULL: it has ended, or somebody changes the file all the time,
- * and will close it, too. */
-static struct gfsi_fuse_writer *wait_for_others(struct gfsi_fuse_inodes *t, uint64_t node)
+/* Waits until nobody uses the file's writer. *out NULL: it has ended, or somebody changes the file all the time, and will close it,
+ * too. Other users, such as a reader or the drain of a buffer, close nothing: GFS_ETIMEOUT if they do not end. */
+static int wait_for_others(struct gfsi_fuse_inodes *t, uint64_t node, struct gfsi_fuse_writer **out)
 {
-    const int64_t until = gfs_clock_mono() + OTHERS_NS;
+    const int64_t deadline = gfs_clock_mono() + USERS_NS;
+    int64_t until = gfs_clock_mono() + OTHERS_NS;
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_settled(t, node);
+    const uint64_t changes = w != NULL ? w->changes : 0;
 
+    *out = NULL;
     while (w != NULL && w->state == GFSI_WRITER_OPEN && w->uses > 0) {
-        if (!gfs_cond_wait(&t->settled, &t->mutex, until)) {
-            return NULL;
+        const int64_t now = gfs_clock_mono();
+
+        if (now >= until && w->changes != changes) {
+            return 0;
         }
+        if (now >= deadline) {
+            return GFS_ETIMEOUT;
+        }
+        until = now >= until ? now + OTHERS_NS : until;
+        gfs_cond_wait(&t->settled, &t->mutex, until);
         w = gfsi_fuse_writer_settled(t, node);
     }
-    return w != NULL && w->state == GFSI_WRITER_OPEN ? w : NULL;
+    *out = w != NULL && w->state == GFSI_WRITER_OPEN ? w : NULL;
+    return 0;
 }
 
 bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *out_rc,
@@ -430,7 +442,12 @@ bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *
 
     if (w->through) {
         /* Also beside other handles: the kernel tells late that they are closed. */
-        w = wait_for_others(t, node);
+        const int rc = wait_for_others(t, node, &w);
+
+        if (rc != 0) {
+            *out_rc = rc;
+            return true;
+        }
         ends = w != NULL;
     }
     if (ends) {

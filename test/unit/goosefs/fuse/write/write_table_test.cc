@@ -1,5 +1,6 @@
 // The writers of a mount, over a backend that counts them.
 #include <atomic>
+#include <future>
 #include <random>
 #include <thread>
 #include <vector>
@@ -183,6 +184,16 @@ TEST_F(Writers, AnEndThatTimesOutWithUnreportedChangesShowsAtTheNextClose)
         EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), changed ? GFS_EIO : 0);
         EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
     }
+}
+
+TEST_F(Writers, AnEndThatADiskRefusesShowsAtTheNextClose)
+{
+    file_.close = GFS_EROFS;
+    OpenHandle(&t_, 7);
+    Change(7);
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_EROFS);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), GFS_EIO);
+    EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
 }
 
 TEST_F(Writers, AfterATimeoutTheLengthAtTheMastersSaysWhetherBytesAreLost)
@@ -378,6 +389,23 @@ TEST_F(Writers, CloseWaitsForTheOriginWhateverOthersDoWithTheFileAtThatMoment)
     gfsi_fuse_writer_put(&t_, w);
     closes.join();
     EXPECT_TRUE(through);
+    EXPECT_EQ(rc, 0);
+}
+
+TEST_F(Writers, CloseWaitsForTheOriginBehindASlowUserThatChangesNothing)
+{
+    gfsi_fuse_writer *w = nullptr;
+    bool through = false;
+    int rc = -1;
+    file_.through = true;
+    OpenHandle(&t_, 7);
+    ASSERT_NE(w = gfsi_fuse_writer_get(&t_, 7), nullptr);
+    auto closed = std::async(std::launch::async,
+                             [&] { return gfsi_fuse_writer_end_early(&t_, 7, &rc, &through); });
+    // Longer than close(2) waits for another writer.
+    EXPECT_EQ(closed.wait_for(std::chrono::seconds(6)), std::future_status::timeout);
+    gfsi_fuse_writer_put(&t_, w);
+    EXPECT_TRUE(closed.get());
     EXPECT_EQ(rc, 0);
 }
 
