@@ -279,7 +279,7 @@ static bool has_refused_create(const struct gfsi_master_request *r,
             record->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_CREATE &&
             record->operation_id.len == GFSI_OP_ID_SIZE) {
             refused = gfsi_master_view_op(r->view, record->operation_id.data, &result) == 0
-                          ? result < 0
+                          ? result != (int64_t)record->create->inode_id
                           : has_failures;
         }
         gfsi_master_journal_free(record);

@@ -231,6 +231,15 @@ TEST_F(LeaseService, the_holder_of_a_delegation_is_told_of_a_refused_create)
         batch.offset = answer->applied;
     }
 
+    // A successor repeats the first operation, which the masters remember with another inode.
+    const std::string repeated = CreateRecord(d, "new", inode_id);
+    batch.records = Bytes(repeated);
+    const Reply skipped = OnLeader("Batch", &batch.base);
+    ASSERT_EQ(skipped.code, 0) << skipped.text;
+    EXPECT_EQ(skipped.As<Goosefs__V1__BatchResponse>()->failed, 0u);
+    EXPECT_TRUE(skipped.As<Goosefs__V1__BatchResponse>()->refused_create);
+    batch.offset = skipped.As<Goosefs__V1__BatchResponse>()->applied;
+
     const std::string outside = CreateRecord(e, "outside", inode_id);
     batch.records = Bytes(outside);
     const Reply reply = OnLeader("Batch", &batch.base);
