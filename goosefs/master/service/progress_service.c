@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "writeback/decommission_priv.h"
 #include "writeback/writers_priv.h"
 #include "registry/placement_priv.h"
 
@@ -121,6 +122,30 @@ static int propose_progress(struct gfsi_master_request *r, const struct gfsi_mas
     return gfsi_master_write_propose(r, &write, &q->operation_id, err);
 }
 
+/* The workers may have dropped the copy of a silent writer. */
+static bool may_go_on(struct gfsi_master_request *r, const struct gfsi_master_writer *writer)
+{
+    return is_writer(r, &writer->at) &&
+           gfsi_master_now_ms() - writer->heard_ms <= GFSI_WRITER_SILENT;
+}
+
+/* Whether the writer may be one of the leader before. Else a client could choose the number under which workers keep the bytes,
+ * such as another one's next. No decommission has waited for a writer that this leader did not know. */
+static bool may_be_adopted(struct gfsi_master_request *r, const struct gfsi_master_inode *inode)
+{
+    const Goosefs__V1__WriteProgressRequest *q =
+        (const Goosefs__V1__WriteProgressRequest *)r->message;
+
+    for (size_t i = 0; i < q->n_workers; i++) {
+        if (gfsi_master_is_decommissioned(r->view, q->workers[i])) {
+            return false;
+        }
+    }
+
+    return q->node == inode->node &&
+           gfsi_master_writers_is_new(r->m->writers, gfsi_master_write_term(r));
+}
+
 /* From a client that copies: nothing has changed yet, unless it is ready now. */
 static int progress_of_copy(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                             struct gfs_err *err)
@@ -132,10 +157,7 @@ static int progress_of_copy(struct gfsi_master_request *r, const struct gfsi_mas
         gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &writer);
     int rc;
 
-    /* Else a client could choose the number under which workers keep the bytes, such as another one's next. */
-    if (known ? !is_writer(r, &writer.at)
-              : q->node != inode->node ||
-                    !gfsi_master_writers_is_new(r->m->writers, gfsi_master_write_term(r))) {
+    if (known ? !may_go_on(r, &writer) : !may_be_adopted(r, inode)) {
         /* Who wants to begin does not wait for what can't come any more. */
         return gfs_err_set(err, q->opens || q->replace ? GFS_ECHANGED : GFS_EABORTED,
                            "the file has to be opened again");

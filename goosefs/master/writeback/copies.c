@@ -239,6 +239,30 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
     return true;
 }
 
+/* Without a good copy, one in doubt goes to a holder that has none: it has the synced bytes. An absent holder may have a good one. */
+static size_t plan_from_doubt(struct gfsi_master_follow *f, const struct gfsi_master_holders *at,
+                              struct gfsi_master_copy *copy, uint64_t *sources)
+{
+    size_t n = 0;
+
+    copy->to = 0;
+    for (size_t i = 0; i < at->n; i++) {
+        const uint64_t worker = at->workers[i];
+
+        if (!gfsi_master_placement_ends_tasks(f->m->placement, worker, gfsi_master_now_ms())) {
+            return 0;
+        }
+
+        if (gfsi_master_inventory_held(f->m->inventory, worker, at->writer) == GFSI_HELD_IN_DOUBT) {
+            copy->from.worker = sources[n++] = worker;
+        } else if (!disk_failed(f, worker)) {
+            copy->to = worker;
+        }
+    }
+
+    return n;
+}
+
 /* Begins to mend a holder's bad copy from a good one, which may be on a failing disk. */
 static void repair(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                    const workers_list *list, const struct gfsi_master_inode *inode,
@@ -259,6 +283,7 @@ static void repair(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         }
     }
 
+    n = n > 0 ? n : plan_from_doubt(f, at, &copy, sources);
     if (n > 0 && copy.to != 0 && begin(f, view, list, inode, at, sources, n, &copy)) {
         gfs_info(GFSI_LOG,
                  "a worker's copy of a written file is missing or damaged, and is repaired",
@@ -442,7 +467,7 @@ void gfsi_master_copies_turn(struct gfsi_master_follow *f)
     workers_list *list;
 
     while (next_done(f, &copy)) {
-        gfsi_master_inventory_note(f->m->inventory, copy.to, copy.writer, true);
+        gfsi_master_inventory_note(f->m->inventory, copy.to, copy.writer, GFSI_HELD_GOOD, true);
         if (copy.repairs) {
             hurry(f, copy.writer);
         } else {

@@ -13,6 +13,7 @@
 struct row {
     struct gfs_map_node link; /* by writer */
     uint64_t pass;            /* the last one that vouches for the copy */
+    enum gfsi_master_held held;
 };
 
 struct worker {
@@ -20,7 +21,7 @@ struct worker {
     struct gfs_map rows;
     uint64_t pass;
     uint64_t begun;  /* a journal index from before this pass */
-    uint64_t judged; /* `rows` has each good copy whose mark is not later */
+    uint64_t judged; /* `rows` has each whole copy whose mark is not later */
 };
 
 struct gfsi_master_inventory {
@@ -108,7 +109,7 @@ void gfsi_master_inventory_beat(struct gfsi_master_inventory *all, uint64_t term
 }
 
 void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t worker, uint64_t writer,
-                                bool is_new)
+                                enum gfsi_master_held held, bool is_new)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
     struct worker *w = find_worker(all, worker);
@@ -128,6 +129,7 @@ void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t work
         gfs_map_insert(&w->rows, &row->link, writer);
         all->n_rows++;
     }
+    row->held = held;
     row->pass = w->pass + (is_new ? 1 : 0);
 }
 
@@ -144,6 +146,21 @@ void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t 
     }
 }
 
+static enum gfsi_master_held held_by(const struct worker *w, uint64_t writer)
+{
+    const struct row *row = w != NULL ? GFS_MAP_FIND(&w->rows, writer, struct row, link) : NULL;
+
+    return row != NULL ? row->held : GFSI_HELD_UNSEEN;
+}
+
+enum gfsi_master_held gfsi_master_inventory_held(struct gfsi_master_inventory *all, uint64_t worker,
+                                                 uint64_t writer)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+
+    return held_by(find_worker(all, worker), writer);
+}
+
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,
                                  const struct gfsi_master_holders *at)
@@ -156,7 +173,7 @@ bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t wor
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
     const struct worker *w = find_worker(all, worker);
 
-    return w != NULL && at->mark <= w->judged && gfs_map_find(&w->rows, at->writer) == NULL;
+    return w != NULL && at->mark <= w->judged && held_by(w, at->writer) != GFSI_HELD_GOOD;
 }
 
 bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,

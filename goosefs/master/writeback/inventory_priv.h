@@ -8,6 +8,12 @@
 struct gfsi_master_inventory;
 struct gfsi_master_placement;
 
+enum gfsi_master_held {
+    GFSI_HELD_UNSEEN,   /* missing, short or failed, unless the worker has yet to list it */
+    GFSI_HELD_IN_DOUBT, /* whole, but a reboot may have cost unsynced bytes */
+    GFSI_HELD_GOOD
+};
+
 int gfsi_master_inventory_new(struct gfsi_master_placement *placement,
                               struct gfsi_master_inventory **out);
 void gfsi_master_inventory_free(struct gfsi_master_inventory *all); /* NULL is fine */
@@ -15,13 +21,16 @@ void gfsi_master_inventory_free(struct gfsi_master_inventory *all); /* NULL is f
 /* Before the files of a heartbeat are checked at journal `index`. `term` 0: this master does not lead. */
 void gfsi_master_inventory_beat(struct gfsi_master_inventory *all, uint64_t term, uint64_t worker,
                                 uint64_t index);
-/* The worker has a good copy. `is_new`: just made, so that the current pass through its list may miss it. */
+/* The worker has such a copy. `is_new`: just made, so that the current pass through its list may miss it. */
 void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t worker, uint64_t writer,
-                                bool is_new);
+                                enum gfsi_master_held held, bool is_new);
 /* A whole pass through the worker's list was checked. */
 void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t worker,
                                     uint64_t index);
 
+/* What the worker has listed in its last pass, or since. */
+enum gfsi_master_held gfsi_master_inventory_held(struct gfsi_master_inventory *all, uint64_t worker,
+                                                 uint64_t writer);
 /* Whether a holder is known to have no good copy. */
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,

@@ -19,6 +19,7 @@
 #include "writeback/orphans_priv.h"
 #include "writeback/inventory_priv.h"
 #include "namespace/delegation_priv.h"
+#include "registry/placement_priv.h"
 
 #define KEPT_MS    (INT64_C(60) * 1000) /* readers who have just looked a file up go on */
 #define SURE_MS    (INT64_C(10) * 1000)
@@ -128,14 +129,18 @@ static bool may_become_current(const struct check *c, const struct report *r)
             (r->label.time_ms != 0 && gfsi_master_writers_is_new(m->writers, c->f->term)));
 }
 
-/* A copy beside those that the journal counts on is spare only while one of these is good, and can be reached. */
+/* A copy beside those that the journal counts on is spare only while one of these was seen to be good, and can be reached. */
 static bool is_spare(const struct check *c, const struct report *r)
 {
+    const struct gfs_master *m = c->f->m;
     bool reached = false;
 
     for (size_t i = 0; i < r->at.n; i++) {
-        reached = reached || gfsi_master_inventory_counts(c->f->m->inventory, r->at.workers[i],
-                                                          &r->inode, &r->at);
+        const uint64_t holder = r->at.workers[i];
+
+        reached = reached || (gfsi_master_placement_is_sound(m->placement, holder, c->now_ms) &&
+                              gfsi_master_inventory_held(m->inventory, holder, r->at.writer) ==
+                                  GFSI_HELD_GOOD);
     }
 
     return reached &&
@@ -302,6 +307,8 @@ static int decide(struct check *c, const struct report *r)
     const bool is_over = !may_become_current(c, r);
 
     if (is_over) {
+        /* A silent writer that was copying must not return and open what the workers have dropped. */
+        gfsi_master_writers_closed(c->f->m->writers, r->file->inode_id, r->file->writer);
         release(c, r);
     }
 
@@ -331,8 +338,11 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
     if (pending < 0 || pending == GFSI_PENDING) {
         return 0;
     }
-    if ((r.label.flags & GFS_LABEL_LOG) != 0) { /* its delegation has ended */
-        c->response->drop_written[c->response->n_drop_written++] = file->writer;
+    if ((r.label.flags & GFS_LABEL_LOG) != 0) {
+        /* Its delegation has ended, unless a leader that has replaced this one granted it. */
+        if (r.label.group != c->group || r.label.index <= c->state.applied_index) {
+            c->response->drop_written[c->response->n_drop_written++] = file->writer;
+        }
         return 0;
     }
     if (pending == GFSI_PENDING_LOST) {
@@ -340,8 +350,9 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
     }
 
     r.current = r.exists && mark_rc == 0 && r.at.writer == file->writer;
-    if (r.current && file->length >= r.inode.length && !file->failed && !file->in_doubt) {
-        gfsi_master_inventory_note(c->f->m->inventory, c->beat->worker->id, file->writer, false);
+    if (r.current && file->length >= r.inode.length && !file->failed) {
+        gfsi_master_inventory_note(c->f->m->inventory, c->beat->worker->id, file->writer,
+                                   file->in_doubt ? GFSI_HELD_IN_DOUBT : GFSI_HELD_GOOD, false);
     }
 
     return decide(c, &r);

@@ -261,6 +261,18 @@ class WritableMount : public testing::Test
     {
         return cluster.OnLeader([&](Caller &caller) { return caller.Fs(method, q); });
     }
+    // Asks a single time: `edit` repeats for a minute what is ABORTED.
+    Reply Once(uint64_t id, uint64_t writer, Editor::Progress progress)
+    {
+        Editor once([&](const char *method, const ProtobufCMessage *q) {
+            return cluster.At(cluster.Leader()).Fs(method, q);
+        });
+        char operation[17];
+        snprintf(operation, sizeof(operation), "once%012d", ++n_once_);
+        once.repeat = operation;
+        once.proof = edit.proof;
+        return once.WriteProgress(id, writer, std::move(progress));
+    }
     Reply Stat(const std::string &path)
     {
         return cluster.OnLeader([&](Caller &caller) { return caller.Stat(path); });
@@ -333,6 +345,7 @@ class WritableMount : public testing::Test
     uint64_t written_version = 0;                       // the same
     bool written_in_doubt = false;                      // the same
     uint64_t failed_disk = 0;                           // the worker that reports one
+    int n_once_ = 0;
     const char *disk_error = "Input/output error";
     uint64_t wiped = 0;         // the worker that lists no file
     bool short_of_room = false; // says each worker

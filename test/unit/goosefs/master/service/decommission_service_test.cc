@@ -229,6 +229,24 @@ class DecommissionOfThree : public Decommission
     }
 };
 
+TEST_F(DecommissionOfThree, the_next_leader_adopts_no_copy_on_a_worker_that_it_has_let_go)
+{
+    Beats({1, 2});
+    const Reply opened = edit.OpenWrite(Node("/m/old"), 7);
+    const auto *answer = opened.As<Goosefs__V1__OpenWriteResponse>();
+    const auto report = [&](const Ids &workers) {
+        return Once(answer->info->id, answer->write->writer,
+                    {.opens = true, .workers = workers, .node = answer->info->node})
+            .code;
+    };
+    ASSERT_EQ(Ask(kBegin, {1}).code, 0);
+    cluster.Stop(cluster.Leader(), 0);
+    Beats({1, 2});
+    ASSERT_EQ(State(1).open, 0u);
+    EXPECT_EQ(report({1, 2}), GFS_ECHANGED);
+    EXPECT_EQ(report({2}), 0);
+}
+
 TEST_F(DecommissionOfThree, the_next_leader_knows_it)
 {
     const Goosefs__V1__ListWorkersRequest q = GOOSEFS__V1__LIST_WORKERS_REQUEST__INIT;

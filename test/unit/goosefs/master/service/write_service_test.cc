@@ -35,18 +35,6 @@ class Writers : public WritableMount
     {
         return {grant->workers, grant->workers + grant->n_workers};
     }
-    // Asks a single time: `edit` repeats for a minute what is ABORTED.
-    Reply Once(uint64_t id, uint64_t writer, Editor::Progress progress)
-    {
-        Editor once([&](const char *method, const ProtobufCMessage *q) {
-            return cluster.At(cluster.Leader()).Fs(method, q);
-        });
-        char operation[17];
-        snprintf(operation, sizeof(operation), "once%012d", ++n_once_);
-        once.repeat = operation;
-        once.proof = edit.proof;
-        return once.WriteProgress(id, writer, std::move(progress));
-    }
     // The leader closes the file of a silent writer by itself, too. An open that meets that is BUSY.
     Reply TakeOver(uint64_t id, bool truncate)
     {
@@ -55,9 +43,6 @@ class Writers : public WritableMount
         return reply;
     }
     uint64_t dir = 0;
-
-  private:
-    int n_once_ = 0;
 };
 
 TEST_F(Writers, a_new_file_has_two_workers_with_room_and_a_ticket_for_its_writer)

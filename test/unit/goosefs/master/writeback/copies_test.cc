@@ -21,6 +21,7 @@ class Copies : public Follow
         }
         Mount("/m", false, false, "goosefs.user.file.writetype.default", write_type);
         writer = WriteFile(dir, "x", "hello");
+        written_length = 5;
         const std::vector<uint64_t> at = On("/m/x");
         ASSERT_EQ(at.size(), 2u);
         stays = at[0];
@@ -142,7 +143,6 @@ TEST_F(Copies, a_failed_disk_is_the_second_source)
 TEST_F(Copies, a_holder_without_the_file_is_repaired)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
-    written_length = 5;
     third = wiped = lost;
     ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
     EXPECT_EQ(OnlyCopies(), 1U);
@@ -151,18 +151,33 @@ TEST_F(Copies, a_holder_without_the_file_is_repaired)
     EXPECT_EQ(On("/m/x"), (std::vector<uint64_t>{stays, lost}));
 }
 
-TEST_F(Copies, a_file_without_a_good_copy_holds_up_no_rollout)
+TEST_F(Copies, the_only_copy_is_replicated_although_it_is_in_doubt)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
-    written_length = 5;
+    written_in_doubt = true;
     third = wiped = lost;
     ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
-    written_in_doubt = true;
-    EXPECT_TRUE(Eventually([&] {
-        Beat(stays);
-        Beat(lost);
-        return OnlyCopies() == 0;
-    }));
+    EXPECT_EQ(OnlyCopies(), 1U);
+}
+
+TEST_F(Copies, a_file_that_no_repair_can_help_holds_up_no_rollout)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    for (const bool in_doubt : {true, false}) {
+        written_length = 5;
+        written_in_doubt = false;
+        wiped = lost;
+        const auto has_only_copies = [&](uint64_t n) {
+            Beat(stays);
+            Beat(lost);
+            return OnlyCopies() == n;
+        };
+        ASSERT_TRUE(Eventually([&] { return has_only_copies(1); }));
+        wiped = third;
+        written_in_doubt = in_doubt;
+        written_length = in_doubt ? 5 : 4;
+        EXPECT_TRUE(Eventually([&] { return has_only_copies(0); }));
+    }
 }
 
 TEST_F(Copies, an_upload_is_taken_from_a_failed_disk)
@@ -224,7 +239,6 @@ TEST_F(Copies, a_copy_to_a_disk_that_hangs_goes_to_another_worker)
 TEST_F(Copies, a_holder_is_repaired_from_a_failing_disk)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
-    written_length = 5;
     third = wiped = lost;
     failed_disk = stays;
     Beat(stays);
@@ -317,6 +331,27 @@ TEST_F(Copies, a_spare_copy_stays_while_no_other_one_can_be_reached)
     EXPECT_TRUE(Eventually([&] {
         Beat(stays);
         return Dropped(lost) == std::vector<uint64_t>{writer};
+    }));
+}
+
+TEST_F(Copies, a_spare_copy_stays_until_a_holder_has_listed_the_file)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    ASSERT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
+    ReportCopy(0);
+    ASSERT_TRUE(Eventually([&] { return On("/m/x") == std::vector<uint64_t>{stays, third}; }));
+    cluster.Stop(1, 0);
+    cluster.StartAll([](gfs_master_opts &o) { o.worker_timeout_ms = 10000; });
+    wiped = stays;
+    short_of_room = true;
+    int decisions = 0;
+    EXPECT_TRUE(Eventually([&] {
+        Jump(1000);
+        Beat(decisions < 30 ? lost : stays);
+        const Reply beat = Beat(lost);
+        const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
+        EXPECT_EQ(answer->n_drop_written, 0u);
+        return (decisions += answer->proves_drops) == 35;
     }));
 }
 

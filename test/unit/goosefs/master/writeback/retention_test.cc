@@ -433,6 +433,48 @@ TEST_F(Retention, a_new_leader_keeps_the_copy_that_a_writer_is_still_making)
     EXPECT_EQ(released, std::vector<uint64_t>{});
 }
 
+TEST_F(Retention, a_silent_writer_can_not_open_a_copy_that_may_be_dropped)
+{
+    Held copy = held[Write(dir, "x", "/m/x")];
+    for (const bool is_listed : {false, true}) {
+        Exchange();
+        const Reply opened = edit.OpenWrite(Node("/m/old"), 7);
+        ASSERT_EQ(opened.code, 0) << opened.text;
+        const auto *answer = opened.As<Goosefs__V1__OpenWriteResponse>();
+        const uint64_t writer = answer->write->writer;
+        copy.inode = answer->info->id;
+        copy.label.flags = 0;
+        if (is_listed) {
+            held[writer] = copy;
+        }
+        for (int seconds = 0; seconds < 62; seconds++) {
+            Jump(1000);
+            Exchange();
+        }
+        Settle();
+        ASSERT_EQ(held.count(writer), 0u);
+        if (is_listed) { // a leader that has heard no worker for long counts every silence anew
+            Jump(61000);
+            Exchange();
+        }
+        EXPECT_EQ(Once(copy.inode, writer, {.node = answer->info->node}).code, GFS_EABORTED);
+        EXPECT_EQ(Once(copy.inode, writer, {.length = 5, .opens = true}).code, GFS_ECHANGED);
+    }
+}
+
+TEST_F(Retention, the_log_of_a_delegation_that_the_journal_has_yet_to_see_stays)
+{
+    Held log = held[Write(dir, "x", "/m/x")];
+    log.inode += 1000;
+    log.label.flags = GFS_LABEL_LOG | GFS_LABEL_RELEASED;
+    held[1] = log;
+    log.label.index += 1000;
+    held[2] = log;
+    Settle();
+    EXPECT_EQ(held.count(1), 0u);
+    EXPECT_EQ(held.count(2), 1u);
+}
+
 TEST_F(Retention, an_upload_that_the_origin_aborts_counts_as_a_failure)
 {
     Beat(kWorker);
