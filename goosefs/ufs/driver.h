@@ -59,6 +59,8 @@ struct gfsi_ufs_writes {
                   struct gfs_err *err);
     /* This and remove_directory may answer GFS_ENOENT, which is a success if the mount's root is there. */
     int (*remove)(void *mount, const char *path, const char *version, struct gfs_err *err);
+    /* Only where stat can't tell the store's "not found" from a proxy's. */
+    int (*confirm_gone)(void *mount, const char *path, struct gfs_err *err);
     int (*remove_many)(void *mount, const struct gfs_ufs_deletions *list, struct gfs_err *err);
     int (*make_directory)(void *mount, const char *path, struct gfs_err *err);
     int (*remove_directory)(void *mount, const char *path, struct gfs_err *err);

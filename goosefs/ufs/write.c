@@ -545,6 +545,13 @@ int gfs_ufs_delete(struct gfs_ufs *ufs, const char *path, const char *version, s
     return rc == GFS_ENOENT ? 0 : rc;
 }
 
+int gfs_ufs_confirm_gone(struct gfs_ufs *ufs, const char *path, struct gfs_err *err)
+{
+    const struct gfsi_ufs_writes *writes = writes_of(ufs);
+
+    return writes->confirm_gone != NULL ? writes->confirm_gone(ufs->mount, path, err) : 0;
+}
+
 int gfs_ufs_delete_many(struct gfs_ufs *ufs, const struct gfs_ufs_deletions *list,
                         struct gfs_err *err)
 {

@@ -101,8 +101,10 @@ static int delete (struct gfsi_master_job *job)
     /* Some stores go on listing a directory that has lost its last object, until it is deleted itself. */
     if (rc == GFS_ENOENT && work->directory) {
         now.type = GFS_UFS_DIRECTORY;
+    } else if (rc == GFS_ENOENT) {
+        return gfs_ufs_confirm_gone(job->ufs, work->from, err);
     } else if (rc != 0) {
-        return rc == GFS_ENOENT || rc == GFS_ENOTDIR ? 0 : rc;
+        return rc == GFS_ENOTDIR ? 0 : rc;
     }
 
     if (!work->directory) {

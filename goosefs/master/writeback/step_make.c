@@ -51,8 +51,7 @@ int gfsi_master_step_probe(struct gfsi_master_job *job, const char *path)
     return rc != 0 ? rc : gfs_ufs_delete(job->ufs, path, NULL, NULL);
 }
 
-/* Somebody else has a file where a directory is to be made. 0: it is gone. */
-static int make_way(struct gfsi_master_job *job)
+int gfsi_master_step_make_way(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
     struct gfs_ufs_stat now;
@@ -74,7 +73,7 @@ int gfsi_master_step_mkdir(struct gfsi_master_job *job)
     int rc = gfs_ufs_make_directory_with(job->ufs, step->work.to, &step->access, &step->err);
 
     if (rc == GFS_EEXIST) {
-        rc = make_way(job);
+        rc = gfsi_master_step_make_way(job);
         rc = rc != 0
                  ? rc
                  : gfs_ufs_make_directory_with(job->ufs, step->work.to, &step->access, &step->err);

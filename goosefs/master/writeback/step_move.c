@@ -31,7 +31,8 @@ static int file_is_gone(struct gfsi_master_job *job)
     struct gfsi_master_step *step = job->step;
     const struct gfsi_master_expected *expected = &step->work.expected;
     struct gfs_ufs_stat now = {.size = 0};
-    const int found = gfsi_master_step_look(job, &now);
+    const int rc = gfs_ufs_confirm_gone(job->ufs, step->work.from, &step->err);
+    const int found = rc < 0 ? rc : gfsi_master_step_look(job, &now);
 
     if (found < 0) {
         return found;
@@ -247,9 +248,7 @@ static int move_directory(struct gfsi_master_job *job)
     }
 
     if (step->looks) {
-        rc = gfsi_master_step_look(job, &now) == 1 && now.type != GFS_UFS_DIRECTORY
-                 ? gfsi_master_conflict(job, now.version)
-                 : 0;
+        rc = gfsi_master_step_make_way(job);
         return rc != 0 ? rc : GFS_EABORTED;
     }
 

@@ -250,6 +250,12 @@ static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, cons
     int taken = join(tree->job, tree->to, entry->name, to);
 
     taken = taken != 0 ? taken : make_way(tree, &entry->stat, from, to, &there);
+    /* No directory can be made in the place of a file. */
+    if (taken == 1 && entry->stat.type == GFS_UFS_DIRECTORY && there.type != GFS_UFS_DIRECTORY) {
+        taken = gfs_ufs_delete(tree->job->ufs, to, there.version_exact ? there.version : NULL,
+                               tree->job->err);
+    }
+
     if (taken < 0) {
         return taken;
     }

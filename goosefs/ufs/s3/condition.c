@@ -71,13 +71,13 @@ static bool equals_source(const struct gfsi_s3_change *change, const struct gfsi
 }
 
 /* An answer to a HEAD has no body that shows whose 404 it is: a proxy's, or that for a missing bucket. */
-static int confirm_gone(const struct attempt *a, struct gfs_err *err)
+static int confirm_gone(struct gfsi_s3 *s3, const char *key, const char *path, struct gfs_err *err)
 {
     struct gfsi_s3_listed listed;
-    int rc = gfsi_s3_find(a->s3, a->change->request.key, false, &listed, err);
+    int rc = gfsi_s3_find(s3, key, false, &listed, err);
 
     if (rc == 0 && listed.object) {
-        return gfs_err_set(err, GFS_EUNAVAIL, "%s: the store still lists it", a->change->path);
+        return gfs_err_set(err, GFS_EUNAVAIL, "%s: the store still lists it", path);
     }
     return rc < 0 ? rc : 1;
 }
@@ -94,7 +94,7 @@ static int check(struct attempt *a, const struct gfsi_s3_now *seen, struct gfs_e
     }
     seen = seen != NULL ? seen : &now;
     if (change->action == GFSI_S3_DELETE && !seen->exists) {
-        return confirm_gone(a, err);
+        return confirm_gone(a->s3, a->change->request.key, a->change->path, err);
     }
     if (is_own(change, seen)) {
         memcpy(a->reply->version, seen->version, sizeof(seen->version));
@@ -392,6 +392,18 @@ void gfsi_s3_probe_put(struct gfsi_s3 *s3, const struct gfsi_s3_change *change,
         /* With some encryptions the same bytes get another ETag. */
         memcpy(reply->version, again.version, sizeof(again.version));
     }
+}
+
+int gfsi_s3_confirm_gone(void *mount, const char *path, struct gfs_err *err)
+{
+    struct gfs_buf key gfs_auto_buf;
+
+    gfs_buf_init(&key, GFSI_URL_MAX);
+
+    int rc = gfsi_s3_key(mount, path, "", &key, err);
+
+    rc = rc < 0 ? rc : confirm_gone(mount, gfs_buf_str(&key), path, err);
+    return rc < 0 ? rc : 0;
 }
 
 int gfsi_s3_remove(void *mount, const char *path, const char *version, struct gfs_err *err)

@@ -182,6 +182,7 @@ const struct gfsi_ufs_writes gfsi_s3_writes = {
     .copy = gfsi_s3_copy,
     .rename = gfsi_s3_rename,
     .remove = gfsi_s3_remove,
+    .confirm_gone = gfsi_s3_confirm_gone,
     .remove_many = gfsi_s3_remove_many,
     .make_directory = gfsi_s3_make_directory,
     .remove_directory = gfsi_s3_remove_directory,

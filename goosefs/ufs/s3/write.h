@@ -69,6 +69,7 @@ void gfsi_s3_probe_put(struct gfsi_s3 *s3, const struct gfsi_s3_change *change,
 
 #define GFSI_S3_WRONG_VERSION "\"00000000000000000000000000000001\"" /* that no object has */
 
+int gfsi_s3_confirm_gone(void *mount, const char *path, struct gfs_err *err);
 int gfsi_s3_remove(void *mount, const char *path, const char *version, struct gfs_err *err);
 
 /* ---- attributes.c ---- */

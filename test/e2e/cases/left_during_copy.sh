@@ -6,6 +6,7 @@
 
 mock '{"objects": {"a": {"body": "a"}, "b": {"body": "b"}, "c": {"body": "c"}, "d": {"body": "d"}, "e": {"body": "e"}}}'
 mock '{"objects": {"f": {"body": "f"}, "g": {"body": "g"}, "twin": {"body": "g"}, "h": {"body": "h"}, "old": {"body": "o"}}}'
+mock '{"objects": {"new": {"body": "n"}, "latest": {"body": "l"}}}'
 start_on_mock --property goosefs.user.file.metadata.sync.interval=-1
 expect "the listing" goosefs fs loadMetadata /
 
@@ -45,6 +46,16 @@ for key in removed moved written; do
 done
 expect "the renamed file" has_body elsewhere b
 expect "the written file under another name" test "$(cat "$MNT"/written.conflict-*)" = cmore
+
+# A proxy's 404 for a HEAD does not prove that an object is gone.
+false_404='"operation": "HeadObject", "times": -1, "applied": false, "status": 404'
+mock "{\"faults\": [{$false_404, \"key\": \"new\"}]}"
+mv "$MNT/new" "$MNT/latest"
+wait_for 40 "an attempt to rename" has_failed latest
+mock '{"faults": []}'
+expect "the end of the rename" goosefs fs persist --timeout 2m /
+expect "the renamed file in the bucket" has_body latest n
+expect "no old name" has_body new None
 
 # Another tool makes the same renames first, or deletes the source. Only the object that a rename was to replace may go.
 mock '{"objects": {"f": null, "same": {"body": "f"}, "g": null, "h": null}}'

@@ -174,6 +174,9 @@ int gfs_ufs_rename(struct gfs_ufs *ufs, const char *from, const char *version, c
 /* Deletes one object, if it has `version` (NULL: any), else GFS_ECHANGED. One that is gone is a success. */
 int gfs_ufs_delete(struct gfs_ufs *ufs, const char *path, const char *version, struct gfs_err *err);
 
+/* Before a caller acts on GFS_ENOENT of gfs_ufs_stat_path for a file: 0 if that is proven. GFS_EUNAVAIL: a listing has the object. */
+int gfs_ufs_confirm_gone(struct gfs_ufs *ufs, const char *path, struct gfs_err *err);
+
 /* Makes a directory, and those above it. One that is there is a success; a file there is GFS_EEXIST. */
 int gfs_ufs_make_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err *err);
 /* The same, and gfs_ufs_set_access where the origin can; in a bucket with the same request. */

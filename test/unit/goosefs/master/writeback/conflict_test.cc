@@ -322,6 +322,20 @@ TEST_F(Conflict, a_new_directory_takes_the_place_of_a_file_where_the_mount_says_
     EXPECT_TRUE(InTime([&] { return !IsBehind("/m/x"); }));
 }
 
+TEST_F(Conflict, a_renamed_directory_takes_the_place_of_a_file_where_the_mount_says_so)
+{
+    Policy("overwrite");
+    origin.Write("x", "somebody else's");
+    ASSERT_EQ(edit.Rename(dir, "full", dir, "x").code, 0);
+    ASSERT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("x/file"), "x");
+
+    origin.Write("y/deep", "a file in the place of a subdirectory");
+    ASSERT_EQ(edit.Rename(dir, "x", dir, "y").code, 0);
+    ASSERT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("y/deep/er"), "y");
+}
+
 TEST_F(Conflict, somebody_elses_link_is_not_overwritten)
 {
     Beat(1);
