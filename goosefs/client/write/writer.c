@@ -102,6 +102,9 @@ static int lose(struct gfs_writer *w, int rc, struct gfs_err *err)
     if (rc == GFS_EPRECONDITION && !w->opened) {
         return rc; /* a new leader has given the file to another client: the caller opens it again */
     }
+    if (rc == GFS_ESTALE && !w->opened) { /* after a silence; the caller opens it again, too */
+        return gfs_err_wrap(err, GFS_ECHANGED, "the workers have dropped the file's new copy");
+    }
     return gfs_err_wrap(err, GFS_EIO, "the file can't be written any more");
 }
 

@@ -140,6 +140,20 @@ TEST_F(WriteTest, AFileThatNoWorkerInheritsIsCopied)
     EXPECT_EQ(Progress().at(0).workers, (std::vector<uint64_t>{11, 22}));
 }
 
+TEST_F(WriteTest, ACopyThatTheWorkersHaveDroppedIsToBeOpenedAgain)
+{
+    std::atomic<int> pieces{0};
+    for (auto &worker : workers_) {
+        worker->caches = true;
+    }
+    workers_[2]->check = [&](const gfs_data_target &, const std::string &ticket) {
+        if (ticket == "ticket" && ++pieces == 2) { // the reader's, behind the first piece
+            workers_[0]->write_status = workers_[1]->write_status = GFS_ESTALE;
+        }
+    };
+    EXPECT_EQ(Open(GFS_WRITER_OPENED, 9u << 20, true), GFS_ECHANGED) << err_.text;
+}
+
 TEST_F(WriteTest, ACloseThatMeetsThatOfAKilledPredecessorIsReportedOnceMore)
 {
     for (const int refusals : {1, 2}) {
