@@ -34,7 +34,9 @@ static int flush(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t handle)
         struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
 
         if (w != NULL) {
-            rc = report(fuse, w, fuse->inodes.writing->flush);
+            const int reported = report(fuse, w, fuse->inodes.writing->flush);
+
+            rc = reported != 0 ? reported : rc;
             gfsi_fuse_writer_put(&fuse->inodes, w);
         } else if (fuse->inodes.writing->flush_attributes != NULL) {
             rc = fuse->inodes.writing->flush_attributes(fuse->config.backend.ctx);

@@ -442,12 +442,7 @@ bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *
 
     if (w->through) {
         /* Also beside other handles: the kernel tells late that they are closed. */
-        const int rc = wait_for_others(t, node, &w);
-
-        if (rc != 0) {
-            *out_rc = rc;
-            return true;
-        }
+        *out_rc = wait_for_others(t, node, &w);
         ends = w != NULL;
     }
     if (ends) {

@@ -115,8 +115,9 @@ int gfsi_fuse_writer_finish(struct gfsi_fuse_inodes *t, uint64_t node);
 int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* close(2) of one handle. True: it was the only one of a small file, or the origin has to have the file at close(2),
- * and the writer has ended with *out_rc, or has stayed in use until GFS_ETIMEOUT. A handle that lives on, because it was inherited, opens another one with its
- * next write. *out_through: the caller has to wait for the origin, whether there was a writer or not. */
+ * and the writer has ended with *out_rc. A handle that lives on, because it was inherited, opens another one with its
+ * next write. *out_through: the caller has to wait for the origin, whether there was a writer or not.
+ * False with GFS_ETIMEOUT in *out_rc: the writer had to end for that, and has stayed in use. */
 bool gfsi_fuse_writer_end_early(struct gfsi_fuse_inodes *t, uint64_t node, int *out_rc,
                                 bool *out_through);
 
