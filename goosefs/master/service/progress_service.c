@@ -122,11 +122,14 @@ static int propose_progress(struct gfsi_master_request *r, const struct gfsi_mas
     return gfsi_master_write_propose(r, &write, &q->operation_id, err);
 }
 
-/* The workers may have dropped the copy of a silent writer. */
+/* A silent writer's copy may be released while the entry that opens it is on its way. Any other report ends the silence first. */
 static bool may_go_on(struct gfsi_master_request *r, const struct gfsi_master_writer *writer)
 {
+    const Goosefs__V1__WriteProgressRequest *q =
+        (const Goosefs__V1__WriteProgressRequest *)r->message;
+
     return is_writer(r, &writer->at) &&
-           gfsi_master_now_ms() - writer->heard_ms <= GFSI_WRITER_SILENT;
+           (!q->opens || gfsi_master_now_ms() - writer->heard_ms <= GFSI_WRITER_SILENT);
 }
 
 /* Whether the writer may be one of the leader before. Else a client could choose the number under which workers keep the bytes,

@@ -21,7 +21,7 @@ struct worker {
     struct gfs_map rows;
     uint64_t pass;
     uint64_t begun;  /* a journal index from before this pass */
-    uint64_t judged; /* `rows` has each whole copy whose mark is not later */
+    uint64_t judged; /* `rows` has each usable copy whose mark is not later */
 };
 
 struct gfsi_master_inventory {

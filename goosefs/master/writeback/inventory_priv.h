@@ -10,7 +10,7 @@ struct gfsi_master_placement;
 
 enum gfsi_master_held {
     GFSI_HELD_UNSEEN,   /* missing, short or failed, unless the worker has yet to list it */
-    GFSI_HELD_IN_DOUBT, /* whole, but a reboot may have cost unsynced bytes */
+    GFSI_HELD_IN_DOUBT, /* a reboot may have cost unsynced bytes, also those at the end */
     GFSI_HELD_GOOD
 };
 

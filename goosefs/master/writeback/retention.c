@@ -306,9 +306,12 @@ static int decide(struct check *c, const struct report *r)
 
     const bool is_over = !may_become_current(c, r);
 
-    if (is_over) {
-        /* A silent writer that was copying must not return and open what the workers have dropped. */
+    /* A silent writer that was copying must not return and open what the workers have dropped. */
+    if (is_over && r->exists) {
         gfsi_master_writers_closed(c->f->m->writers, r->file->inode_id, r->file->writer);
+    }
+
+    if (is_over) {
         release(c, r);
     }
 
@@ -350,7 +353,7 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
     }
 
     r.current = r.exists && mark_rc == 0 && r.at.writer == file->writer;
-    if (r.current && file->length >= r.inode.length && !file->failed) {
+    if (r.current && (file->length >= r.inode.length || file->in_doubt) && !file->failed) {
         gfsi_master_inventory_note(c->f->m->inventory, c->beat->worker->id, file->writer,
                                    file->in_doubt ? GFSI_HELD_IN_DOUBT : GFSI_HELD_GOOD, false);
     }

@@ -5,6 +5,7 @@
 #include "writeback/steps_priv.h"
 
 #include "registry/placement_priv.h"
+#include "writeback/inventory_priv.h"
 
 #define PROBE_MS 60000
 
@@ -70,26 +71,27 @@ static size_t choose_next(const struct gfsi_master_step *step)
     return step->looks ? last : last + 1;
 }
 
-static bool any_holder(const struct gfsi_master_follow *f, const struct gfsi_master_step *step,
-                       bool (*is)(struct gfsi_master_placement *, uint64_t, int64_t))
-{
-    for (size_t i = 0; i < step->work.n_workers; i++) {
-        if (is(f->m->placement, step->work.workers[i], gfsi_master_now_ms())) {
-            return true;
-        }
-    }
-
-    return false;
-}
-
-/* A disk that seems to hang may only be slow, so it stays the last resort. */
+/* A worker whose disk hangs may only be slow, or have the file on another disk. So it stays the last resort. */
 static bool may_upload(const struct gfsi_master_follow *f, const struct gfsi_master_step *step)
 {
     const int64_t now_ms = gfsi_master_now_ms();
 
-    return gfsi_master_placement_ends_tasks(f->m->placement, step->worker, now_ms) ||
-           (gfsi_master_placement_is_live(f->m->placement, step->worker, now_ms) &&
-            !any_holder(f, step, gfsi_master_placement_ends_tasks));
+    if (gfsi_master_placement_ends_tasks(f->m->placement, step->worker, now_ms)) {
+        return true;
+    }
+
+    for (size_t i = 0; i < step->work.n_workers; i++) {
+        const uint64_t other = step->work.workers[i];
+
+        if (other != step->damaged &&
+            gfsi_master_placement_ends_tasks(f->m->placement, other, now_ms) &&
+            gfsi_master_inventory_held(f->m->inventory, other, step->work.writer) !=
+                GFSI_HELD_UNSEEN) {
+            return false;
+        }
+    }
+
+    return gfsi_master_placement_is_live(f->m->placement, step->worker, now_ms);
 }
 
 bool gfsi_master_uploader_choose(struct gfsi_master_follow *f, struct gfsi_master_step *step)
@@ -111,10 +113,17 @@ bool gfsi_master_uploader_choose(struct gfsi_master_follow *f, struct gfsi_maste
 bool gfsi_master_uploader_is_gone(const struct gfsi_master_follow *f,
                                   const struct gfsi_master_step *step)
 {
-    if (gfsi_master_placement_is_sound(f->m->placement, step->worker, gfsi_master_now_ms())) {
+    const int64_t now_ms = gfsi_master_now_ms();
+
+    if (gfsi_master_placement_is_sound(f->m->placement, step->worker, now_ms)) {
         return false;
     }
 
-    return !may_upload(f, step) ||
-           (step->failures == 0 && any_holder(f, step, gfsi_master_placement_is_sound));
+    for (size_t i = 0; step->failures == 0 && i < step->work.n_workers; i++) {
+        if (gfsi_master_placement_is_sound(f->m->placement, step->work.workers[i], now_ms)) {
+            return true;
+        }
+    }
+
+    return !may_upload(f, step);
 }

@@ -175,7 +175,7 @@ TEST_F(Copies, a_file_that_no_repair_can_help_holds_up_no_rollout)
         ASSERT_TRUE(Eventually([&] { return has_only_copies(1); }));
         wiped = third;
         written_in_doubt = in_doubt;
-        written_length = in_doubt ? 5 : 4;
+        written_length = 4;
         EXPECT_TRUE(Eventually([&] { return has_only_copies(0); }));
     }
 }
@@ -212,15 +212,21 @@ TEST_F(Copies, a_retried_upload_is_taken_from_a_disk_that_hangs)
     }
 }
 
-TEST_F(Copies, the_only_holder_uploads_although_its_disk_seems_to_hang)
+TEST_F(Copies, the_only_copy_is_uploaded_although_a_disk_of_its_worker_hangs)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker("ASYNC_THROUGH"));
     failed_disk = stays;
     disk_error = GFS_DISK_HANGS;
-    Jump(11000);
+    wiped = lost;
+    Beat(stays);
+    int refusals = 0;
     EXPECT_TRUE(Eventually([&] {
         Jump(1000);
-        return !Tasks(stays).empty();
+        for (const Task &task : Tasks(lost)) {
+            Report(task, "", GFS_ESTALE);
+            refusals++;
+        }
+        return !Tasks(stays).empty() && refusals > 0;
     }));
 }
 
@@ -342,16 +348,17 @@ TEST_F(Copies, a_spare_copy_stays_until_a_holder_has_listed_the_file)
     ASSERT_TRUE(Eventually([&] { return On("/m/x") == std::vector<uint64_t>{stays, third}; }));
     cluster.Stop(1, 0);
     cluster.StartAll([](gfs_master_opts &o) { o.worker_timeout_ms = 10000; });
-    wiped = stays;
     short_of_room = true;
     int decisions = 0;
     EXPECT_TRUE(Eventually([&] {
         Jump(1000);
-        Beat(decisions < 30 ? lost : stays);
+        const auto files = std::exchange(written, {});
+        Beat(stays);
+        written = files;
         const Reply beat = Beat(lost);
         const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
         EXPECT_EQ(answer->n_drop_written, 0u);
-        return (decisions += answer->proves_drops) == 35;
+        return (decisions += answer->proves_drops) == 30;
     }));
 }
 

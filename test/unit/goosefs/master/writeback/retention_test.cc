@@ -457,8 +457,10 @@ TEST_F(Retention, a_silent_writer_can_not_open_a_copy_that_may_be_dropped)
             Jump(61000);
             Exchange();
         }
-        EXPECT_EQ(Once(copy.inode, writer, {.node = answer->info->node}).code, GFS_EABORTED);
         EXPECT_EQ(Once(copy.inode, writer, {.length = 5, .opens = true}).code, GFS_ECHANGED);
+        EXPECT_EQ(Once(copy.inode, writer, {.node = answer->info->node}).code,
+                  is_listed ? GFS_EABORTED : 0);
+        Once(copy.inode, writer, {.closes = true});
     }
 }
 
