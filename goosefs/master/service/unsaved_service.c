@@ -44,23 +44,6 @@ static Goosefs__V1__UnsavedWorker *find_worker(struct count *c, uint64_t id)
     return &c->workers[i];
 }
 
-/* Marks the sound holders that have such a copy, and returns their number. */
-static size_t find_holding(const struct count *c, const struct gfsi_master_holders *at,
-                           enum gfsi_master_held held, bool out[GFSI_HOLDERS_MAX])
-{
-    const struct gfs_master *m = c->r->m;
-    size_t n = 0;
-
-    for (size_t i = 0; i < at->n; i++) {
-        out[i] =
-            gfsi_master_placement_is_sound(m->placement, at->workers[i], gfsi_master_now_ms()) &&
-            gfsi_master_inventory_held(m->inventory, at->workers[i], at->writer) == held;
-        n += out[i];
-    }
-
-    return n;
-}
-
 /* While none of its workers is sound, each counts as the only one. */
 static void count_holders(struct count *c, const struct gfsi_master_inode *inode,
                           const struct gfsi_master_holders *at)
@@ -74,8 +57,9 @@ static void count_holders(struct count *c, const struct gfsi_master_inode *inode
     }
 
     /* Without a good copy, those in doubt count. Without any, no repair will come, and a rollout must not wait for one. */
-    n = n > 0 ? n : find_holding(c, at, GFSI_HELD_IN_DOUBT, sound);
-    n = n > 0 ? n : find_holding(c, at, GFSI_HELD_UNSEEN, sound);
+    n = n > 0 ? n
+              : gfsi_master_inventory_holding(c->r->m->inventory, at, GFSI_HELD_IN_DOUBT, sound);
+    n = n > 0 ? n : gfsi_master_inventory_holding(c->r->m->inventory, at, GFSI_HELD_UNSEEN, sound);
 
     for (size_t i = 0; i < at->n; i++) {
         Goosefs__V1__UnsavedWorker *worker = find_worker(c, at->workers[i]);

@@ -161,6 +161,26 @@ enum gfsi_master_held gfsi_master_inventory_held(struct gfsi_master_inventory *a
     return held_by(find_worker(all, worker), writer);
 }
 
+size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all,
+                                     const struct gfsi_master_holders *at,
+                                     enum gfsi_master_held held, bool out[GFSI_HOLDERS_MAX])
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < at->n; i++) {
+        const bool holds =
+            gfsi_master_placement_is_sound(all->placement, at->workers[i], gfsi_master_now_ms()) &&
+            gfsi_master_inventory_held(all, at->workers[i], at->writer) == held;
+
+        n += holds ? 1 : 0;
+        if (out != NULL) {
+            out[i] = holds;
+        }
+    }
+
+    return n;
+}
+
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,
                                  const struct gfsi_master_holders *at)

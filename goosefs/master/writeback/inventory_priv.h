@@ -31,6 +31,10 @@ void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t 
 /* What the worker has listed in its last pass, or since. */
 enum gfsi_master_held gfsi_master_inventory_held(struct gfsi_master_inventory *all, uint64_t worker,
                                                  uint64_t writer);
+/* The number of sound holders that have listed such a copy. `out`: NULL, or set for each holder. */
+size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all,
+                                     const struct gfsi_master_holders *at,
+                                     enum gfsi_master_held held, bool out[GFSI_HOLDERS_MAX]);
 /* Whether a holder is known to have no good copy. */
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,

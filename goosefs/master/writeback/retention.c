@@ -132,18 +132,7 @@ static bool may_become_current(const struct check *c, const struct report *r)
 /* A copy beside those that the journal counts on is spare only while one of these was seen to be good, and can be reached. */
 static bool is_spare(const struct check *c, const struct report *r)
 {
-    const struct gfs_master *m = c->f->m;
-    bool reached = false;
-
-    for (size_t i = 0; i < r->at.n; i++) {
-        const uint64_t holder = r->at.workers[i];
-
-        reached = reached || (gfsi_master_placement_is_sound(m->placement, holder, c->now_ms) &&
-                              gfsi_master_inventory_held(m->inventory, holder, r->at.writer) ==
-                                  GFSI_HELD_GOOD);
-    }
-
-    return reached &&
+    return gfsi_master_inventory_holding(c->f->m->inventory, &r->at, GFSI_HELD_GOOD, NULL) > 0 &&
            gfsi_master_copies_has_too_many(c->f, c->view, c->beat->worker->id, r->file, &r->at);
 }
 

@@ -74,7 +74,7 @@ void gfsi_master_step_abort_upload(struct gfsi_master_job *job, const char *path
 /* step_make.c: a file without bytes, or a link; and a directory. */
 int gfsi_master_step_put(struct gfsi_master_job *job);
 int gfsi_master_step_mkdir(struct gfsi_master_job *job);
-/* Somebody else may have a file where a directory is to be. 0: none is there any more. */
+/* Another writer may have a file where a directory is to be. 0: none is there any more. */
 int gfsi_master_step_make_way(struct gfsi_master_job *job);
 /* Makes an empty object and deletes it again. */
 int gfsi_master_step_probe(struct gfsi_master_job *job, const char *path);
