@@ -22,8 +22,9 @@
 #define SOUND_NS (20 * GFS_NS_PER_S) /* a worker that restarts is back by then */
 #define DOUBT_NS (60 * GFS_NS_PER_S) /* after such a wait in vain, other calls do not repeat it */
 
-#define DEFAULT_RETRY_NS (120 * GFS_NS_PER_S)
-#define DEFAULT_TRY_NS   (5 * GFS_NS_PER_S)
+#define DEFAULT_RETRY_NS   (120 * GFS_NS_PER_S)
+#define DEFAULT_TRY_NS     (5 * GFS_NS_PER_S)
+#define DEFAULT_SILENCE_NS (50 * GFS_NS_PER_S) /* the leader waits for 60 s */
 
 static int add_master(struct gfs_client *client, const char *address, size_t len,
                       struct gfs_err *err)
@@ -106,7 +107,7 @@ static uint64_t number_of_host(void)
 
 int gfs_client_new(const struct gfs_client_opts *opts, struct gfs_client **out, struct gfs_err *err)
 {
-    if (opts->retry_ns < 0 || opts->try_ns < 0) {
+    if (opts->retry_ns < 0 || opts->try_ns < 0 || opts->silence_ns < 0) {
         return gfs_err_set(err, GFS_EINVAL, "client option out of range");
     }
     struct gfs_client *client = calloc(1, sizeof(*client));
@@ -117,6 +118,7 @@ int gfs_client_new(const struct gfs_client_opts *opts, struct gfs_client **out, 
     client->identity = gfs_rpc_identity_ref(opts->identity);
     client->retry_ns = opts->retry_ns != 0 ? opts->retry_ns : DEFAULT_RETRY_NS;
     client->try_ns = opts->try_ns != 0 ? opts->try_ns : DEFAULT_TRY_NS;
+    client->silence_ns = opts->silence_ns != 0 ? opts->silence_ns : DEFAULT_SILENCE_NS;
     client->copies = opts->copies;
     client->number = number_of_host();
     client->budget = (struct gfs_rpc_retry_budget)GFS_RPC_RETRY_BUDGET_INIT;

@@ -93,6 +93,7 @@ struct gfs_client {
     struct gfs_rpc_identity *identity; /* a reference, or NULL */
     int64_t retry_ns;
     int64_t try_ns;
+    int64_t silence_ns;
     struct gfs_spin spin; /* for answers of workers */
     uint32_t copies;
     struct gfsi_client_rereads *rereads; /* NULL: no extra copies */

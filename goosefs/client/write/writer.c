@@ -115,8 +115,9 @@ int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request,
     const int64_t room = begin < w->full_until ? 0 : begin + ROOM_NS;
     struct gfs_rpc_retry retry;
     gfs_rpc_retry_init(&retry, deadline, NULL);
-    if (w->lost != 0) {
-        return gfs_err_set(err, GFS_EIO, "the file can't be written any more");
+    if (w->lost != 0) { /* a copy has lost nothing: the caller opens the file again */
+        return gfs_err_set(err, w->opened ? GFS_EIO : GFS_ECHANGED,
+                           "the file can't be written any more");
     }
     for (int tickets = 0;;) {
         struct gfs_err now = GFS_ERR_INIT;

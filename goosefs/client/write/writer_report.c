@@ -93,7 +93,8 @@ static bool fits_log(const struct gfs_writer *w, enum gfsi_report what,
 
 /* `response` NULL: the report went to a delegation's log. */
 static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRequest *request,
-                        const Goosefs__V1__WriteProgressResponse *response, uint64_t changes)
+                        const Goosefs__V1__WriteProgressResponse *response, uint64_t changes,
+                        int64_t sent)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
@@ -105,7 +106,7 @@ static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRe
         return;
     }
 
-    w->told = gfs_clock_mono();
+    w->told = sent;
     w->holders = request->n_workers > 0 ? gfsi_sum_of_workers(request->workers, request->n_workers)
                                         : w->holders;
     if (response->info != NULL && response->info->node != 0) {
@@ -114,6 +115,26 @@ static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRe
     if (response->write != NULL && response->write->ticket.len > 0) {
         gfsi_writer_take_grant(w, response->write, false);
     }
+}
+
+/* The leader lets the workers drop the copy of a silent writer that has not opened its file yet. The next leader can't know that,
+ * and would accept the copy. So no report of a copy may arrive after `expires`. */
+static int send_report(struct gfs_writer *w, const Goosefs__V1__WriteProgressRequest *request,
+                       Goosefs__V1__WriteProgressResponse **out, int64_t expires, int64_t deadline,
+                       struct gfs_err *err)
+{
+    deadline = gfsi_client_deadline(w->client, deadline);
+    if (request->opened || request->closes || deadline < expires) {
+        return gfs_client_write_progress(w->client, request, out, deadline, err);
+    }
+
+    const int rc = gfs_clock_mono() < expires
+                       ? gfs_client_write_progress(w->client, request, out, expires, err)
+                       : GFS_ETIMEOUT;
+    return gfs_err_retryable(rc)
+               ? gfs_err_set(err, GFS_ECHANGED,
+                             "the masters have not heard of the copy for too long")
+               : rc;
 }
 
 int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
@@ -134,6 +155,7 @@ int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t dead
     add_holes(w, &request);
     w->told_length = request.length > w->told_length ? request.length : w->told_length;
     const bool may_log = fits_log(w, what, &request);
+    const int64_t expires = w->told + w->client->silence_ns, sent = gfs_clock_mono();
     pthread_mutex_unlock(&w->mutex);
     gfs_client_operation_id(id);
     request.operation_id = (ProtobufCBinaryData){.data = id, .len = sizeof(id)};
@@ -142,10 +164,10 @@ int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t dead
                                               deadline, err)
                      : GFSI_NOT_DELEGATED;
     if (rc == GFSI_NOT_DELEGATED) {
-        rc = gfs_client_write_progress(w->client, &request, &response, deadline, err);
+        rc = send_report(w, &request, &response, expires, deadline, err);
     }
     if (rc == 0) {
-        take_answer(w, &request, response, changes);
+        take_answer(w, &request, response, changes, sent);
         goosefs__v1__write_progress_response__free_unpacked(response, NULL);
     }
     free(request.holes);

@@ -154,6 +154,24 @@ TEST_F(WriteTest, ACopyThatTheWorkersHaveDroppedIsToBeOpenedAgain)
     EXPECT_EQ(Open(GFS_WRITER_OPENED, 9u << 20, true), GFS_ECHANGED) << err_.text;
 }
 
+TEST_F(WriteTest, ACopyIsNotOfferedToTheMastersAfterASilence)
+{
+    const std::string masters = Masters();
+    gfs_client_opts opts = {};
+    opts.masters = masters.c_str();
+    opts.silence_ns = 1;
+    gfs_client_free(client_);
+    ASSERT_EQ(gfs_client_new(&opts, &client_, &err_), 0) << err_.text;
+
+    EXPECT_EQ(Open(GFS_WRITER_OPENED, 1000, true), GFS_ECHANGED) << err_.text;
+    ASSERT_EQ(Progress().size(), 1u);
+    EXPECT_TRUE(Progress()[0].closes);
+
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("an open file is the journal's to judge", 0), 0) << err_.text;
+    Sync();
+}
+
 TEST_F(WriteTest, ACloseThatMeetsThatOfAKilledPredecessorIsReportedOnceMore)
 {
     for (const int refusals : {1, 2}) {

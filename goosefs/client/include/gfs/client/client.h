@@ -41,6 +41,8 @@ struct gfs_client_opts {
     /* How the masters know this process; a reference is taken. NULL: plain text. */
     struct gfs_rpc_identity *identity;
     bool extra_copies; /* this node's worker keeps models, and what is read again */
+    /* The copy of a file for an edit is given up when no report of it has reached the masters for so long; 0: 50 s. */
+    int64_t silence_ns;
 };
 
 /* Does not connect. GFS_EINVAL when `masters` does not parse. *out is freed with gfs_client_free.
