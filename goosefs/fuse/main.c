@@ -203,6 +203,7 @@ static void begin_leases(void *arg)
         .client = app->backend.number,
         .delegates = writable && gfs_cfg_bool(app->cfg, "goosefs.fuse.delegation.enabled"),
         .succeeds = gfs_fuse_generation() > 1,
+        .is_repeated = gfs_fuse_is_repeated,
         .deferred = deferred,
         .deferred_size = deferred_size,
         .kernel_name_ns = writable ? KERNEL_NAME_NS : 0};

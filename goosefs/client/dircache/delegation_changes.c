@@ -535,7 +535,8 @@ static int try_change(struct gfsi_delegation *d, enum gfs_client_method method,
 
     pthread_mutex_lock(&lease->mutex);
     c.now = gfs_clock_mono();
-    const bool made = make(&c, method, request);
+    const bool made = (lease->opts.is_repeated == NULL || !lease->opts.is_repeated()) &&
+                      make(&c, method, request);
     const uint64_t id = d->grant.id;
     const uint64_t length = d->length;
     gfsi_names_trim(lease->names, c.now);

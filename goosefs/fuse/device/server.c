@@ -140,6 +140,13 @@ void gfs_fuse_operation_id(uint8_t out[16])
     memcpy(out, &id, sizeof(id));
 }
 
+bool gfs_fuse_is_repeated(void)
+{
+    const struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
+
+    return w != NULL && w->again;
+}
+
 void gfs_fuse_report_failure(int code, const char *text)
 {
     if (gfs_fuse_inherited()) {

@@ -238,6 +238,23 @@ class DelegationTest : public WriteTest
     }
 };
 
+TEST_F(DelegationTest, AChangeThatAPredecessorMayHaveMadeIsLeftToTheMasters)
+{
+    static bool repeated;
+    gfs_lease_opts opts = {};
+    opts.client = 5;
+    opts.delegates = true;
+    opts.is_repeated = [] { return repeated; };
+    repeated = false;
+    ASSERT_EQ(gfs_client_lease(client_, &opts, &err_), 0) << err_.text;
+    ASSERT_TRUE(Eventually([&] { return Create("first"); })) << err_.text;
+
+    repeated = true;
+    EXPECT_FALSE(Create("repeated"));
+    repeated = false;
+    EXPECT_TRUE(Eventually([&] { return Create("next"); })) << err_.text;
+}
+
 // Each fsync(2) ends with gfs_client_flush.
 TEST_F(DelegationTest, ARefusedCreateFailsTheNextFlushOnly)
 {

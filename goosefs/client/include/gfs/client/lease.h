@@ -53,6 +53,9 @@ struct gfs_lease_opts {
     size_t deferred_size;
     /* For how long a kernel may believe a name (gfs_client_tell_name). Each recall may take that much longer. */
     int64_t kernel_name_ns;
+    /* NULL, or: whether a predecessor may have made the change that the calling thread makes now. Only the masters know which
+     * operations were applied, so such a change is not delegated. */
+    bool (*is_repeated)(void);
 };
 
 /* Once. Until a master gives leases, all is asked as without them. */

@@ -94,6 +94,8 @@ void gfs_fuse_keep_number(uint64_t number);
 /* Within an operation of the backend that changes something: 16 bytes that are the same when a successor
  * carries out the same request, and other ones for each other call. */
 void gfs_fuse_operation_id(uint8_t out[16]);
+/* Whether the calling thread serves a request that a predecessor may have carried out. */
+bool gfs_fuse_is_repeated(void);
 
 /* Within such an operation: the `rights` by which the kernel has judged that the caller may do it. `node` is the
  * directory where a name changes, or the inode that changes or is opened. If others hold by now, the operation changes
