@@ -36,6 +36,12 @@ int gfs_writer_leave(struct gfs_writer *w, bool broken, int64_t deadline, struct
     return rc;
 }
 
+void gfs_writer_abandon(struct gfs_writer *w)
+{
+    gfsi_writers_remove(w);
+    gfsi_writer_unref(w);
+}
+
 /* The close of a killed predecessor may be committed between the leader's check of this one and its commit. The second report
  * finds the file closed with this length, which is success. */
 static int report_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)

@@ -254,6 +254,12 @@ static int backend_close_writer(void *ctx, void *writer)
     return rc == 0 ? 0 : fail_report("close", rc, &err);
 }
 
+static void backend_abandon(void *ctx, void *writer)
+{
+    (void)ctx;
+    gfs_writer_abandon(writer);
+}
+
 static bool backend_may_linger(void *ctx, void *writer)
 {
     (void)ctx;
@@ -499,6 +505,7 @@ const struct gfs_fuse_write_ops gfsi_fuse_goosefs_write_ops = {
     .stat = backend_stat,
     .set_mtime = backend_set_mtime,
     .close = backend_close_writer,
+    .abandon = backend_abandon,
     .may_linger = backend_may_linger,
     .is_through = backend_is_through,
     .wait_for_origin = backend_wait_for_origin,

@@ -21,6 +21,7 @@
 #include <sys/queue.h>
 
 #include <gfs/base/map.h>
+#include <gfs/base/pool.h>
 #include <gfs/base/ticker.h>
 #include <gfs/fuse/backend.h>
 #include <gfs/mounter/session.h>
@@ -95,6 +96,11 @@ struct gfsi_fuse_inodes {
     struct gfs_session_buffer *buffers; /* GFS_SESSION_BUFFERS_MAX, or NULL */
     int64_t drain_at; /* monotonic ns; INT64_MAX: no buffer was taken since the last drain */
     bool unbuffered;
+    struct gfs_pool *drain_pool;
+    struct gfsi_fuse_buffer_task {
+        struct gfsi_fuse_inodes *table;
+        bool busy; /* a task of `drain_pool` has it; atomic */
+    } buffer_tasks[GFS_SESSION_BUFFERS_MAX];
     struct gfs_ticker *closer, *drainer;
     int64_t close_at; /* when `closer` looks next, monotonic ns */
 };

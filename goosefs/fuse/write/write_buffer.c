@@ -268,22 +268,40 @@ void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_w
     }
 }
 
-/* ---- the thread ----------------------------------------------------------------------------- */
+/* ---- the threads ---------------------------------------------------------------------------- */
 
 /* A refused buffer waits for its program's next call, which gets the error. */
-static void drain_all(struct gfsi_fuse_inodes *t)
+static void drain_slot(void *arg)
+{
+    struct gfsi_fuse_buffer_task *slot = arg;
+    struct gfsi_fuse_inodes *t = slot->table;
+    const uint64_t node = LOAD(&t->buffers[slot - t->buffer_tasks].node);
+    struct gfsi_fuse_writer *w = node != 0 ? gfsi_fuse_writer_get(t, node) : NULL;
+
+    if (w != NULL) {
+        pthread_mutex_lock(&w->buffering);
+        if (!w->refused) {
+            drain(t, w);
+        }
+        pthread_mutex_unlock(&w->buffering);
+        gfsi_fuse_writer_put(t, w);
+    }
+    STORE(&slot->busy, false);
+}
+
+/* Each buffer has a task of its own, since a file may wait minutes for its workers. */
+static void submit_drains(struct gfsi_fuse_inodes *t)
 {
     for (size_t i = 0; i < GFS_SESSION_BUFFERS_MAX; i++) {
-        const uint64_t node = LOAD(&t->buffers[i].node);
-        struct gfsi_fuse_writer *w = node != 0 ? gfsi_fuse_writer_get(t, node) : NULL;
+        struct gfsi_fuse_buffer_task *slot = &t->buffer_tasks[i];
 
-        if (w != NULL) {
-            pthread_mutex_lock(&w->buffering);
-            if (!w->refused) {
-                drain(t, w);
-            }
-            pthread_mutex_unlock(&w->buffering);
-            gfsi_fuse_writer_put(t, w);
+        if (LOAD(&t->buffers[i].node) == 0) {
+            continue;
+        }
+        if (__atomic_exchange_n(&slot->busy, true, __ATOMIC_SEQ_CST)) {
+            wake_drainer(t); /* the task may be past the bytes that the buffer has now */
+        } else if (gfs_pool_submit(t->drain_pool, 0, drain_slot, slot) != 0) {
+            drain_slot(slot);
         }
     }
 }
@@ -298,7 +316,7 @@ static int64_t drain_when_due(void *arg)
     pthread_mutex_unlock(&t->mutex);
 
     if (left <= 0) {
-        drain_all(t);
+        submit_drains(t);
     }
     return left;
 }
@@ -312,6 +330,7 @@ int gfsi_fuse_buffers_start(struct gfsi_fuse_inodes *t, struct gfs_session_buffe
         struct gfs_session_buffer *b = &buffers[i];
         struct gfsi_fuse_writer *w = b->node != 0 ? gfsi_fuse_writer_find(t, b->node) : NULL;
 
+        t->buffer_tasks[i].table = t;
         if (w != NULL && w->inherited && b->length > 0 && b->length <= sizeof(b->bytes)) {
             w->buffer = b;
             w->buffered_end = b->offset + b->length;
@@ -321,8 +340,14 @@ int gfsi_fuse_buffers_start(struct gfsi_fuse_inodes *t, struct gfs_session_buffe
         }
     }
 
+    const struct gfs_pool_opts opts = {.name = "drain",
+                                       .threads = GFS_SESSION_BUFFERS_MAX,
+                                       .max_queue = GFS_SESSION_BUFFERS_MAX,
+                                       .on_demand = true};
+    const int rc = gfs_pool_new(&opts, &t->drain_pool);
+
     t->buffers = buffers;
-    return gfs_ticker_start("write-buffers", drain_when_due, t, &t->drainer, NULL);
+    return rc != 0 ? rc : gfs_ticker_start("write-buffers", drain_when_due, t, &t->drainer, NULL);
 }
 
 void gfsi_fuse_buffers_stop(struct gfsi_fuse_inodes *t)
@@ -330,6 +355,9 @@ void gfsi_fuse_buffers_stop(struct gfsi_fuse_inodes *t)
     if (t->drainer != NULL) {
         STORE(&t->unbuffered, true);
         gfs_ticker_stop(t->drainer);
-        drain_all(t);
+        gfs_pool_stop(t->drain_pool);
+        for (size_t i = 0; i < GFS_SESSION_BUFFERS_MAX; i++) {
+            drain_slot(&t->buffer_tasks[i]);
+        }
     }
 }

@@ -4,7 +4,7 @@
  * before any operation that depends on it, and after 40 ms. Buffers are in the session memfd, so a successor has them. A buffer
  * that the backend refuses is kept, and each later write, fsync(2) and close(2) tries again and returns the error.
  *
- * Thread: any, with a use of the writer; one more drains buffers that are due. */
+ * Thread: any, with a use of the writer; others drain buffers that are due. */
 #ifndef GFSI_WRITE_BUFFER_H
 #define GFSI_WRITE_BUFFER_H
 

@@ -103,6 +103,7 @@ void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t)
 {
     gfsi_fuse_buffers_stop(t);
     t->drainer = gfs_ticker_free(t->drainer);
+    gfs_pool_free(GFS_TAKE_PTR(t->drain_pool));
     t->closer = gfs_ticker_free(t->closer);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
@@ -251,9 +252,13 @@ int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr 
     int rc = enter(t, attr->node, &w);
 
     /* There is an entry if a predecessor made the file, and noted its writer, before it was killed. */
-    if (rc == 0) {
+    const bool taken_over = rc == 0 && w->state == GFSI_WRITER_OPEN;
+
+    if (rc == 0 && !taken_over) {
         gfsi_fuse_pages_created(t, w->inode, attr->version);
         gfsi_fuse_writer_take(t, w, attr, writer);
+    }
+    if (rc == 0) {
         w->uses++;
         gfsi_fuse_writer_settle(t, w, GFSI_WRITER_OPEN);
         *out = w;
@@ -261,6 +266,8 @@ int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr 
     pthread_mutex_unlock(&t->mutex);
     if (rc != 0) {
         t->writing->close(t->backend->ctx, writer);
+    } else if (taken_over && t->writing->abandon != NULL) {
+        t->writing->abandon(t->backend->ctx, writer);
     }
     return rc;
 }
@@ -388,8 +395,8 @@ int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node)
     return rc;
 }
 
-/* Waits until nobody uses the file's writer. *out NULL: it has ended, or somebody changes the file all the time, and will close it,
- * too. Other users, such as a reader or the drain of a buffer, close nothing: GFS_ETIMEOUT if they do not end. */
+/* Waits until the file's writer is unused. *out NULL: it has ended, or another handle changes the file all the time, and will close
+ * it, too. Other users, such as a reader or the drain of a buffer, close nothing: GFS_ETIMEOUT if they do not end. */
 static int wait_for_others(struct gfsi_fuse_inodes *t, uint64_t node, struct gfsi_fuse_writer **out)
 {
     const int64_t deadline = gfs_clock_mono() + USERS_NS;

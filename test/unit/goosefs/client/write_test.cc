@@ -172,6 +172,15 @@ TEST_F(WriteTest, ACopyIsNotOfferedToTheMastersAfterASilence)
     Sync();
 }
 
+TEST_F(WriteTest, AnAbandonedWriterTellsNobody)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    gfs_writer_abandon(writer_);
+    writer_ = nullptr;
+    EXPECT_TRUE(Progress().empty());
+    EXPECT_EQ(workers_[0]->requests, 0);
+}
+
 TEST_F(WriteTest, ACloseThatMeetsThatOfAKilledPredecessorIsReportedOnceMore)
 {
     for (const int refusals : {1, 2}) {

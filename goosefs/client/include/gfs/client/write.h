@@ -108,6 +108,9 @@ int gfs_writer_close(struct gfs_writer *writer, int64_t deadline, struct gfs_err
  * then the masters end it after a minute. */
 int gfs_writer_leave(struct gfs_writer *writer, bool broken, int64_t deadline, struct gfs_err *err);
 
+/* Frees a writer that has written nothing, and tells neither masters nor workers: another one with the same number has the file. */
+void gfs_writer_abandon(struct gfs_writer *writer);
+
 /* Syncs the version that `info` describes to the disks of all its workers, with its ticket for reading, so the file gets no
  * new version. 0 also if the origin has the version. One try: after an error, open a writer and sync that, which replaces
  * missing copies and works with workers before 0.3.0. Thread: any. */

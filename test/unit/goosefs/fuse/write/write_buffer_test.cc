@@ -4,9 +4,11 @@
 #include <condition_variable>
 #include <cstring>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <random>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include <fcntl.h>
@@ -31,6 +33,7 @@ struct File {
     std::atomic<int> error{0};
     std::atomic<uint64_t> version{4};
     std::function<void()> on_close = [] {};
+    std::function<void()> before_write = [] {};
 };
 
 File &FileOf(void *ctx)
@@ -64,6 +67,7 @@ int Open(void *ctx, uint64_t node, uint64_t /*keep*/, gfs_fuse_attr *out, void *
 int Write(void *ctx, void * /*writer*/, const void *buf, size_t size, uint64_t offset)
 {
     File &file = FileOf(ctx);
+    file.before_write();
     const std::lock_guard<std::mutex> lock(file.mutex);
     if (file.error != 0) {
         return file.error;
@@ -215,6 +219,41 @@ TEST_F(WriteBuffer, SmallWritesAreGatheredAndReachTheBackendWithoutAnotherCall)
     ASSERT_TRUE(file_.changed.wait_for(lock, std::chrono::minutes(1),
                                        [&] { return file_.bytes == want_; }));
     EXPECT_LT(file_.writes, 2000);
+}
+
+TEST_F(WriteBuffer, AFileThatWaitsForItsWorkersHoldsUpNoOtherBuffer)
+{
+    std::promise<void> workers_are_back;
+    const std::shared_future<void> back = workers_are_back.get_future();
+    const std::thread::id program = std::this_thread::get_id();
+    std::mutex mutex;
+    std::condition_variable changed;
+    int waiting = 0;
+    file_.before_write = [&] {
+        if (std::this_thread::get_id() != program) {
+            std::unique_lock<std::mutex> lock(mutex);
+            waiting++;
+            changed.notify_all();
+            lock.unlock();
+            back.wait();
+        }
+    };
+
+    for (const uint64_t node : {kNode + 1, kNode + 2}) {
+        gfsi_fuse_writer *w = nullptr;
+        ASSERT_EQ(gfsi_fuse_writer_open(&t_, node, GFS_FUSE_KEEP_ALL, &w), 0);
+        for (uint64_t at = 0; __atomic_load_n(&w->buffered_end, __ATOMIC_SEQ_CST) == 0; at++) {
+            ASSERT_EQ(gfsi_fuse_writer_pwrite(&t_, w, "x", 1, at), 0);
+        }
+        gfsi_fuse_writer_put(&t_, w);
+    }
+
+    std::unique_lock<std::mutex> lock(mutex);
+    EXPECT_TRUE(changed.wait_for(lock, std::chrono::minutes(1), [&] { return waiting == 2; }));
+    lock.unlock();
+    workers_are_back.set_value();
+    gfsi_fuse_buffers_stop(&t_);
+    file_.before_write = [] {};
 }
 
 TEST_F(WriteBuffer, ReadsAndSizesAreThoseOfAModel)

@@ -350,6 +350,23 @@ TEST_F(Writers, ASuccessorGoesOnWithThoseThatWereOpen)
     gfsi_fuse_inodes_fini(&successor);
 }
 
+TEST_F(Writers, ARepeatedCreateBehindTheTakeoverOfItsFileLeavesOneWriter)
+{
+    gfsi_fuse_writer *w = nullptr;
+    gfs_fuse_attr attr;
+    void *created = nullptr;
+    writing_.abandon = [](void *ctx, void *) { static_cast<Backend *>(ctx)->open--; };
+    OpenHandle(&t_, 7);
+
+    ASSERT_EQ(Open(&file_, 7, 0, &attr, &created), 0);
+    ASSERT_EQ(gfsi_fuse_writer_add(&t_, &attr, created, &w), 0);
+    EXPECT_EQ(file_.open, 1);
+    gfsi_fuse_writer_put(&t_, w);
+    EXPECT_EQ(gfsi_fuse_writer_finish(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), 0);
+    EXPECT_EQ(file_.open, 0);
+}
+
 TEST_F(Writers, CloseWaitsForTheOriginAlsoInASuccessorAndAfterAPause)
 {
     gfsi_fuse_inodes successor;
