@@ -116,7 +116,7 @@ TEST_F(Writing, PagesThatWereReadWhileAnotherMachineWroteAreDroppedAtTheNextOpen
     EXPECT_EQ(gfs_keeper_client_unmount(client_, "other", 0, in_seconds(60), nullptr), 0);
 }
 
-// The kernel drops the pages only after it has got the answer to the first open.
+// The kernel drops the pages only after it has got the answer to the first open, or has taken another length.
 TEST_F(Writing, AllOfSeveralOpensAtOnceSeeAnotherMachinesEdit)
 {
     const std::string other = MountOther();
@@ -125,8 +125,11 @@ TEST_F(Writing, AllOfSeveralOpensAtOnceSeeAnotherMachinesEdit)
     for (char mark = 'a'; mark < 'q'; mark++) {
         std::vector<std::thread> readers(4);
         std::atomic<size_t> ready{0};
-        ASSERT_EQ(Get("a").size(), size_t{kLast + 1});
+        ASSERT_GT(Get("a").size(), size_t{kLast});
         WriteAt(other + "/a", 0, std::string(1, mark), kLast);
+        if (mark % 4 >= 2) {
+            WriteAt(other + "/a", O_APPEND, "+", 0);
+        }
         for (std::thread &reader : readers) {
             reader = std::thread([&] {
                 for (ready++; ready < readers.size(); std::this_thread::yield()) {

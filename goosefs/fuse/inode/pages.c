@@ -151,6 +151,7 @@ bool gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
     const bool later = dropped && inode->pages_version != 0 && version > inode->pages_version;
 
     inode->pages_version = later ? version : inode->pages_version;
+    inode->pages_stale |= later;
     inode->pages_length = length;
     return later;
 }

@@ -39,7 +39,8 @@ bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
                             uint64_t *out);
 
 /* The kernel gets this length, with this version. If it had another one it drops all pages, so those that follow are of
- * this version. `version` 0: of a writer here, so the kernel had that length already. True: the pages have got this version. */
+ * this version. The kernel lets other opens pass while it does so, and therefore the next open drops them, too.
+ * `version` 0: of a writer here, so the kernel had that length already. True: the pages have got this version. */
 bool gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                             uint64_t length);
 

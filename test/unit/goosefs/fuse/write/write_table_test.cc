@@ -551,6 +551,18 @@ TEST_F(Writers, PagesAreOfALaterVersionOnlyWhenTheKernelHasDroppedTheOnesBefore)
     EXPECT_EQ(gfsi_fuse_pages_version(&t_, 9), 8u);
 }
 
+// The kernel takes the length first, and other opens go on while it drops the pages.
+TEST_F(Writers, OpensDropThePagesOfAFileWhoseLengthHasChangedElsewhere)
+{
+    gfsi_fuse_pages_length(&t_, 9, 4, 5000);
+    gfsi_fuse_pages_are(&t_, 9, 4);
+    gfsi_fuse_pages_length(&t_, 9, 8, 6000);
+    EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 9, 8, 20));
+    EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 9, 8, 21));
+    gfsi_fuse_pages_used(&t_, 9, 21);
+    EXPECT_TRUE(gfsi_fuse_pages_keep(&t_, 9, 8, 22));
+}
+
 // Unlink spares only the files that are counted as open.
 TEST_F(Writers, ThousandsOfOpenFilesAreAllCounted)
 {
