@@ -277,6 +277,38 @@ TEST_F(Writing, WhoReadsADirectoryAndRemovesWhatItFindsMissesNothing)
     EXPECT_EQ(rmdir(At("d").c_str()), 0) << strerror(errno);
 }
 
+// musl's buffer is smaller than the kernel's request, so the kernel passes on only a part of each reply.
+TEST_F(Writing, AProgramWithASmallBufferGetsEachNameOnce)
+{
+    constexpr size_t kFiles = 1000;
+    ASSERT_EQ(mkdir(At("d").c_str(), 0755), 0) << strerror(errno);
+    for (const auto &[removes, kills] : {std::pair{true, false}, {false, true}, {true, true}}) {
+        for (size_t i = 0; i < kFiles; i++) {
+            Put("d/" + std::to_string(i), "");
+        }
+        const int dir = Open("d", O_RDONLY | O_DIRECTORY);
+        std::multiset<std::string> names;
+        alignas(dirent64) char buffer[512];
+        for (ssize_t n; (n = getdents64(dir, buffer, sizeof(buffer))) > 0;) {
+            for (ssize_t at = 0; at < n;) {
+                const auto *e = reinterpret_cast<const dirent64 *>(buffer + at);
+                at += e->d_reclen;
+                if (e->d_name[0] == '.') {
+                    continue;
+                }
+                names.insert(e->d_name);
+                ASSERT_TRUE(!removes || unlinkat(dir, e->d_name, 0) == 0) << strerror(errno);
+                if (kills && names.size() % 250 == 0) {
+                    Kill();
+                }
+            }
+        }
+        close(dir);
+        EXPECT_EQ(names.size(), kFiles) << "removes " << removes << ", kills " << kills;
+        EXPECT_EQ(std::set<std::string>(names.begin(), names.end()).size(), kFiles);
+    }
+}
+
 TEST_F(Writing, ProcessesThatOpenAppendAndCloseAtOnceLoseNothing)
 {
     constexpr int kProcesses = 8, kLines = 100;

@@ -399,11 +399,68 @@ static int seek(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, uint64
     return rc;
 }
 
+/* The end of the predecessor's last reply, if `position` lies within that reply; else 0. */
+static uint64_t end_of_reply(struct gfsi_fuse_dir_table *t, const struct gfsi_fuse_dir *d,
+                             uint64_t position, char name[NAME_MAX + 1])
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfs_session_dir *note =
+        t->notes != NULL ? &t->notes[d->id % GFS_SESSION_DIRS_MAX] : NULL;
+
+    if (note == NULL || note->id != d->id) {
+        return 0;
+    }
+
+    const int last = note->at[1].position > note->at[0].position ? 1 : 0;
+    const uint64_t end = note->at[last].position;
+
+    return position < end && end - position <= GFSI_DIR_PAGE &&
+                   gfs_str_copy(name, NAME_MAX + 1, note->at[last].name) == 0
+               ? end
+               : 0;
+}
+
+/* The program may have removed the entries before `position`, but has not seen those behind it. */
+static int count_back(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d, uint64_t position)
+{
+    char name[NAME_MAX + 1];
+    const uint64_t end = end_of_reply(t, d, position, name);
+    uint64_t at = GFSI_DIR_FIRST;
+    int rc = end != 0 ? 1 : 0;
+
+    while (rc == 1 && (rc = read_up_to(t, d, at++)) == 1 && strcmp(name_before(d, at), name) != 0) {
+    }
+    if (rc != 1) {
+        return rc;
+    }
+
+    at -= at - GFSI_DIR_FIRST < end - position ? at - GFSI_DIR_FIRST : end - position;
+    if (at < d->base) {
+        rewind_window(d);
+    }
+    rc = read_up_to(t, d, at);
+    if (rc == 1) {
+        memmove(d->after, name_before(d, at), strlen(name_before(d, at)) + 1);
+        d->base = position;
+        d->count = 0;
+        d->end = false;
+    }
+    return rc;
+}
+
 int gfsi_fuse_dir_at(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, uint64_t position,
                      struct gfsi_fuse_dir_entry *out)
 {
     if (position < dir->base || position > dir->base + dir->count) {
         recall(t, dir, position);
+    }
+    if (dir->inherited && dir->listed_ns == 0 && position > dir->base) {
+        const int rc = count_back(t, dir, position);
+
+        if (rc < 0) {
+            dir->listed_ns = 0;
+            return rc;
+        }
     }
     if (position < dir->base) {
         rewind_window(dir);
@@ -420,6 +477,7 @@ int gfsi_fuse_dir_at(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, u
         .attr = dir->slots[position - dir->base].attr,
         .listed_ns = dir->listed_ns,
         .asked_ns = dir->asked_ns,
+        .ends_window = position + 1 == dir->base + dir->count,
     };
     return 1;
 }

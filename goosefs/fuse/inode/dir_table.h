@@ -3,8 +3,8 @@
  *
  * A position is 0 for the start, then the number of entries before it, "." and ".." included. A
  * successor finds in the session memfd which entry was before the position that is read next: who reads a
- * directory and removes what it finds misses nothing. Any other position outside the window
- * (seekdir) is found again by reading from the start. Handles are numbers the kernel gives back.
+ * directory and removes what it finds misses nothing. If the program has taken only a part of the last reply, the successor
+ * counts back from that entry. Any other position outside the window (seekdir) is found again by reading from the start. Handles are numbers the kernel gives back.
  *
  * Users of a mount share all of it. A user gets as many handles as are free, and GFSI_DIR_SEEKS threads that read from
  * the start; beyond that: BUSY. Only the handles that were used last have a window, and users with many lose theirs first.
@@ -57,6 +57,7 @@ struct gfsi_fuse_dir_entry {
     struct gfs_fuse_attr attr;
     int64_t listed_ns; /* when the backend said so, monotonic */
     int64_t asked_ns;  /* ... and when it was asked */
+    bool ends_window;
 };
 
 /* `first_id`: handles of different generations of a mount must not be the same numbers. */

@@ -126,6 +126,10 @@ static int fill(struct filler *f, struct gfsi_fuse_dir *dir, uint64_t position)
         if (!gfs_name_is_hidden(entry.name) && !add_entry(f, entry.name, &entry, position + 1)) {
             return 0;
         }
+        /* The kernel drops what does not fit the program's buffer, and asks for it again. So the window must not move on yet. */
+        if (entry.ends_window && f->next > GFSI_DIR_FIRST) {
+            return 0;
+        }
     }
 }
 
