@@ -308,6 +308,38 @@ TEST_F(ClusterLocks, TheLateReleaseOfAClosedHandleLeavesItsOwnersNewLock)
     close(fd);
 }
 
+// The kernel names the owner by the address of the open file, and a processor reuses that address at once.
+TEST_F(ClusterLocks, TheLateReleaseOfAClosedFileLeavesTheLockOfTheNextOne)
+{
+    for (int round = 0; round < 5; round++) {
+        std::future<int> locked;
+        int next = -1;
+        CloseGate("flock-ending");
+        std::thread([&] {
+            cpu_set_t one;
+            CPU_ZERO(&one);
+            CPU_SET(sched_getcpu(), &one);
+            EXPECT_EQ(sched_setaffinity(0, sizeof(one), &one), 0);
+            const int former = Open("file", O_RDONLY);
+            EXPECT_EQ(TryLock(former, FLOCK, F_RDLCK), 0) << strerror(errno);
+            close(former);
+            next = Open("file", O_RDONLY);
+        }).join();
+        AwaitGate("flock-ending");
+        locked = StartFlock(next);
+        locked.wait_for(std::chrono::milliseconds(100)); // for a grant that overtakes the RELEASE
+        OpenGate("flock-ending");
+        EXPECT_EQ(locked.get(), 0);
+
+        const int other = Open("file", O_RDONLY);
+        EXPECT_EQ(StartFlock(other).get(), EAGAIN);
+        close(other);
+        EXPECT_EQ(TryLock(next, FLOCK, F_UNLCK), 0) << strerror(errno);
+        close(next);
+        Put("file", "old");
+    }
+}
+
 TEST_F(ClusterLocks, AResentUpgradeIsRefusedWhileAnotherHandleSharesTheLock)
 {
     const int upgrades = Open("file", O_RDONLY);

@@ -60,6 +60,10 @@ static inline int set_lock(struct names *n, uint64_t node, const struct gfs_fuse
 static inline int tree_lock(void *ctx, uint64_t node, const struct gfs_fuse_lock *want,
                             struct gfs_fuse_lock *out_by)
 {
+    if (want->whole && want->type == GFS_FUSE_UNLOCK) {
+        pass_gate(ctx, "flock-ending");
+    }
+
     struct names *n = lock(ctx);
     uint8_t id[16];
     uint64_t ino;

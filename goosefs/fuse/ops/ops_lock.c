@@ -101,6 +101,7 @@ void gfsi_fuse_op_setlk(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *
 
 void gfsi_fuse_op_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi, int op)
 {
+    struct gfs_fuse *fuse = fuse_req_userdata(req);
     struct gfs_fuse_lock want = {
         .owner = fi->lock_owner,
         .pid = gfsi_fuse_worker_self()->caller,
@@ -111,11 +112,13 @@ void gfsi_fuse_op_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *
                                       : GFS_FUSE_LOCK_EXCLUSIVE,
     };
 
+    gfsi_fuse_lock_owners_flock(&fuse->lock_owners, fi->fh, node, want.owner);
     lock(req, node, &want, (op & LOCK_NB) == 0);
 }
 
-static void unlock_all(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t owner, bool whole)
+static void unlock_all(void *arg, uint64_t node, uint64_t owner, bool whole)
 {
+    struct gfs_fuse *fuse = arg;
     const struct gfs_fuse_lock all = {
         .owner = owner, .end = INT64_MAX, .whole = whole, .type = GFS_FUSE_UNLOCK};
     struct gfs_fuse_lock by;
@@ -147,11 +150,12 @@ void gfsi_fuse_unlock_released(struct gfs_fuse *fuse, fuse_ino_t node,
     }
     gfsi_fuse_locks_release_begin(fuse->locks, node);
     if (fi->flock_release != 0) {
-        unlock_all(fuse, node, fi->lock_owner, true);
+        gfsi_fuse_lock_owners_release(&fuse->lock_owners, fi->fh, node, fi->lock_owner, true,
+                                      unlock_all, fuse);
     }
     while (gfsi_fuse_lock_owners_find(&fuse->lock_owners, fi->fh, &owner)) {
-        unlock_all(fuse, node, owner, false);
-        gfsi_fuse_lock_owners_remove(&fuse->lock_owners, node, owner);
+        gfsi_fuse_lock_owners_release(&fuse->lock_owners, fi->fh, node, owner, false, unlock_all,
+                                      fuse);
     }
     gfsi_fuse_locks_release_end(fuse->locks, node);
 }

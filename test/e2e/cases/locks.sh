@@ -87,7 +87,8 @@ is_taken() {
 touch "$STATE/first/held"
 expect "a lock that is free" is_free second
 exec 7<"$STATE/first/held"
-expect "the lock" flock -n 7
+# close(2) does not wait for the RELEASE that ends a lock.
+wait_for 20 "the lock" flock -n 7
 expect "a lock that the other mount sees" is_taken second
 pkill -KILL -f "^([^ ]*/)?goosefs-fuse --properties $STATE/mount.properties $STATE/first\$"
 expect "the same after the death of its client" is_taken second
@@ -107,7 +108,7 @@ wait "$killed" 2>/dev/null || true
 exec 7<&-
 expect "a waiter whose turn comes with the holder's close(2)" wait "$waiter"
 expect "what it does then" test -e "$STATE/got"
-expect "a lock that is free at last" is_free first
+wait_for 20 "a lock that is free at last" is_free first
 
 # ---- SQLite on both ------------------------------------------------------------------------------------
 

@@ -40,6 +40,29 @@ TEST_F(LockOwners, AreFoundByTheHandleAlsoByASuccessor)
     gfsi_fuse_lock_owners_fini(&successor);
 }
 
+// The next open file may have the address, and so the owner, of one whose RELEASE is still to come.
+TEST_F(LockOwners, ALateReleaseLeavesTheLocksToTheOwnersNextHandle)
+{
+    for (const bool whole : {false, true}) {
+        int unlocks = 0;
+        const auto count = [](void *n, uint64_t, uint64_t, bool) { ++*static_cast<int *>(n); };
+
+        for (const uint64_t handle : {100, 104}) {
+            if (whole) {
+                gfsi_fuse_lock_owners_flock(&t_, handle, 7, 1);
+            } else {
+                EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, handle, 7, 1));
+            }
+        }
+        gfsi_fuse_lock_owners_release(&t_, 100, 7, 1, whole, count, &unlocks);
+        EXPECT_EQ(unlocks, 0);
+        EXPECT_FALSE(gfsi_fuse_lock_owners_find(&t_, 100, &owner_));
+        EXPECT_EQ(gfsi_fuse_lock_owners_find(&t_, 104, &owner_), !whole);
+        gfsi_fuse_lock_owners_release(&t_, 104, 7, 1, whole, count, &unlocks);
+        EXPECT_EQ(unlocks, 1);
+    }
+}
+
 // A process loses its locks of a file with the first close(2), whichever handle it took them through.
 TEST_F(LockOwners, AreForgottenForTheWholeFile)
 {
