@@ -249,7 +249,7 @@ bool gfsi_delegation_acquire(struct gfsi_delegation *d, uint64_t dir, bool remov
     const bool flushes = gfsi_delegation_may_have(d, dir);
     const uint64_t stamp = gfsi_names_stamp(lease->names);
     const uint32_t era = lease->era;
-    const uint64_t n_moves = d->n_moves;
+    const uint64_t n_moves = d->n_moves, n_recalls = d->n_recalls;
     request.session = lease->session;
     request.delegation = d->grant.id;
     request.recalls = d->n_removals >= REMOVALS_MIN;
@@ -275,12 +275,14 @@ bool gfsi_delegation_acquire(struct gfsi_delegation *d, uint64_t dir, bool remov
     gfs_debug("client", has ? "a directory is delegated" : "a directory is not delegated",
               "inode=%" PRIu64 " why=%s", dir,
               GFS_Q(rc == 0 ? response->refusal : gfs_err_string(rc)));
-    if (has && request.delegation == 0) {
+    const bool begins = rc == 0 && response->delegation != 0 && request.delegation == 0;
+    if (begins) {
         begin(d, response, asked, era);
     }
 
     pthread_mutex_lock(&lease->mutex);
-    if (has && n_moves != d->n_moves) { /* the answer may have former paths */
+    /* A recall may have overtaken the answer, and after a move it may have former paths. */
+    if ((begins && (!has || n_recalls != d->n_recalls)) || (has && n_moves != d->n_moves)) {
         gfsi_delegation_recall(d);
     }
     has = has && take_directory(d, response, response->directory, asked, stamp);

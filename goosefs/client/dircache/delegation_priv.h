@@ -65,6 +65,7 @@ struct gfsi_delegation {
     uint32_t n_emptied;              /* directories that were asked for to remove a name */
     uint32_t n_removals;             /* in a row, among the changes that lacked a delegation */
     uint64_t n_moves;                /* renames of directories, ever */
+    uint64_t n_recalls;              /* by the leader, ever */
     uint64_t closing_dir;            /* of the last close that lacked a delegation */
     unsigned n_closing;              /* such closes there, since a file was last opened */
     struct gfsi_delegated_dir *dirs; /* GFSI_DELEGATION_PLACES, by open addressing */

@@ -309,6 +309,7 @@ static bool take_leases(struct gfsi_lease *lease, const struct gfsi_lease_call *
     }
     lease->works = true;
     if (r->ends_delegation) {
+        lease->delegation->n_recalls++;
         gfsi_delegation_recall(lease->delegation);
     }
 

@@ -145,7 +145,10 @@ static int reply_delegated(struct gfsi_master_request *r, struct gfsi_master_del
     char path[GFSI_PATH_MAX];
     Goosefs__V1__FileInfo info;
 
-    if (gfsi_master_delegations_heard(r->m->delegations, d)) {
+    /* A new delegation is handed out without its directory. Only a client that knows it can end it at once. */
+    const bool recalled = gfsi_master_delegations_heard(r->m->delegations, d);
+
+    if (recalled && q->delegation != 0) {
         return refuse(r, "the delegation is recalled");
     }
 
@@ -163,7 +166,7 @@ static int reply_delegated(struct gfsi_master_request *r, struct gfsi_master_del
     grant.workers = d->workers;
     grant.n_workers = d->n_workers;
     response.delegation = d->id;
-    response.directory = &info;
+    response.directory = recalled ? NULL : &info;
     response.recalled |= gfsi_master_lease_is_recalled(r->m->leases, q->session, dir->id);
     response.index = gfsi_master_view_index(r->view);
     response.path_max = (uint32_t)(path_max < GFSI_PATH_MAX ? path_max : GFSI_PATH_MAX - 1);

@@ -138,7 +138,7 @@ void FakeMaster::Delegate(gfs_rpc_call *call, const ProtobufCMessage *, void *us
     response.delegation = range.first_inode_id + range.count - 1;
     response.count = range.count;
     response.path_max = 100;
-    response.directory = &info;
+    response.directory = self->cluster_->recalls_at_once ? nullptr : &info;
     response.write = &grant;
     gfs_rpc_reply(call, &response.base);
 }
@@ -153,6 +153,7 @@ void FakeMaster::Batch(gfs_rpc_call *call, const ProtobufCMessage *request, void
     Goosefs__V1__BatchResponse response = GOOSEFS__V1__BATCH_RESPONSE__INIT;
     response.applied = r->offset + r->records.len;
     response.ended = r->ends;
+    self->cluster_->ended_delegations += r->ends && r->delegation != 0 ? 1 : 0;
     response.refused_create = r->records.len > 0 && self->cluster_->refuses_creates;
     response.failed = response.refused_create ? 1 : 0;
     gfs_rpc_reply(call, &response.base);

@@ -255,6 +255,20 @@ TEST_F(DelegationTest, AChangeThatAPredecessorMayHaveMadeIsLeftToTheMasters)
     EXPECT_TRUE(Eventually([&] { return Create("next"); })) << err_.text;
 }
 
+// Otherwise other clients wait until the leader has fenced its log.
+TEST_F(DelegationTest, OneThatIsRecalledBeforeItsAnswerIsEndedByTheClient)
+{
+    gfs_lease_opts opts = {};
+    opts.client = 5;
+    opts.delegates = true;
+    cluster_.recalls_at_once = true;
+    ASSERT_EQ(gfs_client_lease(client_, &opts, &err_), 0) << err_.text;
+    EXPECT_TRUE(Eventually([&] {
+        EXPECT_FALSE(Create("left to the masters"));
+        return cluster_.ended_delegations > 0;
+    }));
+}
+
 // Each fsync(2) ends with gfs_client_flush.
 TEST_F(DelegationTest, ARefusedCreateFailsTheNextFlushOnly)
 {
