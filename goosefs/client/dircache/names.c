@@ -409,8 +409,12 @@ void gfsi_names_grant(struct gfsi_names *t, uint64_t id, uint64_t index, int64_t
     if (dir == NULL) {
         return;
     }
+
+    /* Nothing recalls a change of this client, and one may have ended while the grant was on its way. */
+    const uint64_t floor = t->changed > index ? t->changed : index;
+
     *dir = (struct gfsi_names_dir){
-        .id = id, .from = index, .floor = index, .self_floor = index, .fresh_until = fresh_until};
+        .id = id, .from = index, .floor = floor, .self_floor = floor, .fresh_until = fresh_until};
     gfs_map_insert(&t->dirs, &dir->link, id);
     TAILQ_INSERT_TAIL(&t->by_use, dir, by_use);
     t->bytes += sizeof(*dir) + MALLOC_BYTES;

@@ -284,6 +284,7 @@ static void changed_name(struct gfsi_names *t, struct gfsi_names_dir *dir, const
 
 void gfsi_names_changed(struct gfsi_names *t, struct gfsi_names_change *change, uint64_t index)
 {
+    t->changed = index > t->changed ? index : t->changed;
     for (unsigned i = 0; i < change->n; i++) {
         const uint64_t id = change->touched[i].dir;
         struct gfsi_names_slot *slot = slot_at(t, change, i);

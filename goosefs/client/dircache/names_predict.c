@@ -27,6 +27,7 @@ void gfsi_names_trust(struct gfsi_names *t, int64_t now, const Goosefs__V1__File
             return;
         }
         dir->unleased = true;
+        dir->floor = dir->self_floor = index; /* or `info` would not be taken */
     }
 
     dir->fresh_until = until > dir->fresh_until ? until : dir->fresh_until;

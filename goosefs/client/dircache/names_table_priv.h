@@ -72,6 +72,7 @@ struct gfsi_names {
     int64_t now; /* as of the last question */
     int64_t until;
     uint64_t stamps;
+    uint64_t changed;                    /* the index of the last change by this client */
     uint64_t asked;                      /* gfsi_names_answer_is_of */
     int64_t kernel_names_until;          /* gfsi_names_kernel_until */
     TAILQ_HEAD(, gfsi_names_dir) by_use; /* the most recent last */

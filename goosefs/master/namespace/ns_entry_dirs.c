@@ -133,6 +133,6 @@ int gfsi_master_view_entry_dirs(struct gfsi_master_view *view,
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_MOUNT:
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOUNT:
     case GOOSEFS__V1__JOURNAL_ENTRY__BODY_UNMOUNT: return out->add(out->arg, 0);
-    default: return 0; /* clients do not keep the rest, or not for long (FRESH_MAX) */
+    default: return 0; /* clients do not keep the rest, or renew it when it fails them */
     }
 }

@@ -17,8 +17,7 @@
 #include "service/appear_priv.h"
 #include "service/leases/lease_state_priv.h"
 
-/* A client looks at everything again after this time. So what an entry changes that recalls nothing is known then,
- * before workers drop what it has made useless: a written file that the origin has, for example. */
+/* A client asks for its lease again after this time. */
 #define FRESH_MAX 30000
 
 /* ... or after this one, while the origin does not answer. */

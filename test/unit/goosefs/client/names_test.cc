@@ -442,6 +442,25 @@ class Quiet
 } // namespace
 
 // As `ls -l` does it: it reads the names, and then asks for each.
+TEST(Names, ALateGrantAdmitsNoAnswerFromBeforeAnOwnChange)
+{
+    Quiet table(0, 1 << 20);
+    Info removed(7, "f", File{70, 0644, false});
+    gfsi_names_change change = {};
+    gfs_buf buf;
+    uint64_t index = 0;
+
+    gfsi_names_touch(table.names, &change, 7, "f");
+    gfsi_names_changed(table.names, &change, 11);
+    gfsi_names_grant(table.names, 7, 10, INT64_MAX);
+    gfsi_names_learn(table.names, 7, "f", &removed.info, 10);
+    gfs_buf_init(&buf, 1 << 20);
+    EXPECT_EQ(gfsi_names_lookup(table.names, 0, 7, "f", &buf, &index), 0);
+    gfsi_names_learn(table.names, 7, "f", nullptr, 11);
+    EXPECT_EQ(gfsi_names_lookup(table.names, 0, 7, "f", &buf, &index), GFS_ENOENT);
+    gfs_buf_fini(&buf);
+}
+
 TEST(Names, WhoGoesThroughALargeDirectoryAsksTheMastersForPages)
 {
     const size_t n = 5000, bytes_max = 50000; // some hundred names
