@@ -16,8 +16,14 @@ int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
 {
     __atomic_store_n(&job->step->untouched, false, __ATOMIC_RELAXED);
 
+    const uint64_t unanswered = gfs_ufs_unanswered();
     const int rc = (checked ? gfs_ufs_copy_checked : gfs_ufs_copy_to)(
         job->ufs, from, stat->version_exact ? stat->version : NULL, to, version, job->err);
+
+    /* The repeat of a request whose answer was lost may have met that request's copy. */
+    if ((rc == GFS_EEXIST || rc == GFS_ECHANGED) && gfs_ufs_unanswered() != unanswered) {
+        return gfs_err_wrap(job->err, GFS_EUNAVAIL, "the copy got no answer");
+    }
 
     /* For a step, ABORTED means that it is outdated: it would be repeated at once, and never be reported. */
     return rc == GFS_EABORTED ? GFS_EUNAVAIL : rc;

@@ -24,6 +24,7 @@ struct save {
     bool touched;    /* the only change is a time of now */
     bool insists;    /* a denial is taken for temporary */
     bool has_object; /* a further name has `object` */
+    bool in_place;   /* ... which the step changes, and does not replace with a copy */
     struct gfsi_master_link_object object;
     uint64_t version_id;
     uint64_t parent_id;
@@ -91,10 +92,10 @@ static int record(struct save *s, bool begins, int64_t *out)
     pin.copied = true;
     pin.directory_id = saved.directory_id;
     pin.name = saved.name;
-    pin.former = s->job.known;
+    pin.former = link ? s->object.version : s->job.known;
     pin.version = step->version;
     body.pins = pins;
-    body.n_pins = !link && *step->version != '\0';
+    body.n_pins = (!link || s->in_place) && *step->version != '\0';
     body.saved = &saved;
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_PIN_VERSIONS;
     entry.pin_versions = &body;
@@ -265,6 +266,7 @@ static int save_link(struct save *s)
     const bool current = found == 1 && recorded && s->object.version_id == s->version_id;
     int rc = foreign ? gfsi_master_conflict(&s->job, there.version) : 0;
 
+    s->in_place = current;
     rc = rc != 0 || current ? rc : copy_object(s, there.version);
 
     char version[GFS_UFS_VERSION_MAX + 1];

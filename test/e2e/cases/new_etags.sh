@@ -26,4 +26,21 @@ expect "the next changes" goosefs fs persist --timeout 2m /
 expect "no conflict with our own copies" has_objects "e/a link written"
 expect "a refresh" goosefs fs loadMetadata -R -F /
 expect "a link that is still one" test "$(stat -c %h "$MNT/link")" = 2
+
+mock "{\"faults\": [{$lost, \"key\": \"second\"}]}"
+ln "$MNT/e/a" "$MNT/second"
+expect "a link whose answer is lost" goosefs fs persist --timeout 2m /
+expect "another refresh" goosefs fs loadMetadata -R -F /
+expect "three names of one file" test "$(stat -c %h "$MNT/second")" = 3
+rm "$MNT/second"
+expect "its removal" goosefs fs persist --timeout 2m /
+expect "no object of the removed link" has_objects "e/a link written"
+
+has_copied_both() { [ "$(requests CopyObject)" -ge 2 ]; }
+mock '{"faults": [{"operation": "CopyObject", "key": "link", "blanks": 5, "pause": 1}]}'
+chmod 640 "$MNT/link"
+wait_for 40 "the copies of both names" has_copied_both
+rm "$MNT/link"
+expect "a removal during the change of a mode" goosefs fs persist --timeout 2m /
+expect "no object of that link" has_objects "e/a written"
 expect "an end" goosefs down --volumes
