@@ -59,9 +59,14 @@ static bool has_size(const struct gfsi_s3_change *change, const struct gfsi_s3_n
     return now->exists && (change->size == GFS_UFS_SIZE_ANY || change->size == now->size);
 }
 
+/* A copy has its source's id, whichever version of the source it is of. So the object that a copy is to replace is not that copy. */
 static bool is_own(const struct gfsi_s3_change *change, const struct gfsi_s3_now *now)
 {
-    return has_size(change, now) && change->id != NULL && strcmp(now->id, change->id) == 0;
+    const bool is_former = change->source_version != NULL && change->replaces != NULL &&
+                           strcmp(now->version, change->replaces) == 0;
+
+    return has_size(change, now) && change->id != NULL && strcmp(now->id, change->id) == 0 &&
+           !is_former;
 }
 
 static bool equals_source(const struct gfsi_s3_change *change, const struct gfsi_s3_now *now)

@@ -232,6 +232,21 @@ static int copy_later_part(void *arg, size_t i, struct gfs_err *err)
                       err);
 }
 
+/* A store that ignores the range has made the first part of the whole source. Not every key may list parts, and some stores list
+ * the sizes of encrypted parts, so nothing else counts. */
+static int check_range(struct copy *c, const char *upload, struct gfs_err *err)
+{
+    struct gfs_ufs_part *listed gfs_auto_free = NULL;
+    size_t n = 0;
+    const int rc = gfsi_s3_upload_parts(c->s3, c->change.path, upload, &listed, &n, err);
+
+    c->refused = rc == 0 && n > 0 && listed[0].size == c->source.size;
+    if (c->refused) {
+        return gfs_err_set(err, GFS_EUNSUPPORTED, "%s: the store ignores a part's range", c->from);
+    }
+    return gfs_err_retryable(rc) ? rc : 0;
+}
+
 /* The first part shows whether the store copies parts. A later one that fails is repeated alone, so that c->reply has the
  * refusal. */
 static int send_parts(struct copy *c, const char *upload, bool relay, struct gfs_err *err)
@@ -258,6 +273,9 @@ static int send_parts(struct copy *c, const char *upload, bool relay, struct gfs
         }
         if (parts[i].tag[0] == '\0') {
             rc = (relay ? relay_part : copy_part)(c, upload, i * each, &parts[i], err);
+        }
+        if (rc == 0 && i == 0 && count > 1 && !relay) {
+            rc = check_range(c, upload, err);
         }
     }
     /* A store that ignores the source's condition may have copied parts of two versions. */

@@ -441,7 +441,8 @@ class Bucket:
         if self.switches.part_copy == "refuse" or not self.switches.copy:
             raise not_implemented("UploadPartCopy")
         content = self.source_of(request).content
-        if wanted := request.headers.get("x-amz-copy-source-range"):
+        wanted = request.headers.get("x-amz-copy-source-range")
+        if wanted and self.switches.part_copy != "whole":
             first, last = map(int, wanted.removeprefix("bytes=").split("-"))
             if last >= content.size or content.size <= 5 << 20:
                 raise Refusal(

@@ -26,7 +26,8 @@ class Switches:
     copy: bool = True
     copy_source_ignored: bool = False  # a CopyObject is a PutObject without bytes
     copy_max: int = 5 * GIB  # bytes of one CopyObject; 0: any
-    part_copy: str = "yes"  # "refuse"; "empty": the source is ignored
+    # "refuse"; "empty": the source is ignored; "whole": the range is ignored
+    part_copy: str = "yes"
     part_min: int = 5 << 20
     equal_parts: bool = False  # all parts but the last have one size
     tags: str = "yes"  # "refuse"; "ignore": ?tagging is answered with the object

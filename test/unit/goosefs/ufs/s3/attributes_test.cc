@@ -148,6 +148,17 @@ TEST_F(S3Attributes, MetadataUpToTheLimitLeaveNoRoomForTheId)
     EXPECT_EQ(many, State().objects["f"].headers);
 }
 
+TEST_F(S3Attributes, ACopyOfAnEditedSourceReplacesTheEarlierCopy)
+{
+    Begin("aws", "'objects': {}");
+    ASSERT_EQ(0, Put("f", "first", GFS_UFS_NO_OBJECT)) << err_.text;
+    ASSERT_EQ(0, Copy("f", "g", GFS_UFS_NO_OBJECT)) << err_.text;
+    Order(Object("'body': 'later'", State().objects["f"].headers));
+
+    ASSERT_EQ(0, Copy("f", "g", Version("g").c_str())) << err_.text;
+    EXPECT_EQ("f=later g=later ", State().Contents());
+}
+
 TEST_F(S3Attributes, AnIdCountsOnlyAtTheKeyThatItWasWrittenFor)
 {
     Begin("aws", "'objects': {'older': {'headers': {'x-amz-meta-goosefs-write': 'w0'}}}");

@@ -277,6 +277,14 @@ TEST_F(S3Posix, AChangeOfTheModeKeepsBytesTagsAndOtherMetadataAtAnySize)
     }
 }
 
+TEST_F(S3Posix, AStoreThatIgnoresTheRangesOfPartsKeepsALargeObjectWhole)
+{
+    Begin("aws", std::string("'set': {'part_copy': 'whole'}, 'objects': {'f': {") + kLarge + "}}");
+
+    ASSERT_EQ(0, SetAccess("f", ModeAndOwner(0750))) << err_.text;
+    EXPECT_EQ("f=firstlast ", State().Contents());
+}
+
 TEST_F(S3Posix, AChangeOfTheModeLeavesAnotherWritersVersionAlone)
 {
     BeginWith(Objects("f", 1));
