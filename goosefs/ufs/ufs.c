@@ -206,6 +206,13 @@ int gfsi_ufs_believe(struct gfs_ufs *ufs, int rc, struct gfs_err *err)
     return rc == GFS_ETIMEOUT ? GFS_EUNAVAIL : rc;
 }
 
+int gfsi_ufs_check_root(struct gfs_ufs *ufs, struct gfs_err *err)
+{
+    const int rc = gfsi_ufs_believe(ufs, GFS_ENOENT, err);
+
+    return rc == GFS_ENOENT ? 0 : rc;
+}
+
 int gfs_ufs_probe(struct gfs_ufs *ufs, struct gfs_err *err)
 {
     struct gfs_ufs_stat ignored;

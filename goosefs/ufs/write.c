@@ -214,7 +214,8 @@ int gfs_ufs_put(struct gfs_ufs *ufs, const struct gfs_ufs_target *target,
                            ", more in parts",
                            source->length, ufs->display, limits.put_max);
     }
-    rc = writes->put(ufs->mount, &checked, source, version, err);
+    rc = gfsi_ufs_check_root(ufs, err);
+    rc = rc < 0 ? rc : writes->put(ufs->mount, &checked, source, version, err);
     if (rc == 0 && version_out != NULL) {
         memcpy(version_out, version, sizeof(version));
     }
@@ -578,6 +579,7 @@ int gfs_ufs_make_directory(struct gfs_ufs *ufs, const char *path, struct gfs_err
 
     int rc = check_name(path, err);
 
+    rc = rc < 0 ? rc : gfsi_ufs_check_root(ufs, err);
     return rc < 0 ? rc
                   : done(ufs, "make_directory", path, "",
                          writes->make_directory(ufs->mount, path, err), err);

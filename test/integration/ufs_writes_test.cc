@@ -72,8 +72,13 @@ class UfsWrites : public testing::TestWithParam<const char *>
             ASSERT_TRUE(store_.Start([&](uint16_t port) { return Store(store, port); }));
             uri_ = "s3://bucket/in it/";
         } else if (kind == "Hdfs" && hdfs != nullptr) {
-            uri_ = std::string(hdfs) + "/a+b%20c/" + std::to_string(getpid()) + "-" +
-                   testing::UnitTest::GetInstance()->current_test_info()->name();
+            const std::string root = std::to_string(getpid()) + "-" +
+                                     testing::UnitTest::GetInstance()->current_test_info()->name();
+
+            uri_ = std::string(hdfs) + "/";
+            ASSERT_EQ(0, gfs_ufs_make_directory(Open(), ("a+b c/" + root).c_str(), &err_))
+                << err_.text;
+            uri_ += "a+b%20c/" + root;
         } else {
             GTEST_SKIP() << kind << " is not there: run test/e2e/run BIN_DIR writes";
         }

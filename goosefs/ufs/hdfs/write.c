@@ -147,8 +147,19 @@ static int check(struct gfsi_hdfs *hdfs, const struct gfs_ufs_target *target, st
     return 1;
 }
 
-/* Sends all bytes to one data node, or to another when that fails. Each try begins the file anew. */
-static int create(struct gfsi_hdfs *hdfs, const char *path, const struct gfs_ufs_source *source,
+static int name_temp(const struct gfs_ufs_target *target, char temp[GFS_UFS_PATH_MAX],
+                     struct gfs_err *err)
+{
+    char name[GFSI_UFS_TEMP_MAX];
+
+    gfsi_ufs_temp_name(name);
+    return gfsi_hdfs_beside(target->path, name, temp, err);
+}
+
+/* Sends all bytes to one data node, or to another when that fails. Each try has a file of its own, which `path` names afterwards:
+ * a data node that has timed out may still carry out its CREATE. */
+static int create(struct gfsi_hdfs *hdfs, const struct gfs_ufs_target *target,
+                  char path[GFS_UFS_PATH_MAX], const struct gfs_ufs_source *source,
                   const struct gfsi_hdfs_settings *settings, struct gfs_err *err)
 {
     static const char *const headers[] = {"Content-Type: application/octet-stream", NULL};
@@ -175,6 +186,10 @@ static int create(struct gfsi_hdfs *hdfs, const char *path, const struct gfs_ufs
         };
         char host[256] = "";
 
+        if (n > 0) {
+            gfsi_hdfs_delete(hdfs, path, true, NULL);
+            (void)name_temp(target, path, NULL); /* as long as the first name */
+        }
         rc = gfsi_hdfs_tell(hdfs, &question, NULL, err);
         if (question.location == NULL) {
             return rc < 0 ? rc
@@ -234,20 +249,16 @@ static int hdfs_put(void *mount, const struct gfs_ufs_target *target,
                     struct gfs_err *err)
 {
     struct gfsi_hdfs *hdfs = mount;
-    char name[GFSI_UFS_TEMP_MAX];
     char temp[GFS_UFS_PATH_MAX];
     struct gfs_ufs_stat made;
     struct present before;
-
-    gfsi_ufs_temp_name(name);
-
-    int rc = gfsi_hdfs_beside(target->path, name, temp, err);
+    int rc = name_temp(target, temp, err);
 
     rc = rc < 0 ? rc : check(hdfs, target, &before, version, err);
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }
-    rc = create(hdfs, temp, source, &before.settings, err);
+    rc = create(hdfs, target, temp, source, &before.settings, err);
     if (rc == GFS_ECANCELLED) {
         await_file(hdfs, temp);
     }

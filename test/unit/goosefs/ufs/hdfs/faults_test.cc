@@ -2,6 +2,7 @@
 // answer, with and without its effect, and the server goes away at each request. No bytes may be lost, no
 // success may be reported that is not true, and a repeat has to finish the change.
 #include <mutex>
+#include <set>
 #include <sstream>
 #include <tuple>
 
@@ -258,6 +259,21 @@ class HdfsModel : public Mounted
         return late_requests_ == 0;
     }
 
+    void RemoveRoot()
+    {
+        std::lock_guard<std::mutex> lock(mutex_);
+
+        model_.nodes.clear();
+    }
+
+    // Of the CREATEs so far.
+    std::set<std::string> Created()
+    {
+        std::lock_guard<std::mutex> lock(mutex_);
+
+        return created_;
+    }
+
     Model Now()
     {
         std::lock_guard<std::mutex> lock(mutex_);
@@ -285,6 +301,7 @@ class HdfsModel : public Mounted
 
         if (Parameter(request, "op") == "CREATE") {
             late_path_ = request.path.substr(0, request.path.find('?')).substr(11);
+            created_.insert(late_path_);
         } else if (!late_path_.empty() && late_requests_ > 0 && --late_requests_ == 0) {
             model_.Make(late_path_, {});
         }
@@ -307,6 +324,7 @@ class HdfsModel : public Mounted
     std::mutex mutex_;
     Model model_;
     std::string late_path_;
+    std::set<std::string> created_;
     int late_requests_ = 0;
     std::vector<std::string> methods_;
     size_t bad_at_ = SIZE_MAX;
@@ -324,6 +342,29 @@ TEST_F(HdfsModel, HttpFsTakesAnOverwriteAndARenameOverAFile)
     EXPECT_EQ("no", Ability("rename over a file"));
     ASSERT_EQ(0, Rename("f", "g")) << err_.text;
     EXPECT_EQ("/g=new ", Now().Contents(true));
+}
+
+TEST_F(HdfsModel, AMissingRootIsNotMadeAnew)
+{
+    Begin(false, "/f=old");
+    const std::string version = Version("f");
+    RemoveRoot();
+
+    EXPECT_EQ(GFS_EUNAVAIL, Put("new", "bytes", GFS_UFS_NO_OBJECT));
+    EXPECT_EQ(GFS_EUNAVAIL, Put("f", "bytes", version.c_str()));
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_make_directory(ufs_, "d", &err_));
+    EXPECT_TRUE(Now().nodes.empty());
+}
+
+// The first data node may carry out its CREATE after the second has finished.
+TEST_F(HdfsModel, EachDataNodeWritesAFileOfItsOwn)
+{
+    Begin(false, "");
+    Spoil(Methods().size() + 3, "close", true); // the root, the target, the name node's redirect
+
+    ASSERT_EQ(0, Put("f", "bytes", GFS_UFS_NO_OBJECT)) << err_.text;
+    EXPECT_EQ(2u, Created().size());
+    EXPECT_EQ("/f=bytes ", Now().Contents(true));
 }
 
 TEST_F(HdfsModel, HttpFsDoesNotMoveADirectoryIntoAnother)

@@ -48,6 +48,11 @@ struct Cluster {
         if (is("SETXATTR") || is("GETXATTRS")) {
             return Exception("UnsupportedOperationException");
         }
+        if (path == "/webhdfs/v1/d/") {
+            return FakeServer::Answer(
+                "200 OK", "",
+                R"({"FileStatus":{"type":"DIRECTORY","modificationTime":1,"length":0}})");
+        }
         if (files.count(path) == 0) {
             return is("DELETE") ? FakeServer::Answer("200 OK", "", "{\"boolean\":false}")
                                 : Exception("FileNotFoundException");
