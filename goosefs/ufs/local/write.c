@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
@@ -18,6 +20,7 @@
 #include "local/local.h"
 
 #define CHUNK ((size_t)1 << 20)
+#define ACL   "system.posix_acl_access"
 
 static int fail(const struct gfsi_local *local, const char *path, int errnum, struct gfs_err *err)
 {
@@ -112,6 +115,24 @@ static int write_source(const struct gfsi_local *local, const char *path, int fd
     return 0;
 }
 
+/* An attribute "user.*" takes the right to write, however the file was opened. */
+static bool set_maker(int fd, const char *own)
+{
+    struct stat st;
+
+    if (fsetxattr(fd, GFSI_UFS_MADE_BY, own, strlen(own), 0) == 0) {
+        return true;
+    }
+    if (errno != EACCES || fstat(fd, &st) != 0 ||
+        fchmod(fd, (st.st_mode & ALLPERMS) | S_IWUSR) != 0) {
+        return false;
+    }
+
+    const bool set = fsetxattr(fd, GFSI_UFS_MADE_BY, own, strlen(own), 0) == 0;
+
+    return fchmod(fd, st.st_mode & ALLPERMS) == 0 && set;
+}
+
 /* The kernel's own time of a change is that of its last tick. Two files of one size that are written within it
  * would have one version. */
 static int finish(struct gfsi_local *local, const struct gfs_ufs_target *target, int fd,
@@ -132,9 +153,7 @@ static int finish(struct gfsi_local *local, const struct gfs_ufs_target *target,
         /* Not every file system has attributes: there, a repeat is not recognised. */
         gfsi_ufs_made_by(target, stat.version, own);
         gfsi_ufs_learn(&local->abilities, GFSI_CAN_KEEP_WRITE_IDS,
-                       fsetxattr(fd, GFSI_UFS_MADE_BY, own, strlen(own), 0) == 0
-                           ? GFS_UFS_ABILITY_YES
-                           : GFS_UFS_ABILITY_NO);
+                       set_maker(fd, own) ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
         memcpy(version, stat.version, sizeof(stat.version));
     }
     return rc;
@@ -152,6 +171,16 @@ static bool has_owner(const struct gfs_ufs_access *access)
     return access != NULL && access->has_uid && access->has_gid;
 }
 
+/* A runtime's pods run as root without capabilities. */
+static bool is_bound_by_modes(void)
+{
+    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+    struct __user_cap_data_struct data[_LINUX_CAPABILITY_U32S_3] = {{0}};
+
+    return syscall(SYS_capget, &header, data) != 0 ||
+           (data[CAP_TO_INDEX(CAP_DAC_OVERRIDE)].effective & CAP_TO_MASK(CAP_DAC_OVERRIDE)) == 0;
+}
+
 /* What stays this process's own it has to read again. */
 static int set_access(int fd, bool directory, const struct gfs_ufs_access *access)
 {
@@ -161,7 +190,7 @@ static int set_access(int fd, bool directory, const struct gfs_ufs_access *acces
     if (refused && errno != EPERM && errno != EINVAL) { /* INVAL: nobody in this user namespace */
         return -1;
     }
-    if (refused || geteuid() != 0) {
+    if (refused || is_bound_by_modes()) {
         mode |= directory ? S_IRWXU : S_IRUSR;
     }
     return fchmod(fd, mode);
@@ -231,7 +260,8 @@ static int keep_access(int dir, const char *name, int fd, const struct gfs_ufs_a
     return fchmod(fd, st.st_mode & (has_listed_mode(access) ? access->mode | 0700 : 07777));
 }
 
-/* Copies the attributes "user.*" of the file that is replaced, as far as this process may read them. */
+/* Copies the attributes "user.*" of the file that is replaced, as far as this process may read them, and its ACL: without that,
+ * the mode would give the ACL's mask to the whole group. */
 static int keep_attributes(int dir, const char *name, int fd)
 {
     int old gfs_auto_fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -253,7 +283,14 @@ static int keep_attributes(int dir, const char *name, int fd)
             return -1;
         }
     }
-    return 0;
+
+    /* Last, since it may take the right to write. INVAL: it names a user that this user namespace lacks. */
+    const ssize_t size = fgetxattr(old, ACL, value, XATTR_SIZE_MAX);
+
+    return size <= 0 || fsetxattr(fd, ACL, value, (size_t)size, 0) == 0 || errno == EINVAL ||
+                   errno == EPERM
+               ? 0
+               : -1;
 }
 
 /* Only "there must be none" can be asked for in the same step. Where a version is expected, or the file system
@@ -390,6 +427,32 @@ static int check_version(void *mount, const char *path, const char *version,
     return rc < 0 ? rc : gfsi_ufs_check_replaces(path, version, stat->version, err);
 }
 
+static bool are_one_file(int dir, const char *name, int other_dir, const char *other_name)
+{
+    struct stat a, b;
+
+    return fstatat(dir, name, &a, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISDIR(a.st_mode) &&
+           a.st_nlink > 1 && fstatat(other_dir, other_name, &b, AT_SYMLINK_NOFOLLOW) == 0 &&
+           a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+/* rename(2) leaves both names if they are hard links of one file. Where case does not count, they may also be one name, so the
+ * old one is moved away before it is removed. -1 with errno. */
+static int move(int old_dir, const char *old_name, int new_dir, const char *new_name)
+{
+    char temp[GFSI_UFS_TEMP_MAX];
+
+    if (!are_one_file(old_dir, old_name, new_dir, new_name)) {
+        return renameat(old_dir, old_name, new_dir, new_name);
+    }
+    gfsi_ufs_temp_name(temp);
+    return renameat(old_dir, old_name, old_dir, temp) < 0 ||
+                   renameat(old_dir, temp, new_dir, new_name) < 0 ||
+                   (unlinkat(old_dir, temp, 0) < 0 && errno != ENOENT)
+               ? -1
+               : 0;
+}
+
 static int local_rename(void *mount, const char *from, const char *version, const char *to,
                         struct gfs_err *err)
 {
@@ -410,7 +473,7 @@ static int local_rename(void *mount, const char *from, const char *version, cons
     if (new_dir < 0) {
         return new_dir;
     }
-    return renameat(old_dir, old_name, new_dir, new_name) < 0 || fsync(new_dir) < 0 ||
+    return move(old_dir, old_name, new_dir, new_name) < 0 || fsync(new_dir) < 0 ||
                    fsync(old_dir) < 0
                ? fail(local, from, errno, err)
                : 0;

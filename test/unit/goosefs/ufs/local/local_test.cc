@@ -4,10 +4,12 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <string>
 #include <thread>
 
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -535,6 +537,75 @@ TEST_F(LocalUfs, AFileThatIsReplacedKeepsItsPermissions)
     ASSERT_EQ(0, stat((root_ + "/f").c_str(), &st));
     EXPECT_EQ(st.st_mode & 07777, 0600u);
     EXPECT_EQ(st.st_size, 0);
+}
+
+TEST_F(LocalUfs, AFileThatIsReplacedKeepsItsAcl)
+{
+    // Version 2, then tag, permissions and id: user::rw, user:1000:rw, group::, mask::rw, other::
+    const uint16_t acl[] = {2,      0,      1,  6, 0xffff, 0xffff, 2,  6, 1000,   0,     4, 0,
+                            0xffff, 0xffff, 16, 6, 0xffff, 0xffff, 32, 0, 0xffff, 0xffff};
+    const gfs_ufs_source nothing = {0, nullptr, nullptr, nullptr};
+    const gfs_ufs_target target = {"f", nullptr, nullptr, nullptr};
+    const std::string path = root_ + "/f";
+    char kept[100];
+
+    Write("f", "secret");
+    if (setxattr(path.c_str(), "system.posix_acl_access", acl, sizeof(acl), 0) != 0) {
+        GTEST_SKIP() << "this file system has no ACLs: " << strerror(errno);
+    }
+    ASSERT_EQ(0, gfs_ufs_put(ufs_, &target, &nothing, nullptr, &err_)) << err_.text;
+    ASSERT_EQ(ssize_t{sizeof(acl)},
+              getxattr(path.c_str(), "system.posix_acl_access", kept, sizeof(kept)));
+    EXPECT_EQ(0, memcmp(acl, kept, sizeof(acl)));
+}
+
+TEST_F(LocalUfs, ARenameOverAHardLinkOfTheSameFileRemovesTheOldName)
+{
+    ASSERT_EQ(0, link((root_ + "/sub/deep").c_str(), (root_ + "/sub/twin").c_str()));
+    ASSERT_EQ(0, gfs_ufs_rename(ufs_, "sub/deep", nullptr, "sub/twin", &err_)) << err_.text;
+    EXPECT_FALSE(std::filesystem::exists(root_ + "/sub/deep"));
+    EXPECT_EQ(1u, std::filesystem::hard_link_count(root_ + "/sub/twin"));
+}
+
+// As in a runtime's pods. Capabilities are a thread's own.
+void WithoutCapabilities(const std::function<void()> &run)
+{
+    std::thread([&] {
+        __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
+        __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {};
+
+        ASSERT_EQ(0, syscall(SYS_capset, &header, none));
+        run();
+    }).join();
+}
+
+TEST_F(LocalUfs, AReadOnlyDirectoryStaysOpenToWriteBack)
+{
+    const gfs_ufs_source nothing = {0, nullptr, nullptr, nullptr};
+    gfs_ufs_access access = Mounted::ModeAndOwner(0555);
+    const gfs_ufs_target directory = {"sub", nullptr, nullptr, &access};
+    const gfs_ufs_target file = {"sub/late", nullptr, nullptr, nullptr};
+
+    access.has_uid = access.has_gid = false;
+    WithoutCapabilities([&] {
+        EXPECT_EQ(0, gfs_ufs_set_access(ufs_, &directory, nullptr, &err_)) << err_.text;
+        EXPECT_EQ(0, gfs_ufs_put(ufs_, &file, &nothing, nullptr, &err_)) << err_.text;
+    });
+}
+
+TEST_F(LocalUfs, TheRepeatedWriteOfAReadOnlyFileIsRecognised)
+{
+    const gfs_ufs_source nothing = {0, nullptr, nullptr, nullptr};
+    const gfs_ufs_access access = Mounted::ModeAndOwner(0444);
+    const gfs_ufs_target target = {"f", GFS_UFS_NO_OBJECT, "w1", &access};
+    struct stat st = {};
+
+    WithoutCapabilities([&] {
+        EXPECT_EQ(0, gfs_ufs_put(ufs_, &target, &nothing, nullptr, &err_)) << err_.text;
+        EXPECT_EQ(0, gfs_ufs_put(ufs_, &target, &nothing, nullptr, &err_)) << err_.text;
+    });
+    ASSERT_EQ(0, stat((root_ + "/f").c_str(), &st));
+    EXPECT_EQ(st.st_mode & 07777, 0444u);
 }
 
 TEST_F(LocalUfs, FilesAndDirectoriesGetTheAccessThatClientsHaveSet)
