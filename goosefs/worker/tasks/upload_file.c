@@ -292,7 +292,8 @@ static int upload_parts(struct gfsi_worker_upload_job *job, uint64_t part_size, 
     if (rc == GFS_ENOENT) {
         rc = upload_anew(job, part_size, version, err);
     }
-    if (rc == GFS_ECORRUPT || rc == GFS_EABORTED) { /* it can't be completed any more */
+    /* It can't be completed any more. INVAL: the store refuses a part that it lists. */
+    if (rc == GFS_ECORRUPT || rc == GFS_EABORTED || rc == GFS_EINVAL) {
         abort_upload(job);
         note_upload(job, "", NULL);
     }

@@ -28,6 +28,7 @@ struct Bucket {
     bool forget = false;      // the answer to a completion is lost
     bool hides_parts = false; // their listing says that there is no upload
     bool lists_parts = true;  // the key may
+    bool spoiled = false;     // the present upload has a part that no completion accepts
     int parts_received = 0;
 
     std::string Answer(const FakeRequest &r)
@@ -82,8 +83,12 @@ struct Bucket {
                                           "</ListPartsResult>");
         }
         if (r.method == "DELETE") {
-            open = false;
+            open = spoiled = false;
             return FakeServer::Answer("204 No Content", "", "");
+        }
+        if (spoiled) {
+            return FakeServer::Answer("400 Bad Request", "",
+                                      "<Error><Code>InvalidPart</Code></Error>");
         }
         object.clear();
         for (const auto &p : parts) {
@@ -359,6 +364,16 @@ TEST_F(WrittenUpload, a_worker_goes_on_with_what_another_one_has_begun)
     Share();
     ASSERT_EQ(0, Upload()) << err_.text;
     EXPECT_EQ(3, bucket_.parts_received);
+    EXPECT_TRUE(data_ == bucket_.object);
+}
+
+TEST_F(WrittenUpload, an_upload_with_a_part_that_the_store_refuses_is_not_resumed)
+{
+    OpenBucket();
+    Write(Random(6 * kMiB));
+    bucket_.spoiled = true;
+    EXPECT_EQ(GFS_EINVAL, Upload());
+    ASSERT_EQ(0, Upload()) << err_.text;
     EXPECT_TRUE(data_ == bucket_.object);
 }
 
