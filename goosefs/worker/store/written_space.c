@@ -99,33 +99,6 @@ size_t gfsi_worker_written_put_bytes(struct gfsi_worker_written_file *file, int 
     return done;
 }
 
-/* Locked. */
-static bool is_better(const struct gfsi_worker_dir *a, const struct gfsi_worker_dir *b)
-{
-    const bool a_works = gfsi_worker_dir_error(a) == NULL;
-
-    if (a->in_memory != b->in_memory) {
-        return b->in_memory;
-    }
-    if (a_works != (gfsi_worker_dir_error(b) == NULL)) {
-        return a_works;
-    }
-    return a->space.quota - a->space.bytes[GFSI_PRIORITY_DIRTY] >
-           b->space.quota - b->space.bytes[GFSI_PRIORITY_DIRTY];
-}
-
-struct gfsi_worker_dir *gfsi_worker_written_choose(struct gfsi_worker_written *written)
-{
-    struct gfsi_worker_store *store = written->store;
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
-    struct gfsi_worker_dir *best = &store->dirs[0];
-
-    for (struct gfsi_worker_dir *dir = best + 1; dir < store->dirs + store->n_dirs; dir++) {
-        best = is_better(dir, best) ? dir : best;
-    }
-    return best;
-}
-
 /* Of one directory. What the disk lacks counts, also where the quota promises more. */
 static uint64_t room_of(struct gfsi_worker_written *written, uint32_t i)
 {
@@ -144,6 +117,30 @@ static uint64_t room_of(struct gfsi_worker_written *written, uint32_t i)
         return 0;
     }
     return on_disk < room ? on_disk : room;
+}
+
+static bool is_better(struct gfsi_worker_written *written, uint32_t i, uint32_t than)
+{
+    const struct gfsi_worker_dir *a = &written->store->dirs[i], *b = &written->store->dirs[than];
+    const bool a_works = gfsi_worker_dir_error(a) == NULL;
+
+    if (a->in_memory != b->in_memory) {
+        return b->in_memory;
+    }
+    if (a_works != (gfsi_worker_dir_error(b) == NULL)) {
+        return a_works;
+    }
+    return a_works && room_of(written, i) > room_of(written, than);
+}
+
+struct gfsi_worker_dir *gfsi_worker_written_choose(struct gfsi_worker_written *written)
+{
+    uint32_t best = 0;
+
+    for (uint32_t i = 1; i < written->store->n_dirs; i++) {
+        best = is_better(written, i, best) ? i : best;
+    }
+    return &written->store->dirs[best];
 }
 
 uint64_t gfsi_worker_written_room(struct gfsi_worker_written *written)

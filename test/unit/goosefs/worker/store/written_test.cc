@@ -287,6 +287,28 @@ TEST_F(Written, a_new_file_makes_room_on_a_disk_that_is_full_of_cache)
     EXPECT_EQ(0, umount(disk.c_str()));
 }
 
+TEST_F(Written, a_new_file_avoids_a_disk_that_others_have_filled)
+{
+    const std::string disk = dir_ + "/disk";
+
+    std::filesystem::create_directory(disk);
+    if (geteuid() != 0 || unshare(CLONE_NEWNS) != 0 ||
+        mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0 ||
+        mount("none", disk.c_str(), "tmpfs", 0, "size=4m") != 0) {
+        GTEST_SKIP() << "needs the right to mount";
+    }
+    tiers_.clear();
+    AddTier("HDD", "disk", 1 << 30, 0.8, 0.7);
+    AddTier("HDD", "smaller", 1 << 20, 0.8, 0.7);
+    Open();
+    std::ofstream(disk + "/other") << std::string(4 << 20, 'o');
+    ASSERT_EQ(0u, std::filesystem::space(disk).available);
+    EXPECT_EQ(0, Write(Ticket(1), 0, "text")) << err_.text;
+    EXPECT_EQ("text", Content(1));
+    Close();
+    EXPECT_EQ(0, umount(disk.c_str()));
+}
+
 TEST_F(Written, appends_are_charged_for_each_block_once)
 {
     Open();
