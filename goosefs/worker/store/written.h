@@ -163,6 +163,9 @@ int gfsi_worker_written_mend(struct gfsi_worker_written_file *file, uint64_t off
 /* The file was in doubt, and has matched its checksum. False: a writer has begun a session since. */
 bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file);
 
+/* After a reader has read a closed file without a checksum: fails the file if the kernel's write-back has lost pages. */
+int gfsi_worker_written_check_pages(struct gfsi_worker_written_file *file, struct gfs_err *err);
+
 int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
                              struct gfsi_worker_written_state *out, struct gfs_err *err);
 

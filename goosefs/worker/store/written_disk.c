@@ -156,6 +156,18 @@ int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd
     return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
 }
 
+int gfsi_worker_written_check_pages(struct gfsi_worker_written_file *file, struct gfs_err *err)
+{
+    struct gfsi_worker_written_state state;
+    const int rc = gfsi_worker_written_stat(file, &state, err);
+    const int fd =
+        rc == 0 && state.length > 0 && !state.has_crc && (state.ended || atomic_load(&file->sealed))
+            ? gfsi_worker_written_bytes_fd(file, NULL)
+            : -1;
+
+    return fd >= 0 ? gfsi_worker_written_check_disk(file, fd, err) : rc;
+}
+
 /* On a read-only file system the sync would fail, and so condemn a file whose bytes are intact. */
 static int sync_before_record(struct gfsi_worker_written_file *file, int fd, struct gfs_err *err)
 {
@@ -306,9 +318,13 @@ int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_
     number = file->record.number;
 
     const uint64_t edits = file->edits;
+    const bool ended = file->record.ended;
     bool named = file->named;
 
     pthread_mutex_unlock(&file->io);
+    if (ended && gfsi_worker_dir_is_read_only(file->object.dir)) { /* as in sync_before_record */
+        return gfs_err_set_errno(err, EROFS, "sync of file %" PRIx64, file->id);
+    }
 
     int rc = gfsi_worker_written_sync_unlocked(file, fd, err);
 

@@ -128,7 +128,8 @@ static int check_session(struct gfsi_worker_written_file *file,
     if (r->sealed && ticket->session != GFSI_WRITTEN_MASTERS) {
         return gfs_err_set(err, GFS_EPRECONDITION, "file %" PRIu64 " is closed for good", file->id);
     }
-    if (ticket->session > r->session) {
+    /* The masters' cut is not synced, so a power failure may leave its end and undo the cut. */
+    if (ticket->session > r->session || (ticket->session == GFSI_WRITTEN_MASTERS && r->ended)) {
         return begin_session(file, ticket->session, err);
     }
     if (ticket->session < r->session) {

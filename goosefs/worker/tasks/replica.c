@@ -88,6 +88,11 @@ static int read_source(struct job *job, struct source *source, chunk_fn *take, s
         rc = rc < 0 ? rc : take(job, at, len, err);
     }
     job->crc = crc;
+    if (rc == 0 && source->state.crc == 0) { /* fails if the source's disk has lost pages */
+        struct gfs_data_written now;
+
+        return gfsi_worker_peer_stat(&source->peer, &now, err);
+    }
     return rc == 0 && source->state.crc != 0 && source->state.length == length &&
                    source->state.crc != crc
                ? gfs_err_set(err, GFS_ECORRUPT, "the copy on %s is not what was written",

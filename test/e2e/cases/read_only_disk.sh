@@ -39,6 +39,7 @@ write_files new
 echo test >"/sys/fs/ext4/$(basename "$(findmnt -no SOURCE "$STATE/disk")")/trigger_fs_error"
 wait_for 60 "the doctor's finding" names_the_disk
 for name in {found,new}-{3000,40000000}; do
+    sync "$STATE/mnt/$name" || true # may fail, but must not condemn the copy
     expect "every byte of $name" is_intact "$name"
 done
 expect "write-back" goosefs fs persist --timeout 1m /

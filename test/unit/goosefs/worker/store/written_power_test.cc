@@ -370,6 +370,35 @@ TEST_F(WrittenPower, a_file_without_a_checksum_is_not_uploaded_after_the_disk_ha
     EXPECT_EQ("", Uploaded());
 }
 
+TEST_F(WrittenPower, a_replicas_source_tells_that_its_disk_has_lost_pages)
+{
+    const auto check = [&] {
+        return WrittenVersions::With({1, 0, 0}, false, [&](File *file, auto *) {
+            return gfsi_worker_written_check_pages(file, &err_);
+        });
+    };
+
+    ASSERT_EQ(0, Write({1}, 1, "b", true));
+    ASSERT_EQ(0, Write({1}, 0, "a"));
+    ASSERT_EQ(0, End({1}));
+    EXPECT_EQ(0, check());
+    g_disk.broken = true;
+    EXPECT_EQ(GFS_EIO, check());
+    g_disk.broken = false;
+}
+
+TEST_F(WrittenPower, the_masters_cut_can_be_repeated_after_its_end)
+{
+    const Ticket masters = {1, GFS_LABEL_CURRENT, GFSI_WRITTEN_MASTERS};
+
+    ASSERT_EQ(0, Write({1}, 0, "acknowledged, and more", true));
+    ASSERT_EQ(0, End(masters)); // as if a power failure had undone the cut before it
+    ASSERT_EQ(0, Truncate(masters, 12)) << err_.text;
+    ASSERT_EQ(0, End(masters));
+    EXPECT_EQ(0, Upload(1, 12)) << err_.text;
+    EXPECT_EQ("acknowledged", Uploaded());
+}
+
 TEST_F(WrittenPower, a_file_that_was_emptied_before_a_restart_gets_a_right_checksum)
 {
     const Ticket next = {1, GFS_LABEL_CURRENT, 2};
