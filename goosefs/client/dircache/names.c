@@ -435,6 +435,7 @@ void gfsi_names_recall(struct gfsi_names *t, uint64_t id, int64_t now)
     while ((dir = TAILQ_FIRST(&t->by_use)) != NULL) {
         dir_free(t, dir);
     }
+    t->changed = 0; /* the next leader may have a shorter journal */
 }
 
 void gfsi_names_distrust(struct gfsi_names *t, int64_t now)

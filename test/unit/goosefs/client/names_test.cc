@@ -458,6 +458,11 @@ TEST(Names, ALateGrantAdmitsNoAnswerFromBeforeAnOwnChange)
     EXPECT_EQ(gfsi_names_lookup(table.names, 0, 7, "f", &buf, &index), 0);
     gfsi_names_learn(table.names, 7, "f", nullptr, 11);
     EXPECT_EQ(gfsi_names_lookup(table.names, 0, 7, "f", &buf, &index), GFS_ENOENT);
+
+    gfsi_names_recall(table.names, 0, 0); // the masters start from a backup
+    gfsi_names_grant(table.names, 7, 3, INT64_MAX);
+    gfsi_names_learn(table.names, 7, "f", &removed.info, 3);
+    EXPECT_EQ(gfsi_names_lookup(table.names, 0, 7, "f", &buf, &index), 1);
     gfs_buf_fini(&buf);
 }
 
