@@ -4,6 +4,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/err.h>
+#include <gfs/base/hash.h>
 
 int gfsi_fuse_lock_owners_init(struct gfsi_fuse_lock_owners *t, struct gfs_session_owner *notes)
 {
@@ -37,10 +38,17 @@ void gfsi_fuse_lock_owners_fini(struct gfsi_fuse_lock_owners *t)
     }
 }
 
+/* The next open file of a thread often has the same owner, whichever file it is. */
+static struct gfsi_fuse_lock_turn *turn_of(struct gfsi_fuse_lock_owners *t, uint64_t node,
+                                           uint64_t owner)
+{
+    return &t->turns[gfs_hash_bytes(owner, &node, sizeof(node)) % GFSI_LOCK_TURNS];
+}
+
 bool gfsi_fuse_lock_owners_add(struct gfsi_fuse_lock_owners *t, uint64_t handle, uint64_t node,
                                uint64_t owner)
 {
-    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&t->turns[owner % GFSI_LOCK_TURNS].mutex);
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&turn_of(t, node, owner)->mutex);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     size_t room = t->end;
 
@@ -99,7 +107,7 @@ void gfsi_fuse_lock_owners_remove(struct gfsi_fuse_lock_owners *t, uint64_t node
 void gfsi_fuse_lock_owners_flock(struct gfsi_fuse_lock_owners *t, uint64_t handle, uint64_t node,
                                  uint64_t owner)
 {
-    struct gfsi_fuse_lock_turn *turn = &t->turns[owner % GFSI_LOCK_TURNS];
+    struct gfsi_fuse_lock_turn *turn = turn_of(t, node, owner);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&turn->mutex);
 
     turn->flock = (struct gfs_session_owner){.handle = handle, .node = node, .owner = owner};
@@ -129,7 +137,7 @@ void gfsi_fuse_lock_owners_release(
     struct gfsi_fuse_lock_owners *t, uint64_t handle, uint64_t node, uint64_t owner, bool whole,
     void (*unlock)(void *arg, uint64_t node, uint64_t owner, bool whole), void *arg)
 {
-    struct gfsi_fuse_lock_turn *turn = &t->turns[owner % GFSI_LOCK_TURNS];
+    struct gfsi_fuse_lock_turn *turn = turn_of(t, node, owner);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&turn->mutex);
 
     if (whole ? !is_of_another(&turn->flock, handle, node, owner)

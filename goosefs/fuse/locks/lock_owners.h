@@ -18,7 +18,7 @@
 
 #include <gfs/mounter/session.h>
 
-#define GFSI_LOCK_TURNS 256 /* shared by many owners */
+#define GFSI_LOCK_TURNS 1021 /* shared by many owners and files */
 
 struct gfsi_fuse_lock_owners {
     /* Held while a handle is noted, and from a RELEASE's look at the notes until its unlock is done. Before `mutex`. */
