@@ -289,7 +289,7 @@ TEST_F(Writing, AProgramWithASmallBufferGetsEachNameOnce)
         const int dir = Open("d", O_RDONLY | O_DIRECTORY);
         std::multiset<std::string> names;
         alignas(dirent64) char buffer[512];
-        for (ssize_t n; (n = getdents64(dir, buffer, sizeof(buffer))) > 0;) {
+        for (ssize_t n; (n = getdents64(dir, buffer, 96)) > 0;) {
             for (ssize_t at = 0; at < n;) {
                 const auto *e = reinterpret_cast<const dirent64 *>(buffer + at);
                 at += e->d_reclen;
