@@ -121,14 +121,16 @@ TEST_F(Writing, AllOfSeveralOpensAtOnceSeeAnotherMachinesEdit)
 {
     const std::string other = MountOther();
     constexpr off_t kLast = (32 << 20) - 1;
-    Put("a", std::string(kLast + 1, '-'));
+    size_t length = kLast + 1;
+    Put("a", std::string(length, '-'));
     for (char mark = 'a'; mark < 'q'; mark++) {
         std::vector<std::thread> readers(4);
         std::atomic<size_t> ready{0};
-        ASSERT_GT(Get("a").size(), size_t{kLast});
+        ASSERT_EQ(Get("a").size(), length);
         WriteAt(other + "/a", 0, std::string(1, mark), kLast);
         if (mark % 4 >= 2) {
             WriteAt(other + "/a", O_APPEND, "+", 0);
+            length++;
         }
         for (std::thread &reader : readers) {
             reader = std::thread([&] {

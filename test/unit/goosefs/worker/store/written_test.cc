@@ -242,15 +242,21 @@ TEST_F(Written, room_comes_from_extents_and_never_from_written_files)
     EXPECT_EQ(data, Content(1));
 }
 
+// In a mount namespace of this process. False: it lacks the right.
+bool MountSmallDisk(const std::string &path, const char *size)
+{
+    std::filesystem::create_directory(path);
+    return geteuid() == 0 && unshare(CLONE_NEWNS) == 0 &&
+           mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
+           mount("none", path.c_str(), "tmpfs", 0, size) == 0;
+}
+
 // Then the masters let go of what the origin has at once, and not after a minute.
 TEST_F(Written, room_is_short_when_the_disk_is_half_full_of_them_whatever_the_quota_is)
 {
     const std::string disk = std::string(dir_.c_str()) + "/disk";
 
-    std::filesystem::create_directory(disk);
-    if (geteuid() != 0 || unshare(CLONE_NEWNS) != 0 ||
-        mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0 ||
-        mount("none", disk.c_str(), "tmpfs", 0, "size=32m") != 0) {
+    if (!MountSmallDisk(disk, "size=32m")) {
         GTEST_SKIP() << "needs the right to mount";
     }
     tiers_.clear();
@@ -268,10 +274,7 @@ TEST_F(Written, a_new_file_makes_room_on_a_disk_that_is_full_of_cache)
 {
     const std::string disk = dir_ + "/disk";
 
-    std::filesystem::create_directory(disk);
-    if (geteuid() != 0 || unshare(CLONE_NEWNS) != 0 ||
-        mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0 ||
-        mount("none", disk.c_str(), "tmpfs", 0, "size=4m") != 0) {
+    if (!MountSmallDisk(disk, "size=4m")) {
         GTEST_SKIP() << "needs the right to mount";
     }
     tiers_.clear();
@@ -291,10 +294,7 @@ TEST_F(Written, a_new_file_avoids_a_disk_that_others_have_filled)
 {
     const std::string disk = dir_ + "/disk";
 
-    std::filesystem::create_directory(disk);
-    if (geteuid() != 0 || unshare(CLONE_NEWNS) != 0 ||
-        mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0 ||
-        mount("none", disk.c_str(), "tmpfs", 0, "size=4m") != 0) {
+    if (!MountSmallDisk(disk, "size=4m")) {
         GTEST_SKIP() << "needs the right to mount";
     }
     tiers_.clear();
