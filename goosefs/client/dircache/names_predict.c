@@ -21,13 +21,11 @@ void gfsi_names_trust(struct gfsi_names *t, int64_t now, const Goosefs__V1__File
     t->now = now;
     if (dir == NULL || now >= t->until || (dir->unleased && now >= dir->fresh_until)) {
         gfsi_names_recall(t, info->id, now);
-        gfsi_names_grant(t, info->id, index, until);
-        dir = gfsi_names_dir_find(t, info->id);
+        dir = gfsi_names_dir_add(t, info->id, index, index, until);
         if (dir == NULL) {
             return;
         }
         dir->unleased = true;
-        dir->floor = dir->self_floor = index; /* or `info` would not be taken */
     }
 
     dir->fresh_until = until > dir->fresh_until ? until : dir->fresh_until;

@@ -86,6 +86,9 @@ struct gfsi_names {
 };
 
 struct gfsi_names_dir *gfsi_names_dir_find(const struct gfsi_names *t, uint64_t id);
+/* The directory must not be in the table. It takes no answer from before journal index `floor`. NULL: out of memory. */
+struct gfsi_names_dir *gfsi_names_dir_add(struct gfsi_names *t, uint64_t id, uint64_t index,
+                                          uint64_t floor, int64_t fresh_until);
 /* The same, if answers may come from it now. */
 struct gfsi_names_dir *gfsi_names_dir_use(struct gfsi_names *t, uint64_t id, int64_t now);
 
