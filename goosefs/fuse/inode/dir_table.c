@@ -25,6 +25,7 @@ struct gfsi_fuse_dir {
     struct gfsi_fuse_dir_user *owner;
     TAILQ_ENTRY(gfsi_fuse_dir) in_windows;
     bool inherited; /* a predecessor has opened it: finding its position is never refused */
+    bool placed;    /* ... and that position was found */
     int64_t asked_ns, listed_ns;
     uint64_t read_to; /* the position that the kernel is likely to ask for next */
     unsigned users;   /* the table's one while the handle is open, and one per call in progress */
@@ -198,11 +199,17 @@ static bool take_entry(void *arg, const char *name, const struct gfs_fuse_attr *
     return d->error == 0;
 }
 
-static void rewind_window(struct gfsi_fuse_dir *d)
+/* The entry that follows `d->after` gets this position. */
+static void empty_window(struct gfsi_fuse_dir *d, uint64_t position)
 {
-    d->base = GFSI_DIR_FIRST;
+    d->base = position;
     d->count = 0;
     d->end = false;
+}
+
+static void rewind_window(struct gfsi_fuse_dir *d)
+{
+    empty_window(d, GFSI_DIR_FIRST);
     d->after[0] = '\0';
 }
 
@@ -354,19 +361,25 @@ void gfsi_fuse_dir_note(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d, 
     pthread_mutex_unlock(&t->mutex);
 }
 
+/* With the table's lock. NULL: the handle has none. */
+static const struct gfs_session_dir *find_note(const struct gfsi_fuse_dir_table *t, uint64_t id)
+{
+    const struct gfs_session_dir *note =
+        t->notes != NULL ? &t->notes[id % GFS_SESSION_DIRS_MAX] : NULL;
+
+    return note != NULL && note->id == id ? note : NULL;
+}
+
 /* Moves the window to where the handle was read up to, if that is `position`. */
 static void recall(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d, uint64_t position)
 {
     pthread_mutex_lock(&t->mutex);
-    const struct gfs_session_dir *note =
-        t->notes != NULL ? &t->notes[d->id % GFS_SESSION_DIRS_MAX] : NULL;
+    const struct gfs_session_dir *note = find_note(t, d->id);
 
-    for (int i = 0; note != NULL && note->id == d->id && i < 2; i++) {
+    for (int i = 0; note != NULL && i < 2; i++) {
         if (note->at[i].position == position &&
             gfs_str_copy(d->after, sizeof(d->after), note->at[i].name) == 0) {
-            d->base = position;
-            d->count = 0;
-            d->end = false;
+            empty_window(d, position);
         }
     }
     pthread_mutex_unlock(&t->mutex);
@@ -404,10 +417,9 @@ static uint64_t end_of_reply(struct gfsi_fuse_dir_table *t, const struct gfsi_fu
                              uint64_t position, char name[NAME_MAX + 1])
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-    const struct gfs_session_dir *note =
-        t->notes != NULL ? &t->notes[d->id % GFS_SESSION_DIRS_MAX] : NULL;
+    const struct gfs_session_dir *note = find_note(t, d->id);
 
-    if (note == NULL || note->id != d->id) {
+    if (note == NULL) {
         return 0;
     }
 
@@ -441,9 +453,7 @@ static int count_back(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d, ui
     rc = read_up_to(t, d, at);
     if (rc == 1) {
         memmove(d->after, name_before(d, at), strlen(name_before(d, at)) + 1);
-        d->base = position;
-        d->count = 0;
-        d->end = false;
+        empty_window(d, position);
     }
     return rc;
 }
@@ -454,14 +464,14 @@ int gfsi_fuse_dir_at(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *dir, u
     if (position < dir->base || position > dir->base + dir->count) {
         recall(t, dir, position);
     }
-    if (dir->inherited && dir->listed_ns == 0 && position > dir->base) {
+    if (dir->inherited && !dir->placed && position > dir->base) {
         const int rc = count_back(t, dir, position);
 
         if (rc < 0) {
-            dir->listed_ns = 0;
             return rc;
         }
     }
+    dir->placed = true;
     if (position < dir->base) {
         rewind_window(dir);
     }
