@@ -116,7 +116,8 @@ int gfsi_ufs_check_path(const char *path, struct gfs_err *err);
 /* The result of an operation below the root. An origin's directory can be missing for a while: its disk is not mounted, or
  * its server is being changed. Then no name is there, and none was deleted: UNAVAILABLE instead of NOT_FOUND. */
 int gfsi_ufs_believe(struct gfs_ufs *ufs, int rc, struct gfs_err *err);
-/* Before a write that makes its parents. HDFS would make a missing root too, and every name would count as deleted. */
+/* Before a write that makes its parents. HDFS would make a missing root too, and every name would count as deleted. In a
+ * directory, an overwrite would take its object for deleted by another tool. */
 int gfsi_ufs_check_root(struct gfs_ufs *ufs, struct gfs_err *err);
 
 /* Ends the message for a mount whose prefix has no objects. */

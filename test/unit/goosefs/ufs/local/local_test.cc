@@ -455,6 +455,10 @@ TEST_F(LocalUfs, NothingCountsAsDeletedWhileTheRootIsMissing)
     std::filesystem::rename(root_, root_ + "-away");
     EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_delete(ufs_, "f", nullptr, &err_));
     EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_remove_directory(ufs_, "d", &err_));
+
+    const gfs_ufs_target overwrite = {"f", "a version", "write-1", nullptr};
+    const gfs_ufs_source nothing = {};
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_put(ufs_, &overwrite, &nothing, nullptr, &err_));
     std::filesystem::rename(root_ + "-away", root_);
 }
 
