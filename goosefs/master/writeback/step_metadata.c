@@ -263,15 +263,15 @@ static int save_link(struct save *s)
         return gfs_err_set(&step->err, GFS_EEXIST, "another writer has put an object there");
     }
 
-    const bool current = found == 1 && recorded && s->object.version_id == s->version_id;
+    s->in_place = found == 1 && recorded && s->object.version_id == s->version_id;
+
     int rc = foreign ? gfsi_master_conflict(&s->job, there.version) : 0;
 
-    s->in_place = current;
-    rc = rc != 0 || current ? rc : copy_object(s, there.version);
+    rc = rc != 0 || s->in_place ? rc : copy_object(s, there.version);
 
     char version[GFS_UFS_VERSION_MAX + 1];
 
-    gfs_str_copy(version, sizeof(version), current ? there.version : step->version);
+    gfs_str_copy(version, sizeof(version), s->in_place ? there.version : step->version);
     return rc != 0 ? rc : save_attributes(s, step->work.to, version);
 }
 
