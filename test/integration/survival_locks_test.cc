@@ -395,3 +395,26 @@ TEST_F(ClusterLocks, AGrantDropsOldPagesThoughAWriterBeginsMeanwhile)
     close(reader);
     close(writer);
 }
+
+// A grant tells the kernel the file's length by storing the last byte.
+TEST_F(ClusterLocks, AGrantLeavesTheLastByteThatAnotherProcessWritesMeanwhile)
+{
+    const int writer = Open("file", O_RDWR);
+    const int reader = Open("file", O_RDONLY);
+    auto *map = static_cast<char *>(mmap(nullptr, 3, PROT_READ, MAP_SHARED, reader, 0));
+    ASSERT_NE(map, MAP_FAILED) << strerror(errno);
+
+    CloseGate("last-byte-read");
+    std::future<int> grant = StartFlock(reader);
+    AwaitGate("last-byte-read");
+    EXPECT_EQ(pwrite(writer, "new", 3, 0), 3) << strerror(errno);
+    EXPECT_EQ(pwrite(writer, "new", 3, 0), 3) << strerror(errno); // the first one drops its page
+    EXPECT_EQ(std::string(map, 3), "new");
+    OpenGate("last-byte-read");
+
+    EXPECT_EQ(grant.get(), 0);
+    EXPECT_EQ(std::string(map, 3), "new");
+    munmap(map, 3);
+    close(reader);
+    close(writer);
+}

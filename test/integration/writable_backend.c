@@ -115,8 +115,12 @@ static ssize_t tree_pread(void *ctx, void *file, void *buf, size_t size, uint64_
     const struct entry *e = by_id(lock(ctx), r->ino, true);
     const bool former = e != NULL && e->attr.version != r->version;
 
+    unlock(ctx, 0);
+    if (size == 1) {
+        pass_gate(ctx, "last-byte-read");
+    }
     /* Nobody has the bytes of a former version, as at an origin. */
-    return unlock(ctx, 0) == 0 && former ? GFS_ECHANGED : n;
+    return former ? GFS_ECHANGED : n;
 }
 
 static void tree_close(void *ctx, void *file)

@@ -45,6 +45,8 @@ int gfsi_fuse_notify_length(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t len
     gfsi_fuse_notify_hold(fuse);
     const int rc = fuse_lowlevel_notify_store(fuse->session, node, (off_t)(length - 1), &bytes, 0);
 
+    /* A write may have changed the byte since the caller has read it. The length stays. */
+    fuse_lowlevel_notify_inval_inode(fuse->session, node, (off_t)(length - 1), 1);
     gfsi_fuse_notify_release(fuse);
     return rc;
 }
