@@ -136,7 +136,6 @@ static int carry_out(struct gfsi_worker_response *r, struct gfs_err *err)
     case GFS_DATA_TRUNCATE:
         return gfsi_worker_written_truncate(r->written, ticket, r->subject.target.offset, err);
     case GFS_DATA_CLOSE: return gfsi_worker_written_end(r->written, ticket, err);
-    case GFS_DATA_STAT: return gfsi_worker_written_check_pages(r->written, err);
     default: return 0;
     }
 }
@@ -152,6 +151,9 @@ static void finish(struct gfsi_worker_response *r)
         return;
     }
     rc = rc == 0 ? gfsi_worker_written_stat(r->written, &state, &err) : rc;
+    if (rc == 0 && r->header.type == GFS_DATA_STAT) {
+        rc = gfsi_worker_written_check_pages(r->written, &state, &err);
+    }
     if (rc < 0) {
         gfsi_worker_response_fail(r, rc, gfs_err_text(&err, rc));
         return;

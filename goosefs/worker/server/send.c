@@ -272,15 +272,6 @@ static ssize_t send_head(struct gfsi_worker_response *r)
     return n;
 }
 
-/* The file was cut while it is read: what was there counts as zeros. */
-static ssize_t send_zeros(int fd, size_t left)
-{
-    static const char zeros[65536];
-
-    return send(fd, zeros, left < sizeof(zeros) ? left : sizeof(zeros),
-                MSG_NOSIGNAL | MSG_DONTWAIT);
-}
-
 /* One system call's worth of the answer: bytes sent, or -1 with errno; 0 when a file ended early.
  */
 static ssize_t send_part(struct gfsi_worker_response *r)
@@ -296,7 +287,6 @@ static ssize_t send_part(struct gfsi_worker_response *r)
                     ? sendfile(r->conn->fd, p->fd, &at, left)
                     : send(r->conn->fd, p->data + r->piece_sent, left, MSG_NOSIGNAL | MSG_DONTWAIT);
 
-    n = n == 0 && r->written != NULL ? send_zeros(r->conn->fd, left) : n;
     if (n > 0) {
         note_sent(r, (size_t)n);
     }

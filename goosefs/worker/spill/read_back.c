@@ -62,15 +62,18 @@ static int read_object(const struct gfsi_worker_written_file *file,
                              file->id, path, gfs_err_text(&cause, rc));
 }
 
-/* What is behind the end reads as zeros: the file was cut meanwhile. */
+/* `pads`: what is behind the end reads as zeros. */
 static int read_disk(struct gfsi_worker_written_file *file, uint64_t offset, char *buffer,
-                     size_t len, struct gfs_err *err)
+                     size_t len, bool pads, struct gfs_err *err)
 {
     const int fd = gfsi_worker_written_bytes_fd(file, err);
     const ssize_t n = fd >= 0 ? pread(fd, buffer, len, (off_t)(GFSI_WRITTEN_HEADER + offset)) : 0;
 
     if (fd < 0 || n < 0) {
         return fd < 0 ? fd : gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
+    }
+    if ((size_t)n < len && !pads) {
+        return gfs_err_set(err, GFS_ERANGE, "file %" PRIu64 " was cut during the read", file->id);
     }
     memset(buffer + n, 0, len - (size_t)n);
     return 0;
@@ -90,7 +93,7 @@ static int read_in_segment(struct gfsi_worker_written_file *file, uint64_t offse
         int rc = 0;
 
         if (object.number == 0) {
-            rc = read_disk(file, offset, buffer, len, err);
+            rc = read_disk(file, offset, buffer, len, !for_client, err);
         } else {
             rc = for_client && atomic_fetch_add(readers, 1) >= READERS_MAX
                      ? gfs_err_set(err, GFS_EBUSY, "too many reads of spilled segments")

@@ -164,19 +164,21 @@ int gfsi_worker_written_mend(struct gfsi_worker_written_file *file, uint64_t off
 bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file);
 
 /* After a reader has read a closed file without a checksum: fails the file if the kernel's write-back has lost pages. */
-int gfsi_worker_written_check_pages(struct gfsi_worker_written_file *file, struct gfs_err *err);
+int gfsi_worker_written_check_pages(struct gfsi_worker_written_file *file,
+                                    const struct gfsi_worker_written_state *state,
+                                    struct gfs_err *err);
 
 int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
                              struct gfsi_worker_written_state *out, struct gfs_err *err);
 
-/* Where the bytes are, as long as the pin is kept. The file may be cut meanwhile: what is missing
- * then counts as zeros. GFS_ERANGE: not within the file. GFS_ENODATA: the range is spilled or may be, so it has to be
+/* Where the bytes are, as long as the pin is kept. The file may be cut meanwhile, and the descriptor
+ * then ends early. GFS_ERANGE: not within the file. GFS_ENODATA: the range is spilled or may be, so it has to be
  * read with the next function. Waits for no writer. */
 int gfsi_worker_written_piece(struct gfsi_worker_written_file *file, uint64_t offset, size_t len,
                               struct gfsi_worker_piece *out, struct gfs_err *err);
 
 /* Copies a range that is within the file, from the disk or the origin. GFS_EBUSY: too many reads wait for the origin.
- * GFS_ECORRUPT: the origin has lost a spilled segment. */
+ * GFS_ECORRUPT: the origin has lost a spilled segment. GFS_ERANGE: the file was cut meanwhile. */
 int gfsi_worker_written_read(struct gfsi_worker_written_file *file, uint64_t offset, char *buffer,
                              size_t len, struct gfs_err *err);
 

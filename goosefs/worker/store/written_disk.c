@@ -156,24 +156,24 @@ int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd
     return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
 }
 
-int gfsi_worker_written_check_pages(struct gfsi_worker_written_file *file, struct gfs_err *err)
+int gfsi_worker_written_check_pages(struct gfsi_worker_written_file *file,
+                                    const struct gfsi_worker_written_state *state,
+                                    struct gfs_err *err)
 {
-    struct gfsi_worker_written_state state;
-    const int rc = gfsi_worker_written_stat(file, &state, err);
     const int fd =
-        rc == 0 && state.length > 0 && !state.has_crc && (state.ended || atomic_load(&file->sealed))
+        state->length > 0 && !state->has_crc && (state->ended || atomic_load(&file->sealed))
             ? gfsi_worker_written_bytes_fd(file, NULL)
             : -1;
 
-    return fd >= 0 ? gfsi_worker_written_check_disk(file, fd, err) : rc;
+    return fd >= 0 ? gfsi_worker_written_check_disk(file, fd, err) : 0;
 }
 
 /* On a read-only file system the sync would fail, and so condemn a file whose bytes are intact. */
-static int sync_before_record(struct gfsi_worker_written_file *file, int fd, struct gfs_err *err)
+static int check_can_sync(const struct gfsi_worker_written_file *file, struct gfs_err *err)
 {
     return gfsi_worker_dir_is_read_only(file->object.dir)
-               ? gfs_err_set_errno(err, EROFS, "record of file %" PRIx64, file->id)
-               : gfsi_worker_written_sync_data(file, fd, err);
+               ? gfs_err_set_errno(err, EROFS, "sync of file %" PRIx64, file->id)
+               : 0;
 }
 
 int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
@@ -192,9 +192,12 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
     const bool keeps_newer = (file->named || file->found) && !file->recorded;
     /* A replica's bytes precede the record that lets it count. */
     const bool ends_replica = file->record.failed;
-    int rc =
-        (keeps_newer || ends_replica) && !record->failed ? sync_before_record(file, fd, err) : 0;
+    int rc = 0;
 
+    if ((keeps_newer || ends_replica) && !record->failed) {
+        rc = check_can_sync(file, err);
+        rc = rc < 0 ? rc : gfsi_worker_written_sync_data(file, fd, err);
+    }
     if (rc == 0 && (record->label.flags & GFS_LABEL_ORPHAN) != 0) {
         rc = gfsi_worker_dir_admit_orphans(file->object.dir, err);
     }
@@ -322,12 +325,10 @@ int gfsi_worker_written_flush(struct gfsi_worker_written_file *file, struct gfs_
     bool named = file->named;
 
     pthread_mutex_unlock(&file->io);
-    if (ended && gfsi_worker_dir_is_read_only(file->object.dir)) { /* as in sync_before_record */
-        return gfs_err_set_errno(err, EROFS, "sync of file %" PRIx64, file->id);
-    }
 
-    int rc = gfsi_worker_written_sync_unlocked(file, fd, err);
+    int rc = ended ? check_can_sync(file, err) : 0;
 
+    rc = rc < 0 ? rc : gfsi_worker_written_sync_unlocked(file, fd, err);
     if (rc < 0) {
         return rc;
     }

@@ -119,28 +119,26 @@ static uint64_t room_of(struct gfsi_worker_written *written, uint32_t i)
     return on_disk < room ? on_disk : room;
 }
 
-static bool is_better(struct gfsi_worker_written *written, uint32_t i, uint32_t than)
-{
-    const struct gfsi_worker_dir *a = &written->store->dirs[i], *b = &written->store->dirs[than];
-    const bool a_works = gfsi_worker_dir_error(a) == NULL;
-
-    if (a->in_memory != b->in_memory) {
-        return b->in_memory;
-    }
-    if (a_works != (gfsi_worker_dir_error(b) == NULL)) {
-        return a_works;
-    }
-    return a_works && room_of(written, i) > room_of(written, than);
-}
-
+/* A disk before memory, then a directory that works, then the most room. */
 struct gfsi_worker_dir *gfsi_worker_written_choose(struct gfsi_worker_written *written)
 {
+    struct gfsi_worker_store *store = written->store;
     uint32_t best = 0;
+    int best_rank = -1;
+    uint64_t best_room = 0;
 
-    for (uint32_t i = 1; i < written->store->n_dirs; i++) {
-        best = is_better(written, i, best) ? i : best;
+    for (uint32_t i = 0; store->n_dirs > 1 && i < store->n_dirs; i++) {
+        const bool works = gfsi_worker_dir_error(&store->dirs[i]) == NULL;
+        const int rank = (store->dirs[i].in_memory ? 0 : 2) + (works ? 1 : 0);
+        const uint64_t room = works && rank >= best_rank ? room_of(written, i) : 0;
+
+        if (rank > best_rank || (rank == best_rank && room > best_room)) {
+            best = i;
+            best_rank = rank;
+            best_room = room;
+        }
     }
-    return &written->store->dirs[best];
+    return &store->dirs[best];
 }
 
 uint64_t gfsi_worker_written_room(struct gfsi_worker_written *written)

@@ -422,33 +422,32 @@ TEST_F(ServerWritten, frames_that_lie_about_their_bytes_end_the_connection)
     }
 }
 
-TEST_F(ServerWritten, a_read_of_a_file_that_is_cut_meanwhile_is_complete)
+TEST_F(ServerWritten, a_read_of_a_file_that_is_cut_meanwhile_gets_no_zeros)
 {
     Start();
 
     DataClient writer(port_);
-    DataClient reader(port_);
-    std::string data(GFS_DATA_READ_MAX, 'd');
+    const std::string data(GFS_DATA_READ_MAX, 'd');
 
     for (int i = 0; i < 3; i++) {
+        DataClient reader(port_);
+
         ASSERT_EQ(0, Call(writer, WriteFrame(1, Ticket(1), 0, data)));
-        for (uint32_t id = 0; id < 4; id++) {
+        for (uint32_t id = 0; id < 8; id++) {
             ASSERT_TRUE(
                 reader.Send(OtherFrame(GFS_DATA_READ, id, Ticket(1, 0), 0, GFS_DATA_READ_MAX)));
         }
         ASSERT_EQ(0, reader.Receive().header.status);
-        ASSERT_EQ(0, Call(writer, OtherFrame(GFS_DATA_TRUNCATE, 4, Ticket(1), 100)));
-        for (uint32_t id = 1; id < 4; id++) {
-            DataClient::Answer a = reader.Receive();
+        // The kernel clears the rest of a page that is cut, also in a socket's queue.
+        ASSERT_EQ(0, Call(writer, OtherFrame(GFS_DATA_TRUNCATE, 4, Ticket(1), 0)));
 
-            ASSERT_TRUE(a.ok);
-            if (a.header.status == 0) {
-                EXPECT_EQ(data.size(), a.body.size());
-                EXPECT_EQ(std::string::npos, a.body.find_first_not_of(std::string("d\0", 2)));
-            } else {
-                EXPECT_EQ(GFS_ERANGE, a.header.status);
-            }
+        int whole = 0;
+        for (DataClient::Answer a = reader.Receive(); a.ok && a.header.status == 0;
+             a = reader.Receive()) {
+            EXPECT_TRUE(a.body == data);
+            ASSERT_LT(++whole, 7) << "no socket holds them all";
         }
+        EXPECT_EQ("RANGE", Read(writer, 1, 0, 1));
     }
 }
 

@@ -370,11 +370,23 @@ TEST_F(WrittenPower, a_file_without_a_checksum_is_not_uploaded_after_the_disk_ha
     EXPECT_EQ("", Uploaded());
 }
 
+TEST_F(WrittenPower, a_read_that_a_cut_has_overtaken_gets_no_zeros)
+{
+    char bytes[2];
+
+    ASSERT_EQ(0, Write({1}, 0, "a", true));
+    EXPECT_EQ(GFS_ERANGE, WrittenVersions::With({1, 0, 0}, false, [&](File *file, auto *) {
+                  return gfsi_worker_written_read(file, 0, bytes, sizeof(bytes), &err_);
+              }));
+}
+
 TEST_F(WrittenPower, a_replicas_source_tells_that_its_disk_has_lost_pages)
 {
     const auto check = [&] {
         return WrittenVersions::With({1, 0, 0}, false, [&](File *file, auto *) {
-            return gfsi_worker_written_check_pages(file, &err_);
+            gfsi_worker_written_state state;
+            const int rc = gfsi_worker_written_stat(file, &state, &err_);
+            return rc < 0 ? rc : gfsi_worker_written_check_pages(file, &state, &err_);
         });
     };
 
