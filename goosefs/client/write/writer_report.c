@@ -109,7 +109,9 @@ static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRe
     w->told = sent;
     w->holders = request->n_workers > 0 ? gfsi_sum_of_workers(request->workers, request->n_workers)
                                         : w->holders;
-    if (response->info != NULL && response->info->node != 0) {
+    /* While the file is copied, the node says of which version. */
+    if ((request->opened || request->opens) && response->info != NULL &&
+        response->info->node != 0) {
         w->state.node = response->info->node;
     }
     if (response->write != NULL && response->write->ticket.len > 0) {

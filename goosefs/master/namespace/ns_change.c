@@ -514,6 +514,8 @@ int64_t gfsi_master_apply_write(struct gfsi_master_view *tx, const Goosefs__V1__
         rc = gfsi_master_view_mark(tx, inode->id, &mark);
         rc = rc == 0 && mark.writer != entry->writer ? GFS_EPRECONDITION : rc;
         rc = rc == 0 && entry->mark != 0 && entry->mark != mark.number ? GFS_EPRECONDITION : rc;
+    } else if (entry->copied_node != 0 && entry->copied_node != inode->node) {
+        rc = GFS_ECHANGED;
     } else {
         rc = entry->opens ? begin_writing(tx, inode, &mark) : GFS_EPRECONDITION;
     }

@@ -105,6 +105,7 @@ static int propose_progress(struct gfsi_master_request *r, const struct gfsi_mas
     write.writer = q->writer;
     write.proof = gfs_sdk_is_proof(at->proof) ? at->proof : gfsi_master_proof(q->proof);
     write.opens = q->opens;
+    write.copied_node = q->opens && gfsi_master_all_apply_batches(r->m, r->view) ? q->node : 0;
     write.closes = q->closes;
     write.keep = q->closes && gfsi_master_keeps_written(r->m, r->view, inode, at);
     write.length = q->length;
@@ -122,14 +123,17 @@ static int propose_progress(struct gfsi_master_request *r, const struct gfsi_mas
     return gfsi_master_write_propose(r, &write, &q->operation_id, err);
 }
 
-/* A silent writer's copy may be released while the entry that opens it is on its way. Any other report ends the silence first. */
-static bool may_go_on(struct gfsi_master_request *r, const struct gfsi_master_writer *writer)
+/* A silent writer's copy may be released while the entry that opens it is on its way. Any other report ends the silence first.
+ * Write-back expects the version that the inode has now, so an edit of an earlier one would overwrite that without a conflict. */
+static bool may_go_on(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                      const struct gfsi_master_writer *writer)
 {
     const Goosefs__V1__WriteProgressRequest *q =
         (const Goosefs__V1__WriteProgressRequest *)r->message;
 
     return is_writer(r, &writer->at) &&
-           (!q->opens || gfsi_master_now_ms() - writer->heard_ms <= GFSI_WRITER_SILENT);
+           (!q->opens || (gfsi_master_now_ms() - writer->heard_ms <= GFSI_WRITER_SILENT &&
+                          (q->node == 0 || q->node == inode->node)));
 }
 
 /* Whether the writer may be one of the leader before. Else a client could choose the number under which workers keep the bytes,
@@ -160,7 +164,7 @@ static int progress_of_copy(struct gfsi_master_request *r, const struct gfsi_mas
         gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &writer);
     int rc;
 
-    if (known ? !may_go_on(r, &writer) : !may_be_adopted(r, inode)) {
+    if (known ? !may_go_on(r, inode, &writer) : !may_be_adopted(r, inode)) {
         /* Who wants to begin does not wait for what can't come any more. */
         return gfs_err_set(err, q->opens || q->replace ? GFS_ECHANGED : GFS_EABORTED,
                            "the file has to be opened again");

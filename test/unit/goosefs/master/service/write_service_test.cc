@@ -2,6 +2,7 @@
 #include <atomic>
 #include <thread>
 
+#include "goosefs_journal.pb-c.h"
 #include "unit/goosefs/master/inside.h"
 #include "unit/goosefs/master/writable_fixture.h"
 
@@ -310,6 +311,35 @@ TEST_F(Writers, a_file_of_the_origin_is_copied_before_it_changes)
     EXPECT_NE(now->info->node, old);
     EXPECT_TRUE(now->info->open && now->info->written);
     EXPECT_FALSE(now->write->copy);
+}
+
+// Write-back would take the other tool's object for the one that was edited, and overwrite it.
+TEST_F(Writers, a_copy_is_refused_when_the_origin_has_a_newer_version)
+{
+    const uint64_t old = Node("/m/old");
+    const Reply opened = edit.OpenWrite(old, 7);
+    ASSERT_EQ(opened.code, 0) << opened.text;
+    const uint64_t writer = opened.As<Goosefs__V1__OpenWriteResponse>()->write->writer;
+
+    origin.Write("old", "by another tool");
+    ASSERT_EQ(cluster.At(1).Names("/m", false, 0, 0).size(), 1U);
+    ASSERT_NE(Node("/m/old"), old);
+    EXPECT_EQ(Once(old, writer, {.length = 5, .opens = true, .node = old}).code, GFS_ECHANGED);
+
+    // The listing may also be applied between the leader's check and this entry.
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    Goosefs__V1__WriteEntry write = GOOSEFS__V1__WRITE_ENTRY__INIT;
+    write.inode_id = write.copied_node = old;
+    write.writer = writer;
+    write.opens = true;
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
+    entry.write = &write;
+    std::vector<uint8_t> bytes(goosefs__v1__journal_entry__get_packed_size(&entry));
+    goosefs__v1__journal_entry__pack(&entry, bytes.data());
+    EXPECT_EQ(gfs_test_propose(cluster.Master(1), bytes.data(), bytes.size()), GFS_ECHANGED);
+
+    EXPECT_FALSE(Stat("/m/old").As<Goosefs__V1__GetStatusResponse>()->info->written);
+    EXPECT_EQ(edit.OpenWrite(Node("/m/old"), 7).code, 0);
 }
 
 TEST_F(Writers, a_new_leader_finds_workers_for_a_copy_that_has_lost_all)
