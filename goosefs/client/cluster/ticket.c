@@ -15,6 +15,7 @@ struct gfsi_client_ticket *gfsi_client_ticket_new(const ProtobufCBinaryData *dat
     if (ticket != NULL) {
         ticket->refs = 1;
         ticket->n_workers = 0;
+        ticket->length = 0;
         ticket->len = (uint16_t)data->len;
         if (data->len > 0) {
             memcpy(ticket->data, data->data, data->len);
@@ -26,7 +27,11 @@ struct gfsi_client_ticket *gfsi_client_ticket_new(const ProtobufCBinaryData *dat
 struct gfsi_client_ticket *gfsi_client_ticket_of(const Goosefs__V1__FileInfo *info)
 {
     struct gfsi_client_ticket *ticket = gfsi_client_ticket_new(&info->ticket);
-    for (size_t i = 0; ticket != NULL && i < info->n_written_on && i < GFSI_COPIES_MAX; i++) {
+    if (ticket == NULL) {
+        return NULL;
+    }
+    ticket->length = info->length;
+    for (size_t i = 0; i < info->n_written_on && i < GFSI_COPIES_MAX; i++) {
         ticket->workers[ticket->n_workers++] = info->written_on[i];
     }
     return ticket;
@@ -115,6 +120,8 @@ int gfsi_client_ticket_renew(struct gfs_client_file *file, const struct gfsi_cli
 
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->mutex);
         if (fresh != NULL) {
+            /* Only a writer changes the length of a version. */
+            fresh->length = old->n_workers > 0 ? fresh->length : old->length;
             unref(file->ticket);
             file->ticket = fresh;
         }

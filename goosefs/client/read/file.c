@@ -139,12 +139,8 @@ static size_t find_writtens(const struct gfsi_client_workers *workers,
 {
     size_t n = 0;
     for (size_t i = 0; i < ticket->n_workers; i++) {
-        for (size_t k = 0; k < workers->n; k++) {
-            if (workers->ids[k] == ticket->workers[i]) {
-                out[n++] = workers->list[k];
-                break;
-            }
-        }
+        out[n] = gfsi_client_workers_find(workers, ticket->workers[i]);
+        n += out[n] != NULL ? 1 : 0;
     }
     return n;
 }
@@ -167,7 +163,7 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
         return 0;
     }
     int rc = gfs_err_set(err, GFS_EUNAVAIL, "the workers that have the file are away");
-    bool in_doubt = false;
+    size_t in_doubt = 0;
     *out_permanent = n_order > 0;
     for (size_t i = 0; i < n_order; i++) {
         struct gfs_err one = GFS_ERR_INIT;
@@ -194,15 +190,23 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
             *out_permanent = final;
             return rc;
         }
-        in_doubt = in_doubt || (rc == GFS_EUNKNOWN && (ask->flags & GFS_DATA_NO_DOUBT) != 0);
+        in_doubt += rc == GFS_EUNKNOWN && (ask->flags & GFS_DATA_NO_DOUBT) != 0 ? 1 : 0;
         *out_permanent = *out_permanent && !gfs_err_retryable(rc);
         gfs_debug("client", "worker failed", "worker=%s error=%s next=%s", order[i]->address,
                   GFS_Q(gfs_err_text(&one, rc)), i + 1 < n_order ? order[i + 1]->address : "-");
     }
-    if (n_order < ask->ticket->n_workers && (in_doubt || rc == GFS_ESTALE)) {
+
+    const bool lacks_bytes =
+        rc == GFS_ESTALE ||
+        (rc == GFS_ERANGE && chunks[n - 1].offset + chunks[n - 1].length <= ask->ticket->length);
+
+    if (n_order < ask->ticket->n_workers && lacks_bytes) {
         *out_permanent = false; /* a restarted master may not list the other holder yet */
     }
-    return in_doubt ? GFS_EUNKNOWN : rc;
+    if (in_doubt > 0 && in_doubt == ask->ticket->n_workers) {
+        *out_permanent = true; /* no holder is away */
+    }
+    return in_doubt > 0 ? GFS_EUNKNOWN : rc;
 }
 
 /* A copy in doubt is the last resort. */
@@ -356,13 +360,14 @@ static int ask_length(struct gfs_client_file *file, const struct gfsi_client_tic
 static int find_end(struct gfs_client_file *file, int rc, uint64_t at, int64_t deadline,
                     uint64_t *end)
 {
-    /* IO: it became shorter after the worker had named the place of the bytes in its file. */
+    /* IO: the workers have lost the file's end. */
     if (rc != GFS_ERANGE && rc != GFS_EIO) {
         return rc;
     }
     struct gfsi_client_ticket *ticket = gfsi_client_ticket_get(file);
-    uint64_t length = 0;
-    const bool known = ticket->n_workers > 0 && ask_length(file, ticket, deadline, &length) == 0;
+    uint64_t length = ticket->length; /* it may have been cut and uploaded since the open */
+    const bool known = ticket->n_workers > 0 ? ask_length(file, ticket, deadline, &length) == 0
+                                             : rc == GFS_ERANGE && length < *end;
     gfsi_client_ticket_put(file, ticket);
     if (!known || (rc == GFS_EIO && length >= *end)) {
         return rc;

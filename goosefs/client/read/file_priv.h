@@ -18,6 +18,7 @@ struct gfsi_client_ticket {
     uint16_t
         n_workers; /* the only ones that have the file, because its origin does not; 0: any may do */
     uint16_t len;
+    uint64_t length; /* of the file when the masters signed; only for reading */
     uint64_t workers[GFSI_COPIES_MAX];
     uint8_t data[];
 };

@@ -133,11 +133,12 @@ size_t gfsi_writer_sources(struct gfs_writer *w, const struct gfsi_client_worker
     return n;
 }
 
-/* A write ahead of a copy's fill would leave a hole there, which readers with an earlier ticket would see as zeros. */
+/* A change ahead of a copy's fill would leave a hole there, which readers with an earlier ticket would see as zeros. */
 static bool skips(const struct gfsi_write_copy *copy, const struct gfsi_write_request *request)
 {
-    return copy->complete ? request->fills
-                          : request->type == GFS_DATA_WRITE && request->offset > copy->copied;
+    const bool changes = request->type == GFS_DATA_WRITE || request->type == GFS_DATA_TRUNCATE;
+
+    return copy->complete ? request->fills : changes && request->offset > copy->copied;
 }
 
 /* One for each copy, in their order. */

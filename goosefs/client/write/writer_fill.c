@@ -311,8 +311,26 @@ static int end_copy(struct gfs_writer *w, uint64_t length, struct gfs_err *err)
                                  : rc;
 }
 
+/* A worker that has failed meanwhile has no copy any more. */
+static void note_copied(struct gfs_writer *w, uint64_t worker, uint64_t end, bool completes)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+    struct gfsi_write_copy *copy = find_incomplete(w);
+
+    if (copy == NULL || copy->worker != worker) {
+        return;
+    }
+    copy->copied = end;
+    if (completes) {
+        copy->complete = w->completed = true;
+        w->failed_fills = 0;
+        w->completions++;
+        w->vital = ++w->changes; /* the next report is no repeat */
+    }
+}
+
 /* With `turn`, so nothing changes. Copies the next bytes. */
-static int copy_some(struct gfs_writer *w, uint64_t offset, char *buf, size_t *out_n)
+static int copy_some(struct gfs_writer *w, uint64_t worker, uint64_t offset, char *buf)
 {
     const int64_t deadline = gfs_clock_mono() + STEP_NS;
     struct gfsi_write_request request = {
@@ -322,14 +340,17 @@ static int copy_some(struct gfs_writer *w, uint64_t offset, char *buf, size_t *o
     int rc = n < 0 ? (int)n : 0;
     request.length = n > 0 ? (size_t)n : 0;
     rc = n > 0 ? gfsi_writer_change(w, &request, deadline, &err) : rc;
-    if (rc == 0 && (size_t)n < GFSI_COPY_STEP) {
-        rc = end_copy(w, offset + request.length, &err);
+    if (rc == 0) {
+        note_copied(w, worker, offset + request.length, false);
+    }
+    if (rc == 0 && request.length < GFSI_COPY_STEP &&
+        (rc = end_copy(w, offset + request.length, &err)) == 0) {
+        note_copied(w, worker, offset + request.length, true);
     }
     if (rc < 0) {
         gfs_debug("client", "a copy waits", "inode=%" PRIu64 " error=%s", w->inode_id,
                   GFS_Q(gfs_err_text(&err, rc)));
     }
-    *out_n = request.length;
     return rc;
 }
 
@@ -360,23 +381,7 @@ static bool copy_step(struct gfs_writer *w, char *buf, bool patient)
     const uint64_t worker = copy != NULL ? copy->worker : 0;
     const uint64_t offset = copy != NULL ? copy->copied : 0;
     pthread_mutex_unlock(&w->mutex);
-    size_t n = 0;
-    if (copy == NULL || copy_some(w, offset, buf, &n) < 0) {
-        return false;
-    }
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    copy = find_incomplete(w);
-    if (copy != NULL && copy->worker == worker) {
-        copy->copied = offset + n;
-        copy->complete = n < GFSI_COPY_STEP;
-        w->failed_fills = copy->complete ? 0 : w->failed_fills;
-        w->completed |= copy->complete;
-        w->completions += copy->complete ? 1 : 0;
-        w->changes += copy->complete ? 1 : 0; /* the next report is no repeat */
-        w->vital = copy->complete ? w->changes : w->vital;
-    }
-    return true;
+    return copy != NULL && copy_some(w, worker, offset, buf) == 0;
 }
 
 bool gfsi_writer_fill(struct gfs_writer *w, char *buf, bool patient)

@@ -158,6 +158,7 @@ void FakeMaster::GetStatus(gfs_rpc_call *call, const ProtobufCMessage *request, 
         ticket = self->cluster_->ticket;
         info.id = r->target->id;
         info.version_id = self->cluster_->version_id;
+        info.length = self->cluster_->file_length;
         written_on = self->cluster_->written_on;
         info.written_on = written_on.data();
         info.n_written_on = written_on.size();

@@ -72,7 +72,9 @@ struct FakeCluster {
         uint64_t length;
         std::vector<uint64_t> workers;
         bool left, changed;
+        uint64_t node;
     };
+    uint64_t later_node = 0; // the origin has got another version
     std::vector<Progress> progress;
     bool has_other_writer = false; // each report is refused
     int refused_closes = 0;        // so many of the next ones find that the file is not open

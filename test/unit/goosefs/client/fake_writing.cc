@@ -32,7 +32,9 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
         self->cluster_->mtime_ms = r->mtime_ms;
         workers.assign(r->workers, r->workers + r->n_workers);
         self->cluster_->progress.push_back({r->opens != 0, r->closes != 0, r->replace != 0,
-                                            r->length, workers, r->left != 0, r->changed != 0});
+                                            r->length, workers, r->left != 0, r->changed != 0,
+                                            r->node});
+        info.node = self->cluster_->later_node != 0 ? self->cluster_->later_node : r->id;
         if (r->replace) {
             for (uint64_t more : self->cluster_->replacements) {
                 if (workers.size() < self->cluster_->named_max &&
@@ -44,7 +46,7 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
         }
     }
     info.id = r->id;
-    info.node = r->opens ? r->id + 1000 : r->id;
+    info.node = r->opens ? r->id + 1000 : info.node;
     grant.writer = r->writer;
     grant.ticket = {ticket.size(), reinterpret_cast<uint8_t *>(ticket.data())};
     grant.n_workers = workers.size();

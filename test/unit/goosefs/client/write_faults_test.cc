@@ -152,6 +152,112 @@ TEST_F(WriteFaultsTest, AnAppendLeavesNoHoleInACopyThatIsBeingFilled)
     ExpectBoth("written before!");
 }
 
+TEST_F(WriteFaultsTest, ATruncateLeavesNoHoleInACopyThatIsBeingFilled)
+{
+    workers_[0]->SetWritten("written before");
+    workers_[0]->status = GFS_EINVAL; // of reads
+    workers_[1]->SetWritten("wri");
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
+    ASSERT_EQ(gfs_writer_truncate(writer_, 10, 0, &err_), 0) << err_.text;
+    EXPECT_EQ(workers_[1]->Written(), "wri");
+    workers_[0]->status = 0;
+    ExpectBoth("written be");
+}
+
+TEST_F(WriteFaultsTest, AReaderDoesNotWaitWhenAllHoldersAnswerInDoubt)
+{
+    for (int i : {1, 2}) {
+        workers_[i]->SetWritten("old");
+        workers_[i]->rebooted = true;
+    }
+    gfs_client_file *file = OpenWritten(3);
+    char bytes[4] = "";
+    EXPECT_EQ(gfs_client_file_pread(file, bytes, 3, 0, In(kLong), &err_), 3) << err_.text;
+    EXPECT_STREQ(bytes, "old");
+    gfs_client_file_close(file);
+
+    const std::lock_guard<std::mutex> guard(cluster_.mutex);
+    EXPECT_TRUE(cluster_.stats.empty()) << "each pause renews the ticket";
+}
+
+TEST_F(WriteFaultsTest, AShortCopyDoesNotEndAFileWhileItsOtherHolderIsNotListed)
+{
+    workers_[1]->SetWritten("byt");
+    workers_[2]->SetWritten("bytes");
+    {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.written_on = {22, 33};
+    }
+    gfs_client_file *file = OpenWritten(5, {22, 44});
+    char bytes[6] = "";
+    EXPECT_EQ(gfs_client_file_pread(file, bytes, 5, 0, In(kLong), &err_), 5) << err_.text;
+    EXPECT_STREQ(bytes, "bytes");
+    gfs_client_file_close(file);
+}
+
+TEST_F(WriteFaultsTest, AnUnlistedHolderDoesNotDelayAnEndThatTheMastersKnow)
+{
+    workers_[1]->SetWritten("byt");
+    {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.written_on = {22, 44};
+        cluster_.file_length = 3;
+    }
+    gfs_client_file *file = OpenWritten(5, {22, 44});
+    char bytes[5];
+    EXPECT_EQ(gfs_client_file_pread(file, bytes, 5, 0, In(kLong), &err_), 3) << err_.text;
+    gfs_client_file_close(file);
+}
+
+TEST_F(WriteFaultsTest, AReaderFindsTheEndOfAFileThatWasCutAndUploadedSinceItsOpen)
+{
+    for (auto &worker : workers_) {
+        const auto end = std::make_shared<std::atomic<uint64_t>>(0);
+
+        worker->caches = true;
+        worker->check = [end](const gfs_data_target &t, const std::string &) {
+            *end = t.offset + t.length;
+        };
+        worker->judge = [end](const std::string &ticket) {
+            return ticket == "ticket" && *end > 4 ? GFS_ERANGE : 0;
+        };
+    }
+    workers_[1]->judge = [judge = workers_[1]->judge, first = std::make_shared<std::atomic<bool>>(
+                                                          true)](const std::string &ticket) {
+        return first->exchange(false) ? GFS_EUNAUTH : judge(ticket);
+    };
+    {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.file_length = 4;
+    }
+    gfs_client_file *file = OpenWritten(10);
+    char bytes[10];
+    ASSERT_EQ(gfs_client_file_pread(file, bytes, 10, 0, In(kLong), &err_), 4) << err_.text;
+    EXPECT_EQ(bytes[3], ByteAt(3));
+    gfs_client_file_close(file);
+}
+
+// The masters refuse the copy by this number, if the origin has another version by then.
+TEST_F(WriteFaultsTest, ACopyNamesTheVersionThatItHasCopied)
+{
+    workers_[1]->write_status = GFS_EIO; // a report asks for another worker
+    {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.later_node = 500;
+    }
+    for (auto &worker : workers_) {
+        worker->caches = true;
+    }
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 100000, true), 0) << err_.text;
+
+    const auto reports = Progress();
+    const auto opens =
+        std::find_if(reports.begin(), reports.end(), [](auto &r) { return r.opens; });
+    ASSERT_NE(opens, reports.end());
+    EXPECT_NE(opens, reports.begin());
+    EXPECT_EQ(opens->node, 77U);
+}
+
 TEST_F(WriteFaultsTest, ASuccessorRefillsARebootedWorker)
 {
     workers_[0]->SetWritten("old and long");
