@@ -337,7 +337,7 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
         }
         return 0;
     }
-    if (pending == GFSI_PENDING_LOST) {
+    if (pending == GFSI_PENDING_LOST && (r.label.flags & GFS_LABEL_RELEASED) == 0) {
         return keep_orphan(c, &r);
     }
 

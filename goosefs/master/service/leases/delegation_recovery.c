@@ -203,11 +203,15 @@ static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntr
             continue;
         }
 
-        /* A fence makes an empty log where a worker has none. */
-        batch->incomplete = w->sound_length == 0 || w->sound_length < w->delegation.applied;
+        /* A fence makes an empty log where a worker has none. A log is further ahead than a tail holds only if the journal has
+         * lost batches. */
+        const bool is_ahead = w->sound_length > w->delegation.applied + GFS_CHANGE_LOG_TAIL_MAX;
+
+        batch->incomplete =
+            w->sound_length == 0 || w->sound_length < w->delegation.applied || is_ahead;
 
         const uint32_t client = (uint32_t)(w->delegation.first_writer >> 32);
-        if (w->fenced_ms == 0 || (batch->incomplete && w->has_doubt)) {
+        if (w->fenced_ms == 0 || is_ahead || (batch->incomplete && w->has_doubt)) {
             all->given_up[client % GFSI_GIVEN_UP_PLACES] = client;
         }
 

@@ -1,6 +1,7 @@
 // What a leader tells a worker of its written files: labels, drops on proof only, and orphans.
 #include <algorithm>
 
+#include <gfs/ticket/change_log.h>
 #include <gfs/ticket/label.h>
 
 #include "unit/goosefs/master/writeback/follow_fixture.h"
@@ -63,6 +64,9 @@ class Retention : public Follow
         q.n_written = list.size();
         q.labels = q.written_ends = labels;
         q.short_of_room = true;
+        q.keeps_logs = true;
+        q.log_tails = tails.data();
+        q.n_log_tails = tails.size();
         const Reply reply = Call("Heartbeat", &q.base);
         ASSERT_EQ(reply.code, 0) << reply.text;
         Obey(*reply.As<Goosefs__V1__WorkerHeartbeatResponse>());
@@ -128,6 +132,7 @@ class Retention : public Follow
         }
         return all;
     }
+    std::vector<Goosefs__V1__LogTail *> tails; // in each heartbeat
     void Restart()
     {
         cluster.Stop(1, 0);
@@ -333,6 +338,47 @@ TEST_F(Retention, what_a_lost_journal_had_released_is_no_orphan)
     held[1].label.flags = GFS_LABEL_RELEASED;
     Settle();
     EXPECT_TRUE(held.empty());
+}
+
+// The journal is older than the log, as after `quorum found`.
+TEST_F(Retention, files_beyond_the_tail_of_a_delegations_log_are_orphans)
+{
+    Goosefs__V1__LeaseRequest lease = GOOSEFS__V1__LEASE_REQUEST__INIT;
+    Goosefs__V1__LogTail tail = GOOSEFS__V1__LOG_TAIL__INIT;
+    const gfs_label known = held[Write(dir, "x", "/m/x")].label;
+
+    ASSERT_EQ(cluster.At(1).List("/m").code, 0);
+    ASSERT_TRUE(Eventually([&] {
+        Goosefs__V1__DelegateRequest q = GOOSEFS__V1__DELEGATE_REQUEST__INIT;
+        const std::string id(16, 'd');
+        Exchange();
+        const Reply leased = OnLeader("Lease", &lease.base);
+        lease.session = leased.code == 0 ? leased.As<Goosefs__V1__LeaseResponse>()->session : 0;
+        q.operation_id = Bytes(id);
+        q.session = lease.session;
+        q.client = 7;
+        q.directory_id = dir;
+        const Reply reply = OnLeader("Delegate", &q.base);
+        tail.delegation =
+            reply.code == 0 ? reply.As<Goosefs__V1__DelegateResponse>()->delegation : 0;
+        return tail.delegation != 0;
+    }));
+    held[101] = {tail.delegation - 2, known, "/m/synced"};
+    held[102] = {tail.delegation - 3, known, "/m/removed"};
+    held[102].label.flags |= GFS_LABEL_RELEASED;
+
+    const std::string records(GFS_CHANGE_LOG_TAIL_MAX, '\0');
+    tail.records = Bytes(records);
+    tail.length = records.size() + 1;
+    tails = {&tail};
+    lease.ends = true;
+    ASSERT_EQ(OnLeader("Lease", &lease.base).code, 0);
+    EXPECT_TRUE(Eventually([&] {
+        Exchange();
+        return held.count(102) == 0;
+    }));
+    Settle();
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{101});
 }
 
 TEST_F(Retention, a_discarded_orphan_stays_if_the_journal_needs_it)
