@@ -382,7 +382,9 @@ int gfsi_master_record_part(struct gfsi_master_record *r, const struct gfs_ufs_l
 
         r->sync.last = last && at == count && r->n_doubles == 0;
         gfs_metric_add(r->m->count.loaded_entries, (int64_t)r->sync.n_children);
-        rc = gfsi_master_flight_propose(r->m, &r->flight, &entry, MAX_INFLIGHT);
+        /* The last batch removes the names that no batch had, so all others must have been applied. */
+        rc = r->sync.last ? gfsi_master_flight_wait(&r->flight) : 0;
+        rc = rc != 0 ? rc : gfsi_master_flight_propose(r->m, &r->flight, &entry, MAX_INFLIGHT);
         if (rc != 0) {
             return gfs_err_set(err, rc, "the listing could not be recorded: %s",
                                gfs_err_string(rc));

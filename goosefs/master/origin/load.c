@@ -216,35 +216,32 @@ static int check_in_place(struct gfs_master *m, const struct target *target)
                : GFS_EABORTED;
 }
 
-static int record_empty(struct gfs_master *m, const struct target *target, struct gfs_err *err)
-{
-    struct gfsi_master_record *record = NULL;
-    int rc = gfsi_master_record_new(m, target->id, target->synced_ms, gfs_clock_wall_ms(),
-                                    target->since, &record, err);
-
-    if (rc != 0) {
-        return rc;
-    }
-
-    rc = gfsi_master_record_part(record, gfs_ufs_listing_empty(), true, err);
-    rc = rc != 0 ? rc : gfsi_master_record_wait(record, err);
-    gfsi_master_record_free(record);
-    return rc;
-}
-
 /* The origin has nothing there. If the namespace does not believe that, the masters are about to move it, or it is a directory
  * with nothing but unsaved changes. */
 static int end_missing(struct gfs_master *m, const struct target *target, struct gfs_err *err)
 {
-    int rc = gfsi_master_record_child(m, target->parent_id, target->name, target->since,
-                                      gfs_clock_wall_ms(), NULL, NULL);
+    struct gfs_err why = GFS_ERR_INIT;
+    /* A bucket may have an object where the directory was: "a" is there when "a/b" is gone. */
+    int rc = target->directory ? load_file(m, target, &why) : GFS_ENOENT;
 
-    rc = rc == 0 ? check_in_place(m, target) : rc;
-    if (rc == GFS_EABORTED) {
-        return gfs_err_set(err, GFS_EABORTED, "it is being moved at its origin, retry");
+    if (rc == GFS_ENOENT) {
+        why = (struct gfs_err)GFS_ERR_INIT;
+        rc = gfsi_master_record_child(m, target->parent_id, target->name, target->since,
+                                      gfs_clock_wall_ms(), NULL, &why);
     }
 
-    return rc == 0 ? record_empty(m, target, err) : GFS_ENOENT;
+    rc = rc == 0 ? check_in_place(m, target) : rc;
+    switch (rc) {
+    case 0:
+        return gfsi_master_apply_listing(m, target->id, gfs_clock_wall_ms(), target->since,
+                                         gfs_ufs_listing_empty(), err);
+    case GFS_EABORTED: return gfs_err_set(err, rc, "it is being moved at its origin, retry");
+    case GFS_ENOENT:
+    case GFS_ENOTDIR:
+    case GFS_ESTALE:
+    case GFS_EPRECONDITION: return GFS_ENOENT;
+    default: return gfs_err_set(err, rc, "%s", gfs_err_text(&why, rc));
+    }
 }
 
 /* What the end of a load says of the origin. */
@@ -281,9 +278,7 @@ static int load_once(struct gfs_master *m, uint64_t inode, const struct gfsi_mas
 
     rc =
         target->directory ? load_directory(m, parts, target, NULL, err) : load_file(m, target, err);
-    /* A bucket may have an object where the directory was: "a" is there when "a/b" is gone. */
-    if (rc == GFS_ENOENT && !target->mount_point &&
-        (!target->directory || load_file(m, target, NULL) == GFS_ENOENT)) {
+    if (rc == GFS_ENOENT && !target->mount_point) {
         rc = end_missing(m, target, err);
     }
 

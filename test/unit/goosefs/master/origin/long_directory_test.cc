@@ -1,5 +1,7 @@
 // Directories that arrive in pages: readers begin with the first, and memory has one at a time.
 #include <algorithm>
+#include <atomic>
+#include <climits>
 #include <condition_variable>
 #include <mutex>
 
@@ -45,6 +47,8 @@ class Bucket
         allowed_ = 1000000;
     }
 
+    std::atomic<int> good_heads{INT_MAX}; // further ones fail
+
   private:
     static void Handle(const gfs_http_request *request, gfs_http_response *response, void *user)
     {
@@ -58,7 +62,9 @@ class Bucket
         const auto &keys = bucket->keys_;
 
         if (const std::string key = request->path + strlen("/b/"); !key.empty()) { // its HEAD
-            response->status = std::count(keys.begin(), keys.end(), key) > 0 ? 200 : 404;
+            response->status = bucket->good_heads-- <= 0                       ? 400
+                               : std::count(keys.begin(), keys.end(), key) > 0 ? 200
+                                                                               : 404;
             response->content_type = "text/plain\r\nETag: \"1\""; // lib/http sets no other header
             gfs_buf_puts(&response->body, "bytes");
             return;
@@ -208,6 +214,20 @@ TEST_F(LongDirectory, AnObjectIsThereWhenTheDirectoryOfItsNameIsGone)
     EXPECT_NE(leader.List("/b/a").code, 0) << "it is no directory any more";
     ASSERT_EQ(Names(), (List{"a", "b"}));
     EXPECT_FALSE(leader.Stat("/b/a").As<Goosefs__V1__GetStatusResponse>()->info->directory);
+}
+
+TEST_F(LongDirectory, AnErrorOfTheOriginDoesNotSayThatADirectoryIsGone)
+{
+    bucket.Set({"a/", "b"});
+    ASSERT_EQ(MountBucket().code, 0);
+    ASSERT_EQ(Names(), (List{"a", "b"}));
+
+    Caller &leader = cluster.At(cluster.Leader());
+    bucket.Set({"b"});
+    bucket.good_heads = 1; // that of the listing
+    EXPECT_EQ(leader.List("/b/a").code, GFS_EPROTO);
+    bucket.good_heads = INT_MAX;
+    EXPECT_EQ(leader.List("/b/a").code, GFS_ENOENT);
 }
 
 TEST_F(LongDirectory, LosesWhatNoPageShows)
