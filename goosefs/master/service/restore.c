@@ -15,6 +15,7 @@
 #include <sys/random.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/buf.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
@@ -46,7 +47,11 @@ struct run {
     uint64_t since;   /* index at which it began */
     uint64_t listing; /* id of the one that is written */
     uint64_t records, skipped;
+    struct gfs_buf top; /* the directories and mounts of a mounted "/", each between slashes */
 };
+
+typedef int record_fn(struct run *run, const Goosefs__V1__BackupRecord *record,
+                      struct gfs_err *err);
 
 /* 0: there is no such path. */
 static uint64_t find(struct gfs_master *m, const char *path)
@@ -151,10 +156,51 @@ static int restore_record(struct run *run, const Goosefs__V1__BackupRecord *reco
     return restore_entry(run, path, record->entry);
 }
 
+static int note_top(struct run *run, const void *name, size_t len)
+{
+    const int rc = gfs_buf_append(&run->top, name, len);
+
+    return rc != 0 ? rc : gfs_buf_append(&run->top, "/", 1);
+}
+
+/* A mount from before "/" was mounted may have parents that no origin has. Only a mount makes them, and only while "/" is no
+ * mount point. The records of "/" come first, and lack these parents. */
+static int restore_early_mount(struct run *run, const Goosefs__V1__BackupRecord *record,
+                               struct gfs_err *err)
+{
+    Goosefs__V1__JournalEntry *entry = record->entry;
+    int rc = 0;
+
+    if (entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY &&
+        record->path.len == 1) {
+        for (size_t i = 0; rc == 0 && i < entry->sync_directory->n_children; i++) {
+            const Goosefs__V1__InodeEntry *child = entry->sync_directory->children[i];
+
+            rc = child->directory ? note_top(run, child->name.data, child->name.len) : 0;
+        }
+    }
+    if (entry->body_case != GOOSEFS__V1__JOURNAL_ENTRY__BODY_MOUNT ||
+        entry->mount->path[0] != '/' || (run->top.len == 0 && entry->mount->path[1] != '\0')) {
+        return rc;
+    }
+
+    const char *path = entry->mount->path;
+    const size_t len = strcspn(path + 1, "/");
+
+    if (path[1 + len] == '\0') {
+        return note_top(run, path + 1, len);
+    }
+
+    rc = memmem(run->top.data, run->top.len, path, len + 2) != NULL
+             ? 0
+             : restore_mount(run, entry, err);
+    return rc == GFS_ENOENT ? 0 : rc; /* within another mount, whose listing comes later */
+}
+
 /* ---- the file -------------------------------------------------------------------------------- */
 
-/* Calls restore_record for all of it, or only reads it (`run` is NULL). */
-static int read_file(const struct gfsi_master_restore *r, struct run *run,
+/* `take` NULL: only reads it. */
+static int read_file(const struct gfsi_master_restore *r, struct run *run, record_fn *take,
                      Goosefs__V1__BackupBegin *out, struct gfs_err *err)
 {
     const char *path = r->m->opts.backup;
@@ -173,7 +219,7 @@ static int read_file(const struct gfsi_master_restore *r, struct run *run,
 
     while (rc == 0 && (rc = gfsi_backup_next(reader, &record, err)) == 1) {
         rc = atomic_load(&r->m->stopping) ? GFS_ECANCELLED
-             : run != NULL                ? restore_record(run, record, err)
+             : take != NULL               ? take(run, record, err)
                                           : 0;
         gfsi_backup_record_free(record);
     }
@@ -195,13 +241,16 @@ static int restore(struct gfsi_master_restore *r, struct gfs_err *err)
 {
     Goosefs__V1__BackupBegin begin = GOOSEFS__V1__BACKUP_BEGIN__INIT;
     struct run run = {.m = r->m, .flight = GFSI_FLIGHT_INIT};
-    int rc = read_file(r, NULL, &begin, err);
+    int rc = read_file(r, &run, NULL, &begin, err);
 
     rc = rc != 0 ? rc : note(r->m, "begun", begin.time_ms, err);
     rc = rc != 0 ? rc : gfsi_master_ticket_keys_ensure(r->m, err);
+    gfs_buf_init(&run.top, SIZE_MAX);
+    rc = rc != 0 ? rc : read_file(r, &run, restore_early_mount, &begin, err);
+    gfs_buf_fini(&run.top);
     if (rc == 0) {
         run.since = gfsi_master_ns_applied(r->m->ns);
-        rc = read_file(r, &run, &begin, err);
+        rc = read_file(r, &run, restore_record, &begin, err);
     }
 
     int landed = land(&run, gfsi_master_flight_wait(&run.flight));

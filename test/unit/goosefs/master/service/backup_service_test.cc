@@ -28,11 +28,11 @@ class Backup : public testing::Test
     {
         return masters->OnLeader([&](Caller &caller) { return caller.Fs(method, q); });
     }
-    Reply Mount()
+    Reply Mount(const char *path = "/m")
     {
         Goosefs__V1__MountRequest q = GOOSEFS__V1__MOUNT_REQUEST__INIT;
         const std::string uri = "file://" + origin.path;
-        q.path = const_cast<char *>("/m");
+        q.path = const_cast<char *>(path);
         q.ufs_uri = const_cast<char *>(uri.c_str());
         q.writable = true;
         q.update = true;
@@ -122,6 +122,26 @@ TEST_F(Backup, AGroupBeginsWithItsNamesUnderNewIdsAndAsksNoOrigin)
     std::filesystem::rename(origin.path + ".away", origin.path);
     EXPECT_TRUE(Eventually([&] { return Mount().code == 0; }));
     EXPECT_EQ(Id("/m/a/b/file"), now);
+}
+
+TEST_F(Backup, AMountFromBeforeTheRootsMountComesBackWithItsParents)
+{
+    const std::vector<const char *> mounts = {
+        "/local/parents/m", "/local/parents/m/a/b/inner", "/", "/a/b/below", "/m", "/m/a/nested"};
+    Begin(1);
+    std::vector<std::string> names;
+    for (const char *path : mounts) {
+        const Reply mounted = Mount(path);
+        ASSERT_EQ(mounted.code, 0) << path << ": " << mounted.text;
+        names = masters->At(1).Names("/", true); // the next one's parents have to be known
+    }
+    const uint64_t id = Id("/local/parents/m/top");
+    EXPECT_EQ(Make(), 0U);
+
+    Begin(1, From(file));
+    ASSERT_TRUE(Eventually([&] { return Mount().code == 0; })); // it is restored
+    EXPECT_EQ(masters->At(1).Names("/", true), names);
+    EXPECT_GT(Id("/local/parents/m/top"), id);
 }
 
 TEST_F(Backup, WhatTheOriginDoesNotHaveIsNotInItAndItsCallerIsTold)
