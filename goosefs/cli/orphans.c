@@ -65,8 +65,13 @@ static int by_completeness(const void *a, const void *b)
     const Goosefs__V1__Orphan *y = *(Goosefs__V1__Orphan *const *)b;
     const int order = completeness(y) - completeness(x);
 
-    return order != 0 ? order
-                      : (y->file->length > x->file->length) - (y->file->length < x->file->length);
+    if (order != 0) {
+        return order;
+    }
+    if (x->file->length != y->file->length) {
+        return y->file->length > x->file->length ? 1 : -1;
+    }
+    return (int)x->file->in_doubt - (int)y->file->in_doubt;
 }
 
 static struct gfsi_cli_orphan merge(Goosefs__V1__Orphan **copies, size_t n)

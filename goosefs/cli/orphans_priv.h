@@ -21,7 +21,8 @@ struct gfsi_cli_orphan {
 };
 
 /* Copies the file into the namespace, below the directory `to` if that is not "", and syncs it; or finds it there. Replaces
- * nothing. `out_path`: where it is. 1: it was there already. `out_beside`: it is at PATH.orphan-ID, because PATH has other bytes. */
+ * nothing. `out_path`: where it is. 1: it was there already. `out_beside`: it is at PATH.orphan-ID, because PATH has other bytes.
+ * A copy that differs and may be newer is restored too, and named on the command's output. */
 int gfsi_cli_orphan_restore(struct gfs_command *cmd, const struct gfsi_cli_orphan *orphan,
                             const char *to, char out_path[GFSI_CLI_PATH_MAX], bool *out_beside);
 

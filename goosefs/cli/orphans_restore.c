@@ -25,6 +25,7 @@ enum { RESTORED = 0, FOUND = 1, TAKEN = 2 };
 struct restore {
     struct gfs_command *cmd;
     const struct gfsi_cli_orphan *orphan;
+    const Goosefs__V1__Orphan *copy; /* that `source` reads */
     struct gfs_client_file *source;
     bool damaged;
     bool beside;  /* whole, but another file has its path */
@@ -57,6 +58,11 @@ static int open_copy(struct restore *r, Goosefs__V1__Orphan *copy)
 {
     Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
 
+    if (!copy->live) {
+        return gfs_err_set(&r->cmd->error, GFS_ESTALE,
+                           "its worker %016" PRIx64 " is away: start it", copy->worker);
+    }
+    r->copy = copy;
     info.id = info.node = GFS_CLIENT_NO_NODE;
     info.length = r->orphan->length;
     info.ticket = copy->ticket;
@@ -94,10 +100,7 @@ static int open_source(struct restore *r)
     r->damaged = r->orphan->truncated;
     for (size_t i = 0; i < r->orphan->n_best; i++) {
         Goosefs__V1__Orphan *copy = r->orphan->copies[i];
-        int rc = copy->live
-                     ? open_copy(r, copy)
-                     : gfs_err_set(&r->cmd->error, GFS_ESTALE,
-                                   "its worker %016" PRIx64 " is away: start it", copy->worker);
+        int rc = open_copy(r, copy);
 
         rc = rc < 0 ? rc : verify(r, copy->file);
         if (rc == 0) {
@@ -110,19 +113,29 @@ static int open_source(struct restore *r)
     return corrupt == r->orphan->n_best ? 0 : failure;
 }
 
+/* 1: `file` begins with the source's bytes. */
+static int compare(struct restore *r, struct gfs_client_file *file)
+{
+    for (uint64_t at = 0; at < r->orphan->length; at += CHUNK) {
+        int rc = read_chunk(r, r->source, r->buffer, at);
+
+        rc = rc < 0 ? rc : read_chunk(r, file, r->buffer + CHUNK, at);
+        if (rc < 0 || memcmp(r->buffer, r->buffer + CHUNK, chunk_at(r, at)) != 0) {
+            return rc;
+        }
+    }
+    return 1;
+}
+
 /* A file that can't be read counts as another one. */
 static bool is_same(struct restore *r, const char *path, const Goosefs__V1__FileInfo *info)
 {
     struct gfs_client_file *there = NULL;
-    bool same = !info->directory && info->link[0] == '\0' && info->special == 0 && !info->open &&
-                info->length == r->orphan->length &&
-                gfsi_cli_open(r->cmd, path, info, &there, NULL) == 0;
+    const bool same = !info->directory && info->link[0] == '\0' && info->special == 0 &&
+                      !info->open && info->length == r->orphan->length &&
+                      gfsi_cli_open(r->cmd, path, info, &there, NULL) == 0 &&
+                      compare(r, there) == 1;
 
-    for (uint64_t at = 0; same && at < r->orphan->length; at += CHUNK) {
-        same = read_chunk(r, r->source, r->buffer, at) == 0 &&
-               read_chunk(r, there, r->buffer + CHUNK, at) == 0 &&
-               memcmp(r->buffer, r->buffer + CHUNK, chunk_at(r, at)) == 0;
-    }
     gfs_client_file_close(there);
     return same;
 }
@@ -354,21 +367,62 @@ static int to_lost_and_found(struct restore *r, const char *to, const char *suff
                                      "%.300s is taken: choose a directory with --to", out);
 }
 
-static int place(struct restore *r, const char *to, char out[GFSI_CLI_PATH_MAX])
+/* `kind` is added to the name. NULL: the file may take its own path. */
+static int place(struct restore *r, const char *to, const char *kind, char out[GFSI_CLI_PATH_MAX])
 {
     const char *path = r->orphan->path;
-    const char *suffix = r->damaged ? "damaged" : "orphan";
-    int rc = path[0] == '/' && !r->damaged ? try_path(r, to, "", path, NULL, out) : TAKEN;
+    const char *suffix = kind != NULL ? kind : "orphan";
+    int rc = path[0] == '/' && kind == NULL ? try_path(r, to, "", path, NULL, out) : TAKEN;
 
     if (rc == TAKEN && path[0] == '/') {
         rc = try_path(r, to, "", path, suffix, out);
-        r->beside = !r->damaged && (rc == RESTORED || rc == FOUND);
+        r->beside = kind == NULL && (rc == RESTORED || rc == FOUND);
     }
     rc = rc == TAKEN ? to_lost_and_found(r, to, suffix, out) : rc;
     return rc == GFS_EROFS ? gfs_err_wrap(&r->cmd->error, rc,
                                           "mount its origin writable (an origin must be reachable "
                                           "to be mounted), or use --to")
                            : rc;
+}
+
+/* ---- copies that differ --------------------------------------------------------------------- */
+
+/* Only the lost journal knew which worker had dropped out of an unfinished file. A holder of a closed file is told that it is one. */
+static bool may_differ(const Goosefs__V1__WrittenFile *restored,
+                       const Goosefs__V1__WrittenFile *other)
+{
+    const struct gfs_label label = gfs_label_decode(restored->label.data, restored->label.len);
+    const bool has_same_crc = other->crc_length == other->length &&
+                              restored->crc_length == other->length && restored->crc == other->crc;
+
+    return other != restored && !other->failed && other->length > 0 && !has_same_crc &&
+           ((label.flags & GFS_LABEL_CLOSED) == 0 || restored->in_doubt);
+}
+
+/* Restores `copy` too, unless the restored file has its bytes, or it fails its checksum. */
+static int place_other(const struct restore *first, Goosefs__V1__Orphan *copy, const char *to)
+{
+    struct gfsi_cli_orphan orphan = *first->orphan;
+    struct restore r = {.cmd = first->cmd, .orphan = &orphan, .buffer = first->buffer};
+    char kind[16], path[GFSI_CLI_PATH_MAX];
+
+    if ((orphan.label.flags & GFS_LABEL_CLOSED) == 0 || copy->file->length < orphan.length) {
+        orphan.length = copy->file->length;
+    }
+    snprintf(kind, sizeof(kind), "copy-%08" PRIx32, (uint32_t)(copy->worker >> 32));
+
+    int rc = open_copy(&r, copy);
+
+    rc = rc < 0 || orphan.length > first->orphan->length ? rc : compare(&r, first->source);
+    if (rc == 0 && (rc = verify(&r, copy->file)) == GFS_ECORRUPT) {
+        rc = 1;
+    }
+    if (rc == 0 && (rc = place(&r, to, kind, path)) >= 0) {
+        fprintf(r.cmd->out, "%016" PRIx64 " has a different copy, which may be the newer one: %s\n",
+                orphan.id, path);
+    }
+    gfs_client_file_close(r.source);
+    return rc < 0 ? rc : 0;
 }
 
 int gfsi_cli_orphan_restore(struct gfs_command *cmd, const struct gfsi_cli_orphan *orphan,
@@ -379,7 +433,16 @@ int gfsi_cli_orphan_restore(struct gfs_command *cmd, const struct gfsi_cli_orpha
     int rc =
         buffer != NULL ? open_source(&r) : gfs_err_set(&cmd->error, GFS_ENOMEM, "out of memory");
 
-    rc = rc < 0 ? rc : place(&r, to, out_path);
+    rc = rc < 0 ? rc : place(&r, to, r.damaged ? "damaged" : NULL, out_path);
+    for (size_t i = 0; rc >= 0 && i < orphan->n_copies; i++) {
+        if (may_differ(r.copy->file, orphan->copies[i]->file) &&
+            place_other(&r, orphan->copies[i], to) < 0) {
+            rc = gfs_err_wrap(
+                &cmd->error, GFS_EIO,
+                "it is at %.300s, but another copy may be newer (--discard gives that up)",
+                out_path);
+        }
+    }
     *out_beside = r.beside;
     gfs_client_file_close(r.source);
     return rc;

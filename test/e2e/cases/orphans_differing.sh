@@ -1,0 +1,48 @@
+# A worker drops out of a file that is written in place, and then the journals are lost. Nothing says which copy is the newer one.
+# shellcheck shell=bash disable=SC2119
+# shellcheck source=test/e2e/lost_journals.sh
+. test/e2e/lost_journals.sh
+
+# Writes and syncs what each line says, and closes nothing: a close would end the file's writer.
+WRITER='
+import functools, os, sys
+descriptor = functools.cache(lambda path: os.open(path, os.O_CREAT | os.O_WRONLY))
+for path, offset, text in map(str.split, sys.stdin):
+    os.pwrite(descriptor(path), text.encode(), int(offset))
+    os.fsync(descriptor(path))
+    print("synced", flush=True)'
+
+write_at() { # write_at NAME OFFSET TEXT
+    echo "$MNT/$1 $2 $3" >&"${COPROC[1]}"
+    expect "a synced write to $1" read -r -t 120 -u "${COPROC[0]}"
+}
+
+for dropped in 1 2; do
+    edited=edited-$dropped
+    appended=appended-$dropped
+    start
+    coproc python3 -c "$WRITER"
+    write_at "$edited" 0 old
+    write_at "$appended" 0 begin
+    wait_for 20 "the name in the workers' records" is_labelled "/$edited"
+    wait_for 20 "the name in the workers' records" is_labelled "/$appended"
+
+    mapfile -t pids < <(goosefs ps | awk '$3 ~ /^[0-9]+$/ { print $3 }')
+    worker=$(goosefs ps | awk '/-worker-/ { print $3 }' | sed -n "${dropped}p")
+    kill -KILL "$(process_pid supervisor)" "$worker" # the supervisor would start it again
+    write_at "$edited" 0 new
+    write_at "$appended" 5 -end
+    kill -KILL "${pids[@]}" 2>/dev/null || true
+    kill -KILL "$COPROC_PID"
+    wait || true
+    umount -l "$MNT"
+    lose_journals 0 1 2
+
+    start
+    expect "both files" has_orphans 2
+    expect "a restore" goosefs fsadmin orphans --restore >"$STATE/restored.txt"
+    expect_text "$STATE/restored.txt" "has a different copy, which may be the newer one: /$edited.copy-"
+    expect "both versions" test "$(sort "$MNT/$edited"* | xargs)" = "new old"
+    expect "one file where a copy only lacks the end" test "$(cat "$MNT/$appended"*)" = begin-end
+    expect "an end" goosefs down --volumes --discard-unsaved
+done
