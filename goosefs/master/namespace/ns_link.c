@@ -299,7 +299,8 @@ uint64_t gfsi_master_link_series(uint64_t id, const struct gfsi_master_link_obje
     return gfsi_master_version_id(object->version, strlen(object->version), id, object->version_id);
 }
 
-/* Its id is none of the counter's, which has to be the same on masters that know nothing of the object. */
+/* Its id is none of the counter's, which has to be the same on masters that know nothing of the object. Beside such masters the
+ * object stays: a hidden name decides whether later entries take an id. */
 static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mount_id,
                           const struct gfsi_master_edge_key *name)
 {
@@ -307,7 +308,7 @@ static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mou
     struct gfsi_master_link_object object;
     uint64_t hash = gfs_hash_bytes(GFS_HASH_INIT, name->bytes, name->len);
     uint8_t index[8];
-    const int rc = get_object(tx, id, name, &object);
+    const int rc = tx->splits_links ? get_object(tx, id, name, &object) : GFS_ENOENT;
 
     if (rc != 0) {
         return rc == GFS_ENOENT || rc == GFS_ENODATA ? 0 : rc;
@@ -323,9 +324,8 @@ static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mou
     gfsi_master_be64(index, tx->index);
     hash = gfs_hash_bytes(hash, index, sizeof(index));
     mark.expected.known = *object.version != '\0';
-    mark.expected.series = tx->splits_links && gfsi_master_view_link_is_saved(tx, id, name)
-                               ? gfsi_master_link_series(id, &object)
-                               : 0;
+    mark.expected.series =
+        gfsi_master_view_link_is_saved(tx, id, name) ? gfsi_master_link_series(id, &object) : 0;
     gfs_str_copy(mark.expected.version, sizeof(mark.expected.version),
                  strcmp(object.version, GFSI_LINK_NO_OBJECT) == 0 ? "" : object.version);
     return gfsi_master_tx_hide(tx, GFSI_LINK_OBJECT_IDS + hash % GFSI_LINK_OBJECT_IDS, &mark);

@@ -105,8 +105,9 @@ static int pin_copy(struct gfsi_master_view *tx, const Goosefs__V1__PinVersionsE
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
-    /* A file that was renamed to this name has yet to replace the object. */
-    const bool left = gfsi_master_view_hides(tx, pin->directory_id, name, pin->name.len) == 1;
+    /* A file that was renamed to this name has yet to replace the object. A master of c1dc7b61 takes the object for that file's. */
+    const bool left = !tx->splits_links ||
+                      gfsi_master_view_hides(tx, pin->directory_id, name, pin->name.len) == 1;
 
     rc = gfsi_master_view_inode(tx, id, &inode);
     if (rc == GFS_ENOENT ||

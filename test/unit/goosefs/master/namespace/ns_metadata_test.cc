@@ -225,4 +225,16 @@ TEST_F(Metadata, takes_no_inode_id)
     EXPECT_EQ(Apply(Create(m, "after")), before + 1);
 }
 
+// During a downgrade. Such a master knows nothing of the second name's object.
+TEST_F(Metadata, takes_the_same_inode_ids_as_a_master_of_c1dc7b61)
+{
+    const int64_t before = Apply(Create(m, "before"));
+    Apply(HardLink(f, m, "second"));
+    SaveAll();
+    ASSERT_GE(ns.Apply(Remove(m, "f")), 0);
+    ASSERT_GE(ns.Apply(Remove(m, "second")), 0);
+
+    EXPECT_EQ(ns.Apply(Create(m, "after")), before + 1);
+}
+
 } // namespace
