@@ -455,7 +455,11 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
     entry.unmount = &unmount;
     entry.operation_id = q->operation_id;
     rc = gfsi_master_journal_check(&entry, err);
-    rc = rc != 0 ? rc : gfsi_master_metadata_flush(r->m->follow, path, err);
+    if (rc == 0) { /* a delegation's log may have attributes that the origin lacks */
+        gfsi_master_delegations_make_way(r->m->delegations, &entry);
+        rc = gfsi_master_metadata_flush(r->m->follow, path, err);
+    }
+
     if (rc != 0) {
         return rc;
     }

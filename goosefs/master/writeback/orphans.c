@@ -219,6 +219,20 @@ bool gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
     return ends && w->pass_term != 0;
 }
 
+void gfsi_master_orphans_suspect(struct gfsi_master_orphans *o, const uint64_t *workers, size_t n)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&o->mutex);
+
+    for (size_t i = 0; i < n; i++) {
+        struct worker *w = find_worker(o, workers[i]);
+
+        if (w != NULL) {
+            w->empty = false;
+            w->pass_term = w->checked_term = 0;
+        }
+    }
+}
+
 bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t *workers, size_t n)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&o->mutex);

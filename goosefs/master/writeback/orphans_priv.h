@@ -32,6 +32,9 @@ bool gfsi_master_orphans_note(struct gfsi_master_orphans *o, uint64_t term, uint
 bool gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
                               const Goosefs__V1__WorkerHeartbeatRequest *beat);
 
+/* The workers may have new orphans. They count as unchecked until they have listed their files again. */
+void gfsi_master_orphans_suspect(struct gfsi_master_orphans *o, const uint64_t *workers, size_t n);
+
 /* Whether all of these workers are known to accept tickets with labels. */
 bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t *workers,
                                    size_t n);

@@ -10,6 +10,7 @@
 
 #include "quorum/quorum_priv.h"
 #include "writeback/follow_priv.h"
+#include "writeback/orphans_priv.h"
 #include "writeback/writers_priv.h"
 
 #define HOLDER_MS  1000 /* that a holder has to end a recalled delegation */
@@ -190,7 +191,7 @@ static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms, bool hears
 
 /* A watch with a tail stays until this thread removes it, but another heartbeat may replace the tail. */
 static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntry *batch,
-                     struct gfs_buf *tail)
+                     struct gfs_buf *tail, struct gfsi_master_delegation *out)
 {
     const int64_t now_ms = gfsi_master_now_ms();
     const bool hears_workers =
@@ -220,6 +221,7 @@ static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntr
         batch->offset = w->tail_offset;
         batch->records = (ProtobufCBinaryData){tail->len, (uint8_t *)tail->data};
         batch->ends = true;
+        *out = w->delegation;
         return true;
     }
     return false;
@@ -240,16 +242,25 @@ bool gfsi_master_delegations_recover(struct gfsi_master_delegations *all)
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     Goosefs__V1__BatchEntry batch = GOOSEFS__V1__BATCH_ENTRY__INIT;
     struct gfs_buf tail gfs_auto_buf;
+    struct gfsi_master_delegation ended;
     int64_t failed = 0;
 
     gfs_buf_init(&tail, GFS_CHANGE_LOG_TAIL_MAX + 1);
-    if (!take_due(all, &batch, &tail)) {
+    if (!take_due(all, &batch, &tail, &ended)) {
         return false;
     }
 
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_BATCH;
     entry.batch = &batch;
-    if (gfsi_master_propose(all->m, &entry, &failed, NULL) == 0) {
+
+    /* Twice: requests see the entry before this thread does, and a worker's list may end before the entry is applied. */
+    const size_t n_suspects = batch.incomplete ? ended.n_workers : 0;
+
+    gfsi_master_orphans_suspect(all->m->orphans, ended.workers, n_suspects);
+    const int rc = gfsi_master_propose(all->m, &entry, &failed, NULL);
+    gfsi_master_orphans_suspect(all->m->orphans, ended.workers, n_suspects);
+
+    if (rc == 0) {
         GFS_LOG_(batch.incomplete ? GFS_LOG_WARN : GFS_LOG_INFO, GFSI_LOG,
                  batch.incomplete ? "ended a delegation without its whole log; changes may be lost"
                                   : "applied the log of a delegation whose client did not end it",

@@ -74,6 +74,7 @@ class Retention : public Follow
     void Obey(const Goosefs__V1__WorkerHeartbeatResponse &answer)
     {
         decided = answer.proves_drops;
+        fences = answer.n_fence_logs;
         for (size_t i = 0; i < answer.n_labels; i++) {
             Held &file = held.at(answer.labels[i]->writer);
             file.label =
@@ -133,6 +134,7 @@ class Retention : public Follow
         return all;
     }
     std::vector<Goosefs__V1__LogTail *> tails; // in each heartbeat
+    size_t fences = 0;
     void Restart()
     {
         cluster.Stop(1, 0);
@@ -370,14 +372,22 @@ TEST_F(Retention, files_beyond_the_tail_of_a_delegations_log_are_orphans)
     const std::string records(GFS_CHANGE_LOG_TAIL_MAX, '\0');
     tail.records = Bytes(records);
     tail.length = records.size() + 1;
-    tails = {&tail};
     lease.ends = true;
     ASSERT_EQ(OnLeader("Lease", &lease.base).code, 0);
-    EXPECT_TRUE(Eventually([&] {
+    ASSERT_TRUE(Eventually([&] {
         Exchange();
-        return held.count(102) == 0;
+        return fences > 0;
+    }));
+    tails = {&tail};
+    Exchange();
+
+    // Nobody may remove the worker before it has been searched again.
+    EXPECT_TRUE(Eventually([&] {
+        Goosefs__V1__OrphansRequest q = GOOSEFS__V1__ORPHANS_REQUEST__INIT;
+        return Call("Orphans", &q.base).As<Goosefs__V1__OrphansResponse>()->unchecked_workers == 1;
     }));
     Settle();
+    EXPECT_EQ(held.count(102), 0u);
     EXPECT_EQ(Orphans(), std::vector<uint64_t>{101});
 }
 
