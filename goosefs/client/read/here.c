@@ -185,7 +185,8 @@ int gfsi_client_here_read(struct gfs_client *client, struct gfsi_client_conn *co
     for (size_t done = 0; done < len;) {
         const ssize_t n = pread(fd, buf + done, len - done, (off_t)(place.offset + done));
         if (n == 0 || (n < 0 && errno != EINTR)) {
-            return n == 0 ? gfs_err_set(err, GFS_EIO, "the worker's file is too short")
+            /* A writer may have cut the file. The next request finds the origin's bytes. */
+            return n == 0 ? gfs_err_set(err, GFS_EABORTED, "the worker's file is too short")
                           : gfs_err_set_errno(err, errno, "cannot read the worker's file");
         }
         done += n > 0 ? (size_t)n : 0;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <gfs/base/clock.h>
@@ -132,6 +133,39 @@ static int find_written(struct gfsi_worker_response *r, struct gfs_err *err)
     return rc;
 }
 
+/* A peer caches what it gets, and sendfile(2) would give it the bytes of a later write until they have left the socket. */
+static int copy_for_peer(struct gfsi_worker_response *r, struct gfs_err *err)
+{
+    const struct gfsi_worker_piece piece = r->pieces[0];
+
+    r->copy = malloc(piece.len);
+    if (r->copy == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+
+    const ssize_t n = pread(piece.fd, r->copy, piece.len, (off_t)piece.offset);
+    const int rc =
+        gfsi_worker_read_pieces(r->read, r->pieces, err); /* fails once a write has begun */
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (n != (ssize_t)piece.len) {
+        gfsi_worker_read_broken(r->read);
+        return GFS_EABORTED;
+    }
+    r->pieces[0] = (struct gfsi_worker_piece){.fd = -1, .data = r->copy, .len = piece.len};
+    return 1;
+}
+
+/* A file that is too short is sent, and so dropped. A client that got its descriptor would ask for it again and again. */
+static bool is_in_file(const struct gfsi_worker_piece *piece)
+{
+    struct stat st;
+
+    return fstat(piece->fd, &st) == 0 && (uint64_t)st.st_size >= piece->offset + piece->len;
+}
+
 static void prepare_read(struct gfsi_worker_response *r)
 {
     const struct gfsi_worker_target *target = &r->subject.target;
@@ -142,6 +176,10 @@ static void prepare_read(struct gfsi_worker_response *r)
         r->pieces[0] = (struct gfsi_worker_piece){.fd = -1, .data = r->copy, .len = target->length};
     } else if (r->written == NULL) {
         rc = gfsi_worker_read_pieces(r->read, r->pieces, &err);
+        if (rc == 1 && (target->here || target->relays) && !r->subject.by_file &&
+            gfsi_worker_read_may_change(r->read)) {
+            rc = copy_for_peer(r, &err);
+        }
     } else {
         rc = find_written(r, &err);
         rc = rc < 0 ? rc : 1;
@@ -153,7 +191,8 @@ static void prepare_read(struct gfsi_worker_response *r)
     }
     r->n_pieces = rc;
     if (r->subject.by_file && rc == 1 && r->written == NULL && r->pieces[0].fd >= 0 &&
-        r->pieces[0].len >= BY_FILE_MIN && gfsi_worker_read_hand_out(r->read, &r->fd) == 0) {
+        r->pieces[0].len >= BY_FILE_MIN && is_in_file(&r->pieces[0]) &&
+        gfsi_worker_read_hand_out(r->read, &r->fd) == 0) {
         const struct gfs_data_place place = {.offset = htole64(r->pieces[0].offset)};
 
         gfs_metric_add(r->conn->server->m_bytes, (int64_t)r->pieces[0].len);

@@ -71,9 +71,10 @@ static int attach_log(struct gfsi_worker_written_file *file, int fd, uint64_t se
     gfsi_worker_store_reap(dir->store);
 
     const bool shared = file->predecessor != NULL;
+    const bool handed_out = file->object.handed_out;
 
     pthread_mutex_unlock(&file->object.store->mutex);
-    if (shared) {
+    if (shared || (handed_out && gfsi_worker_is_open_elsewhere(fd))) {
         return GFS_ENODATA;
     }
     if (fallocate(fd, PUNCH, (off_t)(GFSI_WRITTEN_HEADER + atomic_load(&file->length)), 1) < 0) {
@@ -304,9 +305,11 @@ static void start_jobs(struct gfsi_worker_written *written, const struct gfsi_wo
                        int full)
 {
     struct gfsi_worker_spiller *s = &written->spiller;
+    const bool uploads_help =
+        full == 0 || (full != GFS_ENOSPC && gfsi_worker_written_uploads_free_room(written));
     struct gfsi_worker_written_file *file =
         gfsi_worker_written_is_short(written)
-            ? gfsi_worker_spill_choose_file(written, dir, full != GFS_ENOSPC)
+            ? gfsi_worker_spill_choose_file(written, dir, uploads_help)
             : NULL;
 
     for (size_t i = 0; file != NULL && i < GFSI_SPILLS_MAX; i++) {

@@ -309,6 +309,11 @@ void gfsi_worker_read_broken(struct gfsi_worker_read *read)
     }
 }
 
+bool gfsi_worker_read_may_change(const struct gfsi_worker_read *read)
+{
+    return read->written != NULL;
+}
+
 int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
                             struct gfsi_worker_piece pieces[GFSI_PIECES_MAX], struct gfs_err *err)
 {

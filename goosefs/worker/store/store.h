@@ -181,6 +181,9 @@ int gfsi_worker_read_hand_out(struct gfsi_worker_read *read, int *out_fd);
 /* The checksum that was recorded at the fetch, if a read that is ready is exactly one block of an extent or one small file. */
 bool gfsi_worker_read_crc(const struct gfsi_worker_read *read, uint32_t *out);
 
+/* Whether its bytes are in an uploaded file, which the next version's writer may change in place. */
+bool gfsi_worker_read_may_change(const struct gfsi_worker_read *read);
+
 /* A piece's file was shorter than its index said: drops the read's extents. */
 void gfsi_worker_read_broken(struct gfsi_worker_read *read);
 

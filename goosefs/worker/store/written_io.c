@@ -408,7 +408,8 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
         return 0;
     }
 
-    int rc = late ? 0 : check_writer(file, ticket, err);
+    /* The seal proves that the journal names this file, and the new label has no base. */
+    int rc = late ? gfsi_worker_written_succeed(file, err) : check_writer(file, ticket, err);
     const bool synced = file->record.synced;
 
     if (rc < 0) {

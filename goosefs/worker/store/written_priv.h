@@ -225,6 +225,8 @@ gfs_tick_fn gfsi_worker_written_push_tick;
 /* Takes room for [from, to) of the disk's file, as if all of it were new. */
 int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, uint64_t from,
                                 uint64_t to, struct gfs_err *err);
+/* Whether an upload runs, is about to begin, or has just ended. */
+bool gfsi_worker_written_uploads_free_room(struct gfsi_worker_written *written);
 /* Gives back the room that the disk's file does not take. */
 void gfsi_worker_written_trim(struct gfsi_worker_written_file *file, int fd);
 /* The disk is full before the quota is: the cache gives way. */

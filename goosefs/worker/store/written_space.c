@@ -14,7 +14,7 @@
 #define BEGIN_NS                                                                                   \
     (15 * GFS_NS_PER_S) /* from a close until the upload has begun, also after an election */
 
-static bool uploads_free_room(struct gfsi_worker_written *written)
+bool gfsi_worker_written_uploads_free_room(struct gfsi_worker_written *written)
 {
     const int64_t uploaded_ns = atomic_load(&written->uploaded_ns);
     const int64_t closed_ns = atomic_load(&written->closed_ns);
@@ -32,6 +32,13 @@ static bool is_there(int fd, uint64_t from, uint64_t to)
     return hole >= 0 && (uint64_t)hole >= to;
 }
 
+/* With the store's lock, after an eviction: what that had to leave because reads have pinned it. */
+static uint64_t being_read(const struct gfsi_worker_space *space)
+{
+    return space->bytes[GFSI_PRIORITY_NORMAL] + space->bytes[GFSI_PRIORITY_UNREAD] +
+           space->bytes[GFSI_PRIORITY_EXTRA] + space->leaving;
+}
+
 int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, uint64_t from,
                                 uint64_t to, struct gfs_err *err)
 {
@@ -43,16 +50,23 @@ int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, u
 
     const bool ok = gfsi_worker_space_reserve(&dir->space, wanted);
     const bool pinned = dir->space.bytes[GFSI_PRIORITY_SPARED] > 0;
+    const bool is_read = dir->space.used + wanted <= dir->space.quota + being_read(&dir->space);
 
     gfsi_worker_space_charge(&dir->space, &file->object.space, ok ? wanted : 0);
     gfsi_worker_dir_show_usage(dir);
     pthread_mutex_unlock(&dir->store->mutex);
-    if (!ok && !is_there(fd, from, to)) {
-        return gfs_err_set(err, uploads_free_room(file->all) ? GFS_EBUSY : GFS_ENOSPC,
-                           "the quota of tier %s is full of written%s files", dir->tier.alias,
-                           pinned ? " and pinned" : "");
+    if (ok || is_there(fd, from, to)) {
+        return 0;
     }
-    return 0;
+    if (is_read) {
+        return gfs_err_set(err, GFS_EBUSY,
+                           "the quota of tier %s is full of files that are being read",
+                           dir->tier.alias);
+    }
+    return gfs_err_set(err,
+                       gfsi_worker_written_uploads_free_room(file->all) ? GFS_EBUSY : GFS_ENOSPC,
+                       "the quota of tier %s is full of written%s files", dir->tier.alias,
+                       pinned ? " and pinned" : "");
 }
 
 void gfsi_worker_written_trim(struct gfsi_worker_written_file *file, int fd)

@@ -45,6 +45,7 @@ class FilesHere
     }
 
     std::atomic<int> reads{0};
+    std::atomic<int> cut_reads{0}; // so many get a place behind the file's end
 
   private:
     bool Answer(int fd)
@@ -61,7 +62,7 @@ class FilesHere
         reads += ping ? 0 : 1;
         EXPECT_EQ(target.flags, ping ? 0 : GFS_DATA_BY_FILE);
 
-        const gfs_data_place place = {target.offset};
+        const gfs_data_place place = {!ping && cut_reads-- > 0 ? kLength : target.offset};
         header.reserved = ping ? id_ : 0;
         header.body_len = ping ? 0 : sizeof(place);
         iovec iov[2] = {{&header, sizeof(header)},
@@ -138,6 +139,16 @@ TEST_F(HereTest, BytesComeFromTheWorkersFile)
     file_ = gfs_client_file_close(file_);
     gfs_client_free(client_);
     client_ = nullptr;
+}
+
+TEST_F(HereTest, AFileThatAWriterHasCutMeanwhileIsAskedForAgain)
+{
+    FilesHere here(worker_.local_socket, dir_ + "/file", 11);
+    here.cut_reads = 1;
+    EXPECT_EQ(Read(100000, 0), std::string(100000, 'h'));
+    EXPECT_EQ(here.reads, 2);
+    file_ = gfs_client_file_close(file_);
+    client_ = gfs_client_free(client_);
 }
 
 TEST_F(HereTest, AnotherWorkerAtTheSamePathIsNotAsked)

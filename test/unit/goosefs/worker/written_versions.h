@@ -26,6 +26,7 @@ class WrittenVersions : public Store
         uint64_t session = 1;
         uint64_t length_max = INT64_MAX;
         uint64_t base = 0;
+        uint64_t index = 0; // of the label
     };
 
     void TearDown() override
@@ -46,6 +47,7 @@ class WrittenVersions : public Store
         File *file = nullptr;
 
         label.time_ms = 1;
+        label.index = t.index;
         label.flags = t.flags;
         label.base = t.base;
         gfs_label_encode(&label, encoded);

@@ -95,6 +95,26 @@ TEST_F(Clean, AnotherWorkerReadsItFromThere)
     }
 }
 
+// The peer would cache them under the former version.
+TEST_F(Clean, APeerGetsNoBytesThatAreWrittenInPlaceDuringItsRead)
+{
+    const std::string data = Noise(4 * kMiB);
+    WriteAndLose(7, data);
+    DataClient::Target t = Target(7, data);
+    t.flags = GFS_DATA_HERE;
+    DataClient peer(gfs_worker_data_port(worker_));
+    peer.Request(GFS_DATA_READ, 1, t);
+    char first = 0;
+    ASSERT_EQ(recv(peer.fd(), &first, 1, MSG_PEEK), 1);
+
+    for (const auto &file : std::filesystem::recursive_directory_iterator(dir_)) {
+        if (file.is_regular_file() && file.path().string().find("/written/") != std::string::npos) {
+            std::fstream(file.path()).seekp(-1, std::ios::end) << static_cast<char>(~data.back());
+        }
+    }
+    EXPECT_TRUE(peer.Receive().body == data);
+}
+
 TEST_F(Clean, NothingIsReadFromAStrangerAtAnotherWorkersAddress)
 {
     WriteAndLose(7, "false");

@@ -60,6 +60,34 @@ TEST_F(WrittenInherit, the_base_is_unchanged_until_the_journal_names_the_new_fil
     EXPECT_TRUE(Content(1) == first_);
 }
 
+TEST_F(WrittenInherit, a_close_that_comes_after_a_reader_keeps_the_inherited_bytes)
+{
+    const uint64_t session = GFSI_WRITTEN_COPY + 1;
+
+    ASSERT_EQ(0, Truncate({2, GFS_LABEL_INHERITS, session, first_.size(), 1}, first_.size(), true));
+    ASSERT_EQ(0, With({2, 0, 0, first_.size()}, false, [](File *file, auto *ticket) {
+                  gfsi_worker_written_seal(file, ticket);
+                  return 0;
+              }));
+    ASSERT_EQ(0, End({2, GFS_LABEL_CURRENT, session, INT64_MAX, 0, 2})) << err_.text;
+    Restart();
+    EXPECT_TRUE(Content(2) == first_);
+}
+
+TEST_F(WrittenInherit, a_writer_waits_for_the_room_of_an_uploaded_file_that_is_being_read)
+{
+    const std::string next = Noise(2 << 20);
+
+    ASSERT_EQ(0, Upload(1, first_.size(), 55)) << err_.text;
+    gfsi_worker_written_keep(All(), 1);
+    ASSERT_EQ(0, With({1, 0, 0}, false, [&](File *, auto *) { // pins the file, as a read does
+                  EXPECT_EQ(GFS_EBUSY, Write({9}, 0, next, true));
+                  EXPECT_NE(nullptr, strstr(err_.text, "being read")) << err_.text;
+                  return 0;
+              }));
+    EXPECT_EQ(0, Write({9}, 0, next, true)) << err_.text;
+}
+
 TEST_F(WrittenInherit, a_late_inherit_request_cuts_nothing)
 {
     ASSERT_EQ(0, Inherit(2, 1, first_.size()));
