@@ -13,6 +13,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/file.h>
+#include <gfs/base/log.h>
 #include <gfs/controller/reconcile.h>
 #include <gfs/mounter/keeper_client.h>
 
@@ -35,6 +36,14 @@
 static void note_of(const char *dir, char out[GFSI_UP_PATH_MAX])
 {
     gfsi_up_path(out, "%s/unsaved", dir);
+}
+
+static bool has_note(const char *dir)
+{
+    char path[GFSI_UP_PATH_MAX];
+
+    note_of(dir, path);
+    return access(path, F_OK) == 0;
 }
 
 int gfsi_up_note_unsaved(const char *dir, struct gfs_err *err)
@@ -96,14 +105,30 @@ static bool ask(const char *dir, struct gfs_unsaved *out)
     return runs;
 }
 
+/* A read-only data set begins without the note, but `goosefs fs mount` can add a writable origin to it. */
+static int note_if_unsaved(const char *dir, struct gfs_err *err)
+{
+    struct gfs_unsaved now;
+
+    return !has_note(dir) && ask(dir, &now) && now.known && now.changes > 0
+               ? gfsi_up_note_unsaved(dir, err)
+               : 0;
+}
+
 void gfsi_up_settle(const char *dir)
 {
     const int64_t deadline = gfs_clock_mono() + SETTLE_CHECK;
     struct gfs_unsaved now = {0};
+    struct gfs_err err = GFS_ERR_INIT;
     char path[GFSI_UP_PATH_MAX];
 
+    if (note_if_unsaved(dir, &err) < 0) {
+        gfs_warn("up", "the origin lacks changes, and `down --volumes` will not know", "error=%s",
+                 GFS_Q(err.text));
+    }
+
     note_of(dir, path);
-    for (int tries = 0; tries < SETTLE_TRIES && !now.known && access(path, F_OK) == 0;) {
+    for (int tries = 0; tries < SETTLE_TRIES && !now.known && has_note(dir);) {
         if (!ask(dir, &now)) {
             return;
         }
@@ -263,15 +288,13 @@ static void unmount_all(const char *dir)
 
 int gfsi_up_save(const char *dir, FILE *out, bool *out_unmounted, struct gfs_err *err)
 {
-    char path[GFSI_UP_PATH_MAX];
+    int rc = note_if_unsaved(dir, err);
 
-    note_of(dir, path);
-    if (access(path, F_OK) != 0) {
-        return 0;
+    if (rc < 0 || !has_note(dir)) {
+        return rc;
     }
 
-    int rc = wait_until_saved(dir, true, out, err);
-
+    rc = wait_until_saved(dir, true, out, err);
     if (rc < 0) {
         return rc;
     }
@@ -284,10 +307,8 @@ int gfsi_up_save(const char *dir, FILE *out, bool *out_unmounted, struct gfs_err
 int gfsi_up_check_saved(const char *dir, struct gfs_err *err)
 {
     const struct wait stopped = {.dir = dir};
-    char path[GFSI_UP_PATH_MAX];
 
-    note_of(dir, path);
-    return access(path, F_OK) != 0
+    return !has_note(dir)
                ? 0
                : refuse(&stopped, "something was written while it stopped, and the origin lacks it",
                         err);

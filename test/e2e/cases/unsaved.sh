@@ -64,6 +64,23 @@ expect "each of them" test "$(cat "$ORIGIN"/many/* | sort -n)" = "$(seq 1100)"
 expect "an end" goosefs down --volumes
 expect "the file at the origin" grep -q kept "$ORIGIN/kept"
 
+# A read-only data set can get a writable mount.
+add_unsaved_file() {
+    local -x GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf"
+    expect "a read-only data set" goosefs up --detach "file://$ORIGIN" "$STATE/mnt"
+    expect "a writable mount" goosefs fs mount --option goosefs.user.file.writetype.default=MUST_CACHE /out "file://$ORIGIN/many"
+    expect "a file in it" goosefs fs copyFromLocal "$STATE/acknowledged" /out/added
+}
+add_unsaved_file
+refuse timeout 60 goosefs down --volumes
+expect_text "$STATE/output" "such as /out/added"
+expect "an end at once" goosefs down --volumes --discard-unsaved
+add_unsaved_file
+expect "an end that keeps everything" goosefs down
+refuse goosefs down --volumes
+expect_text "$STATE/output" "it was stopped while its origin lacked changes"
+expect "an end at once" goosefs down --volumes --discard-unsaved
+
 expect "a new one" goosefs up --detach --writable "file://$ORIGIN" "$STATE/mnt"
 mv "$ORIGIN" "$ORIGIN-away"
 echo nothing >"$STATE/mnt/nothing"
