@@ -115,11 +115,13 @@ struct gfsi_kube_kept {
     bool saved;                    /* in the last round no worker had written files alone */
     bool writes;                   /* ... pods could write, and what they wrote was wanted */
     uint64_t alone;                /* ... so many files were with one worker alone */
-    size_t judged;  /* workers that the round before saw, if too many and none was leaving; or 0 */
-    size_t surplus; /* workers that the log says are next, while there are too many; or 0 */
-    bool stay_told; /* an event says that they stay */
-    bool rest_told; /* an event says that the deletion waits, while there is no Dataset */
-    char home[17];  /* gfs_plan.home of the next round */
+    size_t judged;   /* workers that the round before saw, if too many and none was leaving; or 0 */
+    size_t surplus;  /* workers that the log says are next, while there are too many; or 0 */
+    bool stay_told;  /* an event says that they stay */
+    bool given_up;   /* the Dataset had the annotation when it was last seen */
+    bool rest_lacks; /* says the masters' last answer to the runtime's deletion */
+    bool rest_told;  /* an event says that the deletion waits, while there is no Dataset */
+    char home[17];   /* gfs_plan.home of the next round */
     size_t elsewhere; /* ... and how many nodes but that one have a worker */
     struct gfsi_kube_return back;
     struct gfsi_kube_moving moving;

@@ -18,29 +18,36 @@ bool gfsi_kube_is_given_up(const json_t *object)
     return gfs_kube_at(object, "metadata", "annotations", GFS_ANNOTATION_FORGET, NULL) != NULL;
 }
 
-static bool may_have_written(const json_t *dataset)
+static bool is_bound(const json_t *dataset)
+{
+    return strcmp(gfs_kube_text(dataset, "status", "phase", NULL), "Bound") == 0;
+}
+
+/* Of a Dataset or a volume. */
+static bool has_write_mode(const json_t *object)
 {
     json_t *mode = NULL;
     size_t i = 0;
 
-    json_array_foreach(gfs_kube_at(dataset, "spec", "accessModes", NULL), i, mode)
+    json_array_foreach(gfs_kube_at(object, "spec", "accessModes", NULL), i, mode)
     {
         if (json_is_string(mode) && strcmp(json_string_value(mode), "ReadOnlyMany") != 0) {
-            return strcmp(gfs_kube_text(dataset, "status", "phase", NULL), "Bound") == 0;
+            return true;
         }
     }
 
     return false;
 }
 
-bool gfsi_kube_is_saved(const json_t *dataset)
+static bool may_have_written(const json_t *dataset)
+{
+    return has_write_mode(dataset) && is_bound(dataset);
+}
+
+static bool says_saved(const json_t *dataset)
 {
     json_t *condition = NULL;
     size_t i = 0;
-
-    if (!may_have_written(dataset) || gfsi_kube_is_given_up(dataset)) {
-        return true;
-    }
 
     json_array_foreach(gfs_kube_at(dataset, "status", "conditions", NULL), i, condition)
     {
@@ -50,6 +57,52 @@ bool gfsi_kube_is_saved(const json_t *dataset)
     }
 
     return false;
+}
+
+bool gfsi_kube_is_saved(const json_t *dataset)
+{
+    return !may_have_written(dataset) || gfsi_kube_is_given_up(dataset) || says_saved(dataset);
+}
+
+static bool count_if_ready(void *counts, json_t *pod)
+{
+    const int role = gfsi_kube_role(pod);
+
+    if (role >= 0 && gfsi_kube_is_ready(pod) && !gfsi_kube_deleting(pod)) {
+        ((size_t *)counts)[role]++;
+    }
+
+    return true;
+}
+
+static size_t count_ready(struct gfsi_kube_round *r, enum gfs_role role)
+{
+    size_t counts[GFS_ROLES] = {0};
+
+    gfsi_kube_each_own(r, GFSI_KUBE_PODS, count_if_ready, counts);
+    return counts[role];
+}
+
+/* A new leader knows nothing of the orphans on a worker that it has not heard from. */
+static void ask(struct gfsi_kube_round *r, struct gfs_unsaved *out)
+{
+    const size_t workers = count_ready(r, GFS_ROLE_WORKER);
+
+    gfs_masters_unsaved(r->masters, out);
+    if (out->known && out->changes == 0 && out->finds_orphans && out->live_checked < workers) {
+        out->known = false;
+        out->checking = true;
+        snprintf(out->error, sizeof(out->error),
+                 "%zu of %zu ready workers have not reported their files to the leader",
+                 workers - out->live_checked, workers);
+    }
+}
+
+static void note_answer(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved)
+{
+    if (unsaved->known) {
+        r->kept->rest_lacks = unsaved->changes > 0;
+    }
 }
 
 void gfsi_kube_tell_unsaved(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved)
@@ -66,28 +119,41 @@ void gfsi_kube_tell_unsaved(struct gfsi_kube_round *r, const struct gfs_unsaved 
     }
 }
 
-/* The Dataset has said that all is saved, but pods may have written since. That shows here, as long as the masters
- * answer. */
+/* The Dataset's word is not enough: pods may have written since, and `goosefs fs mount` adds writable origins to any data set.
+ * Masters that do not answer are waited for if they are ready and the data set `writes`, or if they have told of changes. */
 static int64_t await_rest(struct gfsi_kube_round *r, bool writes)
 {
     json_auto_t *set = gfsi_kube_own_set(r, GFS_ROLE_MASTER);
     struct gfs_unsaved unsaved = {0};
+    const bool has_masters = set != NULL && !gfsi_kube_deleting(set);
 
-    if (writes && set != NULL && !gfsi_kube_deleting(set) &&
-        (r->masters != NULL || gfsi_kube_applied_connect(r) == 0)) {
-        gfs_masters_unsaved(r->masters, &unsaved);
+    if (has_masters && (r->masters != NULL || gfsi_kube_applied_connect(r) == 0)) {
+        ask(r, &unsaved);
     }
-    if (!unsaved.checking && (!unsaved.known || unsaved.changes == 0)) {
+
+    const bool is_awaited =
+        writes && has_masters && (unsaved.checking || count_ready(r, GFS_ROLE_MASTER) > 0);
+
+    note_answer(r, &unsaved);
+    if (!r->kept->rest_lacks && (unsaved.known || !is_awaited)) {
         return 0;
     }
 
+    const char *why = unsaved.error[0] != '\0' ? unsaved.error
+                      : unsaved.known          ? "the origin lacks changes"
+                      : has_masters            ? "no leader master says what the origin lacks"
+                                    : "the masters were deleted while the origin lacked changes";
+    char text[GFS_ERR_TEXT_MAX + 160];
+
     gfs_warn("kubernetes", "deletion waits for the origin", "runtime=%s changes=%llu error=%s",
-             r->key, (unsigned long long)unsaved.changes, GFS_Q(unsaved.error));
+             r->key, (unsigned long long)unsaved.changes, GFS_Q(why));
     if (r->dataset == NULL && !r->kept->rest_told) {
         r->kept->rest_told = true;
-        gfsi_kube_event(r->k, r->runtime, true, "ErrorProcessRuntime",
-                        "deletion waits: the origin lacks changes. To give them up, set the "
-                        "annotation " GFS_ANNOTATION_FORGET " on the runtime");
+        snprintf(text, sizeof(text),
+                 "deletion waits: %s. To give unsaved changes up, set the "
+                 "annotation " GFS_ANNOTATION_FORGET " on the runtime",
+                 why);
+        gfsi_kube_event(r->k, r->runtime, true, "ErrorProcessRuntime", text);
     }
     return GFSI_KUBE_SAVE_NS;
 }
@@ -100,8 +166,9 @@ static int64_t ask_and_tell(struct gfsi_kube_round *r)
     if (gfsi_kube_masters_gone(r)) {
         gfsi_kube_last_word(r, &unsaved);
     } else if (r->plan != NULL || gfsi_kube_applied_connect(r) == 0) {
-        gfs_masters_unsaved(r->masters, &unsaved);
+        ask(r, &unsaved);
     }
+    note_answer(r, &unsaved);
     gfsi_kube_tell_unsaved(r, &unsaved);
 
     int rc = gfsi_kube_status_write(r->k, &gfs_kube_datasets, r->dataset,
@@ -123,14 +190,19 @@ int64_t gfsi_kube_leave(struct gfsi_kube_round *r)
 
 int64_t gfsi_kube_await_saved(struct gfsi_kube_round *r)
 {
-    if (gfsi_kube_is_given_up(r->runtime)) {
+    /* The volume keeps the access modes that pods had, whatever has become of the Dataset. */
+    json_auto_t *volume = gfsi_kube_own_volume(r);
+    const bool writes = has_write_mode(volume) || may_have_written(r->dataset) ||
+                        (r->kept->writes && r->ds.phase == GFS_DATASET_BOUND);
+
+    if (gfsi_kube_is_given_up(r->runtime) || r->kept->given_up) {
         return 0;
     }
     if (r->dataset == NULL) {
-        return await_rest(r, r->kept->writes || r->fresh);
+        return await_rest(r, writes);
     }
-    if (gfsi_kube_is_saved(r->dataset) &&
-        await_rest(r, may_have_written(r->dataset) && !gfsi_kube_is_given_up(r->dataset)) == 0) {
+    if ((!writes || !is_bound(r->dataset) || says_saved(r->dataset)) &&
+        await_rest(r, writes) == 0) {
         return 0;
     }
     if (r->fresh) {

@@ -68,7 +68,8 @@ static void describe(const struct gfs_unsaved *unsaved, char out[GFS_ERR_TEXT_MA
         return;
     }
     if (!unsaved->known) {
-        snprintf(out, GFS_ERR_TEXT_MAX, NO_LEADER);
+        snprintf(out, GFS_ERR_TEXT_MAX, "%s",
+                 unsaved->error[0] != '\0' ? unsaved->error : NO_LEADER);
         return;
     }
 
@@ -164,11 +165,8 @@ static const char *cause(const struct gfs_unsaved *unsaved)
     if (unsaved->gone) {
         return "";
     }
-    if (!unsaved->known) {
-        return NO_LEADER;
-    }
 
-    return unsaved->error[0] != '\0' ? unsaved->error : BEHIND;
+    return unsaved->error[0] != '\0' ? unsaved->error : unsaved->known ? BEHIND : NO_LEADER;
 }
 
 bool gfs_reconcile_leaving(struct gfs_dataset_status *status, const struct gfs_unsaved *unsaved,

@@ -47,6 +47,10 @@ static struct gfs_unsaved unsaved(void)
         fclose(file);
     }
 
+    /* While the file GFS_UNHEARD exists, the leader has heard of only one worker. */
+    const char *unheard = getenv("GFS_UNHEARD");
+    out.finds_orphans = true;
+    out.live_checked = unheard != NULL && access(unheard, F_OK) == 0 ? 1 : UINT32_MAX;
     return out;
 }
 
@@ -102,10 +106,6 @@ void __wrap_gfsi_kube_masters_observe(struct gfsi_kube_round *r, struct gfs_obse
     who_has_files_alone(alone);
     seen->has_leader = true;
     seen->unsaved.alone = alone[0] != '\0' ? 8 : 0;
-    /* While the file GFS_UNHEARD exists, the leader has heard of only one worker. */
-    const char *unheard = getenv("GFS_UNHEARD");
-    seen->unsaved.finds_orphans = true;
-    seen->unsaved.live_checked = unheard != NULL && access(unheard, F_OK) == 0 ? 1 : UINT32_MAX;
     seen->cache_known = loaded;
     seen->capacity = UINT64_C(6) << 30;
     seen->sized = loaded;
@@ -129,9 +129,17 @@ int __wrap_gfs_masters_load(struct gfs_client *masters, struct gfs_err *err)
     return 0;
 }
 
+/* One more byte in the file GFS_ASKED for each. */
 void __wrap_gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out)
 {
+    const char *name = getenv("GFS_ASKED");
+    FILE *file = name != NULL ? fopen(name, "ae") : NULL;
+
     *out = masters != NULL ? unsaved() : (struct gfs_unsaved){0};
+    if (file != NULL) {
+        fputc('?', file);
+        fclose(file);
+    }
 }
 
 /* One more line in the file GFS_COMPARED for each. That of a data set named slow-... does not end. */

@@ -1,4 +1,5 @@
 // A namespace is deleted with a data set that can be written: its masters go first and can't come back.
+#include "support/eventually.h"
 #include "unit/controller/kubernetes/run.h"
 
 namespace kube_run
@@ -12,16 +13,36 @@ class KubernetesNamespace : public KubernetesRun
 {
   protected:
     // A data set whose masters say that its origin lacks so much.
-    void Begin(const char *changes)
+    void Begin(const char *changes, const std::string &mode = "ReadWriteMany")
     {
-        std::ofstream(dir_ + "/unsaved") << changes << "\n";
+        Say(changes);
+        setenv("GFS_ASKED", (dir_ + "/asked").c_str(), 1);
         setenv("GFS_UNSAVED", (dir_ + "/unsaved").c_str(), 1);
         create("hbase");
-        cluster_->Edit(path(DATASETS, "hbase"), R"({"spec":{
-            "accessModes":["ReadWriteMany"],"mounts":[{"mountPoint":"s3://b/","name":"b"}]}})");
+        cluster_->Edit(path(DATASETS, "hbase"), R"({"spec":{"accessModes":[")" + mode + R"("],
+            "mounts":[{"mountPoint":"s3://b/","name":"b"}]}})");
         start();
         unsetenv("GFS_UNSAVED");
+        unsetenv("GFS_ASKED");
         ASSERT_TRUE(wait_ready("hbase")) << picture();
+    }
+
+    void Say(const char *changes)
+    {
+        std::ofstream(dir_ + "/unsaved") << changes << "\n";
+    }
+
+    // A deletion asks at most twice in a round, and one that goes on removes the volume in the same round.
+    void ExpectTheRuntimeToWaitUntil(const std::function<void()> &event)
+    {
+        const std::string asked = dir_ + "/asked";
+
+        std::ofstream(asked) << "";
+        ASSERT_TRUE(Eventually([&] { return std::filesystem::file_size(asked) > 3; })) << picture();
+        ASSERT_EQ(cluster_->Paths("/persistentvolumes/default-hbase").size(), 1u) << picture();
+        event();
+        EXPECT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths(JOURNALS).empty(); }))
+            << picture();
     }
 
     void EndPodsAndClaims()
@@ -118,6 +139,46 @@ TEST_F(KubernetesNamespace, ARuntimeIsNotDeletedOnAnOldWordOfItsDataset)
     cluster_->Edit(claim, R"({"metadata":{"finalizers":null}})");
     EXPECT_TRUE(says("another")) << picture();
     EXPECT_EQ(cluster_->Paths(JOURNALS).size(), 3u);
+}
+
+// The refusal of that edit advises deleting the runtime.
+TEST_F(KubernetesNamespace, ARuntimeWaitsForTheOriginAfterItsDatasetWasMadeReadOnly)
+{
+    Begin("3");
+    cluster_->Edit(path(DATASETS, "hbase"), R"({"spec":{"accessModes":["ReadOnlyMany"]}})");
+    cluster_->Delete(path(RUNTIMES, "hbase"));
+    ExpectTheRuntimeToWaitUntil([&] { Say("0"); });
+}
+
+TEST_F(KubernetesNamespace, ARuntimeWaitsForChangesInAMountThatItsDatasetDoesNotHave)
+{
+    Begin("3", "ReadOnlyMany");
+    cluster_->Delete(path(DATASETS, "hbase"));
+    cluster_->Delete(path(RUNTIMES, "hbase"));
+    ExpectTheRuntimeToWaitUntil([&] { Say("0"); });
+}
+
+TEST_F(KubernetesNamespace, AMissedAnswerDoesNotEndARuntimesWait)
+{
+    Begin("3", "ReadOnlyMany");
+    cluster_->Delete(path(DATASETS, "hbase"));
+    cluster_->Delete(path(RUNTIMES, "hbase"));
+    ExpectTheRuntimeToWaitUntil([&] {
+        std::filesystem::remove(dir_ + "/unsaved");
+        ExpectTheRuntimeToWaitUntil([&] { Say("0"); });
+    });
+}
+
+TEST_F(KubernetesNamespace, ARuntimeWaitsUntilTheLeaderHasHeardAllWorkers)
+{
+    const std::string unheard = dir_ + "/unheard";
+
+    setenv("GFS_UNHEARD", unheard.c_str(), 1);
+    Begin("0");
+    unsetenv("GFS_UNHEARD");
+    std::ofstream(unheard) << "";
+    cluster_->Delete(path(RUNTIMES, "hbase"));
+    ExpectTheRuntimeToWaitUntil([&] { std::filesystem::remove(unheard); });
 }
 
 TEST_F(KubernetesNamespace, TheMastersLastWordDoesNotCountOnceANodeHasMountedTheDataSet)
