@@ -345,7 +345,6 @@ static int transfer(struct call *call, const char *const *lines, struct gfs_err 
         .arg = call,
     };
 
-    on_restart(call);
     return gfsi_http_perform(renames ? azure->dfs_client : azure->blob_client, &http, NULL, err);
 }
 

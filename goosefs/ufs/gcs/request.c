@@ -167,7 +167,6 @@ int gfsi_gcs_perform(struct gfsi_gcs_call *call, const struct gfsi_http_request 
 
     if ((rc == GFS_EUNAUTH || rc == GFS_EPERM) && gcs->identity != NULL &&
         gfsi_gcs_identity_refused(gcs->identity, &s.grant, call->status)) {
-        on_restart(&s);
         rc = send_once(&s, gfs_buf_str(&url), err);
     }
     explicit_bzero(&s.grant, sizeof(s.grant));

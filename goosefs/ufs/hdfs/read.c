@@ -65,7 +65,6 @@ static int read_range(struct gfsi_hdfs *hdfs, const struct gfs_ufs_range *range,
         const struct gfsi_http_request request = {.on_body = take_bytes, .arg = sink};
         char host[256] = "";
 
-        begin_anew(sink);
         rc = gfsi_hdfs_ask(hdfs, &question, err);
         if (question.location == NULL) {
             return rc; /* HttpFS has sent the bytes itself */

@@ -62,7 +62,8 @@ struct gfsi_http_request {
      * is the same (else GFS_ECHANGED). The caller sees one answer, and each byte once. */
     bool resume;
     /* Where a GET that breaks in the middle can't go on, it begins anew: this drops what on_headers
-     * and on_body have made so far. NULL: such a request fails. */
+     * and on_body have made so far. NULL: such a request fails. Also called before the first try: a driver
+     * may send a request again that was refused or redirected in the middle of a resumed body. */
     void (*on_restart)(void *arg);
 
     /* Called once with the headers before any body byte, also when there is none; negative ends the

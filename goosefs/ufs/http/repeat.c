@@ -67,6 +67,9 @@ int gfsi_http_perform(struct gfsi_http_client *client, const struct gfsi_http_re
         .deadline = request->timeout_ns > 0 ? start + request->timeout_ns : INT64_MAX,
     };
     gfs_backoff_init(&backoff, PAUSE_MIN, PAUSE_MAX, (uint64_t)start ^ (uintptr_t)course);
+    if (request->on_restart != NULL) {
+        request->on_restart(request->arg);
+    }
 
     int rc = gfsi_http_try(client, course, err);
 

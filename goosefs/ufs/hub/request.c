@@ -253,10 +253,6 @@ static int send_one(struct gfsi_hub_call *call, const char *authorization, struc
     request.headers = call->at_hub && call->has_token ? headers : NULL;
     request.on_failure = on_failure;
     request.arg = call;
-    /* A refusal or redirect may have come in the middle of a resumed body. */
-    if (request.on_restart != NULL) {
-        request.on_restart(call);
-    }
 
     const int rc = gfsi_http_perform(hub->client, &request, NULL, err);
 

@@ -381,9 +381,6 @@ static int send_again(struct call *call, const struct gfsi_s3_request *request,
     pthread_mutex_lock(&s3->mutex);
     memcpy(call->region, s3->region, sizeof(call->region));
     pthread_mutex_unlock(&s3->mutex);
-    if (request->on_restart != NULL) { /* a refusal may have come in the middle of a resumed body */
-        on_restart(call);
-    }
 
     int rc = send_once(call, answer, err);
 

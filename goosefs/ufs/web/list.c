@@ -130,7 +130,6 @@ int gfsi_ufs_web_fetch_index(struct gfsi_ufs_web *web, const char *path,
     gfsi_ufs_web_json_init(&f.json, out, web->limits.entries);
     rc = fetch_page(&f, accept_all, err);
     if (rc == GFS_ENOTDIR && f.is_json) { /* a program's answer: people may get an index */
-        index_again(&f);
         rc = fetch_page(&f, accept_html, err);
     }
     gfsi_ufs_web_index_free(f.index);

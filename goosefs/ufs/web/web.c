@@ -281,7 +281,6 @@ static int read_once(struct web_read *r, bool ranged, struct gfs_err *err)
         .arg = r,
     };
 
-    read_again(r);
     return gfsi_http_perform(r->web->client, &request, NULL, err);
 }
 
