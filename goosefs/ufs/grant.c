@@ -115,12 +115,27 @@ int gfsi_ufs_grant_get(struct gfsi_ufs_grant_cache *cache, void *out, struct gfs
     return rc;
 }
 
+static bool is_cached(const struct gfsi_ufs_grant_source *source, const void *grant)
+{
+    return memcmp(grant, (const char *)source->grant + source->part_offset, source->part_size) == 0;
+}
+
 void gfsi_ufs_grant_refused(struct gfsi_ufs_grant_cache *cache, const void *grant)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&cache->mutex);
-    const struct gfsi_ufs_grant_source *source = &cache->source;
 
-    if (memcmp(grant, (const char *)source->grant + source->part_offset, source->part_size) == 0) {
+    if (is_cached(&cache->source, grant)) {
         *expiry_of(cache) = 0;
+    }
+}
+
+void gfsi_ufs_grant_doubt(struct gfsi_ufs_grant_cache *cache, const void *grant)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&cache->mutex);
+    const int64_t now = gfs_clock_wall_ms();
+
+    if (now >= cache->doubt_ms && is_cached(&cache->source, grant)) {
+        cache->refresh_ms = 0;
+        cache->doubt_ms = now + PAUSE_MS;
     }
 }

@@ -35,6 +35,7 @@ struct gfsi_ufs_grant_cache {
     pthread_mutex_t mutex;    /* of the grant and of the rest */
     int64_t refresh_ms;       /* the grant is replaced from then on */
     int64_t warn_ms;          /* no failed refresh is logged before */
+    int64_t doubt_ms;         /* no doubt causes a refresh before */
 };
 
 void gfsi_ufs_grant_init(struct gfsi_ufs_grant_cache *cache,
@@ -46,5 +47,8 @@ int gfsi_ufs_grant_get(struct gfsi_ufs_grant_cache *cache, void *out, struct gfs
 
 /* The origin has refused this grant. If the cache still has it, the next gfsi_ufs_grant_get fetches another. */
 void gfsi_ufs_grant_refused(struct gfsi_ufs_grant_cache *cache, const void *grant);
+
+/* The same for a refusal that may be about the object instead: at most every 30 s, and the grant stays if the fetch fails. */
+void gfsi_ufs_grant_doubt(struct gfsi_ufs_grant_cache *cache, const void *grant);
 
 #endif

@@ -138,3 +138,10 @@ int gfsi_s3_identity_keys(struct gfsi_s3_identity *identity, struct gfsi_s3_keys
 {
     return gfsi_ufs_grant_get(&identity->cache, out, err);
 }
+
+void gfsi_s3_identity_refused(struct gfsi_s3_identity *identity, const struct gfsi_s3_keys *keys)
+{
+    if (identity != NULL && keys->id[0] != '\0') {
+        gfsi_ufs_grant_doubt(&identity->cache, keys);
+    }
+}

@@ -31,5 +31,7 @@ void gfsi_s3_identity_cancel(struct gfsi_s3_identity *identity); /* accepts NULL
 /* A key that has not expired. */
 int gfsi_s3_identity_keys(struct gfsi_s3_identity *identity, struct gfsi_s3_keys *out,
                           struct gfs_err *err);
+/* The store has refused a request with this key, which may have been revoked. Accepts NULL. */
+void gfsi_s3_identity_refused(struct gfsi_s3_identity *identity, const struct gfsi_s3_keys *keys);
 
 #endif

@@ -404,6 +404,9 @@ int gfsi_s3_perform(struct gfsi_s3 *s3, const struct gfsi_s3_request *request,
 
     for (int i = 0; i < TRIES; i++) {
         rc = send_again(&call, request, answer, &why);
+        if (is_refusal(rc)) {
+            gfsi_s3_identity_refused(s3->identity, &call.keys);
+        }
         if (rc == 0 || !(call.moved || (is_refusal(rc) && has_new_keys(&call)))) {
             break;
         }

@@ -526,6 +526,35 @@ TEST_F(AwsCredentials, AKeyIsRefreshedBeforeItExpires)
     EXPECT_EQ("reader:s:new", Keys());
 }
 
+TEST_F(AwsCredentials, AKeyThatTheStoreRefusesIsReplacedButNotForEachRefusal)
+{
+    FakeServer store([](const FakeRequest &request) {
+        return request.head.find(": renewed") != std::string::npos && request.path == "/b/open"
+                   ? FakeServer::Answer("200 OK", "ETag: \"1\"\r\n", "")
+                   : FakeServer::Answer("403 Forbidden", "", "");
+    });
+    gfs_ufs *ufs = nullptr;
+    gfs_ufs_stat stat = {};
+    gfs_err err = GFS_ERR_INIT;
+
+    SetKeyVariables();
+    AwsShell::Set("AWS_ENDPOINT_URL", store.Url());
+    props_ = gfs_props_new();
+    for (const auto &[name, value] :
+         Role({{"fs.s3a.endpoint", store.Url()}, {"aws.region", "us-east-1"}})) {
+        gfs_props_set(props_, name.c_str(), value.c_str());
+    }
+    instead_ = [this] {
+        token_ = seen_.size() == 1 ? "revoked" : "renewed";
+        return FakeServer::Answer("200 OK", "", Grant(seen_.back()));
+    };
+    ASSERT_EQ(0, gfs_ufs_open("s3://b/", props_, nullptr, &ufs, &err)) << err.text;
+    EXPECT_EQ(0, gfs_ufs_stat_path(ufs, "open", &stat, &err)) << err.text;
+    EXPECT_EQ(GFS_EPERM, gfs_ufs_stat_path(ufs, "closed", &stat, &err));
+    gfs_ufs_close(ufs);
+    EXPECT_EQ(2U, seen_.size());
+}
+
 TEST_F(AwsCredentials, RequestsDoNotWaitForARefreshWhileTheKeyIsValid)
 {
     std::promise<void> asked;
