@@ -59,12 +59,14 @@ int gfsi_cli_run_completion(struct gfs_command *cmd);
 
 /* The i-th operand as an absolute, normalised path; "gfs://host:port" in front is cut off. */
 int gfsi_cli_path(struct gfs_command *cmd, size_t i, char out[GFSI_CLI_PATH_MAX]);
-/* Before a command destroys something. gfsi_cli_path resolves "." and ".." as text, which is right only behind a directory. */
-int gfsi_cli_check_dots(struct gfs_command *cmd);
+/* The same for a command that destroys something. gfsi_cli_path resolves "." and ".." as text, which is right only behind a directory. */
+int gfsi_cli_checked_path(struct gfs_command *cmd, size_t i, char out[GFSI_CLI_PATH_MAX]);
+typedef int (*gfsi_cli_operand_fn)(struct gfs_command *cmd, size_t i, char out[GFSI_CLI_PATH_MAX]);
 /* Calls `each` for all operands from the first on, whatever fails, unless no master answers. All errors are printed but the last one, which is
  * returned. */
 typedef int (*gfsi_cli_path_fn)(struct gfs_command *cmd, const char *path, void *arg);
-int gfsi_cli_each_path(struct gfs_command *cmd, gfsi_cli_path_fn each, void *arg);
+int gfsi_cli_each_path(struct gfs_command *cmd, gfsi_cli_operand_fn parse, gfsi_cli_path_fn each,
+                       void *arg);
 /* GFS_ENOENT becomes "Path P does not exist", the text Fluid looks for. Other errors get the path in front, if it is not
  * in them. Returns rc. */
 int gfsi_cli_path_error(struct gfs_command *cmd, int rc, const char *path);
@@ -85,6 +87,8 @@ int gfsi_cli_stat(struct gfs_command *cmd, char path[GFSI_CLI_PATH_MAX], bool fr
 struct gfs_client_file;
 int gfsi_cli_open(struct gfs_command *cmd, const char *path, const Goosefs__V1__FileInfo *info,
                   struct gfs_client_file **out, uint32_t *out_mode);
+/* GFS_ECHANGED, after which a copy begins again. */
+int gfsi_cli_source_changed(struct gfs_command *cmd);
 int gfsi_cli_count(struct gfs_command *cmd, const char *path, Goosefs__V1__CountResponse **out);
 /* All entries of a directory, page after page. */
 enum {

@@ -118,7 +118,7 @@ static int mkdir_path(struct gfs_command *cmd, const char *path, void *arg)
 
 int gfsi_cli_run_mkdir(struct gfs_command *cmd)
 {
-    return gfsi_cli_each_path(cmd, mkdir_path, NULL);
+    return gfsi_cli_each_path(cmd, gfsi_cli_path, mkdir_path, NULL);
 }
 
 /* As touch(1): what exists gets a new date. */
@@ -291,10 +291,7 @@ int gfsi_cli_run_rm(struct gfs_command *cmd)
                                   cmd->operands[i]);
         }
     }
-
-    const int rc = gfsi_cli_check_dots(cmd);
-
-    return rc < 0 ? rc : gfsi_cli_each_path(cmd, rm_path, NULL);
+    return gfsi_cli_each_path(cmd, gfsi_cli_checked_path, rm_path, NULL);
 }
 
 /* ---- chmod, chown --------------------------------------------------------------------------- */

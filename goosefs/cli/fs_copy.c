@@ -44,7 +44,7 @@ static int copy_bytes(struct copy *c, struct gfs_client_file *file, int fd)
     for (uint64_t at = 0; at < length;) {
         const ssize_t n = gfs_client_file_pread(file, c->buf, CHUNK, at, 0, &c->cmd->error);
         if (n <= 0) {
-            return (int)n; /* 0: its writer has made it shorter meanwhile */
+            return n < 0 ? (int)n : gfsi_cli_source_changed(c->cmd); /* its writer has cut it */
         }
         const int rc = gfs_write_all(fd, c->buf, (size_t)n);
         if (rc < 0) {
@@ -76,6 +76,24 @@ static int copy_version(struct copy *c, const Goosefs__V1__FileInfo *info, const
     return rc;
 }
 
+/* Replaces no file that has appeared during the copy. NFS has no such rename. */
+static int give_name(int dir, const char *temporary, const char *to)
+{
+    struct stat st;
+
+    if (renameat2(dir, temporary, dir, to, RENAME_NOREPLACE) == 0) {
+        return 0;
+    }
+    if (errno != EINVAL && errno != ENOSYS) {
+        return -1;
+    }
+    if (fstatat(dir, to, &st, AT_SYMLINK_NOFOLLOW) == 0) {
+        errno = EEXIST;
+        return -1;
+    }
+    return renameat(dir, temporary, dir, to);
+}
+
 /* `to`: a name in `dir`. */
 static int copy_file(struct copy *c, const Goosefs__V1__FileInfo *info, const char *from, int dir,
                      const char *to)
@@ -90,7 +108,7 @@ static int copy_file(struct copy *c, const Goosefs__V1__FileInfo *info, const ch
     for (int tries = 1; rc == GFS_ECHANGED && tries < GFSI_CLI_VERSIONS; tries++) {
         rc = copy_version(c, NULL, from, dir, temporary);
     }
-    if (rc == 0 && renameat(dir, temporary, dir, to) < 0) {
+    if (rc == 0 && give_name(dir, temporary, to) < 0) {
         rc = fail(c, "name", from);
     }
     if (rc < 0) {

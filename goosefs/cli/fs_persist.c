@@ -366,5 +366,5 @@ int gfsi_cli_run_persist(struct gfs_command *cmd)
 
     p.said = gfs_clock_mono();
     p.until = timeout < 0 ? INT64_MAX : p.said + timeout;
-    return gfsi_cli_each_path(cmd, run_path, &p);
+    return gfsi_cli_each_path(cmd, gfsi_cli_path, run_path, &p);
 }

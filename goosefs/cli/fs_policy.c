@@ -165,7 +165,7 @@ int gfsi_cli_run_pin(struct gfs_command *cmd)
         return gfs_cfg_misuse(cmd, "--format json is for --list");
     }
     return cmd->n_operands == 0 ? gfs_cfg_misuse(cmd, "a path is missing")
-                                : gfsi_cli_each_path(cmd, pin, NULL);
+                                : gfsi_cli_each_path(cmd, gfsi_cli_path, pin, NULL);
 }
 
 static int unpin(struct gfs_command *cmd, const char *path, void *arg)
@@ -193,7 +193,7 @@ static int unpin(struct gfs_command *cmd, const char *path, void *arg)
 
 int gfsi_cli_run_unpin(struct gfs_command *cmd)
 {
-    return gfsi_cli_each_path(cmd, unpin, NULL);
+    return gfsi_cli_each_path(cmd, gfsi_cli_path, unpin, NULL);
 }
 
 /* Masters keep fewer copies while workers are away. A number that can't be had now is rather a mistake. */
@@ -333,5 +333,5 @@ static int unset_ttl(struct gfs_command *cmd, const char *path, void *arg)
 
 int gfsi_cli_run_unset_ttl(struct gfs_command *cmd)
 {
-    return gfsi_cli_each_path(cmd, unset_ttl, NULL);
+    return gfsi_cli_each_path(cmd, gfsi_cli_path, unset_ttl, NULL);
 }

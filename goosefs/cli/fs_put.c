@@ -42,6 +42,7 @@ struct put {
         uint64_t id;
     } above[DEPTH_MAX];
     size_t depth;
+    uint64_t root_id; /* of the directory `to`, once it is made */
     size_t left_out;
     pthread_mutex_t mutex; /* what follows */
     struct gfsi_cli_progress progress;
@@ -55,24 +56,23 @@ struct source {
     int fd; /* -1: the file is one of the masters' */
     struct gfs_client_file *file;
     uint32_t mode;
+    struct stat opened; /* of `fd` */
 };
 
 static int open_source(const struct put *p, struct gfs_command *cmd, const char *path,
                        struct source *out)
 {
-    struct stat st;
-
     if (!p->local) {
         return gfsi_cli_open(cmd, path, NULL, &out->file, &out->mode);
     }
     out->fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-    if (out->fd < 0 || fstat(out->fd, &st) < 0) {
+    if (out->fd < 0 || fstat(out->fd, &out->opened) < 0) {
         return gfs_err_set_errno(&cmd->error, errno, "cannot read %s", path);
     }
-    if (!S_ISREG(st.st_mode)) {
+    if (!S_ISREG(out->opened.st_mode)) {
         return gfs_err_set(&cmd->error, GFS_EINVAL, "%s is no regular file any more", path);
     }
-    out->mode = st.st_mode;
+    out->mode = out->opened.st_mode;
     return 0;
 }
 
@@ -95,6 +95,26 @@ static ssize_t read_source(const struct source *s, struct gfs_command *cmd, char
     return n >= 0 ? n : gfs_err_set_errno(&cmd->error, errno, "cannot read");
 }
 
+/* After the last of `length` bytes. A file that has grown passes for a log, whose beginning is a copy as good as any. */
+static int check_source(const struct source *s, struct gfs_command *cmd, uint64_t length)
+{
+    const struct stat *then = &s->opened;
+    struct stat now;
+
+    if (s->file != NULL) {
+        return length < gfs_client_file_length(s->file) ? gfsi_cli_source_changed(cmd) : 0;
+    }
+    if (fstat(s->fd, &now) < 0) {
+        return gfs_err_set_errno(&cmd->error, errno, "cannot read");
+    }
+
+    const bool same = now.st_size == then->st_size && now.st_mtim.tv_sec == then->st_mtim.tv_sec &&
+                      now.st_mtim.tv_nsec == then->st_mtim.tv_nsec;
+    const bool grown = now.st_size > then->st_size && length >= (uint64_t)then->st_size;
+
+    return same || grown ? 0 : gfsi_cli_source_changed(cmd);
+}
+
 static void show_progress(struct put *p, uint64_t bytes)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
@@ -107,8 +127,9 @@ static int write_bytes(struct put *p, struct gfs_command *cmd, const struct sour
 {
     char *buf gfs_auto_free = malloc(CHUNK);
     ssize_t n = buf != NULL ? 1 : GFS_ENOMEM;
+    uint64_t at = 0;
 
-    for (uint64_t at = 0; n > 0; at += (uint64_t)n) {
+    for (; n > 0; at += (uint64_t)n) {
         n = read_source(from, cmd, buf, at);
 
         const int rc = n > 0 ? gfs_writer_pwrite(to, buf, (size_t)n, at, 0, &cmd->error) : (int)n;
@@ -118,7 +139,10 @@ static int write_bytes(struct put *p, struct gfs_command *cmd, const struct sour
         }
         show_progress(p, (uint64_t)n);
     }
-    return n < 0 ? (int)n : gfs_writer_report(to, 0, &cmd->error);
+
+    const int rc = n < 0 ? (int)n : check_source(from, cmd, at);
+
+    return rc < 0 ? rc : gfs_writer_report(to, 0, &cmd->error);
 }
 
 /* The masters know the whole length by then. `name` is not taken from anybody. */
@@ -237,6 +261,7 @@ struct entry {
     const char *from, *below; /* its path, and that below the root: "" or "/x/y" */
     uint32_t type;            /* S_IFREG ... */
     uint32_t mode;
+    uint64_t id; /* as the masters or stat(2) give it; a mount shows the masters' */
     const char *link;
 };
 
@@ -299,6 +324,11 @@ static int put_entry(struct put *p, const struct entry *e)
     if ((size_t)snprintf(to, sizeof(to), "%s%s", p->to, e->below) >= sizeof(to)) {
         return gfs_err_set(&p->cmd->error, GFS_ENAMETOOLONG, "%s%s is too long", p->to, e->below);
     }
+    /* The source has reached the copy through a mount or a link. */
+    if (e->type == S_IFDIR && p->root_id != 0 && e->id == p->root_id &&
+        strcmp(strrchr(e->from, '/'), strrchr(p->to, '/')) == 0) {
+        return gfs_err_set(&p->cmd->error, GFS_EINVAL, "%s can't be copied into itself", p->from);
+    }
 
     int rc = find_parent(p, to, &parent);
 
@@ -306,6 +336,7 @@ static int put_entry(struct put *p, const struct entry *e)
         rc = make(p, parent, strrchr(to, '/') + 1, e, &id);
         if (rc == 0 && e->type == S_IFDIR) {
             enter(p, to, id);
+            p->root_id = e->below[0] == '\0' ? id : p->root_id;
         }
         return gfsi_cli_path_error(p->cmd, rc, to);
     }
@@ -335,6 +366,7 @@ static int put_listed(void *arg, const Goosefs__V1__FileInfo *info, const char *
                 : info->special != 0    ? info->special
                                         : S_IFREG,
         .mode = info->mode,
+        .id = info->id,
         .link = info->link,
     };
 
@@ -360,6 +392,7 @@ static int walk_local(struct gfs_command *cmd, const char *root, struct put *p, 
                                     .below = f->fts_path + strlen(root),
                                     .type = f->fts_statp->st_mode & S_IFMT,
                                     .mode = f->fts_statp->st_mode,
+                                    .id = f->fts_statp->st_ino,
                                     .link = link};
 
             rc = e.type == S_IFLNK && readlink(f->fts_accpath, link, sizeof(link) - 1) < 0

@@ -52,19 +52,15 @@ static int check_directory(struct gfs_command *cmd, const char *operand, const c
                : rc;
 }
 
-int gfsi_cli_check_dots(struct gfs_command *cmd)
+int gfsi_cli_checked_path(struct gfs_command *cmd, size_t i, char out[GFSI_CLI_PATH_MAX])
 {
-    int rc = 0;
+    const char *operand = cmd->operands[i];
+    int rc = gfsi_cli_path(cmd, i, out);
 
-    for (size_t i = 0; i < cmd->n_operands; i++) {
-        const char *operand = cmd->operands[i];
+    for (const char *at = strstr(operand, "/."); rc == 0 && at != NULL; at = strstr(at + 1, "/.")) {
+        const size_t len = strcspn(at + 1, "/");
 
-        for (const char *at = strstr(operand, "/."); rc == 0 && at != NULL;
-             at = strstr(at + 1, "/.")) {
-            const size_t len = strcspn(at + 1, "/");
-
-            rc = len <= 2 && at[len] == '.' ? check_directory(cmd, operand, at) : 0;
-        }
+        rc = len <= 2 && at[len] == '.' ? check_directory(cmd, operand, at) : 0;
     }
     return rc;
 }
@@ -80,7 +76,8 @@ int gfsi_cli_path_error(struct gfs_command *cmd, int rc, const char *path)
                : rc;
 }
 
-int gfsi_cli_each_path(struct gfs_command *cmd, gfsi_cli_path_fn each, void *arg)
+int gfsi_cli_each_path(struct gfs_command *cmd, gfsi_cli_operand_fn parse, gfsi_cli_path_fn each,
+                       void *arg)
 {
     int failed = 0;
 
@@ -89,7 +86,7 @@ int gfsi_cli_each_path(struct gfs_command *cmd, gfsi_cli_path_fn each, void *arg
         char path[GFSI_CLI_PATH_MAX];
 
         cmd->error = (struct gfs_err)GFS_ERR_INIT;
-        int rc = gfsi_cli_path(cmd, i, path);
+        int rc = parse(cmd, i, path);
         rc = rc < 0 ? rc : each(cmd, path, arg);
         if (rc < 0 && failed != 0) {
             const struct gfs_err now = cmd->error;
@@ -141,6 +138,7 @@ int gfsi_cli_stat_target(struct gfs_command *cmd, const char *path,
 
     /* Only an answer by id has the target's own path. */
     target.id = rc == 0 ? found->info->id : 0;
+    target.inode = true;
     request.target = &target;
     rc = rc < 0 ? rc : gfs_client_get_status(gfsi_cli_client(cmd), &request, out, 0, &cmd->error);
     return rc == 0 && (*out)->info == NULL
@@ -187,6 +185,11 @@ int gfsi_cli_open(struct gfs_command *cmd, const char *path, const Goosefs__V1__
         *out_mode = info->mode;
     }
     return rc;
+}
+
+int gfsi_cli_source_changed(struct gfs_command *cmd)
+{
+    return gfs_err_set(&cmd->error, GFS_ECHANGED, "the source changed while it was copied");
 }
 
 int gfsi_cli_count(struct gfs_command *cmd, const char *path, Goosefs__V1__CountResponse **out)

@@ -35,6 +35,34 @@ expect "its MD5 sum" test "$(goosefs fs checksum /tree/sub/9)" = "md5sum: $(md5s
 expect "all as JSON" test "$(goosefs fs ls -R --format json /tree | rows)" = 43
 
 COPY=$STATE/mnt/new/copy
+echo first >"$COPY/twice"
+goosefs fs persist /new/copy/twice >"$STATE/output"
+echo second >"$COPY/twice"
+ln -s twice "$COPY/newest"
+refuse goosefs fs mv /new/copy/newest /new/copy/twice
+expect_text "$STATE/output" "would replace it"
+expect "a link to a rewritten file, persisted" goosefs fs persist /new/copy/newest >"$STATE/output"
+expect "that link, copied" goosefs fs cp /new/copy/newest /new/twice
+expect_text "$STATE/mnt/new/twice" second
+ln -s "$COPY/newest" "$COPY/chained"
+ln -s "$COPY" "$COPY/here"
+ln -s here/twice "$COPY/through"
+for name in chained through; do
+    refuse goosefs fs mv /new/copy/$name /new/copy/twice
+    expect_text "$STATE/output" "would replace it"
+done
+refuse goosefs fs mv /new/copy/twice /new/copy/here
+expect_text "$STATE/output" "name the directory"
+ln "$COPY/twice" "$COPY/hard"
+refuse goosefs fs mv /new/copy/hard /new/copy/twice
+expect_text "$STATE/output" "are the same file"
+rm "$COPY/hard"
+mkdir -p "$COPY/nest/in"
+ln -s nest "$COPY/to-nest"
+refuse timeout 60 goosefs fs cp -R "file://$COPY/nest" /new/copy/nest/in/again
+expect_text "$STATE/output" "can't be copied into itself"
+refuse timeout 60 goosefs fs cp -R /new/copy/to-nest/in /new/copy/nest/in/more
+expect_text "$STATE/output" "can't be copied into itself"
 expect "a copy of a link" goosefs fs cp /tree/link /new/seven
 expect "the bytes that it leads to" cmp "$STATE/tree/sub/7" "$STATE/mnt/new/seven"
 expect "a copy into the mount" goosefs fs copyToLocal /tree/sub/8 "$COPY/eight"
@@ -64,6 +92,8 @@ ln -s loop "$COPY/loop"
 ln -s /etc "$COPY/outside"
 for name in dangling loop outside; do
     expect "a move of the link $name" goosefs fs mv /new/copy/$name /new/copy/$name.moved
+done
+for name in dangling loop; do
     : >"$COPY/plain"
     expect "a file over that link" goosefs fs mv /new/copy/plain /new/copy/$name.moved
 done

@@ -45,6 +45,14 @@ TEST_F(CliTest, RmRefusesALastNameOfDots)
     }
 }
 
+TEST_F(CliTest, RmGoesOnAfterDotsBehindAMissingDirectory)
+{
+    const Result r = Run({"fs", "rm", "/hbase/missing/../z", "/hbase/dir/small"});
+    EXPECT_EQ(r.code, 1);
+    EXPECT_NE(r.err.find("/hbase/missing does not exist"), std::string::npos) << r.err;
+    EXPECT_EQ(fs_.changes.get(), std::vector<std::string>{"remove 4 small"});
+}
+
 TEST_F(CliTest, ChownSetsTheGroupAlone)
 {
     EXPECT_EQ(Run({"fs", "chown", ":7", "/hbase/z"}).code, 0);

@@ -68,6 +68,50 @@ TEST_F(CliTest, ACopyThatFailsLeavesNothing)
     EXPECT_EQ(changes.back(), "remove 4 TEMPORARY");
 }
 
+TEST_F(CliTest, ASourceThatIsCutIsCopiedAgain)
+{
+    TempDir dir;
+    std::atomic<bool> cut{false};
+    std::ofstream(dir / "new") << Content(30000000);
+    worker_.fails = [&](uint16_t) {
+        if (!cut.exchange(true)) {
+            std::ofstream(dir / "new") << "short";
+        }
+        return 0;
+    };
+    const Result r = Run({"fs", "copyFromLocal", dir / "new", "/hbase/dir"});
+    EXPECT_EQ(r.code, 0) << r.err;
+    EXPECT_EQ(fs_.changes.get().back(), "close 100 5");
+}
+
+TEST_F(CliTest, ASourceThatGrowsIsCopied)
+{
+    TempDir dir;
+    std::atomic<bool> grown{false};
+    std::ofstream(dir / "log") << Content(30000000);
+    worker_.fails = [&](uint16_t) {
+        if (!grown.exchange(true)) {
+            std::ofstream(dir / "log", std::ios::app) << "more";
+        }
+        return 0;
+    };
+    EXPECT_EQ(Run({"fs", "copyFromLocal", dir / "log", "/hbase/dir"}).code, 0);
+    EXPECT_EQ(Plain(fs_.changes.get()),
+              (Texts{"create 4 TEMPORARY", "name 4 log", "close 100 30000004"}));
+}
+
+TEST_F(CliTest, AFileThatAppearsDuringCopyToLocalStays)
+{
+    TempDir dir;
+    worker_.check = [&](const gfs_data_target &, const std::string &) {
+        std::ofstream(dir / "out") << "mine";
+    };
+    const Result r = Run({"fs", "copyToLocal", "/hbase/dir/small", dir / "out"});
+    EXPECT_EQ(r.code, 1);
+    EXPECT_NE(r.err.find("exists"), std::string::npos) << r.err;
+    EXPECT_EQ(std::filesystem::file_size(dir / "out"), 4u);
+}
+
 TEST_F(CliTest, ATreeIsCopiedWithItsLinks)
 {
     TempDir dir;
