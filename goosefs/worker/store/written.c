@@ -305,15 +305,43 @@ void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file
     }
 }
 
-void gfsi_worker_written_drop_durably(struct gfsi_worker_written *written, uint64_t file_id)
+void gfsi_worker_written_drop_durably(struct gfsi_worker_written *written,
+                                      const struct gfs_write_ticket *ticket)
 {
-    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+    struct gfsi_worker_written_file *file = NULL;
 
-    if (file != NULL) {
-        gfsi_worker_written_drop(written, file_id);
+    if (gfsi_worker_written_find(written, ticket, &file, NULL) == 0) {
+        gfsi_worker_written_drop(written, ticket->file_id);
         (void)gfsi_worker_written_sync_name(file, NULL);
     }
     gfsi_worker_written_unref(file);
+}
+
+int gfsi_worker_written_free_id(struct gfsi_worker_written *written,
+                                const struct gfs_write_ticket *ticket, struct gfs_err *err)
+{
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, ticket->file_id);
+    int rc = 0;
+
+    if (file != NULL && file->inode_id != ticket->inode_id) {
+        pthread_mutex_lock(&written->store->mutex);
+        if (file->object.state == GFSI_STATE_CLEAN) {
+            gfsi_worker_written_delete(file);
+        }
+
+        const bool leaves = gfsi_worker_object_is_leaving(&file->object);
+
+        pthread_mutex_unlock(&written->store->mutex);
+        if (leaves) {
+            (void)gfsi_worker_written_sync_name(file, NULL);
+        } else {
+            rc = gfs_err_set(err, GFS_EINVAL,
+                             "file %" PRIu64 " is of inode %" PRIu64 ", which is still needed",
+                             file->id, file->inode_id);
+        }
+    }
+    gfsi_worker_written_unref(file);
+    return rc;
 }
 
 void gfsi_worker_written_keep(struct gfsi_worker_written *written, uint64_t file_id)

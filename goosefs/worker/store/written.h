@@ -196,6 +196,7 @@ struct gfsi_worker_written_entry {
     bool failed;
     bool in_doubt;
     bool clean;
+    int64_t made_ns; /* monotonic. 0: it is from before this process */
     int64_t
         released_ns; /* when it got GFS_LABEL_RELEASED; monotonic. 0: it is from before this process */
     struct gfs_label label;
@@ -247,6 +248,7 @@ void gfsi_worker_written_on_active(struct gfsi_worker_written *written, void (*w
 
 struct gfsi_worker_upload {
     uint64_t file_id;
+    uint64_t inode_id;
     uint64_t length;              /* that the masters know of */
     struct gfs_ufs_target target; /* with an id, which all repeats have, too */
     uint64_t part_size;           /* 0: chosen */
@@ -287,6 +289,11 @@ void gfsi_worker_written_keep(struct gfsi_worker_written *written, uint64_t file
  * that is not released. Reads that have it go on. */
 void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file_id);
 /* The same before a file with this id is made, perhaps on another disk: a power failure must not bring the old one back. */
-void gfsi_worker_written_drop_durably(struct gfsi_worker_written *written, uint64_t file_id);
+void gfsi_worker_written_drop_durably(struct gfsi_worker_written *written,
+                                      const struct gfs_write_ticket *ticket);
+/* A mount's writer numbers repeat in time, so another inode's file may have the ticket's id. Drops that file durably if it is clean.
+ * GFS_EINVAL: it is not. */
+int gfsi_worker_written_free_id(struct gfsi_worker_written *written,
+                                const struct gfs_write_ticket *ticket, struct gfs_err *err);
 
 #endif

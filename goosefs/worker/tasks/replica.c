@@ -136,7 +136,7 @@ static int keep_own(struct job *job, struct gfs_err *err)
 static void drop_own(struct job *job)
 {
     job->file = gfsi_worker_written_unref(job->file);
-    gfsi_worker_written_drop_durably(job->written, job->ticket.file_id);
+    gfsi_worker_written_drop_durably(job->written, &job->ticket);
 }
 
 static int copy_anew(struct job *job, struct source *source, struct gfs_err *err)
@@ -256,8 +256,9 @@ int gfsi_worker_replica_make(const struct gfs_worker *worker, struct gfs_ticker 
 
     gfsi_worker_uploads_seal(job.written, &job.ticket);
 
-    int rc = find_own(&job, err);
+    int rc = gfsi_worker_written_free_id(job.written, &job.ticket, err);
 
+    rc = rc < 0 ? rc : find_own(&job, err);
     if (rc == 0) {
         rc = try_sources(&job, sources, *task->other_address != '\0' ? 2 : 1, err);
     } else if (rc == 1) {

@@ -416,10 +416,10 @@ int gfsi_worker_written_upload(struct gfsi_worker_written *written,
                                const struct gfsi_worker_upload *what, struct gfs_ufs *ufs,
                                char *version_out, struct gfs_err *err)
 {
-    struct gfsi_worker_upload_job job = {
-        .file = gfsi_worker_written_ref(written, what->file_id), .what = what, .ufs = ufs};
+    const struct gfs_write_ticket which = {.inode_id = what->inode_id, .file_id = what->file_id};
+    struct gfsi_worker_upload_job job = {.what = what, .ufs = ufs};
 
-    if (job.file == NULL) {
+    if (gfsi_worker_written_find(written, &which, &job.file, NULL) < 0) {
         return gfs_err_set(err, GFS_ESTALE, "this worker does not have file %" PRIu64,
                            what->file_id);
     }

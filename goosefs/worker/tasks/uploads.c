@@ -155,6 +155,7 @@ static int upload(void *arg, struct gfs_ufs *ufs, struct gfs_err *err)
     struct attempt *a = arg;
     const struct gfsi_worker_upload what = {
         .file_id = a->job->writer,
+        .inode_id = a->job->inode_id,
         .length = a->job->length,
         .version_id = a->job->version_id,
         .target = {.path = a->job->path,
@@ -424,33 +425,39 @@ static void take_cut(struct gfsi_worker_uploads *uploads, const Goosefs__V1__Wri
     }
 }
 
+/* An order names only an id, which another file may have taken since the heartbeat was sent. */
+static bool is_meant(struct gfsi_worker_written *written, uint64_t file_id, int64_t asked_ns,
+                     struct gfsi_worker_written_entry *out)
+{
+    return gfsi_worker_written_describe(written, file_id, out) == 0 && out->made_ns <= asked_ns;
+}
+
 /* Masters before 0.3.0 order the drop of every file that their journal does not know. They are believed only for inodes
  * that their own group has numbered. */
-static bool is_proven(struct gfsi_worker_written *written,
-                      const Goosefs__V1__WorkerHeartbeatResponse *response, uint64_t file_id)
+static bool is_proven(const Goosefs__V1__WorkerHeartbeatResponse *response,
+                      const struct gfsi_worker_written_entry *entry)
 {
-    struct gfsi_worker_written_entry entry;
-
-    if (response->proves_drops || gfsi_worker_written_describe(written, file_id, &entry) < 0) {
-        return true;
-    }
-    return (entry.label.flags & GFS_LABEL_RELEASED) != 0 ||
-           ((entry.label.flags & GFS_LABEL_ORPHAN) == 0 &&
-            entry.inode_id >= gfs_label_first_inode(response->mounts_epoch));
+    return response->proves_drops || (entry->label.flags & GFS_LABEL_RELEASED) != 0 ||
+           ((entry->label.flags & GFS_LABEL_ORPHAN) == 0 &&
+            entry->inode_id >= gfs_label_first_inode(response->mounts_epoch));
 }
 
 bool gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
                               const Goosefs__V1__WorkerHeartbeatResponse *response)
 {
     struct gfsi_worker_written *written = gfsi_worker_store_written(uploads->worker->store);
+    struct gfsi_worker_written_entry entry;
 
     for (size_t i = 0; i < response->n_drop_written; i++) {
-        if (is_proven(written, response, response->drop_written[i])) {
+        if (is_meant(written, response->drop_written[i], asked_ns, &entry) &&
+            is_proven(response, &entry)) {
             gfsi_worker_written_drop(written, response->drop_written[i]);
         }
     }
     for (size_t i = 0; i < response->n_keep_written; i++) {
-        gfsi_worker_written_keep(written, response->keep_written[i]);
+        if (is_meant(written, response->keep_written[i], asked_ns, &entry)) {
+            gfsi_worker_written_keep(written, response->keep_written[i]);
+        }
     }
     gfsi_worker_upload_results_beat(uploads->results, asked_ns, response);
     pthread_mutex_lock(&uploads->mutex);

@@ -6,9 +6,11 @@
 #include <array>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -69,6 +71,13 @@ class Master
     {
         std::lock_guard<std::mutex> guard(mutex_);
         drop_ = writer;
+    }
+    // The next heartbeat's answer, and no other, orders the drop. It is sent after `meanwhile`.
+    void DropLate(uint64_t writer, std::function<void()> meanwhile)
+    {
+        std::lock_guard<std::mutex> guard(mutex_);
+        drop_ = writer;
+        meanwhile_ = std::move(meanwhile);
     }
     // The origin has it. Returns when "w" has heard of that: its next beat but one comes after the answer.
     void Keep(uint64_t writer)
@@ -342,7 +351,11 @@ class Master
         response.n_labels = m->label_host_ == q->worker->host && label.writer != 0 ? 1 : 0;
         response.labels = labels;
         response.proves_drops = !m->label_host_.empty();
+        if (m->meanwhile_) {
+            m->meanwhile_();
+        }
         gfs_rpc_reply(call, &response.base);
+        m->drop_ = std::exchange(m->meanwhile_, nullptr) ? 0 : m->drop_;
     }
     gfs_rpc_server *server_ = nullptr;
     std::string uri_;
@@ -353,6 +366,7 @@ class Master
     Goosefs__V1__WrittenFile cut_ = GOOSEFS__V1__WRITTEN_FILE__INIT;
     uint64_t drop_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0, release_ = 0;
     std::vector<uint64_t> keep_;
+    std::function<void()> meanwhile_;
     std::array<uint8_t, GFS_LABEL_SIZE> label_ = {};
     std::string label_host_;
     uint64_t label_writer_ = 0; // 0: the label has arrived
@@ -438,11 +452,12 @@ class Uploads : public testing::Test
         return Ask(worker_, type, writer, data).header.status;
     }
     static DataClient::Answer Ask(gfs_worker *worker, uint16_t type, uint64_t writer,
-                                  const std::string &data, uint32_t length = 0, uint64_t offset = 0)
+                                  const std::string &data, uint32_t length = 0, uint64_t offset = 0,
+                                  uint64_t inodes = 1000)
     {
         const uint64_t session = type == GFS_DATA_READ || type == GFS_DATA_STAT ? 0 : 2;
-        const gfs_write_ticket ticket = {writer + 1000, writer, session, 1 << 30,
-                                         kMount,        "x",    nullptr};
+        const gfs_write_ticket ticket = {writer + inodes, writer, session, 1 << 30,
+                                         kMount,          "x",    nullptr};
         const gfs_ticket_key key = DataClient::Key();
         uint8_t blob[GFS_TICKET_MAX];
         const int n = gfs_write_ticket_sign(&key, &ticket, blob, sizeof(blob));

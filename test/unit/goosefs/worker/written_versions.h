@@ -142,6 +142,7 @@ class WrittenVersions : public Store
         gfsi_worker_upload what = {};
 
         what.file_id = id;
+        what.inode_id = kInode;
         what.length = length;
         what.part_size = 8 << 20;
         what.target = {"f", nullptr, write_id.c_str(), nullptr};

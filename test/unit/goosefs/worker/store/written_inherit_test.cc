@@ -40,6 +40,23 @@ TEST_F(WrittenInherit, an_append_takes_no_room_for_the_former_bytes)
     EXPECT_TRUE(Eventually([&] { return Used() == 0; }));
 }
 
+TEST_F(WrittenInherit, a_writer_number_that_comes_again_displaces_only_a_clean_file)
+{
+    const gfs_write_ticket later = {kInode + 1, 1, 1, INT64_MAX, 1, "/g", nullptr};
+    File *file = nullptr;
+
+    EXPECT_EQ(GFS_EINVAL, gfsi_worker_written_get(All(), &later, true, &file, &err_));
+    EXPECT_TRUE(Content(1) == first_);
+
+    ASSERT_EQ(0, Upload(1, first_.size(), 55)) << err_.text;
+    gfsi_worker_written_keep(All(), 1);
+    EXPECT_EQ(GFS_EINVAL, gfsi_worker_written_get(All(), &later, false, &file, &err_));
+    ASSERT_EQ(0, gfsi_worker_written_get(All(), &later, true, &file, &err_)) << err_.text;
+    EXPECT_EQ(0, gfsi_worker_written_write(file, &later, 0, "new", 3, &err_)) << err_.text;
+    gfsi_worker_written_unref(file);
+    EXPECT_EQ(1u, FilesIn("/written/").size());
+}
+
 TEST_F(WrittenInherit, only_the_named_base_with_the_named_length_is_inherited)
 {
     EXPECT_EQ(GFS_ESTALE, Inherit(2, 9, first_.size()));

@@ -321,7 +321,8 @@ TEST_F(WrittenPower, a_copy_that_is_made_anew_on_another_disk_is_the_one_that_su
     Open();
     ASSERT_EQ(0, Write({1}, 0, "stale", true));
     ASSERT_EQ(0, Sync({1}));
-    gfsi_worker_written_drop_durably(All(), 1);
+    const gfs_write_ticket stale = {kInode, 1, 0, 0, 1, "", nullptr};
+    gfsi_worker_written_drop_durably(All(), &stale);
     ASSERT_EQ(0, WriteAll({2}, 0, Noise(1 << 20))); // the first disk has less room now
     ASSERT_EQ(0, Write({1}, 0, "fresh", true));
     ASSERT_EQ(1U, FilesIn("/second/goosefsworker/written/").size());

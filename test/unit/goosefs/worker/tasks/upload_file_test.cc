@@ -163,10 +163,9 @@ class WrittenUpload : public Store
     int Upload(const char *replaces = nullptr, const char *id = "w1")
     {
         const uint64_t length = sparse_ != 0 ? sparse_ : data_.size();
-        gfsi_worker_upload what = {1,           length,    {"dir/f", replaces, id, nullptr},
-                                   5 * kMiB,    others_,   nullptr,
-                                   wanted_,     &pieces_,  hollow_,
-                                   version_id_, has_other_};
+        gfsi_worker_upload what = {1,        1001,    length,      {"dir/f", replaces, id, nullptr},
+                                   5 * kMiB, others_, nullptr,     wanted_,
+                                   &pieces_, hollow_, version_id_, has_other_};
 
         version_[0] = '\0';
         Share();

@@ -61,6 +61,22 @@ TEST_F(Uploads, TheMastersHearOfWrittenFilesUntilTheySayThatOneMayGo)
     EXPECT_TRUE(master_.Has(8));
 }
 
+TEST_F(Uploads, ADropSparesAFileThatIsYoungerThanItsHeartbeat)
+{
+    master_.DropLate(7, [&] { EXPECT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0); });
+    master_.Keep(99); // returns after two heartbeats
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+TEST_F(Uploads, AnotherInodesFileUnderTheSameWriterNumberIsNotUploaded)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Ask({2007, 7, 100, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_ESTALE);
+    EXPECT_EQ(Content("x"), "");
+}
+
 TEST_F(Uploads, MostHeartbeatsLeaveAReleasedFileOut)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
@@ -218,6 +234,16 @@ TEST_F(Copies, AWorkerTakesAClosedFileOver)
     master_.Copy(7, data.size(), Address());
     ASSERT_EQ(master_.WaitForCopy(), 0);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", static_cast<uint32_t>(data.size())).body, data);
+}
+
+TEST_F(Copies, AnotherInodesFileUnderTheSameWriterNumberStays)
+{
+    ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 7, "only", 0, 0, 2000).header.status, 0);
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "later file"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    master_.Copy(7, 10, Address());
+    EXPECT_EQ(master_.WaitForCopy(), GFS_EINVAL);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 4, 0, 2000).body, "only");
 }
 
 TEST_F(Copies, AReplicaWithHolesHasItsSourcesChecksum)
