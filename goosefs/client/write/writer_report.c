@@ -207,6 +207,12 @@ int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *er
         return gfsi_writer_raise_session(w, deadline, err);
     }
 
+    /* A read renews beside a write. Each grant has a higher session, so they must be taken in their order. */
+    pthread_mutex_t *telling gfs_auto_mutex = gfs_lock(&w->telling);
+
+    if (w->lost != 0) { /* OpenWrite would reserve the file, which others may write now */
+        return gfs_err_set(err, GFS_EIO, "the file can't be written any more");
+    }
     gfs_client_operation_id(id);
     request.id = w->inode_id;
     pthread_mutex_lock(&w->mutex);

@@ -79,8 +79,9 @@ struct FakeCluster {
     bool has_other_writer = false; // each report is refused
     int refused_closes = 0;        // so many of the next ones find that the file is not open
     int64_t mtime_ms = 0;          // as last reported or set
-    std::function<void()> on_set_attributes; // before the answer
-    std::string replace_ticket = "write";    // of the session that `replace` begins
+    std::function<void()> on_set_attributes;         // before the answer
+    std::function<std::string(int n)> on_open_write; // before the answer: the n-th grant's ticket
+    std::string replace_ticket = "write";            // of the session that `replace` begins
     std::vector<uint64_t> replacements;
     size_t named_max = SIZE_MAX;      // workers in a grant
     std::vector<uint64_t> written_on; // says GetStatus

@@ -85,11 +85,11 @@ void FakeMaster::OpenWrite(gfs_rpc_call *call, const ProtobufCMessage *, void *u
     }
     Goosefs__V1__WriteGrant grant = GOOSEFS__V1__WRITE_GRANT__INIT;
     Goosefs__V1__OpenWriteResponse response = GOOSEFS__V1__OPEN_WRITE_RESPONSE__INIT;
-    std::string ticket = "fresh";
-    {
-        std::lock_guard<std::mutex> guard(self->cluster_->mutex);
-        self->cluster_->grants++;
-    }
+    std::unique_lock<std::mutex> guard(self->cluster_->mutex);
+    const int n = ++self->cluster_->grants;
+    const auto hook = self->cluster_->on_open_write;
+    guard.unlock();
+    std::string ticket = hook ? hook(n) : "fresh";
     grant.writer = UINT64_C(5) << 32;
     grant.ticket = {ticket.size(), reinterpret_cast<uint8_t *>(ticket.data())};
     response.write = &grant;

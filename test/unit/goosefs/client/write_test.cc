@@ -559,6 +559,61 @@ TEST_F(WriteTest, AnExpiredTicketIsRenewed)
     EXPECT_EQ(cluster_.grants, 1);
 }
 
+TEST_F(WriteTest, AReadAndAWriteThatRenewAtOnceKeepTheLaterSession)
+{
+    std::atomic<bool> expired{false}, asked{false}, written{false};
+    std::atomic<int> highest{0};
+    for (auto &worker : workers_) {
+        worker->judge = [&](const std::string &ticket) {
+            if (!expired || ticket == "write") {
+                return expired ? GFS_EUNAUTH : 0;
+            }
+            highest = std::max<int>(highest, std::stoi(ticket));
+            return std::stoi(ticket) < highest ? GFS_EPRECONDITION : 0;
+        };
+    }
+    cluster_.on_open_write = [&](int n) {
+        asked = true;
+        // The read's answer is late. The write can't overtake it, so this wait has to run out.
+        for (int i = 0; n == 1 && i < 50 && !written; i++) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(10));
+        }
+        return std::to_string(n);
+    };
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    expired = true;
+    std::thread reader([&] {
+        char data[3];
+        gfs_err err = GFS_ERR_INIT;
+        gfs_writer_pread(writer_, data, sizeof(data), 0, 0, &err);
+    });
+    EXPECT_TRUE(Eventually([&] { return asked.load(); }));
+    EXPECT_EQ(Write("def", 3), 0) << err_.text;
+    written = true;
+    reader.join();
+    EXPECT_EQ(Write("ghi", 6), 0) << err_.text;
+    EXPECT_EQ(Close(), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->Written(), "abcdefghi");
+}
+
+TEST_F(WriteTest, ALostWritersReadReservesNoFile)
+{
+    std::atomic<int> status{0};
+    for (auto &worker : workers_) {
+        worker->judge = [&](const std::string &) { return status.load(); };
+    }
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    status = GFS_EPRECONDITION;
+    ASSERT_EQ(Write("def", 3), GFS_EIO);
+    status = GFS_EUNAUTH;
+    char data[3];
+    EXPECT_EQ(gfs_writer_pread(writer_, data, sizeof(data), 0, 0, &err_), GFS_EIO);
+    EXPECT_EQ(cluster_.grants, 0);
+    Close();
+}
+
 TEST_F(WriteTest, AFileThatTheWorkersLackIsBroughtToThemFirst)
 {
     ASSERT_EQ(Open(GFS_WRITER_OPENED, 9u << 20, true), 0) << err_.text;
