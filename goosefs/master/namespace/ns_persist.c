@@ -43,9 +43,9 @@ static int own_type(struct gfsi_master_view *view, const struct gfsi_master_inod
                : GFS_ENODATA;
 }
 
-enum gfsi_master_write_type gfsi_master_view_write_type(struct gfsi_master_view *view,
-                                                        const struct gfsi_master_inode *inode,
-                                                        enum gfsi_master_write_type otherwise)
+static enum gfsi_master_write_type nearest_type(struct gfsi_master_view *view,
+                                                const struct gfsi_master_inode *inode,
+                                                enum gfsi_master_write_type otherwise)
 {
     struct gfsi_master_inode at = *inode;
     struct gfsi_master_mount mount;
@@ -63,6 +63,28 @@ enum gfsi_master_write_type gfsi_master_view_write_type(struct gfsi_master_view 
     }
 
     return type < 0 ? otherwise : (enum gfsi_master_write_type)type;
+}
+
+/* A writer does not say which name it has opened. So a file keeps the strongest promise of its names' directories. */
+enum gfsi_master_write_type gfsi_master_view_write_type(struct gfsi_master_view *view,
+                                                        const struct gfsi_master_inode *inode,
+                                                        enum gfsi_master_write_type otherwise)
+{
+    enum gfsi_master_write_type type = nearest_type(view, inode, otherwise);
+    const bool inherits = inode->links > 0 && own_type(view, inode) < 0;
+    struct gfsi_master_inode dir;
+    uint64_t parent = 0;
+
+    while (inherits && gfsi_master_view_next_link_parent(view, inode->id, &parent) == 1 &&
+           gfsi_master_view_inode(view, parent, &dir) == 0) {
+        const enum gfsi_master_write_type other = nearest_type(view, &dir, otherwise);
+
+        type = type == GFSI_MUST_CACHE || other == GFSI_CACHE_THROUGH || other == GFSI_THROUGH
+                   ? other
+                   : type;
+    }
+
+    return type;
 }
 
 /* ---- fs persist ------------------------------------------------------------------------------ */

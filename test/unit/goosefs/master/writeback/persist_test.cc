@@ -69,6 +69,23 @@ TEST_F(Persist, a_file_has_the_write_type_of_the_nearest_directory_that_has_one)
     EXPECT_FALSE(IsThrough(e, "d"));
 }
 
+TEST_F(Persist, a_file_with_several_names_has_the_strongest_of_their_write_types)
+{
+    Beat(1);
+    const uint64_t scratch =
+        edit.MakeDirectory(dir, "scratch").As<Goosefs__V1__CreateResponse>()->info->id;
+    const uint64_t out = edit.MakeDirectory(dir, "out").As<Goosefs__V1__CreateResponse>()->info->id;
+    ASSERT_EQ(edit.SetXattr(scratch, "user.goosefs.writetype", "MUST_CACHE").code, 0);
+    ASSERT_EQ(edit.SetXattr(out, "user.goosefs.writetype", "CACHE_THROUGH").code, 0);
+    WriteFile(scratch, "c", "hello");
+    const uint64_t id = Stat("/m/scratch/c").As<Goosefs__V1__GetStatusResponse>()->info->id;
+    ASSERT_EQ(edit.HardLink(id, out, "c").code, 0);
+    ASSERT_EQ(edit.HardLink(id, dir, "c").code, 0);
+    const Reply opened = edit.OpenWrite(id, 7);
+    ASSERT_EQ(opened.code, 0) << opened.text;
+    EXPECT_TRUE(opened.As<Goosefs__V1__OpenWriteResponse>()->write->through);
+}
+
 TEST_F(Persist, a_must_cache_file_reaches_the_origin_when_somebody_asks_for_it)
 {
     Beat(1);
