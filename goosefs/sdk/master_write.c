@@ -119,7 +119,7 @@ static void on_existing(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage 
 
     if (rc != 0) {
         on_removed(t, rc, NULL);
-    } else if (!a->info->open) {
+    } else if (!a->info->open || a->info->links > 0) { /* FindBlock knows only the first name */
         fail_exists(t);
     } else {
         ask_file(t, gfs_sdk_file_id(a->info->id), false, on_incomplete);

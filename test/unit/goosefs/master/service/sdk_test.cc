@@ -346,6 +346,8 @@ TEST_F(SdkMaster, aFileThatNobodyCompletesStaysIfItHasAFurtherName)
     q.operation_id = {16, reinterpret_cast<uint8_t *>(Text("0123456789abcdef"))};
     const Reply linked = admin.Fs("Link", &q.base);
     ASSERT_EQ(linked.code, 0) << linked.text;
+    EXPECT_EQ(Create("/m/link").code, GFS_EEXIST);
+    ASSERT_EQ(admin.Stat("/m/dead").code, 0);
 
     __atomic_add_fetch(&gfs_test_mono_jump_ms, 61000, __ATOMIC_RELAXED);
     EXPECT_TRUE(Eventually([&] {
