@@ -133,6 +133,15 @@ static int look_through(struct tree *t, uint64_t dir, bool just_loaded, bool *ou
     return rc;
 }
 
+static bool is_mount_point(struct tree *t, uint64_t dir)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_inode inode;
+
+    return gfsi_master_view_open(t->m->ns, &view, NULL) == 0 &&
+           gfsi_master_view_inode(view, dir, &inode) == 0 && (inode.flags & GFSI_MOUNT_POINT) != 0;
+}
+
 static void advance(struct tree *t);
 
 static void branch_loaded(void *arg, int rc, const struct gfs_err *err)
@@ -146,7 +155,11 @@ static void branch_loaded(void *arg, int rc, const struct gfs_err *err)
 
     pthread_mutex_lock(&t->mutex);
     t->inflight--;
-    if (rc == 0 || (branch->known != 0 && gfsi_master_away_excuses(rc))) {
+
+    /* A mount's root does not go by itself, so what is known below it will do. */
+    const bool rootless = rc == GFS_ENOENT && is_mount_point(t, branch->dir);
+
+    if (rc == 0 || (branch->known != 0 && (rootless || gfsi_master_away_excuses(rc)))) {
         rc = look_through(t, branch->dir, true, &ignored, &known, &local);
         err = &local;
     } else if (rc == GFS_ENAMETOOLONG) {

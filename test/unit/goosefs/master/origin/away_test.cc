@@ -222,6 +222,7 @@ TEST_F(Away, OneBrokenDirectoryDoesNotKeepTheOthersFromBeingCompared)
 TEST_F(Away, AnOriginThatHasLostItsRootIsNoEmptyOne)
 {
     origin.Trouble(FakeServer::Answer("404 Not Found", "", ""), "/m/");
+    EXPECT_EQ(master().Names("/x", true), before);
     EXPECT_EQ(master().Names("/x"), names);
 }
 
