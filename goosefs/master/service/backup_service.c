@@ -145,7 +145,12 @@ static int run_make(struct gfsi_master_request *r, struct gfs_err *err)
     Goosefs__V1__BackupResponse response = GOOSEFS__V1__BACKUP_RESPONSE__INIT;
     struct gfsi_master_backups *b = r->m->backups;
     int fd gfs_auto_fd = -1;
-    int rc;
+    /* Half a namespace might replace the very file that is restored. */
+    int rc = gfsi_master_restore_check(r->m->restore, err);
+
+    if (rc != 0) {
+        return rc;
+    }
 
     pthread_mutex_lock(&b->mutex);
     if (b->making || b->id != 0) {

@@ -197,6 +197,7 @@ TEST_F(Backup, OneThatIsDamagedIsNotBelievedAndMountsSayWhy)
         })) << reply.text;
         EXPECT_EQ(reply.code, GFS_EUNAVAIL);
         EXPECT_NE(masters->At(1).Stat("/m").code, 0);
+        EXPECT_EQ(Ask(0, 0).code, GFS_EUNAVAIL) << "an empty backup might replace the file";
     }
 
     state.Write("backup.gz", whole); // somebody has found the right one
