@@ -455,17 +455,16 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
     entry.unmount = &unmount;
     entry.operation_id = q->operation_id;
     rc = gfsi_master_journal_check(&entry, err);
-    if (rc == 0) { /* a delegation's log may have attributes that the origin lacks */
-        gfsi_master_delegations_make_way(r->m->delegations, &entry);
-        rc = gfsi_master_metadata_flush(r->m->follow, path, err);
-    }
-
     if (rc != 0) {
         return rc;
     }
 
-    const int refused = check_unmount(r->m, &entry, err);
+    /* A delegation's log may have attributes that the origin lacks. The flush skips a mount that is behind, so it comes last. */
+    gfsi_master_delegations_make_way(r->m->delegations, &entry);
 
+    int refused = check_unmount(r->m, &entry, err);
+
+    refused = refused != 0 ? refused : gfsi_master_metadata_flush(r->m->follow, path, err);
     rc = refused != 0 ? refused : gfsi_master_propose(r->m, &entry, &mount_id, err);
     if (rc != 0) {
         gfsi_master_follow_hurry(r->m->follow); /* what it lacks may be in the way */

@@ -58,6 +58,15 @@ TEST_F(Rest, the_origin_follows_at_once_when_somebody_wants_to_unmount_it)
     }));
 }
 
+TEST_F(Rest, an_unmount_waits_until_the_origin_has_a_new_mode)
+{
+    ASSERT_EQ(edit.SetMode(Node("/m/old"), 0750).code, 0);
+    EXPECT_TRUE(Eventually([&] {
+        return cluster.OnLeader([](Caller &caller) { return caller.Unmount("/m"); }).code == 0;
+    }));
+    EXPECT_EQ(fs::status(origin.Sub("old")).permissions(), static_cast<fs::perms>(0750));
+}
+
 TEST_F(Follow, two_names_that_were_exchanged_are_exchanged_at_the_origin)
 {
     origin.Write("other", "abc");
