@@ -46,6 +46,27 @@ static int look_at_controllers(struct gfsi_migrate *m)
     return 0;
 }
 
+static int look_elsewhere(struct gfsi_migrate *m)
+{
+    json_auto_t *found = NULL;
+    const int rc = m->opts->undo && !m->seen.installed
+                       ? gfsi_migrate_list(m, &gfsi_migrate_deployments, NULL,
+                                           "app=goosefsruntime-controller", &found)
+                       : 0;
+    json_t *deployment = NULL;
+    size_t i = 0;
+
+    json_array_foreach(found, i, deployment)
+    {
+        if (selects_by(deployment, "app")) {
+            snprintf(m->seen.elsewhere, sizeof(m->seen.elsewhere), "%s",
+                     gfs_kube_namespace(deployment));
+        }
+    }
+
+    return rc;
+}
+
 static int look_for_others(struct gfsi_migrate *m)
 {
     static const char *const engines[][2] = {
@@ -245,7 +266,8 @@ static int look_at_runtimes(struct gfsi_migrate *m)
 int gfsi_migrate_look(struct gfsi_migrate *m)
 {
     static int (*const looks[])(struct gfsi_migrate * m) = {
-        gfsi_migrate_load, look_at_controllers, look_for_others, count_fluid, look_at_runtimes,
+        gfsi_migrate_load, look_at_controllers, look_elsewhere,
+        look_for_others,   count_fluid,         look_at_runtimes,
     };
     int rc = 0;
 

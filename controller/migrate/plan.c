@@ -101,6 +101,36 @@ static void find_problems(const struct gfsi_migrate_seen *seen, struct gfsi_migr
     }
 }
 
+/* An empty list of access modes means ReadOnlyMany. */
+static bool is_writable(const struct gfsi_migrate_runtime *r)
+{
+    json_t *mode = NULL;
+    size_t i = 0;
+
+    json_array_foreach(gfs_kube_at(r->dataset, "spec", "accessModes", NULL), i, mode)
+    {
+        if (strcmp(gfs_kube_text(mode, NULL), "ReadOnlyMany") != 0) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+/* The first call ends before the runtime's step, and so would not show what that step loses. */
+static void warn_of_writes(const struct gfsi_migrate_runtime *r, bool undo,
+                           struct gfsi_migrate_plan *plan)
+{
+    if (is_writable(r) && (undo ? r->own > 0 : to_take(r))) {
+        json_array_append_new(
+            plan->warnings,
+            json_sprintf("%s/%s is writable, and loses the files that its origin lacks%s. Stop its "
+                         "writers, and run 'goosefs fs persist /' in its master first",
+                         gfs_kube_namespace(r->runtime), gfs_kube_name(r->runtime),
+                         undo ? "" : ": by default, Fluid uploads none"));
+    }
+}
+
 /* ---- the steps ---- */
 
 static struct gfsi_migrate_step *add(struct gfsi_migrate_plan *plan, enum gfsi_migrate_kind kind,
@@ -154,8 +184,9 @@ static void say_lost(const struct gfsi_migrate_runtime *r, char out[GFSI_MIGRATE
 
     snprintf(out, GFSI_MIGRATE_TEXT_MAX,
              "the cache (%.40s), and the journal of the Java masters: names are read from the "
-             "origin again",
-             cached[0] != '\0' ? cached : "its size is not known");
+             "origin again%s",
+             cached[0] != '\0' ? cached : "its size is not known",
+             is_writable(r) ? "; and what pods have written and no origin has" : "");
 }
 
 static void say_pauses(const struct gfsi_migrate_runtime *r, char out[GFSI_MIGRATE_TEXT_MAX])
@@ -243,14 +274,19 @@ int gfsi_migrate_make_plan(const struct gfsi_migrate_seen *seen, const char *onl
                            struct gfsi_migrate_plan *out, struct gfs_err *err)
 {
     struct gfsi_migrate_plan plan = {.problems = json_array(),
+                                     .warnings = json_array(),
                                      .steps = calloc(seen->n + 2, sizeof(*plan.steps))};
     size_t meant = 0;
 
-    if (plan.problems == NULL || plan.steps == NULL) {
+    if (plan.problems == NULL || plan.warnings == NULL || plan.steps == NULL) {
         gfsi_migrate_plan_fini(&plan);
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
+    if (seen->elsewhere[0] != '\0') {
+        problem(&plan, "this project's controllers are in %s, not in %s: give --namespace",
+                seen->elsewhere, seen->ns);
+    }
     if (undo) {
         remove_chart(seen, &plan);
     } else {
@@ -261,6 +297,7 @@ int gfsi_migrate_make_plan(const struct gfsi_migrate_seen *seen, const char *onl
     for (size_t i = 0; i < seen->n; i++) {
         if (is_meant(&seen->runtimes[i], only)) {
             (undo ? return_runtime : take_runtime)(&seen->runtimes[i], &plan);
+            warn_of_writes(&seen->runtimes[i], undo, &plan);
             meant++;
         }
     }
@@ -278,6 +315,7 @@ int gfsi_migrate_make_plan(const struct gfsi_migrate_seen *seen, const char *onl
 void gfsi_migrate_plan_fini(struct gfsi_migrate_plan *plan)
 {
     json_decref(plan->problems);
+    json_decref(plan->warnings);
     free(plan->steps);
     *plan = (struct gfsi_migrate_plan){0};
 }

@@ -33,7 +33,9 @@ struct gfsi_migrate_seen {
     size_t old, kept; /* objects of Fluid itself: there, and copies */
     bool installed;   /* this project's controllers */
     bool running;     /* ... and they run */
-    json_t *others;   /* runtimes of other engines, as texts */
+    /* Another namespace that has them, or ""; looked for before an undo only. */
+    char elsewhere[64];
+    json_t *others; /* runtimes of other engines, as texts */
     struct gfsi_migrate_runtime *runtimes;
     size_t n;
 };
@@ -56,6 +58,7 @@ struct gfsi_migrate_step {
 
 struct gfsi_migrate_plan {
     json_t *problems; /* texts: none of the steps may begin */
+    json_t *warnings; /* texts: what to save before a later step */
     struct gfsi_migrate_step *steps;
     size_t n;
 };

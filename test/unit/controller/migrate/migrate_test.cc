@@ -306,6 +306,32 @@ TEST_F(Migrate, GetsAlongWithAnApiServerThatFailsOften)
     EXPECT_EQ(cluster_->Get(CLAIM).text("metadata", "labels", "fluid.io/managed-by"), "fluid");
 }
 
+TEST_F(Migrate, WarnsOfAWritableDatasetBeforeItsRuntimeIsTouched)
+{
+    make_fluid();
+    make_runtime();
+    EXPECT_EQ(migrate({"--dry-run"}), 0) << said();
+    EXPECT_FALSE(says("Warning:")) << said();
+
+    cluster_->Edit(path(DATASETS, "hbase"), R"({"spec":{"accessModes":["ReadWriteMany"],
+        "mounts":[{"mountPoint":"s3://bucket/x/","name":"hbase"}]}})");
+    EXPECT_EQ(migrate({}), 3) << said();
+    EXPECT_TRUE(says("Warning: default/hbase is writable")) << said();
+    EXPECT_EQ(migrate({"--dry-run"}), 0) << said();
+    EXPECT_TRUE(says("what pods have written")) << said();
+}
+
+TEST_F(Migrate, UndoesNothingWhileTheControllersAreInAnotherNamespace)
+{
+    make_runtime();
+    make(path(APPS, "deployments"), "Deployment", "goosefsruntime-controller",
+         R"("labels":{"app":"goosefsruntime-controller"})",
+         R"("spec":{"selector":{"matchLabels":{"app":"goosefsruntime-controller"}}})");
+    EXPECT_EQ(migrate({"--undo"}), 1) << said();
+    EXPECT_TRUE(says("controllers are in default, not in fluid-system")) << said();
+    EXPECT_EQ(cluster_->Writes(), 0u);
+}
+
 TEST_F(Migrate, TouchesNothingWhenOtherEnginesAreServed)
 {
     make_fluid();
