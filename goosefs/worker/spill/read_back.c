@@ -185,6 +185,22 @@ static int bring_back(struct gfsi_worker_written_file *file, int fd, uint64_t se
     return rc;
 }
 
+/* After a cut, and before each growth in case that has failed: the cut bytes would come back. */
+static int release_behind_end(struct gfsi_worker_written_file *file, int fd, struct gfs_err *err)
+{
+    const uint64_t size = gfsi_worker_written_segment_size(file);
+    const uint64_t first = (atomic_load(&file->length) + size - 1) / size;
+
+    if (gfsi_worker_spill_log_next(file->spill, first) == GFSI_SPILL_SEGMENTS_MAX) {
+        return 0;
+    }
+
+    /* Else a power failure could leave the former length, with holes in the place of the objects. */
+    const int rc = gfsi_worker_written_sync_data(file, fd, err);
+
+    return rc < 0 ? rc : gfsi_worker_spill_log_release(file->spill, first, UINT64_MAX, err);
+}
+
 int gfsi_worker_written_unspill(struct gfsi_worker_written_file *file, int fd, uint64_t from,
                                 uint64_t to, struct gfs_err *err)
 {
@@ -196,8 +212,9 @@ int gfsi_worker_written_unspill(struct gfsi_worker_written_file *file, int fd, u
     }
 
     const uint64_t size = gfsi_worker_written_segment_size(file);
-    int rc = to > length ? bring_back(file, fd, length / size, err) : 0;
+    int rc = to > length ? release_behind_end(file, fd, err) : 0;
 
+    rc = rc == 0 && to > length ? bring_back(file, fd, length / size, err) : rc;
     gfsi_worker_written_spoil_jobs(file, from, to);
     for (uint64_t segment = from / size; rc == 0 && segment * size < to; segment++) {
         rc = bring_back(file, fd, segment, err);
@@ -208,20 +225,6 @@ int gfsi_worker_written_unspill(struct gfsi_worker_written_file *file, int fd, u
 int gfsi_worker_written_cut_spilled(struct gfsi_worker_written_file *file, int fd,
                                     struct gfs_err *err)
 {
-    const uint64_t size = file->spill != NULL ? gfsi_worker_written_segment_size(file) : 0;
-    const uint64_t first = size != 0 ? (atomic_load(&file->length) + size - 1) / size : 0;
-
     gfsi_worker_written_spoil_jobs(file, atomic_load(&file->length), UINT64_MAX);
-    if (size == 0 || gfsi_worker_spill_log_next(file->spill, first) == GFSI_SPILL_SEGMENTS_MAX) {
-        return 0;
-    }
-
-    /* Else a power failure could leave the former length, with holes in the place of the objects. */
-    int rc = gfsi_worker_written_sync_data(file, fd, err);
-
-    rc = rc < 0 ? rc : gfsi_worker_spill_log_release(file->spill, first, UINT64_MAX, err);
-    if (rc < 0) {
-        atomic_store(&file->failed, true); /* the cut bytes would come back when it grows */
-    }
-    return rc;
+    return file->spill != NULL ? release_behind_end(file, fd, err) : 0;
 }

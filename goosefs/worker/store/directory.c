@@ -36,12 +36,16 @@ static int check_format(struct gfsi_worker_dir *dir, struct gfs_err *err)
     snprintf(path, sizeof(path), "%s/FORMAT", dir->folder);
     snprintf(written, sizeof(written), "%s/written", dir->folder);
 
-    int rc = gfs_file_read(path, &text, NULL);
+    struct gfs_err why = GFS_ERR_INIT;
+    int rc = gfs_file_read(path, &text, &why);
 
     if (rc == GFS_ENOENT) {
         dir->admits_orphans = access(written, F_OK) == 0; /* all else may have been deleted */
         return gfs_file_write_atomic(path, dir->admits_orphans ? FORMAT_ORPHANS : FORMAT_CACHE,
                                      FORMAT_SIZE, 0644, err);
+    }
+    if (rc < 0 && rc != GFS_ERANGE) {
+        return gfs_err_set(err, rc, "%s", gfs_err_text(&why, rc));
     }
     dir->admits_orphans = rc == 0 && strcmp(gfs_buf_str(&text), FORMAT_ORPHANS) == 0;
     if (rc < 0 || (!dir->admits_orphans && strcmp(gfs_buf_str(&text), FORMAT_CACHE) != 0)) {

@@ -81,8 +81,10 @@ static int load_spill_log(struct gfsi_worker_written_file *file)
     const int fd = rc == 0 ? gfsi_worker_written_fd(file, &err) : rc;
 
     file->spill = log;
-    rc = fd < 0 ? fd : gfsi_worker_written_cut_spilled(file, fd, &err);
-    if (rc < 0) {
+    rc = fd < 0 ? fd : 0;
+    if (rc == 0) {
+        (void)gfsi_worker_written_cut_spilled(file, fd, NULL); /* else before the file grows */
+    } else {
         gfs_warn("worker", "a written file has failed", "file=%" PRIx64 " error=%s", file->id,
                  GFS_Q(err.text));
         atomic_store(&file->failed, true);

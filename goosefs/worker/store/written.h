@@ -232,8 +232,8 @@ void gfsi_worker_written_name_version(struct gfsi_worker_written *written, uint6
                                       uint64_t version_id);
 
 /* Sets GFS_LABEL_RELEASED or GFS_LABEL_ORPHAN, and clears the other. A spilled file that is released is dropped at once: its
- * objects take room at the origin. Waits for a disk. */
-void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag);
+ * objects take room at the origin. Waits for a disk. After an error only this process has the flag. */
+int gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag);
 
 /* GFS_ESTALE: the file is not here. Does not touch a disk. */
 int gfsi_worker_written_describe(struct gfsi_worker_written *written, uint64_t file_id,

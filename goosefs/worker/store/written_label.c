@@ -76,16 +76,17 @@ void gfsi_worker_written_on_active(struct gfsi_worker_written *written, void (*w
 }
 
 /* Under `io`. */
-static void write_record(struct gfsi_worker_written_file *file)
+static int write_record(struct gfsi_worker_written_file *file)
 {
     struct gfs_err err = GFS_ERR_INIT;
-    int rc = gfsi_worker_written_note(file, false, &err);
+    const int rc = gfsi_worker_written_note(file, false, &err);
 
     if (rc < 0) {
         gfsi_worker_written_show(file); /* else the leader would send it again and again */
         gfs_warn("worker", "the label of a written file is not stored", "file=%" PRIx64 " error=%s",
                  file->id, GFS_Q(gfs_err_text(&err, rc)));
     }
+    return rc;
 }
 
 void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t file_id,
@@ -104,18 +105,20 @@ void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t fil
     gfsi_worker_written_unref(file);
 }
 
-void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag)
+int gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag)
 {
     struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
     bool drops = false;
+    int rc = 0;
 
     if (file != NULL) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
         uint32_t *flags = &file->record.label.flags;
 
-        if ((*flags & flag) == 0) {
+        /* The record on disk may lack an orphan's flag, after a failure. */
+        if ((*flags & flag) == 0 || flag == GFS_LABEL_ORPHAN) {
             *flags = (*flags & ~(uint32_t)(GFS_LABEL_RELEASED | GFS_LABEL_ORPHAN)) | flag;
-            write_record(file);
+            rc = write_record(file);
         }
         drops = flag == GFS_LABEL_RELEASED && file->spill != NULL && file->record.ended &&
                 file->successor == NULL;
@@ -124,6 +127,7 @@ void gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file
         gfsi_worker_written_drop(written, file_id);
     }
     gfsi_worker_written_unref(file);
+    return rc;
 }
 
 /* ---- the version that a file has ------------------------------------------------------------ */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/base/ticker.h>
 
@@ -14,6 +15,7 @@ typedef Goosefs__V1__WorkerHeartbeatResponse batch;
 struct gfsi_worker_labels {
     struct gfsi_worker_written *written;
     batch *_Atomic pending; /* owned; NULL: the thread is idle */
+    bool repeats;           /* of `pending`, only the orphans are left */
     struct gfs_ticker *ticker;
 };
 
@@ -29,13 +31,22 @@ static void store(struct gfsi_worker_written *written, const batch *b)
     for (size_t i = 0; i < b->n_release_written; i++) {
         gfsi_worker_written_flag(written, b->release_written[i], GFS_LABEL_RELEASED);
     }
-    for (size_t i = 0; i < b->n_orphan_written; i++) {
-        gfsi_worker_written_flag(written, b->orphan_written[i], GFS_LABEL_ORPHAN);
-    }
     if (b->n_orphan_written > 0) {
         gfs_warn("worker", "written files are not in the masters' journal, and are kept",
                  "files=%zu see=%s", b->n_orphan_written, GFS_Q("goosefs fsadmin orphans"));
     }
+}
+
+/* False: descriptors or memory were short. The flag has to outlast a restart, and the leader sends it only once. */
+static bool store_orphans(struct gfsi_worker_written *written, const batch *b)
+{
+    bool stored = true;
+
+    for (size_t i = 0; i < b->n_orphan_written; i++) {
+        stored &=
+            gfsi_worker_written_flag(written, b->orphan_written[i], GFS_LABEL_ORPHAN) != GFS_ENOMEM;
+    }
+    return stored;
 }
 
 static int64_t tick(void *arg)
@@ -43,11 +54,18 @@ static int64_t tick(void *arg)
     struct gfsi_worker_labels *labels = arg;
     batch *b = atomic_load(&labels->pending);
 
-    if (b != NULL) {
-        store(labels->written, b);
-        goosefs__v1__worker_heartbeat_response__free_unpacked(b, NULL);
-        atomic_store(&labels->pending, NULL);
+    if (b == NULL) {
+        return GFS_TICKER_IDLE;
     }
+    if (!labels->repeats) {
+        store(labels->written, b);
+    }
+    labels->repeats = !store_orphans(labels->written, b);
+    if (labels->repeats) {
+        return GFS_NS_PER_S;
+    }
+    goosefs__v1__worker_heartbeat_response__free_unpacked(b, NULL);
+    atomic_store(&labels->pending, NULL);
     return GFS_TICKER_IDLE;
 }
 

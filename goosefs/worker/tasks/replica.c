@@ -39,28 +39,39 @@ struct job {
 
 typedef int chunk_fn(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err);
 
-static bool has_chunk(struct job *job, uint64_t at, uint32_t len)
+/* 1 or 0, or GFS_ENOMEM, which says nothing against the own copy. */
+static int has_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
 {
-    return at + len <= job->own_length &&
-           gfsi_worker_written_read(job->file, at, job->ours, len, NULL) >= 0 &&
-           memcmp(job->ours, job->theirs, len) == 0;
+    if (at + len > job->own_length) {
+        return 0;
+    }
+
+    const int rc = gfsi_worker_written_read(job->file, at, job->ours, len, err);
+
+    if (rc < 0) {
+        return rc == GFS_ENOMEM ? rc : 0;
+    }
+    return memcmp(job->ours, job->theirs, len) == 0;
 }
 
 static int compare_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
 {
-    (void)err;
-    job->is_same = job->is_same && has_chunk(job, at, len);
-    return 0;
+    const int has = job->is_same ? has_chunk(job, at, len, err) : 0;
+
+    job->is_same = has == 1;
+    return has < 0 ? has : 0;
 }
 
 static int mend_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
 {
     const bool is_hole = at >= job->own_length && at + len < job->ticket.length_max &&
                          gfs_is_zeros(job->theirs, len);
+    const int has = is_hole ? 1 : has_chunk(job, at, len, err);
 
-    return is_hole || has_chunk(job, at, len)
-               ? 0
-               : gfsi_worker_written_mend(job->file, at, job->theirs, len, err);
+    if (has != 0) {
+        return has < 0 ? has : 0;
+    }
+    return gfsi_worker_written_mend(job->file, at, job->theirs, len, err);
 }
 
 static int store_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)

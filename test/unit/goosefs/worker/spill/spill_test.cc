@@ -47,6 +47,17 @@ class WrittenSpill : public WrittenVersions
     std::string data_;
 };
 
+TEST_F(WrittenSpill, a_cut_without_a_free_descriptor_neither_fails_the_file_nor_comes_back)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_)) << err_.text;
+    Reopen(); // no upload is running
+    ASSERT_EQ(0, Sync({1})) << err_.text;
+    EXPECT_EQ(GFS_ENOMEM, WithoutDescriptors([&] { return Truncate({1}, 2 * kMiB); }));
+    ASSERT_EQ(0, Truncate({1}, 4 * kMiB)) << err_.text;
+    Reopen();
+    EXPECT_TRUE(Content(1) == data_.substr(0, 2 * kMiB) + std::string(2 * kMiB, '\0'));
+}
+
 TEST_F(WrittenSpill, a_file_larger_than_the_quota_is_written_read_and_uploaded)
 {
     ASSERT_EQ(0, WriteAll({1}, 0, data_)) << err_.text;

@@ -57,6 +57,19 @@ TEST_F(WrittenInherit, a_writer_number_that_comes_again_displaces_only_a_clean_f
     EXPECT_EQ(1u, FilesIn("/written/").size());
 }
 
+TEST_F(WrittenInherit, an_orphans_flag_that_met_a_shortage_is_stored_when_it_comes_again)
+{
+    gfsi_worker_written_entry entry = {};
+
+    EXPECT_EQ(GFS_ENOMEM, WithoutDescriptors([&] {
+                  return gfsi_worker_written_flag(All(), 1, GFS_LABEL_ORPHAN);
+              }));
+    EXPECT_EQ(0, gfsi_worker_written_flag(All(), 1, GFS_LABEL_ORPHAN));
+    Restart();
+    ASSERT_EQ(0, gfsi_worker_written_describe(All(), 1, &entry));
+    EXPECT_NE(0U, entry.label.flags & GFS_LABEL_ORPHAN);
+}
+
 TEST_F(WrittenInherit, only_the_named_base_with_the_named_length_is_inherited)
 {
     EXPECT_EQ(GFS_ESTALE, Inherit(2, 9, first_.size()));

@@ -5,7 +5,6 @@
 #include <random>
 
 #include <fcntl.h>
-#include <sys/resource.h>
 #include <sys/syscall.h>
 
 #include "../written_versions.h"
@@ -333,17 +332,9 @@ TEST_F(WrittenPower, a_copy_that_is_made_anew_on_another_disk_is_the_one_that_su
 
 TEST_F(WrittenPower, a_sync_without_a_free_descriptor_does_not_fail_the_file)
 {
-    rlimit before = {};
-
     ASSERT_EQ(0, Write({1}, 0, "checkpoint", true));
-    ASSERT_EQ(0, getrlimit(RLIMIT_NOFILE, &before));
-    const rlimit none = {0, before.rlim_max};
-
     g_disk.on = false;
-    ASSERT_EQ(0, setrlimit(RLIMIT_NOFILE, &none));
-    const int rc = Sync({1});
-    ASSERT_EQ(0, setrlimit(RLIMIT_NOFILE, &before));
-    EXPECT_EQ(0, rc) << err_.text;
+    EXPECT_EQ(0, WithoutDescriptors([&] { return Sync({1}); })) << err_.text;
     Restart();
     EXPECT_EQ("checkpoint", WrittenVersions::Content(1));
 }
