@@ -128,12 +128,14 @@ int gfs_err_from_errno(int errnum)
     switch (errnum) {
     case EPERM: return GFS_EPERM;
     case EAGAIN: return GFS_EBUSY;
+    case ENOBUFS:
     case EMFILE:
     case ENFILE: return GFS_ENOMEM; /* passes, and says nothing about a disk */
     case EDQUOT: return GFS_ENOSPC;
     case ECONNREFUSED:
     case ECONNRESET:
     case EPIPE:
+    case EAFNOSUPPORT:
     case ENETUNREACH:
     case ENOTCONN: return GFS_EUNAVAIL;
     case ENOSYS: return GFS_EUNSUPPORTED;

@@ -30,6 +30,8 @@ TEST(Err, AnErrnoFindsItsPlainMeaning)
     EXPECT_EQ(GFS_ENOENT, gfs_err_from_errno(ENOENT));
     EXPECT_EQ(GFS_EIO, gfs_err_from_errno(EIO));
     EXPECT_EQ(GFS_EUNAVAIL, gfs_err_from_errno(ECONNREFUSED));
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_err_from_errno(EAFNOSUPPORT));
+    EXPECT_EQ(GFS_ENOMEM, gfs_err_from_errno(ENOBUFS));
     EXPECT_EQ(GFS_ENOSPC, gfs_err_from_errno(EDQUOT));
     EXPECT_EQ(GFS_EIO, gfs_err_from_errno(ENOTRECOVERABLE));
 }
