@@ -37,6 +37,18 @@ static bool find_removed(struct gfsi_master_view *view, const struct gfsi_master
     return true;
 }
 
+/* The writer of an open file decides when its changes arrive. A further name without any object is waited for all the same. */
+static bool is_left_to_writer(struct gfsi_master_view *view, const struct gfsi_master_metadata *at,
+                              const struct gfsi_master_inode *inode)
+{
+    struct gfsi_master_link_object object;
+
+    return (inode->flags & GFSI_OPEN) != 0 &&
+           (at->parent_id == 0 ||
+            (gfsi_master_view_link_object(view, inode, &object) == 0 && *object.version != '\0' &&
+             strcmp(object.version, GFSI_LINK_NO_OBJECT) != 0));
+}
+
 /* The first name at or below `path` whose attributes or object the origin has lacked since `index_to`. 1 or 0. */
 static int find_metadata(struct gfsi_master_view *view, uint64_t id, const char *path,
                          uint64_t index_to, char out[2 * GFSI_PATH_MAX])
@@ -48,10 +60,9 @@ static int find_metadata(struct gfsi_master_view *view, uint64_t id, const char 
         struct gfsi_master_inode inode;
         struct gfsi_master_work work;
 
-        /* The writer of an open file decides when that arrives. */
         rc = (index_to == 0 || at.first_index <= index_to) &&
              gfsi_master_metadata_plan(view, &at, &inode, &work) != GFS_ENOENT &&
-             (inode.flags & GFSI_OPEN) == 0 &&
+             !is_left_to_writer(view, &at, &inode) &&
              gfsi_master_view_path(view, at.parent_id != 0 ? at.parent_id : at.inode_id, out,
                                    GFSI_PATH_MAX) == 0;
         if (rc == 1 && at.parent_id != 0) {

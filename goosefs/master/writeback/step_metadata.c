@@ -208,6 +208,23 @@ static void take_back(struct save *s)
     s->version_id = s->has_object ? s->object.version_id : 0;
 }
 
+/* A gateway's 404, an aborted upload and a missing root are GFS_ENOENT too, and no reason to give the link up. */
+static int check_source_gone(struct save *s)
+{
+    struct gfsi_master_step *step = s->job.step;
+    struct gfs_ufs_stat now;
+    int rc = gfs_ufs_stat_path(s->job.ufs, step->work.from, &now, NULL);
+
+    if (rc == GFS_ENOENT || rc == GFS_ENOTDIR) {
+        rc = gfs_ufs_confirm_gone(s->job.ufs, step->work.from, &step->err);
+        return rc < 0 ? rc : GFS_ENOENT;
+    }
+
+    return rc == 0 && now.type == GFS_UFS_DIRECTORY
+               ? GFS_ENOENT
+               : gfs_err_wrap(&step->err, GFS_EUNAVAIL, "the copy has failed");
+}
+
 static int copy_object(struct save *s, const char *replaces)
 {
     struct gfsi_master_job *job = &s->job;
@@ -230,7 +247,7 @@ static int copy_object(struct save *s, const char *replaces)
         take_back(s);
     }
 
-    return rc;
+    return rc == GFS_ENOENT ? check_source_gone(s) : rc;
 }
 
 static int save_link(struct save *s)

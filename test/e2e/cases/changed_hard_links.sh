@@ -43,6 +43,12 @@ rm "$MNT/day2/raced"
 expect "the removal of the link" goosefs fs persist --timeout 2m /
 both_have day2/raced theirs
 
+# One 404 does not say that the source is gone.
+mock '{"faults": [{"operation": "HeadObject", "key": "day2/first", "applied": false, "status": 404}]}'
+ln "$MNT/day2/first" "$MNT/day2/again"
+expect "the second attempt" goosefs fs persist --timeout 2m /
+both_have day2/again mine
+
 mock '{"objects": {"day2/taken": {"body": "theirs"}}}'
 ln "$MNT/day1/taken" "$MNT/day2/taken"
 expect "the link" goosefs fs persist --timeout 2m /

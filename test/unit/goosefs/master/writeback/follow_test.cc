@@ -67,6 +67,24 @@ TEST_F(Rest, an_unmount_waits_until_the_origin_has_a_new_mode)
     EXPECT_EQ(fs::status(origin.Sub("old")).permissions(), static_cast<fs::perms>(0750));
 }
 
+TEST_F(Follow, an_object_that_a_hard_link_replaces_stays_until_the_links_file_is_uploaded)
+{
+    Beat(1);
+    WriteFile(dir, "new", "hello");
+    const uint64_t id = Stat("/m/new").As<Goosefs__V1__GetStatusResponse>()->info->id;
+    ASSERT_EQ(edit.HardLink(id, dir, "temporary").code, 0);
+    ASSERT_EQ(edit.Rename(dir, "temporary", dir, "old").code, 0);
+    for (const std::string name : {"later", "still later"}) {
+        ASSERT_EQ(edit.MakeDirectory(dir, name).code, 0);
+        ASSERT_TRUE(Eventually([&] { return !IsBehind("/m/" + name); }));
+    }
+    EXPECT_EQ(Content("old"), "12345");
+    EXPECT_TRUE(Eventually([&] {
+        Upload(1);
+        return Content("old") == "hello";
+    }));
+}
+
 TEST_F(Follow, two_names_that_were_exchanged_are_exchanged_at_the_origin)
 {
     origin.Write("other", "abc");

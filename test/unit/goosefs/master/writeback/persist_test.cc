@@ -86,6 +86,26 @@ TEST_F(Persist, a_file_with_several_names_has_the_strongest_of_their_write_types
     EXPECT_TRUE(opened.As<Goosefs__V1__OpenWriteResponse>()->write->through);
 }
 
+TEST_F(Persist, a_link_without_an_object_is_waited_for_while_its_file_is_open)
+{
+    Beat(1);
+    const Reply made = edit.Create(dir, "first", 7);
+    const uint64_t keep = Node("/m/full");
+    ASSERT_EQ(edit.HardLink(made.As<Goosefs__V1__CreateResponse>()->info->id, keep, "link").code,
+              0);
+
+    Goosefs__V1__PersistRequest q = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+    const std::string op(16, 'p');
+    q.id = keep;
+    q.below = true;
+    q.operation_id = Bytes(op);
+    EXPECT_TRUE(Eventually([&] { // the directory's own new date comes first
+        const Reply reply = OnLeader("Persist", &q.base);
+        return reply.code == 0 &&
+               std::string(reply.As<Goosefs__V1__PersistResponse>()->updating) == "/m/full/link";
+    }));
+}
+
 TEST_F(Persist, a_must_cache_file_reaches_the_origin_when_somebody_asks_for_it)
 {
     Beat(1);
