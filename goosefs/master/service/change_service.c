@@ -404,6 +404,9 @@ int gfsi_master_run_link(struct gfsi_master_request *r, struct gfs_err *err)
     rc = rc != 0 ? rc : gfs_name_check(q->to_name, err);
     rc = rc != 0 ? rc : gfsi_master_find_id(r, q->id, &inode, err);
     rc = rc != 0 ? rc : find_directory(r, q->to_parent_id, q->rights, &dir, err);
+    rc = rc != 0 || (inode.flags & GFSI_SPECIAL) != 0
+             ? rc
+             : gfsi_master_permit_path(r, &dir, q->to_name, err);
     if (rc != 0) {
         return rc;
     }

@@ -186,7 +186,8 @@ int gfsi_master_permit_move(struct gfsi_master_request *r, const struct gfsi_mas
                             const struct gfsi_master_inode *to, const Goosefs__V1__RenameRequest *q,
                             struct gfs_err *err)
 {
-    int rc = gfsi_master_permit_path(r, to, q->to_name, err);
+    /* An open file that is removed gets a hidden name, which no origin sees. */
+    int rc = gfs_name_is_hidden(q->to_name) ? 0 : gfsi_master_permit_path(r, to, q->to_name, err);
 
     rc = rc != 0 ? rc : permit_tree(r, from, q->name, to, q->to_name, err);
     return rc != 0 || !q->exchange ? rc : permit_tree(r, to, q->to_name, from, q->name, err);

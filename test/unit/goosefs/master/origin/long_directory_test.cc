@@ -7,6 +7,8 @@
 
 #include <gfs/http/http.h>
 
+#include <gfs/base/name.h>
+
 #include "unit/goosefs/master/writable_fixture.h"
 
 using namespace gfs_test;
@@ -170,17 +172,32 @@ TEST_F(LongDirectory, RefusesAPathThatIsTooLongForTheBucket)
     const Reply stat = cluster.OnLeader([](Caller &caller) { return caller.Stat("/b"); });
     ASSERT_EQ(stat.code, 0) << stat.text;
     uint64_t dir = stat.As<Goosefs__V1__GetStatusResponse>()->info->node;
+    uint64_t above = 0;
     for (int i = 0; i < 4; i++) {
+        above = dir;
         const Reply made = edit.MakeDirectory(dir, std::string(255, 'n'));
         ASSERT_EQ(made.code, 0) << i << ": " << made.text;
         dir = made.As<Goosefs__V1__CreateResponse>()->info->id;
     }
     EXPECT_EQ(edit.MakeDirectory(dir, "x").code, GFS_ENAMETOOLONG);
     EXPECT_EQ(edit.Create(dir, "x").code, GFS_ENAMETOOLONG);
-    ASSERT_EQ(edit.Create(stat.As<Goosefs__V1__GetStatusResponse>()->info->node, "f").code, 0);
+    const Reply file = edit.Create(stat.As<Goosefs__V1__GetStatusResponse>()->info->node, "f");
+    ASSERT_EQ(file.code, 0);
+    const uint64_t id = file.As<Goosefs__V1__CreateResponse>()->info->id;
+    EXPECT_EQ(edit.HardLink(id, dir, "x").code, GFS_ENAMETOOLONG);
     EXPECT_EQ(
         edit.Rename(stat.As<Goosefs__V1__GetStatusResponse>()->info->node, "f", dir, "x").code,
         GFS_ENAMETOOLONG);
+
+    // An open file is removed by a rename to a longer name.
+    dir = edit.MakeDirectory(above, std::string(250, 'n'))
+              .As<Goosefs__V1__CreateResponse>()
+              ->info->id;
+    const Reply open = edit.Create(dir, "x");
+    ASSERT_EQ(open.code, 0) << open.text;
+    char hidden[GFS_NAME_HIDDEN_SIZE];
+    gfs_name_hidden(open.As<Goosefs__V1__CreateResponse>()->info->id, hidden);
+    EXPECT_EQ(edit.Rename(dir, "x", dir, hidden).code, 0);
 }
 
 TEST_F(LongDirectory, KeepsADirectoryWhoseNameIsAFileToo)
