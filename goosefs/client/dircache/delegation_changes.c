@@ -247,6 +247,10 @@ static bool create(struct change *c, const Goosefs__V1__CreateRequest *q)
         return false;
     }
 
+    if (dir->mount_point && (dir->mode & S_ISGID) != 0) {
+        return false; /* its mode and group may be the mount's defaults, which are not inherited */
+    }
+
     info_t info = new_info(c, q, dir, text);
     char *kept_path gfs_auto_free = q->directory ? strdup(path) : NULL;
     answer.info = &info;
@@ -488,7 +492,8 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
         gfs_change_log_ctime(info->ctime_ms, info->mtime_ms, entry.mtime_ms, c->time_ms);
     entry.keeps_ctime = info->ctime_ms != entry.mtime_ms;
 
-    if (!record(c, ENTRY(WRITE, write, &entry), &q->operation_id, NULL)) {
+    if (!gfs_change_log_is_date(entry.mtime_ms, entry.mtime_ns) ||
+        !record(c, ENTRY(WRITE, write, &entry), &q->operation_id, NULL)) {
         return false;
     }
 
