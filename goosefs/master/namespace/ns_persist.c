@@ -79,9 +79,7 @@ enum gfsi_master_write_type gfsi_master_view_write_type(struct gfsi_master_view 
            gfsi_master_view_inode(view, parent, &dir) == 0) {
         const enum gfsi_master_write_type other = nearest_type(view, &dir, otherwise);
 
-        type = type == GFSI_MUST_CACHE || other == GFSI_CACHE_THROUGH || other == GFSI_THROUGH
-                   ? other
-                   : type;
+        type = type == GFSI_MUST_CACHE || gfsi_master_waits_for_origin(other) ? other : type;
     }
 
     return type;

@@ -314,6 +314,11 @@ enum gfsi_master_write_type {
     GFSI_MUST_CACHE,    /* a file stays with the workers until somebody asks for it */
 };
 
+static inline bool gfsi_master_waits_for_origin(enum gfsi_master_write_type type)
+{
+    return type == GFSI_CACHE_THROUGH || type == GFSI_THROUGH;
+}
+
 /* The type with this name, or INVAL. */
 int gfsi_master_write_type_parse(const char *text, size_t len);
 /* Whether this attribute gives an inode, and all below it, a write type. */

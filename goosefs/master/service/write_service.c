@@ -141,11 +141,6 @@ static bool is_away(const struct gfsi_master_request *r, const struct gfsi_maste
             gfsi_master_lease_is_gone(r->m->leases, writer->client));
 }
 
-static bool waits_for_origin(enum gfsi_master_write_type type)
-{
-    return type == GFSI_CACHE_THROUGH || type == GFSI_THROUGH;
-}
-
 /* How long a file may become. Writers that begin at the same time each see the same room: what is too much then shows when
  * they report, which they do each second. */
 static uint64_t length_max(const struct gfsi_master_request *r,
@@ -216,7 +211,7 @@ int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_mast
     gfsi_master_writers_grant(r->m->writers, inode->id, writer->at.writer, max);
     /* 0 would be no limit: with a quota that is full, an empty file may have a byte. */
     out->length_max = max == UINT64_MAX ? 0 : max > 0 ? max : 1;
-    out->through = waits_for_origin(
+    out->through = gfsi_master_waits_for_origin(
         gfsi_master_view_write_type(r->view, inode, (enum gfsi_master_write_type)r->m->write_type));
     out->may_linger =
         !gfsi_master_contention_is_shared(r->m->contention, gfsi_master_now_ms(), inode->id);
