@@ -40,6 +40,11 @@ static void listing_fini(struct listing *l)
 
 /* ---- from copies to files ------------------------------------------------------------------- */
 
+static uint64_t id_of(const Goosefs__V1__Orphan *copy)
+{
+    return gfs_label_file_key(copy->file->inode_id, copy->file->writer);
+}
+
 /* A worker that dropped out while the file was written, or was still copying it, has only a part. */
 static int completeness(const Goosefs__V1__Orphan *copy)
 {
@@ -74,7 +79,7 @@ static struct gfsi_cli_orphan merge(Goosefs__V1__Orphan **copies, size_t n)
     qsort(copies, n, sizeof(Goosefs__V1__Orphan *), by_completeness);
 
     const Goosefs__V1__WrittenFile *best = copies[0]->file;
-    struct gfsi_cli_orphan o = {.id = best->writer,
+    struct gfsi_cli_orphan o = {.id = id_of(copies[0]),
                                 .copies = copies,
                                 .n_copies = n,
                                 .path = "",
@@ -138,8 +143,8 @@ static int add_page(struct gfs_command *cmd, struct listing *l, page *p, uint64_
     l->unchecked |= p->unchecked_workers > 0;
     l->overflow |= p->overflow;
     for (size_t i = 0, end = 0; rc == 0 && i < p->n_orphans; i = end) {
-        *after = p->orphans[i]->file->writer;
-        while (end < p->n_orphans && p->orphans[end]->file->writer == *after) {
+        *after = id_of(p->orphans[i]);
+        while (end < p->n_orphans && id_of(p->orphans[end]) == *after) {
             end++;
         }
 

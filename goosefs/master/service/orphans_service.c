@@ -12,11 +12,11 @@
 #define PAGE_FILES  200
 #define DISCARD_MAX 1000
 
-/* The files with the lowest numbers behind `after`. */
+/* The files with the lowest ids behind `after`. */
 struct page {
     struct gfsi_master_request *r;
     uint64_t after;
-    uint64_t writers[PAGE_FILES + 1]; /* ascending */
+    uint64_t ids[PAGE_FILES + 1]; /* ascending */
     size_t n;
     struct gfs_buf copies; /* of Goosefs__V1__Orphan * */
     int rc;
@@ -25,20 +25,19 @@ struct page {
 static void choose(void *arg, const struct gfsi_master_orphan *orphan)
 {
     struct page *p = arg;
-    const uint64_t writer = orphan->file->writer;
+    const uint64_t id = gfsi_master_file_key(orphan->file);
     size_t at = p->n;
 
-    if (!orphan->first || writer <= p->after ||
-        (at > PAGE_FILES && writer > p->writers[PAGE_FILES])) {
+    if (!orphan->first || id <= p->after || (at > PAGE_FILES && id > p->ids[PAGE_FILES])) {
         return;
     }
 
     at = at > PAGE_FILES ? PAGE_FILES : p->n++;
-    for (; at > 0 && p->writers[at - 1] > writer; at--) {
-        p->writers[at] = p->writers[at - 1];
+    for (; at > 0 && p->ids[at - 1] > id; at--) {
+        p->ids[at] = p->ids[at - 1];
     }
 
-    p->writers[at] = writer;
+    p->ids[at] = id;
 }
 
 static void add(void *arg, const struct gfsi_master_orphan *orphan)
@@ -46,8 +45,9 @@ static void add(void *arg, const struct gfsi_master_orphan *orphan)
     struct page *p = arg;
     struct gfs_arena *arena = &p->r->arena;
     const Goosefs__V1__WrittenFile *from = orphan->file;
+    const uint64_t id = gfsi_master_file_key(from);
 
-    if (p->rc != 0 || from->writer <= p->after || from->writer > p->writers[p->n - 1]) {
+    if (p->rc != 0 || id <= p->after || id > p->ids[p->n - 1]) {
         return;
     }
 
@@ -79,10 +79,10 @@ static void add(void *arg, const struct gfsi_master_orphan *orphan)
     p->rc = p->rc != 0 ? p->rc : gfs_buf_append(&p->copies, &row, sizeof(Goosefs__V1__Orphan *));
 }
 
-static int by_writer(const void *a, const void *b)
+static int by_id(const void *a, const void *b)
 {
-    const uint64_t x = (*(Goosefs__V1__Orphan *const *)a)->file->writer;
-    const uint64_t y = (*(Goosefs__V1__Orphan *const *)b)->file->writer;
+    const uint64_t x = gfsi_master_file_key((*(Goosefs__V1__Orphan *const *)a)->file);
+    const uint64_t y = gfsi_master_file_key((*(Goosefs__V1__Orphan *const *)b)->file);
 
     return (x > y) - (x < y);
 }
@@ -106,7 +106,7 @@ static int list(struct gfsi_master_request *r, uint64_t term, uint64_t after)
     response.orphans = (Goosefs__V1__Orphan **)(void *)p.copies.data;
     response.n_orphans = p.copies.len / sizeof(Goosefs__V1__Orphan *);
     if (p.rc == 0 && response.n_orphans > 0) {
-        qsort(response.orphans, response.n_orphans, sizeof(Goosefs__V1__Orphan *), by_writer);
+        qsort(response.orphans, response.n_orphans, sizeof(Goosefs__V1__Orphan *), by_id);
     }
 
     if (p.rc == 0) {

@@ -58,8 +58,11 @@ static void count_holders(struct count *c, const struct gfsi_master_inode *inode
 
     /* Without a good copy, those in doubt count. Without any, no repair will come, and a rollout must not wait for one. */
     n = n > 0 ? n
-              : gfsi_master_inventory_holding(c->r->m->inventory, at, GFSI_HELD_IN_DOUBT, sound);
-    n = n > 0 ? n : gfsi_master_inventory_holding(c->r->m->inventory, at, GFSI_HELD_UNSEEN, sound);
+              : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_IN_DOUBT,
+                                              sound);
+    n = n > 0 ? n
+              : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_UNSEEN,
+                                              sound);
 
     for (size_t i = 0; i < at->n; i++) {
         Goosefs__V1__UnsavedWorker *worker = find_worker(c, at->workers[i]);

@@ -240,9 +240,11 @@ static bool hand_over(struct gfsi_master_follow *f, struct gfsi_master_view *vie
 }
 
 /* Without a good copy, one in doubt goes to a holder that has none: it has the synced bytes. An absent holder may have a good one. */
-static size_t plan_from_doubt(struct gfsi_master_follow *f, const struct gfsi_master_holders *at,
-                              struct gfsi_master_copy *copy, uint64_t *sources)
+static size_t plan_from_doubt(struct gfsi_master_follow *f, uint64_t inode_id,
+                              const struct gfsi_master_holders *at, struct gfsi_master_copy *copy,
+                              uint64_t *sources)
 {
+    const uint64_t key = gfs_label_file_key(inode_id, at->writer);
     size_t n = 0;
 
     copy->to = 0;
@@ -253,7 +255,7 @@ static size_t plan_from_doubt(struct gfsi_master_follow *f, const struct gfsi_ma
             return 0;
         }
 
-        if (gfsi_master_inventory_held(f->m->inventory, worker, at->writer) == GFSI_HELD_IN_DOUBT) {
+        if (gfsi_master_inventory_held(f->m->inventory, worker, key) == GFSI_HELD_IN_DOUBT) {
             copy->from.worker = sources[n++] = worker;
         } else if (!disk_failed(f, worker)) {
             copy->to = worker;
@@ -283,7 +285,7 @@ static void repair(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         }
     }
 
-    n = n > 0 ? n : plan_from_doubt(f, at, &copy, sources);
+    n = n > 0 ? n : plan_from_doubt(f, inode->id, at, &copy, sources);
     if (n > 0 && copy.to != 0 && begin(f, view, list, inode, at, sources, n, &copy)) {
         gfs_info(GFSI_LOG,
                  "a worker's copy of a written file is missing or damaged, and is repaired",
@@ -467,7 +469,9 @@ void gfsi_master_copies_turn(struct gfsi_master_follow *f)
     workers_list *list;
 
     while (next_done(f, &copy)) {
-        gfsi_master_inventory_note(f->m->inventory, copy.to, copy.writer, GFSI_HELD_GOOD, true);
+        gfsi_master_inventory_note(f->m->inventory, copy.to,
+                                   gfs_label_file_key(copy.inode_id, copy.writer), GFSI_HELD_GOOD,
+                                   true);
         if (copy.repairs) {
             hurry(f, copy.writer);
         } else {
@@ -493,7 +497,7 @@ void gfsi_master_copies_report(struct gfsi_master_follow *f,
 {
     struct gfsi_master_copy *copy = find_copy(f, q->copied);
 
-    if (copy == NULL || copy->state != GFSI_COPY_RUNS ||
+    if (copy == NULL || copy->inode_id != q->inode_id || copy->state != GFSI_COPY_RUNS ||
         (q->copied_to != 0 && q->copied_to != copy->to)) {
         return;
     }

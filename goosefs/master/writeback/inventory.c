@@ -11,7 +11,7 @@
 #define ROWS_MAX 1000000 /* 40 MB. A worker whose copies do not all fit is not judged. */
 
 struct row {
-    struct gfs_map_node link; /* by writer */
+    struct gfs_map_node link; /* by gfs_label_file_key() */
     uint64_t pass;            /* the last one that vouches for the copy */
     enum gfsi_master_held held;
 };
@@ -108,7 +108,7 @@ void gfsi_master_inventory_beat(struct gfsi_master_inventory *all, uint64_t term
     }
 }
 
-void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t worker, uint64_t writer,
+void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t worker, uint64_t key,
                                 enum gfsi_master_held held, bool is_new)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
@@ -118,7 +118,7 @@ void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t work
         return;
     }
 
-    struct row *row = GFS_MAP_FIND(&w->rows, writer, struct row, link);
+    struct row *row = GFS_MAP_FIND(&w->rows, key, struct row, link);
 
     if (row == NULL) {
         row = all->n_rows < ROWS_MAX ? malloc(sizeof(*row)) : NULL;
@@ -126,7 +126,7 @@ void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t work
             w->begun = w->judged = 0;
             return;
         }
-        gfs_map_insert(&w->rows, &row->link, writer);
+        gfs_map_insert(&w->rows, &row->link, key);
         all->n_rows++;
     }
     row->held = held;
@@ -146,22 +146,22 @@ void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t 
     }
 }
 
-static enum gfsi_master_held held_by(const struct worker *w, uint64_t writer)
+static enum gfsi_master_held held_by(const struct worker *w, uint64_t key)
 {
-    const struct row *row = w != NULL ? GFS_MAP_FIND(&w->rows, writer, struct row, link) : NULL;
+    const struct row *row = w != NULL ? GFS_MAP_FIND(&w->rows, key, struct row, link) : NULL;
 
     return row != NULL ? row->held : GFSI_HELD_UNSEEN;
 }
 
 enum gfsi_master_held gfsi_master_inventory_held(struct gfsi_master_inventory *all, uint64_t worker,
-                                                 uint64_t writer)
+                                                 uint64_t key)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
 
-    return held_by(find_worker(all, worker), writer);
+    return held_by(find_worker(all, worker), key);
 }
 
-size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all,
+size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t inode_id,
                                      const struct gfsi_master_holders *at,
                                      enum gfsi_master_held held, bool out[GFSI_HOLDERS_MAX])
 {
@@ -170,7 +170,8 @@ size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all,
     for (size_t i = 0; i < at->n; i++) {
         const bool holds =
             gfsi_master_placement_is_sound(all->placement, at->workers[i], gfsi_master_now_ms()) &&
-            gfsi_master_inventory_held(all, at->workers[i], at->writer) == held;
+            gfsi_master_inventory_held(all, at->workers[i],
+                                       gfs_label_file_key(inode_id, at->writer)) == held;
 
         n += holds ? 1 : 0;
         if (out != NULL) {
@@ -193,7 +194,8 @@ bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t wor
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
     const struct worker *w = find_worker(all, worker);
 
-    return w != NULL && at->mark <= w->judged && held_by(w, at->writer) != GFSI_HELD_GOOD;
+    return w != NULL && at->mark <= w->judged &&
+           held_by(w, gfs_label_file_key(inode->id, at->writer)) != GFSI_HELD_GOOD;
 }
 
 bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,

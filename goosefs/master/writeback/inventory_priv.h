@@ -3,6 +3,8 @@
 #ifndef GFSI_INVENTORY_PRIV_H
 #define GFSI_INVENTORY_PRIV_H
 
+#include <gfs/ticket/label.h>
+
 #include "writeback/writers_priv.h"
 
 struct gfsi_master_inventory;
@@ -21,8 +23,8 @@ void gfsi_master_inventory_free(struct gfsi_master_inventory *all); /* NULL is f
 /* Before the files of a heartbeat are checked at journal `index`. `term` 0: this master does not lead. */
 void gfsi_master_inventory_beat(struct gfsi_master_inventory *all, uint64_t term, uint64_t worker,
                                 uint64_t index);
-/* The worker has such a copy. `is_new`: just made, so that the current pass through its list may miss it. */
-void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t worker, uint64_t writer,
+/* The worker has such a copy. `key`: gfs_label_file_key(). `is_new`: just made, so that the current pass through its list may miss it. */
+void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t worker, uint64_t key,
                                 enum gfsi_master_held held, bool is_new);
 /* A whole pass through the worker's list was checked. */
 void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t worker,
@@ -30,9 +32,9 @@ void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t 
 
 /* What the worker has listed in its last pass, or since. */
 enum gfsi_master_held gfsi_master_inventory_held(struct gfsi_master_inventory *all, uint64_t worker,
-                                                 uint64_t writer);
+                                                 uint64_t key);
 /* The number of sound holders that have listed such a copy. `out`: NULL, or set for each holder. */
-size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all,
+size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t inode_id,
                                      const struct gfsi_master_holders *at,
                                      enum gfsi_master_held held, bool out[GFSI_HOLDERS_MAX]);
 /* Whether a holder is known to have no good copy. */

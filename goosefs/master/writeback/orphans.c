@@ -16,7 +16,7 @@
     1000 /* written files of one heartbeat; an older worker's list ends with a shorter page */
 
 struct row {
-    struct gfs_map_node link; /* by writer */
+    struct gfs_map_node link; /* by gfsi_master_file_key() */
     uint64_t worker;
     bool seen; /* in the worker's present pass through its list */
     bool discarded;
@@ -166,7 +166,7 @@ bool gfsi_master_orphans_note(struct gfsi_master_orphans *o, uint64_t term, uint
     struct row *former = NULL;
 
     enter_term(o, term);
-    GFS_MAP_EACH_OF (row, &o->rows, file->writer, struct row, link) {
+    GFS_MAP_EACH_OF (row, &o->rows, gfsi_master_file_key(file), struct row, link) {
         former = row->worker == worker ? row : former;
     }
 
@@ -186,7 +186,7 @@ bool gfsi_master_orphans_note(struct gfsi_master_orphans *o, uint64_t term, uint
         forget(o, former);
     }
 
-    gfs_map_insert(&o->rows, &row->link, file->writer);
+    gfs_map_insert(&o->rows, &row->link, gfsi_master_file_key(file));
     return row->discarded;
 }
 
@@ -248,14 +248,14 @@ bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t
     return n > 0;
 }
 
-void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t writer,
+void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t id,
                                  uint64_t shorter_than)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&o->mutex);
     struct gfs_map_node *next;
 
     enter_term(o, term);
-    for (struct gfs_map_node *at = gfs_map_find(&o->rows, writer); at != NULL; at = next) {
+    for (struct gfs_map_node *at = gfs_map_find(&o->rows, id); at != NULL; at = next) {
         struct row *row = GFS_MAP_ENTRY(at, struct row, link);
 
         next = gfs_map_find_next(at);
@@ -272,7 +272,7 @@ void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, u
 
 static bool is_first(const struct gfsi_master_orphans *o, const struct row *row)
 {
-    return gfs_map_find(&o->rows, row->file.writer) == &row->link;
+    return gfs_map_find(&o->rows, row->link.key) == &row->link;
 }
 
 static bool is_checked(const struct worker *w, uint64_t term)

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include <gfs/base/arena.h>
+#include <gfs/ticket/label.h>
 
 #include "goosefs_master.pb-c.h"
 
@@ -16,6 +17,12 @@
 
 struct gfsi_master_orphans;
 struct gfsi_master_placement;
+
+/* Of an orphan, the id that operators see. */
+static inline uint64_t gfsi_master_file_key(const Goosefs__V1__WrittenFile *file)
+{
+    return gfs_label_file_key(file->inode_id, file->writer);
+}
 
 /* `placement` is borrowed: it tells which workers live. */
 int gfsi_master_orphans_new(struct gfsi_master_placement *placement,
@@ -41,7 +48,7 @@ bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t
 
 /* Workers are to delete the file. A copy on a worker that is away is forgotten, and listed again when that returns.
  * `shorter_than`: as in OrphansRequest. */
-void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t writer,
+void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t id,
                                  uint64_t shorter_than);
 
 struct gfsi_master_orphan {

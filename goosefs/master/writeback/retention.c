@@ -132,11 +132,19 @@ static bool may_become_current(const struct check *c, const struct report *r)
 /* A copy beside those that the journal counts on is spare only while one of these was seen to be good, and can be reached. */
 static bool is_spare(const struct check *c, const struct report *r)
 {
-    return gfsi_master_inventory_holding(c->f->m->inventory, &r->at, GFSI_HELD_GOOD, NULL) > 0 &&
+    return gfsi_master_inventory_holding(c->f->m->inventory, r->inode.id, &r->at, GFSI_HELD_GOOD,
+                                         NULL) > 0 &&
            gfsi_master_copies_has_too_many(c->f, c->view, c->beat->worker->id, r->file, &r->at);
 }
 
 /* ---- what the worker is told ---------------------------------------------------------------- */
+
+/* `what`: drop, keep, release or orphan. */
+#define ORDER(response, what, file)                                                                \
+    do {                                                                                           \
+        (response)->what##_written[(response)->n_##what##_written++] = (file)->writer;             \
+        (response)->what##_inodes[(response)->n_##what##_inodes++] = (file)->inode_id;             \
+    } while (0)
 
 void gfsi_master_unneeded_forget(struct gfsi_master_follow *f, int64_t seen_before_ms)
 {
@@ -152,10 +160,10 @@ void gfsi_master_unneeded_forget(struct gfsi_master_follow *f, int64_t seen_befo
 }
 
 /* For how long a file has not been needed. Without room for its row, the time begins when there is some. */
-static int64_t unneeded_ms(struct gfsi_master_follow *f, uint64_t writer, int64_t now_ms)
+static int64_t unneeded_ms(struct gfsi_master_follow *f, uint64_t key, int64_t now_ms)
 {
     struct gfsi_master_unneeded *row =
-        GFS_MAP_FIND(&f->unneeded, writer, struct gfsi_master_unneeded, link);
+        GFS_MAP_FIND(&f->unneeded, key, struct gfsi_master_unneeded, link);
 
     if (row != NULL) {
         TAILQ_REMOVE(&f->unneeded_by_seen, row, by_seen);
@@ -167,7 +175,7 @@ static int64_t unneeded_ms(struct gfsi_master_follow *f, uint64_t writer, int64_
             return 0;
         }
         row->since_ms = now_ms;
-        gfs_map_insert(&f->unneeded, &row->link, writer);
+        gfs_map_insert(&f->unneeded, &row->link, key);
     }
 
     row->seen_ms = now_ms;
@@ -178,16 +186,16 @@ static int64_t unneeded_ms(struct gfsi_master_follow *f, uint64_t writer, int64_
 /* `at_once`: without the time for readers, if the worker is short of room. */
 static void drop_later(struct check *c, const struct report *r, bool at_once)
 {
-    if (unneeded_ms(c->f, r->file->writer, c->now_ms) >= KEPT_MS ||
+    if (unneeded_ms(c->f, gfsi_master_file_key(r->file), c->now_ms) >= KEPT_MS ||
         (at_once && c->beat->short_of_room)) {
-        c->response->drop_written[c->response->n_drop_written++] = r->file->writer;
+        ORDER(c->response, drop, r->file);
     }
 }
 
 static void release(struct check *c, const struct report *r)
 {
     if (c->beat->labels && (r->label.flags & GFS_LABEL_RELEASED) == 0) {
-        c->response->release_written[c->response->n_release_written++] = r->file->writer;
+        ORDER(c->response, release, r->file);
     }
 }
 
@@ -214,6 +222,7 @@ static int relabel(struct check *c, const struct report *r, bool anyway)
 
     goosefs__v1__written_file__init(row);
     gfs_label_encode(&label, bytes);
+    row->inode_id = r->file->inode_id;
     row->writer = r->file->writer;
     row->label = (ProtobufCBinaryData){GFS_LABEL_SIZE, bytes};
     row->path = copy;
@@ -250,7 +259,7 @@ static int keep_orphan(struct check *c, const struct report *r)
 {
     if (!gfsi_master_orphans_note(c->f->m->orphans, c->f->term, c->beat->worker->id, r->file)) {
         if (c->beat->labels && (r->label.flags & GFS_LABEL_ORPHAN) == 0) {
-            c->response->orphan_written[c->response->n_orphan_written++] = r->file->writer;
+            ORDER(c->response, orphan, r->file);
         }
 
         return 0;
@@ -260,7 +269,7 @@ static int keep_orphan(struct check *c, const struct report *r)
         return relabel(c, r, true);
     }
 
-    c->response->drop_written[c->response->n_drop_written++] = r->file->writer;
+    ORDER(c->response, drop, r->file);
     return 0;
 }
 
@@ -305,7 +314,7 @@ static int decide(struct check *c, const struct report *r)
     }
 
     if (is_cache(r)) {
-        c->response->keep_written[c->response->n_keep_written++] = r->file->writer;
+        ORDER(c->response, keep, r->file);
     } else {
         drop_later(c, r, is_over);
     }
@@ -333,7 +342,7 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
     if ((r.label.flags & GFS_LABEL_LOG) != 0) {
         /* Its delegation has ended, unless a leader that has replaced this one granted it. */
         if (r.label.group != c->group || r.label.index <= c->state.applied_index) {
-            c->response->drop_written[c->response->n_drop_written++] = file->writer;
+            ORDER(c->response, drop, file);
         }
         return 0;
     }
@@ -343,7 +352,8 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
 
     r.current = r.exists && mark_rc == 0 && r.at.writer == file->writer;
     if (r.current && (file->length >= r.inode.length || file->in_doubt) && !file->failed) {
-        gfsi_master_inventory_note(c->f->m->inventory, c->beat->worker->id, file->writer,
+        gfsi_master_inventory_note(c->f->m->inventory, c->beat->worker->id,
+                                   gfsi_master_file_key(file),
                                    file->in_doubt ? GFSI_HELD_IN_DOUBT : GFSI_HELD_GOOD, false);
     }
 
@@ -354,7 +364,7 @@ static int check_files(struct check *c)
 {
     Goosefs__V1__WorkerHeartbeatResponse *response = c->response;
     const size_t n = c->beat->n_written;
-    uint64_t *numbers = gfs_arena_alloc(c->arena, (4 * n + 1) * sizeof(uint64_t));
+    uint64_t *numbers = gfs_arena_alloc(c->arena, (8 * n + 1) * sizeof(uint64_t));
     Goosefs__V1__WrittenFile **rows =
         gfs_arena_alloc(c->arena, (2 * n + 1) * sizeof(Goosefs__V1__WrittenFile *));
     int rc = 0;
@@ -369,6 +379,10 @@ static int check_files(struct check *c)
     response->keep_written = numbers + n;
     response->release_written = numbers + 2 * n;
     response->orphan_written = numbers + 3 * n;
+    response->drop_inodes = numbers + 4 * n;
+    response->keep_inodes = numbers + 5 * n;
+    response->release_inodes = numbers + 6 * n;
+    response->orphan_inodes = numbers + 7 * n;
     response->labels = rows;
     response->cuts = rows + n;
     for (size_t i = 0; rc == 0 && i < n; i++) {

@@ -21,7 +21,7 @@
 
 /* A written file that a worker has, and the journal does not need. */
 struct gfsi_master_unneeded {
-    struct gfs_map_node link; /* by writer */
+    struct gfs_map_node link; /* by gfs_label_file_key() */
     TAILQ_ENTRY(gfsi_master_unneeded) by_seen;
     int64_t since_ms;
     int64_t seen_ms;

@@ -85,8 +85,9 @@ static bool may_upload(const struct gfsi_master_follow *f, const struct gfsi_mas
 
         if (other != step->damaged &&
             gfsi_master_placement_ends_tasks(f->m->placement, other, now_ms) &&
-            gfsi_master_inventory_held(f->m->inventory, other, step->work.writer) !=
-                GFSI_HELD_UNSEEN) {
+            gfsi_master_inventory_held(
+                f->m->inventory, other,
+                gfs_label_file_key(step->work.inode_id, step->work.writer)) != GFSI_HELD_UNSEEN) {
             return false;
         }
     }

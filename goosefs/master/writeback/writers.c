@@ -308,15 +308,7 @@ uint32_t gfsi_master_writers_number(struct gfsi_master_writers *w, uint32_t coun
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    /* Laps that began alike would give a mount the same ranges again. */
-    if (w->number > UINT32_MAX - count) {
-        uint16_t start = 0;
-
-        (void)!getrandom(&start, sizeof(start), 0);
-        w->number = start;
-    }
-
-    w->number += count;
+    w->number = w->number <= UINT32_MAX - count ? w->number + count : count;
     return w->number - count + 1;
 }
 

@@ -137,16 +137,26 @@ void gfsi_worker_written_disown(struct gfsi_worker_written_file *file)
 /* ---- the table ------------------------------------------------------------------------------ */
 
 struct gfsi_worker_written_file *gfsi_worker_written_lookup(struct gfsi_worker_written *written,
-                                                            uint64_t file_id)
+                                                            struct gfsi_worker_written_id id)
 {
-    return GFS_MAP_FIND(&written->by_id, file_id, struct gfsi_worker_written_file, in_table);
+    struct gfsi_worker_written_file *found = NULL;
+    size_t n = 0;
+
+    GFS_MAP_EACH_OF (file, &written->by_id, id.file_id, struct gfsi_worker_written_file, in_table) {
+        if (id.inode_id == 0 || file->inode_id == id.inode_id) {
+            found = file;
+            n++;
+        }
+    }
+    return n == 1 ? found : NULL;
 }
 
 int gfsi_worker_written_enter(struct gfsi_worker_written_file *file, struct gfs_err *err)
 {
     struct gfsi_worker_written *written = file->all;
+    const struct gfsi_worker_written_id id = {file->id, file->inode_id};
 
-    if (gfsi_worker_written_lookup(written, file->id) != NULL) {
+    if (gfsi_worker_written_lookup(written, id) != NULL) {
         return gfs_err_set(err, GFS_EEXIST, "file %" PRIu64 " was made meanwhile", file->id);
     }
     if (!gfsi_worker_written_relist(file, &written->unreleased)) {
@@ -158,10 +168,10 @@ int gfsi_worker_written_enter(struct gfsi_worker_written_file *file, struct gfs_
 }
 
 struct gfsi_worker_written_file *gfsi_worker_written_ref(struct gfsi_worker_written *written,
-                                                         uint64_t file_id)
+                                                         struct gfsi_worker_written_id id)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
-    struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, file_id);
+    struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, id);
 
     if (file != NULL) {
         gfsi_worker_object_pin(&file->object);
@@ -183,18 +193,13 @@ int gfsi_worker_written_find(struct gfsi_worker_written *written,
                              const struct gfs_write_ticket *ticket,
                              struct gfsi_worker_written_file **out, struct gfs_err *err)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
-    struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, ticket->file_id);
+    struct gfsi_worker_written_file *file =
+        gfsi_worker_written_ref(written, gfsi_worker_written_id_of(ticket));
 
     if (file == NULL) {
         return gfs_err_set(err, GFS_ESTALE, "this worker does not have file %" PRIu64,
                            ticket->file_id);
     }
-    if (file->inode_id != ticket->inode_id) {
-        return gfs_err_set(err, GFS_EINVAL, "file %" PRIu64 " is of inode %" PRIu64, file->id,
-                           file->inode_id);
-    }
-    gfsi_worker_object_pin(&file->object);
     *out = file;
     return 0;
 }
@@ -295,10 +300,10 @@ void gfsi_worker_written_delete(struct gfsi_worker_written_file *file)
     gfsi_worker_object_unpin(object);
 }
 
-void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file_id)
+void gfsi_worker_written_drop(struct gfsi_worker_written *written, struct gfsi_worker_written_id id)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
-    struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, file_id);
+    struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, id);
 
     if (file != NULL) {
         gfsi_worker_written_delete(file);
@@ -311,43 +316,16 @@ void gfsi_worker_written_drop_durably(struct gfsi_worker_written *written,
     struct gfsi_worker_written_file *file = NULL;
 
     if (gfsi_worker_written_find(written, ticket, &file, NULL) == 0) {
-        gfsi_worker_written_drop(written, ticket->file_id);
+        gfsi_worker_written_drop(written, gfsi_worker_written_id_of(ticket));
         (void)gfsi_worker_written_sync_name(file, NULL);
     }
     gfsi_worker_written_unref(file);
 }
 
-int gfsi_worker_written_free_id(struct gfsi_worker_written *written,
-                                const struct gfs_write_ticket *ticket, struct gfs_err *err)
-{
-    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, ticket->file_id);
-    int rc = 0;
-
-    if (file != NULL && file->inode_id != ticket->inode_id) {
-        pthread_mutex_lock(&written->store->mutex);
-        if (file->object.state == GFSI_STATE_CLEAN) {
-            gfsi_worker_written_delete(file);
-        }
-
-        const bool leaves = gfsi_worker_object_is_leaving(&file->object);
-
-        pthread_mutex_unlock(&written->store->mutex);
-        if (leaves) {
-            (void)gfsi_worker_written_sync_name(file, NULL);
-        } else {
-            rc = gfs_err_set(err, GFS_EINVAL,
-                             "file %" PRIu64 " is of inode %" PRIu64 ", which is still needed",
-                             file->id, file->inode_id);
-        }
-    }
-    gfsi_worker_written_unref(file);
-    return rc;
-}
-
-void gfsi_worker_written_keep(struct gfsi_worker_written *written, uint64_t file_id)
+void gfsi_worker_written_keep(struct gfsi_worker_written *written, struct gfsi_worker_written_id id)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
-    struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, file_id);
+    struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, id);
 
     if (file != NULL && written->by_id.n > GFSI_WRITTEN_FILES_MAX / 2) {
         gfsi_worker_written_delete(file); /* the table is needed for new files */

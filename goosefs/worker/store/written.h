@@ -59,6 +59,20 @@
 struct gfsi_worker_written;
 struct gfsi_worker_written_file;
 
+/* Writer numbers repeat in time, so the inode is a part of a file's identity. */
+struct gfsi_worker_written_id {
+    uint64_t file_id;
+    uint64_t inode_id; /* 0, as older masters order: means a file only if no other has the id */
+};
+
+static inline struct gfsi_worker_written_id
+gfsi_worker_written_id_of(const struct gfs_write_ticket *ticket)
+{
+    const struct gfsi_worker_written_id id = {ticket->file_id, ticket->inode_id};
+
+    return id;
+}
+
 /* That of a store; as long as the store is open. */
 struct gfsi_worker_written *gfsi_worker_store_written(struct gfsi_worker_store *store);
 
@@ -196,7 +210,6 @@ struct gfsi_worker_written_entry {
     bool failed;
     bool in_doubt;
     bool clean;
-    int64_t made_ns; /* monotonic. 0: it is from before this process */
     int64_t
         released_ns; /* when it got GFS_LABEL_RELEASED; monotonic. 0: it is from before this process */
     struct gfs_label label;
@@ -223,20 +236,23 @@ size_t gfsi_worker_written_list(struct gfsi_worker_written *written,
 uint64_t gfsi_worker_written_changes(struct gfsi_worker_written *written);
 
 /* Replaces label and path of a file, if it is here. Waits for a disk. */
-void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t file_id,
-                               const struct gfs_label *label, const char *path);
+void gfsi_worker_written_label(struct gfsi_worker_written *written,
+                               struct gfsi_worker_written_id id, const struct gfs_label *label,
+                               const char *path);
 
 /* The version id of a file whose label says that it is closed: reads of that version are answered from it, as after its
  * upload by this worker. Waits for a disk. */
-void gfsi_worker_written_name_version(struct gfsi_worker_written *written, uint64_t file_id,
-                                      uint64_t version_id);
+void gfsi_worker_written_name_version(struct gfsi_worker_written *written,
+                                      struct gfsi_worker_written_id id, uint64_t version_id);
 
 /* Sets GFS_LABEL_RELEASED or GFS_LABEL_ORPHAN, and clears the other. A spilled file that is released is dropped at once: its
  * objects take room at the origin. Waits for a disk. After an error only this process has the flag. */
-int gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag);
+int gfsi_worker_written_flag(struct gfsi_worker_written *written, struct gfsi_worker_written_id id,
+                             uint32_t flag);
 
 /* GFS_ESTALE: the file is not here. Does not touch a disk. */
-int gfsi_worker_written_describe(struct gfsi_worker_written *written, uint64_t file_id,
+int gfsi_worker_written_describe(struct gfsi_worker_written *written,
+                                 struct gfsi_worker_written_id id,
                                  struct gfsi_worker_written_entry *out);
 
 /* When a file was last created, synced or closed, so that a rename may follow; monotonic ns, 0: never. Does not block. */
@@ -280,20 +296,19 @@ uint64_t gfsi_worker_written_room(struct gfsi_worker_written *written);
 bool gfsi_worker_written_is_short(struct gfsi_worker_written *written);
 
 /* After an upload: this process's successor, too, answers reads of the file's version. Waits for a disk. */
-void gfsi_worker_written_remember(struct gfsi_worker_written *written, uint64_t file_id);
+void gfsi_worker_written_remember(struct gfsi_worker_written *written,
+                                  struct gfsi_worker_written_id id);
 
 /* The origin has the file: it is a part of the cache from now on, and may be evicted. */
-void gfsi_worker_written_keep(struct gfsi_worker_written *written, uint64_t file_id);
+void gfsi_worker_written_keep(struct gfsi_worker_written *written,
+                              struct gfsi_worker_written_id id);
 
 /* Deletes the file, if it is here and no other one borrows its bytes. An orphan also stays while it has the bytes of a former version
  * that is not released. Reads that have it go on. */
-void gfsi_worker_written_drop(struct gfsi_worker_written *written, uint64_t file_id);
+void gfsi_worker_written_drop(struct gfsi_worker_written *written,
+                              struct gfsi_worker_written_id id);
 /* The same before a file with this id is made, perhaps on another disk: a power failure must not bring the old one back. */
 void gfsi_worker_written_drop_durably(struct gfsi_worker_written *written,
                                       const struct gfs_write_ticket *ticket);
-/* A mount's writer numbers repeat in time, so another inode's file may have the ticket's id. Drops that file durably if it is clean.
- * GFS_EINVAL: it is not. */
-int gfsi_worker_written_free_id(struct gfsi_worker_written *written,
-                                const struct gfs_write_ticket *ticket, struct gfs_err *err);
 
 #endif

@@ -39,9 +39,9 @@ static int not_held(const struct gfsi_worker_written_file *file, struct gfs_err 
 static struct gfsi_worker_written_file *find_base(const struct gfsi_worker_written_file *file)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
-    const uint64_t id = file->record.label.base;
+    const struct gfsi_worker_written_id id = {file->record.label.base, file->inode_id};
     const struct gfsi_worker_version *version =
-        gfsi_worker_version_find(file->object.store, file->inode_id, id);
+        gfsi_worker_version_find(file->object.store, file->inode_id, file->record.label.base);
     struct gfsi_worker_written_file *base = gfsi_worker_written_lookup(file->all, id);
 
     base = base == NULL && version != NULL ? version->written : base;
@@ -56,7 +56,7 @@ static bool lend(struct gfsi_worker_written_file *base, struct gfsi_worker_writt
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
 
-    if (base->inode_id != file->inode_id || atomic_load(&base->failed) || base->successor != NULL ||
+    if (atomic_load(&base->failed) || base->successor != NULL ||
         gfsi_worker_object_is_leaving(&base->object)) {
         return false;
     }
@@ -115,8 +115,8 @@ void gfsi_worker_written_borrow_again(struct gfsi_worker_written_file *file)
         return;
     }
 
-    struct gfsi_worker_written_file *base =
-        gfsi_worker_written_ref(file->all, file->record.label.base);
+    const struct gfsi_worker_written_id id = {file->record.label.base, file->inode_id};
+    struct gfsi_worker_written_file *base = gfsi_worker_written_ref(file->all, id);
 
     if (base == NULL || (base->record.label.flags & GFS_LABEL_INHERITS) != 0 || !lend(base, file)) {
         gfsi_worker_written_unref(base);

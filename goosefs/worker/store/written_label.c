@@ -89,10 +89,11 @@ static int write_record(struct gfsi_worker_written_file *file)
     return rc;
 }
 
-void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t file_id,
-                               const struct gfs_label *label, const char *path)
+void gfsi_worker_written_label(struct gfsi_worker_written *written,
+                               struct gfsi_worker_written_id id, const struct gfs_label *label,
+                               const char *path)
 {
-    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, id);
 
     if (file != NULL && strlen(path) < GFS_TICKET_PATH_MAX) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
@@ -105,9 +106,10 @@ void gfsi_worker_written_label(struct gfsi_worker_written *written, uint64_t fil
     gfsi_worker_written_unref(file);
 }
 
-int gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_id, uint32_t flag)
+int gfsi_worker_written_flag(struct gfsi_worker_written *written, struct gfsi_worker_written_id id,
+                             uint32_t flag)
 {
-    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, id);
     bool drops = false;
     int rc = 0;
 
@@ -124,7 +126,7 @@ int gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_
                 file->successor == NULL;
     }
     if (drops) {
-        gfsi_worker_written_drop(written, file_id);
+        gfsi_worker_written_drop(written, id);
     }
     gfsi_worker_written_unref(file);
     return rc;
@@ -133,10 +135,10 @@ int gfsi_worker_written_flag(struct gfsi_worker_written *written, uint64_t file_
 /* ---- the version that a file has ------------------------------------------------------------ */
 
 /* What was written before the machine was booted may have been lost in part. */
-void gfsi_worker_written_name_version(struct gfsi_worker_written *written, uint64_t file_id,
-                                      uint64_t version_id)
+void gfsi_worker_written_name_version(struct gfsi_worker_written *written,
+                                      struct gfsi_worker_written_id id, uint64_t version_id)
 {
-    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, id);
 
     if (file == NULL) {
         return;
@@ -159,9 +161,10 @@ void gfsi_worker_written_name_version(struct gfsi_worker_written *written, uint6
     gfsi_worker_written_unref(file);
 }
 
-void gfsi_worker_written_remember(struct gfsi_worker_written *written, uint64_t file_id)
+void gfsi_worker_written_remember(struct gfsi_worker_written *written,
+                                  struct gfsi_worker_written_id id)
 {
-    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, file_id);
+    struct gfsi_worker_written_file *file = gfsi_worker_written_ref(written, id);
     uint64_t version_id = file != NULL ? atomic_load(&file->version_id) : 0;
 
     if (version_id != 0) {

@@ -75,11 +75,12 @@ static struct gfsi_worker_written_entry entry_of(const struct gfsi_worker_writte
     return entry;
 }
 
-int gfsi_worker_written_describe(struct gfsi_worker_written *written, uint64_t file_id,
+int gfsi_worker_written_describe(struct gfsi_worker_written *written,
+                                 struct gfsi_worker_written_id id,
                                  struct gfsi_worker_written_entry *out)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
-    const struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, file_id);
+    const struct gfsi_worker_written_file *file = gfsi_worker_written_lookup(written, id);
 
     if (file == NULL) {
         return GFS_ESTALE;

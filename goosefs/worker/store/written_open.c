@@ -73,7 +73,6 @@ static int make(struct gfsi_worker_written *written, const struct gfs_write_tick
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     file->is_replica = is_replica;
-    file->shown.made_ns = gfs_clock_mono();
     file->record.mount_id = ticket->mount_id;
     file->record.session = ticket->session;
     file->record.boot = written->boot;
@@ -144,10 +143,6 @@ int gfsi_worker_written_get(struct gfsi_worker_written *written,
 {
     int rc = gfsi_worker_written_find(written, ticket, out, err);
 
-    if (rc == GFS_EINVAL && create && ticket->session != 0) {
-        rc = gfsi_worker_written_free_id(written, ticket, err);
-        rc = rc < 0 ? rc : GFS_ESTALE;
-    }
     if (rc == 0 && create && starts_over(*out, ticket)) {
         gfsi_worker_written_drop_durably(written, ticket);
         *out = gfsi_worker_written_unref(*out);

@@ -126,15 +126,15 @@ struct gfsi_worker_written_file *gfsi_worker_written_file_new(struct gfsi_worker
                                                               const char *path, const char *upload);
 /* The file with a pin, or NULL. */
 struct gfsi_worker_written_file *gfsi_worker_written_ref(struct gfsi_worker_written *written,
-                                                         uint64_t file_id);
+                                                         struct gfsi_worker_written_id id);
 /* From now on reads of the version are answered from the file, which has ended. */
 void gfsi_worker_written_serve(struct gfsi_worker_written_file *file, uint64_t version_id);
 
 /* The others are locked. */
 
 struct gfsi_worker_written_file *gfsi_worker_written_lookup(struct gfsi_worker_written *written,
-                                                            uint64_t file_id);
-/* Makes a new file dirty. GFS_EEXIST: there is one with its id. */
+                                                            struct gfsi_worker_written_id id);
+/* Makes a new file dirty. GFS_EEXIST: there is one with its id and inode. */
 int gfsi_worker_written_enter(struct gfsi_worker_written_file *file, struct gfs_err *err);
 /* The file that has all of a version, with a pin; or NULL. Accepts NULL. */
 struct gfsi_worker_written_file *gfsi_worker_written_of(const struct gfsi_worker_version *version);

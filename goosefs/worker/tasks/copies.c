@@ -83,21 +83,11 @@ static Goosefs__V1__CopyTask *dup_task(const Goosefs__V1__CopyTask *task)
     return goosefs__v1__copy_task__unpack(NULL, len, bytes);
 }
 
-/* Under the mutex. */
-static bool has(const struct gfsi_worker_copies *copies, uint64_t writer)
+static bool is_among(const Goosefs__V1__CopyTask *task, Goosefs__V1__CopyTask *const *tasks,
+                     size_t n)
 {
-    for (size_t i = 0; i < copies->n; i++) {
-        if (copies->tasks[i]->writer == writer) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool is_listed(const Goosefs__V1__WorkerHeartbeatResponse *response, uint64_t writer)
-{
-    for (size_t i = 0; i < response->n_copies; i++) {
-        if (response->copies[i]->writer == writer) {
+    for (size_t i = 0; i < n; i++) {
+        if (tasks[i]->writer == task->writer && tasks[i]->inode_id == task->inode_id) {
             return true;
         }
     }
@@ -109,7 +99,7 @@ static void drop_unlisted(struct gfsi_worker_copies *copies,
                           const Goosefs__V1__WorkerHeartbeatResponse *response)
 {
     for (size_t i = copies->n; i-- > 1;) {
-        if (!is_listed(response, copies->tasks[i]->writer)) {
+        if (!is_among(copies->tasks[i], response->copies, response->n_copies)) {
             remove_task(copies, i);
         }
     }
@@ -124,8 +114,9 @@ void gfsi_worker_copies_take(struct gfsi_worker_copies *copies,
         drop_unlisted(copies, response);
     }
     for (size_t i = 0; i < response->n_copies && copies->n < MAX; i++) {
-        Goosefs__V1__CopyTask *task =
-            has(copies, response->copies[i]->writer) ? NULL : dup_task(response->copies[i]);
+        Goosefs__V1__CopyTask *task = is_among(response->copies[i], copies->tasks, copies->n)
+                                          ? NULL
+                                          : dup_task(response->copies[i]);
 
         if (task != NULL) {
             copies->tasks[copies->n++] = task;

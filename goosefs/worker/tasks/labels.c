@@ -8,8 +8,6 @@
 #include <gfs/base/log.h>
 #include <gfs/base/ticker.h>
 
-#include "store/written.h"
-
 typedef Goosefs__V1__WorkerHeartbeatResponse batch;
 
 struct gfsi_worker_labels {
@@ -24,12 +22,13 @@ static void store(struct gfsi_worker_written *written, const batch *b)
     for (size_t i = 0; i < b->n_labels; i++) {
         const Goosefs__V1__WrittenFile *file = b->labels[i];
         const struct gfs_label label = gfs_label_decode(file->label.data, file->label.len);
+        const struct gfsi_worker_written_id id = {file->writer, file->inode_id};
 
-        gfsi_worker_written_label(written, file->writer, &label, file->path);
-        gfsi_worker_written_name_version(written, file->writer, file->version_id);
+        gfsi_worker_written_label(written, id, &label, file->path);
+        gfsi_worker_written_name_version(written, id, file->version_id);
     }
     for (size_t i = 0; i < b->n_release_written; i++) {
-        gfsi_worker_written_flag(written, b->release_written[i], GFS_LABEL_RELEASED);
+        gfsi_worker_written_flag(written, GFSI_ORDERED(b, release, i), GFS_LABEL_RELEASED);
     }
     if (b->n_orphan_written > 0) {
         gfs_warn("worker", "written files are not in the masters' journal, and are kept",
@@ -43,8 +42,8 @@ static bool store_orphans(struct gfsi_worker_written *written, const batch *b)
     bool stored = true;
 
     for (size_t i = 0; i < b->n_orphan_written; i++) {
-        stored &=
-            gfsi_worker_written_flag(written, b->orphan_written[i], GFS_LABEL_ORPHAN) != GFS_ENOMEM;
+        stored &= gfsi_worker_written_flag(written, GFSI_ORDERED(b, orphan, i), GFS_LABEL_ORPHAN) !=
+                  GFS_ENOMEM;
     }
     return stored;
 }
@@ -78,6 +77,10 @@ static batch *dup_labels(const batch *response)
     part.n_labels = response->n_labels;
     part.release_written = response->release_written;
     part.n_release_written = response->n_release_written;
+    part.release_inodes = response->release_inodes;
+    part.n_release_inodes = response->n_release_inodes;
+    part.orphan_inodes = response->orphan_inodes;
+    part.n_orphan_inodes = response->n_orphan_inodes;
     part.orphan_written = response->orphan_written;
     part.n_orphan_written = response->n_orphan_written;
 

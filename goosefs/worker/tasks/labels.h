@@ -9,8 +9,15 @@
 
 #include <goosefs_master.pb-c.h>
 
+#include "store/written.h"
+
+/* The file at place `i` of a response's list. `what`: drop, keep, release or orphan. */
+#define GFSI_ORDERED(response, what, i)                                                            \
+    ((struct gfsi_worker_written_id){                                                              \
+        (response)->what##_written[i],                                                             \
+        (i) < (response)->n_##what##_inodes ? (response)->what##_inodes[i] : 0})
+
 struct gfsi_worker_labels;
-struct gfsi_worker_written;
 
 int gfsi_worker_labels_start(struct gfsi_worker_written *written, struct gfsi_worker_labels **out,
                              struct gfs_err *err);

@@ -116,7 +116,8 @@ static int find_own(struct job *job, struct gfs_err *err)
 {
     struct gfsi_worker_written_entry entry;
 
-    if (gfsi_worker_written_describe(job->written, job->ticket.file_id, &entry) < 0 ||
+    if (gfsi_worker_written_describe(job->written, gfsi_worker_written_id_of(&job->ticket),
+                                     &entry) < 0 ||
         entry.failed || (entry.session == GFSI_WRITTEN_COPY && !entry.ended) ||
         gfsi_worker_written_find(job->written, &job->ticket, &job->file, NULL) < 0) {
         return 0;
@@ -180,8 +181,7 @@ static int copy_anew(struct job *job, struct source *source, struct gfs_err *err
 
 static int copy_from(struct job *job, struct source *source, struct gfs_err *err)
 {
-    int rc = gfsi_worker_uploads_may_cut(job->written, job->ticket.file_id, job->ticket.length_max,
-                                         true, err);
+    int rc = gfsi_worker_uploads_may_cut(job->written, &job->ticket, true, err);
 
     job->is_same = job->file != NULL;
     rc = rc < 0 || job->file == NULL ? rc : read_source(job, source, compare_chunk, err);
@@ -267,9 +267,8 @@ int gfsi_worker_replica_make(const struct gfs_worker *worker, struct gfs_ticker 
 
     gfsi_worker_uploads_seal(job.written, &job.ticket);
 
-    int rc = gfsi_worker_written_free_id(job.written, &job.ticket, err);
+    int rc = find_own(&job, err);
 
-    rc = rc < 0 ? rc : find_own(&job, err);
     if (rc == 0) {
         rc = try_sources(&job, sources, *task->other_address != '\0' ? 2 : 1, err);
     } else if (rc == 1) {

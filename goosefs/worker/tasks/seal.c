@@ -20,12 +20,14 @@ void gfsi_worker_uploads_seal(struct gfsi_worker_written *written,
 
 /* A journal that has lost entries may know less of the file than was acknowledged, and its tasks may arrive before the orphan
  * flag is stored. */
-int gfsi_worker_uploads_may_cut(struct gfsi_worker_written *written, uint64_t file_id,
-                                uint64_t length, bool needs_label, struct gfs_err *err)
+int gfsi_worker_uploads_may_cut(struct gfsi_worker_written *written,
+                                const struct gfs_write_ticket *ticket, bool needs_label,
+                                struct gfs_err *err)
 {
+    const uint64_t length = ticket->length_max;
     struct gfsi_worker_written_entry entry;
 
-    if (gfsi_worker_written_describe(written, file_id, &entry) < 0) {
+    if (gfsi_worker_written_describe(written, gfsi_worker_written_id_of(ticket), &entry) < 0) {
         return 0;
     }
 
@@ -65,7 +67,7 @@ int gfsi_worker_uploads_end_writer(struct gfsi_worker_written *written,
                          state.length, length);
     }
     if (rc == 0 && state.length > length) {
-        rc = gfsi_worker_uploads_may_cut(written, ticket->file_id, length, needs_label, err);
+        rc = gfsi_worker_uploads_may_cut(written, ticket, needs_label, err);
         rc = rc < 0 ? rc : gfsi_worker_written_truncate(file, ticket, length, err);
     }
     rc = rc < 0 ? rc : gfsi_worker_written_end(file, ticket, err);

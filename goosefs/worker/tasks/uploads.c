@@ -18,6 +18,7 @@
 #include "tasks/upload_queue.h"
 #include "worker_priv.h"
 #include "store/written.h"
+#include "tasks/labels.h"
 #include "tasks/upload_results.h"
 
 #define THREADS GFSI_TURNS_MAX /* each with 1 MiB at most; an upload in parts has 4 more */
@@ -229,7 +230,7 @@ static bool run(struct gfsi_worker_uploads *uploads, struct job *job)
     }
     if (rc == 0) {
         gfsi_worker_written_remember(gfsi_worker_store_written(uploads->worker->store),
-                                     job->writer);
+                                     (struct gfsi_worker_written_id){job->writer, job->inode_id});
     }
     return true;
 }
@@ -313,9 +314,15 @@ static void *uploads_main(void *arg)
 /* ---- what the masters say -------------------------------------------------------------------- */
 
 /* Under the mutex. */
-static struct job *find(const struct gfsi_worker_uploads *uploads, uint64_t writer)
+static struct job *find(const struct gfsi_worker_uploads *uploads, uint64_t writer,
+                        uint64_t inode_id)
 {
-    return GFS_MAP_FIND(&uploads->jobs, writer, struct job, by_writer);
+    GFS_MAP_EACH_OF (job, &uploads->jobs, writer, struct job, by_writer) {
+        if (job->inode_id == inode_id) {
+            return job;
+        }
+    }
+    return NULL;
 }
 
 /* Under the mutex. The masters hear of the end at once, also if it has not begun. */
@@ -366,7 +373,7 @@ static struct gfs_ufs_access access_of(const Goosefs__V1__UploadTask *task)
 static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
                       const Goosefs__V1__UploadTask *task, bool needs_label)
 {
-    struct job *job = find(uploads, task->writer);
+    struct job *job = find(uploads, task->writer, task->inode_id);
 
     if (job != NULL && strcmp(job->path, task->path) == 0 &&
         (*task->id == '\0' || strcmp(job->id, task->id) == 0)) {
@@ -420,16 +427,9 @@ static void take_cut(struct gfsi_worker_uploads *uploads, const Goosefs__V1__Wri
     task.inode_id = file->inode_id;
     task.writer = file->writer;
     task.length = file->length;
-    if (find(uploads, file->writer) == NULL) {
+    if (find(uploads, file->writer, file->inode_id) == NULL) {
         take_task(uploads, 0, &task, false);
     }
-}
-
-/* An order names only an id, which another file may have taken since the heartbeat was sent. */
-static bool is_meant(struct gfsi_worker_written *written, uint64_t file_id, int64_t asked_ns,
-                     struct gfsi_worker_written_entry *out)
-{
-    return gfsi_worker_written_describe(written, file_id, out) == 0 && out->made_ns <= asked_ns;
 }
 
 /* Masters before 0.3.0 order the drop of every file that their journal does not know. They are believed only for inodes
@@ -449,22 +449,20 @@ bool gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked
     struct gfsi_worker_written_entry entry;
 
     for (size_t i = 0; i < response->n_drop_written; i++) {
-        if (is_meant(written, response->drop_written[i], asked_ns, &entry) &&
-            is_proven(response, &entry)) {
-            gfsi_worker_written_drop(written, response->drop_written[i]);
+        const struct gfsi_worker_written_id id = GFSI_ORDERED(response, drop, i);
+
+        if (gfsi_worker_written_describe(written, id, &entry) == 0 && is_proven(response, &entry)) {
+            gfsi_worker_written_drop(written, id);
         }
     }
     for (size_t i = 0; i < response->n_keep_written; i++) {
-        if (is_meant(written, response->keep_written[i], asked_ns, &entry)) {
-            gfsi_worker_written_keep(written, response->keep_written[i]);
-        }
+        gfsi_worker_written_keep(written, GFSI_ORDERED(response, keep, i));
     }
     gfsi_worker_upload_results_beat(uploads->results, asked_ns, response);
     pthread_mutex_lock(&uploads->mutex);
     for (size_t i = 0; i < response->n_stop_uploads; i++) {
-        struct job *job = find(uploads, response->stop_uploads[i]);
-
-        if (job != NULL) {
+        /* Another inode's upload with this writer number is ordered again. */
+        GFS_MAP_EACH_OF (job, &uploads->jobs, response->stop_uploads[i], struct job, by_writer) {
             stop(uploads, job);
         }
     }

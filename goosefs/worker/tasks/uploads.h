@@ -36,9 +36,10 @@ void gfsi_worker_uploads_seal(struct gfsi_worker_written *written,
 int gfsi_worker_uploads_end_writer(struct gfsi_worker_written *written,
                                    const struct gfs_write_ticket *ticket, bool needs_label,
                                    struct gfs_err *err);
-/* GFS_EPRECONDITION: the file is an orphan, or its bytes behind `length` may have been acknowledged. `needs_label`: a file
+/* GFS_EPRECONDITION: the file is an orphan, or its bytes behind the ticket's length may have been acknowledged. `needs_label`: a file
  * that has a label is cut only once that label says that it is closed. Does not touch a disk. */
-int gfsi_worker_uploads_may_cut(struct gfsi_worker_written *written, uint64_t file_id,
-                                uint64_t length, bool needs_label, struct gfs_err *err);
+int gfsi_worker_uploads_may_cut(struct gfsi_worker_written *written,
+                                const struct gfs_write_ticket *ticket, bool needs_label,
+                                struct gfs_err *err);
 
 #endif

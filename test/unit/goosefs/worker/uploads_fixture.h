@@ -6,11 +6,9 @@
 #include <array>
 #include <filesystem>
 #include <fstream>
-#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -67,17 +65,12 @@ class Master
         std::lock_guard<std::mutex> guard(mutex_);
         tasks_.push_back(task);
     }
-    void Drop(uint64_t writer)
+    // `inode` 0: as an older master does it.
+    void Drop(uint64_t writer, uint64_t inode = 0)
     {
         std::lock_guard<std::mutex> guard(mutex_);
         drop_ = writer;
-    }
-    // The next heartbeat's answer, and no other, orders the drop. It is sent after `meanwhile`.
-    void DropLate(uint64_t writer, std::function<void()> meanwhile)
-    {
-        std::lock_guard<std::mutex> guard(mutex_);
-        drop_ = writer;
-        meanwhile_ = std::move(meanwhile);
+        drop_inode_ = inode;
     }
     // The origin has it. Returns when "w" has heard of that: its next beat but one comes after the answer.
     void Keep(uint64_t writer)
@@ -331,6 +324,8 @@ class Master
         response.copies = copies;
         response.n_drop_written = m->drop_ != 0 ? 1 : 0;
         response.drop_written = &m->drop_;
+        response.n_drop_inodes = m->drop_inode_ != 0 ? 1 : 0;
+        response.drop_inodes = &m->drop_inode_;
         response.n_keep_written = m->keep_.size();
         response.keep_written = m->keep_.data();
         m->beats_ += std::string(q->worker->host) == "w" ? 1 : 0;
@@ -351,11 +346,7 @@ class Master
         response.n_labels = m->label_host_ == q->worker->host && label.writer != 0 ? 1 : 0;
         response.labels = labels;
         response.proves_drops = !m->label_host_.empty();
-        if (m->meanwhile_) {
-            m->meanwhile_();
-        }
         gfs_rpc_reply(call, &response.base);
-        m->drop_ = std::exchange(m->meanwhile_, nullptr) ? 0 : m->drop_;
     }
     gfs_rpc_server *server_ = nullptr;
     std::string uri_;
@@ -364,9 +355,8 @@ class Master
     std::map<uint64_t, End> ends_;
     std::map<uint64_t, uint64_t> written_; // length by writer
     Goosefs__V1__WrittenFile cut_ = GOOSEFS__V1__WRITTEN_FILE__INIT;
-    uint64_t drop_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0, release_ = 0;
+    uint64_t drop_ = 0, drop_inode_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0, release_ = 0;
     std::vector<uint64_t> keep_;
-    std::function<void()> meanwhile_;
     std::array<uint8_t, GFS_LABEL_SIZE> label_ = {};
     std::string label_host_;
     uint64_t label_writer_ = 0; // 0: the label has arrived

@@ -58,6 +58,12 @@ struct gfs_label gfs_label_decode(const uint8_t *data, size_t len);
 /* Whether two labels say the same of a file, at whatever states of the journal. */
 bool gfs_label_same(const struct gfs_label *a, const struct gfs_label *b);
 
+/* One number for a written file. Its writer's alone repeats in time, but then with another inode. */
+static inline uint64_t gfs_label_file_key(uint64_t inode_id, uint64_t writer)
+{
+    return writer ^ (inode_id * UINT64_C(0x9e3779b97f4a7c15));
+}
+
 /* A group of masters starts its inode ids and its mount table's epoch at the same multiple of 2^20, taken from the clock.
  * So the epoch tells the lowest inode id that the present group can have given out. */
 static inline uint64_t gfs_label_first_inode(uint64_t mounts_epoch)

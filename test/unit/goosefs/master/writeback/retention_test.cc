@@ -27,7 +27,19 @@ class Retention : public Follow
         uint64_t session = 0;
         uint64_t length = 5;
         uint64_t version_id = 0;
+        uint64_t writer = 0; // if it is not the key in `held`
     };
+
+    uint64_t KeyOf(uint64_t writer, uint64_t inode) const
+    {
+        for (const auto &[key, file] : held) {
+            if ((file.writer != 0 ? file.writer : key) == writer && file.inode == inode) {
+                return key;
+            }
+        }
+        ADD_FAILURE() << "an order for a file that was not reported: " << writer;
+        return 0;
+    }
 
     void Exchange()
     {
@@ -40,10 +52,11 @@ class Retention : public Follow
         char host[] = "worker-1", address[] = "worker-1:1";
 
         for (auto &[writer, file] : held) {
+            const uint64_t number = file.writer != 0 ? file.writer : writer;
             Goosefs__V1__WrittenFile *row = &rows[list.size()];
             goosefs__v1__written_file__init(row);
             row->inode_id = file.inode;
-            row->writer = writer;
+            row->writer = number;
             row->length = file.length;
             row->version_id = file.version_id;
             row->session = file.session;
@@ -76,23 +89,24 @@ class Retention : public Follow
         decided = answer.proves_drops;
         fences = answer.n_fence_logs;
         for (size_t i = 0; i < answer.n_labels; i++) {
-            Held &file = held.at(answer.labels[i]->writer);
+            Held &file = held.at(KeyOf(answer.labels[i]->writer, answer.labels[i]->inode_id));
             file.label =
                 gfs_label_decode(answer.labels[i]->label.data, answer.labels[i]->label.len);
             file.path = answer.labels[i]->path;
             relabels++;
         }
         for (size_t i = 0; i < answer.n_release_written; i++) {
-            released.push_back(answer.release_written[i]);
+            released.push_back(KeyOf(answer.release_written[i], answer.release_inodes[i]));
         }
         for (size_t i = 0; i < answer.n_orphan_written; i++) {
-            held.at(answer.orphan_written[i]).label.flags |= GFS_LABEL_ORPHAN;
+            held.at(KeyOf(answer.orphan_written[i], answer.orphan_inodes[i])).label.flags |=
+                GFS_LABEL_ORPHAN;
         }
         for (size_t i = 0; i < answer.n_cuts; i++) {
             held.at(answer.cuts[i]->writer).length = answer.cuts[i]->length;
         }
         for (size_t i = 0; i < answer.n_drop_written; i++) {
-            held.erase(answer.drop_written[i]);
+            held.erase(KeyOf(answer.drop_written[i], answer.drop_inodes[i]));
         }
     }
     // Until the leader has decided, and has heard the result.
@@ -123,14 +137,17 @@ class Retention : public Follow
     {
         Goosefs__V1__OrphansRequest q = GOOSEFS__V1__ORPHANS_REQUEST__INIT;
         std::vector<uint64_t> all;
-        for (bool more = true; more; q.after = all.empty() ? 0 : all.back()) {
+        for (bool more = true; more;) {
             const Reply reply = Call("Orphans", &q.base);
             const auto *page = reply.As<Goosefs__V1__OrphansResponse>();
             for (size_t i = 0; i < page->n_orphans; i++) {
-                all.push_back(page->orphans[i]->file->writer);
+                const Goosefs__V1__WrittenFile *file = page->orphans[i]->file;
+                all.push_back(file->writer);
+                q.after = gfs_label_file_key(file->inode_id, file->writer);
             }
             more = page->more;
         }
+        std::sort(all.begin(), all.end());
         return all;
     }
     std::vector<Goosefs__V1__LogTail *> tails; // in each heartbeat
@@ -161,7 +178,8 @@ class Retention : public Follow
     void Discard(uint64_t writer, uint64_t shorter_than = 0)
     {
         Goosefs__V1__OrphansRequest q = GOOSEFS__V1__ORPHANS_REQUEST__INIT;
-        q.discard = &writer;
+        uint64_t id = gfs_label_file_key(held.at(writer).inode, writer);
+        q.discard = &id;
         q.shorter_than = shorter_than;
         q.n_discard = 1;
         ASSERT_EQ(Call("Orphans", &q.base).code, 0);
@@ -184,6 +202,34 @@ TEST_F(Retention, removed_files_of_many_delegations_all_go)
     ASSERT_EQ(edit.Remove(dir, "x").code, 0);
     Settle();
     EXPECT_EQ(held.size(), 0U);
+}
+
+TEST_F(Retention, of_two_files_with_one_writer_number_only_the_removed_one_goes)
+{
+    const uint64_t kept = Write(dir, "kept", "/m/kept");
+    const uint64_t removed = Write(dir, "x", "/m/x");
+
+    held[removed].writer = kept;
+    ASSERT_EQ(edit.Remove(dir, "x").code, 0);
+    Settle();
+    EXPECT_EQ(held.count(removed), 0U);
+    EXPECT_EQ(held.count(kept), 1U);
+}
+
+TEST_F(Retention, two_orphans_with_one_writer_number_are_listed_and_discarded_apart)
+{
+    const uint64_t inode = held[Write(dir, "x", "/m/x")].inode;
+
+    held[1] = {inode + 1000000, {}, ""};
+    held[2] = {inode + 2000000, {}, ""};
+    held[2].writer = 1;
+    Settle();
+    EXPECT_EQ(Orphans(), (std::vector<uint64_t>{1, 1}));
+
+    Discard(1);
+    Settle();
+    EXPECT_EQ(held.count(1), 0U);
+    EXPECT_EQ(held.count(2), 1U);
 }
 
 TEST_F(Retention, a_write_ticket_has_a_label_only_for_clients_and_workers_that_know_labels)

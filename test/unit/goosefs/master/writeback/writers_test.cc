@@ -1,6 +1,4 @@
 // What a leader remembers of writers.
-#include <set>
-
 #include <gtest/gtest.h>
 
 #include <gfs/base/clock.h>
@@ -44,21 +42,6 @@ class WriterTable : public testing::Test
     }
     gfsi_master_writers *w = nullptr;
 };
-
-TEST_F(WriterTable, laps_of_numbers_begin_at_different_ones)
-{
-    constexpr uint32_t kRange = 3U << 30; // one to a lap
-    std::set<uint32_t> firsts;
-
-    gfsi_master_writers_number(w, kRange);
-    for (int i = 0; i < 8; i++) {
-        const uint32_t first = gfsi_master_writers_number(w, kRange);
-        EXPECT_GT(first, 0U);
-        EXPECT_LE(first, UINT32_MAX - kRange);
-        firsts.insert(first);
-    }
-    EXPECT_GT(firsts.size(), 1U);
-}
 
 TEST_F(WriterTable, silence_does_not_count_while_no_worker_is_heard)
 {

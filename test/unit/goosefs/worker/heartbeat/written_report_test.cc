@@ -131,8 +131,8 @@ TEST_F(WrittenReport, OpenFilesOrphansAndShortListsAreNamedEveryTime)
     Beat(2);
     EXPECT_EQ(Beat().size(), 151U);
 
-    gfsi_worker_written_drop(written_, 151);
-    gfsi_worker_written_flag(written_, 1, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_drop(written_, {151, 0});
+    gfsi_worker_written_flag(written_, {1, 0}, GFS_LABEL_ORPHAN);
     Beat(2);
     EXPECT_EQ(Beat().size(), 150U);
 }
@@ -165,11 +165,11 @@ TEST_F(WrittenReport, AReleasedFileIsNamedAgainShortlyBeforeItMayBeDropped)
 {
     Beat();
     Create(1, 2);
-    gfsi_worker_written_flag(written_, 1, GFS_LABEL_RELEASED);
+    gfsi_worker_written_flag(written_, {1, 0}, GFS_LABEL_RELEASED);
 
     gfsi_worker_written_entry entry = {};
 
-    ASSERT_EQ(gfsi_worker_written_describe(written_, 1, &entry), 0);
+    ASSERT_EQ(gfsi_worker_written_describe(written_, {1, 0}, &entry), 0);
     EXPECT_EQ(Beat(45), Ids{2});
     now_ = entry.released_ns + 50 * GFS_NS_PER_S;
     EXPECT_EQ(Beat(10), (Ids{1, 2}));
@@ -191,8 +191,8 @@ TEST_F(WrittenReport, APassNamesEveryFileThatStaysWhileOthersGo)
             named.insert(entries[i].file_id);
         }
         gone += 6;
-        gfsi_worker_written_drop(written_, gone - 3);
-        gfsi_worker_written_flag(written_, gone, GFS_LABEL_RELEASED);
+        gfsi_worker_written_drop(written_, {gone - 3, 0});
+        gfsi_worker_written_flag(written_, {gone, 0}, GFS_LABEL_RELEASED);
     } while (page.at != 0);
     for (uint64_t id = 1; id <= 100; id++) {
         EXPECT_TRUE(id % 3 == 0 || named.count(id) == 1) << id;

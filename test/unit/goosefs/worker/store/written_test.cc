@@ -362,8 +362,8 @@ TEST_F(Written, a_dropped_file_frees_its_room_and_open_reads_finish)
     gfs_write_ticket ticket = Ticket(1, 0);
 
     ASSERT_EQ(0, gfsi_worker_written_find(All(), &ticket, &reader, &err_));
-    gfsi_worker_written_drop(All(), 1);
-    gfsi_worker_written_drop(All(), 1);
+    gfsi_worker_written_drop(All(), {1, 0});
+    gfsi_worker_written_drop(All(), {1, 0});
     EXPECT_EQ(GFS_ESTALE, Sync(Ticket(1)));
     EXPECT_EQ("dddd", ReadPiece(reader, 77777, 4));
     EXPECT_GE(Used(), 50 * kBlock);
@@ -425,9 +425,9 @@ TEST_F(Written, the_newest_label_and_its_path_survive_a_restart)
     ASSERT_EQ(0, Write(ticket, 0, "text"));
     label.index = 11;
     label.mode = 0640;
-    gfsi_worker_written_label(All(), 1, &label, "/final");
+    gfsi_worker_written_label(All(), {1, 0}, &label, "/final");
     ASSERT_EQ(0, End(ticket)); // with the older label
-    gfsi_worker_written_flag(All(), 1, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_ORPHAN);
     Restart();
 
     gfsi_worker_written_entry entry = {};
@@ -448,12 +448,12 @@ TEST_F(Written, a_record_whose_label_is_torn_gives_way_to_the_one_before)
 
     Open();
     ASSERT_EQ(0, Write(Ticket(1), 0, "text"));
-    gfsi_worker_written_flag(All(), 1, GFS_LABEL_ORPHAN);
-    gfsi_worker_written_label(All(), 1, &label, "/x"); // the third record, in the second place
+    gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_label(All(), {1, 0}, &label, "/x"); // the third record, in the second place
     Close();
     std::fstream(PathOf(1), std::ios::in | std::ios::out).seekp(8192 + 120).put('!');
     Open();
-    ASSERT_EQ(0, gfsi_worker_written_describe(All(), 1, &entry));
+    ASSERT_EQ(0, gfsi_worker_written_describe(All(), {1, 0}, &entry));
     EXPECT_EQ(GFS_LABEL_ORPHAN, entry.label.flags);
 }
 
@@ -655,7 +655,7 @@ TEST_F(Written, does_what_a_model_does)
         } else if (what < 90) {
             m.ended = End(ticket) == 0 || m.ended;
         } else if (what < 92) {
-            gfsi_worker_written_drop(All(), id);
+            gfsi_worker_written_drop(All(), {id, 0});
             m = {"", m.session + 1, false};
         } else if (what < 96) {
             Read(random() % 9 + 1, 20 * kBlock, 0, 9 * kBlock); // the cache wants room, too

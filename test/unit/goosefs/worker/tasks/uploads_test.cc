@@ -61,11 +61,26 @@ TEST_F(Uploads, TheMastersHearOfWrittenFilesUntilTheySayThatOneMayGo)
     EXPECT_TRUE(master_.Has(8));
 }
 
-TEST_F(Uploads, ADropSparesAFileThatIsYoungerThanItsHeartbeat)
+TEST_F(Uploads, ADropSparesAnotherInodesFileUnderTheSameWriterNumber)
 {
-    master_.DropLate(7, [&] { EXPECT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0); });
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Ask(worker_, GFS_DATA_WRITE, 7, "other", 0, 0, 2000).header.status, 0);
+    master_.Drop(7, 2007);
     master_.Keep(99); // returns after two heartbeats
+    EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5, 0, 2000).header.status, GFS_ESTALE);
     EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
+}
+
+TEST_F(Uploads, TwoFilesWithOneWriterNumberAreUploadedTogether)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Ask(worker_, GFS_DATA_WRITE, 7, "other", 0, 0, 2000).header.status, 0);
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    master_.Ask({2007, 7, 101, 5, "y", ""});
+    EXPECT_EQ(master_.Wait(100).error, 0);
+    EXPECT_EQ(master_.Wait(101).error, 0);
+    EXPECT_EQ(Content("x"), "hello");
+    EXPECT_EQ(Content("y"), "other");
 }
 
 TEST_F(Uploads, AnotherInodesFileUnderTheSameWriterNumberIsNotUploaded)
@@ -242,7 +257,8 @@ TEST_F(Copies, AnotherInodesFileUnderTheSameWriterNumberStays)
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "later file"), 0);
     ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
     master_.Copy(7, 10, Address());
-    EXPECT_EQ(master_.WaitForCopy(), GFS_EINVAL);
+    EXPECT_EQ(master_.WaitForCopy(), 0);
+    EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 10).body, "later file");
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 4, 0, 2000).body, "only");
 }
 
