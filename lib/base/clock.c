@@ -19,6 +19,14 @@ int64_t gfs_clock_wall_ms(void)
     return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
 }
 
+int64_t gfs_clock_ms_of(const struct timespec *date)
+{
+    const int64_t max = INT64_MAX / 1000 - 1;
+    const int64_t seconds = date->tv_sec > max ? max : date->tv_sec < -max ? -max : date->tv_sec;
+
+    return seconds * 1000 + date->tv_nsec / GFS_NS_PER_MS;
+}
+
 void gfs_clock_sleep_until(int64_t deadline)
 {
     struct timespec ts = {.tv_sec = deadline / GFS_NS_PER_S, .tv_nsec = deadline % GFS_NS_PER_S};

@@ -411,11 +411,6 @@ static int set_size(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t size,
     return rc == 0 && through && !by_handle ? gfsi_fuse_wait_for_origin(fuse, node) : rc;
 }
 
-static int64_t ms_of(const struct timespec *t)
-{
-    return t->tv_sec * 1000 + t->tv_nsec / GFS_NS_PER_MS;
-}
-
 static uint32_t ns_of(const struct timespec *t)
 {
     return (uint32_t)(t->tv_nsec % GFS_NS_PER_MS);
@@ -438,9 +433,9 @@ static struct gfs_fuse_change change_of(const struct stat *st, int to_set)
         .mode = st->st_mode & 07777,
         .uid = st->st_uid,
         .gid = st->st_gid,
-        .mtime_ms = ms_of(now ? &present : &st->st_mtim),
+        .mtime_ms = gfs_clock_ms_of(now ? &present : &st->st_mtim),
         .mtime_ns = ns_of(now ? &present : &st->st_mtim),
-        .atime_ms = ms_of(read_now ? &present : &st->st_atim),
+        .atime_ms = gfs_clock_ms_of(read_now ? &present : &st->st_atim),
         .atime_ns = ns_of(read_now ? &present : &st->st_atim),
     };
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/list.h>
 #include <gfs/base/str.h>
 
@@ -70,7 +71,7 @@ int gfsi_local_stat_fd(const struct gfsi_local *local, const char *path, int fd,
         .link = S_ISLNK(st.st_mode),
         .mode = st.st_mode & 07777,
         .size = directory ? 0 : (uint64_t)st.st_size,
-        .mtime_ms = (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000,
+        .mtime_ms = gfs_clock_ms_of(&st.st_mtim),
         .mtime_ns = (uint32_t)(st.st_mtim.tv_nsec % 1000000),
         .mtime_granularity_ms = 1,
     };

@@ -24,6 +24,15 @@ TEST(Clock, AgesReadAsKubectlPrintsThem)
     EXPECT_EQ("30d", age(30 * 86400 + 3600));
 }
 
+TEST(Clock, ExtremeDatesKeepTheirSign)
+{
+    const timespec plain = {-2, 5000000}, last = {INT64_MAX, 999999999}, first = {INT64_MIN, 0};
+
+    EXPECT_EQ(gfs_clock_ms_of(&plain), -1995);
+    EXPECT_GT(gfs_clock_ms_of(&last), INT64_MAX - 2000);
+    EXPECT_LT(gfs_clock_ms_of(&first), INT64_MIN + 2000);
+}
+
 TEST(Clock, DatesHaveTheGooseFSForm)
 {
     setenv("TZ", "UTC", 1);

@@ -4,6 +4,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <time.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -18,6 +19,9 @@ int64_t gfs_clock_mono(void);
 
 /* CLOCK_REALTIME, milliseconds since the epoch: what goosefs prints and stores. */
 int64_t gfs_clock_wall_ms(void);
+
+/* Milliseconds since the epoch. A date that they can't express, which users may set, becomes the nearest one. */
+int64_t gfs_clock_ms_of(const struct timespec *date);
 
 /* Sleeps until `deadline` (monotonic ns), through signals. Never on an event loop. */
 void gfs_clock_sleep_until(int64_t deadline);
