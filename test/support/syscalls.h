@@ -11,19 +11,21 @@
 #include <optional>
 #include <vector>
 
-// From now on `number` fails with `error`, or only when it has `first_argument`. Holds for the
+// From now on `number` fails with `error`, or only when it has `argument` at `place`. Holds for the
 // calling thread and whatever it starts, and cannot be undone: call it in a thread made for that.
 inline bool FailSyscall(uint32_t number, uint32_t error,
-                        std::optional<uint32_t> first_argument = std::nullopt)
+                        std::optional<uint32_t> argument = std::nullopt, uint32_t place = 0)
 {
-    const uint8_t to_allow = first_argument ? 3 : 1;
+    const uint8_t to_allow = argument ? 3 : 1;
     std::vector<sock_filter> code = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, to_allow),
     };
-    if (first_argument) { // its low half, on a little-endian machine
-        code.push_back(BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, args)));
-        code.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, *first_argument, 0, 1));
+    if (argument) { // its low half, on a little-endian machine
+        code.push_back(BPF_STMT(
+            BPF_LD | BPF_W | BPF_ABS,
+            static_cast<uint32_t>(offsetof(seccomp_data, args) + place * sizeof(uint64_t))));
+        code.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, *argument, 0, 1));
     }
     code.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error));
     code.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW));

@@ -5,8 +5,10 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
+#include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
 #include <gfs/base/file.h>
@@ -248,15 +250,25 @@ void gfsi_master_env_unref(struct gfsi_master_env *env)
 int gfsi_master_env_grow(struct gfsi_master_env *env, struct gfs_err *err)
 {
     MDB_envinfo info;
-    int rc;
 
     pthread_rwlock_wrlock(&env->lock);
     mdb_env_info(env->mdb, &info);
-    rc = mdb_env_set_mapsize(env->mdb, info.me_mapsize * 2);
+
+    /* LMDB unmaps first, and has no map at all if the larger one is refused. */
+    void *room = mmap(NULL, info.me_mapsize, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+    if (room != MAP_FAILED) {
+        munmap(room, info.me_mapsize);
+
+        const int resized = mdb_env_set_mapsize(env->mdb, info.me_mapsize * 2);
+
+        GFS_ASSERT_EQ(resized, 0);
+    }
+
     pthread_rwlock_unlock(&env->lock);
-    if (rc != 0) {
-        return gfs_err_set(err, GFS_ENOMEM, "metastore %s: map of %zu bytes: %s", env->dir,
-                           info.me_mapsize * 2, mdb_strerror(rc));
+    if (room == MAP_FAILED) {
+        return gfs_err_set(err, GFS_ENOMEM, "metastore %s: no address space for a map of %zu bytes",
+                           env->dir, info.me_mapsize * 2);
     }
 
     return 0;

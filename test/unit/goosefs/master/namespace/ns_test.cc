@@ -5,8 +5,11 @@
 #include <filesystem>
 #include <fstream>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <thread>
 #include <unistd.h>
+
+#include "support/syscalls.h"
 
 using namespace gfs_test;
 using Names = std::vector<std::string>;
@@ -194,11 +197,10 @@ TEST(Namespace, an_entry_of_a_newer_version_stops_it_and_changes_nothing)
     EXPECT_EQ(gfsi_master_ns_applied(ns.ns), 0u);
 }
 
-TEST(Namespace, the_map_grows)
+// Of 10,000 files in /m.
+std::vector<std::string> LargeListing()
 {
-    TempDir small, large;
-    Namespace a(small.path(), "j", "b", 256 << 10), b(large.path());
-    std::vector<std::string> script = {MountEntry("/m", "http://m/")};
+    std::vector<std::string> script;
     for (int i = 0; i < 10; i++) {
         std::vector<Child> children;
         for (int j = 0; j < 1000; j++) {
@@ -206,11 +208,39 @@ TEST(Namespace, the_map_grows)
         }
         script.push_back(SyncEntry(2, children, i == 0, i == 9));
     }
+    return script;
+}
+
+TEST(Namespace, the_map_grows)
+{
+    TempDir small, large;
+    Namespace a(small.path(), "j", "b", 256 << 10), b(large.path());
+    std::vector<std::string> script = LargeListing();
+    script.insert(script.begin(), MountEntry("/m", "http://m/"));
     a.ApplyAll(script);
     ASSERT_EQ(a.rc, 0) << a.error;
     b.ApplyAll(script);
     EXPECT_EQ(a.Digest(), b.Digest());
     EXPECT_EQ(a.Path("/m").children, 10000u);
+}
+
+TEST(Namespace, a_map_that_can_not_grow_stays_usable)
+{
+    constexpr uint32_t kMap = 75 * 4096; // no allocator asks for that
+    TempDir small;
+    Namespace a(small.path(), "j", "b", kMap);
+    const std::vector<std::string> listing = LargeListing();
+
+    ASSERT_EQ(a.Apply(MountEntry("/m", "http://m/")), 1);
+    std::thread([&] {
+        ASSERT_TRUE(FailSyscall(SYS_mmap, ENOMEM, kMap, 1));
+        ASSERT_TRUE(FailSyscall(SYS_mmap, ENOMEM, 2 * kMap, 1));
+        a.ApplyAll(listing);
+    }).join();
+    ASSERT_EQ(a.rc, GFS_ENOMEM) << a.error;
+    EXPECT_EQ(a.Path("/m").children, 0U);
+    a.ApplyAll(listing);
+    EXPECT_EQ(a.Path("/m").children, 10000U) << a.error;
 }
 
 TEST(Namespace, a_snapshot_restores_the_same_state)
