@@ -257,6 +257,9 @@ static inline uint64_t gfsi_master_view_index(const struct gfsi_master_view *vie
     return state.applied_index;
 }
 
+/* The highest id or node below `id` that an inode has. NOENT: there is none. */
+int gfsi_master_view_id_before(struct gfsi_master_view *view, uint64_t id, uint64_t *out);
+
 /* By id, or by the node of its present version. NOENT, or an error of the database (IO). The name
  * of a child is the one that was asked for. */
 int gfsi_master_view_inode(struct gfsi_master_view *view, uint64_t id,

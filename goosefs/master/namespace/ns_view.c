@@ -129,6 +129,33 @@ int gfsi_master_view_inode(struct gfsi_master_view *view, uint64_t id,
                : rc;
 }
 
+int gfsi_master_view_id_before(struct gfsi_master_view *view, uint64_t id, uint64_t *out)
+{
+    uint8_t number[8];
+    MDB_val key = {.mv_size = sizeof(number), .mv_data = number};
+    MDB_val edge;
+    MDB_cursor *cursor;
+    int rc = mdb_cursor_open(view->txn, view->env->table[GFSI_T_INODE], &cursor);
+
+    if (rc != 0) {
+        return gfsi_master_view_failed(view, rc);
+    }
+
+    gfsi_master_be64(number, id);
+    rc = mdb_cursor_get(cursor, &key, &edge, MDB_SET_RANGE);
+    if (rc == 0 || rc == MDB_NOTFOUND) {
+        rc = mdb_cursor_get(cursor, &key, &edge, rc == 0 ? MDB_PREV : MDB_LAST);
+    }
+
+    mdb_cursor_close(cursor);
+    if (rc != 0) {
+        return rc == MDB_NOTFOUND ? GFS_ENOENT : gfsi_master_view_failed(view, rc);
+    }
+
+    *out = gfsi_master_from_be64(key.mv_data);
+    return 0;
+}
+
 int gfsi_master_view_child(struct gfsi_master_view *view, uint64_t parent, const char *name,
                            size_t len, struct gfsi_master_inode *out)
 {

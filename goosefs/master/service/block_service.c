@@ -21,18 +21,35 @@ ProtobufCBinaryData gfsi_master_sdk_note(struct gfsi_master_view *view,
                : (ProtobufCBinaryData){0, NULL};
 }
 
+/* A block id has only the lower bits of its inode id, and `quorum found` leaves a gap in the ids that is wider. */
+static int find_inode(struct gfsi_master_view *view, int64_t block_id,
+                      struct gfsi_master_inode *out)
+{
+    struct gfsi_master_state state;
+
+    gfsi_master_view_state(view, &state);
+    for (uint64_t last = state.next_id - 1;;) {
+        const uint64_t id = gfs_sdk_inode_id(block_id, last + 1);
+        int rc = id == 0 ? GFS_ENOENT : gfsi_master_view_inode(view, id, out);
+
+        if (rc != GFS_ENOENT) {
+            return rc == 0 && out->id != id ? GFS_ENOENT : rc;
+        }
+
+        rc = gfsi_master_view_id_before(view, id, &last);
+        if (rc != 0) {
+            return rc;
+        }
+    }
+}
+
 static int find_file(struct gfsi_master_request *r, struct gfsi_master_inode *out,
                      struct gfs_err *err)
 {
     const Goosefs__V1__FindBlockRequest *q = (const Goosefs__V1__FindBlockRequest *)r->message;
-    struct gfsi_master_state state;
-    uint64_t id;
-    int rc;
+    const int rc = find_inode(r->view, q->block_id, out);
 
-    gfsi_master_view_state(r->view, &state);
-    id = gfs_sdk_inode_id(q->block_id, state.next_id);
-    rc = id == 0 ? GFS_ENOENT : gfsi_master_view_inode(r->view, id, out);
-    if (rc == GFS_ENOENT || (rc == 0 && (out->id != id || (out->flags & GFSI_DIRECTORY) != 0))) {
+    if (rc == GFS_ENOENT || (rc == 0 && (out->flags & GFSI_DIRECTORY) != 0)) {
         return gfs_err_set(err, GFS_EPRECONDITION,
                            "the file of block %" PRId64 " is not there any more", q->block_id);
     }

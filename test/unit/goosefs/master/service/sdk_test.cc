@@ -5,10 +5,12 @@
 
 #include <gfs/sdk/model.h>
 
+#include "goosefs_journal.pb-c.h"
 #include "sdk_block.pb-c.h"
 #include "sdk_metric.pb-c.h"
 #include "sdk_version.pb-c.h"
 #include "support/grpc_stream.h"
+#include "unit/goosefs/master/inside.h"
 
 using namespace gfs_test;
 
@@ -133,6 +135,32 @@ TEST_F(SdkMaster, aFileOfTheOriginHasItsBlocksAndWhoHasThem)
     EXPECT_EQ(static_cast<int64_t>(Found(found)->info->version_id & INT64_MAX), info->mount_id);
     EXPECT_EQ(FindBlock(4711).code, GFS_EPRECONDITION) << "NOT_FOUND has another meaning for them";
     EXPECT_EQ(FindBlock(info->file_id, true).code, GFS_EPRECONDITION) << "nobody writes it";
+}
+
+TEST_F(SdkMaster, aFileFromBeforeAFoundingIsFoundByItsBlock)
+{
+    const int64_t block = Info(Status("/m/old"))->blocks[0]->block->block_id;
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
+    char key[] = "a";
+
+    setting.key = key;
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
+    entry.setting = &setting;
+    entry.group = 99;
+    entry.time_ms = gfs_clock_wall_ms() + INT64_C(30) * 24 * 3600 * 1000;
+    std::vector<uint8_t> bytes(goosefs__v1__journal_entry__get_packed_size(&entry));
+    goosefs__v1__journal_entry__pack(&entry, bytes.data());
+    ASSERT_GE(gfs_test_propose(cluster.Master(1), bytes.data(), bytes.size()), 0);
+    const Reply later = Create("/m/later");
+    ASSERT_EQ(later.code, 0) << later.text;
+
+    const Reply found = FindBlock(block);
+    ASSERT_EQ(found.code, 0) << found.text;
+    EXPECT_STREQ(Found(found)->info->ufs_path, "old");
+    EXPECT_GT(Found(FindBlock(Created(later)->file_id, true))->info->id,
+              Found(found)->info->id + GFS_SDK_FILES);
+    EXPECT_EQ(FindBlock(block + (INT64_C(1000) << GFS_SDK_INDEX_BITS)).code, GFS_EPRECONDITION);
 }
 
 TEST_F(SdkMaster, whoProvesNothingReadsWhatEverybodyMayReadAndChangesNothing)
