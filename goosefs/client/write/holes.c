@@ -137,6 +137,7 @@ void gfsi_holes_truncate(struct gfsi_holes *holes, uint64_t length)
     const uint64_t end = round_up(length);
     const size_t first = find(holes, end > 0 ? end - 1 : 0);
 
+    holes->had_data |= end < holes->tail;
     holes->tail = end < holes->tail ? end : holes->tail;
     if (first < holes->n && holes->list[first].start < holes->tail) {
         holes->tail = holes->list[first].start;

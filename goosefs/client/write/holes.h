@@ -21,6 +21,7 @@ struct gfsi_holes {
     struct gfsi_hole *list; /* ascending, with data behind each */
     size_t n, capacity;
     uint64_t tail; /* nothing was written from here on, however long the file becomes */
+    bool had_data; /* a hole may lie where the file had data before */
 };
 
 /* Of a file of `length` bytes with these bounds (gfs/ticket/holes.h). If they are not valid, it has no holes. */

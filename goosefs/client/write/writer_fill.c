@@ -369,6 +369,18 @@ static bool has_incomplete(struct gfs_writer *w)
     return find_incomplete(w) != NULL;
 }
 
+/* With `turn` and `mutex`. Where the copy goes on. A worker that has missed a truncation needs the zeros of a hole. */
+static uint64_t skip_hole(struct gfs_writer *w, struct gfsi_write_copy *copy)
+{
+    struct gfsi_hole hole;
+
+    if (!w->holes.had_data && gfsi_holes_next(&w->holes, w->state.length, copy->copied, &hole) &&
+        hole.start <= copy->copied) {
+        copy->copied = hole.end;
+    }
+    return copy->copied;
+}
+
 static bool copy_step(struct gfs_writer *w, char *buf, bool patient)
 {
     let_callers_go_first(w);
@@ -379,7 +391,7 @@ static bool copy_step(struct gfs_writer *w, char *buf, bool patient)
     pthread_mutex_lock(&w->mutex);
     struct gfsi_write_copy *copy = find_incomplete(w);
     const uint64_t worker = copy != NULL ? copy->worker : 0;
-    const uint64_t offset = copy != NULL ? copy->copied : 0;
+    const uint64_t offset = copy != NULL ? skip_hole(w, copy) : 0;
     pthread_mutex_unlock(&w->mutex);
     return copy != NULL && copy_some(w, worker, offset, buf) == 0;
 }

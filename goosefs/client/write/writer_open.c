@@ -394,6 +394,7 @@ int gfs_writer_open_cut(struct gfs_client *client, const Goosefs__V1__FileInfo *
 
     w->opened = !grant->copy;
     w->durable = from == GFS_WRITER_OPENED;
+    w->holes.had_data = from != GFS_WRITER_CREATED;
     w->awaits_close = from == GFS_WRITER_CREATED;
     if (from == GFS_WRITER_CREATED) { /* the masters have just named all that live */
         w->ask_again = gfs_clock_mono() + GFSI_ASK_AGAIN_NS;

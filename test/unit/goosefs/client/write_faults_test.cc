@@ -140,6 +140,63 @@ TEST_F(WriteFaultsTest, ANewCopyOfSyncedBytesIsSyncedBeforeTheJournalNamesIt)
     EXPECT_EQ(*last, GFS_DATA_SYNC);
 }
 
+TEST_F(WriteFaultsTest, ARefillSendsNoHoles)
+{
+    std::string expected(64 << 20, '\0');
+
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(gfs_writer_truncate(writer_, expected.size(), 0, &err_), 0) << err_.text;
+    workers_[1]->Stop();
+    for (const size_t offset : {0, 30 << 20}) {
+        ASSERT_EQ(Write("data", offset), 0) << err_.text;
+        expected.replace(offset, 4, "data");
+    }
+    workers_[1]->Start();
+    ASSERT_TRUE(Eventually(
+        [&] {
+            Sync();
+            return workers_[1]->Written() == expected;
+        },
+        20));
+    EXPECT_LT(workers_[1]->received, 16U << 20);
+}
+
+TEST_F(WriteFaultsTest, ARefillOverwritesWhatATruncationHasTurnedIntoAHole)
+{
+    const std::string zeros(9 << 20, '\0');
+
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write(Pattern(zeros.size()), 0), 0) << err_.text;
+    workers_[1]->Stop();
+    ASSERT_EQ(gfs_writer_truncate(writer_, 0, 0, &err_), 0) << err_.text;
+    ASSERT_EQ(gfs_writer_truncate(writer_, zeros.size(), 0, &err_), 0) << err_.text;
+    workers_[1]->Start();
+    EXPECT_TRUE(Eventually(
+        [&] {
+            Sync();
+            return workers_[1]->Written() == zeros;
+        },
+        20));
+}
+
+TEST_F(WriteFaultsTest, ASuccessorThatEmptiesAFileOverwritesItsPredecessorsBytes)
+{
+    const std::string zeros(9 << 20, '\0');
+
+    workers_[0]->SetWritten(Pattern(zeros.size()));
+    workers_[1]->SetWritten(Pattern(zeros.size()));
+    workers_[1]->Stop();
+    ASSERT_EQ(Open(GFS_WRITER_EMPTIED), 0) << err_.text;
+    ASSERT_EQ(gfs_writer_truncate(writer_, zeros.size(), 0, &err_), 0) << err_.text;
+    workers_[1]->Start();
+    EXPECT_TRUE(Eventually(
+        [&] {
+            Sync();
+            return workers_[1]->Written() == zeros;
+        },
+        20));
+}
+
 TEST_F(WriteFaultsTest, AnAppendLeavesNoHoleInACopyThatIsBeingFilled)
 {
     workers_[0]->SetWritten("written before");
