@@ -70,6 +70,50 @@ static int copy_link(struct gfs_ufs *ufs, const char *from, const struct gfs_ufs
     return rc < 0 ? rc : gfs_ufs_put_link(ufs, to, text, version_out, err);
 }
 
+static int copy_bytes(struct gfs_ufs *ufs, const char *from, const struct gfs_ufs_stat *stat,
+                      const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
+{
+    struct gfsi_ufs_reader reader = {
+        .driver = ufs->driver,
+        .mount = ufs->mount,
+        .path = from,
+        .version = stat->version,
+        .size = stat->size,
+    };
+    const struct gfs_ufs_source source = gfsi_ufs_reader_source(&reader, stat->size);
+    const int rc = gfs_ufs_put(ufs, to, &source, version_out, err);
+
+    gfs_buf_fini(&reader.chunk);
+    return rc;
+}
+
+/* Keeps all attributes by a hard link; else mode and owner, as far as the volume takes them. */
+static int copy_for_move(struct gfs_ufs *ufs, const char *from, const struct gfs_ufs_stat *stat,
+                         struct gfs_ufs_target to, char *version_out, struct gfs_err *err)
+{
+    struct gfs_ufs_access access = {.mode = stat->mode};
+    struct gfs_ufs_target linked = to;
+
+    linked.id = "link"; /* which no file has as its maker */
+
+    int rc = ufs->driver->writes->hard_link(ufs->mount, from, &linked, version_out, err);
+
+    if (rc != GFS_EUNSUPPORTED) {
+        return rc;
+    }
+    if (stat->link) { /* it would become a regular file */
+        return gfs_err_set(err, rc, "%s: the link '%.256s' leads out of the mount", ufs->display,
+                           from);
+    }
+    to.access = &access;
+    rc = copy_bytes(ufs, from, stat, &to, version_out, err);
+    if (rc == 0 && gfs_ufs_directory_access(ufs, from, &access, NULL) == 0) {
+        to.replaces = NULL;
+        (void)gfs_ufs_set_access(ufs, &to, NULL, NULL);
+    }
+    return rc;
+}
+
 int gfsi_ufs_copy_through(struct gfs_ufs *ufs, const char *from, const char *version,
                           const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
 {
@@ -80,20 +124,16 @@ int gfsi_ufs_copy_through(struct gfs_ufs *ufs, const char *from, const char *ver
         rc = gfs_err_set(err, GFS_EISDIR, "%s: '%.256s' is a directory", ufs->display, from);
     }
     rc = rc < 0 ? rc : gfsi_ufs_check_replaces(from, version, stat.version, err);
-    if (rc < 0 || stat.link) {
-        return rc < 0 ? rc : copy_link(ufs, from, to, version_out, err);
+    if (rc < 0) {
+        return rc;
     }
 
-    struct gfsi_ufs_reader reader = {
-        .driver = ufs->driver,
-        .mount = ufs->mount,
-        .path = from,
-        .version = stat.version,
-        .size = stat.size,
-    };
-    const struct gfs_ufs_source source = gfsi_ufs_reader_source(&reader, stat.size);
+    const bool moves =
+        ufs->driver->writes->hard_link != NULL && to->id == NULL && to->access == NULL;
 
-    rc = gfs_ufs_put(ufs, to, &source, version_out, err);
-    gfs_buf_fini(&reader.chunk);
-    return rc;
+    if (stat.link && !(moves && stat.leads_out)) {
+        return copy_link(ufs, from, to, version_out, err);
+    }
+    return moves ? copy_for_move(ufs, from, &stat, *to, version_out, err)
+                 : copy_bytes(ufs, from, &stat, to, version_out, err);
 }

@@ -56,11 +56,14 @@ struct gfsi_ufs_writes {
     /* NULL: copy.c reads the object and puts it. The id of `to` may be NULL. `checked`: as in gfs_ufs_copy_checked. */
     int (*copy)(void *mount, const char *from, const char *version, const struct gfs_ufs_target *to,
                 bool checked, char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+    /* In place of the copy that a move begins with: keeps all attributes. GFS_EUNSUPPORTED: copy.c reads the object and puts it. */
+    int (*hard_link)(void *mount, const char *from, const struct gfs_ufs_target *to,
+                     char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
     int (*rename)(void *mount, const char *from, const char *version, const char *to,
                   struct gfs_err *err);
     /* This and remove_directory may answer GFS_ENOENT, which is a success if the mount's root is there. */
     int (*remove)(void *mount, const char *path, const char *version, struct gfs_err *err);
-    /* Only where stat can't tell the store's "not found" from a proxy's. */
+    /* Where stat's "not found" may be a proxy's, or may not be on disk yet. */
     int (*confirm_gone)(void *mount, const char *path, struct gfs_err *err);
     int (*remove_many)(void *mount, const struct gfs_ufs_deletions *list, struct gfs_err *err);
     int (*make_directory)(void *mount, const char *path, struct gfs_err *err);

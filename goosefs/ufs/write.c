@@ -284,7 +284,7 @@ int gfs_ufs_set_access(struct gfs_ufs *ufs, const struct gfs_ufs_target *target,
                        struct gfs_err *err)
 {
     const struct gfsi_ufs_writes *writes = writes_of(ufs);
-    const bool has_markers = writes->directory_access != NULL;
+    const bool has_markers = writes->make_directory_with != NULL;
     char version[GFS_UFS_VERSION_MAX + 1] = "";
 
     if (writes->set_access == NULL || (target->path[0] == '\0' && !has_markers)) {

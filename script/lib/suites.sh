@@ -256,7 +256,7 @@ suite_upgrade() {
 
 # survival, writes and publishing on Linux 5.10 and 6.1, in QEMU
 suite_kernels() {
-    build release programs writers survival_test survival_csi_test csi_conformance_test
+    build release programs writers survival_test survival_csi_test csi_conformance_test ufs_volumes_test
     test/kernels/run build/release/bin
 }
 

@@ -140,7 +140,9 @@ static int is_copy(const struct tree *tree, const char *path, const struct gfs_u
         return there->type == of->type;
     }
 
-    if (gfsi_master_same_etag(tree->job, there, of)) {
+    /* A link's version is a digest of its text. */
+    if (gfsi_master_same_etag(tree->job, there, of) ||
+        (of->link && strcmp(there->version, of->version) == 0)) {
         return 1;
     }
 
@@ -472,6 +474,25 @@ static int for_each(const struct tree *tree)
     return rc;
 }
 
+/* In a file system, another writer's directory keeps its mode and owner, and a volume may refuse any. */
+static int make_target(const struct tree *tree, const struct gfs_ufs_access *access)
+{
+    struct gfsi_master_job *job = tree->job;
+
+    if (job->step->at_bucket) {
+        return gfs_ufs_make_directory_with(job->ufs, tree->to, access, job->err);
+    }
+
+    const struct gfs_ufs_target target = {.path = tree->to, .access = access};
+    const int rc = gfs_ufs_make_directory(job->ufs, tree->to, job->err);
+
+    if (rc == 0 && tree->is_new) {
+        (void)gfs_ufs_set_access(job->ufs, &target, NULL, NULL);
+    }
+
+    return rc;
+}
+
 static int copy_tree(const struct tree *tree)
 {
     struct gfs_err *err = tree->job->err;
@@ -485,7 +506,7 @@ static int copy_tree(const struct tree *tree)
         (void)gfs_ufs_make_directory(tree->job->ufs, tree->from, NULL);
     }
 
-    rc = rc != 0 ? rc : gfs_ufs_make_directory_with(tree->job->ufs, tree->to, &access, err);
+    rc = rc != 0 ? rc : make_target(tree, &access);
     return rc != 0 ? rc : for_each(tree);
 }
 

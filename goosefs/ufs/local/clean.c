@@ -21,17 +21,21 @@ void gfsi_local_hold(int fd)
     (void)flock(fd, LOCK_EX | LOCK_NB); /* where there are no locks, the age has to do */
 }
 
+/* A hard link has the date of its file's bytes. */
+static bool is_old(const struct stat *st)
+{
+    return (st->st_nlink > 1 ? st->st_ctim : st->st_mtim).tv_sec + AGE < time(NULL);
+}
+
 static bool is_given_up(int dir, const char *name)
 {
     int fd gfs_auto_fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     struct stat st;
 
     if (fd < 0 && errno == ELOOP) { /* a link, which can't be locked */
-        return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-               st.st_mtim.tv_sec + AGE < time(NULL);
+        return fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && is_old(&st);
     }
-    return fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
-           st.st_mtim.tv_sec + AGE < time(NULL) &&
+    return fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && is_old(&st) &&
            (flock(fd, LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK);
 }
 
@@ -44,7 +48,7 @@ int gfsi_local_clean(void *mount, const char *path, struct gfs_err *err)
     int n = 0;
 
     if (dir == NULL) {
-        return fd < 0 ? fd : gfs_err_set_errno(err, errno, "file://%s/%s", local->root, path);
+        return fd < 0 ? fd : gfsi_local_fail(local, path, errno, err);
     }
     GFS_TAKE_FD(fd); /* owned by dir */
     while (!atomic_load(&local->cancelled) && (entry = readdir(dir)) != NULL) {

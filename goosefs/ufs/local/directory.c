@@ -9,13 +9,9 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/str.h>
 
 #include "local/local.h"
-
-static int fail(const struct gfsi_local *local, const char *path, int errnum, struct gfs_err *err)
-{
-    return gfs_err_set_errno(err, errnum, "file://%s/%s", local->root, path);
-}
 
 /* Makes `path` and what is missing above it. */
 static int make_path(const struct gfsi_local *local, const char *path, struct gfs_err *err)
@@ -36,7 +32,7 @@ static int make_path(const struct gfsi_local *local, const char *path, struct gf
             return dir;
         }
         if (mkdirat(dir, component, 0777) == 0 ? fsync(dir) < 0 : errno != EEXIST) {
-            return fail(local, path, errno, err);
+            return gfsi_local_fail(local, path, errno, err);
         }
         if (name[len] == '\0') {
             return 0;
@@ -68,6 +64,61 @@ int gfsi_local_parent(const struct gfsi_local *local, const char *path, bool mak
     return fd;
 }
 
+int gfsi_local_sync_name(const struct gfsi_local *local, const char *path, struct gfs_err *err)
+{
+    const char *name = NULL;
+    int dir gfs_auto_fd = gfsi_local_parent(local, path, false, &name, err);
+
+    if (dir < 0) {
+        return dir == GFS_EPERM ? 0 : dir; /* then no attempt has changed it */
+    }
+    /* Some volumes can't sync a directory. */
+    return fsync(dir) == 0 || errno == EINVAL || errno == EROFS || errno == ENOTSUP
+               ? 0
+               : gfsi_local_fail(local, path, errno, err);
+}
+
+/* False: the path is not known to exist. */
+static bool ask_server(const struct gfsi_local *local, const char *path)
+{
+    int fd gfs_auto_fd = gfsi_local_open(local, path, O_PATH | O_NOFOLLOW, NULL);
+    struct statx st;
+
+    return fd >= 0 &&
+           statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_MTIME | STATX_SIZE, &st) == 0;
+}
+
+/* A directory's new date ends the cache of its names. */
+void gfsi_local_revalidate(const struct gfsi_local *local, const char *path)
+{
+    char above[GFS_UFS_PATH_MAX];
+
+    gfs_str_copy(above, sizeof(above), path);
+    for (bool found = false; !found && above[0] != '\0';) {
+        char *slash = strrchr(above, '/');
+
+        *(slash != NULL ? slash : above) = '\0';
+        found = ask_server(local, above);
+    }
+    (void)ask_server(local, path);
+}
+
+int gfsi_local_directory_access(void *mount, const char *path, struct gfs_ufs_access *out,
+                                struct gfs_err *err)
+{
+    int fd gfs_auto_fd = gfsi_local_open(mount, path, O_PATH | O_NOFOLLOW, err);
+    struct stat st;
+
+    if (fd < 0 || fstat(fd, &st) < 0) {
+        return fd < 0 ? fd : gfsi_local_fail(mount, path, errno, err);
+    }
+    out->has_mode = out->has_uid = out->has_gid = true;
+    out->mode = st.st_mode & ALLPERMS;
+    out->uid = st.st_uid;
+    out->gid = st.st_gid;
+    return 0;
+}
+
 int gfsi_local_make_directory(void *mount, const char *path, struct gfs_err *err)
 {
     const struct gfsi_local *local = mount;
@@ -79,7 +130,7 @@ int gfsi_local_make_directory(void *mount, const char *path, struct gfs_err *err
         return gfs_err_set(err, GFS_EEXIST, "%s: there is a file of this name", path);
     }
     if (rc != GFS_ENOENT) {
-        return rc;
+        return rc < 0 ? rc : gfsi_local_sync_name(local, path, err);
     }
 
     /* Most often only the last one is missing: to look at each above it takes long in a deep tree. */
@@ -89,7 +140,7 @@ int gfsi_local_make_directory(void *mount, const char *path, struct gfs_err *err
         return dir;
     }
     if (mkdirat(dir, name, 0777) == 0 ? fsync(dir) < 0 : errno != EEXIST) {
-        return fail(local, path, errno, err);
+        return gfsi_local_fail(local, path, errno, err);
     }
     return 0;
 }
@@ -102,7 +153,7 @@ static int remove_left_over(const struct gfsi_local *local, const char *path, st
     const struct dirent *entry = NULL;
 
     if (dir == NULL) {
-        return fd < 0 ? fd : fail(local, path, errno, err);
+        return fd < 0 ? fd : gfsi_local_fail(local, path, errno, err);
     }
     GFS_TAKE_FD(fd); /* owned by dir */
     while ((entry = readdir(dir)) != NULL) {
@@ -130,8 +181,12 @@ int gfsi_local_remove_directory(void *mount, const char *path, struct gfs_err *e
         return dir;
     }
 
-    int rc = unlinkat(dir, name, AT_REMOVEDIR);
+    int rc = gfsi_local_has_other_spelling(dir, name);
 
+    if (rc != 0) {
+        return rc > 0 ? 0 : gfsi_local_fail(local, path, errno, err);
+    }
+    rc = unlinkat(dir, name, AT_REMOVEDIR);
     if (rc < 0 && (errno == ENOTEMPTY || errno == EEXIST)) {
         int left = remove_left_over(local, path, err);
 
@@ -142,7 +197,10 @@ int gfsi_local_remove_directory(void *mount, const char *path, struct gfs_err *e
         rc = left > 0 ? unlinkat(dir, name, AT_REMOVEDIR) : -1;
     }
     if (rc < 0 && errno != ENOENT) {
-        return fail(local, path, errno, err);
+        return gfsi_local_fail(local, path, errno, err);
     }
-    return rc < 0 || fsync(dir) == 0 ? 0 : fail(local, path, errno, err);
+    if (rc < 0) {
+        return gfsi_local_sync_name(local, path, err);
+    }
+    return fsync(dir) == 0 ? 0 : gfsi_local_fail(local, path, errno, err);
 }

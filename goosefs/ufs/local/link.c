@@ -116,7 +116,7 @@ int gfsi_local_look(const struct gfsi_local *local, const char *path, struct gfs
     ssize_t n = readlinkat(fd, "", text, sizeof(text) - 1);
 
     if (n < 0) {
-        return gfs_err_set_errno(err, errno, "file://%s/%s", local->root, path);
+        return gfsi_local_fail(local, path, errno, err);
     }
     text[n] = '\0';
     out->leads_out = !shown_text(local, path, text, link);

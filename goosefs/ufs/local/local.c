@@ -17,6 +17,15 @@
 
 #include "local/local.h"
 
+/* ESTALE is about the NFS mount or a descriptor. It does not prove that another writer has changed the object. */
+int gfsi_local_fail(const struct gfsi_local *local, const char *path, int errnum,
+                    struct gfs_err *err)
+{
+    return errnum == ESTALE ? gfs_err_set(err, GFS_EUNAVAIL, "file://%s/%s: stale file handle",
+                                          local->root, path)
+                            : gfs_err_set_errno(err, errnum, "file://%s/%s", local->root, path);
+}
+
 int gfsi_local_open_how(const struct gfsi_local *local, const char *path, int flags,
                         uint64_t resolve, struct gfs_err *err)
 {
@@ -40,7 +49,7 @@ int gfsi_local_open_how(const struct gfsi_local *local, const char *path, int fl
     int fd = root < 0 ? root : gfsi_ufs_open_beneath(dir, path, flags, resolve);
 
     fd = fd == -ELOOP ? -ENOENT : fd; /* a link to itself is a dangling one */
-    return fd >= 0 ? fd : gfs_err_set_errno(err, -fd, "file://%s/%s", local->root, path);
+    return fd >= 0 ? fd : gfsi_local_fail(local, path, -fd, err);
 }
 
 int gfsi_local_open(const struct gfsi_local *local, const char *path, int flags,
@@ -55,7 +64,7 @@ int gfsi_local_stat_fd(const struct gfsi_local *local, const char *path, int fd,
     struct stat st;
 
     if (fstat(fd, &st) < 0) {
-        return gfs_err_set_errno(err, errno, "file://%s/%s", local->root, path);
+        return gfsi_local_fail(local, path, errno, err);
     }
 
     bool directory = S_ISDIR(st.st_mode);
@@ -89,7 +98,10 @@ int gfsi_local_stat(void *mount, const char *path, struct gfs_ufs_stat *out, str
 {
     const struct gfsi_local *local = mount;
     char link[GFS_UFS_PATH_MAX];
-    int rc = gfsi_local_look(local, path, out, link, err);
+
+    gfsi_local_revalidate(local, path);
+
+    const int rc = gfsi_local_look(local, path, out, link, err);
 
     if (rc == 0 && path[0] == '\0' && out->type != GFS_UFS_DIRECTORY) {
         return gfs_err_set(err, GFS_ENOTDIR, "file://%s is not a directory", local->root);
@@ -145,7 +157,7 @@ static int read_names(const struct gfsi_local *local, const char *path, struct n
     DIR *dir gfs_auto_dir = fdopendir(fd);
 
     if (dir == NULL) {
-        return gfs_err_set_errno(err, errno, "file://%s/%s", local->root, path);
+        return gfsi_local_fail(local, path, errno, err);
     }
     GFS_TAKE_FD(fd); /* owned by dir */
 
@@ -155,8 +167,7 @@ static int read_names(const struct gfsi_local *local, const char *path, struct n
         const struct dirent *entry = readdir(dir);
 
         if (entry == NULL) {
-            return errno != 0 ? gfs_err_set_errno(err, errno, "file://%s/%s", local->root, path)
-                              : 0;
+            return errno != 0 ? gfsi_local_fail(local, path, errno, err) : 0;
         }
         if (out->n > local->max_entries) {
             return gfs_err_set(err, GFS_ERANGE, "file://%s/%s has more than %" PRIu32 " entries",
@@ -188,10 +199,9 @@ static int check_directory(const struct gfsi_local *local, const char *path, str
     int dir gfs_auto_fd = open_directory(local, path, O_PATH, err);
     struct stat st;
 
-    return dir < 0 ? dir
-           : fstatat(dir, ".", &st, 0) < 0
-               ? gfs_err_set_errno(err, errno, "file://%s/%s", local->root, path)
-               : 0;
+    return dir < 0                         ? dir
+           : fstatat(dir, ".", &st, 0) < 0 ? gfsi_local_fail(local, path, errno, err)
+                                           : 0;
 }
 
 static int add_entry(const struct gfsi_local *local, struct gfs_ufs_listing *out, const char *name,
@@ -214,7 +224,7 @@ static int look_within(const struct gfsi_local *local, const char *path, const c
 
     int fd gfs_auto_fd = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     int rc = fd >= 0 ? gfsi_local_stat_fd(local, path, fd, out, err)
-                     : gfs_err_set_errno(err, errno, "file://%s/%s", local->root, path);
+                     : gfsi_local_fail(local, path, errno, err);
 
     return rc == 0 && out->link ? GFS_ENAMETOOLONG : rc;
 }
@@ -293,10 +303,9 @@ static int check_version(const struct gfsi_local *local, int fd, const struct gf
     return 0;
 }
 
-static int local_read(void *mount, const struct gfs_ufs_range *range, char *buffer,
-                      char *version_out, struct gfs_err *err)
+static int read_range(const struct gfsi_local *local, const struct gfs_ufs_range *range,
+                      char *buffer, char *version_out, struct gfs_err *err)
 {
-    const struct gfsi_local *local = mount;
     int fd gfs_auto_fd = gfsi_local_open(local, range->path, O_RDONLY, err);
     struct gfs_ufs_range again = *range;
     struct gfs_ufs_stat before;
@@ -318,7 +327,7 @@ static int local_read(void *mount, const struct gfs_ufs_range *range, char *buff
         done += n > 0 ? (uint64_t)n : 0;
     }
     if (n < 0) {
-        return gfs_err_set_errno(err, errno, "file://%s/%s", local->root, range->path);
+        return gfsi_local_fail(local, range->path, errno, err);
     }
 
     /* Files can be rewritten in place: the bytes are of one version when it is the same
@@ -332,6 +341,18 @@ static int local_read(void *mount, const struct gfs_ufs_range *range, char *buff
         memcpy(version_out, before.version, sizeof(before.version));
     }
     return rc;
+}
+
+static int local_read(void *mount, const struct gfs_ufs_range *range, char *buffer,
+                      char *version_out, struct gfs_err *err)
+{
+    const int rc = read_range(mount, range, buffer, version_out, err);
+
+    if (rc != GFS_ENOENT && rc != GFS_ECHANGED) {
+        return rc;
+    }
+    gfsi_local_revalidate(mount, range->path);
+    return read_range(mount, range, buffer, version_out, err);
 }
 
 static struct gfsi_ufs_abilities *local_abilities(void *mount)

@@ -18,6 +18,9 @@ struct gfsi_local {
     struct gfsi_ufs_abilities abilities;
 };
 
+int gfsi_local_fail(const struct gfsi_local *local, const char *path, int errnum,
+                    struct gfs_err *err);
+
 /* A descriptor of the object. Links are links, never what they lead to: their owner may turn them after the masters have
  * looked, and this process may do more than he. With O_PATH and O_NOFOLLOW, the last one may be a link; else GFS_ENOENT. */
 int gfsi_local_open(const struct gfsi_local *local, const char *path, int flags,
@@ -30,7 +33,27 @@ int gfsi_local_stat_fd(const struct gfsi_local *local, const char *path, int fd,
                        struct gfs_ufs_stat *out, struct gfs_err *err);
 int gfsi_local_stat(void *mount, const char *path, struct gfs_ufs_stat *out, struct gfs_err *err);
 
-extern const struct gfsi_ufs_writes gfsi_local_writes; /* write.c */
+/* ---- write.c ---- */
+
+extern const struct gfsi_ufs_writes gfsi_local_writes;
+
+/* Renames `temp` in `dir` to `name`, the target's, if its condition holds. 1: an earlier attempt has made the target, which has
+ * `version`; `temp` stays. */
+int gfsi_local_publish(struct gfsi_local *local, const struct gfs_ufs_target *target, int dir,
+                       const char *temp, const char *name, char version[GFS_UFS_VERSION_MAX + 1],
+                       struct gfs_err *err);
+
+/* ---- names.c ---- */
+
+/* Where case does not count, a name also finds the file that was renamed to another spelling. 1, 0, or -1 with errno. */
+int gfsi_local_has_other_spelling(int dir, const char *name);
+
+int gfsi_local_rename(void *mount, const char *from, const char *version, const char *to,
+                      struct gfs_err *err);
+int gfsi_local_remove(void *mount, const char *path, const char *version, struct gfs_err *err);
+int gfsi_local_confirm_gone(void *mount, const char *path, struct gfs_err *err);
+int gfsi_local_hard_link(void *mount, const char *from, const struct gfs_ufs_target *to,
+                         char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 
 /* ---- volume.c ---- */
 
@@ -58,6 +81,12 @@ bool gfsi_local_has_link(const struct gfsi_local *local, const char *path, const
 /* The directory that `path` lies in; *name is its last component. With `makes`, it is made if it is missing. */
 int gfsi_local_parent(const struct gfsi_local *local, const char *path, bool makes,
                       const char **name, struct gfs_err *err);
+/* For a repeat: the first attempt may have ended between its change and the directory's fsync. */
+int gfsi_local_sync_name(const struct gfsi_local *local, const char *path, struct gfs_err *err);
+/* NFS clients cache names, missing ones too, for up to a minute. After this, a look at `path` sees what other nodes have done to it. */
+void gfsi_local_revalidate(const struct gfsi_local *local, const char *path);
+int gfsi_local_directory_access(void *mount, const char *path, struct gfs_ufs_access *out,
+                                struct gfs_err *err);
 int gfsi_local_make_directory(void *mount, const char *path, struct gfs_err *err);
 int gfsi_local_remove_directory(void *mount, const char *path, struct gfs_err *err);
 

@@ -16,18 +16,12 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
+#include <gfs/base/zeros.h>
 
 #include "local/local.h"
 
 #define CHUNK ((size_t)1 << 20)
 #define ACL   "system.posix_acl_access"
-
-static int fail(const struct gfsi_local *local, const char *path, int errnum, struct gfs_err *err)
-{
-    return gfs_err_set_errno(err, errnum, "file://%s/%s", local->root, path);
-}
-
-/* ---- files ---------------------------------------------------------------------------------- */
 
 static int local_maker(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
                        char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
@@ -61,7 +55,7 @@ static int check(const struct gfsi_local *local, const struct gfs_ufs_target *ta
         return rc;
     }
     if (rc == 0 && stat.type == GFS_UFS_DIRECTORY) {
-        return fail(local, target->path, EISDIR, err);
+        return gfsi_local_fail(local, target->path, EISDIR, err);
     }
     if (rc == 0) {
         gfsi_ufs_made_by(target, stat.version, own);
@@ -80,7 +74,7 @@ static uint64_t next_data(const struct gfs_ufs_source *source, uint64_t at)
     return source->next_data != NULL ? source->next_data(source->arg, at) : at;
 }
 
-/* What the source has not written is a hole here, too. */
+/* What the source has not written is a hole here, too. So are chunks of zeros: not every source knows its holes. */
 static int write_source(const struct gfsi_local *local, const char *path, int fd,
                         const struct gfs_ufs_source *source, struct gfs_err *err)
 {
@@ -90,7 +84,7 @@ static int write_source(const struct gfsi_local *local, const char *path, int fd
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     if (ftruncate(fd, (off_t)source->length) < 0) {
-        return fail(local, path, errno, err);
+        return gfsi_local_fail(local, path, errno, err);
     }
     for (uint64_t at = next_data(source, 0); at < source->length; at = next_data(source, at)) {
         uint64_t left = source->length - at;
@@ -102,11 +96,11 @@ static int write_source(const struct gfsi_local *local, const char *path, int fd
         if (rc < 0) {
             return rc;
         }
-        for (size_t done = 0; done < len;) {
+        for (size_t done = gfs_is_zeros(chunk, len) ? len : 0; done < len;) {
             ssize_t n = pwrite(fd, chunk + done, len - done, (off_t)(at + done));
 
             if (n < 0) {
-                return fail(local, path, errno, err);
+                return gfsi_local_fail(local, path, errno, err);
             }
             done += (size_t)n;
         }
@@ -133,6 +127,14 @@ static bool set_maker(int fd, const char *own)
     return fchmod(fd, st.st_mode & ALLPERMS) == 0 && set;
 }
 
+/* Some FUSE volumes ignore fsync, and store the bytes when a descriptor is closed. A duplicate leaves the file locked. */
+static int flush(int fd)
+{
+    const int twin = fsync(fd) == 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+
+    return twin < 0 ? -1 : close(twin);
+}
+
 /* The kernel's own time of a change is that of its last tick. Two files of one size that are written within it
  * would have one version. */
 static int finish(struct gfsi_local *local, const struct gfs_ufs_target *target, int fd,
@@ -143,8 +145,8 @@ static int finish(struct gfsi_local *local, const struct gfs_ufs_target *target,
     char own[GFSI_UFS_MADE_BY_MAX];
 
     clock_gettime(CLOCK_REALTIME, &times[1]);
-    if (futimens(fd, times) < 0 || fsync(fd) < 0) {
-        return fail(local, target->path, errno, err);
+    if (futimens(fd, times) < 0 || flush(fd) < 0) {
+        return gfsi_local_fail(local, target->path, errno, err);
     }
 
     int rc = gfsi_local_stat_fd(local, target->path, fd, &stat, err);
@@ -223,7 +225,7 @@ static int local_set_access(void *mount, const struct gfs_ufs_target *target,
     struct stat st;
 
     if (dir >= 0 && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode)) {
-        return own_link(dir, name, access) == 0 ? 0 : fail(mount, path, errno, err);
+        return own_link(dir, name, access) == 0 ? 0 : gfsi_local_fail(mount, path, errno, err);
     }
 
     int fd gfs_auto_fd = gfsi_local_open(mount, path, O_RDONLY | O_NOFOLLOW, err);
@@ -234,7 +236,7 @@ static int local_set_access(void *mount, const struct gfs_ufs_target *target,
     }
     return set_access(fd, stat.type == GFS_UFS_DIRECTORY, access) == 0
                ? 0
-               : fail(mount, path, errno, err);
+               : gfsi_local_fail(mount, path, errno, err);
 }
 
 /* Whether the mode is from a listing. A file that was linked, or edited and renamed, has another name by now. */
@@ -294,10 +296,10 @@ static int keep_attributes(int dir, const char *name, int fd)
 }
 
 /* Only "there must be none" can be asked for in the same step. Where a version is expected, or the file system
- * lacks that (NFS), a writer that comes between check() and this is overwritten. Returns what check() does. */
-static int publish(struct gfsi_local *local, const struct gfs_ufs_target *target, int dir,
-                   const char *temp, const char *name, char version[GFS_UFS_VERSION_MAX + 1],
-                   struct gfs_err *err)
+ * lacks that (NFS), a writer that comes between check() and this is overwritten. */
+int gfsi_local_publish(struct gfsi_local *local, const struct gfs_ufs_target *target, int dir,
+                       const char *temp, const char *name, char version[GFS_UFS_VERSION_MAX + 1],
+                       struct gfs_err *err)
 {
     bool none = target->replaces != NULL && target->replaces[0] == '\0';
     char there[GFS_UFS_VERSION_MAX + 1];
@@ -320,16 +322,8 @@ static int publish(struct gfsi_local *local, const struct gfs_ufs_target *target
     if (now < 0) {
         return now;
     }
-    return (now == 0 && rc < 0) || fsync(dir) < 0 ? fail(local, target->path, errno, err) : now;
-}
-
-/* For a repeat: the first attempt may have ended between its rename and the directory's fsync. */
-static int sync_name(const struct gfsi_local *local, const char *path, struct gfs_err *err)
-{
-    const char *name = NULL;
-    int dir gfs_auto_fd = gfsi_local_parent(local, path, false, &name, err);
-
-    return dir < 0 ? dir : fsync(dir) < 0 ? fail(local, path, errno, err) : 0;
+    return (now == 0 && rc < 0) || fsync(dir) < 0 ? gfsi_local_fail(local, target->path, errno, err)
+                                                  : now;
 }
 
 static int local_put_link(void *mount, const struct gfs_ufs_target *target, const char *text,
@@ -343,7 +337,7 @@ static int local_put_link(void *mount, const struct gfs_ufs_target *target, cons
         return GFS_EUNSUPPORTED;
     }
     if (gfsi_local_has_link(local, target->path, text, version)) {
-        return sync_name(local, target->path, err);
+        return gfsi_local_sync_name(local, target->path, err);
     }
 
     int rc = check(local, target, version, err);
@@ -354,11 +348,11 @@ static int local_put_link(void *mount, const struct gfs_ufs_target *target, cons
     }
     gfsi_ufs_temp_name(temp);
     if (symlinkat(text, dir, temp) < 0) { /* PERM: the file system has no links */
-        return errno == EPERM ? GFS_EUNSUPPORTED : fail(local, target->path, errno, err);
+        return errno == EPERM ? GFS_EUNSUPPORTED : gfsi_local_fail(local, target->path, errno, err);
     }
     rc = own_link(dir, temp, target->access) == 0
-             ? publish(local, target, dir, temp, name, version, err)
-             : fail(local, target->path, errno, err);
+             ? gfsi_local_publish(local, target, dir, temp, name, version, err)
+             : gfsi_local_fail(local, target->path, errno, err);
     if (rc != 0) {
         unlinkat(dir, temp, 0);
         return rc < 0 ? rc : 0;
@@ -387,7 +381,7 @@ static int local_put(void *mount, const struct gfs_ufs_target *target,
     int rc = check(local, target, version, err);
 
     if (rc != 0) {
-        return rc < 0 ? rc : sync_name(local, target->path, err);
+        return rc < 0 ? rc : gfsi_local_sync_name(local, target->path, err);
     }
 
     int dir gfs_auto_fd = gfsi_local_parent(local, target->path, true, &name, err);
@@ -401,107 +395,19 @@ static int local_put(void *mount, const struct gfs_ufs_target *target,
         openat(dir, temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, first_mode(target->access));
 
     if (fd < 0) {
-        return fail(local, target->path, errno, err);
+        return gfsi_local_fail(local, target->path, errno, err);
     }
     gfsi_local_hold(fd);
     rc = keep_attributes(dir, name, fd) != 0 || keep_access(dir, name, fd, target->access) != 0
-             ? fail(local, target->path, errno, err)
+             ? gfsi_local_fail(local, target->path, errno, err)
              : 0;
     rc = rc < 0 ? rc : write_source(local, target->path, fd, source, err);
     rc = rc < 0 ? rc : finish(local, target, fd, version, err);
-    rc = rc < 0 ? rc : publish(local, target, dir, temp, name, version, err);
+    rc = rc < 0 ? rc : gfsi_local_publish(local, target, dir, temp, name, version, err);
     if (rc != 0) {
         unlinkat(dir, temp, 0);
     }
     return rc < 0 ? rc : 0;
-}
-
-/* ---- names ---------------------------------------------------------------------------------- */
-
-/* Whether the object may be renamed or deleted. A directory has no version. */
-static int check_version(void *mount, const char *path, const char *version,
-                         struct gfs_ufs_stat *stat, struct gfs_err *err)
-{
-    int rc = gfsi_local_stat(mount, path, stat, err);
-
-    return rc < 0 ? rc : gfsi_ufs_check_replaces(path, version, stat->version, err);
-}
-
-static bool are_one_file(int dir, const char *name, int other_dir, const char *other_name)
-{
-    struct stat a, b;
-
-    return fstatat(dir, name, &a, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISDIR(a.st_mode) &&
-           a.st_nlink > 1 && fstatat(other_dir, other_name, &b, AT_SYMLINK_NOFOLLOW) == 0 &&
-           a.st_dev == b.st_dev && a.st_ino == b.st_ino;
-}
-
-/* rename(2) leaves both names if they are hard links of one file. Where case does not count, they may also be one name, so the
- * old one is moved away before it is removed. -1 with errno. */
-static int move(int old_dir, const char *old_name, int new_dir, const char *new_name)
-{
-    char temp[GFSI_UFS_TEMP_MAX];
-
-    if (!are_one_file(old_dir, old_name, new_dir, new_name)) {
-        return renameat(old_dir, old_name, new_dir, new_name);
-    }
-    gfsi_ufs_temp_name(temp);
-    return renameat(old_dir, old_name, old_dir, temp) < 0 ||
-                   renameat(old_dir, temp, new_dir, new_name) < 0 ||
-                   (unlinkat(old_dir, temp, 0) < 0 && errno != ENOENT)
-               ? -1
-               : 0;
-}
-
-static int local_rename(void *mount, const char *from, const char *version, const char *to,
-                        struct gfs_err *err)
-{
-    const struct gfsi_local *local = mount;
-    const char *old_name = NULL;
-    const char *new_name = NULL;
-    struct gfs_ufs_stat stat;
-    int rc = check_version(mount, from, version, &stat, err);
-
-    if (rc < 0) {
-        return rc;
-    }
-
-    int old_dir gfs_auto_fd = gfsi_local_parent(local, from, false, &old_name, err);
-    int new_dir gfs_auto_fd =
-        old_dir < 0 ? old_dir : gfsi_local_parent(local, to, true, &new_name, err);
-
-    if (new_dir < 0) {
-        return new_dir;
-    }
-    return move(old_dir, old_name, new_dir, new_name) < 0 || fsync(new_dir) < 0 ||
-                   fsync(old_dir) < 0
-               ? fail(local, from, errno, err)
-               : 0;
-}
-
-static int local_remove(void *mount, const char *path, const char *version, struct gfs_err *err)
-{
-    const struct gfsi_local *local = mount;
-    const char *name = NULL;
-    struct gfs_ufs_stat stat;
-    int rc = check_version(mount, path, version, &stat, err);
-
-    if (rc < 0) {
-        return rc;
-    }
-    if (stat.type == GFS_UFS_DIRECTORY) {
-        return fail(local, path, EISDIR, err);
-    }
-
-    int dir gfs_auto_fd = gfsi_local_parent(local, path, false, &name, err);
-
-    if (dir < 0) {
-        return dir;
-    }
-    if (unlinkat(dir, name, 0) < 0) {
-        return errno == ENOENT ? 0 : fail(local, path, errno, err);
-    }
-    return fsync(dir) < 0 ? fail(local, path, errno, err) : 0;
 }
 
 static void local_limits(const void *mount, struct gfs_ufs_write_limits *out)
@@ -517,8 +423,11 @@ const struct gfsi_ufs_writes gfsi_local_writes = {
     .put_link = local_put_link,
     .maker = local_maker,
     .set_access = local_set_access,
-    .rename = local_rename,
-    .remove = local_remove,
+    .directory_access = gfsi_local_directory_access,
+    .hard_link = gfsi_local_hard_link,
+    .rename = gfsi_local_rename,
+    .remove = gfsi_local_remove,
+    .confirm_gone = gfsi_local_confirm_gone,
     .make_directory = gfsi_local_make_directory,
     .remove_directory = gfsi_local_remove_directory,
     .clean = gfsi_local_clean,

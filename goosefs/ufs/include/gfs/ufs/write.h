@@ -83,7 +83,7 @@ int gfs_ufs_maker(struct gfs_ufs *ufs, const char *path, char *id_out, char *ver
 int gfs_ufs_set_access(struct gfs_ufs *ufs, const struct gfs_ufs_target *target, char *version_out,
                        struct gfs_err *err);
 
-/* What a bucket stores for a directory; empty for other origins. */
+/* What a bucket stores for a directory, and in file:// the mode and owner of any object; empty for other origins. */
 int gfs_ufs_directory_access(struct gfs_ufs *ufs, const char *path, struct gfs_ufs_access *out,
                              struct gfs_err *err);
 
@@ -154,7 +154,8 @@ int gfs_ufs_upload_abort(struct gfs_ufs *ufs, const char *path, const char *uplo
 /* ---- names ---------------------------------------------------------------------------------- */
 
 /* Copies one object over whatever `to` is. `version` is what `from` must have, or NULL. Bytes that the
- * origin can't copy itself pass through this process. GFS_EPRECONDITION, here and from the next two
+ * origin can't copy itself pass through this process. In file://, a copy without id and access is a hard link if it can be.
+ * GFS_EPRECONDITION, here and from the next two
  * functions: the source is archived, and has to be restored first. */
 int gfs_ufs_copy(struct gfs_ufs *ufs, const char *from, const char *version, const char *to,
                  char *version_out, struct gfs_err *err);

@@ -124,6 +124,29 @@ TEST_F(Moving, what_others_have_at_the_new_place_of_a_directory_is_not_overwritt
     })) << "readers see all of it";
 }
 
+TEST_F(Moving, a_directory_that_is_merged_into_another_keeps_modes_and_links)
+{
+    namespace fs = std::filesystem;
+
+    origin.Write("taken/other", "somebody else's");
+    fs::permissions(origin.Sub("full/file"), fs::perms(0500));
+    fs::permissions(origin.Sub("full/deep"), fs::perms(0700));
+    fs::permissions(origin.Sub("taken"), fs::perms(0750));
+    fs::create_symlink("/usr/bin/python3", origin.Sub("full/python"));
+    ASSERT_EQ(edit.Rename(dir, "full", dir, "taken").code, 0);
+    EXPECT_TRUE(Eventually([&] {
+        Jump(100);
+        return Unsaved() == 0;
+    }));
+    EXPECT_EQ(Names(origin.Sub("taken")),
+              (std::set<std::string>{"deep", "file", "other", "python"}));
+    EXPECT_EQ(fs::status(origin.Sub("taken/file")).permissions(), fs::perms(0500));
+    EXPECT_EQ(fs::status(origin.Sub("taken/deep")).permissions(), fs::perms(0700));
+    EXPECT_EQ(fs::status(origin.Sub("taken")).permissions(), fs::perms(0750));
+    EXPECT_TRUE(fs::is_symlink(origin.Sub("taken/python")));
+    EXPECT_FALSE(fs::exists(origin.Sub("full")));
+}
+
 // The objects get another version by that.
 class Copied : public Moving
 {
