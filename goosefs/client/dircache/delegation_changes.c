@@ -549,9 +549,13 @@ static int try_change(struct gfsi_delegation *d, enum gfs_client_method method,
     pthread_mutex_unlock(&lease->mutex);
     gfs_arena_fini(&c.arena);
 
-    const int rc = !made      ? GFSI_NOT_DELEGATED
-                   : c.defers ? 0
-                              : gfsi_delegation_commit(d, id, length, deadline, err);
+    int rc = !made      ? GFSI_NOT_DELEGATED
+             : c.defers ? 0
+                        : gfsi_delegation_commit(d, id, length, deadline, err);
+    /* That is no refusal: the record stays in the log. A writer's next report supersedes this one. */
+    if (rc == GFS_ENOSPC && method != GFS_CLIENT_METHOD_write_progress) {
+        rc = gfs_err_wrap(err, GFS_EIO, "the change takes effect when the masters have room");
+    }
     if (lost) {
         gfsi_lease_flush(lease);
     }

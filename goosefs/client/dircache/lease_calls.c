@@ -454,7 +454,9 @@ int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,
         method == GFS_CLIENT_METHOD_list_status) {
         return read_call(lease, method, request, out, deadline, err);
     }
-    if (method == GFS_CLIENT_METHOD_list_workers || method == GFS_CLIENT_METHOD_get_master_info) {
+    /* These depend on no change, so they do not wait for a flush, which a full journal refuses. */
+    if (method == GFS_CLIENT_METHOD_list_workers || method == GFS_CLIENT_METHOD_get_master_info ||
+        method == GFS_CLIENT_METHOD_keep_locks) {
         return gfsi_client_ask_masters(lease->client, method, request, out, deadline, err);
     }
 

@@ -8,8 +8,15 @@
 
 #include "namespace/journal_priv.h"
 #include "quorum/transport_priv.h"
+#include "writeback/writers_priv.h"
 
-int gfsi_master_journal_error(int raft_status, struct gfs_err *err)
+static int refuse_as_full(struct gfs_master *m, struct gfs_err *err)
+{
+    gfsi_master_writers_excuse(m->writers, gfsi_master_now_ms());
+    return gfs_err_set(err, GFS_ENOSPC, "no space left for the journal");
+}
+
+int gfsi_master_journal_error(struct gfs_master *m, int raft_status, struct gfs_err *err)
 {
     switch (raft_status) {
     case RAFT_NODE_OK: return 0;
@@ -18,7 +25,7 @@ int gfsi_master_journal_error(int raft_status, struct gfs_err *err)
     case RAFT_NODE_UNKNOWN:
         return gfs_err_set(err, GFS_EUNKNOWN,
                            "leadership was lost: the operation may or may not have happened");
-    case RAFT_NODE_FULL: return gfs_err_set(err, GFS_ENOSPC, "no space left for the journal");
+    case RAFT_NODE_FULL: return refuse_as_full(m, err);
     case RAFT_NODE_TOO_BIG:
         return gfs_err_set(err, GFS_ERANGE, "the operation does not fit into a journal entry");
     default: return gfs_err_set(err, GFS_EUNAVAIL, "journal: %s", raft_node_strerror(raft_status));
@@ -84,7 +91,7 @@ static void on_proposed(void *arg, int status, uint64_t index, int64_t result)
 
     gfs_log_set_request(before);
     gfsi_master_leases_touched(p->m, p->touched, result);
-    land(p->flight, gfsi_master_journal_error(status, NULL), index, result);
+    land(p->flight, gfsi_master_journal_error(p->m, status, NULL), index, result);
     free(p);
 }
 
@@ -98,7 +105,7 @@ int gfsi_master_entry_encode(struct gfs_master *m, const Goosefs__V1__JournalEnt
     int rc;
 
     if (atomic_load(&m->full)) {
-        return GFS_ENOSPC;
+        return refuse_as_full(m, NULL);
     }
 
     stamped.group = raft_node_group(m->node);

@@ -32,7 +32,7 @@ void gfsi_master_elections_tell(struct gfs_master *m);
 /* ---- propose.c ------------------------------------------------------------------------------ */
 
 /* A gfs error for a Raft status (0 for OK), with its text. */
-int gfsi_master_journal_error(int raft_status, struct gfs_err *err);
+int gfsi_master_journal_error(struct gfs_master *m, int raft_status, struct gfs_err *err);
 
 /* The bytes for raft_node_propose. NOSPC: this master takes no changes. */
 int gfsi_master_entry_encode(struct gfs_master *m, const Goosefs__V1__JournalEntry *entry,

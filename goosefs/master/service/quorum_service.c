@@ -81,7 +81,7 @@ static void admin_done(void *arg, int status)
     case RAFT_NODE_NOT_READY:
         rc = gfs_err_set(&err, GFS_EPRECONDITION, "%s", raft_node_strerror(status));
         break;
-    default: rc = gfsi_master_journal_error(status, &err); break;
+    default: rc = gfsi_master_journal_error(admin->m, status, &err); break;
     }
 
     if (rc == 0) {

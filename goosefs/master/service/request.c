@@ -232,7 +232,7 @@ static void on_edited(void *arg, int status, uint64_t index, int64_t result)
     struct gfsi_master_request *r = arg;
     uint32_t before = gfs_log_set_request(r->id);
     struct gfs_err err = GFS_ERR_INIT;
-    int rc = gfsi_master_journal_error(status, &err);
+    int rc = gfsi_master_journal_error(r->m, status, &err);
 
     gfs_debug(GFSI_LOG, "change applied", "index=%" PRIu64 " result=%" PRId64, index, result);
     gfsi_master_lease_end(r);

@@ -45,6 +45,7 @@ static uint64_t record(struct gfsi_master_follow *f, struct gfsi_master_step **s
     rc = gfsi_master_flight_end(&flight);
     gfs_debug(GFSI_LOG, "steps at origins recorded", "steps=%zu done=%d why=%s", n, done,
               gfs_err_name(rc));
+    f->refused |= rc == GFS_ENOSPC;
     return rc == 0 ? flight.index : 0;
 }
 
@@ -306,11 +307,16 @@ static void *follow_main(void *arg)
 
     pthread_mutex_lock(&f->mutex);
     while (!f->stopping) {
-        if (!more && !f->awake) {
+        if (f->refused) { /* the steps would be chosen and refused again at once */
+            const int64_t until = gfs_clock_mono() + TICK;
+
+            while (!f->stopping && gfs_cond_wait(&f->changed, &f->mutex, until)) {
+            }
+        } else if (!more && !f->awake) {
             gfs_cond_wait(&f->changed, &f->mutex, gfs_clock_mono() + tick_ns(f));
         }
 
-        f->awake = false;
+        f->awake = f->refused = false;
         pthread_mutex_unlock(&f->mutex);
         more = take_turn(f);
         pthread_mutex_lock(&f->mutex);

@@ -32,9 +32,10 @@ struct row {
 struct gfsi_master_writers {
     pthread_mutex_t mutex;
     uint64_t term;
-    int64_t term_ms; /* when it began, monotonic */
-    int64_t beat_ms; /* the last heartbeat of any worker */
-    int64_t deaf_ms; /* the end of the last long time without one */
+    int64_t term_ms;    /* when it began, monotonic */
+    int64_t beat_ms;    /* the last heartbeat of any worker */
+    int64_t deaf_ms;    /* the end of the last long time without one */
+    int64_t refused_ms; /* when the journal last had no room for an entry */
     uint32_t number;
     size_t max;
     uint64_t look_at;          /* a cursor of `rows` */
@@ -66,7 +67,7 @@ int gfsi_master_writers_new(size_t max, struct gfsi_master_writers **out)
 
     w->max = max;
     w->beat_ms = gfs_clock_mono() / GFS_NS_PER_MS;
-    w->deaf_ms = INT64_MIN;
+    w->deaf_ms = w->refused_ms = INT64_MIN;
     if (getrandom(&w->number, sizeof(w->number), 0) < 0 || gfs_hash_secret_init(&w->secret) != 0) {
         free(w);
         return GFS_EIO;
@@ -141,12 +142,20 @@ int64_t gfsi_master_writers_deaf_until(struct gfsi_master_writers *w, int64_t no
     return deaf_until(w, now_ms);
 }
 
-/* Silence says nothing while this master hears no worker either. */
+void gfsi_master_writers_excuse(struct gfsi_master_writers *w, int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    w->refused_ms = now_ms;
+}
+
+/* Silence says nothing while this master hears no worker either, or refuses reports. */
 static int64_t silent_since(const struct gfsi_master_writers *w, const struct row *row)
 {
     const int64_t deaf_ms = deaf_until(w, gfs_clock_mono() / GFS_NS_PER_MS);
+    const int64_t since_ms = w->refused_ms > deaf_ms ? w->refused_ms : deaf_ms;
 
-    return row->writer.heard_ms > deaf_ms ? row->writer.heard_ms : deaf_ms;
+    return row->writer.heard_ms > since_ms ? row->writer.heard_ms : since_ms;
 }
 
 void gfsi_master_writers_each(struct gfsi_master_writers *w, uint64_t term,

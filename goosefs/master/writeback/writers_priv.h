@@ -76,6 +76,9 @@ void gfsi_master_writers_beat(struct gfsi_master_writers *w, int64_t now_ms);
 /* The end of the last such time: `now_ms` while it lasts, INT64_MIN if there was none. */
 int64_t gfsi_master_writers_deaf_until(struct gfsi_master_writers *w, int64_t now_ms);
 
+/* The journal has no room, so reports fail: every writer's silence begins anew. */
+void gfsi_master_writers_excuse(struct gfsi_master_writers *w, int64_t now_ms);
+
 /* What is known of the writer of a file in this term of the leader. */
 bool gfsi_master_writers_get(struct gfsi_master_writers *w, uint64_t term, uint64_t inode_id,
                              struct gfsi_master_writer *out);

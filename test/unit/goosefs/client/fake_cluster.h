@@ -104,6 +104,7 @@ struct FakeCluster {
     std::vector<std::pair<int, gfs_rpc_call *>> waiting; // questions for leases, and their masters
     std::condition_variable heard;
     std::atomic<bool> refuses_creates{false}; // in the log of a delegation
+    std::atomic<bool> journal_is_full{false}; // for batches
     std::atomic<bool> recalls_at_once{false}; // each delegation, before its client knows it
     std::atomic<int> ended_delegations{0};
 };

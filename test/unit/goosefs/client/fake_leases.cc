@@ -150,6 +150,10 @@ void FakeMaster::Batch(gfs_rpc_call *call, const ProtobufCMessage *request, void
     if (self->Refuse(call, true)) {
         return;
     }
+    if (self->cluster_->journal_is_full) {
+        gfs_rpc_fail(call, GFS_ENOSPC, "the masters' disks are full");
+        return;
+    }
     Goosefs__V1__BatchResponse response = GOOSEFS__V1__BATCH_RESPONSE__INIT;
     response.applied = r->offset + r->records.len;
     response.ended = r->ends;

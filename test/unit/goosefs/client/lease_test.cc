@@ -269,6 +269,26 @@ TEST_F(DelegationTest, OneThatIsRecalledBeforeItsAnswerIsEndedByTheClient)
     }));
 }
 
+TEST_F(DelegationTest, AFullJournalRefusesNoLoggedChangeAndHoldsNoLocksUp)
+{
+    gfs_lease_opts opts = {};
+    opts.client = 5;
+    opts.delegates = true;
+    ASSERT_EQ(gfs_client_lease(client_, &opts, &err_), 0) << err_.text;
+    ASSERT_TRUE(Eventually([&] { return Create("before"); })) << err_.text;
+
+    cluster_.journal_is_full = true;
+    workers_[0]->write_status = workers_[1]->write_status = GFS_ENOSPC;
+    EXPECT_FALSE(Create("logged"));
+    EXPECT_EQ(err_.code, GFS_EIO) << err_.text;
+
+    Goosefs__V1__KeepLocksRequest request = GOOSEFS__V1__KEEP_LOCKS_REQUEST__INIT;
+    Goosefs__V1__KeepLocksResponse *response = nullptr;
+    EXPECT_EQ(gfs_client_keep_locks(client_, &request, &response, 0, &err_), GFS_EUNSUPPORTED)
+        << "the call has not reached these masters, which lack it";
+    cluster_.journal_is_full = false;
+}
+
 // Each fsync(2) ends with gfs_client_flush.
 TEST_F(DelegationTest, ARefusedCreateFailsTheNextFlushOnly)
 {
