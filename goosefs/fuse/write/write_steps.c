@@ -123,8 +123,9 @@ int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
     if (gone && w->changed) {
         gfsi_fuse_writer_mark_lost(w);
     }
-    /* Without a handle the masters close the file, with as much as they can learn of. */
-    if (w->changed && has_handles && failed && !gone) {
+    /* Without a handle the masters close the file, with as much as they can learn of. A close(2) that waits for the origin
+     * has to end the file first, even if fsync(2) has reported all changes. */
+    if ((w->changed || w->through) && has_handles && failed && !gone) {
         w->inherited = w->timed_out = true;
         w->attr = last;
     }
@@ -220,7 +221,7 @@ static void detect_loss(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
     const bool replaced = !same && w->changed && !w->closing;
     const bool shorter = (same || replaced) && now.size < w->acked->length;
 
-    w->in_doubt |= replaced || (w->timed_out && now.size != w->attr.size);
+    w->in_doubt |= replaced || (w->timed_out && (same || w->changed) && now.size != w->attr.size);
     if (shorter || (replaced && !w->timed_out)) {
         gfs_warn("fuse", "an open file was cut short or taken over",
                  "inode=%llu acknowledged=%llu length=%llu", (unsigned long long)w->node,

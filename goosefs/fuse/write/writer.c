@@ -479,7 +479,8 @@ static int loss_of(const struct gfsi_fuse_writer *w, uint64_t serial)
     }
 
     const bool harmed = w->lost && serial <= w->last_harmed;
-    return harmed || w->in_doubt || gfsi_fuse_writer_inherits_changes(w) ? GFS_EIO : 0;
+    const bool unended = w->through && w->inherited && w->timed_out;
+    return harmed || unended || w->in_doubt || gfsi_fuse_writer_inherits_changes(w) ? GFS_EIO : 0;
 }
 
 int gfsi_fuse_writer_peek_lost(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)

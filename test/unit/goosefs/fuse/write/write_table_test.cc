@@ -186,6 +186,38 @@ TEST_F(Writers, AnEndThatTimesOutWithUnreportedChangesShowsAtTheNextClose)
     }
 }
 
+TEST_F(Writers, ACloseThatWaitsForTheOriginRepeatsAnEndThatHasFailed)
+{
+    bool through = false;
+    int rc = -1;
+
+    file_.through = true;
+    file_.close = GFS_ENOSPC;
+    OpenHandle(&t_, 7);
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ENOSPC);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), GFS_EIO);
+    file_.open = 1;
+    file_.close = 0;
+    EXPECT_TRUE(gfsi_fuse_writer_end_early(&t_, 7, &rc, &through));
+    EXPECT_EQ(rc, 0);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), 0);
+    EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+    file_.open = 0;
+}
+
+TEST_F(Writers, ASyncedThroughFileThatAnotherMachineRewritesHasLostNothing)
+{
+    file_.through = true;
+    file_.close = GFS_ETIMEOUT;
+    OpenHandle(&t_, 7);
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), GFS_ETIMEOUT);
+    file_.version += 4;
+    file_.size = 9;
+    EXPECT_EQ(gfsi_fuse_writer_get(&t_, 7), nullptr);
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), 0);
+    EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+}
+
 TEST_F(Writers, AnEndThatADiskRefusesShowsAtTheNextClose)
 {
     file_.close = GFS_EROFS;
