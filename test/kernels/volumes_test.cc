@@ -1,4 +1,8 @@
 // file:// on the volumes that `guest` mounts: one NFS export twice, with a cache each as two nodes have, and FAT.
+#include <linux/capability.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
 #include <filesystem>
 #include <fstream>
 #include <thread>
@@ -90,21 +94,54 @@ TEST_P(Nfs, AWorkerReadsWhatTheLeaderHasRenamed)
     EXPECT_EQ(0, worker.ReadVersion("final", worker.version_)) << worker.err_.text;
 }
 
+TEST_P(Nfs, AnUploadDoesNotFollowARenamedDirectory)
+{
+    ASSERT_EQ(0, worker.Put("run/tmp/a", "first", nullptr)) << worker.err_.text;
+    ASSERT_EQ(0, worker.Stat("run/tmp/a"));
+    AwaitTick();
+    ASSERT_EQ(0, leader.Rename("run/tmp", "run/step1")) << leader.err_.text;
+    ASSERT_EQ(0, gfs_ufs_make_directory(leader.ufs_, "run/tmp", &leader.err_)) << leader.err_.text;
+    AwaitTick();
+    ASSERT_EQ(0, worker.Put("run/tmp/b", "second", GFS_UFS_NO_OBJECT)) << worker.err_.text;
+    EXPECT_EQ("a ", leader.List("run/step1"));
+    EXPECT_EQ("b ", leader.List("run/tmp"));
+}
+
+TEST_P(Nfs, TheNameOfARenamedFileIsFreeForTheNextUpload)
+{
+    ASSERT_EQ(0, worker.Put("d/tmp", "first", nullptr)) << worker.err_.text;
+    ASSERT_EQ(0, worker.Stat("d/tmp"));
+    AwaitTick();
+    ASSERT_EQ(0, leader.Rename("d/tmp", "d/final")) << leader.err_.text;
+    EXPECT_EQ(0, worker.Put("d/tmp", "second", GFS_UFS_NO_OBJECT, "w2")) << worker.err_.text;
+}
+
+TEST_P(Nfs, TheLeaderSetsTheModeOfANewUpload)
+{
+    ASSERT_EQ(0, gfs_ufs_make_directory(leader.ufs_, "d", &leader.err_)) << leader.err_.text;
+    ASSERT_EQ(GFS_ENOENT, leader.Stat("d/f"));
+    AwaitTick();
+    ASSERT_EQ(0, worker.Put("d/f", "secret", nullptr)) << worker.err_.text;
+    EXPECT_EQ(0, leader.SetAccess("d/f", Mounted::ModeAndOwner(0600))) << leader.err_.text;
+}
+
 INSTANTIATE_TEST_SUITE_P(Versions, Nfs, testing::Values("nfs3", "nfs4"),
                          [](const auto &test) { return test.param; });
 
-// Write-back deletes the old name after each rename.
-TEST(Fat, TheOldSpellingOfARenamedFileIsGone)
+// As on SMB with uid=1000, and in a pod: without capabilities.
+TEST(Fat, FilesAreWrittenWhereTheMountNamesTheirOwner)
 {
     Node node("/tmp/volumes/fat");
+    __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3, 0};
+    __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {};
 
-    ASSERT_EQ(0, node.Put("Model.pt", "bytes", nullptr)) << node.err_.text;
-    ASSERT_EQ(0, gfs_ufs_delete(node.ufs_, "model.pt", nullptr, &node.err_)) << node.err_.text;
-    EXPECT_EQ("Model.pt ", node.List(""));
-    ASSERT_EQ(0, gfs_ufs_delete(node.ufs_, "Model.pt", nullptr, &node.err_)) << node.err_.text;
-    ASSERT_EQ(0, gfs_ufs_make_directory(node.ufs_, "Dir", &node.err_)) << node.err_.text;
-    ASSERT_EQ(0, gfs_ufs_remove_directory(node.ufs_, "dir", &node.err_)) << node.err_.text;
-    EXPECT_EQ("Dir/ ", node.List(""));
+    std::thread([&] {
+        ASSERT_EQ(0, syscall(SYS_capset, &header, none));
+        ASSERT_EQ(0, node.Put("f", "first", nullptr)) << node.err_.text;
+        ASSERT_EQ(0, node.Put("f", "the second", nullptr, "w2")) << node.err_.text;
+    }).join();
+    EXPECT_EQ("the second", node.Read("f"));
+    EXPECT_EQ(node.version_, node.Version("f"));
 }
 
 } // namespace

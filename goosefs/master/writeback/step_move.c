@@ -77,10 +77,17 @@ static int check_place(struct gfsi_master_job *job, const struct gfs_ufs_stat *f
         return rc < 0 ? rc : 0;
     }
 
-    /* In a bucket, it may be the copy of a master that died before it said so. Elsewhere a look's copy would take the mode and
+    /* Where case does not count, it may be the source itself, which the delete of the old name would find after the rename. */
+    const bool may_be_source = !step->at_bucket && strcmp(from->version, to->version) == 0;
+
+    if (may_be_source && step->policy == GFSI_OVERWRITE) {
+        step->policy = GFSI_KEEP_BOTH;
+    }
+
+    /* It may be the copy of a master that died before it said so. Outside of buckets, a look's copy would take the mode and
      * owner of the other file. */
-    const bool compares = step->looks ? step->at_bucket && step->policy != GFSI_FAIL
-                                      : step->at_bucket || !step->renames;
+    const bool compares =
+        step->looks ? step->at_bucket && step->policy != GFSI_FAIL : !may_be_source;
 
     rc = (step->again || step->looks) && compares ? gfsi_master_same_bytes(job, from, to) : 0;
     return rc != 0 ? rc : gfsi_master_conflict(job, to->version);
@@ -180,14 +187,16 @@ static int move_file(struct gfsi_master_job *job)
     version = from.version_exact ? from.version : NULL;
     same = *job->known == '\0' || strcmp(job->known, from.version) == 0;
     gfsi_master_access_close(job);
-    if (!step->renames) {
+    rc = step->renames
+             ? gfs_ufs_rename(job->ufs, step->work.from, version, step->work.to, &step->err)
+             : GFS_EUNSUPPORTED;
+    if (rc == GFS_EUNSUPPORTED) {
         const struct gfs_ufs_stat seen = to;
         const struct gfs_ufs_target target = {.path = step->work.to,
                                               .replaces = step->work.aside ? NULL : seen.version};
 
         rc = gfsi_master_step_copy(job, step->work.from, &from, &target, false, to.version);
     } else {
-        rc = gfs_ufs_rename(job->ufs, step->work.from, version, step->work.to, &step->err);
         rc = rc != 0 ? rc : gfsi_master_step_look(job, &to);
         same = same && rc == 1;
     }

@@ -78,29 +78,22 @@ int gfsi_local_sync_name(const struct gfsi_local *local, const char *path, struc
                : gfsi_local_fail(local, path, errno, err);
 }
 
-/* False: the path is not known to exist. */
-static bool ask_server(const struct gfsi_local *local, const char *path)
-{
-    int fd gfs_auto_fd = gfsi_local_open(local, path, O_PATH | O_NOFOLLOW, NULL);
-    struct statx st;
-
-    return fd >= 0 &&
-           statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_MTIME | STATX_SIZE, &st) == 0;
-}
-
-/* A directory's new date ends the cache of its names. */
+/* A directory's new date ends the cache of its names. Each one on the way may have been renamed, and keeps its handle then. */
 void gfsi_local_revalidate(const struct gfsi_local *local, const char *path)
 {
-    char above[GFS_UFS_PATH_MAX];
+    char names[GFS_UFS_PATH_MAX];
+    char *rest = names;
+    int fd = gfsi_local_open(local, "", O_PATH | O_DIRECTORY, NULL);
 
-    gfs_str_copy(above, sizeof(above), path);
-    for (bool found = false; !found && above[0] != '\0';) {
-        char *slash = strrchr(above, '/');
+    gfs_str_copy(names, sizeof(names), path);
+    while (fd >= 0) {
+        int dir gfs_auto_fd = fd;
+        const char *name = strsep(&rest, "/");
+        struct statx st;
 
-        *(slash != NULL ? slash : above) = '\0';
-        found = ask_server(local, above);
+        (void)statx(dir, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_MTIME | STATX_SIZE, &st);
+        fd = name != NULL ? openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
     }
-    (void)ask_server(local, path);
 }
 
 int gfsi_local_directory_access(void *mount, const char *path, struct gfs_ufs_access *out,
@@ -181,12 +174,8 @@ int gfsi_local_remove_directory(void *mount, const char *path, struct gfs_err *e
         return dir;
     }
 
-    int rc = gfsi_local_has_other_spelling(dir, name);
+    int rc = unlinkat(dir, name, AT_REMOVEDIR);
 
-    if (rc != 0) {
-        return rc > 0 ? 0 : gfsi_local_fail(local, path, errno, err);
-    }
-    rc = unlinkat(dir, name, AT_REMOVEDIR);
     if (rc < 0 && (errno == ENOTEMPTY || errno == EEXIST)) {
         int left = remove_left_over(local, path, err);
 

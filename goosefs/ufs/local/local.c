@@ -271,6 +271,9 @@ static int local_list(void *mount, const char *path, struct gfs_ufs_listing *out
 {
     const struct gfsi_local *local = mount;
     struct names names = {.arena = GFS_ARENA_INIT(SIZE_MAX)};
+
+    gfsi_local_revalidate(local, path);
+
     int rc = read_names(local, path, &names, err);
 
     if (rc == 0 && names.n > 0) {

@@ -45,9 +45,6 @@ int gfsi_local_publish(struct gfsi_local *local, const struct gfs_ufs_target *ta
 
 /* ---- names.c ---- */
 
-/* Where case does not count, a name also finds the file that was renamed to another spelling. 1, 0, or -1 with errno. */
-int gfsi_local_has_other_spelling(int dir, const char *name);
-
 int gfsi_local_rename(void *mount, const char *from, const char *version, const char *to,
                       struct gfs_err *err);
 int gfsi_local_remove(void *mount, const char *path, const char *version, struct gfs_err *err);

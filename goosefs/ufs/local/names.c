@@ -1,6 +1,4 @@
 /* Files that get another name, a further one, or lose theirs. */
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -9,7 +7,6 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/str.h>
 
 #include "local/local.h"
 
@@ -68,39 +65,15 @@ int gfsi_local_rename(void *mount, const char *from, const char *version, const 
     if (new_dir < 0) {
         return new_dir;
     }
-    return move(old_dir, old_name, new_dir, new_name) < 0 || fsync(new_dir) < 0 ||
-                   fsync(old_dir) < 0
-               ? gfsi_local_fail(local, from, errno, err)
-               : 0;
-}
-
-int gfsi_local_has_other_spelling(int dir, const char *name)
-{
-    char flipped[NAME_MAX + 1];
-    struct stat st;
-
-    gfs_str_copy(flipped, sizeof(flipped), name);
-    for (char *c = flipped; *c != '\0'; c++) {
-        *c = isascii(*c) && isalpha(*c) ? (char)(*c ^ ('a' - 'A')) : *c;
-    }
-    /* Spares the listing wherever case counts. A name without ASCII letters is not checked. */
-    if (strcmp(flipped, name) == 0 ||
-        (fstatat(dir, flipped, &st, AT_SYMLINK_NOFOLLOW) != 0 && errno == ENOENT)) {
+    if (move(old_dir, old_name, new_dir, new_name) == 0 && fsync(new_dir) == 0 &&
+        fsync(old_dir) == 0) {
         return 0;
     }
-
-    int fd gfs_auto_fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *entries gfs_auto_dir = fd < 0 ? NULL : fdopendir(fd);
-    const struct dirent *entry = NULL;
-
-    if (entries == NULL) {
-        return -1;
-    }
-    GFS_TAKE_FD(fd); /* owned by entries */
-    errno = 0;
-    while ((entry = readdir(entries)) != NULL && strcmp(entry->d_name, name) != 0) {
-    }
-    return entry != NULL ? 0 : errno != 0 ? -1 : 1;
+    /* Between quota trees or volumes, and for a directory of an overlay's lower layer. */
+    return errno == EXDEV
+               ? gfs_err_set(err, GFS_EUNSUPPORTED, "file://%s/%s has to be copied to %s",
+                             local->root, from, to)
+               : gfsi_local_fail(local, from, errno, err);
 }
 
 int gfsi_local_remove(void *mount, const char *path, const char *version, struct gfs_err *err)
@@ -121,10 +94,6 @@ int gfsi_local_remove(void *mount, const char *path, const char *version, struct
 
     if (dir < 0) {
         return dir;
-    }
-    rc = gfsi_local_has_other_spelling(dir, name);
-    if (rc != 0) {
-        return rc > 0 ? 0 : gfsi_local_fail(local, path, errno, err);
     }
     if (unlinkat(dir, name, 0) < 0) {
         return errno == ENOENT ? 0 : gfsi_local_fail(local, path, errno, err);

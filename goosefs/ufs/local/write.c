@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/xattr.h>
@@ -21,14 +22,21 @@
 #include "local/local.h"
 
 #define CHUNK ((size_t)1 << 20)
+#define HOLE  ((size_t)64 << 10) /* the smallest one that is made of zeros */
 #define ACL   "system.posix_acl_access"
+
+static int open_present(const struct gfsi_local *local, const char *path, struct gfs_err *err)
+{
+    gfsi_local_revalidate(local, path);
+    return gfsi_local_open(local, path, O_RDONLY | O_NOFOLLOW, err);
+}
 
 static int local_maker(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
                        char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
     char made_by[GFSI_UFS_MADE_BY_MAX] = "";
     struct gfs_ufs_stat stat;
-    int fd gfs_auto_fd = gfsi_local_open(mount, path, O_RDONLY | O_NOFOLLOW, err);
+    int fd gfs_auto_fd = open_present(mount, path, err);
     int rc = fd < 0 ? fd : gfsi_local_stat_fd(mount, path, fd, &stat, err);
 
     if (rc == 0 && fgetxattr(fd, GFSI_UFS_MADE_BY, made_by, sizeof(made_by) - 1) > 0) {
@@ -45,11 +53,13 @@ static int check(const struct gfsi_local *local, const struct gfs_ufs_target *ta
     char maker[GFSI_UFS_MADE_BY_MAX] = "";
     char own[GFSI_UFS_MADE_BY_MAX] = "";
     struct gfs_ufs_stat stat;
-    int fd gfs_auto_fd = gfsi_local_open(local, target->path, O_RDONLY | O_NOFOLLOW, err);
+    int fd gfs_auto_fd = open_present(local, target->path, err);
     int rc = fd < 0 ? fd : gfsi_local_stat_fd(local, target->path, fd, &stat, err);
 
     if (rc == GFS_ENOENT) { /* or a link, which can't be opened */
-        rc = gfsi_local_stat((void *)(uintptr_t)local, target->path, &stat, err);
+        char link[GFS_UFS_PATH_MAX];
+
+        rc = gfsi_local_look(local, target->path, &stat, link, err);
     }
     if (rc < 0 && rc != GFS_ENOENT) {
         return rc;
@@ -74,7 +84,28 @@ static uint64_t next_data(const struct gfs_ufs_source *source, uint64_t at)
     return source->next_data != NULL ? source->next_data(source->arg, at) : at;
 }
 
-/* What the source has not written is a hole here, too. So are chunks of zeros: not every source knows its holes. */
+/* Leaves runs of zeros out, since not every source knows its holes. -1 with errno. */
+static int write_sparse(int fd, const char *data, size_t len, uint64_t at)
+{
+    for (size_t done = 0; done < len;) {
+        size_t end = done;
+
+        while (end < len && !gfs_is_zeros(data + end, MIN(HOLE, len - end))) {
+            end = MIN(end + HOLE, len);
+        }
+
+        const ssize_t n =
+            end > done ? pwrite(fd, data + done, end - done, (off_t)(at + done)) : (ssize_t)HOLE;
+
+        if (n < 0) {
+            return -1;
+        }
+        done += (size_t)n;
+    }
+    return 0;
+}
+
+/* What the source has not written is a hole here, too. */
 static int write_source(const struct gfsi_local *local, const char *path, int fd,
                         const struct gfs_ufs_source *source, struct gfs_err *err)
 {
@@ -96,13 +127,8 @@ static int write_source(const struct gfsi_local *local, const char *path, int fd
         if (rc < 0) {
             return rc;
         }
-        for (size_t done = gfs_is_zeros(chunk, len) ? len : 0; done < len;) {
-            ssize_t n = pwrite(fd, chunk + done, len - done, (off_t)(at + done));
-
-            if (n < 0) {
-                return gfsi_local_fail(local, path, errno, err);
-            }
-            done += (size_t)n;
+        if (write_sparse(fd, chunk, len, at) < 0) {
+            return gfsi_local_fail(local, path, errno, err);
         }
         at += len;
     }
@@ -145,7 +171,7 @@ static int finish(struct gfsi_local *local, const struct gfs_ufs_target *target,
     char own[GFSI_UFS_MADE_BY_MAX];
 
     clock_gettime(CLOCK_REALTIME, &times[1]);
-    if (futimens(fd, times) < 0 || flush(fd) < 0) {
+    if ((futimens(fd, times) < 0 && errno != EPERM) || flush(fd) < 0) {
         return gfsi_local_fail(local, target->path, errno, err);
     }
 
@@ -218,6 +244,7 @@ static int local_set_access(void *mount, const struct gfs_ufs_target *target,
     if (!has_mode(access)) {
         return 0;
     }
+    gfsi_local_revalidate(mount, path);
 
     const char *name = NULL;
     int dir gfs_auto_fd = gfsi_local_parent(mount, path, false, &name, NULL);
@@ -336,6 +363,7 @@ static int local_put_link(void *mount, const struct gfs_ufs_target *target, cons
     if (!gfsi_local_link_stays(local, target->path, text)) {
         return GFS_EUNSUPPORTED;
     }
+    gfsi_local_revalidate(local, target->path);
     if (gfsi_local_has_link(local, target->path, text, version)) {
         return gfsi_local_sync_name(local, target->path, err);
     }
@@ -361,6 +389,18 @@ static int local_put_link(void *mount, const struct gfs_ufs_target *target, cons
                ? 0
                : gfs_err_set(err, GFS_ECHANGED, "%s: somebody else has replaced the link",
                              target->path);
+}
+
+/* An SMB mount gives all files one owner, and refuses what only an owner may do. */
+static int take_access(int dir, const char *name, int fd, const struct gfs_ufs_access *access)
+{
+    struct stat st;
+    const bool is_foreign = fstat(fd, &st) == 0 && st.st_uid != geteuid();
+
+    return keep_attributes(dir, name, fd) == 0 &&
+                   (keep_access(dir, name, fd, access) == 0 || (is_foreign && errno == EPERM))
+               ? 0
+               : -1;
 }
 
 static mode_t first_mode(const struct gfs_ufs_access *access)
@@ -398,7 +438,7 @@ static int local_put(void *mount, const struct gfs_ufs_target *target,
         return gfsi_local_fail(local, target->path, errno, err);
     }
     gfsi_local_hold(fd);
-    rc = keep_attributes(dir, name, fd) != 0 || keep_access(dir, name, fd, target->access) != 0
+    rc = take_access(dir, name, fd, target->access) != 0
              ? gfsi_local_fail(local, target->path, errno, err)
              : 0;
     rc = rc < 0 ? rc : write_source(local, target->path, fd, source, err);

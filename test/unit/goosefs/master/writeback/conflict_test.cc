@@ -243,6 +243,18 @@ TEST_F(Conflict, somebody_elses_file_is_not_taken_for_one_that_was_renamed)
     EXPECT_EQ(Content("x"), "abcde");
 }
 
+// On a volume that ignores case, the two names are one entry, and the delete of the old name would remove the file.
+TEST_F(Conflict, a_renamed_file_never_overwrites_itself)
+{
+    Policy("overwrite");
+    ASSERT_EQ(Stat("/m/old").code, 0);
+    fs::create_hard_link(origin.Sub("old"), origin.Sub("OLD"));
+    ASSERT_EQ(edit.Rename(dir, "old", dir, "OLD").code, 0);
+    ASSERT_TRUE(InTime([&] { return !OtherName("OLD").empty(); }));
+    const std::string other = OtherName("OLD");
+    EXPECT_TRUE(InTime([&] { return Content(other) == "12345"; }));
+}
+
 // ---- a directory of the same name ----
 
 TEST_F(Conflict, somebody_elses_file_in_place_of_a_directory_is_not_renamed_with_it)

@@ -96,9 +96,12 @@ TEST_F(LocalFaults, ARepeatedCopyLeavesNoTemporaryName)
 
 TEST_F(LocalFaults, ZerosFromASourceThatKnowsNoHolesTakeNoRoom)
 {
-    const std::string data = std::string(8 << 20, '\0') + "end";
+    std::string data((8 << 20) + 3, '\0');
     struct stat st = {};
 
+    for (size_t at = 1; at < data.size(); at += 1 << 20) {
+        data[at] = data[at + 1] = 'x';
+    }
     ASSERT_EQ(0, Put("f", data, nullptr)) << err_.text;
     ASSERT_EQ(0, stat((root_ + "/f").c_str(), &st));
     EXPECT_LT(st.st_blocks * 512, 2 << 20);

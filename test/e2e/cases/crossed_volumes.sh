@@ -1,0 +1,35 @@
+# Renames that the origin's file system refuses with EXDEV: to another volume, and of a directory in an overlay's lower layer.
+# shellcheck shell=bash
+
+MNT=$STATE/mnt
+mkdir -p "$ORIGIN" "$MNT" "$STATE"/layers
+mount -t tmpfs tmpfs "$STATE/layers"
+mkdir -p "$STATE"/layers/{lower/{low/deep,tree,volume},upper,work}
+for name in low/deep/file tree/file file; do
+    echo "$name" >"$STATE/layers/lower/$name"
+    chmod 640 "$STATE/layers/lower/$name"
+done
+mount -t overlay -o "lowerdir=$STATE/layers/lower,upperdir=$STATE/layers/upper,workdir=$STATE/layers/work,redirect_dir=off" overlay "$ORIGIN"
+mount -t tmpfs tmpfs "$ORIGIN/volume"
+
+stop_more() {
+    umount -l "$ORIGIN" "$STATE/layers" 2>/dev/null || true
+}
+
+expect "a data set" goosefs up --detach --writable "file://$ORIGIN" "$MNT"
+export GOOSEFS_CONF_DIR=$STATE/node/mnt/goosefs/default/mnt/conf
+mv "$MNT/low" "$MNT/renamed"
+mv "$MNT/tree" "$MNT/file" "$MNT/volume"
+expect "an origin that has all" goosefs fs persist --timeout 1m /
+
+for root in "$ORIGIN" "$MNT"; do
+    expect "the new names in $root" diff <(cd "$root" && grep -r . -- * | sort) - <<'LINES'
+renamed/deep/file:low/deep/file
+volume/file:file
+volume/tree/file:tree/file
+LINES
+done
+expect "no old names" test "$(cd "$ORIGIN" && echo *)" = "renamed volume"
+expect "the files' modes" test -z "$(find "$ORIGIN" -type f ! -perm 640)"
+expect "an end" goosefs down
+stop_more
