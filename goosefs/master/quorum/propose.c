@@ -12,7 +12,7 @@
 
 static int refuse_as_full(struct gfs_master *m, struct gfs_err *err)
 {
-    gfsi_master_writers_excuse(m->writers, gfsi_master_now_ms());
+    gfsi_master_writers_pulse(m->writers, gfs_clock_mono() / GFS_NS_PER_MS, true);
     return gfs_err_set(err, GFS_ENOSPC, "no space left for the journal");
 }
 

@@ -8,6 +8,7 @@
 
 #include "registry/lockers_priv.h"
 #include "namespace/locks_priv.h"
+#include "writeback/writers_priv.h"
 
 static void note_heard(struct gfsi_master_request *r, uint32_t client, uint64_t proof,
                        uint64_t host)
@@ -56,13 +57,21 @@ static int hear(struct gfsi_master_request *r, uint32_t client, uint64_t proof)
     return rc;
 }
 
+static bool was_silent(struct gfsi_master_request *r, const struct gfsi_master_locker *locker)
+{
+    const int64_t limit_ms = gfsi_master_now_ms() - GFSI_LOCKER_SILENT;
+
+    return locker->heard_ms < limit_ms &&
+           gfsi_master_writers_stalled_until(r->m->writers) < limit_ms;
+}
+
 /* One that this leader has not heard of counts as heard now. */
 static bool is_silent(struct gfsi_master_request *r, const struct gfsi_master_lock *lock)
 {
     struct gfsi_master_locker heard;
 
     if (gfsi_master_lockers_get(r->m->lockers, lock->client, lock->proof, &heard)) {
-        return gfsi_master_now_ms() - heard.heard_ms > GFSI_LOCKER_SILENT;
+        return was_silent(r, &heard);
     }
 
     note_heard(r, lock->client, lock->proof, 0);
@@ -112,8 +121,7 @@ static int make_room(struct gfsi_master_request *r, const struct gfsi_master_loc
 
     while ((room = gfsi_master_lockers_room(r->m->lockers, &asks, (uint64_t)all)) !=
                GFSI_LOCKERS_FREE &&
-           gfsi_master_lockers_first(r->m->lockers, &silent) &&
-           gfsi_master_now_ms() - silent.heard_ms > GFSI_LOCKER_SILENT) {
+           gfsi_master_lockers_first(r->m->lockers, &silent) && was_silent(r, &silent)) {
         if (gfsi_master_view_client_locks(r->view, silent.client, silent.proof) > 0) {
             return end_client(r, silent.client, silent.proof, err);
         }

@@ -136,9 +136,11 @@ static bool is_silent(const struct gfsi_master_writer *writer)
 /* A writer reports each 15 s, and its client asks for leases far more often. */
 static bool is_away(const struct gfsi_master_request *r, const struct gfsi_master_writer *writer)
 {
+    const int64_t limit_ms = gfsi_master_now_ms() - GFSI_WRITER_AWAY;
+
     return !gfs_sdk_is_proof(writer->at.proof) &&
-           (gfsi_master_now_ms() - writer->heard_ms > GFSI_WRITER_AWAY ||
-            gfsi_master_lease_is_gone(r->m->leases, writer->client));
+           gfsi_master_writers_stalled_until(r->m->writers) < limit_ms &&
+           (writer->heard_ms < limit_ms || gfsi_master_lease_is_gone(r->m->leases, writer->client));
 }
 
 /* How long a file may become. Writers that begin at the same time each see the same room: what is too much then shows when

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/pool.h>
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
 
@@ -12,6 +13,7 @@
 #include "writeback/late_priv.h"
 #include "writeback/metadata_priv.h"
 #include "writeback/timeline_priv.h"
+#include "writeback/writers_priv.h"
 #include "quorum/quorum_priv.h"
 
 #define TICK      (250 * GFS_NS_PER_MS) /* to notice workers that are gone, and pauses that are over */
@@ -260,12 +262,29 @@ static bool leads(struct gfsi_master_follow *f)
     return gfsi_master_now_ms() >= f->begins_ms;
 }
 
+static void pulse(void *arg)
+{
+    gfsi_master_writers_pulse(arg, gfs_clock_mono() / GFS_NS_PER_MS, false);
+}
+
+/* Behind the barrier, and through the pool: the way that a client's request takes. */
+static void send_pulse(struct gfsi_master_follow *f)
+{
+    const int64_t now = gfs_clock_mono();
+
+    if (now - f->pulse_ns >= GFS_NS_PER_S) {
+        f->pulse_ns = now;
+        (void)gfs_pool_submit(f->m->pool, 0, pulse, f->m->writers);
+    }
+}
+
 /* False: there is nothing to do before something changes. */
 static bool take_turn(struct gfsi_master_follow *f)
 {
     bool begins = leads(f);
     bool more;
 
+    send_pulse(f);
     if (f->term != 0) {
         gfsi_master_quota_record(f->m); /* origins have nothing to do with it */
     }

@@ -208,6 +208,7 @@ struct gfsi_master_follow {
     const char *refusal; /* of that name; NULL: it is too long */
     size_t crowded;      /* pieces of work that wait for their turn, in this look */
     uint64_t full_share; /* ... one that has all of its steps, if the next is set */
+    int64_t pulse_ns;    /* when the last one was sent */
     bool refused;        /* the journal had no room for this turn's steps */
     bool share_is_full;
     int64_t look_ms;    /* not before the list is looked at again */

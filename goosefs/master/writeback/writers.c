@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
 #include <gfs/base/auto.h>
@@ -20,6 +21,8 @@
 #define COPIES_OF_MOUNT ".user.file.replication.durable"
 
 #define DEAF_MS (GFSI_WRITER_SILENT / 2) /* without a heartbeat of any worker */
+#define STALL_MS                                                                                   \
+    10000 /* without a pulse. With the 15 s between two reports, less than GFSI_WRITER_AWAY */
 
 #define HOSTS 4096
 #define LOOK  (GFS_MAP_SCAN_END / 1024) /* the share of the table that each new row looks through */
@@ -35,7 +38,8 @@ struct gfsi_master_writers {
     int64_t term_ms;    /* when it began, monotonic */
     int64_t beat_ms;    /* the last heartbeat of any worker */
     int64_t deaf_ms;    /* the end of the last long time without one */
-    int64_t refused_ms; /* when the journal last had no room for an entry */
+    int64_t pulse_ms;   /* when this master last proved to serve requests */
+    int64_t stalled_ms; /* the end of the last time in which it served none */
     uint32_t number;
     size_t max;
     uint64_t look_at;          /* a cursor of `rows` */
@@ -66,8 +70,8 @@ int gfsi_master_writers_new(size_t max, struct gfsi_master_writers **out)
     }
 
     w->max = max;
-    w->beat_ms = gfs_clock_mono() / GFS_NS_PER_MS;
-    w->deaf_ms = w->refused_ms = INT64_MIN;
+    w->beat_ms = w->pulse_ms = gfs_clock_mono() / GFS_NS_PER_MS;
+    w->deaf_ms = w->stalled_ms = INT64_MIN;
     if (getrandom(&w->number, sizeof(w->number), 0) < 0 || gfs_hash_secret_init(&w->secret) != 0) {
         free(w);
         return GFS_EIO;
@@ -142,20 +146,32 @@ int64_t gfsi_master_writers_deaf_until(struct gfsi_master_writers *w, int64_t no
     return deaf_until(w, now_ms);
 }
 
-void gfsi_master_writers_excuse(struct gfsi_master_writers *w, int64_t now_ms)
+static int64_t stalled_until(const struct gfsi_master_writers *w, int64_t now_ms)
+{
+    return now_ms - w->pulse_ms > STALL_MS ? now_ms : w->stalled_ms;
+}
+
+void gfsi_master_writers_pulse(struct gfsi_master_writers *w, int64_t now_ms, bool refuses)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    w->refused_ms = now_ms;
+    w->stalled_ms = refuses ? now_ms : stalled_until(w, now_ms);
+    w->pulse_ms = now_ms;
 }
 
-/* Silence says nothing while this master hears no worker either, or refuses reports. */
+int64_t gfsi_master_writers_stalled_until(struct gfsi_master_writers *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return stalled_until(w, gfs_clock_mono() / GFS_NS_PER_MS);
+}
+
+/* Silence says nothing while this master hears no worker either, or takes no reports. */
 static int64_t silent_since(const struct gfsi_master_writers *w, const struct row *row)
 {
-    const int64_t deaf_ms = deaf_until(w, gfs_clock_mono() / GFS_NS_PER_MS);
-    const int64_t since_ms = w->refused_ms > deaf_ms ? w->refused_ms : deaf_ms;
+    const int64_t now_ms = gfs_clock_mono() / GFS_NS_PER_MS;
 
-    return row->writer.heard_ms > since_ms ? row->writer.heard_ms : since_ms;
+    return MAX(row->writer.heard_ms, MAX(deaf_until(w, now_ms), stalled_until(w, now_ms)));
 }
 
 void gfsi_master_writers_each(struct gfsi_master_writers *w, uint64_t term,

@@ -76,8 +76,11 @@ void gfsi_master_writers_beat(struct gfsi_master_writers *w, int64_t now_ms);
 /* The end of the last such time: `now_ms` while it lasts, INT64_MIN if there was none. */
 int64_t gfsi_master_writers_deaf_until(struct gfsi_master_writers *w, int64_t now_ms);
 
-/* The journal has no room, so reports fail: every writer's silence begins anew. */
-void gfsi_master_writers_excuse(struct gfsi_master_writers *w, int64_t now_ms);
+/* Each second, by the same clock: this master serves requests. `refuses`: but its journal has no room. A master that was paused,
+ * stuck or full has missed reports and renewals of locks, so the silence of every client begins anew when that ends. */
+void gfsi_master_writers_pulse(struct gfsi_master_writers *w, int64_t now_ms, bool refuses);
+/* The end of the last such time: now while it lasts, INT64_MIN if there was none. */
+int64_t gfsi_master_writers_stalled_until(struct gfsi_master_writers *w);
 
 /* What is known of the writer of a file in this term of the leader. */
 bool gfsi_master_writers_get(struct gfsi_master_writers *w, uint64_t term, uint64_t inode_id,

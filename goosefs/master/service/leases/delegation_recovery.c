@@ -175,9 +175,10 @@ int gfsi_master_delegations_beat(struct gfsi_master_delegations *all,
 
 static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms, bool hears_workers)
 {
+    const int64_t patience_ms = hears_workers ? GIVE_UP_MS : CUT_OFF_MS;
+
     if (w->fenced_ms == 0) {
-        return w->needed_ms != 0 &&
-               now_ms - w->needed_ms >= (hears_workers ? GIVE_UP_MS : CUT_OFF_MS);
+        return w->needed_ms != 0 && now_ms - w->needed_ms >= patience_ms;
     }
 
     const bool all = w->reported + 1 == 1u << w->delegation.n_workers;
@@ -185,7 +186,7 @@ static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms, bool hears
     const bool damaged = w->sound_length == 0 && (w->has_doubt || w->delegation.applied > 0);
 
     /* A worker that has yet to answer may have the whole log. */
-    return now_ms - w->fenced_ms >= (damaged && !all ? GIVE_UP_MS : FENCED_MS) ||
+    return now_ms - w->fenced_ms >= (damaged && !all ? patience_ms : FENCED_MS) ||
            (w->abandoned && all);
 }
 

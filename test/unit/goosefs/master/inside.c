@@ -8,6 +8,7 @@
 #include "master_priv.h"
 #include "namespace/ns_priv.h"
 #include "quorum/link_priv.h"
+#include "writeback/writers_priv.h"
 
 int64_t gfs_test_clock_jump_ms;
 
@@ -39,6 +40,11 @@ static void on_proposed(void *arg, int status, uint64_t index, int64_t result)
     (void)index;
     p->result = status == RAFT_NODE_OK ? result : INT64_MIN;
     sem_post(&p->done);
+}
+
+void gfs_test_end_stall(struct gfs_master *m)
+{
+    gfsi_master_writers_pulse(m->writers, gfsi_master_now_ms(), true);
 }
 
 int64_t gfs_test_propose(struct gfs_master *m, const void *bytes, size_t len)

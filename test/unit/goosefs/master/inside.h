@@ -19,6 +19,9 @@ int64_t gfs_test_propose(struct gfs_master *m, const void *bytes, size_t len);
 /* How many locks there may be. While no request runs. */
 int gfs_test_limit_locks(struct gfs_master *m, size_t max);
 
+/* As if the master had served no requests until now. */
+void gfs_test_end_stall(struct gfs_master *m);
+
 /* Last entry in the database, and a digest of all that is in it. */
 uint64_t gfs_test_applied(struct gfs_master *m);
 uint64_t gfs_test_digest(struct gfs_master *m);

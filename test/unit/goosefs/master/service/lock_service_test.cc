@@ -187,6 +187,9 @@ TEST_F(LockService, one_client_leaves_room_to_others_and_loses_it_when_it_is_sil
     EXPECT_EQ(Fill(2), 3u);
     EXPECT_EQ(Fill(3), 0u) << "all are on one host";
     gfs_test_mono_jump_ms = 61'000;
+    gfs_test_end_stall(cluster.Master(1));
+    EXPECT_EQ(Fill(3), 0U) << "the leader was away, not the others";
+    gfs_test_mono_jump_ms = 122'000;
     EXPECT_EQ(Fill(3), 7u);
     EXPECT_FALSE(Keep(1));
     EXPECT_TRUE(Keep(3));

@@ -62,6 +62,25 @@ TEST_F(WriterTable, silence_does_not_count_while_no_worker_is_heard)
     EXPECT_EQ(writer.heard_ms, now_ms - 1000);
 }
 
+TEST_F(WriterTable, silence_does_not_count_while_the_master_serves_no_requests)
+{
+    const int64_t now_ms = gfs_clock_mono() / GFS_NS_PER_MS;
+    const int64_t long_ago_ms = now_ms - 2 * GFSI_WRITER_SILENT;
+    gfsi_master_writer writer = {};
+    const auto heard_ms = [&] {
+        return gfsi_master_writers_get(w, 1, 7, &writer) ? writer.heard_ms : 0;
+    };
+    ASSERT_EQ(Put(7, 1, long_ago_ms), 0);
+
+    gfsi_master_writers_pulse(w, now_ms - 11000, false);
+    EXPECT_GE(heard_ms(), now_ms) << "before the first pulse after the stall";
+    gfsi_master_writers_pulse(w, now_ms - 500, false);
+    gfsi_master_writers_pulse(w, now_ms - 100, false);
+    EXPECT_EQ(heard_ms(), now_ms - 500);
+    gfsi_master_writers_pulse(w, now_ms, true);
+    EXPECT_EQ(heard_ms(), now_ms);
+}
+
 TEST_F(WriterTable, an_old_view_does_not_revive_a_closed_writer)
 {
     TempDir tmp;
