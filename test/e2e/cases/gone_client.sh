@@ -34,6 +34,7 @@ wait_for 60 "files" all_there
 cat >"$STATE/writes.py" <<'PY'
 import os, sys, time
 mnt, state = sys.argv[1:]
+empty = os.open(mnt + "/empty", os.O_CREAT | os.O_WRONLY)  # all the others may be closed just then
 file = os.open(mnt + "/log", os.O_CREAT | os.O_WRONLY)
 os.write(file, b"before\n")
 open(state + "/wrote", "w").close()
@@ -42,6 +43,7 @@ while not os.path.exists(state + "/back"):
 os.write(file, b"after\n")
 os.fsync(file)
 os.close(file)
+os.close(empty)
 assert open(mnt + "/log", "rb").read() == b"before\nafter\n", open(mnt + "/log", "rb").read()
 PY
 mapfile -t KEEPER < <(pgrep -f -- "fuse-keeper --properties $GOOSEFS_STATE_DIR/")
