@@ -16,7 +16,7 @@ int64_t gfs_clock_wall_ms(void)
 {
     struct timespec ts;
     clock_gettime(CLOCK_REALTIME, &ts);
-    return (int64_t)ts.tv_sec * 1000 + ts.tv_nsec / 1000000;
+    return gfs_clock_ms_of(&ts);
 }
 
 int64_t gfs_clock_ms_of(const struct timespec *date)

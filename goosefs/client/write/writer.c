@@ -185,7 +185,7 @@ void gfsi_writer_note_change(struct gfs_writer *w, uint64_t length)
     const bool vital = w->changes == 0 || length != w->state.length;
     w->state.length = length;
     clock_gettime(CLOCK_REALTIME, &now);
-    w->state.mtime_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / GFS_NS_PER_MS;
+    w->state.mtime_ms = gfs_clock_ms_of(&now);
     w->state.mtime_ns = (uint32_t)(now.tv_nsec % GFS_NS_PER_MS);
     w->changes++;
     w->vital = vital ? w->changes : w->vital;

@@ -115,7 +115,7 @@ static void append(struct gfsi_fuse_writer *w, const void *buf, size_t size)
 
     clock_gettime(CLOCK_REALTIME, &now);
     memcpy(b->bytes + b->length, buf, size);
-    publish(w, b->length + (uint32_t)size, now.tv_sec * 1000 + now.tv_nsec / GFS_NS_PER_MS,
+    publish(w, b->length + (uint32_t)size, gfs_clock_ms_of(&now),
             (uint32_t)(now.tv_nsec % GFS_NS_PER_MS));
 }
 

@@ -144,8 +144,7 @@ static void go_on(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w,
     if (gfsi_fuse_writer_inherits_changes(w) && w->dated) {
         t->writing->set_mtime(t->backend->ctx, writer, attr->mtime_ms, attr->mtime_ns);
     } else if (gfsi_fuse_writer_inherits_changes(w)) {
-        t->writing->set_mtime(t->backend->ctx, writer,
-                              now.tv_sec * 1000 + now.tv_nsec / GFS_NS_PER_MS,
+        t->writing->set_mtime(t->backend->ctx, writer, gfs_clock_ms_of(&now),
                               (uint32_t)(now.tv_nsec % GFS_NS_PER_MS));
     }
 }
