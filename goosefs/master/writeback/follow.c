@@ -360,7 +360,8 @@ int gfsi_master_follow_new(struct gfs_master *m, struct gfsi_master_follow **out
     TAILQ_INIT(&f->active);
     TAILQ_INIT(&f->paused);
     TAILQ_INIT(&f->late);
-    TAILQ_INIT(&f->unneeded_by_seen);
+    TAILQ_INIT(&f->unneeded_by_seen[0]);
+    TAILQ_INIT(&f->unneeded_by_seen[1]);
     pthread_mutex_init(&f->mutex, NULL);
     gfs_cond_init(&f->changed);
     if (gfs_hash_secret_init(&f->secret) != 0 ||
@@ -399,7 +400,7 @@ void gfsi_master_follow_free(struct gfsi_master_follow *f)
     }
 
     gfs_map_fini(&f->steps);
-    gfsi_master_unneeded_forget(f, INT64_MAX);
+    gfsi_master_unneeded_forget(f);
     gfs_map_fini(&f->unneeded);
     gfsi_master_pauses_forget(f);
     gfsi_master_late_free(f);

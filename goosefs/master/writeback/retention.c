@@ -21,9 +21,10 @@
 #include "namespace/delegation_priv.h"
 #include "registry/placement_priv.h"
 
-#define KEPT_MS    (INT64_C(60) * 1000) /* readers who have just looked a file up go on */
-#define SURE_MS    (INT64_C(10) * 1000)
-#define LABELS_MAX (512u << 10) /* bytes of the paths in one response; the other labels follow */
+#define KEPT_MS     (INT64_C(60) * 1000)   /* readers who have just looked a file up go on */
+#define PASS_MAX_MS (INT64_C(3600) * 1000) /* a worker names its million files in that time */
+#define SURE_MS     (INT64_C(10) * 1000)
+#define LABELS_MAX  (512u << 10) /* bytes of the paths in one response; the other labels follow */
 
 /* One heartbeat. */
 struct check {
@@ -146,48 +147,60 @@ static bool is_spare(const struct check *c, const struct report *r)
         (response)->what##_inodes[(response)->n_##what##_inodes++] = (file)->inode_id;             \
     } while (0)
 
-void gfsi_master_unneeded_forget(struct gfsi_master_follow *f, int64_t seen_before_ms)
+static void forget_before(struct gfsi_master_follow *f, bool lasts, int64_t seen_before_ms)
 {
     struct gfsi_master_unneeded *next;
 
-    for (struct gfsi_master_unneeded *row = TAILQ_FIRST(&f->unneeded_by_seen);
+    for (struct gfsi_master_unneeded *row = TAILQ_FIRST(&f->unneeded_by_seen[lasts]);
          row != NULL && row->seen_ms < seen_before_ms; row = next) {
         next = TAILQ_NEXT(row, by_seen);
-        TAILQ_REMOVE(&f->unneeded_by_seen, row, by_seen);
+        TAILQ_REMOVE(&f->unneeded_by_seen[lasts], row, by_seen);
         gfs_map_remove(&f->unneeded, &row->link);
         free(row);
     }
 }
 
-/* For how long a file has not been needed. Without room for its row, the time begins when there is some. */
-static int64_t unneeded_ms(struct gfsi_master_follow *f, uint64_t key, int64_t now_ms)
+void gfsi_master_unneeded_forget(struct gfsi_master_follow *f)
+{
+    forget_before(f, false, INT64_MAX);
+    forget_before(f, true, INT64_MAX);
+}
+
+/* Whether a file has not been needed for long enough, or `at_once`. Without room for its row, the time begins when there is
+ * some. `is_over`: the file is never needed again, so its row may wait for a worker's longest pass. */
+static bool may_drop(struct gfsi_master_follow *f, uint64_t key, int64_t now_ms, bool at_once,
+                     bool is_over)
 {
     struct gfsi_master_unneeded *row =
         GFS_MAP_FIND(&f->unneeded, key, struct gfsi_master_unneeded, link);
 
     if (row != NULL) {
-        TAILQ_REMOVE(&f->unneeded_by_seen, row, by_seen);
+        TAILQ_REMOVE(&f->unneeded_by_seen[row->lasts], row, by_seen);
     } else {
-        /* A worker names each file at least once a minute. */
-        gfsi_master_unneeded_forget(f, now_ms - 2 * KEPT_MS);
+        forget_before(f, true, now_ms - PASS_MAX_MS);
+        forget_before(f, false, now_ms - 2 * KEPT_MS);
         row = f->unneeded.n < GFSI_UNNEEDED_MAX ? malloc(sizeof(*row)) : NULL;
         if (row == NULL) {
-            return 0;
+            return at_once;
         }
         row->since_ms = now_ms;
         gfs_map_insert(&f->unneeded, &row->link, key);
     }
 
+    const bool drops = at_once || now_ms - row->since_ms >= KEPT_MS;
+
     row->seen_ms = now_ms;
-    TAILQ_INSERT_TAIL(&f->unneeded_by_seen, row, by_seen);
-    return now_ms - row->since_ms;
+    row->lasts = is_over && !drops;
+    TAILQ_INSERT_TAIL(&f->unneeded_by_seen[row->lasts], row, by_seen);
+    return drops;
 }
 
-/* `at_once`: without the time for readers, if the worker is short of room. */
-static void drop_later(struct check *c, const struct report *r, bool at_once)
+/* A spare copy, or a file that `is_over`, goes without the time for readers if the worker is short of room. */
+static void drop_later(struct check *c, const struct report *r, bool is_over)
 {
-    if (unneeded_ms(c->f, gfsi_master_file_key(r->file), c->now_ms) >= KEPT_MS ||
-        (at_once && c->beat->short_of_room)) {
+    const bool at_once = c->beat->short_of_room && (r->current || is_over);
+
+    if (may_drop(c->f, gfsi_master_file_key(r->file), c->now_ms, at_once, is_over)) {
         ORDER(c->response, drop, r->file);
     }
 }
@@ -296,7 +309,7 @@ static int decide(struct check *c, const struct report *r)
         int rc = relabel(c, r, false);
 
         if (is_spare(c, r)) {
-            drop_later(c, r, true);
+            drop_later(c, r, false);
         }
 
         return rc != 0 ? rc : cut(c, r);

@@ -23,6 +23,7 @@
 struct gfsi_master_unneeded {
     struct gfs_map_node link; /* by gfs_label_file_key() */
     TAILQ_ENTRY(gfsi_master_unneeded) by_seen;
+    bool lasts; /* until the file is named again: it is over, and no worker was told to drop it */
     int64_t since_ms;
     int64_t seen_ms;
 };
@@ -189,7 +190,7 @@ struct gfsi_master_follow {
     int64_t barrier_ms; /* when the last barrier of a step began that passed */
     _Atomic int64_t changed_ms; /* when a client last changed something; no mutex */
     struct gfs_map unneeded;
-    TAILQ_HEAD(, gfsi_master_unneeded) unneeded_by_seen; /* oldest first */
+    TAILQ_HEAD(, gfsi_master_unneeded) unneeded_by_seen[2]; /* by `lasts`; oldest first */
     struct gfsi_master_dirty dirty[GFSI_DIRTY_MAX];
     struct gfsi_master_uploaded uploaded[GFSI_UPLOADED_MAX];
 
@@ -356,7 +357,7 @@ void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_vi
 /* Closes the files of those that were noted, with what they had reported. No view may be open. */
 void gfsi_master_silent_end(struct gfsi_master_follow *f);
 
-/* retention.c, under the mutex: frees the rows of files that were last named before this time. */
-void gfsi_master_unneeded_forget(struct gfsi_master_follow *f, int64_t seen_before_ms);
+/* retention.c, under the mutex: frees all rows. */
+void gfsi_master_unneeded_forget(struct gfsi_master_follow *f);
 
 #endif

@@ -352,6 +352,28 @@ TEST_F(Follow, a_worker_that_knows_the_version_keeps_a_written_file_as_cache)
     EXPECT_TRUE(Eventually([&] { return Dropped(1) == std::vector<uint64_t>{writer}; }));
 }
 
+TEST_F(Follow, removed_files_are_dropped_although_a_pass_takes_minutes)
+{
+    std::vector<std::pair<uint64_t, uint64_t>> files;
+    Beat(1);
+    for (const std::string name : {"a", "b"}) {
+        const uint64_t writer = WriteFile(dir, name, "hello");
+        files.emplace_back(Stat("/m/" + name).As<Goosefs__V1__GetStatusResponse>()->info->id,
+                           writer);
+        ASSERT_EQ(edit.Remove(dir, name).code, 0);
+    }
+    const auto name_after_a_pause = [&](size_t i) {
+        Jump(125000);
+        written = {files[i]};
+        EXPECT_TRUE(Eventually(
+            [&] { return Beat(1).As<Goosefs__V1__WorkerHeartbeatResponse>()->proves_drops; }));
+        return Dropped(1).size();
+    };
+    EXPECT_EQ(name_after_a_pause(0), 0U);
+    EXPECT_EQ(name_after_a_pause(1), 0U);
+    EXPECT_EQ(name_after_a_pause(0), 1U);
+}
+
 TEST_F(Follow, a_full_worker_may_drop_at_once_what_the_origin_has)
 {
     Beat(1);
