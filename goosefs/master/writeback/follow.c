@@ -309,7 +309,7 @@ static bool take_turn(struct gfsi_master_follow *f)
     more = gfsi_master_choose(f);
     gfsi_master_silent_end(f);
     begin_steps(f);
-    return more && !gfsi_master_follow_is_full(f);
+    return more;
 }
 
 static int64_t tick_ns(const struct gfsi_master_follow *f)
@@ -400,6 +400,8 @@ void gfsi_master_follow_free(struct gfsi_master_follow *f)
     }
 
     gfs_map_fini(&f->steps);
+    gfsi_master_cursors_forget(f, NULL);
+    gfs_map_fini(&f->cursors);
     gfsi_master_unneeded_forget(f);
     gfs_map_fini(&f->unneeded);
     gfsi_master_pauses_forget(f);

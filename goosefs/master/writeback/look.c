@@ -1,12 +1,14 @@
 /* Chooses steps from the list of what is left to do.
  *
  * What has changed last is looked at first. The rest of the list comes again and again, but does not take all of the thread's
- * time. Nobody has all steps: who changes more than the origin can follow, or writes large files, waits for himself. */
+ * time. Each mount has cursors of its own, and no mount or share gets all steps. So a backlog or a silent origin delays only its
+ * own changes. */
 #include "writeback/steps_priv.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <gfs/base/str.h>
 
@@ -17,42 +19,8 @@
 #define LOOK_MAX    2000 /* pieces of work that are looked at in one go */
 #define CROWDED_MS  100  /* between two goes, when most of the list waits for its turn */
 #define CROWDED_MIN 500  /* ... in one go */
-#define IDLE_MS     250  /* for each full go of a pass without progress, before the next pass */
+#define IDLE_MS     250  /* after a pass without progress, for each LOOK_MAX in all lists */
 #define IDLE_MAX_MS 5000
-
-/* Of GFSI_STEPS_ACTIVE_MAX. */
-#define SHARE_MAX       384 /* of one user on one client */
-#define LARGE_MAX       256 /* uploads that take long */
-#define LARGE_SHARE_MAX 64  /* ... of one user on one client */
-
-static bool is_large(const struct gfsi_master_work *work)
-{
-    return work->kind == GFSI_WORK_UPLOAD && work->length > GFSI_LARGE_FILE;
-}
-
-bool gfsi_master_has_turn(const struct gfsi_master_follow *f, const struct gfsi_master_work *work)
-{
-    const struct gfsi_master_step *step;
-    size_t share = 0;
-    size_t large = 0;
-    size_t large_share = 0;
-
-    if (!is_large(work) && f->n_active < SHARE_MAX) {
-        return true;
-    }
-
-    TAILQ_FOREACH(step, &f->active, in_list)
-    {
-        bool same = step->work.share == work->share;
-
-        share += same;
-        large += is_large(&step->work);
-        large_share += same && is_large(&step->work);
-    }
-
-    return share < SHARE_MAX &&
-           (!is_large(work) || (large < LARGE_MAX && large_share < LARGE_SHARE_MAX));
-}
 
 #define CHOOSY_TRIES 8 /* then any copy is uploaded: the other worker may never succeed */
 
@@ -93,9 +61,10 @@ static bool is_ready(struct gfsi_master_follow *f, uint32_t mount_id,
         return false;
     }
 
-    if ((f->share_is_full && f->full_share == work->share) || !gfsi_master_has_turn(f, work)) {
-        f->share_is_full |= !is_large(work);
-        f->full_share = is_large(work) ? f->full_share : work->share;
+    if ((f->share_is_full && f->full_share == work->share) ||
+        !gfsi_master_has_turn(f, mount_id, work)) {
+        f->share_is_full |= !gfsi_master_is_large(work);
+        f->full_share = gfsi_master_is_large(work) ? f->full_share : work->share;
         f->crowded++;
         return false;
     }
@@ -166,16 +135,17 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     gfsi_master_steps_add(f, step);
 }
 
-bool gfsi_master_follow_is_full(struct gfsi_master_follow *f)
+static size_t count_active(struct gfsi_master_follow *f)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
 
-    return f->n_active >= GFSI_STEPS_ACTIVE_MAX;
+    return f->n_active;
 }
 
+/* `too_long`: counts the work if the origin can't take it; may be NULL. */
 static void look_at(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                     const struct gfsi_master_mount *mount, const struct gfsi_master_work *work,
-                    bool counts)
+                    struct gfsi_master_too_long *too_long)
 {
     const char *refusal = gfsi_master_origin_refusal(f->m, mount, work->to);
 
@@ -184,8 +154,8 @@ static void look_at(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     } else if (refusal != NULL && work->renaming) {
         /* An earlier release has begun this rename, which can't have happened. A step that only looks unblocks the inode. */
         choose(f, view, mount, work, true);
-    } else if (counts) {
-        gfsi_master_too_long_add(f, mount, work, refusal);
+    } else if (too_long != NULL) {
+        gfsi_master_too_long_add(too_long, mount, work, refusal);
     }
 }
 
@@ -211,62 +181,47 @@ static bool can_pass(struct gfsi_master_follow *f, struct gfsi_master_view *view
     return crowded;
 }
 
-/* Goes on in the list, among changes after the entry `since`. False: at its end. */
-static bool go_on(struct gfsi_master_follow *f, struct gfsi_master_todo *at, uint64_t since)
+enum go_end { AT_END, AT_LIMIT, MORE };
+
+/* Goes on in a mount's list. The cursor waits in its place while the mount has all the steps that it may have. */
+static enum go_end go_on(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                         const struct gfsi_master_mount *mount, struct gfsi_master_todo *at,
+                         struct gfsi_master_too_long *too_long)
 {
-    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
-    struct gfsi_master_mount mount = {.id = (uint32_t)at->mount_id};
     struct gfsi_master_work work = {.mark = 0};
-    struct gfsi_master_state state;
-    bool more = gfsi_master_view_open(f->m->ns, &view, NULL) == 0;
+    size_t limit = 0;
 
-    if (!more) {
-        return false;
-    }
+    for (int i = 0; i < LOOK_MAX; i++) {
+        struct gfsi_master_todo next = *at;
 
-    gfsi_master_view_state(view, &state);
-    mount.id -= mount.id != 0 ? 1 : 0; /* the same again, or the next one if it is gone */
-    more = state.written && gfsi_master_view_next_mount(view, &mount) == 1;
-    if (mount.id != at->mount_id) {
-        *at = (struct gfsi_master_todo){mount.id, since, 0};
-    }
+        /* The list has the order of the log, so its rested changes come first. */
+        if (gfsi_master_view_next_todo(view, &next) != 1 || next.mount_id != mount->id ||
+            next.mark > f->rested) {
+            return AT_END;
+        }
 
-    for (int i = 0; more && i < LOOK_MAX && !gfsi_master_follow_is_full(f); i++) {
-        /* A mount's list has the order of the log, so its rested changes come first. */
-        if (gfsi_master_view_next_todo(view, at) != 1 || at->mount_id != mount.id ||
-            at->mark > f->rested) {
-            more = gfsi_master_view_next_mount(view, &mount) == 1;
-            *at = (struct gfsi_master_todo){mount.id, since, 0};
-        } else if (!can_pass(f, view, at) &&
-                   gfsi_master_view_work(view, at->inode_id, &work) == 0) {
+        if (i == 0) {
+            pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+            limit = f->n_active + gfsi_master_room_of(f, mount->id);
+        }
+
+        if (count_active(f) >= limit) {
+            return AT_LIMIT;
+        }
+
+        *at = next;
+        f->looked++;
+        if (!can_pass(f, view, at) && gfsi_master_view_work(view, at->inode_id, &work) == 0) {
             if (!gfsi_master_metadata_holds_up(view, &work)) {
-                look_at(f, view, &mount, &work, at == &f->all_at);
+                look_at(f, view, mount, &work, too_long);
             }
 
             gfsi_master_silent_look(f, view, &work);
         }
     }
 
-    *at = more ? *at : (struct gfsi_master_todo){0, 0, 0};
-    return more;
-}
-
-/* What was added to the list since the last time. */
-static bool look_at_new(struct gfsi_master_follow *f)
-{
-    uint64_t applied = gfsi_master_ns_applied(f->m->ns);
-    uint64_t rested = f->rested < applied ? f->rested : applied;
-
-    if (f->new_at.mount_id == 0) {
-        if (rested <= f->new_to) {
-            return false;
-        }
-
-        f->new_from = f->new_to;
-        f->new_to = rested;
-    }
-
-    return go_on(f, &f->new_at, f->new_from);
+    return MORE;
 }
 
 static bool is_overdue(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t id)
@@ -298,9 +253,9 @@ static void look_for_overdue(struct gfsi_master_follow *f)
         struct gfsi_master_todo at = {mount.id, f->noted_to + 1, 0};
 
         while (gfsi_master_view_next_todo(view, &at) == 1 && at.mount_id == mount.id) {
-            if (is_overdue(f, view, at.inode_id) && !gfsi_master_follow_is_full(f) &&
+            if (is_overdue(f, view, at.inode_id) &&
                 gfsi_master_view_work(view, at.inode_id, &work) == 0) {
-                look_at(f, view, &mount, &work, false);
+                look_at(f, view, &mount, &work, NULL);
             }
         }
     }
@@ -308,51 +263,131 @@ static void look_for_overdue(struct gfsi_master_follow *f)
     f->noted_to = gfsi_master_view_index(view);
 }
 
-void gfsi_master_look_begin(struct gfsi_master_follow *f)
-{
-    f->all_at = f->new_at = (struct gfsi_master_todo){0, 0, 0};
-    f->new_to = f->noted_to = gfsi_master_ns_applied(f->m->ns);
-    f->look_ms = f->idle_ms = 0;
-    f->pass_goes = 0;
-    f->n_too_long = 0;
-}
-
-/* One go of the pass through the whole list. False: the next one has to wait. */
-static bool look_at_all(struct gfsi_master_follow *f)
+/* One go of the pass through a mount's whole list. Returns how many pieces of work it has seen. */
+static size_t look_at_all(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                          const struct gfsi_master_mount *mount, struct gfsi_master_cursors *c)
 {
     const int64_t now_ms = gfsi_master_now_ms();
 
-    if (now_ms < f->look_ms || (now_ms < f->idle_ms && !f->progressed)) {
-        return false;
+    if (now_ms < c->look_ms || (now_ms < c->idle_ms && !c->progressed)) {
+        return 0;
     }
 
-    if (f->all_at.mount_id == 0) {
-        f->progressed = false;
-        f->idle_ms = 0;
+    if (c->all_at.mark == 0) {
+        c->progressed = false;
+        c->idle_ms = 0;
     }
 
-    f->crowded = 0;
+    f->crowded = f->looked = 0;
 
-    const bool more = go_on(f, &f->all_at, 0);
+    const enum go_end end = go_on(f, view, mount, &c->all_at, &c->pass.too_long);
 
-    if (more) {
-        f->pass_goes += !gfsi_master_follow_is_full(f) && f->pass_goes < IDLE_MAX_MS / IDLE_MS;
+    c->pass.length += f->looked;
+    if (end == AT_END) {
+        c->all_at = (struct gfsi_master_todo){mount->id, 0, 0};
+        c->last = c->pass;
+        c->pass.length = c->pass.too_long.n = 0;
+        c->idle_ms = now_ms + MIN((int64_t)(MAX(f->listed, c->last.length) / LOOK_MAX) * IDLE_MS,
+                                  IDLE_MAX_MS);
+    }
+
+    c->look_ms = f->crowded >= CROWDED_MIN ? now_ms + CROWDED_MS : 0;
+    c->goes_on = end == MORE && c->look_ms == 0;
+    return f->looked;
+}
+
+struct gfsi_master_cursors *gfsi_master_cursors_find(struct gfsi_master_follow *f,
+                                                     uint32_t mount_id)
+{
+    return GFS_MAP_FIND(&f->cursors, mount_id, struct gfsi_master_cursors, link);
+}
+
+/* NULL: out of memory. */
+static struct gfsi_master_cursors *cursors_of(struct gfsi_master_follow *f, uint32_t mount_id)
+{
+    struct gfsi_master_cursors *c = gfsi_master_cursors_find(f, mount_id);
+
+    if (c == NULL && (c = calloc(1, sizeof(*c))) != NULL) {
+        c->all_at.mount_id = mount_id;
+        c->new_at = (struct gfsi_master_todo){mount_id, f->new_from, 0};
+        gfs_map_insert(&f->cursors, &c->link, mount_id);
+    }
+
+    return c;
+}
+
+void gfsi_master_cursors_forget(struct gfsi_master_follow *f, struct gfsi_master_view *view)
+{
+    struct gfsi_master_mount mount;
+
+    GFS_MAP_EACH (c, &f->cursors, struct gfsi_master_cursors, link) {
+        if (view == NULL ||
+            gfsi_master_view_mount(view, (uint32_t)c->link.key, &mount) == GFS_ENOENT) {
+            gfs_map_remove(&f->cursors, &c->link);
+            free(c);
+        }
+    }
+}
+
+void gfsi_master_look_begin(struct gfsi_master_follow *f)
+{
+    gfsi_master_cursors_forget(f, NULL);
+    f->new_from = f->noted_to = gfsi_master_ns_applied(f->m->ns);
+}
+
+static void add_pass(struct gfsi_master_pass *sum, const struct gfsi_master_pass *pass)
+{
+    sum->length += pass->length;
+    if (sum->too_long.n == 0) {
+        sum->too_long = pass->too_long;
     } else {
-        gfsi_master_too_long_tell(f);
-        f->idle_ms = now_ms + (int64_t)f->pass_goes * IDLE_MS;
-        f->pass_goes = 0;
+        sum->too_long.n += pass->too_long.n;
     }
-
-    f->look_ms = f->crowded >= CROWDED_MIN ? now_ms + CROWDED_MS : 0;
-    return more && f->look_ms == 0;
 }
 
 bool gfsi_master_choose(struct gfsi_master_follow *f)
 {
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_mount mount = {.id = 0};
+    struct gfsi_master_pass all = {.length = 0};
+    const uint32_t first = f->next_mount;
+    size_t n_mounts = 0;
+    size_t seen = 0;
+    bool more = false;
+
     f->share_is_full = false;
     look_for_overdue(f);
+    if (gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
+        return false;
+    }
 
-    const bool more = look_at_new(f);
+    f->next_mount = 0;
+    for (; gfsi_master_view_next_mount(view, &mount) == 1; n_mounts++) {
+        struct gfsi_master_cursors *c = cursors_of(f, mount.id);
 
-    return look_at_all(f) || more;
+        if (c == NULL) {
+            continue;
+        }
+
+        f->share_is_full = false;
+        c->progressed |= f->progressed;
+        more |= go_on(f, view, &mount, &c->new_at, NULL) == MORE;
+        if (mount.id >= first && seen < LOOK_MAX) {
+            seen += look_at_all(f, view, &mount, c);
+        } else if (mount.id >= first && f->next_mount == 0) {
+            f->next_mount = mount.id;
+        }
+
+        more |= c->goes_on;
+        add_pass(&all, &c->last);
+    }
+
+    if (f->cursors.n > n_mounts) {
+        gfsi_master_cursors_forget(f, view);
+    }
+
+    f->progressed = false;
+    f->listed = all.length;
+    gfsi_master_too_long_tell(f, &all.too_long);
+    return more || f->next_mount != 0;
 }

@@ -19,7 +19,7 @@
 #include "writeback/steps_priv.h"
 
 #define LOOK_MAX      1000  /* in one turn */
-#define ACTIVE_MAX    128   /* of GFSI_STEPS_ACTIVE_MAX */
+#define ACTIVE_MAX    128   /* steps for one mount */
 #define OVERDUE_MS    15000 /* after the first change */
 #define PAUSE_MIN_MS  500   /* doubles with each failure */
 #define PAUSE_MAX_MS  60000
@@ -228,8 +228,8 @@ static bool is_due(struct gfsi_master_follow *f, const struct gfsi_master_metada
             llabs(gfs_clock_wall_ms() - at->first_ms) >= OVERDUE_MS);
 }
 
-/* How many of these steps are active; SIZE_MAX: one is for this inode. */
-static size_t count_active(const struct gfsi_master_follow *f, uint64_t inode_id)
+/* How many of these steps the mount has; SIZE_MAX: one is for this inode. */
+static size_t count_active(const struct gfsi_master_follow *f, uint32_t mount_id, uint64_t inode_id)
 {
     const struct gfsi_master_step *step;
     size_t n = 0;
@@ -240,7 +240,7 @@ static size_t count_active(const struct gfsi_master_follow *f, uint64_t inode_id
             return SIZE_MAX;
         }
 
-        n += step->metadata.inode_id != 0;
+        n += step->metadata.inode_id != 0 && step->mount_id == mount_id;
     }
 
     return n;
@@ -261,7 +261,7 @@ static bool may_copy_links(struct gfsi_master_follow *f)
     return false;
 }
 
-/* False: no more steps may begin now. */
+/* False: its mount may begin no more steps now. */
 static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                   const struct gfsi_master_metadata *at)
 {
@@ -277,9 +277,9 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     pthread_mutex_lock(&f->mutex);
 
     const bool due = is_due(f, at, &inode);
-    const size_t active = due ? count_active(f, at->inode_id) : SIZE_MAX;
-    const bool full =
-        f->n_active >= GFSI_STEPS_ACTIVE_MAX || (active != SIZE_MAX && active >= ACTIVE_MAX);
+    const size_t active = due ? count_active(f, inode.mount_id, at->inode_id) : SIZE_MAX;
+    const bool full = active != SIZE_MAX &&
+                      (active >= ACTIVE_MAX || !gfsi_master_has_turn(f, inode.mount_id, NULL));
 
     if (active != SIZE_MAX && !full) {
         step = gfsi_master_steps_beside(f, inode.mount_id, work.from, work.to);
@@ -296,14 +296,20 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     return !full && (step == NULL || gfsi_master_steps_submit(step));
 }
 
-void gfsi_master_metadata_turn(struct gfsi_master_follow *f)
+/* NULL: the inode is gone, or its mount is new. */
+static struct gfsi_master_cursors *
+cursors_of_inode(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id)
 {
-    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_inode inode;
 
-    if (gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
-        return;
-    }
+    return gfsi_master_view_inode(view, inode_id, &inode) == 0
+               ? gfsi_master_cursors_find(f, inode.mount_id)
+               : NULL;
+}
 
+/* All mounts share the list. One without room gets a cursor of its own, which goes to the list's end once. */
+static void go_on_for_all(struct gfsi_master_follow *f, struct gfsi_master_view *view)
+{
     for (int i = 0; i < LOOK_MAX; i++) {
         struct gfsi_master_metadata next = f->metadata.at;
 
@@ -312,10 +318,44 @@ void gfsi_master_metadata_turn(struct gfsi_master_follow *f)
             return;
         }
 
-        if (!begin(f, view, &next)) {
-            return;
+        struct gfsi_master_cursors *c = cursors_of_inode(f, view, next.inode_id);
+
+        if ((c == NULL || !c->metadata_waits) && !begin(f, view, &next) && c != NULL) {
+            c->metadata_waits = true;
+            c->metadata_at = f->metadata.at;
         }
 
         f->metadata.at = next;
     }
+}
+
+static void go_on_for_mount(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                            struct gfsi_master_cursors *c)
+{
+    for (int i = 0; i < LOOK_MAX && c->metadata_waits; i++) {
+        struct gfsi_master_metadata next = c->metadata_at;
+
+        c->metadata_waits = gfsi_master_view_next_metadata(view, &next) == 1;
+        if (c->metadata_waits && cursors_of_inode(f, view, next.inode_id) == c &&
+            !begin(f, view, &next)) {
+            return;
+        }
+
+        c->metadata_at = next;
+    }
+}
+
+void gfsi_master_metadata_turn(struct gfsi_master_follow *f)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+
+    if (gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
+        return;
+    }
+
+    GFS_MAP_EACH (c, &f->cursors, struct gfsi_master_cursors, link) {
+        go_on_for_mount(f, view, c);
+    }
+
+    go_on_for_all(f, view);
 }

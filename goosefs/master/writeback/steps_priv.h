@@ -110,6 +110,34 @@ struct gfsi_master_metadata_steps {
     } pauses[GFSI_METADATA_PAUSES]; /* by inode; some share one */
 };
 
+/* waits.c: changes that their origin can't take. */
+struct gfsi_master_too_long {
+    size_t n;
+    char name[300];      /* of the first */
+    const char *refusal; /* of that name; NULL: it is too long */
+};
+
+/* look.c: what a pass through a mount's list has found. */
+struct gfsi_master_pass {
+    size_t length;
+    struct gfsi_master_too_long too_long;
+};
+
+/* look.c: the thread's places in the lists, for one mount. */
+struct gfsi_master_cursors {
+    struct gfs_map_node link;
+    struct gfsi_master_todo new_at; /* the last new change that was looked at */
+    struct gfsi_master_todo all_at; /* ... and the last one of this pass through the whole list */
+    int64_t look_ms;                /* not before the pass goes on */
+    bool goes_on;                   /* in the next turn */
+    bool progressed; /* since the pass began, a step has succeeded or a client has waited */
+    int64_t idle_ms; /* else the next pass waits until then */
+    struct gfsi_master_pass pass; /* this one so far */
+    struct gfsi_master_pass last;
+    bool metadata_waits; /* the mount's metadata had no room, and goes on behind: */
+    struct gfsi_master_metadata metadata_at;
+};
+
 /* old_links.c */
 struct gfsi_master_old_links {
     uint64_t term;
@@ -198,24 +226,18 @@ struct gfsi_master_follow {
     int64_t begins_ms; /* in this term, nothing begins before */
     uint64_t rested;   /* changes up to this entry are old enough */
     struct gfsi_master_rest_clock resting;
-    uint64_t noted_to;              /* `dirty` has the changes up to this entry */
-    struct gfsi_master_todo all_at; /* where the next look at the list goes on */
-    struct gfsi_master_todo
-        new_at; /* ... and that at what is new: changes after entry `new_from` */
-    uint64_t new_from;
-    uint64_t new_to;
-    size_t n_too_long; /* in this pass through the list */
-    char too_long_name[300];
-    const char *refusal; /* of that name; NULL: it is too long */
-    size_t crowded;      /* pieces of work that wait for their turn, in this look */
-    uint64_t full_share; /* ... one that has all of its steps, if the next is set */
-    int64_t pulse_ns;    /* when the last one was sent */
-    bool refused;        /* the journal had no room for this turn's steps */
+    uint64_t noted_to;      /* `dirty` has the changes up to this entry */
+    struct gfs_map cursors; /* by mount */
+    uint64_t new_from;      /* changes from this entry on are new in this term */
+    uint32_t next_mount;    /* the passes of a turn share a budget; the next turn's begin here */
+    size_t listed;          /* pieces of work in the last passes of all mounts */
+    size_t looked;          /* pieces of work in this look */
+    size_t crowded;         /* ... that wait for their turn */
+    uint64_t full_share;    /* ... one that has all of its steps, if the next is set */
     bool share_is_full;
-    int64_t look_ms;    /* not before the list is looked at again */
-    unsigned pass_goes; /* full ones, in this pass through the list */
-    bool progressed;    /* since that began, a step has succeeded or a client has waited */
-    int64_t idle_ms;    /* else the next pass waits until then */
+    bool progressed;  /* since the last look, a step has succeeded or a client has waited */
+    int64_t pulse_ns; /* when the last one was sent */
+    bool refused;     /* the journal had no room for this turn's steps */
     struct gfsi_master_todo copies_at; /* where the search for lost copies goes on */
     int64_t copies_ms;                 /* ... and when */
     uint64_t silent[GFSI_SILENT_MAX];  /* inodes whose writers are gone */
@@ -330,21 +352,36 @@ void gfsi_master_uploader_note(struct gfsi_master_follow *f, const struct gfsi_m
 bool gfsi_master_work_fits(struct gfs_master *m, const struct gfsi_master_mount *mount,
                            const struct gfsi_master_work *work);
 /* On the thread: one that does not fit, or whose name has a `refusal`; the end of a pass through the list. */
-void gfsi_master_too_long_add(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
+void gfsi_master_too_long_add(struct gfsi_master_too_long *to,
+                              const struct gfsi_master_mount *mount,
                               const struct gfsi_master_work *work, const char *refusal);
-void gfsi_master_too_long_tell(struct gfsi_master_follow *f);
+void gfsi_master_too_long_tell(struct gfsi_master_follow *f,
+                               const struct gfsi_master_too_long *all);
 
-/* ---- look.c; on the thread ------------------------------------------------------------------- */
+/* ---- shares.c -------------------------------------------------------------------------------- */
 
 #define GFSI_LARGE_FILE (UINT64_C(64) << 20) /* bytes; the upload of a longer one takes long */
 
+/* Whether the work, which may be NULL, uploads such a file. */
+bool gfsi_master_is_large(const struct gfsi_master_work *work);
+/* Under the mutex: how many more steps the mount may begin. */
+size_t gfsi_master_room_of(const struct gfsi_master_follow *f, uint32_t mount_id);
+/* Under the mutex: whether the mount and the work's share of it may begin one more step. Deletes and steps without work (NULL)
+ * are one share. */
+bool gfsi_master_has_turn(const struct gfsi_master_follow *f, uint32_t mount_id,
+                          const struct gfsi_master_work *work);
+
+/* ---- look.c; on the thread ------------------------------------------------------------------- */
+
 /* Chooses steps. False: there are no more before something changes, or some time has passed. */
 bool gfsi_master_choose(struct gfsi_master_follow *f);
-/* Under the mutex: whether one more step may begin of those whose work this is. */
-bool gfsi_master_has_turn(const struct gfsi_master_follow *f, const struct gfsi_master_work *work);
 /* In a new term. */
 void gfsi_master_look_begin(struct gfsi_master_follow *f);
-bool gfsi_master_follow_is_full(struct gfsi_master_follow *f);
+/* NULL: the mount is gone, or was not looked at yet. */
+struct gfsi_master_cursors *gfsi_master_cursors_find(struct gfsi_master_follow *f,
+                                                     uint32_t mount_id);
+/* Those of mounts that are not in the view; NULL: all. */
+void gfsi_master_cursors_forget(struct gfsi_master_follow *f, struct gfsi_master_view *view);
 
 /* uploads.c: the names of uploads in parts that have begun. Blocks. */
 void gfsi_master_uploads_record(struct gfsi_master_follow *f);

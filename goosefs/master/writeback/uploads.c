@@ -13,10 +13,9 @@
 #include "registry/placement_priv.h"
 #include "quorum/quorum_priv.h"
 
-#define UPLOADS_MAX 256  /* that one worker has at a time */
-#define LARGE_MAX   128  /* ... of large files */
-#define REPEAT_MS   1000 /* a task is told again: a worker gives up one of which it hears nothing */
-#define WANTED_MS   1000 /* before the next try, when somebody waits */
+#define LARGE_MAX 128  /* uploads of large files that one worker has at a time */
+#define REPEAT_MS 1000 /* a task is told again: a worker gives up one of which it hears nothing */
+#define WANTED_MS 1000 /* before the next try, when somebody waits */
 
 /* Whether a copy in doubt has to leave the upload to another holder, also one that may be about to register. */
 static bool has_other(const struct gfsi_master_follow *f, const struct gfsi_master_step *step)
@@ -106,17 +105,14 @@ static int fill_stops(struct gfsi_master_follow *f, struct gfsi_master_view *vie
         }
 
         if (response->stop_uploads == NULL) {
-            response->stop_uploads = gfs_arena_alloc(arena, UPLOADS_MAX * sizeof(uint64_t));
+            response->stop_uploads = gfs_arena_alloc(arena, f->n_active * sizeof(uint64_t));
         }
 
         if (response->stop_uploads == NULL) {
             return GFS_ENOMEM;
         }
 
-        response->stop_uploads[response->n_stop_uploads] = step->work.writer;
-        if (++response->n_stop_uploads == UPLOADS_MAX) {
-            break;
-        }
+        response->stop_uploads[response->n_stop_uploads++] = step->work.writer;
     }
 
     return 0;
@@ -154,7 +150,6 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
     const int64_t now_ms = gfsi_master_now_ms();
     struct gfsi_master_step *step;
     uint64_t worker = beat->worker->id;
-    size_t n = 0;
     size_t large = 0;
     int rc = fill_stops(f, view, worker, arena, response);
 
@@ -174,10 +169,6 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
             continue; /* the first ones stay the first until they end */
         }
 
-        if (++n > UPLOADS_MAX) {
-            break;
-        }
-
         if (has_task(beat, step, now_ms)) {
             continue;
         }
@@ -186,7 +177,7 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
         step->told_ms = now_ms;
         if (response->uploads == NULL) {
             response->uploads =
-                gfs_arena_alloc(arena, UPLOADS_MAX * sizeof(Goosefs__V1__UploadTask *));
+                gfs_arena_alloc(arena, f->n_active * sizeof(Goosefs__V1__UploadTask *));
         }
 
         rc = response->uploads == NULL

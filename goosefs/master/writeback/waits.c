@@ -19,42 +19,41 @@ bool gfsi_master_work_fits(struct gfs_master *m, const struct gfsi_master_mount 
     return !work->too_long && gfsi_master_origin_takes(m, mount, len);
 }
 
-void gfsi_master_too_long_add(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
+void gfsi_master_too_long_add(struct gfsi_master_too_long *to,
+                              const struct gfsi_master_mount *mount,
                               const struct gfsi_master_work *work, const char *refusal)
 {
-    if (f->n_too_long++ == 0) {
-        f->refusal = refusal;
-        snprintf(f->too_long_name, sizeof(f->too_long_name), "%.100s/%.150s%s",
+    if (to->n++ == 0) {
+        to->refusal = refusal;
+        snprintf(to->name, sizeof(to->name), "%.100s/%.150s%s",
                  strcmp(mount->path, "/") == 0 ? "" : mount->path, work->to,
                  strlen(work->to) > 150 ? "..." : "");
     }
 }
 
-void gfsi_master_too_long_tell(struct gfsi_master_follow *f)
+void gfsi_master_too_long_tell(struct gfsi_master_follow *f, const struct gfsi_master_too_long *all)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     bool told = *f->too_long != '\0';
 
     *f->too_long = '\0';
-    if (f->n_too_long > 0 && f->refusal != NULL) {
-        snprintf(f->too_long, sizeof(f->too_long), "%s: %s: rename or remove it", f->too_long_name,
-                 f->refusal);
+    if (all->n > 0 && all->refusal != NULL) {
+        snprintf(f->too_long, sizeof(f->too_long), "%s: %s: rename or remove it", all->name,
+                 all->refusal);
         if (!told) {
             gfs_warn(GFSI_LOG, "the origin can't store a name", "first=%s cause=%s",
-                     GFS_Q(f->too_long_name), GFS_Q(f->refusal));
+                     GFS_Q(all->name), GFS_Q(all->refusal));
         }
-    } else if (f->n_too_long > 0) {
+    } else if (all->n > 0) {
         snprintf(f->too_long, sizeof(f->too_long),
                  "the paths of %zu changes are too long for their origin: rename or remove them. "
                  "The first is %s",
-                 f->n_too_long, f->too_long_name);
+                 all->n, all->name);
         if (!told) {
             gfs_warn(GFSI_LOG, "paths are too long for their origin", "changes=%zu first=%s",
-                     f->n_too_long, GFS_Q(f->too_long_name));
+                     all->n, GFS_Q(all->name));
         }
     }
-
-    f->n_too_long = 0;
 }
 
 void gfsi_master_follow_too_long(struct gfsi_master_follow *f, char out[GFS_ERR_TEXT_MAX])
@@ -125,10 +124,10 @@ int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_vi
     if (step != NULL && step->state == GFSI_STEP_UPLOADS) {
         describe_upload(f, step, out);
     } else if (step == NULL && f->term != 0 && work.kind != GFSI_WORK_WAITS &&
-               !gfsi_master_has_turn(f, &work)) {
+               !gfsi_master_has_turn(f, mount.id, &work)) {
         gfs_str_copy(out, GFS_ERR_TEXT_MAX,
-                     "it waits for its turn: the same user has many changes, or large files, on "
-                     "their way to the origin");
+                     "it waits for its turn: the same user or mount has many changes, or large "
+                     "files, on their way to the origin");
     }
 
     return 0;

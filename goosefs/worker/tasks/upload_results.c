@@ -12,13 +12,13 @@
 #include <gfs/base/ticker.h>
 
 #include "heartbeat/link.h"
-#include "tasks/uploads.h"
 #include "worker_priv.h"
 
-#define LIST_MAX   128
-#define GATHER_NS  (25 * GFS_NS_PER_MS)
-#define BACKLOG_NS (100 * GFS_NS_PER_MS) /* ... while the queue is too long to run dry */
-#define KEPT_NS    (5 * GFS_NS_PER_S)    /* longer than a heartbeat may take */
+#define LIST_MAX    128
+#define GATHER_NS   (25 * GFS_NS_PER_MS)
+#define BACKLOG_NS  (100 * GFS_NS_PER_MS) /* ... while the queue is too long to run dry */
+#define BACKLOG_MIN 128
+#define KEPT_NS     (5 * GFS_NS_PER_S) /* longer than a heartbeat may take */
 
 struct result {
     STAILQ_ENTRY(result) next;
@@ -110,9 +110,9 @@ void gfsi_worker_upload_results_add(struct gfsi_worker_upload_results *results,
     r->report.text = memcpy(r->texts + version_size, report->text, text_size);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&results->mutex);
-    const int64_t due_ns = gfs_clock_mono() + (pending > GFSI_UPLOADS_MAX / 2 ? BACKLOG_NS
-                                               : pending > 0                  ? GATHER_NS
-                                                                              : 0);
+    const int64_t due_ns = gfs_clock_mono() + (pending > BACKLOG_MIN ? BACKLOG_NS
+                                               : pending > 0         ? GATHER_NS
+                                                                     : 0);
 
     STAILQ_INSERT_TAIL(&results->all, r, next);
     if (results->unsent == NULL || due_ns < results->due_ns) {

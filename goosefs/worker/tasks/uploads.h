@@ -7,7 +7,8 @@
 
 #include <goosefs_master.pb-c.h>
 
-#define GFSI_UPLOADS_MAX 256 /* that wait or run; the masters tell the others again */
+/* That wait or run: all that a leader may order, so that the queue sees every share. The masters tell further ones again. */
+#define GFSI_UPLOADS_MAX 512
 
 struct gfsi_worker_uploads;
 

@@ -72,3 +72,14 @@ size_t gfs_test_late_looks(size_t n, size_t per_mount, int after_ms)
     free(f);
     return active;
 }
+
+void gfs_test_hang_steps(struct gfs_master *m, uint32_t mount_id, size_t n, bool metadata)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&m->follow->mutex);
+
+    for (size_t i = 0; i < n; i++) {
+        struct gfsi_master_step *step = gfsi_master_steps_beside(m->follow, mount_id, "", "");
+
+        step->metadata.inode_id = metadata ? step->work.inode_id : 0;
+    }
+}
