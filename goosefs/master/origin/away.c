@@ -409,6 +409,7 @@ void gfsi_master_away_look(struct gfsi_master_away *away)
     size_t n = gfsi_master_loader_overdue(away->m->loader, since_ms, mounts, ORIGINS_MAX);
     size_t n_stuck = 0;
 
+    gfsi_master_loader_dismiss_cancelled(away->m->loader);
     pthread_mutex_lock(&away->mutex);
     for (size_t i = 0; i < n; i++) {
         suspect(find_or_add(away, mounts[i]));

@@ -339,18 +339,38 @@ static bool is_of_mount(const struct gfsi_master_waiter *waiter, const void *mou
     return waiter->mount_id == *(const uint32_t *)mount_id;
 }
 
-void gfsi_master_loader_dismiss(struct gfsi_master_loader *loader, uint32_t mount_id,
-                                const struct gfs_err *err)
+static bool is_cancelled(const struct gfsi_master_waiter *waiter, const void *unused)
+{
+    (void)unused;
+    return waiter->mount_id == 0 && waiter->cancelled != NULL && waiter->cancelled(waiter->arg);
+}
+
+static void dismiss(struct gfsi_master_loader *loader,
+                    bool (*may_go)(const struct gfsi_master_waiter *waiter, const void *arg),
+                    const void *arg, const struct gfs_err *err)
 {
     struct gfsi_master_waiter *dismissed = NULL;
 
     pthread_mutex_lock(&loader->mutex);
     GFS_MAP_EACH (load, &loader->loads, struct load, link) {
-        take_out(load, is_of_mount, &mount_id, &dismissed);
+        take_out(load, may_go, arg, &dismissed);
     }
 
     pthread_mutex_unlock(&loader->mutex);
     call_all(dismissed, "", err->code, err);
+}
+
+void gfsi_master_loader_dismiss(struct gfsi_master_loader *loader, uint32_t mount_id,
+                                const struct gfs_err *err)
+{
+    dismiss(loader, is_of_mount, &mount_id, err);
+}
+
+void gfsi_master_loader_dismiss_cancelled(struct gfsi_master_loader *loader)
+{
+    const struct gfs_err err = {GFS_ECANCELLED, "the caller has stopped waiting for the origin"};
+
+    dismiss(loader, is_cancelled, NULL, &err);
 }
 
 size_t gfsi_master_loader_overdue(struct gfsi_master_loader *loader, int64_t since_ms,

@@ -26,6 +26,7 @@ typedef void (*gfsi_master_loaded)(void *arg, int rc, const struct gfs_err *err)
 /* Part of what waits for a load; the loader has it until `done` is called. */
 struct gfsi_master_waiter {
     gfsi_master_loaded done;
+    bool (*cancelled)(void *arg); /* may be NULL; does not block */
     void *arg;
     uint64_t caller; /* as in gfs/base/pool.h */
     bool reader;     /* asks for one directory after the other */
@@ -54,7 +55,10 @@ int gfsi_master_loader_begin(struct gfsi_master_loader *loader, uint64_t caller,
 void gfsi_master_loader_dismiss(struct gfsi_master_loader *loader, uint32_t mount_id,
                                 const struct gfs_err *err);
 
-/* The mounts that such waiters have waited for since then (monotonic ms), some perhaps twice; returns how many. */
+/* Ends the other waits of cancelled calls with CANCELLED. Retries would otherwise take all of the master's places for calls. */
+void gfsi_master_loader_dismiss_cancelled(struct gfsi_master_loader *loader);
+
+/* The mounts that waiters with a `mount_id` have waited for since then (monotonic ms), some perhaps twice; returns how many. */
 size_t gfsi_master_loader_overdue(struct gfsi_master_loader *loader, int64_t since_ms,
                                   uint32_t *mounts, size_t max);
 

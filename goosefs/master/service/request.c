@@ -187,6 +187,7 @@ static int load(struct gfsi_master_request *r, bool tree, int64_t looked_ns)
     }
 
     r->waiter = (struct gfsi_master_waiter){.done = on_loaded,
+                                            .cancelled = is_cancelled,
                                             .arg = r,
                                             .caller = r->caller,
                                             .reader = true,

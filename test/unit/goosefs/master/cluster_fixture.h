@@ -89,12 +89,14 @@ class Caller
     {
         gfs_rpc_channel_free(channel_);
     }
+    int64_t patience = kLong; // of each call
+
     Reply Call(const ProtobufCServiceDescriptor &service, const char *method,
                const ProtobufCMessage *request)
     {
         ProtobufCMessage *response = nullptr;
         gfs_rpc_result result{};
-        const int64_t deadline = gfs_clock_mono() + kLong;
+        const int64_t deadline = gfs_clock_mono() + patience;
         // A first connection can take seconds under a sanitizer. Nothing was sent then.
         do {
             result = {};

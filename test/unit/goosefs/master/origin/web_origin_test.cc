@@ -457,6 +457,26 @@ TEST_F(WebOrigin, that_hangs_does_not_keep_a_master_from_stopping)
     EXPECT_EQ(origin.hanging, 1); // one listing for all four
 }
 
+TEST(WebOriginThatHangs, keeps_no_places_of_calls_that_were_given_up)
+{
+    Scratch state;
+    Origin origin;
+    Cluster cluster(1, state.path);
+    origin.Index("/m/", {{"d/", "01-Nov-2026 10:00", "-"}});
+    cluster.StartAll([](gfs_master_opts &opts) { opts.rpc_calls = 8; });
+    Caller caller(Cluster::Rpc(1));
+    ASSERT_EQ(caller.Mount("/slow", origin.Uri("/m/")).code, 0);
+    ASSERT_EQ(caller.Names("/slow"), Names{"d"});
+
+    origin.Hang("/m/d/");
+    caller.patience = 100 * GFS_NS_PER_MS;
+    for (int i = 0; i < 12; i++) {
+        EXPECT_NE(caller.List("/slow/d").code, 0);
+    }
+    EXPECT_TRUE(Eventually([&] { return caller.Stat("/").code == 0; }, 20));
+    origin.Release();
+}
+
 TEST(WebOriginThatHangs, takes_one_reader_no_more_than_its_share)
 {
     Certificates certificates;
