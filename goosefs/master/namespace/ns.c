@@ -29,6 +29,7 @@
 #include <gfs/base/str.h>
 
 #define LOG               "metastore"
+#define UNKNOWN_BOOT      "unknown-boot" /* equals no boot, not even itself */
 #define STATE_VERSION     1
 #define STATE_MAX         1024
 #define NAMES_MAX         64 /* bytes of the longest path below the directory */
@@ -162,7 +163,7 @@ static int read_state(struct gfsi_master_ns *ns, bool *usable, struct gfs_err *e
     }
 
     *usable = strcmp(gfsi_master_line_value(&text, "clean").s, "1") == 0 ||
-              strcmp(boot.s, ns->boot_id) == 0;
+              (strcmp(boot.s, ns->boot_id) == 0 && strcmp(boot.s, UNKNOWN_BOOT) != 0);
     if (!*usable) {
         gfs_info(LOG, "machine went down while it was open, rebuilding", "dir=%s", GFS_Q(ns->dir));
     }
@@ -198,7 +199,7 @@ static char *machine_boot_id(void)
 
     gfs_buf_init(&text, 256);
     if (gfs_file_read("/proc/sys/kernel/random/boot_id", &text, NULL) != 0 || text.len < 2) {
-        return strdup("unknown-boot"); /* never equal to a real one: rebuilt unless clean */
+        return strdup(UNKNOWN_BOOT);
     }
 
     return strndup(text.data, strcspn(text.data, "\n"));
@@ -318,8 +319,11 @@ void gfsi_master_ns_close(struct gfsi_master_ns *ns)
         return;
     }
 
-    /* Failing here only costs a rebuild at the next start. */
-    if (mdb_env_sync(ns->env->mdb, 1) != 0 || write_state(ns, ns->boot_id, true, &err) != 0) {
+    /* Linux marks the pages of a failed sync clean, so a later sync would succeed without them. */
+    if (mdb_env_sync(ns->env->mdb, 1) != 0) {
+        gfsi_master_ns_condemn(ns);
+        gfs_warn(LOG, "could not be synced, will be rebuilt", "dir=%s", GFS_Q(ns->dir));
+    } else if (write_state(ns, ns->boot_id, true, &err) != 0) {
         gfs_warn(LOG, "could not be closed cleanly, will be rebuilt after a reboot", "dir=%s",
                  GFS_Q(ns->dir));
     }

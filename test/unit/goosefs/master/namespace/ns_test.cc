@@ -114,6 +114,31 @@ TEST(Namespace, a_clean_close_survives_a_reboot)
     EXPECT_EQ(after.Digest(), digest);
 }
 
+TEST(Namespace, of_an_unknown_boot_starts_empty_after_a_kill)
+{
+    TempDir tmp;
+    Namespace ns(tmp.path(), "j", "unknown-boot");
+    ns.ApplyAll(Script());
+    ns.Kill();
+    ns.Open();
+    ASSERT_EQ(ns.rc, 0) << ns.error;
+    EXPECT_EQ(gfsi_master_ns_applied(ns.ns), 0U);
+}
+
+TEST(Namespace, that_could_not_be_synced_starts_empty)
+{
+    TempDir tmp;
+    Namespace ns(tmp.path());
+    ns.ApplyAll(Script());
+    std::thread([&] {
+        ASSERT_TRUE(FailSyscall(SYS_fdatasync, EIO));
+        ns.Close();
+    }).join();
+    ns.Open();
+    ASSERT_EQ(ns.rc, 0) << ns.error;
+    EXPECT_EQ(gfsi_master_ns_applied(ns.ns), 0U);
+}
+
 TEST(Namespace, that_is_damaged_starts_empty)
 {
     TempDir tmp;
