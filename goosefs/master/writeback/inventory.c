@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/log.h>
 #include <gfs/base/map.h>
 
 #include "master_priv.h"
@@ -28,6 +29,7 @@ struct gfsi_master_inventory {
     pthread_mutex_t mutex;
     struct gfsi_master_placement *placement;
     struct gfs_map workers;
+    uint64_t warned_term; /* in which the table was last full */
     uint64_t term;
     size_t n_rows;
 };
@@ -123,6 +125,12 @@ void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t work
     if (row == NULL) {
         row = all->n_rows < ROWS_MAX ? malloc(sizeof(*row)) : NULL;
         if (row == NULL) {
+            if (all->warned_term != all->term) {
+                all->warned_term = all->term;
+                gfs_warn(GFSI_LOG,
+                         "too many dirty files: missing or damaged copies may go unnoticed",
+                         "copies=%zu", all->n_rows);
+            }
             w->begun = w->judged = 0;
             return;
         }
