@@ -359,9 +359,13 @@ int gfsi_worker_written_spill(struct gfsi_worker_written *written,
         return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
     }
     s->not_before = starts && s->err.code != 0 ? gfs_clock_mono() + PAUSE_NS : s->not_before;
+
+    /* Expired credentials are often being replaced. */
+    const bool may_pass = gfs_err_retryable(s->err.code) || s->err.code == GFS_EUNAUTH;
+
     return s->err.code == 0
                ? full
-               : gfs_err_set(err, gfs_err_retryable(s->err.code) ? GFS_EBUSY : full,
+               : gfs_err_set(err, may_pass ? GFS_EBUSY : full,
                              "the cache is full, and spilling to the origin has failed: %s",
                              s->err.text);
 }

@@ -244,6 +244,22 @@ TEST_F(WrittenSpill, an_origin_that_refuses_frees_nothing_and_is_named)
     EXPECT_TRUE(kept == data_.substr(0, kept.size()));
 }
 
+TEST_F(WrittenSpill, a_writer_waits_for_new_credentials)
+{
+    size_t at = 0;
+    int rc = 0;
+
+    origin_error_ = GFS_EUNAUTH;
+    for (; rc == 0; at += kMiB) {
+        rc = Write({1}, at, data_.substr(at, kMiB), at == 0);
+    }
+    EXPECT_EQ(GFS_EBUSY, rc) << err_.text;
+    origin_error_ = 0;
+    at -= kMiB;
+    ASSERT_EQ(0, WriteAll({1}, at, data_.substr(at))) << err_.text;
+    EXPECT_TRUE(Content(1) == data_);
+}
+
 TEST_F(WrittenSpill, a_segment_that_changes_on_its_way_stays)
 {
     std::atomic<bool> changed{false};
