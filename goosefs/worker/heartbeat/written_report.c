@@ -10,6 +10,8 @@
 #define RELEASED_NS (10 * GFS_NS_PER_S) /* between two passes through the released files */
 #define DUE_NS      (50 * GFS_NS_PER_S) /* the leader keeps a released file for a minute */
 #define WHOLE_NS    (60 * GFS_NS_PER_S) /* between two passes that name files without a reason */
+#define LONG_NS     (5 * GFS_NS_PER_S)  /* of a pass, after which open files are named beside it */
+#define OPEN_MAX    200                 /* ... in a second */
 #define PATHS_MAX   (256u << 10)        /* bytes of the orphans' paths in one heartbeat */
 
 struct gfsi_worker_written_report {
@@ -25,6 +27,7 @@ struct gfsi_worker_written_report {
     bool repeats;        /* since it began, something may have changed the leader's verdicts */
     size_t named;        /* files in this pass ... */
     size_t named_before; /* ... and in the last one */
+    int64_t open_ns;     /* when open files were last named beside it */
 
     /* The pass through the released ones. */
     struct gfsi_worker_written_page released;
@@ -130,6 +133,24 @@ static bool is_settled(struct gfsi_worker_written_report *report, int64_t now)
            report->changes == gfsi_worker_written_changes(report->written);
 }
 
+/* The leader closes a silent writer's file at the length that its workers have named last. A pass may take longer than that
+ * writer's minute. */
+static void add_open(struct gfsi_worker_written_report *report, int64_t now,
+                     Goosefs__V1__WorkerHeartbeatRequest *out)
+{
+    if (report->pass.at == 0 || now - report->pass_ns < LONG_NS ||
+        now - report->open_ns < GFS_NS_PER_S) {
+        return;
+    }
+
+    const size_t n = gfsi_worker_written_list_open(report->written, report->entries, OPEN_MAX);
+
+    report->open_ns = now;
+    for (size_t i = 0; i < n; i++) {
+        add_row(report, &report->entries[i], out);
+    }
+}
+
 static void add_unreleased(struct gfsi_worker_written_report *report, int64_t now, size_t paced,
                            bool urgent, Goosefs__V1__WorkerHeartbeatRequest *out)
 {
@@ -179,6 +200,7 @@ void gfsi_worker_written_report_fill(struct gfsi_worker_written_report *report, 
         return;
     }
     add_released(report, now, paced, is_short || hurries, out);
+    add_open(report, now, out);
     add_unreleased(report, now, paced, is_short || hurries, out);
 }
 

@@ -231,6 +231,9 @@ struct gfsi_worker_written_page {
  * Does not touch a disk. */
 size_t gfsi_worker_written_list(struct gfsi_worker_written *written,
                                 struct gfsi_worker_written_page *page);
+/* The files that may have a writer, without orphans and logs. If there are more than `max`, calls take turns. */
+size_t gfsi_worker_written_list_open(struct gfsi_worker_written *written,
+                                     struct gfsi_worker_written_entry *out, size_t max);
 
 /* Rises whenever the record of a file changes. Does not block. */
 uint64_t gfsi_worker_written_changes(struct gfsi_worker_written *written);

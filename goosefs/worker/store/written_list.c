@@ -6,6 +6,21 @@
 
 #include "store/written_priv.h"
 
+static void list_as_open(struct gfsi_worker_written_file *file, bool is_open)
+{
+    struct gfsi_worker_written *all = file->all;
+
+    if (file->is_open) {
+        TAILQ_REMOVE(&all->open, file, in_open);
+        all->n_open--;
+    }
+    if (is_open) {
+        TAILQ_INSERT_TAIL(&all->open, file, in_open);
+        all->n_open++;
+    }
+    file->is_open = is_open;
+}
+
 bool gfsi_worker_written_relist(struct gfsi_worker_written_file *file,
                                 struct gfsi_worker_written_array *array)
 {
@@ -24,6 +39,7 @@ bool gfsi_worker_written_relist(struct gfsi_worker_written_file *file,
         former->files[file->position] = former->files[--former->n];
         former->files[file->position]->position = file->position;
     }
+    list_as_open(file, false);
     file->array = array;
     if (array != NULL) {
         file->position = array->n++;
@@ -44,6 +60,8 @@ void gfsi_worker_written_show(struct gfsi_worker_written_file *file)
         file->shown.released_ns = released && !file->found ? gfs_clock_mono() : 0;
         gfsi_worker_written_relist(file, array);
     }
+    list_as_open(file, file->array == &file->all->unreleased && !r->ended && !r->sealed &&
+                           (r->label.flags & (GFS_LABEL_ORPHAN | GFS_LABEL_LOG)) == 0);
     file->shown.session = r->session;
     file->shown.crc_length = r->crc_length;
     file->shown.crc = r->crc;
@@ -112,6 +130,21 @@ size_t gfsi_worker_written_list(struct gfsi_worker_written *written,
             page->entries[n].path = memcpy(page->paths + used, file->path, len);
             used += len;
         }
+    }
+    return n;
+}
+
+size_t gfsi_worker_written_list_open(struct gfsi_worker_written *written,
+                                     struct gfsi_worker_written_entry *out, size_t max)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
+    size_t n = 0;
+
+    for (; n < max && n < written->n_open; n++) {
+        struct gfsi_worker_written_file *file = TAILQ_FIRST(&written->open);
+
+        out[n] = entry_of(file);
+        list_as_open(file, true);
     }
     return n;
 }

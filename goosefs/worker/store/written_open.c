@@ -14,6 +14,7 @@ int gfsi_worker_written_open(struct gfsi_worker_store *store, struct gfs_err *er
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
     written->store = store;
+    TAILQ_INIT(&written->open);
     written->open_max = store->config.open_written > GFSI_WRITTEN_OPEN_MIN
                             ? store->config.open_written
                             : GFSI_WRITTEN_OPEN_MIN;

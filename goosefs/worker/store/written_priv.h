@@ -26,6 +26,8 @@ struct gfsi_worker_written_file {
 
     /* Under the store's mutex. */
     struct gfs_map_node in_table;
+    TAILQ_ENTRY(gfsi_worker_written_file) in_open;
+    bool is_open;
     struct gfsi_worker_written_array *array; /* that has it ... */
     size_t position;                         /* ... at this index */
     struct gfsi_worker_written_entry
@@ -104,6 +106,8 @@ struct gfsi_worker_written {
     struct gfs_map by_id;
     struct gfsi_worker_written_array unreleased;
     struct gfsi_worker_written_array released;
+    TAILQ_HEAD(, gfsi_worker_written_file) open; /* those of `unreleased` that may have a writer */
+    size_t n_open;
     struct gfsi_worker_written_push pushes[GFSI_WRITTEN_PUSHES_MAX]; /* a ring */
     unsigned first_push;
     unsigned n_pushes;

@@ -85,6 +85,20 @@ TEST_F(WrittenReport, ALongListWaitsAMinuteWhileNothingChanges)
     EXPECT_TRUE(ends_);
 }
 
+TEST_F(WrittenReport, OpenFilesAreNamedBesideALongPass)
+{
+    Create(1, 4000);
+    Create(4001, 4300, false);
+    Create(4301, 8000);
+    Beat(5);
+    gfsi_worker_written_drop(written_, {4300, 0});
+
+    const Ids named = Beat(2);
+
+    EXPECT_FALSE(ends_);
+    EXPECT_EQ(std::distance(named.lower_bound(4001), named.end()), 299);
+}
+
 TEST_F(WrittenReport, APassEndsOnlyAfterItsLostPageWasSentAgain)
 {
     Goosefs__V1__WorkerHeartbeatRequest lost = GOOSEFS__V1__WORKER_HEARTBEAT_REQUEST__INIT;
