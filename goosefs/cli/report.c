@@ -61,6 +61,12 @@ static void print_summary_head(struct gfs_command *cmd,
     }
 }
 
+/* Dirty files may exceed a quota that was lowered. */
+static uint64_t free_of(const struct gfsi_cli_tier *tier)
+{
+    return tier->capacity > tier->used ? tier->capacity - tier->used : 0;
+}
+
 static void print_workers(struct gfs_command *cmd, const Goosefs__V1__ListWorkersResponse *list)
 {
     size_t live = 0, lost = 0;
@@ -74,7 +80,7 @@ static void print_workers(struct gfs_command *cmd, const Goosefs__V1__ListWorker
     gfsi_cli_tiers_print(cmd->out, &tiers);
     char size[32];
     fprintf(cmd->out, "    Free Capacity: %s\n",
-            gfs_format_size(tiers.tier[0].capacity - tiers.tier[0].used, size, sizeof(size)));
+            gfs_format_size(free_of(&tiers.tier[0]), size, sizeof(size)));
 }
 
 /* Start time, ports and version of the leader: its own answer, or what another master knows of it.
@@ -192,7 +198,7 @@ static int report_metrics(struct gfs_command *cmd)
         bool bytes;
     } metrics[] = {
         {"Cluster.BytesCached", counted->cached_bytes, true},
-        {"Cluster.CapacityFree", tiers.tier[0].capacity - tiers.tier[0].used, true},
+        {"Cluster.CapacityFree", free_of(&tiers.tier[0]), true},
         {"Cluster.CapacityTotal", tiers.tier[0].capacity, true},
         {"Cluster.CapacityUsed", tiers.tier[0].used, true},
         {"Cluster.Workers", list->n_workers, false},

@@ -16,7 +16,8 @@
 #include "store/backing.h"
 #include "store/store_priv.h"
 
-#define INDEX_MAX (UINT64_C(1) << 30) /* address space, not disk */
+#define SMALL_FILE (128 << 10)         /* bytes; XFS preallocates little for it */
+#define INDEX_MAX  (UINT64_C(1) << 30) /* address space, not disk */
 
 #define FORMAT_CACHE   "goosefs worker data 1\n"
 #define FORMAT_ORPHANS "goosefs worker data 2\n"
@@ -114,8 +115,10 @@ int gfsi_worker_dir_open(struct gfsi_worker_dir *dir, struct gfs_err *err)
     if (rc < 0) {
         return rc;
     }
-    dir->in_memory =
-        statfs(dir->folder, &fs) == 0 && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC);
+    if (statfs(dir->folder, &fs) == 0) {
+        dir->in_memory = fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC;
+        dir->is_xfs = fs.f_type == XFS_SUPER_MAGIC;
+    }
     dir->has_backings = gfsi_worker_backing_probe(dir);
     snprintf(path, sizeof(path), "%s/index", dir->folder);
     rc = gfsi_worker_index_open(path, INDEX_MAX, &dir->index, &recreated, err);
@@ -226,12 +229,26 @@ int gfsi_worker_dir_scan(const struct gfsi_worker_dir *dir, const char *name, bo
                : 0;
 }
 
+/* XFS preallocates up to a growing file's length again, which the quota does not count, and a spill could not free. It does so
+ * only behind the file's last extent, so one block far beyond the end prevents it. */
+void gfsi_worker_dir_prevent_preallocation(const struct gfsi_worker_dir *dir, int fd,
+                                           uint64_t length)
+{
+    if (dir->is_xfs && length >= SMALL_FILE) {
+        (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)1 << 60, 1);
+    }
+}
+
 size_t gfsi_worker_dir_write(const struct gfsi_worker_dir *dir, int fd, const char *data,
                              size_t len, uint64_t offset)
 {
     const struct gfsi_worker_store_config *config = &dir->store->config;
     size_t done = 0;
 
+    /* At intervals, since the first write may be at any offset. */
+    if (offset < SMALL_FILE || offset >> 20 != (offset + len) >> 20) {
+        gfsi_worker_dir_prevent_preallocation(dir, fd, offset + len);
+    }
     while (done < len) {
         const ssize_t n =
             config->pwrite != NULL

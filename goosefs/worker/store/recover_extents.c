@@ -96,6 +96,7 @@ static bool has_file(struct gfsi_worker_extent *extent, uint64_t bytes, uint64_t
     char path[GFSI_STORE_PATH];
     struct stat st;
     uint64_t seq = 0;
+    const uint64_t spare = object->dir->is_xfs ? GFSI_SPACE_UNIT : 0; /* its block beyond the end */
 
     object->type->path(object, path);
     if (gfsi_worker_backing_claimed(path, &seq) && gfsi_worker_backing_join(extent, seq)) {
@@ -104,7 +105,7 @@ static bool has_file(struct gfsi_worker_extent *extent, uint64_t bytes, uint64_t
     }
     return lstat(path, &st) == 0 && S_ISREG(st.st_mode) &&
            (uint64_t)st.st_size >= object->offset + end &&
-           (object->backing != NULL || (uint64_t)st.st_blocks * 512 <= bytes ||
+           (object->backing != NULL || (uint64_t)st.st_blocks * 512 <= bytes + spare ||
             punch_empty(path, extent));
 }
 

@@ -56,18 +56,14 @@ static int read_record(int fd, const char *name, uint8_t header[GFSI_WRITTEN_HEA
     return rc < 0 && empty ? GFS_ENOENT : rc;
 }
 
-/* Takes as much of the quota as there is: it may have been lowered. */
+/* Also beyond a lowered quota: eviction follows once the file is clean. */
 static void charge(struct gfsi_worker_dir *dir, struct gfsi_worker_space_entry *entry,
                    const struct stat *st)
 {
-    uint64_t bytes = gfsi_worker_space_round((uint64_t)st->st_blocks * 512);
+    const uint64_t bytes = gfsi_worker_space_round((uint64_t)st->st_blocks * 512);
 
     gfsi_worker_dir_evict(dir, bytes, GFSI_NEED_CACHE);
-
-    const uint64_t left = dir->space.quota - dir->space.used;
-
-    bytes = bytes < left ? bytes : left;
-    gfsi_worker_space_reserve(&dir->space, bytes);
+    dir->space.used += bytes;
     gfsi_worker_space_charge(&dir->space, entry, bytes);
 }
 

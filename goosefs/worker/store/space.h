@@ -1,5 +1,5 @@
 /* The space of one tier directory: a pure core, no clock, disk or lock. Bytes are reserved before
- * they are fetched, so used never exceeds the quota; above the high watermark the least recently
+ * they are fetched, so only files from before a lowered quota exceed it; above the high watermark the least recently
  * used entries go until used is at the low one.
  *
  *   reserve(bytes) --> true                    used += bytes

@@ -2,7 +2,7 @@
  * which are fetched from the origin block by block. A block is fetched once, however many reads
  * wait for it.
  *
- * Space is reserved before a fetch, so a quota is never exceeded. When nothing can be evicted,
+ * Space is reserved before a fetch, so the cache never exceeds a quota. When nothing can be evicted,
  * the bytes go to the reads without being kept.
  *
  * Nothing is written to an extent that is complete; it is only ever unlinked. So a descriptor of

@@ -22,6 +22,7 @@ struct gfsi_worker_dir {
     struct gfsi_worker_store *store;
     struct gfs_worker_tier tier;
     char folder[1280];
+    bool is_xfs;
     bool in_memory;      /* reading there waits for no disk, and a boot empties it */
     bool has_backings;   /* its file system can do what backing files need */
     bool admits_orphans; /* FORMAT says so; atomic */
@@ -202,6 +203,9 @@ bool gfsi_worker_dir_change(struct gfsi_worker_dir *dir, const unsigned char *ke
                             struct gfs_buf *value);
 /* With the mutex, which is free meanwhile. False: the changes are not on disk. */
 bool gfsi_worker_dir_commit(struct gfsi_worker_dir *dir);
+/* For a file that has or gets this length. Each truncation undoes it; gfsi_worker_dir_write() includes it. */
+void gfsi_worker_dir_prevent_preallocation(const struct gfsi_worker_dir *dir, int fd,
+                                           uint64_t length);
 /* Writes bytes of an object; returns how many. Fewer than `len`: errno says why. */
 size_t gfsi_worker_dir_write(const struct gfsi_worker_dir *dir, int fd, const char *data,
                              size_t len, uint64_t offset);

@@ -318,6 +318,7 @@ static int truncate_once(struct gfsi_worker_written_file *file,
     if (ftruncate(fd, (off_t)(GFSI_WRITTEN_HEADER + length)) < 0) {
         return gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
     }
+    gfsi_worker_dir_prevent_preallocation(file->object.dir, fd, GFSI_WRITTEN_HEADER + length);
     if (file->crc_length > length && file->crc_length != UINT64_MAX) {
         file->crc_length = length == 0 ? 0 : UINT64_MAX;
         file->crc = 0;
