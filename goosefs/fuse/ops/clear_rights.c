@@ -66,9 +66,19 @@ void gfsi_fuse_clear_rights(struct gfs_fuse *fuse, uint64_t node, struct gfsi_fu
     if (!gfsi_fuse_worker_self()->clears) {
         return;
     }
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+
     pthread_mutex_lock(&fuse->inodes.mutex);
-    const uint32_t mode = w->attr.mode;
+    uint32_t mode = w->attr.mode;
     pthread_mutex_unlock(&fuse->inodes.mutex);
+
+    /* Another node may have changed the mode. */
+    if (cleared(mode) != mode && b->ops->getattr(b->ctx, node, &attr) == 0) {
+        gfsi_fuse_writer_changed(&fuse->inodes, w, &attr);
+        mode = attr.mode;
+    }
+
     const struct gfs_fuse_change change = {.set_mode = true, .mode = cleared(mode) & 07777};
 
     if (cleared(mode) != mode) {

@@ -21,4 +21,11 @@ for call in 'os.write(f, b"x")' 'os.ftruncate(f, 1)' 'os.posix_fallocate(f, 0, 5
     expect "no set-ID bits after $call" test "$(mode_after 1003 "$call")" = 777
     expect "both bits after root's $call" test "$(mode_after 0 "$call")" = 6777
 done
+expect "a write after another node's chmod" python3 -c 'import os, sys
+f = os.open(sys.argv[1], os.O_WRONLY | os.O_TRUNC)
+os.fchmod(f, 0o4777)
+os.chmod(sys.argv[2], 0o600)
+os.setuid(1003)
+os.write(f, b"x")' "$STATE"/{first,second}/file
+expect "that chmod to last" test "$(stat -c %a "$STATE/second/file")" = 600
 expect "an end" goosefs down --volumes
