@@ -248,9 +248,12 @@ void gfsi_fuse_writer_adopt_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_
 {
     struct gfs_session_buffer *b = w->buffer;
 
-    if (b->version == version && b->offset <= now->size) {
+    /* A client of c1dc7b61 leaves a buffer alone, and may write the same range anew. Its note has no acknowledged version. */
+    const bool current = b->version == version && w->acked->version != 0;
+
+    if (current && b->offset <= now->size) {
         b->version = now->version;
-    } else if (b->version == version && b->offset > w->acked->length) {
+    } else if (current && b->offset > w->acked->length) {
         give_back(w); /* the predecessor was killed in the truncation that cut it off */
     } else {          /* another machine has written the file since, or the masters have cut it */
         gfsi_fuse_writer_lose_buffer(t, w, GFS_EIO);

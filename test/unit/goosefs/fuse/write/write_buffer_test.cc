@@ -379,6 +379,18 @@ TEST_F(WriteBuffer, ASuccessorWritesNothingIntoAnotherVersionAndSaysSo)
         << "until the last handle is gone";
 }
 
+TEST_F(WriteBuffer, ABufferThatAnOlderReleaseHasLeftOverwritesNothing)
+{
+    BufferAndRefuse(GFS_EUNAVAIL);
+    Kill();
+    notes_[0].open = GFS_SESSION_WRITER_OPEN;
+    file_.bytes.assign(want_.size(), 'x');
+    Start();
+    ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Stored(), std::string(want_.size(), 'x'));
+    EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode, 0), GFS_EIO);
+}
+
 TEST_F(WriteBuffer, ASuccessorReportsAFileThatIsShorterThanAcknowledged)
 {
     WriteUnreported();
