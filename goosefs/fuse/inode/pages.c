@@ -40,17 +40,37 @@ bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ve
     if (inode == NULL) {
         return false;
     }
+
+    const struct gfsi_fuse_writer *w = inode->writer;
+
     if (!are(inode, version)) {
         inode->pages_dropper = serial;
+        /* The handle that is being opened writes nothing yet. */
+        inode->pages_raced |= w != NULL && w->handles > (w->newest_handle == serial ? 1 : 0);
         return false;
     }
     /* Pages that are dropped during a write could come back without its bytes. */
-    const struct gfsi_fuse_writer *w = inode->writer;
     if (inode->pages_dropper == 0 ||
         (w != NULL && w->state != GFSI_WRITER_NONE && w->changes > 0)) {
         return true;
     }
     inode->pages_raced |= w != NULL && w->handles > 0;
+    return false;
+}
+
+bool gfsi_fuse_pages_keep_unread(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, attr->node);
+
+    if (inode == NULL || inode->writer != NULL) {
+        return inode != NULL;
+    }
+    /* Open readers go on in this version, unless the kernel would fill the rest of its length with zeros. */
+    if (attr->size >= inode->pages_length) {
+        are(inode, attr->version & GFSI_VERSION_BITS);
+    }
+    inode->pages_stale = true; /* the writer may change them, still as this version */
     return false;
 }
 

@@ -16,6 +16,9 @@ bool gfsi_fuse_pages_are(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ver
  * and other opens go on meanwhile. So these drop them too, until one of their handles is used. */
 bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                           uint64_t serial);
+/* The same for a file that another machine writes. The handle's read(2) uses no pages, but its splice(2) does since Linux 6.5.
+ * They stay only if the file is open for writing here too: see gfsi_fuse_keeps_pages(). */
+bool gfsi_fuse_pages_keep_unread(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr);
 /* For a WRITE: whether such an open may have dropped its pages before the kernel sent it. A READ may then have cached the old
  * bytes again. */
 bool gfsi_fuse_pages_take_raced(struct gfsi_fuse_inodes *t, uint64_t node);

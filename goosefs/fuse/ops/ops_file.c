@@ -227,7 +227,8 @@ static int open_reader(struct gfs_fuse *fuse, fuse_ino_t node, struct fuse_file_
     fi->direct_io = elsewhere || other_length ? 1 : 0;
     fi->keep_cache =
         gfsi_fuse_keeps_pages(fuse, node, attr.version & GFSI_VERSION_BITS, fi->fh, elsewhere) &&
-        (elsewhere || !gfsi_fuse_pages_take_partial(&fuse->inodes, node));
+        (elsewhere ? gfsi_fuse_pages_keep_unread(&fuse->inodes, &attr)
+                   : !gfsi_fuse_pages_take_partial(&fuse->inodes, node));
     gfsi_fuse_answer_is(0, attr.version, NULL);
     return 0;
 }

@@ -11,6 +11,7 @@
 #include <gfs/base/clock.h>
 
 #include "write/linger.h"
+#include "write/refused.h"
 #include "write/write_buffer.h"
 
 #define UNCACHED (UINT64_C(1) << 62) /* of a handle whose writes bypass the page cache */
@@ -272,7 +273,9 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     struct gfsi_fuse_writer *w;
 
     gfsi_fuse_write_begins(node, offset, size);
-    int rc = open_to_resize(fuse, node, appends ? offset : UINT64_MAX, GFS_FUSE_KEEP_ALL, &w);
+    int rc = fi->writepage
+                 ? gfsi_fuse_writer_open_for_pages(&fuse->inodes, node, &w)
+                 : open_to_resize(fuse, node, appends ? offset : UINT64_MAX, GFS_FUSE_KEEP_ALL, &w);
     if (rc == 0) {
         if (gfsi_fuse_handle_writes(fi->fh)) {
             gfsi_fuse_writer_see_handle(&fuse->inodes, w, gfsi_fuse_handle_serial(fi->fh));
@@ -294,6 +297,11 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         rc = gfsi_fuse_sync(fuse, node, fi->fh);
     }
     if (rc != 0) {
+        if (fi->writepage) {
+            gfsi_fuse_refused_pages(&fuse->inodes, node, offset, rc);
+        } else if ((fi->flags & O_DIRECT) != 0 || uncached) {
+            gfsi_fuse_refused_direct(&fuse->inodes, node);
+        }
         refuse_write(req, node, (uint64_t)off, fi->writepage || uncached ? 0 : size, rc);
         return;
     }
@@ -491,6 +499,11 @@ void gfsi_fuse_op_setattr(fuse_req_t req, fuse_ino_t node, struct stat *st, int 
     int rc = 0;
 
     gfsi_fuse_worker_self()->by_handle = fi != NULL;
+    if (fi != NULL && (to_set & FUSE_SET_ATTR_SIZE) != 0 &&
+        gfsi_fuse_refused_take_rollback(&fuse->inodes, node, (uint64_t)st->st_size)) {
+        gfsi_fuse_reply_error(req, GFS_EIO);
+        return;
+    }
     /* A predecessor may have made the change, and not waited for the origin yet. */
     if ((to_set & FUSE_SET_ATTR_SIZE) != 0 && st->st_size > 0 && !gfsi_fuse_worker_self()->again &&
         (uint64_t)st->st_size == closed_size(fuse, node)) {

@@ -159,11 +159,12 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     if (w->buffer != NULL) {
         gfsi_fuse_writer_adopt_buffer(t, w, attr->version, &now);
     }
+    w->size_untold |= now.size > 0 && w->inode->pages_length != attr->size;
     w->attr = *attr;
     w->attr.version = now.version;
     gfsi_fuse_writer_note_acked(w, now.version, now.size);
     w->writer = writer;
-    w->wrote_at = 0;
+    w->wrote_at = w->pages_retry_at = 0;
     w->pattern = (struct gfsi_fuse_write_pattern){.bytes = 0};
     gfsi_fuse_linger_note_begin(w);
     w->through = t->writing->is_through != NULL && t->writing->is_through(t->backend->ctx, writer);

@@ -18,6 +18,7 @@
 #define CANCEL_NS (100 * GFS_NS_PER_MS) /* between looks for a signal */
 #define OTHERS_NS (5 * GFS_NS_PER_S)    /* close(2) waits for writes by others at the same moment */
 #define USERS_NS  (120 * GFS_NS_PER_S)  /* ... and for other uses of the writer */
+#define PAGES_NS  (10 * GFS_NS_PER_S)   /* mapped pages are refused at once after a timeout */
 
 /* ---- the thread that ends what is not used -------------------------------------------------- */
 
@@ -213,8 +214,8 @@ void gfsi_fuse_writer_wait_begun(struct gfsi_fuse_inodes *t, uint64_t node)
     }
 }
 
-int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t keep,
-                          struct gfsi_fuse_writer **out)
+static int open_file(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t keep, bool for_pages,
+                     struct gfsi_fuse_writer **out)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_writer *w;
@@ -223,11 +224,18 @@ int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ke
     if (rc != 0) {
         return rc;
     }
+    if (for_pages && w->state != GFSI_WRITER_OPEN && gfs_clock_mono() < w->pages_retry_at) {
+        return w->pages_error;
+    }
     /* A predecessor's buffer is cut off like the bytes of a writer that is open. */
     const bool open = w->state == GFSI_WRITER_OPEN || w->buffer != NULL;
     /* One that a predecessor has ended is opened with the second try. */
     for (int i = 0; rc == 0 && i < 2 && w->state != GFSI_WRITER_OPEN; i++) {
         rc = gfsi_fuse_writer_begin(t, w, open ? GFS_FUSE_KEEP_ALL : keep);
+    }
+    if (for_pages && gfs_err_retryable(rc)) {
+        w->pages_retry_at = gfs_clock_mono() + PAGES_NS;
+        w->pages_error = rc;
     }
     if (rc != 0) {
         gfsi_fuse_writer_drop_unused(t, w);
@@ -242,6 +250,18 @@ int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ke
         w->uses -= rc != 0 ? 1 : 0;
     }
     return rc;
+}
+
+int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t keep,
+                          struct gfsi_fuse_writer **out)
+{
+    return open_file(t, node, keep, false, out);
+}
+
+int gfsi_fuse_writer_open_for_pages(struct gfsi_fuse_inodes *t, uint64_t node,
+                                    struct gfsi_fuse_writer **out)
+{
+    return open_file(t, node, GFS_FUSE_KEEP_ALL, true, out);
 }
 
 int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr, void *writer,

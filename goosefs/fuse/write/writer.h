@@ -51,14 +51,18 @@ struct gfsi_fuse_writer {
     uint64_t last_harmed;   /* ... for handles up to this serial */
     uint64_t newest_handle; /* UINT64_MAX: a predecessor's, whose serial is unknown */
     uint64_t changes;
-    size_t handles;       /* that may write */
-    bool mappable;        /* one of them has had O_RDWR, or is a predecessor's */
-    bool overwrites;      /* ... has lacked O_APPEND, or is a predecessor's */
-    size_t uses;          /* at this moment */
-    int64_t used;         /* last, monotonic ns */
-    int64_t began;        /* when the writer was opened */
-    int64_t linger_until; /* 0: it has not lingered */
-    int64_t retry_at;     /* after a failed takeover */
+    size_t handles;         /* that may write */
+    bool mappable;          /* one of them has had O_RDWR, or is a predecessor's */
+    bool overwrites;        /* ... has lacked O_APPEND, or is a predecessor's */
+    size_t uses;            /* at this moment */
+    int64_t used;           /* last, monotonic ns */
+    int64_t began;          /* when the writer was opened */
+    int64_t linger_until;   /* 0: it has not lingered */
+    int64_t retry_at;       /* after a failed takeover */
+    int64_t pages_retry_at; /* until then, mapped pages get the error of the last open for them */
+    int pages_error;
+    bool size_untold;       /* a writer began with another size than the kernel had */
+    int64_t rollback_until; /* a truncation by the kernel may follow: see refused.h */
     /* Changed under `buffering`; read under the table's lock, when the writer has no use. */
     struct gfsi_fuse_write_pattern pattern;
     struct gfs_session_writer *note;
@@ -89,6 +93,10 @@ struct gfsi_fuse_writer *gfsi_fuse_writer_get(struct gfsi_fuse_inodes *t, uint64
 /* The same, and opens it when there is none. `keep`: as for the backend's `open`. */
 int gfsi_fuse_writer_open(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t keep,
                           struct gfsi_fuse_writer **out);
+/* The same with all bytes, for pages of a shared mapping. msync(2) and exit wait for each of their requests, so these share
+ * one timeout. */
+int gfsi_fuse_writer_open_for_pages(struct gfsi_fuse_inodes *t, uint64_t node,
+                                    struct gfsi_fuse_writer **out);
 /* Takes the writer of a file that was just made. */
 int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr, void *writer,
                          struct gfsi_fuse_writer **out);

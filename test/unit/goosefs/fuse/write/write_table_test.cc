@@ -11,6 +11,7 @@
 extern "C" {
 #include "inode/opens.h"
 #include "inode/pages.h"
+#include "write/refused.h"
 #include "write/writer.h"
 }
 
@@ -285,6 +286,36 @@ TEST_F(Writers, ATruncationThatTimesOutDuringATakeoverIsNoLastingLoss)
     OpenHandle(&t_, 7);
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), GFS_EIO);
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, 7, 0), 0);
+}
+
+TEST_F(Writers, ATruncationAfterARefusedDirectWriteRunsIfTheKernelKnowsTheSize)
+{
+    gfsi_fuse_pages_length(&t_, 7, file_.version, file_.size);
+    OpenHandle(&t_, 7);
+    gfsi_fuse_refused_direct(&t_, 7);
+    EXPECT_FALSE(gfsi_fuse_refused_take_rollback(&t_, 7, 0));
+}
+
+TEST_F(Writers, WithoutAWriterOneTruncationCountsAsARollback)
+{
+    ASSERT_EQ(gfsi_fuse_writer_hold(&t_, 7, 0, O_WRONLY, false), 0);
+    EXPECT_FALSE(gfsi_fuse_refused_take_rollback(&t_, 7, 100));
+    gfsi_fuse_refused_direct(&t_, 7);
+    EXPECT_TRUE(gfsi_fuse_refused_take_rollback(&t_, 7, 100));
+    EXPECT_FALSE(gfsi_fuse_refused_take_rollback(&t_, 7, 100)) << "the program's own";
+
+    gfsi_fuse_pages_length(&t_, 7, file_.version, 100);
+    gfsi_fuse_refused_direct(&t_, 7);
+    EXPECT_FALSE(gfsi_fuse_refused_take_rollback(&t_, 7, 0)) << "to free room";
+}
+
+TEST_F(Writers, AnOpenThatDropsPagesMayRaceAnotherHandlesWrite)
+{
+    ASSERT_EQ(gfsi_fuse_writer_hold(&t_, 7, 1, O_RDWR, false), 0);
+    EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version, 1));
+    EXPECT_FALSE(gfsi_fuse_pages_take_raced(&t_, 7)) << "its own handle";
+    EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version + 4, 2));
+    EXPECT_TRUE(gfsi_fuse_pages_take_raced(&t_, 7));
 }
 
 TEST_F(Writers, ASuccessorDoesNotWaitForTheMachineThatOpenedTheFileAfterItsClose)
