@@ -37,6 +37,11 @@ topology:
               httpGet: {path: /readyz, port: 26001}
               periodSeconds: 2
               timeoutSeconds: 5
+            startupProbe:
+              httpGet: {path: /healthz, port: 26001}
+              periodSeconds: 1
+              timeoutSeconds: 5
+              failureThreshold: 21600
             livenessProbe:
               httpGet: {path: /healthz, port: 26001}
               periodSeconds: 10
@@ -78,6 +83,11 @@ topology:
               httpGet: {path: /healthz, port: 26004}
               periodSeconds: 2
               timeoutSeconds: 5
+            startupProbe:
+              httpGet: {path: /healthz, port: 26004}
+              periodSeconds: 1
+              timeoutSeconds: 5
+              failureThreshold: 21600
             livenessProbe:
               httpGet: {path: /healthz, port: 26004}
               periodSeconds: 10

@@ -251,6 +251,12 @@ master:
               periodSeconds: 2
               timeoutSeconds: 5
               failureThreshold: 3
+            # The web port opens only after the recovery of all that is stored.
+            startupProbe:
+              httpGet: {path: /healthz, port: <web_port>}
+              periodSeconds: 1
+              timeoutSeconds: 5
+              failureThreshold: 21600
             livenessProbe:
               httpGet: {path: /healthz, port: <web_port>}
               periodSeconds: 10
@@ -379,6 +385,12 @@ worker:
               periodSeconds: 2
               timeoutSeconds: 5
               failureThreshold: 3
+            # The web port opens only after the recovery of all that is stored.
+            startupProbe:
+              httpGet: {path: /healthz, port: <web_port>}
+              periodSeconds: 1
+              timeoutSeconds: 5
+              failureThreshold: 21600
             livenessProbe:
               httpGet: {path: /healthz, port: <web_port>}
               periodSeconds: 10
