@@ -9,9 +9,21 @@ start_release "$BIN"
 start_writing
 step true
 
+# The old client can cache stale pages if its first open of a file races with a write (docs/upgrades.md). The files stay open.
+replace_client_between_records() {
+    mkdir "$STATE/native.pause"
+    wait_for 120 "the records to pause" test -e "$STATE/native.pause/records-0" -a -e "$STATE/native.pause/records-1"
+    replace_client "$1"
+    cat "$STATE"/first/local/records-[01] >/dev/null
+    mv "$STATE/native.pause" "$STATE/paused-$1"
+}
+
 install_programs "$OLD"
 roll_plugin
-roll_clients
+ids=$(mount_ids)
+for id in $ids; do
+    step replace_client_between_records "$id"
+done
 step replace_keeper
 # Old masters cannot apply the entries of delegations. `fs count` ends those that are left.
 goosefs fs count / >/dev/null
