@@ -88,15 +88,11 @@ static int copy_bytes(struct gfs_ufs *ufs, const char *from, const struct gfs_uf
 }
 
 /* Keeps all attributes by a hard link; else mode and owner, as far as the volume takes them. */
-static int copy_for_move(struct gfs_ufs *ufs, const char *from, const struct gfs_ufs_stat *stat,
-                         struct gfs_ufs_target to, char *version_out, struct gfs_err *err)
+static int copy_as_is(struct gfs_ufs *ufs, const char *from, const struct gfs_ufs_stat *stat,
+                      struct gfs_ufs_target to, char *version_out, struct gfs_err *err)
 {
     struct gfs_ufs_access access = {.mode = stat->mode};
-    struct gfs_ufs_target linked = to;
-
-    linked.id = "link"; /* which no file has as its maker */
-
-    int rc = ufs->driver->writes->hard_link(ufs->mount, from, &linked, version_out, err);
+    int rc = ufs->driver->writes->hard_link(ufs->mount, from, &to, version_out, err);
 
     if (rc != GFS_EUNSUPPORTED) {
         return rc;
@@ -115,7 +111,8 @@ static int copy_for_move(struct gfs_ufs *ufs, const char *from, const struct gfs
 }
 
 int gfsi_ufs_copy_through(struct gfs_ufs *ufs, const char *from, const char *version,
-                          const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
+                          const struct gfs_ufs_target *to, bool as_is, char *version_out,
+                          struct gfs_err *err)
 {
     struct gfs_ufs_stat stat;
     int rc = gfs_ufs_stat_path(ufs, from, &stat, err);
@@ -128,12 +125,11 @@ int gfsi_ufs_copy_through(struct gfs_ufs *ufs, const char *from, const char *ver
         return rc;
     }
 
-    const bool moves =
-        ufs->driver->writes->hard_link != NULL && to->id == NULL && to->access == NULL;
+    const bool links = as_is && ufs->driver->writes->hard_link != NULL;
 
-    if (stat.link && !(moves && stat.leads_out)) {
+    if (stat.link && !(links && stat.leads_out)) {
         return copy_link(ufs, from, to, version_out, err);
     }
-    return moves ? copy_for_move(ufs, from, &stat, *to, version_out, err)
+    return links ? copy_as_is(ufs, from, &stat, *to, version_out, err)
                  : copy_bytes(ufs, from, &stat, to, version_out, err);
 }

@@ -237,9 +237,10 @@ struct gfsi_ufs_reader {
 /* `reader` has its first group of fields set, and outlives the source. */
 struct gfs_ufs_source gfsi_ufs_reader_source(struct gfsi_ufs_reader *reader, uint64_t length);
 
-/* For gfs_ufs_copy_to. */
+/* For gfs_ufs_copy_to. `to` has an id. `as_is`: the copy keeps the source's attributes, and may be a hard link. */
 int gfsi_ufs_copy_through(struct gfs_ufs *ufs, const char *from, const char *version,
-                          const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err);
+                          const struct gfs_ufs_target *to, bool as_is, char *version_out,
+                          struct gfs_err *err);
 
 /* ---- files and secrets of this machine ---- */
 

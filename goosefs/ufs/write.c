@@ -479,8 +479,10 @@ static int copy(struct gfs_ufs *ufs, const char *from, const char *version,
     if (strcmp(from, to->path) == 0) {
         return gfs_err_set(err, GFS_EINVAL, "'%.256s' can't be copied onto itself", from);
     }
-    rc = writes->copy != NULL ? writes->copy(ufs->mount, from, version, to, seen, copied, err)
-                              : gfsi_ufs_copy_through(ufs, from, version, to, copied, err);
+    rc = writes->copy != NULL
+             ? writes->copy(ufs->mount, from, version, to, seen, copied, err)
+             : gfsi_ufs_copy_through(ufs, from, version, &checked,
+                                     to->id == NULL && to->access == NULL, copied, err);
     if (rc == 0 && version_out != NULL) {
         memcpy(version_out, copied, sizeof(copied));
     }

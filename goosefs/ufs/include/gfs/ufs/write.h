@@ -162,7 +162,8 @@ int gfs_ufs_copy(struct gfs_ufs *ufs, const char *from, const char *version, con
 
 /* The same with a condition on the target. Without to->id, the copy in a bucket has the id of its source,
  * if that is proven. A target in a bucket with the ETag and size of the source is taken for an earlier
- * copy, and is replaced whatever the condition. */
+ * copy, and is replaced whatever the condition. Without to->id and to->access, the copy in a directory is a hard link if the
+ * volume has those. */
 int gfs_ufs_copy_to(struct gfs_ufs *ufs, const char *from, const char *version,
                     const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err);
 
