@@ -32,14 +32,19 @@ struct row {
     struct gfsi_master_writer writer;
 };
 
+/* Long pauses in something that recurs. */
+struct gaps {
+    int64_t min_ms;   /* of a pause that counts */
+    int64_t last_ms;  /* occurrence */
+    int64_t ended_ms; /* the last pause; INT64_MIN: there was none */
+};
+
 struct gfsi_master_writers {
     pthread_mutex_t mutex;
     uint64_t term;
-    int64_t term_ms;    /* when it began, monotonic */
-    int64_t beat_ms;    /* the last heartbeat of any worker */
-    int64_t deaf_ms;    /* the end of the last long time without one */
-    int64_t pulse_ms;   /* when this master last proved to serve requests */
-    int64_t stalled_ms; /* the end of the last time in which it served none */
+    int64_t term_ms;     /* when it began, monotonic */
+    struct gaps deaf;    /* in the heartbeats of all workers */
+    struct gaps stalled; /* in this master's proofs that it serves requests */
     uint32_t number;
     size_t max;
     uint64_t look_at;          /* a cursor of `rows` */
@@ -70,8 +75,8 @@ int gfsi_master_writers_new(size_t max, struct gfsi_master_writers **out)
     }
 
     w->max = max;
-    w->beat_ms = w->pulse_ms = gfs_clock_mono() / GFS_NS_PER_MS;
-    w->deaf_ms = w->stalled_ms = INT64_MIN;
+    w->deaf = (struct gaps){DEAF_MS, gfs_clock_mono() / GFS_NS_PER_MS, INT64_MIN};
+    w->stalled = (struct gaps){STALL_MS, w->deaf.last_ms, INT64_MIN};
     if (getrandom(&w->number, sizeof(w->number), 0) < 0 || gfs_hash_secret_init(&w->secret) != 0) {
         free(w);
         return GFS_EIO;
@@ -126,44 +131,40 @@ static struct row *find(struct gfsi_master_writers *w, uint64_t inode_id)
     return GFS_MAP_FIND(&w->rows, inode_id, struct row, link);
 }
 
-static int64_t deaf_until(const struct gfsi_master_writers *w, int64_t now_ms)
+/* `now_ms` during a pause. */
+static int64_t gap_end(const struct gaps *gaps, int64_t now_ms)
 {
-    return now_ms - w->beat_ms > DEAF_MS ? now_ms : w->deaf_ms;
+    return now_ms - gaps->last_ms > gaps->min_ms ? now_ms : gaps->ended_ms;
 }
 
 void gfsi_master_writers_beat(struct gfsi_master_writers *w, int64_t now_ms)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    w->deaf_ms = deaf_until(w, now_ms);
-    w->beat_ms = now_ms;
+    w->deaf.ended_ms = gap_end(&w->deaf, now_ms);
+    w->deaf.last_ms = now_ms;
 }
 
 int64_t gfsi_master_writers_deaf_until(struct gfsi_master_writers *w, int64_t now_ms)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    return deaf_until(w, now_ms);
-}
-
-static int64_t stalled_until(const struct gfsi_master_writers *w, int64_t now_ms)
-{
-    return now_ms - w->pulse_ms > STALL_MS ? now_ms : w->stalled_ms;
+    return gap_end(&w->deaf, now_ms);
 }
 
 void gfsi_master_writers_pulse(struct gfsi_master_writers *w, int64_t now_ms, bool refuses)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    w->stalled_ms = refuses ? now_ms : stalled_until(w, now_ms);
-    w->pulse_ms = now_ms;
+    w->stalled.ended_ms = refuses ? now_ms : gap_end(&w->stalled, now_ms);
+    w->stalled.last_ms = now_ms;
 }
 
 int64_t gfsi_master_writers_stalled_until(struct gfsi_master_writers *w)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    return stalled_until(w, gfs_clock_mono() / GFS_NS_PER_MS);
+    return gap_end(&w->stalled, gfs_clock_mono() / GFS_NS_PER_MS);
 }
 
 /* Silence says nothing while this master hears no worker either, or takes no reports. */
@@ -171,7 +172,7 @@ static int64_t silent_since(const struct gfsi_master_writers *w, const struct ro
 {
     const int64_t now_ms = gfs_clock_mono() / GFS_NS_PER_MS;
 
-    return MAX(row->writer.heard_ms, MAX(deaf_until(w, now_ms), stalled_until(w, now_ms)));
+    return MAX(row->writer.heard_ms, MAX(gap_end(&w->deaf, now_ms), gap_end(&w->stalled, now_ms)));
 }
 
 void gfsi_master_writers_each(struct gfsi_master_writers *w, uint64_t term,
