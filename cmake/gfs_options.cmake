@@ -53,7 +53,8 @@ endif()
 find_program(GFS_MOLD mold)
 if(GFS_MOLD AND CMAKE_BUILD_TYPE STREQUAL "Debug")
     # mold 1.10 begins RELRO at .tbss, which can lie in an unmapped page. Such a program does not load.
-    target_link_options(gfs_flags INTERFACE -fuse-ld=mold -Wl,-z,norelro)
+    # It also loops for ever on some inputs, such as csictl under ASan. So it links only the C++ tests, which are large.
+    target_link_options(gfs_flags INTERFACE $<$<LINK_LANGUAGE:CXX>:-fuse-ld=mold> -Wl,-z,norelro)
 endif()
 
 # Without it libFuzzer sees the branches of the target's own file only, not of what it calls.
