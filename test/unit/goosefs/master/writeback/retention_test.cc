@@ -432,8 +432,12 @@ TEST_F(Retention, files_beyond_the_tail_of_a_delegations_log_are_orphans)
         Goosefs__V1__OrphansRequest q = GOOSEFS__V1__ORPHANS_REQUEST__INIT;
         return Call("Orphans", &q.base).As<Goosefs__V1__OrphansResponse>()->unchecked_workers == 1;
     }));
+    // That begins before the delegation's end is applied.
+    EXPECT_TRUE(Eventually([&] {
+        Exchange();
+        return held.count(102) == 0;
+    }));
     Settle();
-    EXPECT_EQ(held.count(102), 0u);
     EXPECT_EQ(Orphans(), std::vector<uint64_t>{101});
 }
 
