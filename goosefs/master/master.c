@@ -5,13 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/cond.h>
 #include <gfs/base/ordinary.h>
 #include <gfs/base/pool.h>
 #include <gfs/base/str.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/ticker.h>
 #include <gfs/http/http.h>
 #include <gfs/rpc/pollers.h>
 #include <gfs/sdk/master.h>
@@ -177,7 +177,6 @@ int gfs_master_new(const struct gfs_master_opts *opts, struct gfs_master **out, 
     pthread_mutex_init(&m->key_mutex, NULL);
     pthread_mutex_init(&m->decommission_mutex, NULL);
     pthread_mutex_init(&m->amend_mutex, NULL);
-    gfs_cond_init(&m->changed);
     atomic_init(&m->stopping, false);
     atomic_init(&m->making_key, false);
     m->stopped = true; /* nothing runs yet */
@@ -198,27 +197,17 @@ int gfs_master_new(const struct gfs_master_opts *opts, struct gfs_master **out, 
 /* ---- start ---------------------------------------------------------------------------------- */
 
 /* Notices workers that have gone silent, ticket keys that have become old, and a full disk. */
-static void *expirer_main(void *arg)
+static int64_t expire(void *arg)
 {
     struct gfs_master *m = arg;
-    int64_t step = m->opts.worker_timeout_ms / 4 + 1;
 
-    step = (step < 1000 ? step : 1000) * GFS_NS_PER_MS;
-    pthread_mutex_lock(&m->mutex);
-    while (!m->stopped) {
-        gfs_cond_wait(&m->changed, &m->mutex, gfs_clock_mono() + step);
-        pthread_mutex_unlock(&m->mutex);
-        gfsi_master_registry_expire(m->registry, gfs_clock_mono() / GFS_NS_PER_MS);
-        gfsi_master_ticket_keys_check(m);
-        gfsi_master_space_look(m);
-        gfsi_master_elections_tell(m);
-        gfsi_master_backups_look(m->backups);
-        gfsi_master_away_look(m->away);
-        pthread_mutex_lock(&m->mutex);
-    }
-
-    pthread_mutex_unlock(&m->mutex);
-    return NULL;
+    gfsi_master_registry_expire(m->registry, gfsi_master_now_ms());
+    gfsi_master_ticket_keys_check(m);
+    gfsi_master_space_look(m);
+    gfsi_master_elections_tell(m);
+    gfsi_master_backups_look(m->backups);
+    gfsi_master_away_look(m->away);
+    return MIN(m->opts.worker_timeout_ms / 4 + 1, 1000) * GFS_NS_PER_MS;
 }
 
 static int new_step_pool(const char *name, struct gfs_pool **out)
@@ -367,17 +356,8 @@ int gfs_master_start(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : make_rpc(m, err);
     rc = rc != 0 ? rc : gfsi_master_web_start(m->web, err);
     rc = rc != 0 ? rc : gfs_rpc_server_start(m->rpc, err);
-    if (rc == 0 && gfs_thread_start(&m->expirer, "expiry", expirer_main, m) != 0) {
-        rc = gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
-    }
-
-    if (rc != 0) {
-        gfs_master_stop(m, 0);
-        return rc;
-    }
-
-    m->expirer_runs = true;
-    rc = gfsi_master_rejoin_start(m, err);
+    rc = rc != 0 ? rc : gfs_ticker_start("expiry", expire, m, &m->expirer, err);
+    rc = rc != 0 ? rc : gfsi_master_rejoin_start(m, err);
     rc = rc != 0 ? rc : gfsi_master_stall_watch_start(m, err);
     rc = rc != 0 ? rc : gfsi_master_ttls_start(m->ttls, err);
     rc = rc != 0 ? rc : gfsi_master_restore_start(m->restore, err);
@@ -408,15 +388,11 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     int64_t deadline = gfs_clock_mono() + timeout_ms * GFS_NS_PER_MS;
     int64_t soon = gfs_clock_mono() + DRAIN_AT_LEAST;
 
-    pthread_mutex_lock(&m->mutex);
-    if (m->stopped) {
-        pthread_mutex_unlock(&m->mutex);
+    if (atomic_exchange(&m->stopped, true)) {
         return;
     }
 
-    m->stopped = true;
-    pthread_cond_broadcast(&m->changed);
-    pthread_mutex_unlock(&m->mutex);
+    const bool had_started = m->expirer != NULL;
 
     gfsi_master_journal_hand_over(m, timeout_ms);
     gfsi_master_stall_watch_stop(m);
@@ -437,11 +413,9 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
         gfs_rpc_server_stop(m->rpc, timeout_ms == 0 ? 0 : deadline > soon ? deadline : soon);
     }
 
-    if (m->expirer_runs) {
-        pthread_join(m->expirer, NULL);
-    }
+    m->expirer = gfs_ticker_free(m->expirer);
     gfsi_master_ttls_join(m->ttls);
-    gfsi_master_rejoin_join(m);
+    m->rejoin.ticker = gfs_ticker_free(m->rejoin.ticker);
     gfsi_master_restore_join(m->restore);
 
     gfsi_master_web_stop(m->web);
@@ -457,7 +431,6 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfs_pool_free(m->pool);
     m->rpc = gfs_rpc_server_free(m->rpc);
     gfs_sdk_master_free(m->sdk);
-    m->sdk = NULL;
     gfsi_master_pins_free(m->pins);
     gfsi_master_walks_free(m->walks);
     gfsi_master_loads_free(m->loads);
@@ -481,30 +454,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_web_free(m->web);
     gfsi_master_journal_close(m, timeout_ms > 0);
     gfs_rpc_identity_unref(m->identity);
-    m->identity = NULL;
-    m->ufs_pool = NULL;
-    m->walk_pool = NULL;
-    m->walks = NULL;
-    m->pool = NULL;
-    m->loader = NULL;
-    m->away = NULL;
-    m->origins = NULL;
-    m->registry = NULL;
-    m->placement = NULL;
-    m->zones = NULL;
-    m->writers = NULL;
-    m->lockers = NULL;
-    m->follow = NULL;
-    m->loads = NULL;
-    m->ttls = NULL;
-    m->pins = NULL;
-    m->leases = NULL;
-    m->delegations = NULL;
-    m->restore = NULL;
-    m->web = NULL;
-    m->backups = NULL;
-    if (m->expirer_runs) { /* it had started */
-        m->expirer_runs = false;
+    if (had_started) {
         gfs_info(GFSI_LOG, "stopped", "id=%" PRIu64, m->members.self);
     }
 }
@@ -521,7 +471,6 @@ struct gfs_master *gfs_master_free(struct gfs_master *m)
         free(*text_of(&m->opts, i));
     }
 
-    pthread_cond_destroy(&m->changed);
     pthread_mutex_destroy(&m->mutex);
     pthread_mutex_destroy(&m->key_mutex);
     pthread_mutex_destroy(&m->decommission_mutex);

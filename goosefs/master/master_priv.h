@@ -153,13 +153,15 @@ struct gfs_master {
         uint64_t committed;
     } stall;
 
-    pthread_t expirer; /* notices silent workers */
-    bool expirer_runs;
-    pthread_t rejoiner;
-    bool rejoiner_runs;
-    pthread_mutex_t mutex; /* guards what follows */
-    pthread_cond_t changed;
-    bool stopped;
+    struct gfs_ticker *expirer; /* notices silent workers */
+    struct gfsi_master_rejoin { /* quorum/rejoin.c */
+        struct gfs_ticker *ticker;
+        int64_t patience_ns; /* for another master's answer */
+        bool told_stranger;
+        int64_t tell_founding_at;
+    } rejoin;
+    atomic_bool stopped;
+    pthread_mutex_t mutex;                           /* guards what follows */
     struct gfsi_master_home homes[GFSI_MEMBERS_MAX]; /* what the masters of the list said last */
     int64_t refused_ns;                              /* when it was last told that one is refused */
     struct gfsi_master_elections elections;

@@ -13,7 +13,7 @@
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/ticker.h>
 #include <gfs/ufs/hub.h>
 
 #define UNKNOWN_WAIT (5 * GFS_NS_PER_S)
@@ -59,10 +59,10 @@ struct gfsi_worker_mounts {
     bool cancelled;
     void (*ask)(void *arg);
     void *ask_arg;
-    pthread_t greeter;
+    struct gfs_ticker *greeter;
 };
 
-static void *greet(void *arg);
+static int64_t greet(void *arg);
 
 struct gfsi_worker_mounts *gfsi_worker_mounts_new(const char *local_roots,
                                                   struct gfs_metrics *metrics)
@@ -79,8 +79,7 @@ struct gfsi_worker_mounts *gfsi_worker_mounts_new(const char *local_roots,
         pthread_mutex_init(&mounts->mutex, NULL);
         gfs_cond_init(&mounts->changed);
         mounts->epoch_seen = gfs_clock_mono();
-        if (gfs_thread_start(&mounts->greeter, "origin-connect", greet, mounts) != 0) {
-            mounts->cancelled = true; /* no thread to wait for */
+        if (gfs_ticker_start("origin-connect", greet, mounts, &mounts->greeter, NULL) != 0) {
             return gfsi_worker_mounts_free(mounts);
         }
     }
@@ -103,10 +102,8 @@ static void free_all(struct table *table)
 struct gfsi_worker_mounts *gfsi_worker_mounts_free(struct gfsi_worker_mounts *mounts)
 {
     if (mounts != NULL) {
-        if (mounts->greeter != 0) {
-            gfsi_worker_mounts_cancel(mounts);
-            pthread_join(mounts->greeter, NULL);
-        }
+        gfsi_worker_mounts_cancel(mounts);
+        gfs_ticker_free(mounts->greeter);
         free_all(&mounts->table);
         gfs_ufs_hosts_free(mounts->limits.hosts);
         pthread_cond_destroy(&mounts->changed);
@@ -259,6 +256,7 @@ static void replace(struct gfsi_worker_mounts *mounts,
     mounts->next_id = response->next_mount_id;
     mounts->epoch = response->mounts_epoch;
     pthread_cond_broadcast(&mounts->changed);
+    gfs_ticker_wake(mounts->greeter);
 }
 
 void gfsi_worker_mounts_take(struct gfsi_worker_mounts *mounts,
@@ -518,53 +516,42 @@ int gfsi_worker_mounts_use_uri(struct gfsi_worker_mounts *mounts, uint32_t mount
 
 /* ---- greeting ------------------------------------------------------------------------------- */
 
+/* With a reference; NULL: none is left. */
 static struct mount *next_to_greet(struct gfsi_worker_mounts *mounts)
 {
-    struct mount *m = SLIST_FIRST(&mounts->table);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&mounts->mutex);
+    struct mount *m = mounts->cancelled ? NULL : SLIST_FIRST(&mounts->table);
 
     while (m != NULL && (m->greeted || m->ufs == NULL)) {
         m = SLIST_NEXT(m, next);
+    }
+    if (m != NULL) {
+        m->greeted = true;
+        m->refs++;
     }
     return m;
 }
 
 /* Looks at the root of each new mount. So the first read finds a connection, which over TLS is worth three
  * round trips, and an origin that this worker can't reach shows before somebody wants its data. */
-static void *greet(void *arg)
+static int64_t greet(void *arg)
 {
     struct gfsi_worker_mounts *mounts = arg;
+    struct gfs_err err = GFS_ERR_INIT;
+    struct gfs_ufs_stat root;
+    struct mount *m = next_to_greet(mounts);
 
-    pthread_mutex_lock(&mounts->mutex);
-    while (!mounts->cancelled) {
-        struct table unused = SLIST_HEAD_INITIALIZER(unused);
-        struct gfs_err err = GFS_ERR_INIT;
-        struct gfs_ufs_stat root;
-        struct mount *m = next_to_greet(mounts);
-
-        if (m == NULL) {
-            pthread_cond_wait(&mounts->changed, &mounts->mutex);
-            continue;
-        }
-        m->greeted = true;
-        m->refs++;
-        pthread_mutex_unlock(&mounts->mutex);
-
-        int rc = gfs_ufs_stat_path(m->ufs, "", &root, &err);
-
-        if (rc < 0 && rc != GFS_ECANCELLED) {
-            tell_failure(mounts, m, gfs_err_text(&err, rc));
-        }
-        pthread_mutex_lock(&mounts->mutex);
-        note_outcome(m, rc, gfs_err_text(&err, rc));
-        if (--m->refs == 0) {
-            SLIST_INSERT_HEAD(&unused, m, next);
-            pthread_mutex_unlock(&mounts->mutex);
-            free_all(&unused);
-            pthread_mutex_lock(&mounts->mutex);
-        }
+    if (m == NULL) {
+        return GFS_TICKER_IDLE;
     }
-    pthread_mutex_unlock(&mounts->mutex);
-    return NULL;
+
+    const int rc = gfs_ufs_stat_path(m->ufs, "", &root, &err);
+
+    if (rc < 0 && rc != GFS_ECANCELLED) {
+        tell_failure(mounts, m, gfs_err_text(&err, rc));
+    }
+    release(mounts, m, rc, gfs_err_text(&err, rc));
+    return 0;
 }
 
 size_t gfsi_worker_mounts_failing(struct gfsi_worker_mounts *mounts,

@@ -12,10 +12,9 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/ticker.h>
 
 #include "read/file_priv.h"
 
@@ -47,11 +46,9 @@ struct directory {
 struct gfs_ahead {
     struct gfs_client *client;
     struct gfs_metric *files, *bytes;
-    pthread_t thread;
+    struct gfs_ticker *ticker;
 
     pthread_mutex_t mutex; /* all below */
-    pthread_cond_t changed;
-    bool closed;
     uint64_t stamp;
     uint64_t recent[RECENT]; /* by their ids */
     struct directory directories[DIRECTORIES];
@@ -225,30 +222,26 @@ static int fetch_page(struct gfs_ahead *ahead, struct directory *d)
     return rc;
 }
 
-static void *run(void *arg)
+static int64_t tick(void *arg)
 {
     struct gfs_ahead *ahead = arg;
-    pthread_mutex_lock(&ahead->mutex);
-    while (!ahead->closed) {
-        struct directory *due = find_due(ahead);
-        if (due == NULL) {
-            gfs_cond_wait(&ahead->changed, &ahead->mutex, INT64_MAX);
-            continue;
-        }
-        struct directory now = *due;
-        pthread_mutex_unlock(&ahead->mutex);
-        const int rc = fetch_page(ahead, &now);
-        pthread_mutex_lock(&ahead->mutex);
-        if (due->id == now.id) { /* its place may have been given away */
-            due->seen = now.seen;
-            due->asked_bytes = now.asked_bytes;
-            due->ended = now.ended;
-            due->rest_until = gfs_err_retryable(rc) ? gfs_clock_mono() + REST_NS : 0;
-            memcpy(due->after, now.after, sizeof(due->after));
-        }
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&ahead->mutex);
+    struct directory *due = find_due(ahead);
+    if (due == NULL) {
+        return GFS_TICKER_IDLE;
     }
-    pthread_mutex_unlock(&ahead->mutex);
-    return NULL;
+    struct directory now = *due;
+    pthread_mutex_unlock(guard);
+    const int rc = fetch_page(ahead, &now);
+    pthread_mutex_lock(guard);
+    if (due->id == now.id) { /* its place may have been given away */
+        due->seen = now.seen;
+        due->asked_bytes = now.asked_bytes;
+        due->ended = now.ended;
+        due->rest_until = gfs_err_retryable(rc) ? gfs_clock_mono() + REST_NS : 0;
+        memcpy(due->after, now.after, sizeof(due->after));
+    }
+    return 0;
 }
 
 /* ---- for the client ------------------------------------------------------------------------- */
@@ -269,12 +262,8 @@ struct gfs_ahead *gfs_ahead_new(struct gfs_client *client, struct gfs_metrics *m
                             "Bytes of small files fetched ahead of their readers");
     }
     pthread_mutex_init(&ahead->mutex, NULL);
-    gfs_cond_init(&ahead->changed);
-    if (gfs_thread_start(&ahead->thread, "prefetch", run, ahead) != 0) {
-        pthread_cond_destroy(&ahead->changed);
-        pthread_mutex_destroy(&ahead->mutex);
-        free(ahead);
-        return NULL;
+    if (gfs_ticker_start("prefetch", tick, ahead, &ahead->ticker, NULL) != 0) {
+        return gfs_ahead_free(ahead);
     }
     return ahead;
 }
@@ -284,12 +273,7 @@ struct gfs_ahead *gfs_ahead_free(struct gfs_ahead *ahead)
     if (ahead == NULL) {
         return NULL;
     }
-    pthread_mutex_lock(&ahead->mutex);
-    ahead->closed = true;
-    pthread_cond_broadcast(&ahead->changed);
-    pthread_mutex_unlock(&ahead->mutex);
-    pthread_join(ahead->thread, NULL);
-    pthread_cond_destroy(&ahead->changed);
+    gfs_ticker_free(ahead->ticker);
     pthread_mutex_destroy(&ahead->mutex);
     free(ahead);
     return NULL;
@@ -330,6 +314,6 @@ void gfs_ahead_opened(struct gfs_ahead *ahead, const Goosefs__V1__FileInfo *info
     }
     ahead->recent[info->id % RECENT] = info->id;
     if (is_due(d, gfs_clock_mono())) {
-        pthread_cond_signal(&ahead->changed);
+        gfs_ticker_wake(ahead->ticker);
     }
 }

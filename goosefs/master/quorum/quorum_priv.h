@@ -124,6 +124,5 @@ int gfsi_master_call_other(struct gfs_master *m, const char *target, const char 
 
 /* Starts a thread that ends once this master is a voter. */
 int gfsi_master_rejoin_start(struct gfs_master *m, struct gfs_err *err);
-void gfsi_master_rejoin_join(struct gfs_master *m); /* after m->stopped */
 
 #endif

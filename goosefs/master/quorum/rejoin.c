@@ -12,10 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <gfs/base/cond.h>
 #include <gfs/base/file.h>
 #include <gfs/base/str.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/ticker.h>
 #include <gfs/rpc/client.h>
 
 #include "goosefs_master.pb-c.h"
@@ -146,30 +145,30 @@ static void ask_leader(struct gfs_master *m, struct raft_node_info *info)
     }
 }
 
-/* What has been logged. */
-struct told {
-    bool stranger;
-    int64_t founding; /* when to say again what is waited for */
-};
-
-/* Takes the next step. Returns the pause before the one after it, 0 when this master is a voter. */
-static int64_t step(struct gfs_master *m, struct told *told, int64_t *patience)
+/* Takes the next step. Returns the pause before the one after it; none follows once this master is a voter. */
+static int64_t step(void *arg)
 {
+    struct gfs_master *m = arg;
+    struct gfsi_master_rejoin *state = &m->rejoin;
     const struct raft_node_peer_status *own;
     enum gfsi_master_known known;
     struct raft_node_info info;
     char path[4096] = "";
     bool rejoining = marker(m, path);
 
+    if (atomic_load(&m->stopped)) {
+        return GFS_TICKER_IDLE;
+    }
+
     raft_node_status(m->node, &info);
     own = own_entry(&info);
-    known = ask_others(m, info.incarnation, *patience);
+    known = ask_others(m, info.incarnation, state->patience_ns);
     /* There is a leader, but nobody has answered: a starved machine takes seconds for a TLS handshake. */
     if (known == GFSI_KNOWN_NO_JOURNAL && info.leader_id != 0 && info.leader_id != info.id &&
-        *patience < ASK_MAX_NS) {
-        *patience *= 2;
+        state->patience_ns < ASK_MAX_NS) {
+        state->patience_ns *= 2;
         gfs_info(GFSI_LOG, "no master has confirmed this journal yet", "next_timeout_ms=%" PRId64,
-                 *patience / GFS_NS_PER_MS);
+                 state->patience_ns / GFS_NS_PER_MS);
     }
     if (own != NULL && own->voter) {
         if (known == GFSI_KNOWN_THIS_JOURNAL || info.role == RAFT_NODE_LEADER) {
@@ -177,7 +176,8 @@ static int64_t step(struct gfs_master *m, struct told *told, int64_t *patience)
                 gfs_info(GFSI_LOG, "back among the voters", "id=%" PRIu64, info.id);
                 unlink(path);
             }
-            return 0;
+            atomic_store(&m->votes, true);
+            return GFS_TICKER_IDLE;
         }
         if (raft_node_leader(m->node) == 0) { /* perhaps this one has another history */
             return PAUSE_NS;
@@ -185,7 +185,7 @@ static int64_t step(struct gfs_master *m, struct told *told, int64_t *patience)
     }
 
     if (known != GFSI_KNOWN_NOT) { /* who is no member of a group must not found another one */
-        gfsi_master_founding_tell(m, &told->founding);
+        gfsi_master_founding_tell(m, &state->tell_founding_at);
     }
 
     if (known == GFSI_KNOWN_OTHER_JOURNAL && !rejoining) {
@@ -203,8 +203,8 @@ static int64_t step(struct gfs_master *m, struct told *told, int64_t *patience)
         return PAUSE_NS;
     }
 
-    if (known == GFSI_KNOWN_NOT && !told->stranger) {
-        told->stranger = true;
+    if (known == GFSI_KNOWN_NOT && !state->told_stranger) {
+        state->told_stranger = true;
         gfs_warn(GFSI_LOG, "not one of the masters: add it with fsadmin journal quorum add-learner",
                  "address=%s", m->members.v[m->members.self - 1].raft);
     }
@@ -212,53 +212,9 @@ static int64_t step(struct gfs_master *m, struct told *told, int64_t *patience)
     return known == GFSI_KNOWN_NO_JOURNAL ? PAUSE_NS : REST_NS;
 }
 
-static void *rejoin_main(void *arg)
-{
-    struct gfs_master *m = arg;
-    struct told told = {.stranger = false};
-    int64_t patience = ASK_NS;
-
-    pthread_mutex_lock(&m->mutex);
-    while (!m->stopped) {
-        int64_t pause;
-        int64_t next;
-
-        pthread_mutex_unlock(&m->mutex);
-        pause = step(m, &told, &patience);
-        next = gfs_clock_mono() + pause;
-        pthread_mutex_lock(&m->mutex);
-        if (pause == 0) {
-            atomic_store(&m->votes, true);
-            break;
-        }
-
-        while (!m->stopped && gfs_cond_wait(&m->changed, &m->mutex, next)) {
-        }
-    }
-
-    pthread_mutex_unlock(&m->mutex);
-    return NULL;
-}
-
 int gfsi_master_rejoin_start(struct gfs_master *m, struct gfs_err *err)
 {
     atomic_store(&m->votes, m->members.n == 1);
-    if (m->members.n == 1) {
-        return 0;
-    }
-
-    if (gfs_thread_start(&m->rejoiner, "rejoin", rejoin_main, m) != 0) {
-        return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
-    }
-
-    m->rejoiner_runs = true;
-    return 0;
-}
-
-void gfsi_master_rejoin_join(struct gfs_master *m)
-{
-    if (m->rejoiner_runs) {
-        pthread_join(m->rejoiner, NULL);
-        m->rejoiner_runs = false;
-    }
+    m->rejoin.patience_ns = ASK_NS;
+    return m->members.n == 1 ? 0 : gfs_ticker_start("rejoin", step, m, &m->rejoin.ticker, err);
 }

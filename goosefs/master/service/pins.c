@@ -9,7 +9,7 @@
 #include <sys/queue.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/pool.h>
 
 #include "namespace/journal_priv.h"
 #include "quorum/quorum_priv.h"
@@ -27,12 +27,9 @@ STAILQ_HEAD(pin_list, pin);
 
 struct gfsi_master_pins {
     struct gfs_master *m;
+    struct gfs_pool *pool;
     pthread_mutex_t mutex;
-    pthread_cond_t changed;
     struct pin_list waiting; /* as many as there may be calls */
-    bool stopping;
-    pthread_t threads[THREADS];
-    size_t n_threads;
 };
 
 /* The version in force, "" when the file has another one or is gone. NOENT while it is not known
@@ -129,12 +126,12 @@ static void record(struct gfs_master *m, struct pin_list *pins, size_t n)
     }
 }
 
-static void *pins_main(void *arg)
+static void record_waiting(void *arg)
 {
     struct gfsi_master_pins *pins = arg;
 
     pthread_mutex_lock(&pins->mutex);
-    while (!pins->stopping || !STAILQ_EMPTY(&pins->waiting)) {
+    while (!STAILQ_EMPTY(&pins->waiting)) {
         struct pin_list batch = STAILQ_HEAD_INITIALIZER(batch);
         struct pin *pin;
         size_t n = 0;
@@ -146,22 +143,17 @@ static void *pins_main(void *arg)
             n += pin->q->n_pins;
         }
 
-        if (n == 0) {
-            pthread_cond_wait(&pins->changed, &pins->mutex);
-            continue;
-        }
-
         pthread_mutex_unlock(&pins->mutex);
         record(pins->m, &batch, n);
         pthread_mutex_lock(&pins->mutex);
     }
 
     pthread_mutex_unlock(&pins->mutex);
-    return NULL;
 }
 
 int gfsi_master_pins_new(struct gfs_master *m, struct gfsi_master_pins **out)
 {
+    const struct gfs_pool_opts opts = {.name = "pins", .threads = THREADS, .max_queue = THREADS};
     struct gfsi_master_pins *pins = calloc(1, sizeof(*pins));
 
     if (pins == NULL) {
@@ -171,14 +163,9 @@ int gfsi_master_pins_new(struct gfs_master *m, struct gfsi_master_pins **out)
     pins->m = m;
     STAILQ_INIT(&pins->waiting);
     pthread_mutex_init(&pins->mutex, NULL);
-    pthread_cond_init(&pins->changed, NULL);
-    while (pins->n_threads < THREADS) {
-        if (gfs_thread_start(&pins->threads[pins->n_threads], "pins", pins_main, pins) != 0) {
-            gfsi_master_pins_free(pins);
-            return GFS_ENOMEM;
-        }
-
-        pins->n_threads++;
+    if (gfs_pool_new(&opts, &pins->pool) != 0) {
+        gfsi_master_pins_free(pins);
+        return GFS_ENOMEM;
     }
 
     *out = pins;
@@ -191,15 +178,7 @@ void gfsi_master_pins_free(struct gfsi_master_pins *pins)
         return;
     }
 
-    pthread_mutex_lock(&pins->mutex);
-    pins->stopping = true;
-    pthread_cond_broadcast(&pins->changed);
-    pthread_mutex_unlock(&pins->mutex);
-    for (size_t i = 0; i < pins->n_threads; i++) {
-        pthread_join(pins->threads[i], NULL);
-    }
-
-    pthread_cond_destroy(&pins->changed);
+    gfs_pool_free(pins->pool);
     pthread_mutex_destroy(&pins->mutex);
     free(pins);
 }
@@ -243,8 +222,8 @@ static int start(struct gfs_master *m, const struct pin *pin, struct gfs_err *er
     *waiting = *pin;
     pthread_mutex_lock(&m->pins->mutex);
     STAILQ_INSERT_TAIL(&m->pins->waiting, waiting, next);
-    pthread_cond_signal(&m->pins->changed);
     pthread_mutex_unlock(&m->pins->mutex);
+    (void)gfs_pool_submit(m->pins->pool, 0, record_waiting, m->pins); /* BUSY: others are queued */
     return 0;
 }
 

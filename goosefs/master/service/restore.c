@@ -16,9 +16,8 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
-#include <gfs/base/cond.h>
 #include <gfs/base/str.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/ticker.h>
 
 #include "writeback/follow_priv.h"
 #include "namespace/backup_priv.h"
@@ -31,8 +30,7 @@
 
 struct gfsi_master_restore {
     struct gfs_master *m;
-    pthread_t thread;
-    bool runs;
+    struct gfs_ticker *ticker;
     atomic_bool decided;
     unsigned tries;
     pthread_mutex_t mutex;
@@ -360,31 +358,13 @@ static int64_t step(struct gfsi_master_restore *r)
     return REST_NS;
 }
 
-static void *restore_main(void *arg)
+static int64_t tick(void *arg)
 {
     struct gfsi_master_restore *r = arg;
-    struct gfs_master *m = r->m;
+    const int64_t pause = atomic_load(&r->m->stopped) ? GFS_TICKER_IDLE : step(r);
 
-    pthread_mutex_lock(&m->mutex);
-    while (!m->stopped) {
-        int64_t pause;
-        int64_t next;
-
-        pthread_mutex_unlock(&m->mutex);
-        pause = step(r);
-        next = gfs_clock_mono() + pause;
-        pthread_mutex_lock(&m->mutex);
-        if (pause == 0) {
-            atomic_store(&r->decided, true);
-            break;
-        }
-
-        while (!m->stopped && gfs_cond_wait(&m->changed, &m->mutex, next)) {
-        }
-    }
-
-    pthread_mutex_unlock(&m->mutex);
-    return NULL;
+    atomic_store(&r->decided, pause == 0);
+    return pause == 0 ? GFS_TICKER_IDLE : pause;
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */
@@ -410,23 +390,13 @@ int gfsi_master_restore_new(struct gfs_master *m, struct gfsi_master_restore **o
 
 int gfsi_master_restore_start(struct gfsi_master_restore *r, struct gfs_err *err)
 {
-    if (r == NULL) {
-        return 0;
-    }
-
-    if (gfs_thread_start(&r->thread, "restore", restore_main, r) != 0) {
-        return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
-    }
-
-    r->runs = true;
-    return 0;
+    return r == NULL ? 0 : gfs_ticker_start("restore", tick, r, &r->ticker, err);
 }
 
 void gfsi_master_restore_join(struct gfsi_master_restore *r)
 {
-    if (r != NULL && r->runs) {
-        pthread_join(r->thread, NULL);
-        r->runs = false;
+    if (r != NULL) {
+        r->ticker = gfs_ticker_free(r->ticker);
     }
 }
 

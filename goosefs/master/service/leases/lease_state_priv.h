@@ -16,14 +16,15 @@ struct gfsi_master_leases {
 
     pthread_mutex_t mutex; /* guards the table; nobody waits while holding it */
     struct gfsi_leases *table;
-    bool stopped; /* under both mutexes */
+    bool stopped;
 
-    pthread_t thread;
-    bool runs;
-    pthread_mutex_t wake_mutex; /* guards what follows */
-    pthread_cond_t wake;
-    bool woken;
-    enum { GFSI_NO_READ, GFSI_READS, GFSI_READ_OK, GFSI_READ_FAILED } read; /* the barrier */
+    struct gfs_ticker *_Atomic ticker; /* Raft's callbacks may come before it starts */
+    _Atomic enum gfsi_lease_read {
+        GFSI_NO_READ,
+        GFSI_READS,
+        GFSI_READ_OK,
+        GFSI_READ_FAILED
+    } read; /* the barrier */
 
     /* The thread's own. */
     uint64_t read_term;

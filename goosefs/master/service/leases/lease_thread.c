@@ -6,8 +6,7 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/cond.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/ticker.h>
 
 #include "quorum/quorum_priv.h"
 #include "service/leases/lease_state_priv.h"
@@ -28,18 +27,13 @@ int gfsi_master_leases_new(struct gfs_master *m, struct gfsi_master_leases **out
 
     l->m = m;
     pthread_mutex_init(&l->mutex, NULL);
-    pthread_mutex_init(&l->wake_mutex, NULL);
-    gfs_cond_init(&l->wake);
     *out = l;
     return 0;
 }
 
 void gfsi_master_leases_wake(struct gfsi_master_leases *l)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->wake_mutex);
-
-    l->woken = true;
-    pthread_cond_signal(&l->wake);
+    gfs_ticker_wake(atomic_load(&l->ticker));
 }
 
 void gfsi_master_leases_role(struct gfsi_master_leases *l, uint64_t term)
@@ -68,21 +62,17 @@ bool gfsi_master_leases_leads(struct gfsi_master_leases *l)
 static void on_read(void *arg, int status, uint64_t index)
 {
     struct gfsi_master_leases *l = arg;
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->wake_mutex);
 
     (void)index;
-    l->read = status == RAFT_NODE_OK ? GFSI_READ_OK : GFSI_READ_FAILED;
-    l->woken = true;
-    pthread_cond_signal(&l->wake);
+    atomic_store(&l->read, status == RAFT_NODE_OK ? GFSI_READ_OK : GFSI_READ_FAILED);
+    gfsi_master_leases_wake(l);
 }
 
 static void begin_read(struct gfsi_master_leases *l, int64_t now_ms)
 {
     l->read_term = atomic_load(&l->leading);
     l->read_ms = now_ms;
-    pthread_mutex_lock(&l->wake_mutex);
-    l->read = GFSI_READS;
-    pthread_mutex_unlock(&l->wake_mutex);
+    atomic_store(&l->read, GFSI_READS);
     raft_node_read(l->m->node, on_read, l);
 }
 
@@ -252,39 +242,27 @@ static int64_t turn(struct gfsi_master_leases *l, bool reads)
     return !leads && atomic_load(&l->leading) != 0 ? READ_AGAIN : busy ? GFSI_LEASE_TICK : IDLE;
 }
 
-static void *leases_main(void *arg)
+static int64_t tick(void *arg)
 {
     struct gfsi_master_leases *l = arg;
-    int64_t pause = 0;
+    const enum gfsi_lease_read read = atomic_load(&l->read);
 
-    pthread_mutex_lock(&l->wake_mutex);
-    while (!l->stopped) {
-        bool ended = l->read == GFSI_READ_OK || l->read == GFSI_READ_FAILED;
-        bool ok = l->read == GFSI_READ_OK;
-        bool reads = l->read == GFSI_READS;
-
-        l->read = ended ? GFSI_NO_READ : l->read;
-        l->woken = false;
-        pthread_mutex_unlock(&l->wake_mutex);
-        if (ended) {
-            end_read(l, ok);
-        }
-
-        pause = turn(l, reads);
-        pthread_mutex_lock(&l->wake_mutex);
-        if (!l->woken && !l->stopped) {
-            gfs_cond_wait(&l->wake, &l->wake_mutex, gfs_clock_mono() + pause * GFS_NS_PER_MS);
-        }
+    if (read == GFSI_READ_OK || read == GFSI_READ_FAILED) {
+        atomic_store(&l->read, GFSI_NO_READ);
+        end_read(l, read == GFSI_READ_OK);
     }
 
-    pthread_mutex_unlock(&l->wake_mutex);
-    return NULL;
+    return turn(l, read == GFSI_READS) * GFS_NS_PER_MS;
 }
 
 int gfsi_master_leases_start(struct gfsi_master_leases *l, struct gfs_err *err)
 {
-    l->runs = gfs_thread_start(&l->thread, "leases", leases_main, l) == 0;
-    return l->runs ? 0 : gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
+    struct gfs_ticker *ticker;
+    const int rc = gfs_ticker_start("leases", tick, l, &ticker, err);
+
+    atomic_store(&l->ticker, ticker);
+    gfs_ticker_wake(ticker); /* for a wake that came before the store */
+    return rc;
 }
 
 void gfsi_master_leases_stop(struct gfsi_master_leases *l)
@@ -294,17 +272,10 @@ void gfsi_master_leases_stop(struct gfsi_master_leases *l)
     }
 
     pthread_mutex_lock(&l->mutex);
-    pthread_mutex_lock(&l->wake_mutex);
     l->stopped = true;
-    pthread_cond_signal(&l->wake);
-    pthread_mutex_unlock(&l->wake_mutex);
     gfsi_leases_leave(l->table);
     pthread_mutex_unlock(&l->mutex);
-    if (l->runs) {
-        pthread_join(l->thread, NULL);
-        l->runs = false;
-    }
-
+    gfs_ticker_stop(atomic_load(&l->ticker));
     gfsi_master_leases_pump(l);
 }
 
@@ -313,8 +284,7 @@ void gfsi_master_leases_free(struct gfsi_master_leases *l)
     if (l != NULL) {
         gfsi_master_leases_stop(l);
         gfsi_leases_free(l->table);
-        pthread_cond_destroy(&l->wake);
-        pthread_mutex_destroy(&l->wake_mutex);
+        gfs_ticker_free(atomic_load(&l->ticker));
         pthread_mutex_destroy(&l->mutex);
         free(l);
     }

@@ -69,7 +69,7 @@ struct gfsi_load_job {
 
 struct gfsi_master_loads {
     struct gfs_master *m;
-    pthread_t thread;
+    struct gfs_ticker *ticker;
     atomic_bool running; /* there are jobs */
     _Atomic uint64_t spared_from;
 
@@ -78,9 +78,6 @@ struct gfsi_master_loads {
         pinned_with; /* the workers with which this leader began the load of pins; under `records` */
     uint64_t pinned_by_hand; /* the last run that a new pin began; the same */
     pthread_mutex_t mutex;
-    pthread_cond_t changed;
-    bool stopping;
-    bool awake;
     bool scan; /* the journal may have other records */
     LIST_HEAD(, gfsi_load_job) jobs;
     struct gfsi_load_parts *parts; /* NULL: this master does not lead */

@@ -6,9 +6,8 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/cond.h>
 #include <gfs/base/str.h>
-#include <gfs/base/thread.h>
+#include <gfs/base/ticker.h>
 #include <gfs/client/placement.h>
 
 #include "writeback/decommission_priv.h"
@@ -25,9 +24,8 @@
 
 void gfsi_load_wake(struct gfsi_master_loads *loads, bool scan)
 {
-    loads->awake = true;
     loads->scan = loads->scan || scan;
-    pthread_cond_signal(&loads->changed);
+    gfs_ticker_wake(loads->ticker);
 }
 
 bool gfsi_master_loads_run(const struct gfsi_master_loads *loads)
@@ -369,26 +367,13 @@ static bool take_turn(struct gfsi_master_loads *loads)
     return more;
 }
 
-static void *loads_main(void *arg)
+static int64_t tick(void *arg)
 {
     struct gfsi_master_loads *loads = arg;
-    bool more = false;
+    const bool more = take_turn(loads);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&loads->mutex);
 
-    pthread_mutex_lock(&loads->mutex);
-    while (!loads->stopping) {
-        if (!more && !loads->awake) {
-            gfs_cond_wait(&loads->changed, &loads->mutex,
-                          gfs_clock_mono() + (loads->n_jobs > 0 ? TICK : IDLE));
-        }
-
-        loads->awake = false;
-        pthread_mutex_unlock(&loads->mutex);
-        more = take_turn(loads);
-        pthread_mutex_lock(&loads->mutex);
-    }
-
-    pthread_mutex_unlock(&loads->mutex);
-    return NULL;
+    return more ? 0 : loads->n_jobs > 0 ? TICK : IDLE;
 }
 
 int gfsi_master_loads_new(struct gfs_master *m, struct gfsi_master_loads **out)
@@ -403,8 +388,7 @@ int gfsi_master_loads_new(struct gfs_master *m, struct gfsi_master_loads **out)
     LIST_INIT(&loads->jobs);
     pthread_mutex_init(&loads->records, NULL);
     pthread_mutex_init(&loads->mutex, NULL);
-    gfs_cond_init(&loads->changed);
-    if (gfs_thread_start(&loads->thread, "loads", loads_main, loads) != 0) {
+    if (gfs_ticker_start("loads", tick, loads, &loads->ticker, NULL) != 0) {
         free(loads);
         return GFS_ENOMEM;
     }
@@ -421,11 +405,7 @@ void gfsi_master_loads_stop(struct gfsi_master_loads *loads)
         return;
     }
 
-    pthread_mutex_lock(&loads->mutex);
-    loads->stopping = true;
-    pthread_cond_signal(&loads->changed);
-    pthread_mutex_unlock(&loads->mutex);
-    pthread_join(loads->thread, NULL);
+    gfs_ticker_stop(loads->ticker);
     pthread_mutex_lock(&loads->mutex);
     LIST_FOREACH(job, &loads->jobs, in_list)
     {
@@ -443,7 +423,7 @@ void gfsi_master_loads_free(struct gfsi_master_loads *loads)
 
     gfsi_load_jobs_sweep(loads);
     gfsi_load_parts_free(loads->parts);
-    pthread_cond_destroy(&loads->changed);
+    gfs_ticker_free(loads->ticker);
     pthread_mutex_destroy(&loads->mutex);
     pthread_mutex_destroy(&loads->records);
     free(loads);
