@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
@@ -55,16 +56,9 @@ static void lose(void *arg, uint64_t node)
 {
     struct gfsi_lease *lease = arg;
 
-    if (lease->n_lost == lease->lost_room) {
-        const size_t room = lease->lost_room > 0 ? lease->lost_room * 2 : 64;
-        uint64_t *lost = realloc(lease->lost, room * sizeof(*lost));
-
-        if (lost == NULL) {
-            lease->lost_some = true;
-            return;
-        }
-        lease->lost = lost;
-        lease->lost_room = room;
+    if (!GFS_ARRAY_RESERVE(lease->lost, lease->n_lost, lease->lost_room)) {
+        lease->lost_some = true;
+        return;
     }
     lease->lost[lease->n_lost++] = node;
 }

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
+
 #include <gfs/ticket/holes.h>
 
 #define LIST_MAX (GFS_HOLES_MAX - 1) /* the tail is one, too */
@@ -60,18 +62,8 @@ static void erase_smallest(struct gfsi_holes *holes)
 /* The range must lie between the holes of the list. An empty one is ignored. */
 static void insert(struct gfsi_holes *holes, uint64_t start, uint64_t end)
 {
-    if (start >= end) {
+    if (start >= end || !GFS_ARRAY_RESERVE(holes->list, holes->n, holes->capacity)) {
         return;
-    }
-    if (holes->n == holes->capacity) {
-        const size_t capacity = holes->capacity > 0 ? 2 * holes->capacity : 4;
-        struct gfsi_hole *list = realloc(holes->list, capacity * sizeof(*list));
-
-        if (list == NULL) {
-            return;
-        }
-        holes->list = list;
-        holes->capacity = capacity;
     }
 
     const size_t at = find(holes, start);

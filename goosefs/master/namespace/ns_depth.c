@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include <gfs/base/array.h>
+
 /* A directory that is to be looked through. */
 struct place {
     uint64_t id;
@@ -20,16 +22,8 @@ struct search {
 
 static int push(struct search *s, uint64_t id, size_t len)
 {
-    if (s->n == s->cap) {
-        size_t cap = s->cap == 0 ? 64 : s->cap * 2;
-        struct place *more = realloc(s->stack, cap * sizeof(*more));
-
-        if (more == NULL) {
-            return GFS_ENOMEM;
-        }
-
-        s->stack = more;
-        s->cap = cap;
+    if (!GFS_ARRAY_RESERVE(s->stack, s->n, s->cap)) {
+        return GFS_ENOMEM;
     }
 
     s->stack[s->n++] = (struct place){id, len};

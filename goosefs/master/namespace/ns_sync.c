@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
+
 #include "namespace/dates_priv.h"
 
 struct sync {
@@ -305,6 +307,7 @@ static int sync_one(struct sync *s, const Goosefs__V1__InodeEntry *child)
  * point into the database, and the first removal may move them. */
 static int find_unseen(struct sync *s, uint64_t **ids, size_t *n)
 {
+    size_t capacity = 0;
     struct gfsi_master_cursor *cursor = NULL;
     struct gfsi_master_inode inode;
     int rc = gfsi_master_cursor_open(s->tx, s->dir.id, "", 0, &cursor);
@@ -320,15 +323,9 @@ static int find_unseen(struct sync *s, uint64_t **ids, size_t *n)
             continue;
         }
 
-        if ((*n & (*n - 1)) == 0) { /* full: room for twice as many */
-            uint64_t *more = realloc(*ids, (*n == 0 ? 1 : 2 * *n) * sizeof(*more));
-
-            if (more == NULL) {
-                rc = gfsi_master_view_failed(s->tx, ENOMEM);
-                break;
-            }
-
-            *ids = more;
+        if (!GFS_ARRAY_RESERVE(*ids, *n, capacity)) {
+            rc = gfsi_master_view_failed(s->tx, ENOMEM);
+            break;
         }
 
         (*ids)[(*n)++] = inode.id;

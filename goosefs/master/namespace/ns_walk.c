@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
 #include <gfs/base/str.h>
 
 struct gfsi_master_cursor {
@@ -107,16 +108,8 @@ static int push(struct gfsi_master_walk *w, uint64_t dir, const char *after, siz
         return w->all ? 0 : GFS_ENAMETOOLONG;
     }
 
-    if (w->n == w->cap) {
-        size_t cap = w->cap == 0 ? 16 : w->cap * 2;
-        struct level *more = realloc(w->levels, cap * sizeof(*more));
-
-        if (more == NULL) {
-            return GFS_ENOMEM;
-        }
-
-        w->levels = more;
-        w->cap = cap;
+    if (!GFS_ARRAY_RESERVE(w->levels, w->n, w->cap)) {
+        return GFS_ENOMEM;
     }
 
     rc = gfsi_master_cursor_open(w->view, dir, after, after_len, &w->levels[w->n].cursor);

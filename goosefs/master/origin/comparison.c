@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
 #include <gfs/base/auto.h>
 
 #include "master_priv.h"
@@ -16,14 +17,8 @@
 
 static int add_seen(struct gfsi_master_comparison *c, uint64_t id)
 {
-    if ((c->n_seen & (c->n_seen - 1)) == 0) { /* full at each power of two */
-        uint64_t *more = realloc(c->seen, (c->n_seen == 0 ? 1 : 2 * c->n_seen) * sizeof(*more));
-
-        if (more == NULL) {
-            return GFS_ENOMEM;
-        }
-
-        c->seen = more;
+    if (!GFS_ARRAY_RESERVE(c->seen, c->n_seen, c->seen_capacity)) {
+        return GFS_ENOMEM;
     }
 
     c->seen[c->n_seen++] = id;
@@ -67,19 +62,12 @@ struct search {
     bool ended;
 };
 
-static int by_id(const void *a, const void *b)
-{
-    const uint64_t left = *(const uint64_t *)a;
-    const uint64_t right = *(const uint64_t *)b;
-
-    return (left > right) - (left < right);
-}
-
 static int is_missing(const struct gfsi_master_comparison *c, struct gfsi_master_view *view,
                       const struct gfsi_master_inode *child)
 {
-    if (child->id >= c->next_id || (c->n_seen > 0 && bsearch(&child->id, c->seen, c->n_seen,
-                                                             sizeof(*c->seen), by_id) != NULL)) {
+    if (child->id >= c->next_id ||
+        (c->n_seen > 0 && bsearch(&child->id, c->seen, c->n_seen, sizeof(*c->seen),
+                                  gfs_array_compare_u64) != NULL)) {
         return 0;
     }
 
@@ -145,7 +133,7 @@ int gfsi_master_comparison_prune(struct gfsi_master_comparison *c, struct gfs_er
     int rc = 0;
 
     if (c->n_seen > 0) {
-        qsort(c->seen, c->n_seen, sizeof(*c->seen), by_id);
+        qsort(c->seen, c->n_seen, sizeof(*c->seen), gfs_array_compare_u64);
     }
 
     while (rc == 0 && !s.ended) {

@@ -16,6 +16,7 @@ struct gfsi_master_comparison {
 
     uint64_t *seen; /* ids of the known children that the listing has */
     size_t n_seen;
+    size_t seen_capacity;
     size_t n_listed;
     unsigned n_confirmed;
 };

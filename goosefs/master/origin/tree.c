@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
 #include <gfs/base/auto.h>
 
 #include "master_priv.h"
@@ -81,16 +82,8 @@ static void fail(struct tree *t, int rc, const struct gfs_err *err)
 
 static int push(struct tree *t, uint64_t dir)
 {
-    if (t->n == t->cap) {
-        size_t cap = t->cap == 0 ? 256 : t->cap * 2;
-        uint64_t *more = cap > MAX_STACK ? NULL : realloc(t->stack, cap * sizeof(*more));
-
-        if (more == NULL) {
-            return GFS_ENOMEM;
-        }
-
-        t->stack = more;
-        t->cap = cap;
+    if (t->n == MAX_STACK || !GFS_ARRAY_RESERVE(t->stack, t->n, t->cap)) {
+        return GFS_ENOMEM;
     }
 
     t->stack[t->n++] = dir;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/log.h>
 
@@ -222,16 +223,8 @@ static int add(struct gfsi_master_registry *r, struct record **out)
         return GFS_EBUSY;
     }
 
-    if (r->n == r->cap) {
-        size_t cap = r->cap == 0 ? 16 : r->cap * 2;
-        struct record **more = realloc(r->v, cap * sizeof(struct record *));
-
-        if (more == NULL) {
-            return GFS_ENOMEM;
-        }
-
-        r->v = more;
-        r->cap = cap;
+    if (!GFS_ARRAY_RESERVE(r->v, r->n, r->cap)) {
+        return GFS_ENOMEM;
     }
 
     rec = calloc(1, sizeof(*rec));
@@ -406,16 +399,8 @@ static int queue_free(struct gfsi_master_registry *r, struct record *rec, uint64
         return GFS_EBUSY;
     }
 
-    if (q->n == q->cap) {
-        size_t cap = q->cap == 0 ? 64 : q->cap * 2;
-        struct file *more = realloc(q->v, cap * sizeof(*more));
-
-        if (more == NULL) {
-            return GFS_ENOMEM;
-        }
-
-        q->v = more;
-        q->cap = cap;
+    if (!GFS_ARRAY_RESERVE(q->v, q->n, q->cap)) {
+        return GFS_ENOMEM;
     }
 
     q->v[q->n++] = (struct file){inode, version};
@@ -437,20 +422,12 @@ int gfsi_master_registry_free_file(struct gfsi_master_registry *r, uint64_t inod
     return rc;
 }
 
-static int by_number(const void *a, const void *b)
-{
-    const uint64_t *x = a;
-    const uint64_t *y = b;
-
-    return (*x > *y) - (*x < *y);
-}
-
 int gfsi_master_registry_free_files(struct gfsi_master_registry *r, uint64_t *inodes, size_t n)
 {
     int rc = 0;
 
     if (inodes != NULL) {
-        qsort(inodes, n, sizeof(*inodes), by_number);
+        qsort(inodes, n, sizeof(*inodes), gfs_array_compare_u64);
     }
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
@@ -461,7 +438,7 @@ int gfsi_master_registry_free_files(struct gfsi_master_registry *r, uint64_t *in
 
         while (rc == 0 && (slot = gfsi_master_cachemap_next(&r->v[i]->cached, &at)) != NULL) {
             if (inodes == NULL ||
-                bsearch(&slot->inode, inodes, n, sizeof(*inodes), by_number) != NULL) {
+                bsearch(&slot->inode, inodes, n, sizeof(*inodes), gfs_array_compare_u64) != NULL) {
                 rc = queue_free(r, r->v[i], slot->inode, slot->version);
             }
         }

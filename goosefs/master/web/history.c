@@ -4,33 +4,29 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/hash.h>
+#include <gfs/base/map.h>
 #include <gfs/base/str.h>
 
 #include "web/series_priv.h"
 
-#define BUCKETS     4096
 #define SHORT_STEPS 8    /* of a worker or client */
 #define WORKERS_MAX 4096 /* as many as the registry has */
 #define TOLD_MOUNTS 8    /* in one page: the busiest */
 
 /* A worker or client. */
 struct party {
-    LIST_ENTRY(party) next;
-    uint64_t id;
+    struct gfs_map_node link; /* by id */
     int64_t seen_ms;
     struct gfsi_series series;
     uint64_t told[GFSI_N_FIGURES]; /* a client's last counters */
     char *host, *mountpoint, *kernel_without_resend;
 };
-LIST_HEAD(bucket, party);
 
 struct parties {
-    struct bucket buckets[BUCKETS];
-    size_t n, max;
+    struct gfs_map map;
+    size_t max;
 };
 
 struct mount {
@@ -40,7 +36,6 @@ struct mount {
 
 struct gfsi_history {
     pthread_mutex_t mutex; /* all below */
-    struct gfs_hash_secret secret;
     struct gfsi_series cluster;
     struct mount mounts[GFSI_HISTORY_MOUNTS];
     struct parties workers, clients;
@@ -60,8 +55,7 @@ int gfsi_history_new(int64_t now_ms, struct gfsi_history **out)
     h->workers.max = WORKERS_MAX;
     h->clients.max = GFSI_HISTORY_CLIENTS;
     h->cleaned_ms = now_ms;
-    if (gfs_hash_secret_init(&h->secret) != 0 ||
-        gfsi_series_init(&h->cluster, GFSI_HISTORY_STEPS, GFSI_N_FIGURES, now_ms) != 0) {
+    if (gfsi_series_init(&h->cluster, GFSI_HISTORY_STEPS, GFSI_N_FIGURES, now_ms) != 0) {
         gfsi_history_free(h);
         return GFS_ENOMEM;
     }
@@ -71,8 +65,7 @@ int gfsi_history_new(int64_t now_ms, struct gfsi_history **out)
 
 static void party_free(struct parties *all, struct party *p)
 {
-    LIST_REMOVE(p, next);
-    all->n--;
+    gfs_map_remove(&all->map, &p->link);
     gfsi_series_fini(&p->series);
     free(p->host);
     free(p->mountpoint);
@@ -83,16 +76,9 @@ static void party_free(struct parties *all, struct party *p)
 /* Those that were last heard of before this time. */
 static void forget(struct parties *all, int64_t before_ms)
 {
-    for (size_t i = 0; i < BUCKETS; i++) {
-        struct party *p = LIST_FIRST(&all->buckets[i]);
-
-        while (p != NULL) {
-            struct party *next = LIST_NEXT(p, next);
-
-            if (p->seen_ms < before_ms) {
-                party_free(all, p);
-            }
-            p = next;
+    GFS_MAP_EACH (p, &all->map, struct party, link) {
+        if (p->seen_ms < before_ms) {
+            party_free(all, p);
         }
     }
 }
@@ -102,6 +88,8 @@ void gfsi_history_free(struct gfsi_history *h)
     if (h != NULL) {
         forget(&h->workers, INT64_MAX);
         forget(&h->clients, INT64_MAX);
+        gfs_map_fini(&h->workers.map);
+        gfs_map_fini(&h->clients.map);
         for (size_t i = 0; i < GFSI_HISTORY_MOUNTS; i++) {
             gfsi_series_fini(&h->mounts[i].series);
         }
@@ -113,37 +101,30 @@ void gfsi_history_free(struct gfsi_history *h)
 
 /* ---- what they tell ------------------------------------------------------------------------- */
 
-static struct party *find(const struct gfsi_history *h, const struct parties *all, uint64_t id)
+static struct party *find(const struct parties *all, uint64_t id)
 {
-    struct party *p = LIST_FIRST(&all->buckets[gfs_hash_number(&h->secret, id) % BUCKETS]);
-
-    while (p != NULL && p->id != id) {
-        p = LIST_NEXT(p, next);
-    }
-    return p;
+    return GFS_MAP_FIND(&all->map, id, struct party, link);
 }
 
 /* NULL: there are too many, or no memory. *is_new: it was not known. */
 static struct party *find_or_add(struct gfsi_history *h, struct parties *all, int64_t now_ms,
                                  uint64_t id, bool *is_new)
 {
-    struct party *p = find(h, all, id);
+    struct party *p = find(all, id);
 
     *is_new = p == NULL;
     if (now_ms - h->cleaned_ms > GFSI_STEP_MS) {
         h->cleaned_ms = now_ms;
         forget(&h->workers, now_ms - GFSI_HISTORY_SILENT);
         forget(&h->clients, now_ms - GFSI_HISTORY_SILENT);
-        p = find(h, all, id);
+        p = find(all, id);
     }
-    if (p == NULL && all->n < all->max && (p = calloc(1, sizeof(*p))) != NULL) {
+    if (p == NULL && all->map.n < all->max && (p = calloc(1, sizeof(*p))) != NULL) {
         if (gfsi_series_init(&p->series, SHORT_STEPS, GFSI_N_FIGURES, now_ms) != 0) {
             free(p);
             return NULL;
         }
-        p->id = id;
-        all->n++;
-        LIST_INSERT_HEAD(&all->buckets[gfs_hash_number(&h->secret, id) % BUCKETS], p, next);
+        gfs_map_insert(&all->map, &p->link, id);
     }
     if (p != NULL) {
         p->seen_ms = now_ms;
@@ -277,7 +258,7 @@ void gfsi_history_worker_rates(struct gfsi_history *h, int64_t now_ms, uint64_t 
                                struct gfsi_rates *out)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&h->mutex);
-    const struct party *p = find(h, &h->workers, id);
+    const struct party *p = find(&h->workers, id);
 
     *out = (struct gfsi_rates){{0}};
     if (p != NULL) {
@@ -330,20 +311,18 @@ size_t gfsi_history_clients(struct gfsi_history *h, int64_t now_ms, struct gfsi_
                             size_t max, size_t *all)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&h->mutex);
-    struct ranked *ranked gfs_auto_free = calloc(h->clients.n + 1, sizeof(*ranked));
+    struct ranked *ranked gfs_auto_free = calloc(h->clients.map.n + 1, sizeof(*ranked));
     size_t n = 0;
 
-    *all = h->clients.n;
-    for (size_t i = 0; i < BUCKETS && ranked != NULL; i++) {
-        const struct party *p;
+    *all = h->clients.map.n;
+    if (ranked == NULL) {
+        return 0;
+    }
+    GFS_MAP_EACH (p, &h->clients.map, struct party, link) {
+        struct gfsi_rates r;
 
-        LIST_FOREACH(p, &h->clients.buckets[i], next)
-        {
-            struct gfsi_rates r;
-
-            rates(&p->series, now_ms, r.of);
-            ranked[n++] = (struct ranked){p, business(&r)};
-        }
+        rates(&p->series, now_ms, r.of);
+        ranked[n++] = (struct ranked){p, business(&r)};
     }
     if (n > 0) {
         qsort(ranked, n, sizeof(*ranked), compare);
@@ -367,15 +346,10 @@ size_t gfsi_history_without_resend(struct gfsi_history *h,
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&h->mutex);
     size_t n = 0;
 
-    for (size_t i = 0; i < BUCKETS; i++) {
-        const struct party *p;
-
-        LIST_FOREACH(p, &h->clients.buckets[i], next)
-        {
-            if (p->kernel_without_resend != NULL && p->kernel_without_resend[0] != '\0') {
-                each(arg, p->host != NULL ? p->host : "", p->kernel_without_resend);
-                n++;
-            }
+    GFS_MAP_EACH (p, &h->clients.map, struct party, link) {
+        if (p->kernel_without_resend != NULL && p->kernel_without_resend[0] != '\0') {
+            each(arg, p->host != NULL ? p->host : "", p->kernel_without_resend);
+            n++;
         }
     }
     return n;

@@ -3,11 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
+
 #include "writeback/step_priv.h"
 #include "quorum/quorum_priv.h"
 
-#define PINS_EACH   100
-#define COPIED_ROOM 1024
+#define PINS_EACH 100
 
 /* The directory that the origin has an object in, which is `path` below the one that moves. */
 static int find_dir(struct gfsi_master_job *job, const char *path, uint64_t *out, const char **name)
@@ -46,24 +47,6 @@ void gfsi_master_copied_beside(struct gfsi_master_job *job, const char *from)
     step->other_dirs[step->n_other_dirs++] = dir;
 }
 
-static bool make_room(struct gfsi_master_step *step)
-{
-    size_t room = step->room_copied + COPIED_ROOM;
-    void *rows;
-
-    if (step->n_copied < step->room_copied) {
-        return true;
-    }
-
-    rows = realloc(step->copied, room * sizeof(*step->copied));
-    if (rows != NULL) {
-        step->copied = rows;
-        step->room_copied = room;
-    }
-
-    return rows != NULL;
-}
-
 /* A file that is left out counts as changed by others. */
 void gfsi_master_copied_note(struct gfsi_master_job *job, const char *from, const char *former,
                              const char *version)
@@ -75,7 +58,7 @@ void gfsi_master_copied_note(struct gfsi_master_job *job, const char *from, cons
 
     if (*version == '\0' || strcmp(former, version) == 0 || step->n_copied >= GFSI_COPIED_MAX ||
         find_dir(job, from + strlen(step->work.from) + 1, &row.dir, &name) != 0 ||
-        !make_room(step)) {
+        !GFS_ARRAY_RESERVE(step->copied, step->n_copied, step->room_copied)) {
         return;
     }
 

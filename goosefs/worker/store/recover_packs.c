@@ -4,6 +4,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <gfs/base/array.h>
+
 #include "store/recover.h"
 
 /* Returns whether they are extra copies. */
@@ -74,14 +76,6 @@ static int visit_file(void *seqs, int dir_fd, const char *dir_path, const char *
     return 0;
 }
 
-static int by_number(const void *a, const void *b)
-{
-    const uint64_t *x = a;
-    const uint64_t *y = b;
-
-    return (*x > *y) - (*x < *y);
-}
-
 int gfsi_worker_recover_packs(struct gfsi_worker_recovery *recovery, struct gfs_err *err)
 {
     struct gfsi_worker_store *store = recovery->dir->store;
@@ -95,7 +89,7 @@ int gfsi_worker_recover_packs(struct gfsi_worker_recovery *recovery, struct gfs_
     const size_t n = names.len / sizeof(uint64_t);
 
     if (n > 0) {
-        qsort(seqs, n, sizeof(uint64_t), by_number);
+        qsort(seqs, n, sizeof(uint64_t), gfs_array_compare_u64);
     }
     for (size_t i = 0; i < n; i++) {
         store->next_seq = seqs[i] > store->next_seq ? seqs[i] : store->next_seq;

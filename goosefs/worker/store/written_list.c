@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
 #include <gfs/base/auto.h>
 
 #include "store/written_priv.h"
@@ -26,14 +27,8 @@ bool gfsi_worker_written_relist(struct gfsi_worker_written_file *file,
 {
     struct gfsi_worker_written_array *former = file->array;
 
-    if (array != NULL && array->n == array->capacity) {
-        void *files = reallocarray((void *)array->files, 2 * array->capacity + 1, sizeof(void *));
-
-        if (files == NULL) {
-            return false;
-        }
-        array->files = (struct gfsi_worker_written_file **)files;
-        array->capacity = 2 * array->capacity + 1;
+    if (array != NULL && !GFS_ARRAY_RESERVE(array->files, array->n, array->capacity)) {
+        return false;
     }
     if (former != NULL) {
         former->files[file->position] = former->files[--former->n];

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/array.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/ticker.h>
 
@@ -81,18 +82,13 @@ static int load(struct gfsi_master_leases *l, uint64_t **out, size_t *n)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     char key[sizeof(GFSI_SESSION_PREFIX) + 16] = GFSI_SESSION_PREFIX;
+    size_t capacity = 0;
     int rc = gfsi_master_view_open(l->m->ns, &view, NULL);
 
     while (rc == 0 && (rc = gfsi_master_view_next_setting(view, key, sizeof(key))) == 1 &&
            strncmp(key, GFSI_SESSION_PREFIX, strlen(GFSI_SESSION_PREFIX)) == 0) {
-        if ((*n & (*n - 1)) == 0) { /* full: room for twice as many */
-            uint64_t *more = realloc(*out, (*n == 0 ? 1 : 2 * *n) * sizeof(*more));
-
-            if (more == NULL) {
-                return GFS_ENOMEM;
-            }
-
-            *out = more;
+        if (!GFS_ARRAY_RESERVE(*out, *n, capacity)) {
+            return GFS_ENOMEM;
         }
 
         (*out)[(*n)++] = strtoull(key + strlen(GFSI_SESSION_PREFIX), NULL, 16);
