@@ -12,16 +12,21 @@
 #include "hdfs/hdfs.h"
 #include "props.h"
 
+/* The source of an upload may read from the origin, for spilled segments. Such a request has places of its own: uploads may have
+ * all the others. */
+static _Thread_local bool in_exchange;
+
 /* A data node closes its connection after each answer, so nothing would be won by keeping clients.
  * They are listed for cancel, and there are never more of them than the mount may have. */
 static int enlist(struct gfsi_hdfs *hdfs, struct gfsi_http_client *client, size_t *place,
                   struct gfs_err *err)
 {
     int64_t deadline = gfs_clock_mono() + hdfs->limits.metadata_timeout_ns;
+    const size_t first = in_exchange ? hdfs->limits.connections : 0;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&hdfs->mutex);
 
     while (!hdfs->cancelled) {
-        for (size_t i = 0; i < hdfs->limits.connections; i++) {
+        for (size_t i = first; i < first + hdfs->limits.connections; i++) {
             if (hdfs->fetches[i] == NULL) {
                 hdfs->fetches[i] = client;
                 *place = i;
@@ -41,7 +46,7 @@ static void delist(struct gfsi_hdfs *hdfs, size_t place)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&hdfs->mutex);
 
     hdfs->fetches[place] = NULL;
-    pthread_cond_signal(&hdfs->freed);
+    pthread_cond_broadcast(&hdfs->freed);
 }
 
 static int on_failure(void *arg, const struct gfsi_http_answer *answer, const char *body,
@@ -124,7 +129,11 @@ int gfsi_hdfs_exchange(struct gfsi_hdfs *hdfs, const struct gfsi_hdfs_question *
         rc = enlist(hdfs, client, &place, err);
     }
     if (rc == 0) {
+        const bool nested = in_exchange;
+
+        in_exchange = true;
         rc = gfsi_http_perform(client, &request, NULL, err);
+        in_exchange = nested;
         delist(hdfs, place);
     }
     gfsi_http_client_free(client);

@@ -34,7 +34,7 @@ static void hdfs_cancel(void *mount)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&hdfs->mutex);
 
     hdfs->cancelled = true;
-    for (size_t i = 0; i < hdfs->limits.connections; i++) {
+    for (size_t i = 0; i < 2 * (size_t)hdfs->limits.connections; i++) {
         if (hdfs->fetches[i] != NULL) {
             gfsi_http_client_cancel(hdfs->fetches[i]);
         }
@@ -90,7 +90,7 @@ static int hdfs_open(const char *uri, const struct gfs_props *props,
     pthread_mutex_init(&hdfs->mutex, NULL);
     gfs_cond_init(&hdfs->freed);
     hdfs->limits = *limits;
-    hdfs->fetches = calloc(limits->connections, sizeof(struct gfsi_http_client *));
+    hdfs->fetches = calloc(2 * (size_t)limits->connections, sizeof(struct gfsi_http_client *));
 
     hdfs->props = props;
 

@@ -25,7 +25,7 @@ struct gfsi_hdfs {
     pthread_mutex_t mutex;
     char *who; /* "&user.name=...": the end of every query. Secret when it has a token */
     pthread_cond_t freed;
-    struct gfsi_http_client **fetches; /* from data nodes, `limits.connections` places */
+    struct gfsi_http_client **fetches; /* from data nodes, twice `limits.connections` places */
     bool cancelled;
 };
 

@@ -6,6 +6,8 @@
 #include <sstream>
 #include <tuple>
 
+#include <gfs/base/clock.h>
+
 #include "../fake_server.h"
 #include "../mounted.h"
 
@@ -342,6 +344,29 @@ TEST_F(HdfsModel, HttpFsTakesAnOverwriteAndARenameOverAFile)
     EXPECT_EQ("no", Ability("rename over a file"));
     ASSERT_EQ(0, Rename("f", "g")) << err_.text;
     EXPECT_EQ("/g=new ", Now().Contents(true));
+}
+
+// As the upload of a spilled file does.
+TEST_F(HdfsModel, AnUploadThatHasTheLastConnectionReadsFromTheOrigin)
+{
+    limits_.connections = 1;
+    limits_.metadata_timeout_ns = 5 * GFS_NS_PER_S;
+    Begin(false, "/segment=bytes");
+
+    const auto read = [](void *ufs, uint64_t offset, void *buffer, size_t len, gfs_err *err) {
+        gfs_ufs_range range = {};
+
+        range.path = "segment";
+        range.object_size = 5;
+        range.offset = offset;
+        range.length = len;
+        return gfs_ufs_read(static_cast<gfs_ufs *>(ufs), &range, buffer, nullptr, err);
+    };
+    const gfs_ufs_source source = {5, read, ufs_, nullptr};
+    const gfs_ufs_target target = {"f", nullptr, "w1", nullptr};
+
+    ASSERT_EQ(0, gfs_ufs_put(ufs_, &target, &source, version_, &err_)) << err_.text;
+    EXPECT_EQ("/f=bytes /segment=bytes ", Now().Contents(true));
 }
 
 TEST_F(HdfsModel, AMissingRootIsNotMadeAnew)
