@@ -34,7 +34,7 @@ gfs_program(goosefs-worker
     DEPS gfs_worker gfs_options gfs_rpc_tls)
 
 gfs_test(worker_test
-    SOURCES config_test.cc worker_origin_test.cc worker_test.cc
+    SOURCES config_test.cc mounts_test.cc worker_origin_test.cc worker_test.cc
             fanout/chains_test.cc fanout/copier_test.cc heartbeat/written_report_test.cc
             server/adopt_test.cc server/listen_test.cc server/packs_test.cc server/places_test.cc
             server/server_test.cc server/written_test.cc

@@ -53,7 +53,8 @@ struct gfsi_worker_mounts {
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     struct table table;
-    uint32_t next_id; /* smaller ids that the table lacks are unmounted */
+    struct table retired; /* replaced or unmounted, and still in use */
+    uint32_t next_id;     /* smaller ids that the table lacks are unmounted */
     uint64_t epoch;
     int64_t epoch_seen; /* when a master last had this one or a newer one */
     bool cancelled;
@@ -113,18 +114,25 @@ struct gfsi_worker_mounts *gfsi_worker_mounts_free(struct gfsi_worker_mounts *mo
     return NULL;
 }
 
-void gfsi_worker_mounts_cancel(struct gfsi_worker_mounts *mounts)
+static void cancel_all(const struct table *table)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&mounts->mutex);
-    struct mount *m = NULL;
+    const struct mount *m = NULL;
 
-    mounts->cancelled = true;
-    SLIST_FOREACH(m, &mounts->table, next)
+    SLIST_FOREACH(m, table, next)
     {
         if (m->ufs != NULL) {
             gfs_ufs_cancel(m->ufs);
         }
     }
+}
+
+void gfsi_worker_mounts_cancel(struct gfsi_worker_mounts *mounts)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&mounts->mutex);
+
+    mounts->cancelled = true;
+    cancel_all(&mounts->table);
+    cancel_all(&mounts->retired);
     pthread_cond_broadcast(&mounts->changed);
 }
 
@@ -249,9 +257,9 @@ static void replace(struct gfsi_worker_mounts *mounts,
         struct mount *m = SLIST_FIRST(&old);
 
         SLIST_REMOVE_HEAD(&old, next);
-        if (--m->refs == 0) {
-            SLIST_INSERT_HEAD(unused, m, next);
-        }
+        struct table *to = --m->refs == 0 ? unused : &mounts->retired;
+
+        SLIST_INSERT_HEAD(to, m, next);
     }
     mounts->next_id = response->next_mount_id;
     mounts->epoch = response->mounts_epoch;
@@ -390,6 +398,7 @@ static void release(struct gfsi_worker_mounts *mounts, struct mount *m, int rc, 
     pthread_mutex_lock(&mounts->mutex);
     note_outcome(m, rc, error);
     if (--m->refs == 0) {
+        SLIST_REMOVE(&mounts->retired, m, mount, next);
         SLIST_INSERT_HEAD(&unused, m, next);
     }
     pthread_mutex_unlock(&mounts->mutex);
