@@ -14,7 +14,7 @@ gfs_component(worker
             server/conn.c server/listen.c server/places.c server/port_owner.c server/receive.c
             server/request.c server/send.c server/server.c server/sources.c server/ticket.c
             server/ticket_keys.c
-            spill/cleanup.c spill/log.c spill/read_back.c spill/snapshot.c spill/spill.c spill/victim.c
+            spill/cleanup.c spill/log.c spill/read_back.c spill/scheduler.c spill/snapshot.c spill/spill.c spill/victim.c
             store/backing.c store/changes.c store/cleanup.c store/columns.c store/directory.c store/edit_map.c store/eviction_age.c store/health.c
             store/extent.c store/hand_out.c store/index.c store/object.c store/pack_record.c store/packs.c store/packs_disk.c
             store/pin.c store/read.c store/record.c store/recover.c store/recover_extents.c

@@ -118,9 +118,15 @@ static void run(void *arg)
     struct snapshot *s gfs_auto_free = arg;
     struct gfsi_worker_written_file *file = s->job.file;
     struct gfs_err err = GFS_ERR_INIT;
-    const int rc =
-        end(s, gfsi_worker_spill_use_origin(&file->all->spiller, file->spill, copy, s, &err), &err);
 
+    pthread_mutex_lock(&file->io);
+    const bool wanted = gfsi_worker_spill_job_is_wanted(&s->job); /* it may have waited for long */
+    pthread_mutex_unlock(&file->io);
+
+    int rc = wanted ? gfsi_worker_spill_use_origin(&file->all->spiller, file->spill, copy, s, &err)
+                    : gfs_err_set(&err, GFS_ECANCELLED, "the file was changed or closed first");
+
+    rc = end(s, rc, &err);
     if (rc < 0) {
         gfs_warn("worker", "the origin made no snapshot, so an edit copies the whole file",
                  "path=%s error=%s", GFS_Q(s->path), GFS_Q(gfs_err_text(&err, rc)));

@@ -1,7 +1,7 @@
 /* A file that is being written outgrows its directory: full segments go to temporary objects at the origin, and become holes
  * on the disk. docs/decisions/046-files-larger-than-the-cache.md
  *
- * Only a write that finds no room starts this, and waits for it. Each segment is a task of a thread pool. The order:
+ * Each segment is a job (spill/scheduler.c). The order:
  *
  *   1. the file's record names its log, durably; the log names the object
  *   2. fdatasync(file), so that its length covers the segment after a power failure; the object is written
@@ -17,17 +17,14 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/cond.h>
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
 #include "mounts.h"
 #include "store/written_priv.h"
 
-#define CHUNK             (UINT64_C(1) << 20)
-#define SNAPSHOTS_AT_ONCE 8
-#define PAUSE_NS          GFS_NS_PER_S /* after an attempt that has failed */
-#define PUNCH             (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE)
+#define CHUNK (UINT64_C(1) << 20)
+#define PUNCH (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE)
 
 int gfsi_worker_spill_use_origin(const struct gfsi_worker_spiller *s,
                                  struct gfsi_worker_spill_log *log,
@@ -136,6 +133,11 @@ int gfsi_worker_written_need_log(struct gfsi_worker_written_file *file, int fd,
     return rc < 0 || file->record.spill_id != 0 ? rc : record_log(file, err);
 }
 
+bool gfsi_worker_spill_job_is_wanted(const struct gfsi_worker_spill_job *job)
+{
+    return !atomic_load(&job->changed) && is_open(job->file);
+}
+
 bool gfsi_worker_spill_job_end(struct gfsi_worker_spill_job *job)
 {
     struct gfsi_worker_spill_job **link = &job->file->spill_jobs;
@@ -144,7 +146,7 @@ bool gfsi_worker_spill_job_end(struct gfsi_worker_spill_job *job)
         link = &(*link)->next;
     }
     *link = job->next;
-    return !atomic_load(&job->changed) && is_open(job->file);
+    return gfsi_worker_spill_job_is_wanted(job);
 }
 
 /* GFS_ENODATA: the file has no segment that can go. 1: the same, and the write that waits is to try another file. */
@@ -172,6 +174,10 @@ static int begin(struct gfsi_worker_spill_job *job, int *out_fd, struct gfs_err 
 
     int rc = gfsi_worker_written_need_log(file, fd, job->size, 0, err);
 
+    if (rc == GFS_ENODATA) {
+        atomic_store(&file->spill_failed_ns, gfs_clock_mono());
+        return 1;
+    }
     rc = rc < 0 ? rc
                 : gfsi_worker_spill_log_add(file->spill, job->segment, &job->object.number, err);
     if (rc == 0) {
@@ -246,7 +252,7 @@ static int end(struct gfsi_worker_spill_job *job, int fd, int rc, struct gfs_err
     return 0;
 }
 
-static int spill_segment(struct gfsi_worker_spill_job *job, struct gfs_err *err)
+int gfsi_worker_spill_segment(struct gfsi_worker_spill_job *job, struct gfs_err *err)
 {
     struct gfsi_worker_written_file *file = job->file;
     const struct gfsi_worker_spiller *s = &file->all->spiller;
@@ -262,32 +268,6 @@ static int spill_segment(struct gfsi_worker_spill_job *job, struct gfs_err *err)
     return end(job, fd, rc, err);
 }
 
-static void run_job(void *arg)
-{
-    struct gfsi_worker_spill_job *job = arg;
-    struct gfsi_worker_spiller *s = &job->file->all->spiller;
-    struct gfs_err err = GFS_ERR_INIT;
-    const int rc = spill_segment(job, &err);
-
-    gfsi_worker_written_unref(job->file);
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s->mutex);
-
-    if (rc >= 0) {
-        s->ended++;
-        s->err = (struct gfs_err)GFS_ERR_INIT;
-    } else if (rc != GFS_ENODATA) {
-        if (s->err.code == 0) {
-            gfs_warn("worker", "a segment of a file can't be spilled to the origin", "error=%s",
-                     GFS_Q(gfs_err_text(&err, rc)));
-        }
-        gfs_err_set(&s->err, rc, "%s", gfs_err_text(&err, rc));
-    }
-    job->file = NULL;
-    s->running--;
-    pthread_cond_broadcast(&s->changed);
-}
-
 void gfsi_worker_written_spoil_jobs(struct gfsi_worker_written_file *file, uint64_t from,
                                     uint64_t to)
 {
@@ -296,129 +276,4 @@ void gfsi_worker_written_spoil_jobs(struct gfsi_worker_written_file *file, uint6
             atomic_store(&job->changed, true);
         }
     }
-}
-
-/* ---- a write that waits for room ------------------------------------------------------------ */
-
-/* Under the spiller's mutex. */
-static void start_jobs(struct gfsi_worker_written *written, const struct gfsi_worker_dir *dir,
-                       int full)
-{
-    struct gfsi_worker_spiller *s = &written->spiller;
-    const bool uploads_help =
-        full == 0 || (full != GFS_ENOSPC && gfsi_worker_written_uploads_free_room(written));
-    struct gfsi_worker_written_file *file =
-        gfsi_worker_written_is_short(written)
-            ? gfsi_worker_spill_choose_file(written, dir, uploads_help)
-            : NULL;
-
-    for (size_t i = 0; file != NULL && i < GFSI_SPILLS_MAX; i++) {
-        struct gfsi_worker_spill_job *job = &s->jobs[i];
-
-        if (job->file != NULL) {
-            continue;
-        }
-        pthread_mutex_lock(&written->store->mutex);
-        gfsi_worker_object_pin(&file->object);
-        pthread_mutex_unlock(&written->store->mutex);
-        job->file = file;
-        job->is_urgent = full != 0;
-        if (gfs_pool_submit(s->pool, 0, run_job, job) == 0) {
-            s->running++;
-        } else {
-            job->file = gfsi_worker_written_unref(file);
-        }
-    }
-    gfsi_worker_written_unref(file);
-}
-
-int gfsi_worker_written_spill(struct gfsi_worker_written *written,
-                              const struct gfsi_worker_dir *dir, int full, uint64_t ended,
-                              int64_t deadline, struct gfs_err *err)
-{
-    struct gfsi_worker_spiller *s = &written->spiller;
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s->mutex);
-
-    /* Jobs that are not urgent may all end without a segment, so a failed write waits to start its own. */
-    while (full != 0 && s->ended == ended && s->running == GFSI_SPILLS_MAX &&
-           gfs_cond_wait(&s->changed, &s->mutex, deadline)) {
-    }
-
-    const bool starts = s->use_origin != NULL && gfs_clock_mono() >= s->not_before;
-
-    if (starts && s->running < GFSI_SPILLS_MAX) {
-        start_jobs(written, dir, full);
-        s->err = s->running > 0 ? s->err : (struct gfs_err)GFS_ERR_INIT;
-    }
-    while (s->ended == ended && s->running > 0 && gfs_cond_wait(&s->changed, &s->mutex, deadline)) {
-    }
-    if (s->ended != ended && gfs_clock_mono() < deadline) {
-        return 0;
-    }
-    if (s->ended != ended || s->running > 0) {
-        return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
-    }
-    s->not_before = starts && s->err.code != 0 ? gfs_clock_mono() + PAUSE_NS : s->not_before;
-
-    /* Expired credentials are often being replaced. */
-    const bool may_pass = gfs_err_retryable(s->err.code) || s->err.code == GFS_EUNAUTH;
-
-    return s->err.code == 0
-               ? full
-               : gfs_err_set(err, may_pass ? GFS_EBUSY : full,
-                             "the cache is full, and spilling to the origin has failed: %s",
-                             s->err.text);
-}
-
-/* ---- start and stop ------------------------------------------------------------------------- */
-
-int gfsi_worker_written_spill_to(struct gfsi_worker_written *written,
-                                 gfsi_worker_use_origin use_origin, void *origins,
-                                 struct gfs_err *err)
-{
-    struct gfsi_worker_spiller *s = &written->spiller;
-    const struct gfs_pool_opts opts = {.name = "spill",
-                                       .threads = GFSI_SPILLS_MAX,
-                                       .max_queue = GFSI_SPILLS_MAX,
-                                       .on_demand = true};
-    const struct gfs_pool_opts snapshots = {
-        .name = "snapshot", .threads = SNAPSHOTS_AT_ONCE, .max_queue = 256, .on_demand = true};
-
-    if (gfs_pool_new(&opts, &s->pool) < 0 || gfs_pool_new(&snapshots, &s->snapshots) < 0 ||
-        gfs_ticker_start("spill-cleanup", gfsi_worker_spill_cleanup_tick, s, &s->cleaner, NULL) <
-            0) {
-        return gfs_err_set(err, GFS_ENOMEM, "cannot start a thread");
-    }
-    s->use_origin = use_origin;
-    s->origins = origins;
-    for (size_t i = 0; i < written->store->n_dirs; i++) {
-        gfsi_worker_spill_log_find_discarded(written->store->dirs[i].folder,
-                                             gfsi_worker_spill_cleanup_add, s);
-    }
-    return 0;
-}
-
-void gfsi_worker_spiller_init(struct gfsi_worker_spiller *s, struct gfs_metrics *metrics)
-{
-    pthread_mutex_init(&s->mutex, NULL);
-    pthread_mutex_init(&s->garbage_mutex, NULL);
-    gfs_cond_init(&s->changed);
-    STAILQ_INIT(&s->garbage);
-    s->m_bytes = gfs_metrics_get(metrics, GFS_METRIC_COUNTER, "goosefs_worker_spilled_bytes_total",
-                                 "", "Bytes of open files moved to the origin for lack of room");
-}
-
-void gfsi_worker_spiller_stop(struct gfsi_worker_spiller *s)
-{
-    gfs_pool_free(GFS_TAKE_PTR(s->pool));
-    gfs_pool_free(GFS_TAKE_PTR(s->snapshots));
-    gfs_ticker_stop(s->cleaner);
-}
-
-void gfsi_worker_spiller_fini(struct gfsi_worker_spiller *s)
-{
-    gfsi_worker_spill_cleanup_fini(s);
-    pthread_cond_destroy(&s->changed);
-    pthread_mutex_destroy(&s->garbage_mutex);
-    pthread_mutex_destroy(&s->mutex);
 }

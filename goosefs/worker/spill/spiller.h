@@ -15,13 +15,16 @@
 #include "store/object.h"
 #include "store/written.h"
 
-#define GFSI_SPILLS_MAX        4 /* segments that are on their way at a time */
+#define GFSI_SPILLS_MAX        4 /* segments that are on their way at a time, unless some are slow */
+#define GFSI_SPILL_JOBS        (3 * GFSI_SPILLS_MAX) /* with the slow ones; a mount has GFSI_SPILLS_MAX */
 #define GFSI_SPILL_SEGMENT_MIN (UINT64_C(1) << 20)
 
 struct gfsi_worker_spill_job {
     /* Under the spiller's mutex. */
     struct gfsi_worker_written_file *file; /* with a pin; NULL: the job does not run */
-    bool is_urgent;                        /* a write has failed for lack of room */
+    uint32_t mount_id;
+    bool is_urgent;  /* a write has failed for lack of room */
+    int64_t slow_ns; /* from when it counts as slow; monotonic */
 
     /* Under the file's `io`. */
     struct gfsi_worker_spill_job *next; /* of the same file */
@@ -37,14 +40,13 @@ struct gfsi_worker_spiller {
     struct gfs_metric *m_bytes;
     atomic_uint readers;
     _Atomic uint64_t
-        ended; /* jobs that have freed room, or ask for another choice; rises under the mutex */
+        ended; /* jobs that have freed room, failed, or ask for another choice; rises under the mutex */
 
-    pthread_mutex_t mutex; /* the next five */
+    pthread_mutex_t mutex; /* the next four */
     pthread_cond_t changed;
-    struct gfsi_worker_spill_job jobs[GFSI_SPILLS_MAX];
-    unsigned running;
-    struct gfs_err err; /* of the last job, if it has failed */
-    int64_t not_before; /* no job starts earlier; monotonic ns */
+    struct gfsi_worker_spill_job jobs[GFSI_SPILL_JOBS];
+    struct gfs_err err; /* of the last job that has failed ... */
+    int64_t failed_ns;  /* ... at this time; monotonic */
 
     struct gfs_pool *pool;
     struct gfs_pool *snapshots;
@@ -53,30 +55,42 @@ struct gfsi_worker_spiller {
     STAILQ_HEAD(, gfsi_worker_spill_garbage) garbage;
 };
 
-/* ---- spill/spill.c ---- */
+/* ---- spill/scheduler.c ---- */
 
 void gfsi_worker_spiller_init(struct gfsi_worker_spiller *s, struct gfs_metrics *metrics);
 /* Waits for all threads. No write may be in progress. */
 void gfsi_worker_spiller_stop(struct gfsi_worker_spiller *s);
 void gfsi_worker_spiller_fini(struct gfsi_worker_spiller *s);
 
+/* Under no lock, after a change has failed with `full` for lack of room in `dir`. `ended` is the spiller's from before that
+ * change, and `since_ns` the time of its first attempt. 0: try again now. GFS_EBUSY: a segment is about to go. Else `full`. */
+int gfsi_worker_written_spill(struct gfsi_worker_written *written,
+                              const struct gfsi_worker_dir *dir, int full, uint64_t ended,
+                              int64_t since_ns, struct gfs_err *err);
+/* Under no lock, after a write of [from, to): makes room ahead of need, and slows the writer down meanwhile. */
+void gfsi_worker_written_spill_ahead(struct gfsi_worker_written_file *file, uint64_t from,
+                                     uint64_t to, uint64_t ended);
+/* Under the spiller's mutex. Of the jobs that run, those of a mount. */
+unsigned gfsi_worker_spill_count_jobs(const struct gfsi_worker_spiller *s, uint32_t mount_id);
+
+/* ---- spill/spill.c ---- */
+
+/* Runs a job. 0: its room is free. 1: another choice may free some. GFS_ENODATA: the file has no segment that can go. */
+int gfsi_worker_spill_segment(struct gfsi_worker_spill_job *job, struct gfs_err *err);
 /* Calls `use` with the origin that has the log's objects. */
 int gfsi_worker_spill_use_origin(const struct gfsi_worker_spiller *s,
                                  struct gfsi_worker_spill_log *log,
                                  int (*use)(void *arg, struct gfs_ufs *ufs, struct gfs_err *err),
                                  void *arg, struct gfs_err *err);
-/* Under no lock, after a change has failed with `full` for lack of room in `dir`. `ended` is the spiller's from before that
- * change. 0: try again now. GFS_EBUSY: a segment is about to go. Else `full`. With a `full` of 0 it makes room ahead of need. */
-int gfsi_worker_written_spill(struct gfsi_worker_written *written,
-                              const struct gfsi_worker_dir *dir, int full, uint64_t ended,
-                              int64_t deadline, struct gfs_err *err);
 /* Under `io`: bytes [from, to) change. */
 void gfsi_worker_written_spoil_jobs(struct gfsi_worker_written_file *file, uint64_t from,
                                     uint64_t to);
 /* Under `io`: the file has a log afterwards, which its record names durably. The two numbers are for a new log. */
 int gfsi_worker_written_need_log(struct gfsi_worker_written_file *file, int fd,
                                  uint64_t segment_size, uint32_t in_snapshot, struct gfs_err *err);
-/* Under `io`: takes the job off its file's list. False: the file has changed or is closed, so the job's object is of no use. */
+/* Under `io`. False: the file has changed or is closed, so the job's object is of no use. */
+bool gfsi_worker_spill_job_is_wanted(const struct gfsi_worker_spill_job *job);
+/* The same, and takes the job off its file's list. */
 bool gfsi_worker_spill_job_end(struct gfsi_worker_spill_job *job);
 
 /* ---- spill/victim.c ---- */
@@ -88,9 +102,11 @@ uint64_t gfsi_worker_spill_segment_max(const struct gfsi_worker_dir *dir);
 /* Under `io`: bytes [from, to) are about to be written. */
 void gfsi_worker_spill_note_write(struct gfsi_worker_written_file *file, uint64_t from,
                                   uint64_t to);
-/* The open file that can free most room in `dir`, with a pin; or NULL. `uploads`: some run or are due. */
+/* Under the spiller's mutex. The open file that can free most room in `dir`, with a pin; or NULL. Passes over a file whose
+ * spill has failed after `failed_after_ns`, or whose mount has all its jobs. `uploads`: some run or are due. */
 struct gfsi_worker_written_file *gfsi_worker_spill_choose_file(struct gfsi_worker_written *written,
                                                                const struct gfsi_worker_dir *dir,
+                                                               int64_t failed_after_ns,
                                                                bool uploads);
 /* Under `io`: sets the job's segment and size. False: none can go. */
 bool gfsi_worker_spill_choose_segment(struct gfsi_worker_spill_job *job, int fd);

@@ -157,10 +157,21 @@ static int64_t surplus(const struct gfsi_worker_written_file *file)
     return (int64_t)file->object.space.bytes - 2 * (int64_t)gfsi_worker_written_segment_size(file);
 }
 
+/* So that an origin which fails or hangs does not keep the files of other mounts from spilling. */
+static bool is_held_up(const struct gfsi_worker_written_file *file, int64_t failed_after_ns)
+{
+    const int64_t failed_ns = atomic_load(&file->spill_failed_ns);
+
+    return (failed_ns != 0 && failed_ns > failed_after_ns) ||
+           gfsi_worker_spill_count_jobs(&file->all->spiller, file->shown.mount_id) >=
+               GFSI_SPILLS_MAX;
+}
+
 /* While closed files take two thirds of the dirty bytes, their uploads free room with less traffic. A file that has spilled
  * before does not wait for those. */
 struct gfsi_worker_written_file *gfsi_worker_spill_choose_file(struct gfsi_worker_written *written,
                                                                const struct gfsi_worker_dir *dir,
+                                                               int64_t failed_after_ns,
                                                                bool uploads)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
@@ -174,7 +185,8 @@ struct gfsi_worker_written_file *gfsi_worker_spill_choose_file(struct gfsi_worke
                 atomic_load(&file->length) >= 2 * gfsi_worker_written_segment_size(file);
 
             open += file->object.space.bytes;
-            if (has_segment && (largest == NULL || surplus(file) > surplus(largest))) {
+            if (has_segment && (largest == NULL || surplus(file) > surplus(largest)) &&
+                !is_held_up(file, failed_after_ns)) {
                 largest = file;
             }
         }

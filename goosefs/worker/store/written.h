@@ -206,6 +206,7 @@ struct gfsi_worker_written_entry {
     uint64_t session;
     uint64_t crc_length;
     uint32_t crc;
+    uint32_t mount_id;
     bool ended;
     bool failed;
     bool in_doubt;

@@ -12,7 +12,6 @@
 #include "store/written_priv.h"
 
 #define LENGTH_MAX (UINT64_C(1) << 62) /* of any file: an off_t has room for the header, too */
-#define SPILL_NS   (5 * GFS_NS_PER_S)  /* that a write waits for room; then its client repeats it */
 
 /* ---- sessions ------------------------------------------------------------------------------- */
 
@@ -214,11 +213,11 @@ static void changed(struct gfsi_worker_written_file *file, uint64_t offset, cons
 }
 
 /* Whether a change that has failed with *rc is worth another attempt, because a spill has freed room. */
-static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, int64_t deadline,
+static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, int64_t since_ns,
                         int *rc, struct gfs_err *err)
 {
     if (*rc == GFS_ENOSPC || *rc == GFS_EBUSY) {
-        *rc = gfsi_worker_written_spill(file->all, file->object.dir, *rc, ended, deadline, err);
+        *rc = gfsi_worker_written_spill(file->all, file->object.dir, *rc, ended, since_ns, err);
         return *rc == 0;
     }
     return false;
@@ -274,18 +273,17 @@ int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
                               const struct gfs_write_ticket *ticket, uint64_t offset,
                               const void *data, size_t len, struct gfs_err *err)
 {
-    const int64_t deadline = gfs_clock_mono() + SPILL_NS;
+    const int64_t since_ns = gfs_clock_mono();
     uint64_t ended = 0;
     int rc = 0;
 
     do {
         ended = file->all->spiller.ended;
         rc = write_once(file, ticket, offset, data, len, err);
-    } while (has_spilled(file, ended, deadline, &rc, err));
+    } while (has_spilled(file, ended, since_ns, &rc, err));
 
-    /* A file that has spilled leaves half of the room to others: its upload will take long. */
-    if (rc == 0 && file->spill != NULL && gfsi_worker_written_is_short(file->all)) {
-        (void)gfsi_worker_written_spill(file->all, file->object.dir, 0, ended, deadline, NULL);
+    if (rc == 0) {
+        gfsi_worker_written_spill_ahead(file, offset, offset + len, ended);
     }
     return rc;
 }
@@ -332,14 +330,14 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
                                  const struct gfs_write_ticket *ticket, uint64_t length,
                                  struct gfs_err *err)
 {
-    const int64_t deadline = gfs_clock_mono() + SPILL_NS;
+    const int64_t since_ns = gfs_clock_mono();
     uint64_t ended = 0;
     int rc = 0;
 
     do {
         ended = file->all->spiller.ended;
         rc = truncate_once(file, ticket, length, err);
-    } while (has_spilled(file, ended, deadline, &rc, err));
+    } while (has_spilled(file, ended, since_ns, &rc, err));
     return rc;
 }
 

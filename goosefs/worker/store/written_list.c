@@ -60,6 +60,7 @@ void gfsi_worker_written_show(struct gfsi_worker_written_file *file)
     file->shown.session = r->session;
     file->shown.crc_length = r->crc_length;
     file->shown.crc = r->crc;
+    file->shown.mount_id = r->mount_id;
     file->shown.ended = r->ended;
     file->shown.label = r->label;
     file->in_doubt =

@@ -48,6 +48,7 @@ struct gfsi_worker_written_file {
     atomic_bool sealed;       /* and the record says so */
     /* A reference, set once; NULL: nothing was spilled. Versions with one disk file share it. */
     struct gfsi_worker_spill_log *_Atomic spill;
+    _Atomic int64_t spill_failed_ns; /* monotonic; 0: its last spill has not failed */
     _Atomic uint64_t length;
     _Atomic uint64_t
         verified; /* the session whose bytes an upload has found to match the checksum */
@@ -235,6 +236,8 @@ bool gfsi_worker_written_uploads_free_room(struct gfsi_worker_written *written);
 void gfsi_worker_written_trim(struct gfsi_worker_written_file *file, int fd);
 /* The disk is full before the quota is: the cache gives way. */
 void gfsi_worker_written_make_room(struct gfsi_worker_written_file *file, uint64_t bytes);
+/* Under no lock. Whether its disk has less than `bytes` of room, with that of the cache. */
+bool gfsi_worker_written_disk_lacks(struct gfsi_worker_written_file *file, uint64_t bytes);
 /* With room: writes to the disk's file. Returns how much; less than `len`, with errno, when it takes no more. */
 size_t gfsi_worker_written_put_bytes(struct gfsi_worker_written_file *file, int fd,
                                      const char *data, size_t len, uint64_t at);

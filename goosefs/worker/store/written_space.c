@@ -113,23 +113,44 @@ size_t gfsi_worker_written_put_bytes(struct gfsi_worker_written_file *file, int 
     return done;
 }
 
+static uint64_t staying(const struct gfsi_worker_space *space)
+{
+    return space->bytes[GFSI_PRIORITY_DIRTY] + space->bytes[GFSI_PRIORITY_SPARED];
+}
+
+/* What the disk of a directory can take once the cache is evicted. UINT64_MAX: not known. */
+static uint64_t disk_room(const struct gfsi_worker_dir *dir)
+{
+    struct statvfs st;
+
+    if (statvfs(dir->folder, &st) != 0) {
+        return UINT64_MAX;
+    }
+    if (st.f_files > 0 && st.f_favail < INODES_MIN) {
+        return 0;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&dir->store->mutex);
+    const uint64_t stays = staying(&dir->space);
+
+    return (uint64_t)st.f_bavail * st.f_frsize +
+           (dir->space.used > stays ? dir->space.used - stays : 0);
+}
+
+bool gfsi_worker_written_disk_lacks(struct gfsi_worker_written_file *file, uint64_t bytes)
+{
+    return disk_room(file->object.dir) < bytes;
+}
+
 /* Of one directory. What the disk lacks counts, also where the quota promises more. */
 static uint64_t room_of(struct gfsi_worker_written *written, uint32_t i)
 {
-    struct gfsi_worker_store *store = written->store;
-    const struct gfsi_worker_dir *dir = &store->dirs[i];
-    struct statvfs st;
-    const bool known = statvfs(dir->folder, &st) == 0;
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
-    const uint64_t stays =
-        dir->space.bytes[GFSI_PRIORITY_DIRTY] + dir->space.bytes[GFSI_PRIORITY_SPARED];
-    const uint64_t cached = dir->space.used > stays ? dir->space.used - stays : 0;
+    const struct gfsi_worker_dir *dir = &written->store->dirs[i];
+    const uint64_t on_disk = disk_room(dir);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&dir->store->mutex);
+    const uint64_t stays = staying(&dir->space);
     const uint64_t room = dir->space.quota > stays ? dir->space.quota - stays : 0;
-    const uint64_t on_disk = known ? (uint64_t)st.f_bavail * st.f_frsize + cached : room;
 
-    if (known && st.f_files > 0 && st.f_favail < INODES_MIN) {
-        return 0;
-    }
     return on_disk < room ? on_disk : room;
 }
 

@@ -29,6 +29,7 @@ class WrittenVersions : public Store
         uint64_t length_max = INT64_MAX;
         uint64_t base = 0;
         uint64_t index = 0; // of the label
+        uint32_t mount = 1;
     };
 
     void TearDown() override
@@ -54,7 +55,8 @@ class WrittenVersions : public Store
         label.base = t.base;
         gfs_label_encode(&label, encoded);
 
-        const gfs_write_ticket ticket = {kInode, t.file, t.session, t.length_max, 1, "/f", encoded};
+        const gfs_write_ticket ticket = {kInode,  t.file, t.session, t.length_max,
+                                         t.mount, "/f",   encoded};
         int rc = gfsi_worker_written_get(All(), &ticket, create, &file, &err_);
 
         rc = rc == 0 ? call(file, &ticket) : rc;
@@ -219,10 +221,11 @@ class WrittenVersions : public Store
         Origin();
         const int started = gfsi_worker_written_spill_to(
             All(),
-            [](void *arg, uint32_t, uint32_t, int (*use)(void *, gfs_ufs *, gfs_err *),
+            [](void *arg, uint32_t mount, uint32_t, int (*use)(void *, gfs_ufs *, gfs_err *),
                void *use_arg, gfs_err *err) {
                 auto *self = static_cast<WrittenVersions *>(arg);
-                const int code = self->origin_error_;
+                const int code =
+                    self->before_origin_ ? self->before_origin_(mount) : self->origin_error_.load();
                 const int rc = code != 0 ? gfs_err_set(err, code, "told to fail")
                                          : use(use_arg, self->ufs_, err);
 
@@ -265,7 +268,8 @@ class WrittenVersions : public Store
 
     gfs_ufs *ufs_ = nullptr;
     std::atomic<int> origin_error_{0};
-    std::function<void()> after_origin_; // on the thread that has used the origin
+    std::function<int(uint32_t mount)> before_origin_; // returns an error, in place of that one
+    std::function<void()> after_origin_;               // on the thread that has used the origin
     std::mt19937 random_{7};
 };
 

@@ -1,4 +1,6 @@
 // A file that outgrows the cache: its segments go to the origin and come back, and no byte is lost on the way.
+#include <future>
+
 #include <sys/resource.h>
 
 #include "../written_versions.h"
@@ -42,6 +44,14 @@ class WrittenSpill : public WrittenVersions
     {
         Reopen();
         return std::filesystem::file_size(FilesIn("/spills/").at(0)) / 16 - 2 - Objects().size();
+    }
+
+    static Ticket OnOtherMount(uint64_t file)
+    {
+        Ticket ticket = {file};
+
+        ticket.mount = 2;
+        return ticket;
     }
 
     std::string data_;
@@ -242,6 +252,54 @@ TEST_F(WrittenSpill, an_origin_that_refuses_frees_nothing_and_is_named)
 
     EXPECT_GE(kept.size(), kQuota - kMiB);
     EXPECT_TRUE(kept == data_.substr(0, kept.size()));
+}
+
+TEST_F(WrittenSpill, an_origin_that_refuses_does_not_keep_another_mounts_file_from_spilling)
+{
+    tiers_[0].quota = 12 * kMiB;
+    Reopen();
+    before_origin_ = [](uint32_t mount) { return mount == 1 ? GFS_EPERM : 0; };
+    ASSERT_EQ(0, WriteAll({1}, 0, data_.substr(0, 8 * kMiB))) << err_.text;
+    ASSERT_EQ(0, WriteAll(OnOtherMount(2), 0, data_)) << err_.text;
+    EXPECT_TRUE(Content(1) == data_.substr(0, 8 * kMiB));
+    EXPECT_TRUE(Content(2) == data_);
+}
+
+TEST_F(WrittenSpill, an_origin_that_hangs_does_not_keep_another_mounts_file_from_spilling)
+{
+    std::promise<void> answer;
+    const std::shared_future<void> answered = answer.get_future();
+
+    tiers_[0].quota = 12 * kMiB;
+    Reopen();
+    before_origin_ = [this, answered](uint32_t mount) {
+        if (mount == 1 && !FilesIn("/spills/").empty()) { // the log's creation asks no server
+            answered.wait();
+        }
+        return 0;
+    };
+    EXPECT_EQ(0, WriteAll({1}, 0, data_.substr(0, 8 * kMiB))) << err_.text;
+    EXPECT_EQ(0, WriteAll(OnOtherMount(2), 0, data_)) << err_.text;
+    answer.set_value();
+    EXPECT_TRUE(Content(1) == data_.substr(0, 8 * kMiB));
+    EXPECT_TRUE(Content(2) == data_);
+}
+
+TEST_F(WrittenSpill, a_file_spills_from_a_disk_that_is_smaller_than_the_quota)
+{
+    const std::string disk = dir_ + "/disk";
+
+    Close();
+    if (!MountSmallDisk(disk, "size=12m")) {
+        GTEST_SKIP() << "needs the right to mount";
+    }
+    tiers_.clear();
+    AddTier("HDD", "disk", 1 << 30, 0.8, 0.7);
+    OpenSpilling();
+    EXPECT_EQ(0, WriteAll({1}, 0, data_)) << err_.text;
+    EXPECT_TRUE(Content(1) == data_);
+    Close();
+    EXPECT_EQ(0, umount(disk.c_str()));
 }
 
 TEST_F(WrittenSpill, a_writer_waits_for_new_credentials)

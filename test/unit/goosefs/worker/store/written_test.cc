@@ -3,7 +3,6 @@
 #include <map>
 #include <random>
 
-#include <sched.h>
 #include <signal.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
@@ -240,15 +239,6 @@ TEST_F(Written, room_comes_from_extents_and_never_from_written_files)
         EXPECT_EQ(Expected(0, 5 * kBlock), Read(inode, 70 * kBlock, 0, 5 * kBlock));
     }
     EXPECT_EQ(data, Content(1));
-}
-
-// In a mount namespace of this process. False: it lacks the right.
-bool MountSmallDisk(const std::string &path, const char *size)
-{
-    std::filesystem::create_directory(path);
-    return geteuid() == 0 && unshare(CLONE_NEWNS) == 0 &&
-           mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
-           mount("none", path.c_str(), "tmpfs", 0, size) == 0;
 }
 
 // Then the masters let go of what the origin has at once, and not after a minute.
