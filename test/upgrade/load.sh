@@ -113,12 +113,16 @@ roll_workers() {
     done
 }
 
-roll_clients() {
+each_client() {
     local id ids
     ids=$(mount_ids)
     for id in $ids; do
-        step replace_client "$id"
+        step "$1" "$id"
     done
+}
+
+roll_clients() {
+    each_client replace_client
 }
 
 # The new plugin has to know the volume of the old one, and to unmount it in the end.

@@ -308,7 +308,8 @@ cursors_of_inode(struct gfsi_master_follow *f, struct gfsi_master_view *view, ui
 }
 
 /* All mounts share the list. One without room gets a cursor of its own, which goes to the list's end once. */
-static void go_on_for_all(struct gfsi_master_follow *f, struct gfsi_master_view *view)
+static void go_on_for_all(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                          bool any_waits)
 {
     for (int i = 0; i < LOOK_MAX; i++) {
         struct gfsi_master_metadata next = f->metadata.at;
@@ -318,10 +319,11 @@ static void go_on_for_all(struct gfsi_master_follow *f, struct gfsi_master_view 
             return;
         }
 
-        struct gfsi_master_cursors *c = cursors_of_inode(f, view, next.inode_id);
+        struct gfsi_master_cursors *c = any_waits ? cursors_of_inode(f, view, next.inode_id) : NULL;
 
-        if ((c == NULL || !c->metadata_waits) && !begin(f, view, &next) && c != NULL) {
-            c->metadata_waits = true;
+        if ((c == NULL || !c->metadata_waits) && !begin(f, view, &next) &&
+            (c = cursors_of_inode(f, view, next.inode_id)) != NULL) {
+            c->metadata_waits = any_waits = true;
             c->metadata_at = f->metadata.at;
         }
 
@@ -348,6 +350,7 @@ static void go_on_for_mount(struct gfsi_master_follow *f, struct gfsi_master_vie
 void gfsi_master_metadata_turn(struct gfsi_master_follow *f)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    bool any_waits = false;
 
     if (gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
         return;
@@ -355,7 +358,8 @@ void gfsi_master_metadata_turn(struct gfsi_master_follow *f)
 
     GFS_MAP_EACH (c, &f->cursors, struct gfsi_master_cursors, link) {
         go_on_for_mount(f, view, c);
+        any_waits |= c->metadata_waits;
     }
 
-    go_on_for_all(f, view);
+    go_on_for_all(f, view, any_waits);
 }

@@ -20,10 +20,7 @@ replace_client_between_records() {
 
 install_programs "$OLD"
 roll_plugin
-ids=$(mount_ids)
-for id in $ids; do
-    step replace_client_between_records "$id"
-done
+each_client replace_client_between_records
 step replace_keeper
 # Old masters cannot apply the entries of delegations. `fs count` ends those that are left.
 goosefs fs count / >/dev/null
