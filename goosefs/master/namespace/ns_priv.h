@@ -433,6 +433,9 @@ bool gfsi_master_view_has_share(struct gfsi_master_view *view, uint64_t id, uint
 int gfsi_master_view_holders(struct gfsi_master_view *view, uint64_t id,
                              struct gfsi_master_holders *out);
 
+/* The inode whose work has to be done before that of `id` and of all others in between; `id` if it waits for none. */
+uint64_t gfsi_master_view_last_blocker(struct gfsi_master_view *view, uint64_t id);
+
 /* What is left to do for one inode; NOENT when it has no mark. */
 int gfsi_master_view_work(struct gfsi_master_view *view, uint64_t id,
                           struct gfsi_master_work *work);

@@ -149,6 +149,18 @@ static int waits_for_itself(struct gfsi_master_view *view, uint64_t id)
     return 1;
 }
 
+uint64_t gfsi_master_view_last_blocker(struct gfsi_master_view *view, uint64_t id)
+{
+    uint64_t next;
+
+    for (int i = 0; i < CHAIN_MAX && gfsi_master_find_blocker(view, id, &next) == 1 && next != 0;
+         i++) {
+        id = next;
+    }
+
+    return id;
+}
+
 int gfsi_master_aside_name(struct gfsi_master_view *view, uint32_t mount_id, uint64_t id,
                            struct gfsi_master_edge_key *out)
 {

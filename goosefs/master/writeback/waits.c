@@ -86,8 +86,8 @@ static void describe_upload(const struct gfsi_master_follow *f, const struct gfs
              of->worker, n, large);
 }
 
-int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             uint64_t inode_id, char out[GFS_ERR_TEXT_MAX])
+static int describe(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id,
+                    char out[GFS_ERR_TEXT_MAX])
 {
     struct gfsi_master_mount mount;
     struct gfsi_master_inode inode;
@@ -131,4 +131,27 @@ int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_vi
     }
 
     return 0;
+}
+
+int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                             uint64_t inode_id, char out[GFS_ERR_TEXT_MAX])
+{
+    char why[GFS_ERR_TEXT_MAX];
+    const int rc = describe(f, view, inode_id, out);
+    const uint64_t blocker =
+        *out == '\0' ? gfsi_master_view_last_blocker(view, inode_id) : inode_id;
+
+    if (blocker == inode_id) {
+        return rc;
+    }
+
+    gfsi_master_follow_trouble(f, blocker, why);
+
+    const int refused = *why == '\0' ? describe(f, view, blocker, why) : 0;
+
+    if (*why != '\0') {
+        snprintf(out, GFS_ERR_TEXT_MAX, "it waits for another change: %.400s", why);
+    }
+
+    return refused;
 }

@@ -190,6 +190,35 @@ TEST_F(Persist, files_that_the_origin_does_not_get_by_itself_are_counted_and_one
         << "somebody has asked for one";
 }
 
+// Else the close of a CACHE_THROUGH file would wait for ever.
+TEST_F(Persist, a_file_reports_the_failure_of_the_rename_that_it_waits_for)
+{
+    Beat(1);
+    Mount("/m", false, false, "goosefs.user.file.persistence.conflict", "fail");
+    const uint64_t deep = Node("/m/full/deep");
+    origin.Write("taken", "somebody else's file");
+    ASSERT_EQ(edit.Rename(dir, "full", dir, "taken").code, 0);
+    WriteFile(deep, "new", "hello");
+    const uint64_t id = Node("/m/taken/deep/new");
+    std::string text;
+
+    EXPECT_TRUE(Eventually([&] {
+        const Reply reply = Ask(id);
+        const auto *answer = reply.As<Goosefs__V1__PersistResponse>();
+
+        text = reply.code == 0 ? answer->info->origin_error : reply.text;
+        return reply.code == 0 && answer->error == GFS_EUNAVAIL;
+    })) << text;
+    EXPECT_EQ(text.rfind("it waits for another change: ", 0), 0u) << text;
+
+    std::filesystem::remove(origin.Sub("taken"));
+    EXPECT_TRUE(Eventually([&] {
+        Ask(id);
+        Upload(1);
+        return Content("taken/deep/new") == "hello";
+    }));
+}
+
 TEST_F(Persist, an_empty_file_is_not_lost_with_its_workers)
 {
     Beat(1);
