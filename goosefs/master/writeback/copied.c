@@ -1,23 +1,33 @@
 /* Versions of copies. An object that a bucket has copied may have another one than before: if it came in parts, or is
- * encrypted. The journal gets it, so that the copy does not count as somebody else's change. */
+ * encrypted. The journal gets it, so that the copy does not count as somebody else's change.
+ *
+ * Readers need the former versions until the directory has arrived. Meanwhile the new ones wait in a file without a name beside
+ * the journal, since there may be millions: the path below the directory, the former version and the new one, each with a NUL. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include <gfs/base/array.h>
+#include <gfs/base/auto.h>
+#include <gfs/base/str.h>
 
 #include "writeback/step_priv.h"
 #include "quorum/quorum_priv.h"
 
-#define PINS_EACH 100
+#define PINS_EACH  100
+#define FLIGHT_MAX 16
 
 /* The directory that the origin has an object in, which is `path` below the one that moves. */
-static int find_dir(struct gfsi_master_job *job, const char *path, uint64_t *out, const char **name)
+static int find_dir(struct gfs_master *m, const struct gfsi_master_step *step, const char *path,
+                    uint64_t *out, const char **name)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     const char *slash;
-    int rc = gfsi_master_view_open(job->m->ns, &view, NULL);
+    int rc = gfsi_master_view_open(m->ns, &view, NULL);
 
-    *out = job->step->work.inode_id;
+    *out = step->work.inode_id;
     while (rc == 0 && (slash = strchr(path, '/')) != NULL) {
         rc = gfsi_master_view_at_origin(view, *out, path, (size_t)(slash - path), out);
         path = slash + 1;
@@ -34,7 +44,7 @@ void gfsi_master_copied_beside(struct gfsi_master_job *job, const char *from)
     uint64_t dir;
 
     if (step->n_other_dirs == GFSI_OTHER_DIRS_MAX ||
-        find_dir(job, from + strlen(step->work.from) + 1, &dir, &name) != 0) {
+        find_dir(job->m, step, from + strlen(step->work.from) + 1, &dir, &name) != 0) {
         return;
     }
 
@@ -47,51 +57,99 @@ void gfsi_master_copied_beside(struct gfsi_master_job *job, const char *from)
     step->other_dirs[step->n_other_dirs++] = dir;
 }
 
-/* A file that is left out counts as changed by others. */
-void gfsi_master_copied_note(struct gfsi_master_job *job, const char *from, const char *former,
-                             const char *version)
+/* NULL, with errno. */
+static FILE *open_rows(const struct gfs_master *m)
+{
+    char path[GFSI_PATH_MAX];
+
+    errno = ENAMETOOLONG;
+
+    int fd gfs_auto_fd =
+        gfs_path_join(path, sizeof(path), m->opts.journal_dir, "COPIED-XXXXXX") == 0
+            ? mkostemp(path, O_CLOEXEC)
+            : -1;
+    FILE *rows = fd >= 0 && unlink(path) == 0 ? fdopen(fd, "w+") : NULL;
+
+    fd = rows != NULL ? -1 : fd;
+    return rows;
+}
+
+static int fail(const struct gfsi_master_job *job)
+{
+    return gfs_err_set(job->err, GFS_EUNAVAIL, "the versions of copies can't be kept in %s: %s",
+                       job->m->opts.journal_dir, strerror(errno));
+}
+
+int gfsi_master_copied_note(struct gfsi_master_job *job, const char *from, const char *former,
+                            const char *version)
 {
     struct gfsi_master_step *step = job->step;
-    struct gfsi_master_copied row;
-    const char *name;
-    size_t sizes[3];
 
-    if (*version == '\0' || strcmp(former, version) == 0 || step->n_copied >= GFSI_COPIED_MAX ||
-        find_dir(job, from + strlen(step->work.from) + 1, &row.dir, &name) != 0 ||
-        !GFS_ARRAY_RESERVE(step->copied, step->n_copied, step->room_copied)) {
-        return;
+    if (*version == '\0' || strcmp(former, version) == 0) {
+        return 0;
     }
 
-    sizes[0] = strlen(name) + 1;
-    sizes[1] = strlen(former) + 1;
-    sizes[2] = strlen(version) + 1;
-    row.name = malloc(sizes[0] + sizes[1] + sizes[2]);
-    if (row.name == NULL) {
-        return;
+    step->copied = step->copied != NULL ? step->copied : open_rows(job->m);
+    return step->copied != NULL &&
+                   fprintf(step->copied, "%s%c%s%c%s%c", from + strlen(step->work.from) + 1, '\0',
+                           former, '\0', version, '\0') > 0
+               ? 0
+               : fail(job);
+}
+
+int gfsi_master_copied_end(struct gfsi_master_job *job, int rc)
+{
+    FILE *rows = job->step->copied;
+
+    rc = rc == 0 && rows != NULL && fseeko(rows, 0, SEEK_SET) != 0 ? fail(job) : rc;
+    if (rc != 0) {
+        gfsi_master_copied_forget(job->step);
     }
 
-    row.former = row.name + sizes[0];
-    row.version = row.former + sizes[1];
-    memcpy(row.name, name, sizes[0]);
-    memcpy(row.name + sizes[0], former, sizes[1]);
-    memcpy(row.name + sizes[0] + sizes[1], version, sizes[2]);
-    step->copied[step->n_copied++] = row;
+    return rc;
 }
 
 void gfsi_master_copied_forget(struct gfsi_master_step *step)
 {
-    for (size_t i = 0; i < step->n_copied; i++) {
-        free(step->copied[i].name);
+    if (step->copied != NULL) {
+        (void)fclose(GFS_TAKE_PTR(step->copied));
     }
+}
 
-    free(step->copied);
-    step->copied = NULL;
-    step->n_copied = step->room_copied = 0;
+enum { PATH, FORMER, VERSION, N_FIELDS };
+
+struct row {
+    char *fields[N_FIELDS]; /* owned, and used again for later rows */
+    size_t sizes[N_FIELDS];
+    Goosefs__V1__PinVersionsEntry__Pin pin;
+};
+
+/* The next row whose directory the namespace has. False: there is none. */
+static bool read_row(struct gfs_master *m, const struct gfsi_master_step *step, struct row *row)
+{
+    const char *name;
+
+    goosefs__v1__pin_versions_entry__pin__init(&row->pin);
+    do {
+        for (size_t i = 0; i < N_FIELDS; i++) {
+            const ssize_t n = getdelim(&row->fields[i], &row->sizes[i], '\0', step->copied);
+
+            if (n <= 0 || row->fields[i][n - 1] != '\0') {
+                return false;
+            }
+        }
+    } while (find_dir(m, step, row->fields[PATH], &row->pin.directory_id, &name) != 0);
+
+    row->pin.copied = true;
+    row->pin.name = (ProtobufCBinaryData){strlen(name), (uint8_t *)(uintptr_t)name};
+    row->pin.former = row->fields[FORMER];
+    row->pin.version = row->fields[VERSION];
+    return true;
 }
 
 void gfsi_master_copied_record(struct gfs_master *m, const struct gfsi_master_step *step)
 {
-    Goosefs__V1__PinVersionsEntry__Pin pins[PINS_EACH];
+    struct row rows[PINS_EACH] = {{.sizes = {0}}};
     Goosefs__V1__PinVersionsEntry__Pin *list[PINS_EACH];
     Goosefs__V1__PinVersionsEntry body = GOOSEFS__V1__PIN_VERSIONS_ENTRY__INIT;
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
@@ -100,22 +158,19 @@ void gfsi_master_copied_record(struct gfs_master *m, const struct gfsi_master_st
     body.pins = list;
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_PIN_VERSIONS;
     entry.pin_versions = &body;
-    for (size_t i = 0; i < step->n_copied; i++) {
-        const struct gfsi_master_copied *row = &step->copied[i];
-        Goosefs__V1__PinVersionsEntry__Pin *pin = &pins[body.n_pins];
-
-        goosefs__v1__pin_versions_entry__pin__init(pin);
-        pin->copied = true;
-        pin->directory_id = row->dir;
-        pin->name = (ProtobufCBinaryData){strlen(row->name), (uint8_t *)row->name};
-        pin->former = (char *)(uintptr_t)row->former;
-        pin->version = (char *)(uintptr_t)row->version;
-        list[body.n_pins++] = pin;
-        if (body.n_pins == PINS_EACH || i + 1 == step->n_copied) {
-            gfsi_master_flight_propose(m, &flight, &entry, 1);
-            body.n_pins = 0;
+    for (bool more = step->copied != NULL; more;) {
+        for (body.n_pins = 0; body.n_pins < PINS_EACH && read_row(m, step, &rows[body.n_pins]);
+             body.n_pins++) {
+            list[body.n_pins] = &rows[body.n_pins].pin;
         }
+
+        more = body.n_pins > 0 && gfsi_master_flight_propose(m, &flight, &entry, FLIGHT_MAX) == 0;
     }
 
     gfsi_master_flight_end(&flight);
+    for (size_t i = 0; i < PINS_EACH; i++) {
+        for (size_t k = 0; k < N_FIELDS; k++) {
+            free(rows[i].fields[k]);
+        }
+    }
 }

@@ -15,6 +15,7 @@
 #define GFSI_FOLLOW_PRIV_H
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/queue.h>
 
 #include <gfs/base/arena.h>
@@ -27,8 +28,7 @@
 
 #include "goosefs_master.pb-c.h"
 
-#define GFSI_STEPS_ACTIVE_MAX 512   /* begun and not done yet */
-#define GFSI_COPIED_MAX       65536 /* files of one copy whose versions are recorded */
+#define GFSI_STEPS_ACTIVE_MAX 512 /* begun and not done yet */
 #define GFSI_CAUSE_MAX        64
 #define GFSI_OTHER_DIRS_MAX   64
 #define GFSI_DIRTY_KEYS       2     /* a file is known by its inode, and by its name (rest.c) */
@@ -81,8 +81,8 @@ void gfsi_master_follow_name_trouble(struct gfsi_master_follow *f, struct gfsi_m
 /* Why the origin does not have an inode's change yet, if something failed; else "". */
 void gfsi_master_follow_trouble(struct gfsi_master_follow *f, uint64_t inode_id,
                                 char out[GFS_ERR_TEXT_MAX]);
-/* What an inode's change waits for, if nothing failed; else "". NAMETOOLONG: the origin can't have it, as long as its path is that
- * long. */
+/* What an inode's change waits for, if it has not failed itself; or "". NAMETOOLONG, INVAL: the origin can't have it under its
+ * present path. */
 int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                              uint64_t inode_id, char out[GFS_ERR_TEXT_MAX]);
 /* How many changes have such paths or refused names, with the name of one; "": none. */
@@ -108,14 +108,6 @@ enum gfsi_master_step_state {
 
 /* What happens where somebody else has changed what a step would replace (conflict.c). */
 enum gfsi_master_policy { GFSI_KEEP_BOTH, GFSI_OVERWRITE, GFSI_FAIL };
-
-/* A file below a directory that was copied, and whose copy has another version. */
-struct gfsi_master_copied {
-    uint64_t dir;
-    char *name;          /* owned; the next two are behind it */
-    const char *former;  /* version */
-    const char *version; /* ... of the copy */
-};
 
 /* By this the origin knows a write: "SERIES-NUMBER" as 16 hexadecimal digits each. Ids of older masters have the number
  * alone. */
@@ -192,9 +184,7 @@ struct gfsi_master_step {
     uint64_t other_dirs[GFSI_OTHER_DIRS_MAX]; /* ... which are to be listed anew */
     size_t n_other_dirs;
     char version[GFS_UFS_VERSION_MAX + 1];
-    struct gfsi_master_copied *copied; /* owned */
-    size_t n_copied;
-    size_t room_copied;
+    FILE *copied; /* owned; copied.c */
     struct gfs_err err;
 };
 

@@ -7,6 +7,7 @@
 
 #include <openssl/sha.h>
 
+#include <gfs/base/array.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
 #include <gfs/ufs/ufs.h>
@@ -56,14 +57,6 @@ uint64_t gfsi_master_moved_targets(uint64_t parent_id, const char *path)
     return hash_of(slash != NULL ? slash + 1 : path, parent) | UINT64_C(1) << 63;
 }
 
-static int compare(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-
-    return (x > y) - (x < y);
-}
-
 /* Replaces `key` by that of the log's next page; begin with "". 1, 0 at the end, or an error. `value` may be NULL. */
 static int next_page(struct gfs_master *m, uint64_t id, char key[KEY_MAX], char *value,
                      struct gfs_err *err)
@@ -108,7 +101,8 @@ int gfsi_master_moved_load(struct gfs_master *m, uint64_t id, struct gfsi_master
     }
 
     if (log->loaded.len > 0) {
-        qsort(log->loaded.data, log->loaded.len / sizeof(uint64_t), sizeof(uint64_t), compare);
+        qsort(log->loaded.data, log->loaded.len / sizeof(uint64_t), sizeof(uint64_t),
+              gfs_array_compare_u64);
     }
 
     return rc != 0 ? rc : log->loaded.error;
@@ -134,7 +128,7 @@ bool gfsi_master_moved_has(const struct gfsi_master_moved *log, const char *path
     const uint64_t hash = hash_of(path, detail);
 
     return log->loaded.len > 0 && bsearch(&hash, log->loaded.data, log->loaded.len / sizeof(hash),
-                                          sizeof(hash), compare) != NULL;
+                                          sizeof(hash), gfs_array_compare_u64) != NULL;
 }
 
 void gfsi_master_moved_add(struct gfsi_master_moved *log, const char *path, const char *detail)

@@ -9,6 +9,7 @@ struct gfsi_master_job {
     struct gfs_master *m;
     struct gfsi_master_step *step;
     struct gfs_err *err; /* the step's, except in a branch of gfsi_master_step_fork */
+    unsigned depth;      /* of nested branches */
     struct gfs_ufs *ufs;
     struct gfsi_master_copy_budget *budget; /* only within gfsi_master_step_run */
     char known[GFSI_VERSION_MAX + 1];       /* version of the inode; "": not known exactly */
@@ -100,8 +101,11 @@ int gfsi_master_same_ends(struct gfsi_master_job *job, const char *from_path,
 /* ---- copied.c --------------------------------------------------------------------------------- */
 
 /* The object at `from`, below the directory that the step copies, had `former` and its copy has `version`. */
-void gfsi_master_copied_note(struct gfsi_master_job *job, const char *from, const char *former,
-                             const char *version);
+int gfsi_master_copied_note(struct gfsi_master_job *job, const char *from, const char *former,
+                            const char *version);
+
+/* The copy of the directory has ended with `rc`. Returns that, or why the versions are not kept. */
+int gfsi_master_copied_end(struct gfsi_master_job *job, int rc);
 
 /* The object or directory at `from` has got another name, since somebody else has its own: readers have to see both. */
 void gfsi_master_copied_beside(struct gfsi_master_job *job, const char *from);

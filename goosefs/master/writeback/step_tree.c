@@ -196,13 +196,13 @@ static bool takes_objects(const struct tree *tree)
            gfsi_master_step_probe(tree->job, path) == 0;
 }
 
-static void note_copy(struct tree *tree, const char *from, const struct gfs_ufs_stat *stat,
-                      const char *version)
+static int note_copy(struct tree *tree, const char *from, const struct gfs_ufs_stat *stat,
+                     const char *version)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&tree->results->mutex);
 
     gfsi_master_moved_add(tree->sources, from + tree->from_len, stat->version);
-    gfsi_master_copied_note(tree->job, from, stat->version, version);
+    return gfsi_master_copied_note(tree->job, from, stat->version, version);
 }
 
 /* An object that can't be copied stays under its old name, so that the rest of the directory, and all that is written into
@@ -229,11 +229,7 @@ static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_t
         return 0;
     }
 
-    if (rc == 0) {
-        note_copy(tree, from, stat, version);
-    }
-
-    return rc;
+    return rc != 0 ? rc : note_copy(tree, from, stat, version);
 }
 
 /* Whether a former attempt's copy needs no repeat. A source that is not older may have got other attributes since. */
@@ -263,8 +259,7 @@ static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, cons
     }
 
     if (taken && is_finished(tree, to, &there, &entry->stat)) {
-        note_copy(tree, from, &entry->stat, there.version);
-        return 0;
+        return note_copy(tree, from, &entry->stat, there.version);
     }
 
     const struct gfs_ufs_target target = {.path = to,
@@ -657,6 +652,7 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
     rc = rc != 0 ? rc : copy_tree(&tree);
     rc = rc != 0 ? rc : gfsi_master_step_confirm(job); /* else nothing would erase the log */
     rc = rc != 0 ? rc : gfsi_master_moved_store(job->m, &sources, &step->err);
+    rc = gfsi_master_copied_end(job, rc);
     gfsi_master_moved_fini(&sources);
     gfsi_master_moved_fini(&targets);
 

@@ -52,4 +52,13 @@ expect "the new directory" goosefs fs loadMetadata -R -F /
 mv "$MNT/run" "$MNT/old"
 expect "a rename of a directory with several pages" goosefs fs persist --timeout 2m /
 expect "one copy of each object" has_objects "e/a old/shard-1 old/shard-2 old/shard-3 old/shard/a written"
+
+# The new versions of these take several journal entries.
+mock "{\"set\": {\"page_keys\": 1000}, \"objects\": {$(seq -s, -f '"many/sub/%g": {"body": "m"}' 250)}}"
+expect "the large directory" goosefs fs loadMetadata -R -F /
+mv "$MNT/many" "$MNT/moved"
+expect "its rename" goosefs fs persist --timeout 2m /
+rm -r "$MNT/moved" "$MNT/old"
+expect "its removal" goosefs fs persist --timeout 2m /
+expect "no copy that passes for another writer's" has_objects "e/a written"
 expect "an end" goosefs down --volumes

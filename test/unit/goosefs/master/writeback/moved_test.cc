@@ -147,6 +147,48 @@ TEST_F(Moving, a_directory_that_is_merged_into_another_keeps_modes_and_links)
     EXPECT_FALSE(fs::exists(origin.Sub("full")));
 }
 
+// Threads get 2 MiB, as under `ulimit -s unlimited`.
+class SmallStacks
+{
+  protected:
+    SmallStacks()
+    {
+        pthread_attr_t small;
+
+        pthread_getattr_default_np(&before_);
+        pthread_attr_init(&small);
+        pthread_attr_setstacksize(&small, size_t{2} << 20);
+        EXPECT_EQ(0, pthread_setattr_default_np(&small));
+        pthread_attr_destroy(&small);
+    }
+    ~SmallStacks()
+    {
+        pthread_setattr_default_np(&before_);
+        pthread_attr_destroy(&before_);
+    }
+
+  private:
+    pthread_attr_t before_{};
+};
+
+class DeepTree : public SmallStacks, public Moving
+{
+};
+
+TEST_F(DeepTree, is_merged_into_another_directory)
+{
+    std::string deep;
+
+    for (int i = 0; i < 200; i++) {
+        deep += "/a";
+    }
+    origin.Write("taken/other", "z");
+    origin.Write("full" + deep + "/file", "deep");
+    ASSERT_EQ(edit.Rename(dir, "full", dir, "taken").code, 0);
+    EXPECT_TRUE(Eventually([&] { return !fs::exists(origin.Sub("full")); }));
+    EXPECT_EQ(Content("taken" + deep + "/file"), "deep");
+}
+
 // The objects get another version by that.
 class Copied : public Moving
 {
