@@ -79,6 +79,9 @@ void gfsi_writer_add(struct gfs_writer *w, uint64_t worker, bool begins)
         }
         return;
     }
+    if (w->n_copies > 0 && gfs_clock_mono() < w->adds_none_until) {
+        return;
+    }
     struct gfsi_write_candidate *c = find_candidate(w, worker);
     if (c != NULL && c->ticket == NULL && !c->answers) {
         return; /* the masters don't know yet that it is away */
@@ -225,6 +228,10 @@ void gfsi_writer_note_failed_fill(struct gfs_writer *w, struct gfsi_write_candid
 {
     if (code < 0 && code != GFS_EUNAVAIL && ++w->failed_fills >= FAILED_FILLS_MAX) {
         c->full_until = gfs_clock_mono() + GFSI_FULL_NS;
+    }
+    /* The candidates can't remember more workers, so the masters would always find another one to name. */
+    if (code < 0 && w->n_candidates == GFSI_COPIES_MAX && w->failed_fills >= GFSI_COPIES_MAX) {
+        w->adds_none_until = gfs_clock_mono() + GFSI_FULL_NS;
     }
 }
 

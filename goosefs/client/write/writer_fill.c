@@ -324,6 +324,7 @@ static void note_copied(struct gfs_writer *w, uint64_t worker, uint64_t end, boo
     if (completes) {
         copy->complete = w->completed = true;
         w->failed_fills = 0;
+        w->adds_none_until = 0;
         w->completions++;
         w->vital = ++w->changes; /* the next report is no repeat */
     }

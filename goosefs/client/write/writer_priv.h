@@ -126,6 +126,7 @@ struct gfs_writer {
     size_t wanted;                 /* copies */
     bool completed;                /* one more has all bytes: the masters are to know it soon */
     unsigned failed_fills;         /* since a copy was last completed */
+    int64_t adds_none_until;       /* no further worker, after many of those; monotonic ns */
     uint64_t completions;          /* counts the copies that were filled */
     struct gfs_writer_state state; /* but for hole_bytes */
     struct gfsi_holes holes;

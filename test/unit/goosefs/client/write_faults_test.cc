@@ -548,4 +548,38 @@ TEST_F(WriteFaultsTest, ATruncationThatHasTimedOutLeavesALengthThatAllWorkersHav
     EXPECT_EQ(Progress().back().length, 2U);
 }
 
+class WriteAmongManyWorkers : public WriteTest
+{
+  protected:
+    void SetUp() override
+    {
+        for (uint64_t id = 100; id < 112; id++) {
+            full_.push_back(std::make_unique<FakeWorker>(id));
+            full_.back()->fails = [this](uint16_t type) {
+                return type == GFS_DATA_WRITE && ++refusals_ < 200 ? GFS_ENOSPC : 0;
+            };
+            cluster_.workers.push_back(full_.back().get());
+        }
+        WriteTest::SetUp();
+        cluster_.replacements = {11};
+        for (uint64_t id = 100; id < 112; id++) {
+            cluster_.replacements.push_back(id);
+        }
+        cluster_.named_max = 2;
+        granted_ = {11, 100};
+    }
+
+    std::atomic<int> refusals_{0};
+    std::vector<std::unique_ptr<FakeWorker>> full_;
+};
+
+TEST_F(WriteAmongManyWorkers, SyncEndsWithOneCopyWhenAllOthersAreFull)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    Sync();
+    EXPECT_LT(refusals_, 20);
+    EXPECT_EQ(Progress().back().workers, std::vector<uint64_t>{11});
+}
+
 } // namespace
