@@ -10,6 +10,16 @@
 #include "write/write_steps.h"
 
 #define ROLLBACK_NS (300 * GFS_NS_PER_S) /* the write's other requests may take minutes */
+#define PAGES_NS    (10 * GFS_NS_PER_S)  /* mapped pages are refused at once after a timeout */
+
+int gfsi_fuse_refused_remember(struct gfsi_fuse_writer *w, int rc)
+{
+    if (gfs_err_retryable(rc)) {
+        w->pages_retry_at = gfs_clock_mono() + PAGES_NS;
+        w->pages_error = rc;
+    }
+    return rc;
+}
 
 void gfsi_fuse_refused_pages(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t offset, int error)
 {

@@ -8,6 +8,10 @@
  * as lost: see gfsi_fuse_writer_take_lost(). */
 void gfsi_fuse_refused_pages(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t offset, int error);
 
+/* Returns `rc`, the result of such pages. After a timeout the next ones get it at once. Under `buffering`, or under the table's
+ * lock while the writer is not open. */
+int gfsi_fuse_refused_remember(struct gfsi_fuse_writer *w, int rc);
+
 /* A write with O_DIRECT, or one that may be asynchronous and bypasses the page cache. If it lay behind the end, the kernel rolls
  * it back by a truncation to the size that it has cached. */
 void gfsi_fuse_refused_direct(struct gfsi_fuse_inodes *t, uint64_t node);

@@ -8,6 +8,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#include "write/refused.h"
 #include "write/write_steps.h"
 
 #define SMALL_MAX (GFS_SESSION_BUFFER_SIZE / 2)
@@ -153,6 +154,23 @@ int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
 
     return write_at(t, w, buf, size, offset);
+}
+
+int gfsi_fuse_writer_write_pages(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                                 const void *buf, size_t size, uint64_t offset)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
+
+    if (gfs_clock_mono() < w->pages_retry_at) {
+        return w->pages_error;
+    }
+
+    const int rc = write_at(t, w, buf, size, offset);
+
+    /* Not ENOSPC: that comes quickly, and other pages may need no room. */
+    return rc == GFS_ETIMEOUT || rc == GFS_EUNAVAIL || rc == GFS_EBUSY
+               ? gfsi_fuse_refused_remember(w, rc)
+               : rc;
 }
 
 int gfsi_fuse_writer_append(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,

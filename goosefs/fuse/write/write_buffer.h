@@ -12,6 +12,9 @@
 
 int gfsi_fuse_writer_pwrite(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,
                             size_t size, uint64_t offset);
+/* The same for pages of a shared mapping, which share one timeout: see gfsi_fuse_writer_open_for_pages(). */
+int gfsi_fuse_writer_write_pages(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
+                                 const void *buf, size_t size, uint64_t offset);
 /* At the end, which no O_TRUNC can move meanwhile: the kernel does not keep the two apart. *out_offset is set before the
  * first byte is written. */
 int gfsi_fuse_writer_append(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, const void *buf,

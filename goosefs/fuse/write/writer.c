@@ -8,6 +8,7 @@
 #include <gfs/fuse/server.h>
 
 #include "write/linger.h"
+#include "write/refused.h"
 #include "write/write_buffer.h"
 #include "write/write_steps.h"
 
@@ -18,7 +19,6 @@
 #define CANCEL_NS (100 * GFS_NS_PER_MS) /* between looks for a signal */
 #define OTHERS_NS (5 * GFS_NS_PER_S)    /* close(2) waits for writes by others at the same moment */
 #define USERS_NS  (120 * GFS_NS_PER_S)  /* ... and for other uses of the writer */
-#define PAGES_NS  (10 * GFS_NS_PER_S)   /* mapped pages are refused at once after a timeout */
 
 /* ---- the thread that ends what is not used -------------------------------------------------- */
 
@@ -233,11 +233,8 @@ static int open_file(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t keep, b
     for (int i = 0; rc == 0 && i < 2 && w->state != GFSI_WRITER_OPEN; i++) {
         rc = gfsi_fuse_writer_begin(t, w, open ? GFS_FUSE_KEEP_ALL : keep);
     }
-    if (for_pages && gfs_err_retryable(rc)) {
-        w->pages_retry_at = gfs_clock_mono() + PAGES_NS;
-        w->pages_error = rc;
-    }
     if (rc != 0) {
+        rc = for_pages ? gfsi_fuse_refused_remember(w, rc) : rc;
         gfsi_fuse_writer_drop_unused(t, w);
         return rc;
     }

@@ -59,7 +59,7 @@ struct gfsi_fuse_writer {
     int64_t began;          /* when the writer was opened */
     int64_t linger_until;   /* 0: it has not lingered */
     int64_t retry_at;       /* after a failed takeover */
-    int64_t pages_retry_at; /* until then, mapped pages get the error of the last open for them */
+    int64_t pages_retry_at; /* until then, mapped pages get `pages_error`: see refused.h */
     int pages_error;
     bool size_untold;       /* a writer began with another size than the kernel had */
     int64_t rollback_until; /* a truncation by the kernel may follow: see refused.h */

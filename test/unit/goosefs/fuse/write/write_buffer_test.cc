@@ -512,4 +512,25 @@ TEST_F(WriteBuffer, AfterTheStopTheBackendHasAllAndNothingIsGathered)
     }
 }
 
+// msync(2) waits for each of them, and the backend takes two minutes to fail.
+TEST_F(WriteBuffer, MappedPagesShareOneTimeout)
+{
+    const std::string page(4096, 'p');
+    const auto store = [&](uint64_t i) {
+        return gfsi_fuse_writer_write_pages(&t_, w_, page.data(), page.size(), 2 * i * page.size());
+    };
+    int tries = 0;
+
+    file_.before_write = [&] { tries++; };
+    file_.error = GFS_ENOSPC;
+    EXPECT_EQ(store(0), GFS_ENOSPC);
+    file_.error = GFS_EBUSY;
+    for (uint64_t i = 0; i < 100; i++) {
+        EXPECT_EQ(store(i), GFS_EBUSY);
+    }
+    EXPECT_EQ(tries, 2);
+    file_.error = 0;
+    EXPECT_EQ(Append("write(2) has its own"), 0);
+}
+
 } // namespace
