@@ -357,6 +357,12 @@ void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint6
         i++;
     }
 
+    /* A file that stays open may move from worker to worker. */
+    if (i == GFSI_HOLDERS_MAX && gfsi_master_is_holder(&writer->at, worker)) {
+        for (i = 0; gfsi_master_is_holder(&writer->at, writer->has[i].worker); i++) {
+        }
+    }
+
     if (i < GFSI_HOLDERS_MAX) {
         writer->has[i] = (struct gfsi_master_written){worker, file->failed ? 0 : file->length,
                                                       file->failed || file->in_doubt};

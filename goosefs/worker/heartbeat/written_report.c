@@ -11,7 +11,6 @@
 #define DUE_NS      (50 * GFS_NS_PER_S) /* the leader keeps a released file for a minute */
 #define WHOLE_NS    (60 * GFS_NS_PER_S) /* between two passes that name files without a reason */
 #define LONG_NS     (5 * GFS_NS_PER_S)  /* of a pass, after which open files are named beside it */
-#define OPEN_MAX    200                 /* ... in a second */
 #define PATHS_MAX   (256u << 10)        /* bytes of the orphans' paths in one heartbeat */
 
 struct gfsi_worker_written_report {
@@ -134,7 +133,7 @@ static bool is_settled(struct gfsi_worker_written_report *report, int64_t now)
 }
 
 /* The leader closes a silent writer's file at the length that its workers have named last. A pass may take longer than that
- * writer's minute. */
+ * writer's minute. So open files get half of what the released ones leave of a heartbeat: 250 to 500 rows a second. */
 static void add_open(struct gfsi_worker_written_report *report, int64_t now,
                      Goosefs__V1__WorkerHeartbeatRequest *out)
 {
@@ -143,7 +142,8 @@ static void add_open(struct gfsi_worker_written_report *report, int64_t now,
         return;
     }
 
-    const size_t n = gfsi_worker_written_list_open(report->written, report->entries, OPEN_MAX);
+    const size_t n = gfsi_worker_written_list_open(report->written, report->entries,
+                                                   (REPORT_MAX - out->n_written) / 2);
 
     report->open_ns = now;
     for (size_t i = 0; i < n; i++) {

@@ -1,4 +1,6 @@
 // What a leader remembers of writers.
+#include <set>
+
 #include <gtest/gtest.h>
 
 #include <gfs/base/clock.h>
@@ -79,6 +81,33 @@ TEST_F(WriterTable, silence_does_not_count_while_the_master_serves_no_requests)
     EXPECT_EQ(heard_ms(), now_ms - 500);
     gfsi_master_writers_pulse(w, now_ms, true);
     EXPECT_EQ(heard_ms(), now_ms);
+}
+
+TEST_F(WriterTable, the_length_of_a_holder_counts_however_many_came_before)
+{
+    Goosefs__V1__WrittenFile file = GOOSEFS__V1__WRITTEN_FILE__INIT;
+    gfsi_master_writer writer = {};
+
+    file.inode_id = writer.inode_id = 7;
+    file.writer = writer.at.writer = 9;
+    writer.at.n = 2;
+    writer.at.workers[0] = 1;
+    for (uint64_t second = 2; second < 30; second++) {
+        writer.at.workers[1] = second;
+        ASSERT_EQ(gfsi_master_writers_put(w, 1, &writer), 0);
+        file.length = 100 * second;
+        gfsi_master_writers_has(w, 1, 1, &file);
+        gfsi_master_writers_has(w, 1, second, &file);
+        ASSERT_TRUE(gfsi_master_writers_get(w, 1, 7, &writer));
+
+        std::set<uint64_t> current;
+        for (size_t i = 0; i < writer.n_has; i++) {
+            if (writer.has[i].length == file.length) {
+                current.insert(writer.has[i].worker);
+            }
+        }
+        ASSERT_EQ(current, (std::set<uint64_t>{1, second}));
+    }
 }
 
 TEST_F(WriterTable, an_old_view_does_not_revive_a_closed_writer)

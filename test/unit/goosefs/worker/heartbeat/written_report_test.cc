@@ -88,15 +88,25 @@ TEST_F(WrittenReport, ALongListWaitsAMinuteWhileNothingChanges)
 TEST_F(WrittenReport, OpenFilesAreNamedBesideALongPass)
 {
     Create(1, 4000);
-    Create(4001, 4300, false);
-    Create(4301, 8000);
+    Create(4001, 4900, false);
+    Create(4901, 8000);
     Beat(5);
     gfsi_worker_written_drop(written_, {4300, 0});
 
     const Ids named = Beat(2);
 
     EXPECT_FALSE(ends_);
-    EXPECT_EQ(std::distance(named.lower_bound(4001), named.end()), 299);
+    EXPECT_EQ(std::distance(named.lower_bound(4001), named.end()), 899);
+}
+
+TEST_F(WrittenReport, OpenAndReleasedFilesFitOneHeartbeat)
+{
+    Create(1, 8000);
+    Create(8001, 9000, false);
+    for (uint64_t id = 1; id <= 2000; id++) {
+        gfsi_worker_written_flag(written_, {id, 0}, GFS_LABEL_RELEASED);
+    }
+    EXPECT_EQ(Beat(90).size(), 9000U);
 }
 
 TEST_F(WrittenReport, APassEndsOnlyAfterItsLostPageWasSentAgain)
