@@ -77,7 +77,7 @@ gfs_test(master_test
     SOURCES cluster_test.cc writeback/conflict_test.cc writeback/follow_test.cc
             writeback/late_test.cc writeback/moved_test.cc writeback/long_paths_test.cc writeback/persist_test.cc writeback/worker_test.cc
             writeback/copies_test.cc writeback/refused_names_test.cc writeback/rest_clock_test.cc
-            writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
+            writeback/orphans_test.cc writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
             writeback/inside_follow.c origin/inside_loader.c
             writeback/abandoned_test.cc writeback/overdue_test.cc writeback/retention_test.cc
             origin/away_test.cc origin/default_access_test.cc origin/comparison_test.cc origin/refresh_test.cc origin/web_origin_test.cc quorum/apply_test.cc

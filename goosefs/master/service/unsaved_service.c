@@ -209,7 +209,9 @@ static void count_orphans(struct count *c)
     c->response.orphan_path = c->orphan_path;
     c->response.finds_orphans = true;
     c->response.checked_workers = state.checked_workers;
-    c->response.unchecked_workers = state.unchecked_workers;
+    /* When a full table has just been emptied, the next orphans are yet to be reported. */
+    c->response.unchecked_workers =
+        state.unchecked_workers + (state.overflow && c->response.orphans == 0);
 }
 
 static void answer(struct count *c)

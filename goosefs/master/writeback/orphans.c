@@ -287,8 +287,11 @@ size_t gfsi_master_orphans_checked(struct gfsi_master_orphans *o, uint64_t term,
     size_t n = 0;
 
     for (size_t i = 0; i < o->n_workers && n < max; i++) {
-        if (is_checked(&o->workers[i], term) && is_live(o, o->workers[i].id)) {
-            out[n++] = o->workers[i].id;
+        const struct worker *w = &o->workers[i];
+
+        /* Orphans for which the table had no room may be anywhere among the worker's files. */
+        if (is_checked(w, term) && !w->overflow && !w->had_overflow && is_live(o, w->id)) {
+            out[n++] = w->id;
         }
     }
 
