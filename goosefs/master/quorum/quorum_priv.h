@@ -122,7 +122,7 @@ int gfsi_master_call_other(struct gfs_master *m, const char *target, const char 
                            const ProtobufCMessage *request, int64_t patience,
                            ProtobufCMessage **out);
 
-/* Starts a thread that ends once this master is a voter. */
+/* Starts a thread that works until this master is a voter. */
 int gfsi_master_rejoin_start(struct gfs_master *m, struct gfs_err *err);
 
 #endif

@@ -200,18 +200,6 @@ static int find_inode(struct gfsi_master_view *view, const Goosefs__V1__PersistR
                : rc;
 }
 
-/* The code with which the inode's change fails, or 0. The failure of a change that has to come first, such as the rename of its
- * directory, counts as an outage: the origin has not refused this file. */
-static int want(struct gfsi_master_request *r, uint64_t id)
-{
-    const uint64_t blocker = gfsi_master_view_last_blocker(r->view, id);
-    const int rc = gfsi_master_follow_wanted(r->m->follow, id);
-
-    return rc == 0 && blocker != id && gfsi_master_follow_wanted(r->m->follow, blocker) != 0
-               ? GFS_EUNAVAIL
-               : rc;
-}
-
 int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
 {
     const Goosefs__V1__PersistRequest *q = (const Goosefs__V1__PersistRequest *)r->message;
@@ -245,15 +233,9 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
         rc = rc != 0 ? rc : gfsi_master_info_entry(r, &inode, &info, err);
         if (rc == 0) {
             if ((inode.flags & GFSI_MARKS) != 0) {
-                gfsi_master_follow_hurry(r->m->follow);
-                response.error = want(r, inode.id);
-            }
-
-            gfsi_master_follow_trouble(r->m->follow, inode.id, trouble);
-            if (*trouble == '\0' && (inode.flags & GFSI_MARKS) != 0) {
-                rc = gfsi_master_follow_waits(r->m->follow, r->view, inode.id, trouble);
-                response.error = rc != 0 ? rc : response.error;
-                rc = 0;
+                response.error = gfsi_master_follow_await(r->m->follow, r->view, &inode, trouble);
+            } else {
+                gfsi_master_follow_trouble(r->m->follow, inode.id, trouble);
             }
 
             info.origin_error = trouble;

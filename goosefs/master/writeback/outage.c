@@ -7,6 +7,7 @@
 #include "registry/placement_priv.h"
 
 #define LONG_MS   10000 /* a shorter outage leaves short pauses, and may be one file's trouble */
+#define RECENT_MS 60000 /* since the last failure; a silent origin fails some step more often */
 #define SPREAD_MS 10 /* between the retries in a long outage, as far as the longest pause allows */
 
 bool gfsi_master_is_outage(int rc)
@@ -44,6 +45,22 @@ void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_mas
     if (!lasts && has_met_outage(f, step)) {
         *outage = (struct gfsi_master_outage){.mount_id = step->mount_id, .since_ms = now_ms};
     }
+
+    if (has_met_outage(f, step)) {
+        outage->failed_ms = now_ms;
+        snprintf(outage->why, sizeof(outage->why), "%.255s", gfs_err_text(&step->err, step->rc));
+    }
+}
+
+const char *gfsi_master_outage_cause(const struct gfsi_master_follow *f, uint32_t mount_id)
+{
+    const struct gfsi_master_outage *outage = &f->outages[mount_id % GFSI_OUTAGES_MAX];
+
+    return gfsi_master_outage_lasts(f, mount_id) &&
+                   outage->failed_ms - outage->since_ms >= LONG_MS &&
+                   gfsi_master_now_ms() - outage->failed_ms < RECENT_MS
+               ? outage->why
+               : NULL;
 }
 
 int64_t gfsi_master_outage_pause_ms(struct gfsi_master_follow *f,

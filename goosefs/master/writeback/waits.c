@@ -147,11 +147,63 @@ int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_vi
 
     gfsi_master_follow_trouble(f, blocker, why);
 
-    const int refused = *why == '\0' ? describe(f, view, blocker, why) : 0;
+    const bool has_failed = *why != '\0';
+    const bool is_refused = !has_failed && describe(f, view, blocker, why) != 0;
+    char path[GFSI_PATH_MAX];
 
-    if (*why != '\0') {
-        snprintf(out, GFS_ERR_TEXT_MAX, "it waits for another change: %.400s", why);
+    if (has_failed || is_refused) {
+        snprintf(out, GFS_ERR_TEXT_MAX, "it waits for a change of %.100s: %.350s",
+                 gfsi_master_view_path(view, blocker, path, sizeof(path)) == 0 ? path
+                                                                               : "a removed name",
+                 why);
     }
 
-    return refused;
+    return is_refused ? GFS_EUNAVAIL : 0;
+}
+
+/* Whether a change will fail once it has its turn. `first` has to be done before it, or is its own inode. */
+static bool stands_still(struct gfsi_master_follow *f, uint32_t mount_id, uint64_t first,
+                         char out[GFS_ERR_TEXT_MAX])
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, first);
+    const char *cause = gfsi_master_outage_cause(f, mount_id);
+
+    if (atomic_load(&f->m->leads_full)) {
+        gfs_str_copy(out, GFS_ERR_TEXT_MAX, "the masters' disks are full");
+        return true;
+    }
+
+    /* A long step may be the one that ends the outage. */
+    if (cause == NULL ||
+        (step != NULL && (step->work.directory || gfsi_master_is_large(&step->work)))) {
+        return false;
+    }
+
+    if (step == NULL || *step->why == '\0') {
+        snprintf(out, GFS_ERR_TEXT_MAX, "another change fails: %s", cause);
+    }
+
+    return true;
+}
+
+int gfsi_master_follow_await(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                             const struct gfsi_master_inode *inode, char out[GFS_ERR_TEXT_MAX])
+{
+    const uint64_t blocker = gfsi_master_view_last_blocker(view, inode->id);
+
+    gfsi_master_follow_hurry(f);
+
+    const int own = gfsi_master_follow_wanted(f, inode->id);
+    const bool is_blocked = blocker != inode->id && gfsi_master_follow_wanted(f, blocker) != 0;
+
+    gfsi_master_follow_trouble(f, inode->id, out);
+
+    const int refused = *out == '\0' ? gfsi_master_follow_waits(f, view, inode->id, out) : 0;
+
+    if (refused != 0 || own != 0) {
+        return refused != 0 ? refused : own;
+    }
+
+    return is_blocked || stands_still(f, inode->mount_id, blocker, out) ? GFS_EUNAVAIL : 0;
 }

@@ -209,7 +209,7 @@ TEST_F(Persist, a_file_reports_the_failure_of_the_rename_that_it_waits_for)
         text = reply.code == 0 ? answer->info->origin_error : reply.text;
         return reply.code == 0 && answer->error == GFS_EUNAVAIL;
     })) << text;
-    EXPECT_EQ(text.rfind("it waits for another change: ", 0), 0u) << text;
+    EXPECT_EQ(text.rfind("it waits for a change of /m/taken: ", 0), 0u) << text;
 
     std::filesystem::remove(origin.Sub("taken"));
     EXPECT_TRUE(Eventually([&] {
@@ -217,6 +217,38 @@ TEST_F(Persist, a_file_reports_the_failure_of_the_rename_that_it_waits_for)
         Upload(1);
         return Content("taken/deep/new") == "hello";
     }));
+}
+
+// Behind a backlog, its own upload may not fail for many minutes.
+TEST_F(Persist, a_file_that_waits_for_its_turn_reports_the_outage_of_its_origin)
+{
+    const auto error_of = [&](const char *path) {
+        return Ask(Node(path)).As<Goosefs__V1__PersistResponse>()->error;
+    };
+
+    Beat(1);
+    WriteFile(dir, "x", "hello");
+    WriteFile(dir, "y", "hello");
+    ASSERT_TRUE(Eventually([&] { return Tasks(1).size() == 2; }));
+    const auto fail_x = [&] {
+        for (const Task &task : Tasks(1)) {
+            if (task.path == "x") {
+                Report(task, "", GFS_ETIMEOUT, "no answer");
+            }
+        }
+    };
+    fail_x();
+    ASSERT_TRUE(Eventually([&] { return !Trouble("/m/x").empty(); }));
+    EXPECT_EQ(error_of("/m/y"), 0) << "one failure is no outage";
+    EXPECT_TRUE(Eventually([&] {
+        Jump(100);
+        fail_x();
+        return error_of("/m/y") == GFS_EUNAVAIL;
+    }));
+
+    const Reply reply = Ask(Node("/m/y"));
+    const std::string text = reply.As<Goosefs__V1__PersistResponse>()->info->origin_error;
+    EXPECT_NE(text.find("no answer"), std::string::npos) << text;
 }
 
 TEST_F(Persist, an_empty_file_is_not_lost_with_its_workers)
