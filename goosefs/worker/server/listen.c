@@ -95,6 +95,12 @@ int gfsi_worker_server_listen_local(struct gfsi_worker_server *server, const cha
     int fd gfs_auto_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     if (bind(fd, (const struct sockaddr *)&addr, sizeof(addr)) < 0 || listen(fd, BACKLOG) < 0) {
+        if (gfs_err_from_errno(errno) == GFS_ENOSPC) { /* only a worker that runs frees room */
+            gfs_warn("worker",
+                     "the disk has no room for a unix socket, clients on this node use TCP",
+                     "socket=%s", GFS_Q(path));
+            return 0;
+        }
         return errno == EADDRINUSE
                    ? gfs_err_set(err, GFS_EBUSY, "socket %s is in use by another process", path)
                    : gfs_err_set_errno(err, errno, "cannot listen on %s", path);

@@ -19,6 +19,7 @@
 #include <gfs/base/log.h>
 #include <gfs/ufs/spill.h>
 
+#define RESERVE   (256 << 10) /* bytes behind the last entry: for an hour of failed attempts */
 #define MAGIC     UINT32_C(0x31535747) /* "GWS1" */
 #define DISCARDED ".discarded"
 #define NO_OBJECT ((struct gfsi_worker_spill_object){.number = 0})
@@ -354,6 +355,10 @@ int gfsi_worker_spill_log_add(struct gfsi_worker_spill_log *log, uint32_t segmen
     const int rc = grow(log, segment, err);
     int fd gfs_auto_fd = rc == 0 ? open_log(log, false) : -1;
 
+    /* The disk may be full when the log needs its next block, and only a spill would free one. */
+    if (fd >= 0) {
+        (void)fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)(object * sizeof(struct entry)), RESERVE);
+    }
     if (rc < 0 || fd < 0 || !put_object(fd, object, BEGUN, segment, 0) || fdatasync(fd) < 0) {
         return rc < 0 ? rc : failed(log, err);
     }

@@ -11,12 +11,28 @@
 #include "store/written_priv.h"
 
 #define SNAPSHOTS_AT_ONCE 8
-#define PAUSE_NS          GFS_NS_PER_S        /* of a file, after an attempt that has failed */
-#define SLOW_NS           (2 * GFS_NS_PER_S)  /* of a job; then writes stop waiting for it */
-#define WAIT_NS           (5 * GFS_NS_PER_S)  /* of a write, in all; then its client repeats it */
-#define WARN_NS           (60 * GFS_NS_PER_S) /* without a failure, before the next one is logged */
-#define DISK_MARGIN       (UINT64_C(8) << 20) /* left when the first spill begins, for its log */
+#define SPARE_PARTS       3
+#define PAUSE_NS          GFS_NS_PER_S          /* of a file or its mount, after a job has failed */
+#define SLOW_NS           (2 * GFS_NS_PER_S)    /* of a job */
+#define DISK_MARGIN       (UINT64_C(8) << 20)   /* left when the first spill begins, for its log */
 #define DISK_CHECK        (UINT64_C(256) << 10) /* bytes of a file between two looks at that */
+
+/* An origin that has failed for one file would fail for the others, which would get their logs in vain. */
+static void pause_files(const struct gfsi_worker_spill_job *job, int64_t failed_ns)
+{
+    const struct gfsi_worker_written *written = job->file->all;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
+
+    atomic_store(&job->file->spill_failed_ns, failed_ns);
+    if (!job->origin_failed) {
+        return;
+    }
+    GFS_MAP_EACH (file, &written->by_id, struct gfsi_worker_written_file, in_table) {
+        if (!file->shown.ended && file->shown.mount_id == job->mount_id) {
+            atomic_store(&file->spill_failed_ns, failed_ns);
+        }
+    }
+}
 
 static void run_job(void *arg)
 {
@@ -25,20 +41,21 @@ static void run_job(void *arg)
     struct gfsi_worker_spiller *s = &file->all->spiller;
     struct gfs_err err = GFS_ERR_INIT;
     const int rc = gfsi_worker_spill_segment(job, &err);
-    const bool failed = rc < 0 && rc != GFS_ENODATA;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s->mutex);
-    const int64_t now = gfs_clock_mono();
+    const bool has_failed_before = s->failed_ns != 0 && s->failed_mount_id == job->mount_id;
 
-    if (failed) {
-        if (s->failed_ns == 0 || now - s->failed_ns > WARN_NS) {
+    if (rc < 0 && rc != GFS_ENODATA) {
+        if (!has_failed_before) {
             gfs_warn("worker", "a segment of a file can't be spilled to the origin", "error=%s",
                      GFS_Q(gfs_err_text(&err, rc)));
         }
         gfs_err_set(&s->err, rc, "%s", gfs_err_text(&err, rc));
-        s->failed_ns = now;
-    }
-    if (failed || rc == 0) {
-        atomic_store(&file->spill_failed_ns, failed ? now : 0);
+        s->failed_mount_id = job->mount_id;
+        s->failed_ns = gfs_clock_mono();
+        pause_files(job, s->failed_ns);
+    } else if (rc == 0) {
+        s->failed_ns = has_failed_before ? 0 : s->failed_ns;
+        atomic_store(&file->spill_failed_ns, 0);
     }
     s->ended += rc != GFS_ENODATA;
     job->file = gfsi_worker_written_unref(file);
@@ -47,32 +64,18 @@ static void run_job(void *arg)
 
 /* ---- a write that waits for room; under the spiller's mutex ---------------------------------- */
 
-unsigned gfsi_worker_spill_count_jobs(const struct gfsi_worker_spiller *s, uint32_t mount_id)
-{
-    unsigned n = 0;
-
-    for (size_t i = 0; i < GFSI_SPILL_JOBS; i++) {
-        n += s->jobs[i].file != NULL && s->jobs[i].mount_id == mount_id;
-    }
-    return n;
-}
-
-struct load {
-    unsigned running;
-    unsigned quick;  /* of these, the jobs that are not slow ... */
-    int64_t slow_ns; /* ... and when the first of them will be */
-};
-
-static struct load load_of(const struct gfsi_worker_spiller *s)
+struct gfsi_worker_spill_load gfsi_worker_spill_load_of(const struct gfsi_worker_spiller *s,
+                                                        uint32_t mount_id)
 {
     const int64_t now = gfs_clock_mono();
-    struct load load = {.slow_ns = INT64_MAX};
+    struct gfsi_worker_spill_load load = {.slow_ns = INT64_MAX};
 
     for (size_t i = 0; i < GFSI_SPILL_JOBS; i++) {
         const struct gfsi_worker_spill_job *job = &s->jobs[i];
+        const bool counts = job->file != NULL && (mount_id == 0 || job->mount_id == mount_id);
 
-        load.running += job->file != NULL;
-        if (job->file != NULL && job->slow_ns > now) {
+        load.running += counts;
+        if (counts && job->slow_ns > now) {
             load.quick++;
             load.slow_ns = MIN(load.slow_ns, job->slow_ns);
         }
@@ -88,18 +91,16 @@ static uint32_t mount_of(const struct gfsi_worker_written_file *file)
 }
 
 static void start_jobs(struct gfsi_worker_written *written, const struct gfsi_worker_dir *dir,
-                       int full, int64_t since_ns)
+                       bool is_urgent, bool uploads_help, int64_t since_ns)
 {
     struct gfsi_worker_spiller *s = &written->spiller;
-    const unsigned quick = load_of(s).quick;
+    const unsigned quick = gfsi_worker_spill_load_of(s, 0).quick;
 
     if (s->use_origin == NULL || quick >= GFSI_SPILLS_MAX ||
         !gfsi_worker_written_is_short(written)) {
         return;
     }
 
-    const bool uploads_help =
-        full == 0 || (full != GFS_ENOSPC && gfsi_worker_written_uploads_free_room(written));
     struct gfsi_worker_written_file *file =
         gfsi_worker_spill_choose_file(written, dir, since_ns - PAUSE_NS, uploads_help);
 
@@ -108,7 +109,7 @@ static void start_jobs(struct gfsi_worker_written *written, const struct gfsi_wo
     }
 
     const uint32_t mount_id = mount_of(file);
-    unsigned n = MAX(quick, gfsi_worker_spill_count_jobs(s, mount_id));
+    unsigned n = MAX(quick, gfsi_worker_spill_load_of(s, mount_id).running);
 
     for (size_t i = 0; i < GFSI_SPILL_JOBS && n < GFSI_SPILLS_MAX; i++) {
         struct gfsi_worker_spill_job *job = &s->jobs[i];
@@ -121,7 +122,8 @@ static void start_jobs(struct gfsi_worker_written *written, const struct gfsi_wo
         pthread_mutex_unlock(&written->store->mutex);
         job->file = file;
         job->mount_id = mount_id;
-        job->is_urgent = full != 0;
+        job->is_urgent = is_urgent;
+        job->origin_failed = false;
         job->slow_ns = gfs_clock_mono() + SLOW_NS;
         if (gfs_pool_submit(s->pool, 0, run_job, job) != 0) {
             job->file = gfsi_worker_written_unref(file);
@@ -131,33 +133,48 @@ static void start_jobs(struct gfsi_worker_written *written, const struct gfsi_wo
     gfsi_worker_written_unref(file);
 }
 
-/* Until a job has `ended`, or fewer than `n` are quick. A write does not wait for a slow job, because it holds one of the
- * threads that all files share. */
-static void wait_for_jobs(struct gfsi_worker_spiller *s, uint64_t ended, unsigned n,
-                          int64_t deadline)
+/* Until a job has `ended`, or fewer than `n` are quick. */
+static void wait_for_quick(struct gfsi_worker_spiller *s, uint64_t ended, unsigned n,
+                           int64_t deadline)
 {
-    for (struct load load = load_of(s);
-         s->ended == ended && load.quick >= n && gfs_clock_mono() < deadline; load = load_of(s)) {
+    struct gfsi_worker_spill_load load = gfsi_worker_spill_load_of(s, 0);
+
+    while (s->ended == ended && load.quick >= n && gfs_clock_mono() < deadline) {
         gfs_cond_wait(&s->changed, &s->mutex, MIN(load.slow_ns, deadline));
+        load = gfsi_worker_spill_load_of(s, 0);
+    }
+}
+
+/* Until a job has `ended`, or none runs for the mount. */
+static void wait_for_mount(struct gfsi_worker_spiller *s, uint64_t ended, uint32_t mount_id,
+                           int64_t deadline)
+{
+    while (s->ended == ended && gfsi_worker_spill_load_of(s, mount_id).running > 0 &&
+           gfs_cond_wait(&s->changed, &s->mutex, deadline)) {
     }
 }
 
 int gfsi_worker_written_spill(struct gfsi_worker_written *written,
                               const struct gfsi_worker_dir *dir, int full, uint64_t ended,
-                              int64_t since_ns, struct gfs_err *err)
+                              int64_t since_ns, int64_t deadline, struct gfs_err *err)
 {
     struct gfsi_worker_spiller *s = &written->spiller;
-    const int64_t deadline = since_ns + WAIT_NS;
+    const bool uploads_help = gfsi_worker_written_uploads_free_room(written);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s->mutex);
 
     /* Jobs that are not urgent may all end without a segment, so a failed write waits to start its own. */
-    wait_for_jobs(s, ended, GFSI_SPILLS_MAX, deadline);
-    start_jobs(written, dir, full, since_ns);
-    wait_for_jobs(s, ended, 1, deadline);
+    wait_for_quick(s, ended, GFSI_SPILLS_MAX, deadline);
+    start_jobs(written, dir, true, uploads_help, since_ns);
+    wait_for_quick(s, ended, 1, deadline);
+    if (s->ended == ended && gfsi_worker_spill_load_of(s, 0).running > 0) {
+        start_jobs(written, dir, true, uploads_help, since_ns); /* perhaps of another mount */
+        wait_for_mount(s, ended, 0, deadline);
+    }
     if (s->ended != ended && gfs_clock_mono() < deadline) {
         return 0;
     }
-    if (s->ended != ended || load_of(s).running > 0) {
+    if (s->ended != ended || gfsi_worker_spill_load_of(s, 0).running > 0 ||
+        (uploads_help && full == GFS_ENOSPC)) {
         return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
     }
 
@@ -188,13 +205,16 @@ void gfsi_worker_written_spill_ahead(struct gfsi_worker_written_file *file, uint
     }
 
     const uint32_t mount_id = mount_of(file);
+    const bool uploads_help = !fills_disk || gfsi_worker_written_uploads_free_room(file->all);
     const int64_t now = gfs_clock_mono();
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s->mutex);
 
-    start_jobs(file->all, file->object.dir, 0, now);
-    while (s->ended == ended && gfsi_worker_spill_count_jobs(s, mount_id) > 0 &&
-           gfs_cond_wait(&s->changed, &s->mutex, now + SLOW_NS)) {
+    /* The choice looks at all files, which is too much for each write while the origin fails or hangs. */
+    if (gfsi_worker_spill_load_of(s, mount_id).running < GFSI_SPILLS_MAX &&
+        now - atomic_load(&file->spill_failed_ns) > PAUSE_NS) {
+        start_jobs(file->all, file->object.dir, false, uploads_help, now);
     }
+    wait_for_mount(s, ended, mount_id, now + SLOW_NS);
 }
 
 /* ---- start and stop ------------------------------------------------------------------------- */
@@ -230,6 +250,7 @@ void gfsi_worker_spiller_init(struct gfsi_worker_spiller *s, struct gfs_metrics 
     pthread_mutex_init(&s->mutex, NULL);
     pthread_mutex_init(&s->garbage_mutex, NULL);
     gfs_cond_init(&s->changed);
+    s->spare_parts = SPARE_PARTS;
     STAILQ_INIT(&s->garbage);
     s->m_bytes = gfs_metrics_get(metrics, GFS_METRIC_COUNTER, "goosefs_worker_spilled_bytes_total",
                                  "", "Bytes of open files moved to the origin for lack of room");

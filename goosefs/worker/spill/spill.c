@@ -264,7 +264,10 @@ int gfsi_worker_spill_segment(struct gfsi_worker_spill_job *job, struct gfs_err 
     }
     rc = gfsi_worker_written_flush(file, err);
     rc = rc < 0 ? rc : checksum_segment(job, err);
-    rc = rc < 0 ? rc : gfsi_worker_spill_use_origin(s, file->spill, put_segment, job, err);
+    if (rc == 0) {
+        rc = gfsi_worker_spill_use_origin(s, file->spill, put_segment, job, err);
+        job->origin_failed = rc < 0;
+    }
     return end(job, fd, rc, err);
 }
 

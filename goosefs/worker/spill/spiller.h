@@ -32,6 +32,8 @@ struct gfsi_worker_spill_job {
     uint32_t segment;
     struct gfsi_worker_spill_object object;
     atomic_bool changed; /* the segment has, so the object is of no use */
+
+    bool origin_failed; /* of the job's thread */
 };
 
 struct gfsi_worker_spiller {
@@ -39,14 +41,17 @@ struct gfsi_worker_spiller {
     void *origins;
     struct gfs_metric *m_bytes;
     atomic_uint readers;
+    /* Each part of a spilled file's upload holds a segment in memory. So beyond one part each, all such uploads share these. */
+    unsigned spare_parts;
     _Atomic uint64_t
         ended; /* jobs that have freed room, failed, or ask for another choice; rises under the mutex */
 
-    pthread_mutex_t mutex; /* the next four */
+    pthread_mutex_t mutex; /* the next five */
     pthread_cond_t changed;
     struct gfsi_worker_spill_job jobs[GFSI_SPILL_JOBS];
-    struct gfs_err err; /* of the last job that has failed ... */
-    int64_t failed_ns;  /* ... at this time; monotonic */
+    struct gfs_err err; /* of the last job that has failed */
+    uint32_t failed_mount_id;
+    int64_t failed_ns; /* monotonic; 0: a job of that mount has succeeded since */
 
     struct gfs_pool *pool;
     struct gfs_pool *snapshots;
@@ -63,15 +68,23 @@ void gfsi_worker_spiller_stop(struct gfsi_worker_spiller *s);
 void gfsi_worker_spiller_fini(struct gfsi_worker_spiller *s);
 
 /* Under no lock, after a change has failed with `full` for lack of room in `dir`. `ended` is the spiller's from before that
- * change, and `since_ns` the time of its first attempt. 0: try again now. GFS_EBUSY: a segment is about to go. Else `full`. */
+ * change, and `since_ns` the time of its first attempt. 0: try again now. GFS_EBUSY: a segment or an upload is about to free room. Else `full`. */
 int gfsi_worker_written_spill(struct gfsi_worker_written *written,
                               const struct gfsi_worker_dir *dir, int full, uint64_t ended,
-                              int64_t since_ns, struct gfs_err *err);
+                              int64_t since_ns, int64_t deadline, struct gfs_err *err);
 /* Under no lock, after a write of [from, to): makes room ahead of need, and slows the writer down meanwhile. */
 void gfsi_worker_written_spill_ahead(struct gfsi_worker_written_file *file, uint64_t from,
                                      uint64_t to, uint64_t ended);
-/* Under the spiller's mutex. Of the jobs that run, those of a mount. */
-unsigned gfsi_worker_spill_count_jobs(const struct gfsi_worker_spiller *s, uint32_t mount_id);
+
+struct gfsi_worker_spill_load {
+    unsigned running;
+    unsigned quick;  /* of these, the jobs that are not slow ... */
+    int64_t slow_ns; /* ... and when the first of them will be */
+};
+
+/* Under the spiller's mutex. The jobs of a mount; 0: of all. */
+struct gfsi_worker_spill_load gfsi_worker_spill_load_of(const struct gfsi_worker_spiller *s,
+                                                        uint32_t mount_id);
 
 /* ---- spill/spill.c ---- */
 
@@ -102,8 +115,8 @@ uint64_t gfsi_worker_spill_segment_max(const struct gfsi_worker_dir *dir);
 /* Under `io`: bytes [from, to) are about to be written. */
 void gfsi_worker_spill_note_write(struct gfsi_worker_written_file *file, uint64_t from,
                                   uint64_t to);
-/* Under the spiller's mutex. The open file that can free most room in `dir`, with a pin; or NULL. Passes over a file whose
- * spill has failed after `failed_after_ns`, or whose mount has all its jobs. `uploads`: some run or are due. */
+/* Under the spiller's mutex. The open file that can free most room in `dir`, with a pin; or NULL. Failures count from
+ * `failed_after_ns` on. `uploads`: some run or are due. */
 struct gfsi_worker_written_file *gfsi_worker_spill_choose_file(struct gfsi_worker_written *written,
                                                                const struct gfsi_worker_dir *dir,
                                                                int64_t failed_after_ns,

@@ -157,14 +157,21 @@ static int64_t surplus(const struct gfsi_worker_written_file *file)
     return (int64_t)file->object.space.bytes - 2 * (int64_t)gfsi_worker_written_segment_size(file);
 }
 
+enum rank { HELD_UP, SLOW, READY };
+
 /* So that an origin which fails or hangs does not keep the files of other mounts from spilling. */
-static bool is_held_up(const struct gfsi_worker_written_file *file, int64_t failed_after_ns)
+static enum rank rank_of(const struct gfsi_worker_written_file *file, int64_t failed_after_ns)
 {
+    const struct gfsi_worker_spiller *s = &file->all->spiller;
+    const struct gfsi_worker_spill_load load = gfsi_worker_spill_load_of(s, file->shown.mount_id);
     const int64_t failed_ns = atomic_load(&file->spill_failed_ns);
 
-    return (failed_ns != 0 && failed_ns > failed_after_ns) ||
-           gfsi_worker_spill_count_jobs(&file->all->spiller, file->shown.mount_id) >=
-               GFSI_SPILLS_MAX;
+    if (atomic_load(&file->lacks_victim) ||
+        atomic_load(&file->length) < 2 * gfsi_worker_written_segment_size(file) ||
+        (failed_ns != 0 && failed_ns > failed_after_ns) || load.running >= GFSI_SPILLS_MAX) {
+        return HELD_UP;
+    }
+    return load.quick < load.running ? SLOW : READY;
 }
 
 /* While closed files take two thirds of the dirty bytes, their uploads free room with less traffic. A file that has spilled
@@ -176,18 +183,18 @@ struct gfsi_worker_written_file *gfsi_worker_spill_choose_file(struct gfsi_worke
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
     struct gfsi_worker_written_file *largest = NULL;
+    enum rank best = HELD_UP;
     uint64_t open = 0;
 
     GFS_MAP_EACH (file, &written->by_id, struct gfsi_worker_written_file, in_table) {
         if (file->object.dir == dir && may_spill(file)) {
-            const bool has_segment =
-                !atomic_load(&file->lacks_victim) &&
-                atomic_load(&file->length) >= 2 * gfsi_worker_written_segment_size(file);
+            const enum rank rank = rank_of(file, failed_after_ns);
 
             open += file->object.space.bytes;
-            if (has_segment && (largest == NULL || surplus(file) > surplus(largest)) &&
-                !is_held_up(file, failed_after_ns)) {
+            if (rank > best ||
+                (rank == best && largest != NULL && surplus(file) > surplus(largest))) {
                 largest = file;
+                best = rank;
             }
         }
     }

@@ -82,7 +82,7 @@ typedef int (*gfsi_worker_use_origin)(void *origins, uint32_t mount_id, uint32_t
                                                  struct gfs_err *err),
                                       void *arg, struct gfs_err *err);
 
-/* Lets open files that outgrow their directory spill to their origins (spill/spill.c). Call it once, before any file is
+/* Lets open files that outgrow their directory spill to their origins (spill/scheduler.c). Call it once, before any file is
  * used. Calls of `use_origin` must return soon once the store is being closed. */
 int gfsi_worker_written_spill_to(struct gfsi_worker_written *written,
                                  gfsi_worker_use_origin use_origin, void *origins,
@@ -128,7 +128,7 @@ void gfsi_worker_written_seal(struct gfsi_worker_written_file *file,
  * since; what was not synced may be lost, and a higher session is needed to go on. GFS_EPERM: the ticket
  * is for reading. GFS_EIO: the file has failed. */
 
-/* GFS_ENOSPC: the ticket's length, the quota or the disk is full; what was there before is intact. GFS_EBUSY: the quota is
+/* GFS_ENOSPC: the ticket's length, the quota or the disk is full; what was there before is intact. GFS_EBUSY: quota or disk is
  * full, but uploads or spills are about to free room; clients try again. */
 int gfsi_worker_written_write(struct gfsi_worker_written_file *file,
                               const struct gfs_write_ticket *ticket, uint64_t offset,

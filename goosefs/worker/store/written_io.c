@@ -11,6 +11,7 @@
 
 #include "store/written_priv.h"
 
+#define SPILL_NS   (5 * GFS_NS_PER_S)  /* that a write waits for room; then its client repeats it */
 #define LENGTH_MAX (UINT64_C(1) << 62) /* of any file: an off_t has room for the header, too */
 
 /* ---- sessions ------------------------------------------------------------------------------- */
@@ -189,7 +190,6 @@ static void begin_edit(struct gfsi_worker_written_file *file, uint64_t from, uin
     file->last_edit = gfsi_worker_edit_map_note(file->edit_map, from, to);
     gfsi_worker_written_unshare(file, from);
     file->edits++;
-    atomic_store(&file->lacks_victim, false);
 }
 
 /* Under `io`: bytes [offset, offset + len) have changed. */
@@ -217,7 +217,8 @@ static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, i
                         int *rc, struct gfs_err *err)
 {
     if (*rc == GFS_ENOSPC || *rc == GFS_EBUSY) {
-        *rc = gfsi_worker_written_spill(file->all, file->object.dir, *rc, ended, since_ns, err);
+        *rc = gfsi_worker_written_spill(file->all, file->object.dir, *rc, ended, since_ns,
+                                        since_ns + SPILL_NS, err);
         return *rc == 0;
     }
     return false;
@@ -252,6 +253,9 @@ static int write_bytes(struct gfsi_worker_written_file *file, uint64_t offset, c
     int errnum = errno;
 
     changed(file, offset, data, done);
+    if (done == len) { /* else it is tried again, and finds the same segments */
+        atomic_store(&file->lacks_victim, false);
+    }
     gfsi_worker_written_push(file, at, at + done);
     if (!exact || done < len) {
         gfsi_worker_written_trim(file, fd);
@@ -322,6 +326,7 @@ static int truncate_once(struct gfsi_worker_written_file *file,
         file->crc = 0;
     }
     atomic_store(&file->length, length);
+    atomic_store(&file->lacks_victim, false);
     gfsi_worker_written_trim(file, fd);
     return gfsi_worker_written_cut_spilled(file, fd, err);
 }

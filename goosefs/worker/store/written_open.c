@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/hash.h>
 
 #include "store/written_priv.h"
@@ -113,8 +114,8 @@ static int make_or_spill(struct gfsi_worker_written *written, const struct gfs_w
     const int rc = make(written, ticket, is_replica, out, err);
 
     if ((rc == GFS_ENOSPC || rc == GFS_EBUSY) &&
-        gfsi_worker_written_spill(written, gfsi_worker_written_choose(written), rc, ended, 0,
-                                  NULL) != rc) {
+        gfsi_worker_written_spill(written, gfsi_worker_written_choose(written), rc, ended,
+                                  gfs_clock_mono(), 0, NULL) != rc) {
         return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
     }
     return rc;

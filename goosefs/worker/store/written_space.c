@@ -106,7 +106,7 @@ size_t gfsi_worker_written_put_bytes(struct gfsi_worker_written_file *file, int 
 {
     size_t done = gfsi_worker_dir_write(file->object.dir, fd, data, len, at);
 
-    if (done < len && errno == ENOSPC) {
+    if (done < len && gfs_err_from_errno(errno) == GFS_ENOSPC) {
         gfsi_worker_written_make_room(file, len);
         done += gfsi_worker_dir_write(file->object.dir, fd, data + done, len - done, at + done);
     }

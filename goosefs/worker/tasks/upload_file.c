@@ -155,7 +155,10 @@ static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
         s.there = listed;
     }
 
-    int rc = gfs_in_parallel(n, AT_ONCE, send_part, &s, err);
+    int rc =
+        job->file->spill != NULL
+            ? gfs_in_parallel_shared(n, &job->file->all->spiller.spare_parts, send_part, &s, err)
+            : gfs_in_parallel(n, AT_ONCE, send_part, &s, err);
 
     rc = rc < 0 || is_whole(&s) ? rc : gfsi_worker_upload_damaged(job, err);
     rc = rc < 0 ? rc : gfsi_worker_upload_check_wanted(job, err); /* the object is made now */

@@ -9,8 +9,6 @@
 #include <string>
 #include <vector>
 
-#include <sched.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,19 +20,11 @@ extern "C" {
 }
 
 #include "fake_origin.h"
+#include "support/small_disk.h"
 #include "support/temp_dir.h"
 
 constexpr uint32_t kBlock = 4096;
 constexpr uint64_t kExtent = 16 * kBlock;
-
-// In a mount namespace of this process. False: it lacks the right.
-inline bool MountSmallDisk(const std::string &path, const char *size)
-{
-    std::filesystem::create_directory(path);
-    return geteuid() == 0 && unshare(CLONE_NEWNS) == 0 &&
-           mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0 &&
-           mount("none", path.c_str(), "tmpfs", 0, size) == 0;
-}
 
 inline std::atomic<int> g_write_errno{0};
 

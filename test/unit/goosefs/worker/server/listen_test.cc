@@ -6,6 +6,7 @@
 
 #include <thread>
 
+#include "support/small_disk.h"
 #include "support/syscalls.h"
 
 namespace
@@ -46,6 +47,21 @@ TEST_F(ServerListen, TheIpv6WildcardWorksOnAKernelWithoutIpv6)
     }).join();
     ASSERT_NE(nullptr, server_);
     EXPECT_TRUE(AcceptsIpv4());
+}
+
+TEST_F(ServerListen, AFullDiskCostsOnlyTheUnixSocket)
+{
+    const std::string disk = dir_ + "/full";
+    const std::string path = disk + "/data.sock";
+
+    if (!MountSmallDisk(disk, "nr_inodes=1")) {
+        GTEST_SKIP() << "needs the right to mount";
+    }
+    server_config_.local_socket = path.c_str();
+    Start();
+    EXPECT_TRUE(server_ != nullptr && AcceptsIpv4());
+    EXPECT_FALSE(std::filesystem::exists(path));
+    EXPECT_EQ(0, umount(disk.c_str()));
 }
 
 } // namespace

@@ -5,6 +5,10 @@
 
 #include "../written_versions.h"
 
+extern "C" {
+#include "spill/log.h"
+}
+
 namespace
 {
 
@@ -207,6 +211,12 @@ TEST_F(WrittenSpill, a_start_without_enough_descriptors_gives_no_file_up)
     EXPECT_TRUE(Content(1) == data_);
 }
 
+TEST_F(WrittenSpill, a_file_that_was_removed_while_open_spills)
+{
+    ASSERT_EQ(0, WriteAll({1, GFS_LABEL_CURRENT | GFS_LABEL_RELEASED}, 0, data_)) << err_.text;
+    EXPECT_TRUE(Content(1) == data_);
+}
+
 TEST_F(WrittenSpill, a_file_that_fits_is_not_spilled)
 {
     ASSERT_EQ(0, WriteAll({1}, 0, data_.substr(0, kQuota - kMiB / 2)));
@@ -285,21 +295,108 @@ TEST_F(WrittenSpill, an_origin_that_hangs_does_not_keep_another_mounts_file_from
     EXPECT_TRUE(Content(2) == data_);
 }
 
-TEST_F(WrittenSpill, a_file_spills_from_a_disk_that_is_smaller_than_the_quota)
+TEST_F(WrittenSpill, an_origin_that_hangs_with_one_segment_holds_up_no_other_mount)
 {
-    const std::string disk = dir_ + "/disk";
+    std::promise<void> answer;
+    const std::shared_future<void> answered = answer.get_future();
 
-    Close();
-    if (!MountSmallDisk(disk, "size=12m")) {
-        GTEST_SKIP() << "needs the right to mount";
+    tiers_[0].quota = 14 * kMiB;
+    Reopen();
+    before_origin_ = [this, answered](uint32_t mount) {
+        if (mount == 1 && !FilesIn("/spills/").empty()) {
+            answered.wait();
+        }
+        return 0;
+    };
+    for (size_t at = 0; at < 10 * kMiB; at += kMiB) { // each segment has a stream
+        EXPECT_EQ(0, WriteAll({1}, 9 * kMiB - at, data_.substr(0, kMiB))) << err_.text;
     }
-    tiers_.clear();
-    AddTier("HDD", "disk", 1 << 30, 0.8, 0.7);
-    OpenSpilling();
+    EXPECT_EQ(0, WriteAll(OnOtherMount(2), 0, data_.substr(0, 6 * kMiB))) << err_.text;
+    answer.set_value();
+    EXPECT_TRUE(Content(2) == data_.substr(0, 6 * kMiB));
+}
+
+TEST_F(WrittenSpill, an_origin_that_refuses_is_tried_with_one_file_only)
+{
+    tiers_[0].quota = 12 * kMiB;
+    Reopen();
+    std::ofstream(dir_ + "/origin/.goosefs-spill") << "no directory";
+    ASSERT_EQ(0, WriteAll({1}, 0, data_.substr(0, 6 * kMiB)));
+    ASSERT_EQ(0, WriteAll({2}, 0, data_.substr(0, 3 * kMiB)));
+    EXPECT_EQ(GFS_ENOSPC, WriteAll({3}, 0, data_.substr(0, 4 * kMiB)));
+    EXPECT_EQ(1U, FilesIn("/spills/").size()) << "a file with a log does not stay as cache";
+}
+
+// The quota promises more than the disk has.
+class WrittenSpillOnSmallDisk : public WrittenSpill
+{
+  protected:
+    void SetUp() override
+    {
+        WrittenSpill::SetUp();
+        Close();
+        if (!MountSmallDisk(dir_ + "/disk", "size=16m")) {
+            GTEST_SKIP() << "needs the right to mount";
+        }
+        tiers_.clear();
+        AddTier("HDD", "disk", 1 << 30, 0.8, 0.7);
+        OpenSpilling();
+    }
+
+    void TearDown() override
+    {
+        Close();
+        umount((dir_ + "/disk").c_str());
+        WrittenSpill::TearDown();
+    }
+};
+
+TEST_F(WrittenSpillOnSmallDisk, a_larger_file_spills)
+{
     EXPECT_EQ(0, WriteAll({1}, 0, data_)) << err_.text;
     EXPECT_TRUE(Content(1) == data_);
-    Close();
-    EXPECT_EQ(0, umount(disk.c_str()));
+}
+
+TEST_F(WrittenSpillOnSmallDisk, a_file_spills_beside_closed_ones_that_are_never_uploaded)
+{
+    const Ticket kept = {1, GFS_LABEL_CURRENT | GFS_LABEL_KEPT};
+
+    ASSERT_EQ(0, WriteAll(kept, 0, data_.substr(0, 12 * kMiB)));
+    ASSERT_EQ(0, End(kept));
+    EXPECT_EQ(0, WriteAll({2}, 0, data_)) << err_.text;
+    EXPECT_TRUE(Content(2) == data_);
+}
+
+TEST_F(WrittenSpillOnSmallDisk, a_file_with_no_segment_to_spill_is_refused)
+{
+    ASSERT_EQ(0, Truncate({1}, 8 * kMiB, true));
+    std::ofstream(dir_ + "/disk/other") << data_;
+    EXPECT_EQ(GFS_ENOSPC, Write({1}, 4 * kMiB, "text")) << err_.text;
+}
+
+TEST_F(WrittenSpillOnSmallDisk, the_log_grows_on_a_full_disk)
+{
+    gfsi_worker_spill_log *log = nullptr;
+    uint32_t object = 0;
+
+    ASSERT_EQ(0, gfsi_worker_spill_log_create((dir_ + "/disk").c_str(), 1, 1, kMiB, &log, &err_));
+    ASSERT_EQ(0, gfsi_worker_spill_log_add(log, 1, &object, &err_));
+    std::ofstream(dir_ + "/disk/other") << data_;
+    for (int attempt = 0; attempt < 1000 && !HasFailure(); attempt++) {
+        EXPECT_EQ(0, gfsi_worker_spill_log_add(log, 1, &object, &err_)) << err_.text;
+    }
+    gfsi_worker_spill_log_free(log);
+}
+
+TEST_F(WrittenSpillOnSmallDisk, a_writer_waits_for_the_upload_of_closed_files)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_.substr(0, kMiB)));
+    ASSERT_EQ(0, WriteAll({2}, 0, data_.substr(0, 1)));
+    std::ofstream(dir_ + "/disk/other") << data_;
+    EXPECT_EQ(GFS_ENOSPC, Write({2}, 1, data_.substr(0, kMiB))) << "no upload is due";
+    ASSERT_EQ(0, End({1}));
+    EXPECT_EQ(GFS_EBUSY, Write({2}, 1, data_.substr(0, kMiB)));
+    EXPECT_EQ(GFS_EBUSY, Write({3}, 0, "new", true));
 }
 
 TEST_F(WrittenSpill, a_writer_waits_for_new_credentials)

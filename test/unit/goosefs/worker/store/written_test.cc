@@ -280,6 +280,24 @@ TEST_F(Written, a_new_file_makes_room_on_a_disk_that_is_full_of_cache)
     EXPECT_EQ(0, umount(disk.c_str()));
 }
 
+TEST_F(Written, the_cache_gives_way_when_a_quota_of_the_file_system_is_reached)
+{
+    config_.pwrite = FailingWrite;
+    Open();
+    ASSERT_EQ(0, Write(Ticket(1), 0, "text")) << err_.text;
+
+    const uint64_t dirty = Used();
+
+    ASSERT_EQ(Expected(0, kExtent), Read(1, kExtent, 0, kExtent));
+    gfsi_worker_store_wait_idle(store_);
+    ASSERT_GT(Used(), dirty);
+    g_write_errno = EDQUOT;
+    EXPECT_EQ(GFS_ENOSPC, Write(Ticket(1), 4, std::string(kExtent, 'm')));
+    g_write_errno = 0;
+    gfsi_worker_store_wait_idle(store_);
+    EXPECT_EQ(Used(), dirty);
+}
+
 TEST_F(Written, a_new_file_avoids_a_disk_that_others_have_filled)
 {
     const std::string disk = dir_ + "/disk";
