@@ -25,6 +25,7 @@
 #include "inode/removed.h"
 #include "inode/tombstone.h"
 #include "locks/lock_owners.h"
+#include "locks/lock_waits.h"
 #include "locks/locks.h"
 #include "ops/sent_back.h"
 #include "write/writer.h"

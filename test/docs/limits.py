@@ -51,7 +51,10 @@ CONSTANTS = {
         "goosefs/fuse/include/gfs/fuse/server.h",
         "GFS_FUSE_THREADS_MAX",
     ),
-    "waiting cluster locks": ("goosefs/fuse/locks/locks.h", "GFSI_LOCKS_WAITING_MAX"),
+    "waiting cluster locks": (
+        "goosefs/fuse/locks/lock_waits.h",
+        "GFSI_LOCKS_WAITING_MAX",
+    ),
     "origin mounts by `goosefs fs mount`": (NAMESPACE, "GFSI_MOUNTS_MAX"),
     "pinned paths": (MASTER + "service/policy_priv.h", "GFSI_PINS_MAX"),
     "paths with a TTL": (MASTER + "service/policy_priv.h", "GFSI_TTLS_MAX"),

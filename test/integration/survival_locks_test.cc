@@ -361,6 +361,41 @@ TEST_F(ClusterLocks, ALockThatIsGrantedAfterItsDescriptorWasClosedEnds)
     close(holder);
 }
 
+TEST_F(ClusterLocks, AWaitThatHangsHoldsUpNoOtherFile)
+{
+    Put("other", "");
+    const int fds[] = {Open("file", O_RDWR), Open("file", O_RDWR), Open("other", O_RDWR),
+                       Open("other", O_RDWR)};
+    ASSERT_EQ(TryLock(fds[0], OFD, F_WRLCK), 0) << strerror(errno);
+    ASSERT_EQ(TryLock(fds[2], FLOCK, F_WRLCK), 0) << strerror(errno);
+
+    CloseGate("fcntl-refused");
+    std::future<int> hung = std::async(std::launch::async, [&] {
+        struct flock range = {};
+        range.l_type = F_WRLCK;
+        return fcntl(fds[1], F_OFD_SETLKW, &range);
+    });
+    AwaitGate("fcntl-refused"); // the request's own thread
+    OpenGate("fcntl-refused");
+    CloseGate("fcntl-refused");
+    AwaitGate("fcntl-refused");
+
+    CloseGate("flock-refused");
+    std::future<int> other = std::async(std::launch::async, [&] { return flock(fds[3], LOCK_EX); });
+    AwaitGate("flock-refused");
+    OpenGate("flock-refused");
+    EXPECT_EQ(TryLock(fds[2], FLOCK, F_UNLCK), 0) << strerror(errno);
+    EXPECT_EQ(other.wait_for(std::chrono::seconds(30)), std::future_status::ready);
+
+    OpenGate("fcntl-refused");
+    EXPECT_EQ(TryLock(fds[0], OFD, F_UNLCK), 0) << strerror(errno);
+    EXPECT_EQ(hung.get(), 0);
+    EXPECT_EQ(other.get(), 0);
+    for (const int fd : fds) {
+        close(fd);
+    }
+}
+
 // The next holder would append at the former length.
 TEST_F(ClusterLocks, AnUnlockFailsWhileItsHoldersWritesAreUnknownToOthers)
 {

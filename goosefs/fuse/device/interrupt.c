@@ -51,7 +51,8 @@ bool gfsi_fuse_interrupt_take(struct gfs_fuse *fuse, const struct fuse_buf *buf)
     if (w != NULL) {
         atomic_store(&w->interrupted, in.unique);
     }
-    if (fuse->locks != NULL && gfsi_fuse_locks_interrupt(fuse->locks, in.unique)) {
+    if (fuse->locks != NULL &&
+        gfsi_fuse_lock_waits_interrupt(gfsi_fuse_locks_waits(fuse->locks), in.unique)) {
         return true; /* the thread has left it, or is about to */
     }
     if (w == NULL) {

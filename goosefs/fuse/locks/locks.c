@@ -1,36 +1,21 @@
 #include "fuse_priv.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/queue.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 
-#define PAUSE_MIN (2 * GFS_NS_PER_MS) /* between two questions for one request */
-#define PAUSE_MAX (100 * GFS_NS_PER_MS)
-#define MOMENT    (1 * GFS_NS_PER_MS)
-#define TRIES     8 /* of who does not wait, while others close the file */
+#define MOMENT (1 * GFS_NS_PER_MS)
+#define TRIES  8 /* of who does not wait, while others close the file */
 #define KEEP_NS                                                                                    \
     (15 * GFS_NS_PER_S)  /* the backend takes locks away from who is silent for a minute */
 #define FILES      65536 /* places of `maybe`, shared by many files */
 #define OWNERS     65536 /* places of `shares`, shared by many owners */
 #define RELEASES   1024  /* places of `releases`, the same */
 #define RELEASE_NS (5 * GFS_NS_PER_S)
-
-struct waiting {
-    TAILQ_ENTRY(waiting) link;
-    struct fuse_req *req;
-    uint64_t unique; /* the kernel's number of the request */
-    uint64_t node;
-    uint64_t handle;
-    struct gfs_fuse_lock want;
-    int64_t due, pause;
-    bool interrupted;
-};
 
 /* The unlock of a closed file that has failed. No program would repeat it. */
 struct failed_unlock {
@@ -41,12 +26,11 @@ struct failed_unlock {
 
 struct gfsi_fuse_locks {
     struct gfs_fuse *fuse;
+    struct gfsi_fuse_lock_waits *waits;
     pthread_mutex_t retrying; /* the next two, also while the backend is asked */
     struct failed_unlock *failed;
     size_t n_failed;
-    pthread_mutex_t mutex; /* all below */
-    TAILQ_HEAD(, waiting) list;
-    size_t n;
+    pthread_mutex_t mutex;      /* all below */
     size_t asking;              /* requests that are at the backend */
     uint64_t asked;             /* so many were */
     bool any;                   /* the mount may have locks */
@@ -56,7 +40,7 @@ struct gfsi_fuse_locks {
         uint32_t present, past;
     } releases[RELEASES]; /* RELEASE requests, by file */
     pthread_cond_t released;
-    struct gfs_ticker *waiter, *keeper;
+    struct gfs_ticker *keeper;
 };
 
 /* ---- one question --------------------------------------------------------------------------- */
@@ -127,16 +111,10 @@ static void begin(struct gfsi_fuse_locks *l, uint64_t node, bool takes)
 static void end(struct gfsi_fuse_locks *l, bool gave)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
-    struct waiting *w;
 
     l->asking--;
-    if (gave && l->n > 0) {
-        TAILQ_FOREACH(w, &l->list, link)
-        {
-            w->due = 0;
-            w->pause = PAUSE_MIN;
-        }
-        gfs_ticker_wake(l->waiter);
+    if (gave) {
+        gfsi_fuse_lock_waits_hurry(l->waits);
     }
 }
 
@@ -315,104 +293,9 @@ bool gfsi_fuse_locks_maybe(struct gfsi_fuse_locks *l, uint64_t node)
     return (l->maybe[node % FILES / 8] & 1u << node % 8) != 0;
 }
 
-/* ---- requests that wait --------------------------------------------------------------------- */
-
-bool gfsi_fuse_locks_wait(struct gfsi_fuse_locks *l, struct fuse_req *req, uint64_t unique,
-                          uint64_t node, uint64_t handle, const struct gfs_fuse_lock *want)
+struct gfsi_fuse_lock_waits *gfsi_fuse_locks_waits(struct gfsi_fuse_locks *l)
 {
-    struct waiting *w = calloc(1, sizeof(*w));
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
-
-    if (w == NULL || l->n >= GFSI_LOCKS_WAITING_MAX) {
-        free(w);
-        return false;
-    }
-    *w = (struct waiting){.req = req,
-                          .unique = unique,
-                          .node = node,
-                          .handle = handle,
-                          .want = *want,
-                          .due = gfs_clock_mono() + PAUSE_MIN,
-                          .pause = PAUSE_MIN};
-    TAILQ_INSERT_TAIL(&l->list, w, link);
-    l->n++;
-    gfs_ticker_wake(l->waiter);
-    return true;
-}
-
-bool gfsi_fuse_locks_interrupt(struct gfsi_fuse_locks *l, uint64_t unique)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
-    struct waiting *w;
-
-    TAILQ_FOREACH(w, &l->list, link)
-    {
-        if (w->unique == unique) {
-            w->interrupted = true;
-            w->due = 0;
-            gfs_ticker_wake(l->waiter);
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The one whose turn was first; else *out_due: when the next one's is. */
-static struct waiting *find_due(struct gfsi_fuse_locks *l, int64_t *out_due)
-{
-    struct waiting *first = NULL;
-    struct waiting *w;
-
-    TAILQ_FOREACH(w, &l->list, link)
-    {
-        first = first == NULL || w->due < first->due ? w : first;
-    }
-    *out_due = first != NULL ? first->due : INT64_MAX;
-    return *out_due <= gfs_clock_mono() ? first : NULL;
-}
-
-static void answer(struct gfsi_fuse_locks *l, struct waiting *w, int rc)
-{
-    if (rc == 0) {
-        gfsi_fuse_locks_grant(l, w->req, w->node, w->handle, &w->want);
-    } else {
-        fuse_reply_err(w->req, rc == 1 ? EINTR : rc == GFS_ERANGE ? ENOLCK : gfs_err_to_errno(rc));
-    }
-    free(w);
-}
-
-static int64_t serve_waiting(void *arg)
-{
-    struct gfsi_fuse_locks *l = arg;
-    struct gfs_fuse_lock by;
-    int64_t due;
-    int rc = 1;
-
-    pthread_mutex_lock(&l->mutex);
-    struct waiting *w = find_due(l, &due);
-    if (w == NULL) {
-        pthread_mutex_unlock(&l->mutex);
-        return due - gfs_clock_mono();
-    }
-
-    w->pause = w->pause * 2 < PAUSE_MAX ? w->pause * 2 : PAUSE_MAX;
-    w->due = gfs_clock_mono() + w->pause;
-    if (!w->interrupted) {
-        pthread_mutex_unlock(&l->mutex);
-        rc = gfsi_fuse_locks_ask(l, w->node, &w->want, &by);
-        pthread_mutex_lock(&l->mutex);
-    }
-
-    const bool ends = w->interrupted || (rc != 1 && (rc >= 0 || !gfs_err_retryable(rc)));
-    if (ends) {
-        TAILQ_REMOVE(&l->list, w, link);
-        l->n--;
-    }
-    pthread_mutex_unlock(&l->mutex);
-    if (ends) {
-        answer(l, w, rc);
-    }
-    return 0;
+    return l->waits;
 }
 
 /* ---- life ----------------------------------------------------------------------------------- */
@@ -450,12 +333,11 @@ struct gfsi_fuse_locks *gfsi_fuse_locks_new(struct gfs_fuse *fuse, bool inherite
     l->any = inherited;
     memset(l->maybe, inherited ? 0xff : 0, sizeof(l->maybe));
     memset(l->shares, inherited ? 0xff : 0, sizeof(l->shares));
-    TAILQ_INIT(&l->list);
     pthread_mutex_init(&l->mutex, NULL);
     pthread_mutex_init(&l->retrying, NULL);
     gfs_cond_init(&l->released);
-    if (gfs_ticker_start("lock-waits", serve_waiting, l, &l->waiter, NULL) != 0 ||
-        gfs_ticker_start("lock-renewal", keep, l, &l->keeper, NULL) != 0) {
+    l->waits = gfsi_fuse_lock_waits_new(l);
+    if (l->waits == NULL || gfs_ticker_start("lock-renewal", keep, l, &l->keeper, NULL) != 0) {
         gfsi_fuse_locks_free(l);
         return NULL;
     }
@@ -464,18 +346,11 @@ struct gfsi_fuse_locks *gfsi_fuse_locks_new(struct gfs_fuse *fuse, bool inherite
 
 void gfsi_fuse_locks_free(struct gfsi_fuse_locks *l)
 {
-    struct waiting *w;
-
     if (l == NULL) {
         return;
     }
-    gfs_ticker_free(l->waiter);
     gfs_ticker_free(l->keeper);
-    while ((w = TAILQ_FIRST(&l->list)) != NULL) {
-        TAILQ_REMOVE(&l->list, w, link);
-        fuse_reply_err(w->req, ENODEV); /* frees the request: the mount is gone */
-        free(w);
-    }
+    gfsi_fuse_lock_waits_free(l->waits);
     for (struct failed_unlock *o; (o = l->failed) != NULL; free(o)) {
         l->failed = o->next;
     }

@@ -1,8 +1,5 @@
 /* Locks that the backend keeps, for all machines (`goosefs.fuse.locks=cluster`). Else the kernel keeps them by itself,
- * and none of this is used.
- *
- * A request that has to wait takes no thread of the pool: it is in a list, and one thread asks the backend for each
- * again and again, with growing pauses. A successor gets these requests again from the kernel. */
+ * and none of this is used. Requests that have to wait are in lock_waits.h. */
 #ifndef GFSI_FUSE_LOCKS_H
 #define GFSI_FUSE_LOCKS_H
 
@@ -14,8 +11,6 @@
 struct gfs_fuse;
 struct gfsi_fuse_locks;
 struct fuse_req;
-
-#define GFSI_LOCKS_WAITING_MAX 4096 /* beyond: ENOLCK */
 
 /* NULL: out of memory. `inherited`: a predecessor may have taken some. */
 struct gfsi_fuse_locks *gfsi_fuse_locks_new(struct gfs_fuse *fuse, bool inherited);
@@ -46,11 +41,8 @@ bool gfsi_fuse_locks_maybe(struct gfsi_fuse_locks *l, uint64_t node);
 /* Drops what the kernel and this process have of a file that others may have written. */
 void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node);
 
-/* The request is answered when its turn has come. False: too many wait, and the caller answers. */
-bool gfsi_fuse_locks_wait(struct gfsi_fuse_locks *l, struct fuse_req *req, uint64_t unique,
-                          uint64_t node, uint64_t handle, const struct gfs_fuse_lock *want);
-/* Its caller got a signal. False: no such request waits. */
-bool gfsi_fuse_locks_interrupt(struct gfsi_fuse_locks *l, uint64_t unique);
+/* Borrowed. */
+struct gfsi_fuse_lock_waits *gfsi_fuse_locks_waits(struct gfsi_fuse_locks *l);
 
 /* The unlock of a closed file has failed. It is repeated until the backend answers, as long as this process lives. */
 void gfsi_fuse_locks_retry_unlock(struct gfsi_fuse_locks *l, uint64_t node,

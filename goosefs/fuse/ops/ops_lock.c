@@ -53,11 +53,12 @@ static void lock(fuse_req_t req, fuse_ino_t node, uint64_t handle, struct gfs_fu
         return;
     }
     want->again = true;
-    if (!gfsi_fuse_locks_wait(fuse->locks, req, unique, node, handle, want)) {
+    struct gfsi_fuse_lock_waits *all = gfsi_fuse_locks_waits(fuse->locks);
+
+    if (!gfsi_fuse_lock_waits_add(all, req, unique, node, handle, want)) {
         gfsi_fuse_reply_errno(req, ENOLCK);
     } else if (atomic_load(&self->interrupted) == unique) {
-        gfsi_fuse_locks_interrupt(fuse->locks,
-                                  unique); /* the signal came before the request waited */
+        gfsi_fuse_lock_waits_interrupt(all, unique); /* the signal came before the request waited */
     }
 }
 
