@@ -220,6 +220,7 @@ struct completing {
     uint64_t id;
     int64_t pause;
     int64_t failing_ns; /* since then the origin has not taken it; 0: it has not failed */
+    int64_t failed_ns;  /* when that was last told */
 };
 
 static void ask_origin(struct gfsi_sdk_task *t);
@@ -239,8 +240,15 @@ static bool is_over(struct completing *c, int error)
 {
     int64_t now = gfs_clock_mono();
 
-    c->failing_ns = error == 0 ? 0 : c->failing_ns != 0 ? c->failing_ns : now;
-    return error != 0 && now - c->failing_ns > (gfs_err_retryable(error) ? AWAY_NS : REFUSED_NS);
+    /* No error is told while another try runs. Only a long one does something: the file is large. */
+    if (error == 0) {
+        c->failing_ns = now - c->failed_ns > AWAY_NS ? 0 : c->failing_ns;
+        return false;
+    }
+
+    c->failed_ns = now;
+    c->failing_ns = c->failing_ns != 0 ? c->failing_ns : now;
+    return now - c->failing_ns > (gfs_err_retryable(error) ? AWAY_NS : REFUSED_NS);
 }
 
 static void on_origin(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *answer)
