@@ -221,6 +221,7 @@ struct completing {
     int64_t pause;
     int64_t failing_ns; /* since then the origin has not taken it; 0: it has not failed */
     int64_t failed_ns;  /* when that was last told */
+    int64_t refused_ns; /* since then all failures were refusals; 0: the last one was none */
 };
 
 static void ask_origin(struct gfsi_sdk_task *t);
@@ -242,13 +243,18 @@ static bool is_over(struct completing *c, int error)
 
     /* No error is told while another try runs. Only a long one does something: the file is large. */
     if (error == 0) {
-        c->failing_ns = now - c->failed_ns > AWAY_NS ? 0 : c->failing_ns;
+        if (now - c->failed_ns > AWAY_NS) {
+            c->failing_ns = c->refused_ns = 0;
+        }
+
         return false;
     }
 
     c->failed_ns = now;
     c->failing_ns = c->failing_ns != 0 ? c->failing_ns : now;
-    return now - c->failing_ns > (gfs_err_retryable(error) ? AWAY_NS : REFUSED_NS);
+    c->refused_ns = gfs_err_retryable(error) ? 0 : c->refused_ns != 0 ? c->refused_ns : now;
+    return now - c->failing_ns > AWAY_NS ||
+           (c->refused_ns != 0 && now - c->refused_ns > REFUSED_NS);
 }
 
 static void on_origin(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *answer)

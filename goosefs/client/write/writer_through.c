@@ -10,8 +10,9 @@
     (5 * GFS_NS_PER_S) /* a conflict may be solved meanwhile, or another worker have the bytes */
 
 struct wait {
-    int64_t since; /* monotonic ns: nothing has succeeded since then; 0: nothing has failed */
-    int64_t tried; /* when a failure was seen last: since then another try runs */
+    int64_t since;   /* monotonic ns: nothing has succeeded since then; 0: nothing has failed */
+    int64_t tried;   /* when a failure was seen last: since then another try runs */
+    int64_t refused; /* since then all failures were refusals; 0: the last one was none */
 };
 
 /* Whether the origin has answered, and the same file would get the same answer. */
@@ -45,13 +46,16 @@ static bool is_over(const struct gfs_client *client, struct wait *wait, int erro
     const int64_t now = gfs_clock_mono();
 
     if (error == 0) {
-        wait->since = now - wait->tried > client->retry_ns ? 0 : wait->since;
+        if (now - wait->tried > client->retry_ns) {
+            *wait = (struct wait){.since = 0};
+        }
         return false;
     }
     wait->tried = now;
     wait->since = wait->since != 0 ? wait->since : now;
-    return now - wait->since >=
-           (is_refused(error) && REFUSED_NS < client->retry_ns ? REFUSED_NS : client->retry_ns);
+    wait->refused = !is_refused(error) ? 0 : wait->refused != 0 ? wait->refused : now;
+    return now - wait->since >= client->retry_ns ||
+           (wait->refused != 0 && now - wait->refused >= REFUSED_NS);
 }
 
 /* 1: the origin has it, or it was removed. 0: not yet. */

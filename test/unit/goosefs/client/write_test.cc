@@ -743,3 +743,13 @@ TEST_F(WriteTest, WhoWaitsForTheOriginWaitsForWorkersThatRestartAndNotForARefusa
     EXPECT_EQ(gfs_client_wait_for_origin(client_, 77, &err_), GFS_EIO);
     EXPECT_STREQ(err_.text, "the origin does not have the file yet: told to fail");
 }
+
+// Another worker has the bytes at the next try.
+TEST_F(WriteTest, AnEarlierOutageDoesNotShortenTheWaitAfterARefusal)
+{
+    cluster_.persist_errors.assign(40, 0); // so many polls outlast that wait
+    cluster_.persist_errors.front() = GFS_EUNAVAIL;
+    cluster_.persist_errors.push_back(GFS_ESTALE);
+    cluster_.persist_errors.push_back(GFS_EUNAVAIL);
+    EXPECT_EQ(gfs_client_wait_for_origin(client_, 77, &err_), 0) << err_.text;
+}
