@@ -348,7 +348,7 @@ static int read_piece(struct gfs_writer *w, struct gfsi_client_chunk *chunk, int
                                             .ticket = tickets[i],
                                             .type = GFS_DATA_READ,
                                             .flags = w->renewed ? GFS_DATA_NO_DOUBT : 0};
-        if (rc != 0 && rc != GFS_ERANGE) {
+        if (rc != 0 && rc != GFS_ERANGE && rc != GFS_EUNAUTH) {
             const int now =
                 gfsi_client_request(&ask, from[i], chunk, 1, w->client->retry_ns, deadline, err);
             rc = now == GFS_EUNKNOWN && i > 0 ? rc : now; /* another worker may come back */

@@ -559,6 +559,22 @@ TEST_F(WriteTest, AnExpiredTicketIsRenewed)
     EXPECT_EQ(cluster_.grants, 1);
 }
 
+TEST_F(WriteTest, AReadRenewsItsTicketWhileTheOtherCopyIsUnreachable)
+{
+    std::atomic<bool> expired{false};
+
+    workers_[0]->judge = [&](const std::string &ticket) {
+        return !expired || ticket == "fresh" ? 0 : GFS_EUNAUTH;
+    };
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    expired = true;
+    workers_[1]->Stop();
+    EXPECT_EQ(Read(3, 0), "abc") << err_.text;
+    expired = false;
+    Close();
+}
+
 TEST_F(WriteTest, AReadAndAWriteThatRenewAtOnceKeepTheLaterSession)
 {
     std::atomic<bool> expired{false}, asked{false}, written{false};
