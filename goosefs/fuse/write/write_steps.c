@@ -4,13 +4,16 @@
 #include <time.h>
 
 #include <gfs/base/clock.h>
+#include <gfs/base/cond.h>
 #include <gfs/base/log.h>
 
 #include "fuse_priv.h"
 #include "write/linger.h"
 #include "write/write_buffer.h"
 
-#define RETRY_NS (200 * GFS_NS_PER_MS) /* so that a request waits for one failed takeover only */
+#define RETRY_NS  (200 * GFS_NS_PER_MS) /* so that a request waits for one failed takeover only */
+#define UNUSED_NS (1 * GFS_NS_PER_S)
+#define GATE_NS   (250 * GFS_NS_PER_MS) /* bounded, since a use may need a further one to end */
 
 struct gfsi_fuse_writer *gfsi_fuse_writer_find(struct gfsi_fuse_inodes *t, uint64_t node)
 {
@@ -270,14 +273,31 @@ int gfsi_fuse_writer_begin(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     return rc;
 }
 
+struct gfsi_fuse_writer *gfsi_fuse_writer_wait_unused(struct gfsi_fuse_inodes *t,
+                                                      struct gfsi_fuse_writer *w)
+{
+    const uint64_t node = w->node;
+    const int64_t now = gfs_clock_mono();
+
+    w->gated_until = now + GATE_NS;
+    while (w != NULL && w->uses > 0 && gfs_clock_mono() < now + UNUSED_NS) {
+        gfs_cond_wait(&t->settled, &t->mutex, now + UNUSED_NS);
+        w = gfsi_fuse_writer_settled(t, node);
+    }
+    if (w != NULL && w->uses == 0) {
+        w->gated_until = 0;
+        pthread_cond_broadcast(&t->settled);
+    }
+    return w;
+}
+
 int gfsi_fuse_writer_end_unused(struct gfsi_fuse_inodes *t, uint64_t node)
 {
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_settled(t, node);
     int rc = 0;
 
     while (w != NULL && w->uses > 0 && w->handles == 0) {
-        pthread_cond_wait(&t->settled, &t->mutex);
-        w = gfsi_fuse_writer_settled(t, node);
+        w = gfsi_fuse_writer_wait_unused(t, w);
     }
     if (w == NULL || w->handles > 0) {
         return 0;

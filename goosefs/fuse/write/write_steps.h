@@ -27,6 +27,10 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
                            const struct gfs_fuse_attr *attr, void *writer);
 /* A writer whose buffer is refused stays open as long as the file has handles. */
 int gfsi_fuse_writer_end(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w);
+/* Waits for the writer's last use, but at most a second. Readers that overlap would never leave it unused, so further ones wait
+ * for a part of that time. Returns the entry as gfsi_fuse_writer_settled() does. */
+struct gfsi_fuse_writer *gfsi_fuse_writer_wait_unused(struct gfsi_fuse_inodes *t,
+                                                      struct gfsi_fuse_writer *w);
 /* Ends the writer of a file that has no handles, when nobody uses it any more. */
 int gfsi_fuse_writer_end_unused(struct gfsi_fuse_inodes *t, uint64_t node);
 

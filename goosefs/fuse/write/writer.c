@@ -192,6 +192,13 @@ struct gfsi_fuse_writer *gfsi_fuse_writer_get(struct gfsi_fuse_inodes *t, uint64
         return NULL;
     }
     w = gfsi_fuse_writer_settled(t, node);
+
+    const int64_t until = w != NULL ? w->gated_until : 0;
+
+    while (w != NULL && w->gated_until != 0 && gfs_clock_mono() < until) {
+        gfs_cond_wait(&t->settled, &t->mutex, until);
+        w = gfsi_fuse_writer_settled(t, node);
+    }
     if (w != NULL && w->inherited && gfs_clock_mono() >= w->retry_at) {
         gfsi_fuse_writer_begin(t, w, GFS_FUSE_KEEP_ALL);
     }
@@ -400,8 +407,7 @@ int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node)
         rc = gfsi_fuse_writer_begin(t, w, GFS_FUSE_KEEP_ALL);
     }
     while (w != NULL && w->state == GFSI_WRITER_OPEN && w->uses > 0) {
-        pthread_cond_wait(&t->settled, &t->mutex);
-        w = gfsi_fuse_writer_settled(t, node);
+        w = gfsi_fuse_writer_wait_unused(t, w);
     }
     if (w != NULL && w->state == GFSI_WRITER_OPEN) {
         rc = gfsi_fuse_writer_end(t, w);
@@ -417,7 +423,7 @@ int gfsi_fuse_writer_yield(struct gfsi_fuse_inodes *t, uint64_t node)
 static int wait_for_others(struct gfsi_fuse_inodes *t, uint64_t node, struct gfsi_fuse_writer **out)
 {
     const int64_t deadline = gfs_clock_mono() + USERS_NS;
-    int64_t until = gfs_clock_mono() + OTHERS_NS;
+    const int64_t until = gfs_clock_mono() + OTHERS_NS;
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_settled(t, node);
     const uint64_t changes = w != NULL ? w->changes : 0;
 
@@ -431,9 +437,7 @@ static int wait_for_others(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs
         if (now >= deadline) {
             return GFS_ETIMEOUT;
         }
-        until = now >= until ? now + OTHERS_NS : until;
-        gfs_cond_wait(&t->settled, &t->mutex, until);
-        w = gfsi_fuse_writer_settled(t, node);
+        w = gfsi_fuse_writer_wait_unused(t, w);
     }
     *out = w != NULL && w->state == GFSI_WRITER_OPEN ? w : NULL;
     return 0;

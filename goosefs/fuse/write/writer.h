@@ -55,6 +55,7 @@ struct gfsi_fuse_writer {
     bool mappable;          /* one of them has had O_RDWR, or is a predecessor's */
     bool overwrites;        /* ... has lacked O_APPEND, or is a predecessor's */
     size_t uses;            /* at this moment */
+    int64_t gated_until;    /* a thread waits for the last use, so further ones wait */
     int64_t used;           /* last, monotonic ns */
     int64_t began;          /* when the writer was opened */
     int64_t linger_until;   /* 0: it has not lingered */

@@ -159,6 +159,31 @@ TEST_F(Writers, AReopenedFileKeepsItsWriterUnlessAnotherMachineWantsIt)
     }
 }
 
+// Like the kernel's readahead, which keeps several reads in flight.
+TEST_F(Writers, ReadsThatOverlapDelayNeitherAnUnlockNorTheLastCloseForGood)
+{
+    for (const auto end : {gfsi_fuse_writer_yield, gfsi_fuse_writer_release}) {
+        OpenHandle(&t_, 7);
+        gfsi_fuse_writer *w = gfsi_fuse_writer_get(&t_, 7);
+        auto ended = std::async(std::launch::async, end, &t_, 7);
+        const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+
+        while (w != nullptr && std::chrono::steady_clock::now() < give_up) {
+            auto next = std::async(std::launch::async, gfsi_fuse_writer_get, &t_, 7);
+
+            next.wait_for(std::chrono::milliseconds(100)); // a read takes no longer
+            gfsi_fuse_writer_put(&t_, w);
+            w = next.get();
+        }
+        EXPECT_EQ(w, nullptr) << "the writer has not ended";
+        if (w != nullptr) {
+            gfsi_fuse_writer_put(&t_, w);
+        }
+        EXPECT_EQ(ended.get(), 0);
+        EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+    }
+}
+
 TEST_F(Writers, WhatIsLostWhenNobodyWaitsShowsOnceAtTheNextClose)
 {
     OpenHandle(&t_, 7);
