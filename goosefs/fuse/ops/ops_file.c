@@ -317,6 +317,12 @@ void gfsi_fuse_op_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
     }
 }
 
+/* If the kernel has learned a later version's length meanwhile, it would pad a short answer with zeros up to there. */
+static bool is_outgrown(struct gfs_fuse *fuse, uint64_t node, uint64_t version)
+{
+    return version != 0 && gfsi_fuse_pages_version(&fuse->inodes, node) > version;
+}
+
 /* Replies from the local file, if there is one, by splice where the device takes that. */
 static bool read_spliced(struct gfs_fuse *fuse, fuse_req_t req, uint64_t node, uint64_t version,
                          size_t size, uint64_t offset)
@@ -327,6 +333,12 @@ static bool read_spliced(struct gfs_fuse *fuse, fuse_req_t req, uint64_t node, u
 
     if (!fuse->splice ||
         !gfsi_fuse_file_local_begin(&fuse->inodes, node, version, &file, &fd, &length)) {
+        return false;
+    }
+    /* Another node may have appended. The copied read looks for that at the end, and goes on with a later version. */
+    if (fuse->config.backend.ops->writing != NULL &&
+        (offset >= length || (size > length - offset && is_outgrown(fuse, node, version)))) {
+        gfsi_fuse_file_local_end(&fuse->inodes, file);
         return false;
     }
     if (offset >= length) {
@@ -375,9 +387,7 @@ static bool read_copied(struct gfs_fuse *fuse, fuse_req_t req, uint64_t node, ui
     if (buf != NULL) {
         n = gfsi_fuse_file_read(&fuse->inodes, node, version, buf, size, offset);
     }
-    /* If the kernel has learned a later version's length meanwhile, it would pad a short answer with zeros up to there. */
-    const bool outgrown = n >= 0 && (size_t)n < size && version != 0 &&
-                          gfsi_fuse_pages_version(&fuse->inodes, node) > version;
+    const bool outgrown = n >= 0 && (size_t)n < size && is_outgrown(fuse, node, version);
     const bool again =
         !last &&
         (outgrown || ((n == GFS_ESTALE || n == GFS_ECHANGED) && has_moved_on(fuse, node, version)));
