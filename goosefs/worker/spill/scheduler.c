@@ -42,7 +42,7 @@ static void run_job(void *arg)
     struct gfs_err err = GFS_ERR_INIT;
     const int rc = gfsi_worker_spill_segment(job, &err);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&s->mutex);
-    const bool has_failed_before = s->failed_ns != 0 && s->failed_mount_id == job->mount_id;
+    const bool has_failed_before = s->failing_mount_id == job->mount_id;
 
     if (rc < 0 && rc != GFS_ENODATA) {
         if (!has_failed_before) {
@@ -50,11 +50,11 @@ static void run_job(void *arg)
                      GFS_Q(gfs_err_text(&err, rc)));
         }
         gfs_err_set(&s->err, rc, "%s", gfs_err_text(&err, rc));
-        s->failed_mount_id = job->mount_id;
+        s->failing_mount_id = job->mount_id;
         s->failed_ns = gfs_clock_mono();
         pause_files(job, s->failed_ns);
     } else if (rc == 0) {
-        s->failed_ns = has_failed_before ? 0 : s->failed_ns;
+        s->failing_mount_id = has_failed_before ? 0 : s->failing_mount_id;
         atomic_store(&file->spill_failed_ns, 0);
     }
     s->ended += rc != GFS_ENODATA;

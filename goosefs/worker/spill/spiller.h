@@ -50,8 +50,8 @@ struct gfsi_worker_spiller {
     pthread_cond_t changed;
     struct gfsi_worker_spill_job jobs[GFSI_SPILL_JOBS];
     struct gfs_err err; /* of the last job that has failed */
-    uint32_t failed_mount_id;
-    int64_t failed_ns; /* monotonic; 0: a job of that mount has succeeded since */
+    int64_t failed_ns;  /* ... when, monotonic. Other files stay paused after the next success */
+    uint32_t failing_mount_id; /* ... its mount; 0: a job of that mount has succeeded since */
 
     struct gfs_pool *pool;
     struct gfs_pool *snapshots;
