@@ -48,18 +48,20 @@ void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_mas
 
     if (has_met_outage(f, step)) {
         outage->failed_ms = now_ms;
+        outage->rc = step->rc;
         snprintf(outage->why, sizeof(outage->why), "%.255s", gfs_err_text(&step->err, step->rc));
     }
 }
 
-const char *gfsi_master_outage_cause(const struct gfsi_master_follow *f, uint32_t mount_id)
+const struct gfsi_master_outage *gfsi_master_outage_long(const struct gfsi_master_follow *f,
+                                                         uint32_t mount_id)
 {
     const struct gfsi_master_outage *outage = &f->outages[mount_id % GFSI_OUTAGES_MAX];
 
     return gfsi_master_outage_lasts(f, mount_id) &&
                    outage->failed_ms - outage->since_ms >= LONG_MS &&
                    gfsi_master_now_ms() - outage->failed_ms < RECENT_MS
-               ? outage->why
+               ? outage
                : NULL;
 }
 

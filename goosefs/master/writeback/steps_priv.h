@@ -152,8 +152,9 @@ struct gfsi_master_outage {
     uint32_t mount_id; /* 0: none */
     int64_t since_ms;
     int64_t failed_ms; /* the last step ... */
-    char why[256];     /* ... for this reason */
-    int64_t queue_ms;  /* of the last retry that was put off */
+    int rc;
+    char why[256];    /* ... for this reason */
+    int64_t queue_ms; /* of the last retry that was put off */
 };
 
 #define GFSI_CUT_OFF_MAX 4096 /* by worker and mount, and displaced in the same way */
@@ -326,8 +327,9 @@ void gfsi_master_pauses_forget(struct gfsi_master_follow *f);
 /* The step has ended. */
 void gfsi_master_outage_note(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
 bool gfsi_master_outage_lasts(const struct gfsi_master_follow *f, uint32_t mount_id);
-/* Why steps of the mount have failed for some time, and still do; or NULL. Under the mutex. */
-const char *gfsi_master_outage_cause(const struct gfsi_master_follow *f, uint32_t mount_id);
+/* NULL unless steps of the mount have failed for some time, and still do. Under the mutex. */
+const struct gfsi_master_outage *gfsi_master_outage_long(const struct gfsi_master_follow *f,
+                                                         uint32_t mount_id);
 /* Whether an error is about the origin as a whole. */
 bool gfsi_master_is_outage(int rc);
 /* The least pause of a step that has failed; 0 except in a long outage. */

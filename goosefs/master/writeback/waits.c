@@ -161,30 +161,31 @@ int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_vi
     return is_refused ? GFS_EUNAVAIL : 0;
 }
 
-/* Whether a change will fail once it has its turn. `first` has to be done before it, or is its own inode. */
-static bool stands_still(struct gfsi_master_follow *f, uint32_t mount_id, uint64_t first,
-                         char out[GFS_ERR_TEXT_MAX])
+/* The error with which a change will fail once it has its turn, or 0. `first` has to be done before it, or is its own inode. */
+static int standstill(struct gfsi_master_follow *f, uint32_t mount_id, uint64_t first,
+                      char out[GFS_ERR_TEXT_MAX])
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     const struct gfsi_master_step *step = gfsi_master_steps_find(f, first);
-    const char *cause = gfsi_master_outage_cause(f, mount_id);
+    const struct gfsi_master_outage *outage = gfsi_master_outage_long(f, mount_id);
 
     if (atomic_load(&f->m->leads_full)) {
         gfs_str_copy(out, GFS_ERR_TEXT_MAX, "the masters' disks are full");
-        return true;
+        return GFS_EUNAVAIL;
     }
 
     /* A long step may be the one that ends the outage. */
-    if (cause == NULL ||
+    if (outage == NULL ||
         (step != NULL && (step->work.directory || gfsi_master_is_large(&step->work)))) {
-        return false;
+        return 0;
     }
 
     if (step == NULL || *step->why == '\0') {
-        snprintf(out, GFS_ERR_TEXT_MAX, "another change fails: %s", cause);
+        snprintf(out, GFS_ERR_TEXT_MAX, "another change fails: %s", outage->why);
     }
 
-    return true;
+    /* Writers wait for an origin that is away much longer than for one that refuses the key. */
+    return outage->rc == GFS_EUNAUTH ? GFS_EUNAUTH : GFS_EUNAVAIL;
 }
 
 int gfsi_master_follow_await(struct gfsi_master_follow *f, struct gfsi_master_view *view,
@@ -205,5 +206,5 @@ int gfsi_master_follow_await(struct gfsi_master_follow *f, struct gfsi_master_vi
         return refused != 0 ? refused : own;
     }
 
-    return is_blocked || stands_still(f, inode->mount_id, blocker, out) ? GFS_EUNAVAIL : 0;
+    return is_blocked ? GFS_EUNAVAIL : standstill(f, inode->mount_id, blocker, out);
 }

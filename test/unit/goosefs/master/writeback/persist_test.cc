@@ -230,10 +230,11 @@ TEST_F(Persist, a_file_that_waits_for_its_turn_reports_the_outage_of_its_origin)
     WriteFile(dir, "x", "hello");
     WriteFile(dir, "y", "hello");
     ASSERT_TRUE(Eventually([&] { return Tasks(1).size() == 2; }));
+    int error = GFS_ETIMEOUT;
     const auto fail_x = [&] {
         for (const Task &task : Tasks(1)) {
             if (task.path == "x") {
-                Report(task, "", GFS_ETIMEOUT, "no answer");
+                Report(task, "", error, "no answer");
             }
         }
     };
@@ -249,6 +250,55 @@ TEST_F(Persist, a_file_that_waits_for_its_turn_reports_the_outage_of_its_origin)
     const Reply reply = Ask(Node("/m/y"));
     const std::string text = reply.As<Goosefs__V1__PersistResponse>()->info->origin_error;
     EXPECT_NE(text.find("no answer"), std::string::npos) << text;
+
+    error = GFS_EUNAUTH; // a writer gives up sooner then
+    EXPECT_TRUE(Eventually([&] {
+        Jump(100);
+        fail_x();
+        return error_of("/m/y") == GFS_EUNAUTH;
+    }));
+}
+
+TEST_F(Persist, a_load_of_replicas_waits_for_a_slow_upload_and_fails_with_a_refused_one)
+{
+    Goosefs__V1__StartLoadRequest start = GOOSEFS__V1__START_LOAD_REQUEST__INIT;
+    Goosefs__V1__GetLoadsRequest get = GOOSEFS__V1__GET_LOADS_REQUEST__INIT;
+    Goosefs__V1__LoadTarget target = GOOSEFS__V1__LOAD_TARGET__INIT;
+    Goosefs__V1__LoadTarget *targets = &target;
+    const auto call = [&](const char *method, const ProtobufCMessage *q) {
+        return cluster.At(1).Call(goosefs__v1__load_master__descriptor, method, q);
+    };
+    std::string says;
+    const auto comes_to_say = [&](const char *text, int error) {
+        return Eventually([&] {
+            for (const uint64_t worker : {1, 2, 3}) {
+                for (const Task &task : Tasks(worker)) {
+                    if (error != 0) {
+                        Report(task, "", error, "told to fail");
+                    }
+                }
+            }
+            Jump(200);
+            const Reply reply = call("GetLoads", &get.base);
+            says = reply.As<Goosefs__V1__GetLoadsResponse>()->loads[0]->error;
+            return says.find(text) != std::string::npos;
+        });
+    };
+
+    Beat(1);
+    WriteFile(dir, "x", "hello");
+    ASSERT_TRUE(Eventually([&] { return Tasks(1).size() == 1; }));
+    Beat(2);
+    Beat(3);
+    start.id = get.id = const_cast<char *>("a");
+    target.path = const_cast<char *>("/m/x");
+    target.copies = 3;
+    start.targets = &targets;
+    start.n_targets = 1;
+    ASSERT_EQ(call("StartLoad", &start.base).code, 0);
+    EXPECT_TRUE(comes_to_say("waits for the upload of 1 written files", 0)) << says;
+    EXPECT_TRUE(comes_to_say("1 of 1 files are not cached: its write-back fails", GFS_EPERM))
+        << says;
 }
 
 TEST_F(Persist, an_empty_file_is_not_lost_with_its_workers)
