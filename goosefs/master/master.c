@@ -225,8 +225,11 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
 {
     const struct gfs_pool_opts reads = {
         .name = "ns-read", .threads = POOL_THREADS, .max_queue = POOL_QUEUE, .is_quick = true};
-    const struct gfs_pool_opts ufs = {
-        .name = "ufs", .threads = m->opts.ufs_threads, .max_queue = UFS_QUEUE, .shares = true};
+    const struct gfs_pool_opts ufs = {.name = "ufs",
+                                      .threads = m->opts.ufs_threads,
+                                      .max_queue = UFS_QUEUE,
+                                      .shares = true,
+                                      .on_demand = true};
     const struct gfs_pool_opts walks = {
         .name = "walk", .threads = WALK_THREADS, .max_queue = UFS_QUEUE, .shares = true};
     int rc = gfs_pool_new(&reads, &m->pool);
@@ -419,8 +422,9 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_restore_join(m->restore);
 
     gfsi_master_web_stop(m->web);
-    /* A load that ends submits its requests to `walk_pool` and `pool`, a walk others to `pool`. What a walk asks of
-     * `ufs_pool` by now is refused. */
+    /* A load that ends submits its requests to the pools below, a walk others to `pool`. What a walk asks of the loader
+     * or `ufs_pool` by now is refused. */
+    gfsi_master_loader_stop(m->loader);
     gfs_pool_stop(m->ufs_pool);
     gfs_pool_stop(m->step_pool); /* its tasks submit others to it */
     gfs_pool_free(GFS_TAKE_PTR(m->step_pool));

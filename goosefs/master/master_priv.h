@@ -98,9 +98,9 @@ struct gfs_master {
     struct raft_node *node;
     struct gfsi_master_transport *transport;
 
-    struct gfs_pool *pool;        /* reads the namespace */
-    struct gfs_pool *ufs_pool;    /* lists origins, waits for the journal */
-    struct gfs_pool *step_pool;   /* write-back that takes a few short requests */
+    struct gfs_pool *pool;      /* reads the namespace */
+    struct gfs_pool *ufs_pool;  /* requests and steps that wait long for an origin or the journal */
+    struct gfs_pool *step_pool; /* write-back that takes a few short requests */
     struct gfs_pool *rename_pool; /* renames directories and small files at origins */
     struct gfs_pool *walk_pool;   /* reads whole subtrees */
     struct gfsi_master_origins *origins;

@@ -54,7 +54,7 @@ static const struct gfs_cfg_option OPTIONS[] = {
     {"worker-timeout", "goosefs.master.worker.timeout", GFS_CFG_DURATION, "10s", 0, 0, "TIME",
      "time without a heartbeat after which a worker is lost"},
     {"ufs-threads", "goosefs.master.metadata.sync.ufs.prefetch.pool.size", GFS_CFG_INT, "16", 1,
-     1024, "N", "concurrent directory listings at origins; values over 64 count as 64"},
+     1024, "N", "concurrent directory listings for each mount; values over 64 count as 64"},
     {"rpc-calls", "goosefs.master.rpc.calls.max", GFS_CFG_INT, "32768", 1, 1 << 20, "N",
      "concurrent calls, about 20 KiB each; clients retry beyond that"},
     {"block-size", "goosefs.user.block.size.bytes.default", GFS_CFG_SIZE, "4MB", 0, 0, "SIZE",

@@ -140,8 +140,9 @@ void gfsi_master_ahead_waited(struct gfsi_master_ahead *ahead, uint64_t dir)
     }
 
     gfsi_master_view_close(view);
-    for (size_t i = 0;
-         i < n && gfsi_master_loader_begin(ahead->m->loader, CALLER, siblings[i]) == 0; i++) {
+    for (size_t i = 0; i < n && gfsi_master_loader_begin(ahead->m->loader, CALLER, inode.mount_id,
+                                                         siblings[i]) == 0;
+         i++) {
     }
 
     if (n > 0) {

@@ -1,5 +1,5 @@
-/* Who waits for which directory or file of the origin: one request per inode at a time, on the bounded UFS
- * pool. */
+/* Who waits for which directory or file of the origin: one request per inode at a time. Mounts have
+ * separate pools, since an origin that hangs keeps every thread that asks it. */
 #include "origin/loader_priv.h"
 
 #include <stdlib.h>
@@ -15,6 +15,7 @@
 
 #define MAX_LOADS    4096 /* in progress or queued */
 #define RECENT_LOADS 64
+#define MOUNT_POOLS  8 /* with more mounts, some share a pool */
 
 struct load {
     struct gfsi_master_loader *loader;
@@ -40,6 +41,8 @@ struct gfsi_master_loader {
     struct gfs_map loads;
     struct recent_load recent[RECENT_LOADS]; /* by inode; one that is displaced may be repeated */
     struct gfsi_master_ahead *ahead;
+    struct gfs_pool *pools[1 + MOUNT_POOLS]; /* made on demand; the first is for mount 0 */
+    bool stopped;
 };
 
 int gfsi_master_loader_new(struct gfs_master *m, struct gfsi_master_loader **out)
@@ -61,6 +64,18 @@ int gfsi_master_loader_new(struct gfs_master *m, struct gfsi_master_loader **out
 
     *out = loader;
     return 0;
+}
+
+void gfsi_master_loader_stop(struct gfsi_master_loader *loader)
+{
+    if (loader != NULL) {
+        pthread_mutex_lock(&loader->mutex);
+        loader->stopped = true;
+        pthread_mutex_unlock(&loader->mutex);
+        for (size_t i = 0; i <= MOUNT_POOLS; i++) {
+            gfs_pool_free(GFS_TAKE_PTR(loader->pools[i]));
+        }
+    }
 }
 
 void gfsi_master_loader_free(struct gfsi_master_loader *loader)
@@ -208,22 +223,41 @@ static void load_task(void *arg)
     call_all(waiter, "", rc, &err);
 }
 
-/* Under the lock, as the two below. */
-static int add_task(struct load *load, uint64_t caller)
+/* Under the lock, as the three below. */
+static int find_pool(struct gfsi_master_loader *loader, uint32_t mount_id, struct gfs_pool **out)
 {
-    int rc = gfs_pool_submit(load->loader->m->ufs_pool, caller, load_task, load);
+    const struct gfs_pool_opts opts = {.name = "list",
+                                       .threads = loader->m->opts.ufs_threads,
+                                       .max_queue = MAX_LOADS,
+                                       .shares = true,
+                                       .on_demand = true};
+    struct gfs_pool **pool = &loader->pools[mount_id == 0 ? 0 : 1 + mount_id % MOUNT_POOLS];
+    const int rc = loader->stopped ? GFS_ECANCELLED : *pool == NULL ? gfs_pool_new(&opts, pool) : 0;
 
     if (rc == 0) {
+        *out = *pool;
+    }
+
+    return rc;
+}
+
+static int add_task(struct load *load, const struct gfsi_master_waiter *waiter)
+{
+    struct gfs_pool *pool = NULL;
+    int rc = find_pool(load->loader, waiter->inode_mount, &pool);
+
+    rc = rc != 0 ? rc : gfs_pool_submit(pool, waiter->caller, load_task, load);
+    if (rc == 0) {
         load->tasks++;
-        load->caller = caller;
+        load->caller = waiter->caller;
     }
 
     return rc;
 }
 
 /* The load can't end before its first waiter has joined it. */
-static int add_load(struct gfsi_master_loader *loader, uint64_t inode, uint64_t caller,
-                    struct load **out)
+static int add_load(struct gfsi_master_loader *loader, uint64_t inode,
+                    const struct gfsi_master_waiter *waiter, struct load **out)
 {
     struct load *load;
     int rc;
@@ -240,7 +274,7 @@ static int add_load(struct gfsi_master_loader *loader, uint64_t inode, uint64_t 
     load->loader = loader;
     load->inode = inode;
     load->since_ms = gfsi_master_now_ms();
-    rc = add_task(load, caller);
+    rc = add_task(load, waiter);
     if (rc != 0) {
         free(load);
         return rc;
@@ -253,10 +287,10 @@ static int add_load(struct gfsi_master_loader *loader, uint64_t inode, uint64_t 
 
 /* A load that waits for its caller's turn does not make other callers wait for that: it takes a turn of
  * theirs, too. */
-static void join_load(struct load *load, uint64_t caller)
+static void join_load(struct load *load, const struct gfsi_master_waiter *waiter)
 {
-    if (!load->begun && load->caller != caller) {
-        (void)add_task(load, caller); /* BUSY: the first task is still there */
+    if (!load->begun && load->caller != waiter->caller) {
+        (void)add_task(load, waiter); /* BUSY: the first task is still there */
     }
 }
 
@@ -288,9 +322,9 @@ int gfsi_master_loader_load(struct gfsi_master_loader *loader, uint64_t inode,
     if (load != NULL && will_do(waiter, load->below)) {
         memcpy(below, load->below, sizeof(below));
     } else if (load != NULL) {
-        join_load(load, waiter->caller);
+        join_load(load, waiter);
     } else {
-        rc = add_load(loader, inode, waiter->caller, &load);
+        rc = add_load(loader, inode, waiter, &load);
     }
 
     if (rc == 0 && below[0] == '\0') {
@@ -314,7 +348,8 @@ static void forget(void *arg, int rc, const struct gfs_err *err)
     free(arg);
 }
 
-int gfsi_master_loader_begin(struct gfsi_master_loader *loader, uint64_t caller, uint64_t inode)
+int gfsi_master_loader_begin(struct gfsi_master_loader *loader, uint64_t caller, uint32_t mount_id,
+                             uint64_t inode)
 {
     struct gfsi_master_waiter *waiter = calloc(1, sizeof(*waiter));
     int rc;
@@ -323,7 +358,8 @@ int gfsi_master_loader_begin(struct gfsi_master_loader *loader, uint64_t caller,
         return GFS_ENOMEM;
     }
 
-    *waiter = (struct gfsi_master_waiter){.done = forget, .arg = waiter, .caller = caller};
+    *waiter = (struct gfsi_master_waiter){
+        .done = forget, .arg = waiter, .caller = caller, .inode_mount = mount_id};
     rc = gfsi_master_loader_load(loader, inode, waiter);
     if (rc != 0) {
         free(waiter);

@@ -17,10 +17,12 @@ struct gfsi_master_loader;
 struct gfsi_master_view;
 
 int gfsi_master_loader_new(struct gfs_master *m, struct gfsi_master_loader **out);
-/* Nothing may be in progress. NULL is fine. */
+/* Ends the loads that are queued or run, and refuses further ones. NULL is fine. */
+void gfsi_master_loader_stop(struct gfsi_master_loader *loader);
+/* After the stop. NULL is fine. */
 void gfsi_master_loader_free(struct gfsi_master_loader *loader);
 
-/* On a thread of the UFS pool. */
+/* On a thread of the loader. */
 typedef void (*gfsi_master_loaded)(void *arg, int rc, const struct gfs_err *err);
 
 /* Part of what waits for a load; the loader has it until `done` is called. */
@@ -28,8 +30,9 @@ struct gfsi_master_waiter {
     gfsi_master_loaded done;
     bool (*cancelled)(void *arg); /* may be NULL; does not block */
     void *arg;
-    uint64_t caller; /* as in gfs/base/pool.h */
-    bool reader;     /* asks for one directory after the other */
+    uint64_t caller;      /* as in gfs/base/pool.h */
+    uint32_t inode_mount; /* chooses the pool; 0: not known */
+    bool reader;          /* asks for one directory after the other */
     /* NULL, or GFSI_NAME_MAX + 1 bytes with a name: a part of the directory will do that has more than the
      * names before it. `done` finds the name before which all are recorded; "": the directory is. */
     char *below;
@@ -48,7 +51,8 @@ int gfsi_master_loader_load(struct gfsi_master_loader *loader, uint64_t inode,
                             struct gfsi_master_waiter *waiter);
 
 /* The same, and nobody waits. */
-int gfsi_master_loader_begin(struct gfsi_master_loader *loader, uint64_t caller, uint64_t inode);
+int gfsi_master_loader_begin(struct gfsi_master_loader *loader, uint64_t caller, uint32_t mount_id,
+                             uint64_t inode);
 
 /* The origin of this mount does not answer: those who only compare names with it wait no longer, and get the error. The
  * loads go on. */

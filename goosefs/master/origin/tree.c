@@ -30,6 +30,13 @@ struct tree {
     uint32_t request;   /* for log lines */
 };
 
+/* What a directory needs before the tree can go on below it. */
+struct need {
+    bool load;
+    uint32_t mount_id;
+    uint32_t known; /* as `mount_id` of a waiter */
+};
+
 /* One directory being listed for a tree. */
 struct branch {
     struct tree *tree;
@@ -90,9 +97,9 @@ static int push(struct tree *t, uint64_t dir)
     return 0;
 }
 
-/* Whether the directory has to be listed; if not, its sub directories go onto the stack. *out_known is for its branch. */
-static int look_through(struct tree *t, uint64_t dir, bool just_loaded, bool *out_load,
-                        uint32_t *out_known, struct gfs_err *err)
+/* Whether the directory has to be listed; if not, its sub directories go onto the stack. */
+static int look_through(struct tree *t, uint64_t dir, bool just_loaded, struct need *out,
+                        struct gfs_err *err)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_cursor *cursor = NULL;
@@ -101,17 +108,18 @@ static int look_through(struct tree *t, uint64_t dir, bool just_loaded, bool *ou
 
     rc = rc != 0 ? rc : gfsi_master_view_inode(view, dir, &inode);
     if (rc != 0 || (inode.flags & GFSI_DIRECTORY) == 0) {
-        *out_load = false;
+        out->load = false;
         return rc == GFS_ENOENT ? 0 : rc; /* gone meanwhile */
     }
 
-    *out_known = t->opts.known_will_do && (inode.flags & GFSI_LOADED) != 0 ? inode.mount_id : 0;
+    out->mount_id = inode.mount_id;
+    out->known = t->opts.known_will_do && (inode.flags & GFSI_LOADED) != 0 ? inode.mount_id : 0;
     /* The origin lacks a directory that is WRITTEN. */
-    *out_load = !just_loaded && inode.mount_id != 0 && (inode.flags & GFSI_WRITTEN) == 0 &&
+    out->load = !just_loaded && inode.mount_id != 0 && (inode.flags & GFSI_WRITTEN) == 0 &&
                 ((inode.flags & GFSI_LOADED) == 0 ||
                  (gfsi_master_is_old(&inode, t->opts.fresh_after_ms) &&
-                  (*out_known == 0 || !gfsi_master_away_spares(t->m->away, &inode))));
-    if (*out_load) {
+                  (out->known == 0 || !gfsi_master_away_spares(t->m->away, &inode))));
+    if (out->load) {
         gfs_debug(GFSI_LOG, "origin has to be asked", "inode=%" PRIu64 " why=%s", dir,
                   (inode.flags & GFSI_LOADED) == 0 ? "\"never listed\"" : "\"too old\"");
         return 0;
@@ -143,8 +151,7 @@ static void branch_loaded(void *arg, int rc, const struct gfs_err *err)
     struct tree *t = branch->tree;
     struct gfs_err local = GFS_ERR_INIT;
     uint32_t before = gfs_log_set_request(t->request);
-    uint32_t known;
-    bool ignored;
+    struct need ignored;
 
     pthread_mutex_lock(&t->mutex);
     t->inflight--;
@@ -153,7 +160,7 @@ static void branch_loaded(void *arg, int rc, const struct gfs_err *err)
     const bool rootless = rc == GFS_ENOENT && is_mount_point(t, branch->dir);
 
     if (rc == 0 || (branch->known != 0 && (rootless || gfsi_master_away_excuses(rc)))) {
-        rc = look_through(t, branch->dir, true, &ignored, &known, &local);
+        rc = look_through(t, branch->dir, true, &ignored, &local);
         err = &local;
     } else if (rc == GFS_ENAMETOOLONG) {
         rc = name_too_long(t, branch->dir, &local);
@@ -170,7 +177,7 @@ static void branch_loaded(void *arg, int rc, const struct gfs_err *err)
     gfs_log_set_request(before);
 }
 
-static int start_branch(struct tree *t, uint64_t dir, uint32_t known)
+static int start_branch(struct tree *t, uint64_t dir, const struct need *need)
 {
     struct branch *branch = malloc(sizeof(*branch));
     int rc;
@@ -179,12 +186,14 @@ static int start_branch(struct tree *t, uint64_t dir, uint32_t known)
         return GFS_ENOMEM;
     }
 
-    *branch = (struct branch){
-        .tree = t,
-        .dir = dir,
-        .known = known,
-        .waiter = {
-            .done = branch_loaded, .arg = branch, .caller = t->opts.caller, .mount_id = known}};
+    *branch = (struct branch){.tree = t,
+                              .dir = dir,
+                              .known = need->known,
+                              .waiter = {.done = branch_loaded,
+                                         .arg = branch,
+                                         .caller = t->opts.caller,
+                                         .inode_mount = need->mount_id,
+                                         .mount_id = need->known}};
     rc = gfsi_master_loader_load(t->m->loader, dir, &branch->waiter);
     if (rc != 0) {
         free(branch);
@@ -204,12 +213,11 @@ static void advance(struct tree *t)
     while (t->n > 0 && t->inflight < MAX_INFLIGHT) {
         struct gfs_err err = GFS_ERR_INIT;
         uint64_t dir = t->stack[--t->n];
-        uint32_t known = 0;
-        bool load = false;
+        struct need need = {.load = false};
         int rc = t->opts.cancelled(t->opts.arg) ? GFS_ECANCELLED
-                                                : look_through(t, dir, false, &load, &known, &err);
+                                                : look_through(t, dir, false, &need, &err);
 
-        rc = rc == 0 && load ? start_branch(t, dir, known) : rc;
+        rc = rc == 0 && need.load ? start_branch(t, dir, &need) : rc;
         if (rc != 0) {
             fail(t, rc, &err);
         }

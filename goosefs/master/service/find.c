@@ -121,6 +121,7 @@ static int need_inode(struct gfsi_master_request *r, const struct gfsi_master_in
     gfs_debug(GFSI_LOG, "origin has to be asked", "inode=%" PRIu64 " why=%s", inode->id,
               GFS_Q(why));
     r->load = inode->id;
+    r->load_mount = inode->mount_id;
     r->refreshed = inode->id;
     r->known = known;
     r->mount_id = compares ? inode->mount_id : 0;

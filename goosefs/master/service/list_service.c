@@ -190,6 +190,7 @@ static int wait_for_part(struct gfsi_master_request *r, const struct gfsi_master
     }
 
     r->load = dir->id;
+    r->load_mount = dir->mount_id;
     r->part = true;
     return GFSI_RUN_LOAD;
 }

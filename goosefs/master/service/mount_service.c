@@ -237,7 +237,12 @@ static void apply_listing(struct gfs_master *m, int64_t mount_id, int64_t time_m
         return;
     }
 
-    gfsi_master_loader_begin(m->loader, 0, mount.inode_id);
+    gfsi_master_loader_begin(m->loader, 0, (uint32_t)mount_id, mount.inode_id);
+}
+
+static bool may_end_writes(const Goosefs__V1__MountEntry *mount, uint32_t known)
+{
+    return known != 0 && (mount->read_only || !mount->writable);
 }
 
 /* `known`: the mount that gets other options; 0: this is a new one. */

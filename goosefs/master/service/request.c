@@ -190,6 +190,7 @@ static int load(struct gfsi_master_request *r, bool tree, int64_t looked_ns)
                                             .cancelled = is_cancelled,
                                             .arg = r,
                                             .caller = r->caller,
+                                            .inode_mount = r->load_mount,
                                             .reader = true,
                                             .looked_ns = looked_ns,
                                             .mount_id = r->mount_id,

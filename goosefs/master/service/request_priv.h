@@ -69,6 +69,7 @@ struct gfsi_master_request {
     } last_mount;          /* that an inode of the reply was in */
 
     uint64_t load;
+    uint32_t load_mount;
     struct gfsi_master_waiter waiter;
     bool part;                     /* of the directory `load` will do, as in loader_priv.h */
     char below[GFSI_NAME_MAX + 1]; /* "", or how much of it is there */

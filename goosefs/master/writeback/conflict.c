@@ -282,10 +282,12 @@ void gfsi_master_conflict_lost(struct gfsi_master_job *job)
 void gfsi_master_conflict_end(struct gfs_master *m, const struct gfsi_master_step *step)
 {
     if (step->stays) {
-        (void)gfsi_master_loader_begin(m->loader, step->mount_id, step->work.from_dir);
+        (void)gfsi_master_loader_begin(m->loader, step->mount_id, step->mount_id,
+                                       step->work.from_dir);
     }
 
     for (size_t i = 0; i < step->n_other_dirs; i++) {
-        (void)gfsi_master_loader_begin(m->loader, step->mount_id, step->other_dirs[i]);
+        (void)gfsi_master_loader_begin(m->loader, step->mount_id, step->mount_id,
+                                       step->other_dirs[i]);
     }
 }

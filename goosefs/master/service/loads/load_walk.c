@@ -114,7 +114,8 @@ static int sign(struct page *page, const struct gfsi_master_inode *inode,
     int rc;
 
     if ((inode->flags & GFSI_LENGTH_UNKNOWN) != 0) {
-        (void)gfsi_master_loader_begin(page->r.m->loader, GFSI_LOAD_CALLER, inode->id);
+        (void)gfsi_master_loader_begin(page->r.m->loader, GFSI_LOAD_CALLER, inode->mount_id,
+                                       inode->id);
         return gfs_err_set(err, GFS_EUNAVAIL, "its origin does not tell its length");
     }
 

@@ -166,7 +166,7 @@ static int run_load_work(struct gfsi_master_request *r, struct gfs_err *err)
 
     pthread_mutex_unlock(&loads->mutex);
     for (size_t i = 0; i < w.n_changed; i++) {
-        (void)gfsi_master_loader_begin(r->m->loader, GFSI_LOAD_CALLER, w.changed[i]);
+        (void)gfsi_master_loader_begin(r->m->loader, GFSI_LOAD_CALLER, 0, w.changed[i]);
     }
 
     if (rc == 0) {

@@ -65,7 +65,7 @@ struct gfs_master_opts {
     int64_t
         refresh_ms; /* without that interval: period of background comparisons; 0: none, and no lookups of missing names */
     int64_t worker_timeout_ms; /* 10,000: a worker silent for so long is lost */
-    uint32_t ufs_threads;      /* 16: directories listed at the origin at the same time */
+    uint32_t ufs_threads;      /* 16: directories listed at one origin at the same time */
     uint32_t rpc_calls;        /* 32,768 at the same time, most of them waiting; more: BUSY */
     uint32_t write_copies;     /* 2: workers that have a written file until its origin has it */
     uint32_t rest_ms;          /* 0: how old changes are when their origins begin to follow them */

@@ -197,6 +197,30 @@ TEST_F(Away, WhoAsksForFreshNamesHearsThatTheOriginIsSilent)
     EXPECT_EQ(master().Names("/x"), names) << "others are served";
 }
 
+// Its listings go on, and keep their threads, when their readers have given up.
+TEST_F(Away, ASilentOriginLeavesThreadsForOtherMounts)
+{
+    Scratch other;
+    std::vector<std::thread> readers;
+
+    other.Write("d/file", "x");
+    origin.Trouble("");
+    readers.reserve(kDirectories);
+    for (int i = 0; i < kDirectories; i++) {
+        readers.emplace_back([i] {
+            EXPECT_EQ(Caller(Cluster::Rpc(1)).List(Dir(i), false, "", 0, 0).code, GFS_EUNAVAIL);
+        });
+    }
+    for (std::thread &reader : readers) {
+        reader.join();
+    }
+
+    const int asked = origin.Named();
+    ASSERT_EQ(master().Mount("/y", "file://" + other.path).code, 0);
+    EXPECT_EQ(master().Names("/y/d"), Names{"file"});
+    EXPECT_EQ(origin.Named(), asked) << "no listing of the silent origin had to end first";
+}
+
 TEST_F(Away, WhatHasChangedMeanwhileIsSeenWhenTheOriginIsBack)
 {
     origin.Trouble("");
