@@ -12,7 +12,10 @@
 #include "goosefs_journal.pb-c.h"
 #include "namespace/ns_priv.h"
 
-#define GFSI_DELEGATION_IDS 65536 /* inode ids and writer numbers of one delegation */
+#define GFSI_DELEGATION_IDS 65536 /* the most inode ids and writer numbers of one delegation */
+/* How many it gets. Many tables place an inode by the low bits of its id, so ranges must not begin a power of two apart: this is
+ * close to the golden ratio of both 65,536 and 2,048. */
+#define GFSI_DELEGATION_GRANT 40177
 
 struct gfsi_master_delegation {
     uint64_t id; /* the last of its inode ids, which no inode gets: its log has it */
@@ -57,7 +60,9 @@ enum gfsi_master_pending {
 /* One of the above, or IO. */
 int gfsi_master_view_pending(struct gfsi_master_view *view, uint64_t inode_id);
 
-/* 1: the entry has to wait for the end of delegation *out_id, because of directory *out_dir (0: of any). 0, or IO. */
+#define GFSI_ALL_DIRS UINT64_MAX /* in place of a directory: every delegation is in the way */
+
+/* 1: the entry has to wait for the end of delegation *out_id, because of directory *out_dir (0: of any that it has). 0, or IO. */
 int gfsi_master_view_delegation_in_way(struct gfsi_master_view *view,
                                        const Goosefs__V1__JournalEntry *entry, uint64_t *out_id,
                                        uint64_t *out_dir);

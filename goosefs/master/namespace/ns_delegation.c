@@ -152,7 +152,7 @@ static int look_at(void *arg, uint64_t dir)
 {
     struct search *s = arg;
 
-    s->dir = dir;
+    s->dir = dir != 0 ? dir : GFSI_ALL_DIRS;
     if (dir == 0) {
         return seek(s->view, LIVE, 0, &s->found);
     }
@@ -254,7 +254,7 @@ int gfsi_master_view_delegation_in_way(struct gfsi_master_view *view,
     }
 
     *out_id = s.found.id;
-    *out_dir = s.dir;
+    *out_dir = concerns_all ? GFSI_ALL_DIRS : s.dir;
     return rc;
 }
 

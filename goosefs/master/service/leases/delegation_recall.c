@@ -56,7 +56,9 @@ int gfsi_master_delegation_guard(struct gfsi_master_request *r,
 {
     const uint64_t dir = (inode->flags & GFSI_DIRECTORY) != 0 ? inode->id : inode->parent_id;
     struct gfsi_master_delegation d;
-    const int rc = r->edited ? GFS_ENOENT : gfsi_master_view_delegated(r->view, dir, &d);
+    /* A load has no call that could wait for a recall, and works with what the journal has. */
+    const int rc =
+        r->edited || r->call == NULL ? GFS_ENOENT : gfsi_master_view_delegated(r->view, dir, &d);
 
     if (rc != 0) {
         return rc == GFS_ENOENT ? 0 : rc;
@@ -82,7 +84,7 @@ int gfsi_master_delegation_guard_entry(struct gfsi_master_request *r,
     uint64_t dir = 0;
     const int rc = gfsi_master_view_delegation_in_way(r->view, entry, &id, &dir);
 
-    return rc == 1 ? block(r, id, id, dir) : rc;
+    return rc == 1 ? block(r, id, dir == GFSI_ALL_DIRS ? UINT64_MAX : id, dir) : rc;
 }
 
 int gfsi_master_delegation_guard_all(struct gfsi_master_request *r)
@@ -156,7 +158,10 @@ bool gfsi_master_delegations_admit(struct gfsi_master_delegations *all, uint64_t
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
 
-    return gfsi_master_holdoff_admit(&all->holdoffs, gfsi_master_now_ms(), dir);
+    const int64_t now_ms = gfsi_master_now_ms();
+
+    return gfsi_master_holdoff_admit(&all->holdoffs, now_ms, GFSI_ALL_DIRS) &&
+           gfsi_master_holdoff_admit(&all->holdoffs, now_ms, dir);
 }
 
 /* What the services do beside the journal after a single change. */
@@ -243,6 +248,11 @@ void gfsi_master_delegations_make_way(struct gfsi_master_delegations *all,
 
         pthread_mutex_lock(&all->mutex);
         need_end(all, &d);
+        if (dir == GFSI_ALL_DIRS) {
+            GFS_MAP_EACH (w, &all->watches, struct gfsi_master_watch, link) {
+                need_end(all, &w->delegation);
+            }
+        }
         /* Each round renews the hold-off, so the entry gets in before the next delegation. */
         gfsi_master_holdoff_recall(&all->holdoffs, gfsi_master_now_ms(), dir);
         gfsi_master_holdoff_resume(&all->holdoffs, gfsi_master_now_ms(), dir);

@@ -11,6 +11,7 @@
 #include "writeback/follow_priv.h"
 #include "writeback/timeline_priv.h"
 #include "writeback/writers_priv.h"
+#include "service/backup_priv.h"
 #include "service/change_priv.h"
 #include "service/leases/lease_priv.h"
 
@@ -58,6 +59,9 @@ static const char *find_objection(struct gfsi_master_request *r,
     if ((dir->flags & (GFSI_DIRECTORY | GFSI_LOADED)) != (GFSI_DIRECTORY | GFSI_LOADED) ||
         gfsi_master_edit_check(r, dir, NULL) != 0) {
         return "it is no writable directory that has been listed";
+    }
+    if (gfsi_master_restore_check(r->m->restore, NULL) != 0) {
+        return "a backup is being restored";
     }
     if (state.quota != 0) {
         return "the namespace has a quota";
@@ -201,7 +205,7 @@ static int propose_delegate(struct gfsi_master_request *r, const struct gfsi_mas
                !gfsi_master_delegations_can_log(r->m->delegations, at.workers, at.n)) {
         return refuse(r, "there is no worker, or one is of an earlier release");
     } else {
-        delegate.count = GFSI_DELEGATION_IDS;
+        delegate.count = GFSI_DELEGATION_GRANT;
         delegate.first_writer = (uint64_t)q->client << 32 |
                                 gfsi_master_writers_number(r->m->writers, GFSI_DELEGATION_IDS);
         delegate.proof = at.proof;
