@@ -30,11 +30,11 @@ void gfsi_load_fail(struct gfsi_load *l, const char *why)
     end(l, GOOSEFS__V1__LOAD_STATE__LOAD_FAILED);
 }
 
-static void pause_load(struct gfsi_load *l, int64_t now_ms)
+static void pause_load(struct gfsi_load *l, int64_t now_ms, unsigned tries)
 {
     int64_t ms = PAUSE_MS;
 
-    for (unsigned i = 1; i < l->vain && ms < PAUSE_MAX_MS; i++) {
+    for (unsigned i = 1; i < tries && ms < PAUSE_MAX_MS; i++) {
         ms *= 2;
     }
 
@@ -58,7 +58,7 @@ void gfsi_load_listed(struct gfsi_load *l, int64_t now_ms, int rc, const char *w
     }
 
     snprintf(l->why, sizeof(l->why), "waits for a listing: %.300s", why);
-    pause_load(l, now_ms);
+    pause_load(l, now_ms, l->vain);
 }
 
 void gfsi_load_count(struct gfsi_load *l, uint64_t bytes, unsigned copies)
@@ -107,6 +107,7 @@ static void begin_round(struct gfsi_load *l, const struct gfsi_load_cluster *clu
     l->now = (struct gfsi_load_sum){0};
     l->who = cluster->who;
     l->there = l->fetched = l->fetched_files = l->fetched_bytes = l->failed = l->homeless = 0;
+    l->awaited = 0;
     l->walked = false;
     l->n_missing = 0;
 }
@@ -162,6 +163,18 @@ void gfsi_load_file_ends(struct gfsi_load *l, uint64_t inode_id, bool last, bool
     }
 
     show(l);
+}
+
+/* Not `there`: that number would fall with each upload, as it does with evictions. */
+void gfsi_load_file_needs_no_part(struct gfsi_load *l, uint64_t bytes)
+{
+    l->now.bytes_done += bytes;
+    show(l);
+}
+
+void gfsi_load_file_awaits_upload(struct gfsi_load *l)
+{
+    l->awaited++;
 }
 
 void gfsi_load_part_begins(struct gfsi_load *l)
@@ -240,15 +253,16 @@ static void give_up(struct gfsi_load *l)
 static void end_round(struct gfsi_load *l, int64_t now_ms, const struct gfsi_load_cluster *cluster)
 {
     bool better = l->round == 1 || l->there > l->most || l->who != cluster->who;
+    const bool all_there = l->failed == 0 && l->fetched == 0 && l->who == cluster->who;
 
-    if (l->failed == 0 && l->fetched == 0 && l->who == cluster->who) {
+    if (all_there && l->awaited == 0) {
         finish(l);
         *l->why = '\0';
         end(l, GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE);
         return;
     }
 
-    l->vain = better ? 0 : l->vain + 1;
+    l->vain = better || all_there ? 0 : l->vain + 1;
     l->most = l->who != cluster->who || l->there > l->most ? l->there : l->most;
     if (l->vain > (l->failed > 0 ? VAIN_FAILED : VAIN_EVICTED)) {
         give_up(l);
@@ -259,7 +273,11 @@ static void end_round(struct gfsi_load *l, int64_t now_ms, const struct gfsi_loa
     if (l->failed > 0) {
         snprintf(l->why, sizeof(l->why), "tries again what has failed: %.300s",
                  l->n_missing > 0 ? l->missing[0].why : "");
-        pause_load(l, now_ms);
+        pause_load(l, now_ms, l->vain);
+    } else if (all_there) {
+        snprintf(l->why, sizeof(l->why), "waits for the upload of %" PRIu64 " written files",
+                 l->awaited);
+        pause_load(l, now_ms, ++l->upload_waits);
     }
 
     begin_round(l, cluster);

@@ -63,6 +63,7 @@ struct gfsi_load {
     unsigned round;             /* from 1 */
     unsigned pass; /* of the round. 0: to the home workers; 1: to the workers of all other copies */
     unsigned vain; /* tries in a row that were of no use */
+    unsigned upload_waits; /* rounds that lacked nothing but uploads */
     int64_t next_ms;
     struct gfsi_load_sum total;
     struct gfsi_load_sum best; /* what users see */
@@ -77,6 +78,7 @@ struct gfsi_load {
     uint64_t fetched_files; /* ... of so many files ... */
     uint64_t fetched_bytes; /* ... and bytes */
     uint64_t failed;
+    uint64_t awaited;  /* files whose copies need their upload */
     uint64_t homeless; /* files that failed in the first pass */
     uint64_t waits;    /* parts that workers have */
     bool walked;       /* all of this pass were given out */
@@ -105,6 +107,10 @@ void gfsi_load_file_begins(struct gfsi_load *l, uint64_t bytes, bool last);
 /* `rc` 0: all of its parts are cached. `fetched`: some were not before this round. */
 void gfsi_load_file_ends(struct gfsi_load *l, uint64_t inode_id, bool last, bool fetched, int rc,
                          const char *why);
+/* It is empty, or dirty and cached where it was written. */
+void gfsi_load_file_needs_no_part(struct gfsi_load *l, uint64_t bytes);
+/* Instead of a file's beginning: a later round has to make its copies. */
+void gfsi_load_file_awaits_upload(struct gfsi_load *l);
 /* One of its parts, of so many bytes that count. */
 void gfsi_load_part_begins(struct gfsi_load *l);
 void gfsi_load_part_ends(struct gfsi_load *l, uint64_t bytes, bool fetched, int rc);

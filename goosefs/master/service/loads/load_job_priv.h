@@ -53,6 +53,7 @@ struct gfsi_load_job {
     /* The thread's own. */
     bool found; /* in the journal, by the scan that runs */
     uint64_t refreshed;
+    uint64_t horizon; /* the next inode id when the first round ended. Later files are left out */
     uint64_t roots[GFSI_LOAD_TARGETS_MAX]; /* inodes */
     uint64_t bytes[GFSI_LOAD_TARGETS_MAX]; /* as they were counted, with all copies */
     bool left_out[GFSI_LOAD_TARGETS_MAX];

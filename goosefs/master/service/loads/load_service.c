@@ -9,6 +9,7 @@
 #include <gfs/base/terminal.h>
 
 #include "quorum/quorum_priv.h"
+#include "service/leases/delegation_priv.h"
 #include "service/loads/load_job_priv.h"
 #include "service/policy_priv.h"
 
@@ -184,6 +185,7 @@ static int run_start_load(struct gfsi_master_request *r, struct gfs_err *err)
     Goosefs__V1__LoadInfo now;
     int rc = check_start(q, err);
 
+    rc = rc != 0 ? rc : gfsi_master_delegation_guard_all(r); /* the load is to find closed files */
     rc = rc != 0 ? rc : make_record(r, q, &info, err);
     gfsi_master_request_end_view(r);
     if (rc != 0) {

@@ -12,6 +12,8 @@
 
 #include "origin/tree_priv.h"
 #include "service/loads/load_job_priv.h"
+#include "writeback/follow_priv.h"
+#include "writeback/writers_priv.h"
 
 #define PAGE      1000
 #define LACKS_MAX 128 /* questions to origins for one page */
@@ -36,14 +38,19 @@ struct page {
 /* Whether the file that a link leads to is known; then *inode is it. */
 static bool follow(struct page *page, const char *path, struct gfsi_master_inode *inode)
 {
-    const char *target = page->job->info->targets[page->job->target]->path;
+    char root[GFSI_PATH_MAX]; /* the target may have been renamed */
     char whole[2 * GFSI_PATH_MAX];
     char *found = gfs_arena_alloc(&page->r.arena, GFSI_PATH_MAX);
-    int rc;
+    int rc = found == NULL
+                 ? GFS_ENOMEM
+                 : gfsi_master_view_path(page->r.view, page->job->roots[page->job->target], root,
+                                         sizeof(root));
 
-    snprintf(whole, sizeof(whole), "%s/%s", target, path);
-    rc = found == NULL ? GFS_ENOMEM
-                       : gfsi_master_find_path(&page->r, whole, true, found, inode, NULL);
+    if (rc == 0) {
+        snprintf(whole, sizeof(whole), "%s/%s", root, path);
+        rc = gfsi_master_find_path(&page->r, whole, true, found, inode, NULL);
+    }
+
     if (rc == GFSI_RUN_LOAD && page->counts && page->job->asked == 0) {
         page->lacks[page->n_lacks++] = page->r.load;
     }
@@ -132,14 +139,39 @@ static int sign(struct page *page, const struct gfsi_master_inode *inode,
                : 0;
 }
 
+/* Workers get further copies from the origin, so a load that wants some waits for the upload. Not for a file that has none
+ * coming, nor for a version from after the first round, and pins leave the copies to their next run. */
+static bool needs_upload(const struct page *page, const struct gfsi_master_inode *inode)
+{
+    const struct gfsi_load_job *job = page->job;
+    struct gfsi_master_holders at;
+
+    return job->rules.pass > 0 && job->info->spares == 0 && inode->length > 0 &&
+           (inode->flags & GFSI_OPEN) == 0 && inode->node < job->horizon &&
+           gfsi_master_view_holders(page->r.view, inode->id, &at) == 0 && !at.kept &&
+           at.n < gfsi_load_copies(job);
+}
+
+#define AWAITS_UPLOAD 1
+
 /* What the origin does not have yet is cached where it is, as long as a worker that has it is there. */
 static int check_written(struct page *page, const struct gfsi_master_inode *inode,
                          struct gfs_err *err)
 {
-    return gfsi_master_info_cached(page->r.m, page->r.view, inode) == inode->length
-               ? 0
-               : gfs_err_set(err, GFS_EUNAVAIL,
-                             "the origin does not have it yet, and the workers that do are away");
+    char why[GFS_ERR_TEXT_MAX] = "";
+
+    if (gfsi_master_info_cached(page->r.m, page->r.view, inode) != inode->length) {
+        return gfs_err_set(err, GFS_EUNAVAIL,
+                           "the origin does not have it yet, and the workers that do are away");
+    }
+
+    if (!needs_upload(page, inode)) {
+        return 0;
+    }
+
+    return gfsi_master_follow_await(page->r.m->follow, page->r.view, inode, why) == 0
+               ? AWAITS_UPLOAD
+               : gfs_err_set(err, GFS_EUNAVAIL, "its write-back fails: %s", why);
 }
 
 /* Under the mutex. 1: there is no room for more parts now. */
@@ -207,15 +239,19 @@ static int give_file(struct page *page, const struct gfsi_master_inode *inode, b
         close_file(job, GFS_ECHANGED, "it has changed meanwhile");
     }
 
+    if (rc == AWAITS_UPLOAD) {
+        gfsi_load_file_awaits_upload(&job->rules);
+        return 0;
+    }
+
     if (job->file == NULL && open_file(job, inode, counted) != 0) {
         return GFS_ENOMEM;
     }
 
     if (rc != 0 || ticket.len == 0) {
         if (rc == 0 && counted) {
-            gfsi_load_part_begins(&job->rules);
-            gfsi_load_part_ends(&job->rules, inode->length * gfsi_load_copies_of_pass(job), false,
-                                0);
+            gfsi_load_file_needs_no_part(&job->rules,
+                                         inode->length * gfsi_load_copies_of_pass(job));
         }
 
         close_file(job, rc, gfs_err_text(&err, rc));
@@ -266,7 +302,7 @@ static int visit(struct page *page, const struct gfsi_master_inode *inode, const
     bool counted = (inode->flags & (GFSI_LINK | GFSI_SYMLINK)) == 0;
 
     if ((inode->flags & (GFSI_DIRECTORY | GFSI_SPECIAL)) != 0 || gfsi_master_is_removed(inode) ||
-        is_of_other(page->job, path) ||
+        inode->id >= page->job->horizon || is_of_other(page->job, path) ||
         ((inode->flags & GFSI_SYMLINK) != 0 && !follow(page, path, &target))) {
         return 0;
     }
@@ -353,7 +389,14 @@ static int walk_target(struct page *page)
 static int walk_page(struct page *page)
 {
     struct gfsi_load_job *job = page->job;
+    struct gfsi_master_state state;
     int rc = gfsi_load_look(job, &page->r, &page->err);
+
+    /* Beside a writer, each round would find files to fetch, and the load would never end. */
+    if (rc == 0 && job->rules.round <= 1) {
+        gfsi_master_view_state(page->r.view, &state);
+        job->horizon = state.next_id;
+    }
 
     while (rc == 0 && job->target < job->info->n_targets) {
         rc = !job->left_out[job->target] && (page->counts || gfsi_load_copies_of_pass(job) > 0)

@@ -81,6 +81,38 @@ TEST_F(Load, it_is_complete_when_a_round_finds_everything)
     EXPECT_EQ(load_.best.bytes_done, 10 * kMiB);
 }
 
+TEST_F(Load, it_waits_for_an_upload_however_many_rounds_that_takes)
+{
+    Count(3);
+    for (int round = 0; round < 20; round++) {
+        ASSERT_EQ(Wait(), GFSI_LOAD_GIVE) << load_.why;
+        gfsi_load_file_awaits_upload(&load_);
+        Pass(2, 0, 0);
+        ASSERT_EQ(Next(), GFSI_LOAD_WAIT);
+        EXPECT_STREQ(load_.why, "waits for the upload of 1 written files");
+    }
+    ASSERT_EQ(Wait(), GFSI_LOAD_GIVE);
+    Pass(2, 1, 0);
+    Pass(3, 0, 0);
+    EXPECT_EQ(Next(), GFSI_LOAD_END);
+    EXPECT_EQ(load_.state, GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE);
+}
+
+TEST_F(Load, uploads_between_its_rounds_do_not_pass_for_evictions)
+{
+    Count(10);
+    for (uint64_t uploaded = 1; uploaded <= 10; uploaded++) {
+        ASSERT_EQ(Next(), GFSI_LOAD_GIVE) << load_.why;
+        for (uint64_t i = uploaded; i < 10; i++) {
+            gfsi_load_file_needs_no_part(&load_, kMiB);
+        }
+        Pass(uploaded - 1, 1, 0);
+    }
+    Pass(10, 0, 0);
+    EXPECT_EQ(Next(), GFSI_LOAD_END);
+    EXPECT_EQ(load_.state, GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE);
+}
+
 TEST_F(Load, it_waits_for_parts_that_workers_have)
 {
     Count(1);

@@ -309,6 +309,24 @@ TEST_F(LoadService, what_links_lead_to_is_loaded_and_counts_once)
     EXPECT_EQ(Cached(), 20500u) << "with the file outside of the directory";
 }
 
+TEST_F(LoadService, it_ends_although_each_round_finds_a_new_file)
+{
+    int added = 0;
+
+    ASSERT_EQ(Start("a", {{"/m/d"}}).code, 0);
+    EXPECT_TRUE(Eventually([&] {
+        const std::string name = "d/new" + std::to_string(added++);
+
+        origin.Write(name, "bytes");
+        EXPECT_EQ(OnLeader([&](Caller &c) { return c.Stat("/m/" + name, 0); }).code, 0);
+        BeatAll();
+        Work(workers[1], 7); // a round takes several calls
+        return Load(Get("a"))->state != GOOSEFS__V1__LOAD_STATE__LOAD_RUNNING;
+    }));
+    EXPECT_EQ(Load(Get("a"))->state, GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE);
+    EXPECT_GE(Cached(), 20000U);
+}
+
 // Index pages of Apache have "1.2K".
 TEST_F(LoadService, lengths_that_an_index_does_not_tell_are_asked_for)
 {
