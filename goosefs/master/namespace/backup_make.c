@@ -30,8 +30,10 @@ struct make {
     Goosefs__V1__InodeEntry children[GFSI_BATCH_MAX];
     Goosefs__V1__InodeEntry *list[GFSI_BATCH_MAX];
     Goosefs__V1__SyncDirectoryEntry sync;
-    struct gfsi_master_mount mount; /* the last one that was looked at */
-    bool own;                       /* something in the directory has attributes of its own */
+    struct gfsi_master_mount mount;   /* the last one that was looked at */
+    uint32_t opened[GFSI_MOUNTS_MAX]; /* read-only mounts that are writable during a restore */
+    size_t n_opened;
+    bool own; /* something in the directory has attributes of its own */
     char path[GFSI_PATH_MAX];
     char skip
         [GFSI_PATH_MAX]; /* a directory that its origin does not have under this name; "": none */
@@ -103,7 +105,7 @@ static int write_attributes(struct make *mk, const struct gfsi_master_inode *ino
     if ((inode->flags & GFSI_OWN) == 0 ||
         (mk->mount.id != inode->mount_id &&
          gfsi_master_view_mount(mk->view, inode->mount_id, &mk->mount) != 0) ||
-        !mk->mount.writable) {
+        !mk->mount.given_writable) {
         return 0;
     }
 
@@ -261,24 +263,20 @@ static int write_directory(struct make *mk, const struct gfsi_master_inode *dir)
 
 /* ---- all of it ------------------------------------------------------------------------------- */
 
-static int write_mount(struct make *mk, const struct gfsi_master_inode *inode)
+/* Of mk->mount. */
+static int write_mount_entry(struct make *mk, bool read_only)
 {
     Goosefs__V1__MountEntry mount = GOOSEFS__V1__MOUNT_ENTRY__INIT;
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     Goosefs__V1__MountEntry__PropertiesEntry props[GFSI_PROPS_MAX];
     Goosefs__V1__MountEntry__PropertiesEntry *list[GFSI_PROPS_MAX];
-    int rc = gfsi_master_view_mount(mk->view, inode->mount_id, &mk->mount);
     const char *at = mk->mount.props;
-
-    if (rc != 0) {
-        return rc;
-    }
 
     mount.path = (char *)(uintptr_t)mk->mount.path;
     mount.ufs_uri = (char *)(uintptr_t)mk->mount.uri;
-    mount.read_only = mk->mount.read_only;
-    mount.writable = mk->mount.writable;
-    mount.for_all = mk->mount.for_all;
+    mount.read_only = read_only;
+    mount.writable = mk->mount.given_writable;
+    mount.for_all = mk->mount.given_for_all;
     mount.shared = mk->mount.shared;
     mount.properties = list;
     for (size_t i = 0; i < mk->mount.n_props && i < GFSI_PROPS_MAX; i++) {
@@ -292,8 +290,35 @@ static int write_mount(struct make *mk, const struct gfsi_master_inode *inode)
 
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_MOUNT;
     entry.mount = &mount;
-    rc = write_entry(mk, "", &entry);
+    return write_entry(mk, "", &entry);
+}
+
+/* A writable mount that an administrator has made read-only would take no attributes. So a second record makes it writable,
+ * and a third, at the end, read-only again. Earlier releases ignore both. */
+static int write_mount(struct make *mk, const struct gfsi_master_inode *inode)
+{
+    int rc = gfsi_master_view_mount(mk->view, inode->mount_id, &mk->mount);
+
+    rc = rc != 0 ? rc : write_mount_entry(mk, mk->mount.read_only);
+    if (rc == 0 && mk->mount.read_only && mk->mount.given_writable &&
+        mk->n_opened < GFSI_MOUNTS_MAX) {
+        mk->opened[mk->n_opened++] = mk->mount.id;
+        rc = write_mount_entry(mk, false);
+    }
+
     return rc != 0 ? rc : write_attributes(mk, inode, mk->path);
+}
+
+static int write_read_only_modes(struct make *mk)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < mk->n_opened; i++) {
+        rc = gfsi_master_view_mount(mk->view, mk->opened[i], &mk->mount);
+        rc = rc != 0 ? rc : write_mount_entry(mk, true);
+    }
+
+    return rc;
 }
 
 static bool is_below(const char *path, const char *dir)
@@ -396,6 +421,7 @@ int gfsi_backup_make(struct gfsi_master_view *view, const char *cluster, int64_t
     if (rc == 0) {
         rc = write_begin(mk, cluster, time_ms);
         rc = rc != 0 ? rc : write_all(mk);
+        rc = rc != 0 ? rc : write_read_only_modes(mk);
 
         int ended = gfsi_backup_writer_end(mk->out, rc == 0, rc == 0 ? err : NULL);
 

@@ -82,30 +82,42 @@ static int land(struct run *run, int rc)
     return is_final(rc) ? 0 : rc;
 }
 
-static bool is_mounted(struct gfs_master *m, const Goosefs__V1__MountEntry *entry)
+static bool is_mounted(struct gfs_master *m, const Goosefs__V1__MountEntry *entry,
+                       bool *out_read_only)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_inode inode;
     struct gfsi_master_mount mount;
     const char *rest;
+    const bool found = gfsi_master_view_open(m->ns, &view, NULL) == 0 &&
+                       gfsi_master_view_resolve(view, entry->path, &inode, &rest) == 0 &&
+                       (inode.flags & GFSI_MOUNT_POINT) != 0 &&
+                       gfsi_master_view_mount(view, inode.mount_id, &mount) == 0 &&
+                       strcmp(mount.uri, entry->ufs_uri) == 0;
 
-    return gfsi_master_view_open(m->ns, &view, NULL) == 0 &&
-           gfsi_master_view_resolve(view, entry->path, &inode, &rest) == 0 &&
-           (inode.flags & GFSI_MOUNT_POINT) != 0 &&
-           gfsi_master_view_mount(view, inode.mount_id, &mount) == 0 &&
-           strcmp(mount.uri, entry->ufs_uri) == 0;
+    *out_read_only = found && mount.read_only;
+    return found;
 }
 
+/* A further record of a mount changes its mode (backup_make.c). */
 static int restore_mount(struct run *run, Goosefs__V1__JournalEntry *entry, struct gfs_err *err)
 {
-    int rc = land(run, gfsi_master_flight_wait(&run->flight));
+    Goosefs__V1__JournalEntry own = *entry;
+    bool read_only = false;
+    const int rc = land(run, gfsi_master_flight_wait(&run->flight));
+    const bool mounted = rc == 0 && is_mounted(run->m, entry->mount, &read_only);
 
-    if (rc != 0 || is_mounted(run->m, entry->mount)) {
+    if (rc != 0 || (mounted && read_only == (entry->mount->read_only != 0))) {
         return rc;
     }
 
     entry->mount->time_ms = gfs_clock_wall_ms();
-    return gfsi_master_propose(run->m, entry, NULL, err);
+    if (mounted) {
+        own.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOUNT;
+        own.remount = entry->mount;
+    }
+
+    return gfsi_master_propose(run->m, &own, NULL, err);
 }
 
 static int restore_entry(struct run *run, const char *path, Goosefs__V1__JournalEntry *entry)

@@ -124,6 +124,31 @@ TEST_F(Backup, AGroupBeginsWithItsNamesUnderNewIdsAndAsksNoOrigin)
     EXPECT_EQ(Id("/m/a/b/file"), now);
 }
 
+TEST_F(Backup, AMountThatIsReadOnlyForTheMomentKeepsItsAttributesAndItsMode)
+{
+    const auto set_read_only = [&](bool read_only) {
+        Goosefs__V1__MountRequest q = GOOSEFS__V1__MOUNT_REQUEST__INIT;
+        q.path = const_cast<char *>("/m");
+        q.amend = q.has_read_only = true;
+        q.read_only = read_only;
+        return OnLeader("Mount", &q.base).code;
+    };
+
+    Begin(1);
+    ASSERT_EQ(Mount().code, 0);
+    ASSERT_EQ(Names(), all);
+    ASSERT_EQ(edit.SetXattr(Id("/m/a/b/file"), "user.tag", "v").code, 0);
+    ASSERT_EQ(set_read_only(true), 0);
+    EXPECT_EQ(Make(), 0U);
+
+    Begin(1, From(file));
+    ASSERT_TRUE(Eventually([&] { return Mount("/other").code == 0; })); // it is restored
+    EXPECT_EQ(edit.GetXattr(Id("/m/a/b/file"), "user.tag").code, 0);
+    EXPECT_EQ(edit.MakeDirectory(Id("/m"), "new").code, GFS_EROFS);
+    EXPECT_EQ(set_read_only(false), 0);
+    EXPECT_EQ(edit.MakeDirectory(Id("/m"), "new").code, 0);
+}
+
 TEST_F(Backup, AMountFromBeforeTheRootsMountComesBackWithItsParents)
 {
     const std::vector<const char *> mounts = {
