@@ -34,7 +34,7 @@ gfs_component(master
             writeback/copied.c writeback/moved.c writeback/waits.c writeback/abandoned.c writeback/decommission.c
             writeback/metadata.c writeback/step_metadata.c writeback/rclone_links.c origin/stored_access.c
             writeback/retention.c writeback/step_copy.c writeback/timeline.c writeback/inventory.c writeback/orphans.c service/orphans_service.c
-            service/decommission_service.c service/mount_amend.c service/mount_pin.c
+            service/decommission_service.c service/mount_amend.c service/mount_pin.c service/mount_users.c
             origin/ahead.c origin/away.c origin/default_access.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
             origin/comparison.c origin/refresh.c origin/refresh_jobs.c service/appear.c
             quorum/callbacks.c quorum/founding.c quorum/identity.c quorum/journal.c quorum/link.c

@@ -9,6 +9,10 @@ static void add_up(struct gfsi_master_request *r, const struct gfsi_master_inode
         return;
     }
 
+    if (gfsi_master_is_removed(inode)) {
+        return;
+    }
+
     t->files++;
     if ((inode->flags & GFSI_LINK) != 0) {
         return; /* its bytes count under the first name */

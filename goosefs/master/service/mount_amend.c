@@ -6,7 +6,6 @@
 
 #include <gfs/base/auto.h>
 
-#include "writeback/writers_priv.h"
 #include "namespace/journal_priv.h"
 #include "origin/default_access_priv.h"
 #include "quorum/quorum_priv.h"
@@ -118,7 +117,7 @@ static int prepare(struct gfsi_master_request *r, const char *path, struct amend
     }
 
     /* Its origin may have no driver that writes, and its Dataset does not protect unsaved files. */
-    if (q->has_read_only && !q->read_only && !mount.given_writable) {
+    if (q->amend && q->has_read_only && !q->read_only && !mount.given_writable) {
         return gfs_err_set(
             err, GFS_EPRECONDITION,
             "%s was mounted for reading only, and can't become writable this way: "
@@ -127,56 +126,6 @@ static int prepare(struct gfsi_master_request *r, const char *path, struct amend
     }
 
     return merge(r, &mount, a);
-}
-
-/* ---- read-only ------------------------------------------------------------------------------ */
-
-struct search {
-    struct gfsi_master_view *view;
-    uint32_t mount_id;
-    bool found;
-};
-
-/* A writer that still copies its file has no mark yet. */
-static void look_at_writer(void *arg, const struct gfsi_master_writer *writer)
-{
-    struct search *s = arg;
-    struct gfsi_master_inode inode;
-
-    s->found = s->found ||
-               (writer->copies && gfsi_master_view_inode(s->view, writer->inode_id, &inode) == 0 &&
-                inode.mount_id == s->mount_id);
-}
-
-/* On a read-only mount an open writer can't close its file, and unsaved changes would still go to the origin. So a mount
- * becomes read-only only while it has neither. */
-static int check_quiet(struct gfsi_master_request *r, const struct amendment *a,
-                       struct gfs_err *err)
-{
-    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
-    struct search s = {.mount_id = a->id};
-    uint64_t term = gfsi_master_write_term(r);
-    int rc;
-
-    if (!a->after.read_only || a->before.read_only) {
-        return 0;
-    }
-
-    rc = gfsi_master_view_open(r->m->ns, &view, err);
-    rc = rc != 0 ? rc : gfsi_master_view_is_behind(view, a->id);
-    if (rc == 0) {
-        s.view = view;
-        gfsi_master_writers_each(r->m->writers, term, look_at_writer, &s);
-    }
-
-    if (rc < 0 || (rc == 0 && !s.found)) {
-        return rc;
-    }
-
-    return gfs_err_set(err, GFS_EPRECONDITION,
-                       "%s stays writable: a file is being written there, or its origin lacks "
-                       "changes. Stop the writers, run 'fs persist' on it, and try again",
-                       a->after.path);
 }
 
 /* ---- the request ---------------------------------------------------------------------------- */
@@ -193,7 +142,49 @@ static int put(struct gfs_master *m, Goosefs__V1__MountEntry *mount, struct gfs_
     return rc != 0 ? rc : gfsi_master_propose_mount(m, &entry, NULL, err);
 }
 
+static int check_unused(struct gfsi_master_request *r, const struct amendment *a,
+                        enum gfsi_master_mount_change change, struct gfs_err *err)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    const int rc = gfsi_master_view_open(r->m->ns, &view, err);
+
+    return rc != 0 ? rc
+                   : gfsi_master_mount_check_unused(r, view, a->id, a->after.path, change, err);
+}
+
 /* A repeated request gives the same options again, so it needs no operation id. */
+static int replace(struct gfsi_master_request *r, struct amendment *a,
+                   enum gfsi_master_mount_change change, struct gfs_err *err)
+{
+    const bool ends_writes =
+        a->before.writable && !a->before.read_only && (!a->after.writable || a->after.read_only);
+    int rc = ends_writes ? check_unused(r, a, change, err) : 0;
+
+    rc = rc != 0 ? rc : put(r->m, &a->after, err);
+    if (rc != 0 || !ends_writes) {
+        return rc;
+    }
+
+    /* A change may have entered the journal between the check and the entry. Then the former options come back. */
+    rc = check_unused(r, a, change, err);
+    return rc == 0 || put(r->m, &a->before, NULL) == 0
+               ? rc
+               : gfs_err_set(err, GFS_EPRECONDITION,
+                             "%s may be read-only while a file is being written there: "
+                             "make it writable again",
+                             a->after.path);
+}
+
+int gfsi_master_mount_update(struct gfsi_master_request *r, const Goosefs__V1__MountEntry *after,
+                             struct gfs_err *err)
+{
+    struct amendment a = {.id = 0};
+    const int rc = prepare(r, after->path, &a, err);
+
+    a.after = *after;
+    return rc != 0 ? rc : replace(r, &a, GFSI_MOUNT_UPDATE, err);
+}
+
 static int amend(struct gfsi_master_request *r, const char *path, struct amendment *a,
                  struct gfs_err *err)
 {
@@ -203,25 +194,7 @@ static int amend(struct gfsi_master_request *r, const char *path, struct amendme
 
     /* The origin is asked only about new properties: its mode can change while it is away. */
     rc = rc != 0 || q->n_properties == 0 ? rc : gfsi_master_mount_try(r, &a->after, err);
-    rc = rc != 0 ? rc : check_quiet(r, a, err);
-    rc = rc != 0 ? rc : put(r->m, &a->after, err);
-    if (rc != 0) {
-        return rc;
-    }
-
-    /* A change may have entered the journal between the check and the entry. Then the former options come back. */
-    rc = check_quiet(r, a, err);
-    if (rc != 0) {
-        int undone = put(r->m, &a->before, NULL);
-
-        return undone == 0 ? rc
-                           : gfs_err_set(err, GFS_EPRECONDITION,
-                                         "%s may be read-only while a file is being written there: "
-                                         "make it writable again",
-                                         path);
-    }
-
-    return 0;
+    return rc != 0 ? rc : replace(r, a, GFSI_MOUNT_AMEND, err);
 }
 
 int gfsi_master_mount_amend(struct gfsi_master_request *r, const char *path, struct gfs_err *err)

@@ -252,7 +252,7 @@ static int record_mount(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
     Goosefs__V1__MountEntry *mount = entry->mount;
     struct gfs_ufs_listing *listing = NULL;
     uint64_t since = gfsi_master_ns_applied(r->m->ns);
-    int64_t result = 0;
+    int64_t result = known;
     int rc = list_origin(r, mount, &listing, err);
 
     if (rc != 0) {
@@ -268,7 +268,9 @@ static int record_mount(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
     /* So that the first file can be read at once, and the mount has its size at once. */
     rc = rc != 0 ? rc : gfsi_master_ticket_keys_ensure(r->m, err);
     gfsi_master_quota_record(r->m);
-    rc = rc != 0 ? rc : gfsi_master_propose_mount(r->m, entry, &result, err);
+    rc = rc != 0                        ? rc
+         : may_end_writes(mount, known) ? gfsi_master_mount_update(r, mount, err)
+                                        : gfsi_master_propose_mount(r->m, entry, &result, err);
     if (rc == 0) {
         const char *what = known != 0 ? "mounted with other options" : "mounted";
 
@@ -287,7 +289,7 @@ static int record_mount(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
 }
 
 /* The pin is read again under the mutex, or this update could undo an amendment that has just moved it. */
-static int update_pinned(struct gfsi_master_request *r, Goosefs__V1__JournalEntry *entry,
+static int update_locked(struct gfsi_master_request *r, Goosefs__V1__JournalEntry *entry,
                          struct gfs_err *err)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->m->amend_mutex);
@@ -333,8 +335,9 @@ static int mount_origin(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
         return reply_mount(r, mount, known);
     }
 
-    return mount->n_properties > q->n_properties ? update_pinned(r, entry, err)
-                                                 : record_mount(r, entry, known, err);
+    return mount->n_properties > q->n_properties || may_end_writes(mount, known)
+               ? update_locked(r, entry, err)
+               : record_mount(r, entry, known, err);
 }
 
 int gfsi_master_run_mount(struct gfsi_master_request *r, struct gfs_err *err)
@@ -403,7 +406,7 @@ static int unmount_failed(const char *path, int code, struct gfs_err *err)
 }
 
 /* Names the cause of a refusal. Masters of an earlier release would also take a mount below "/" away, with its dirty files. */
-static int check_unmount(struct gfs_master *m, const Goosefs__V1__JournalEntry *entry,
+static int check_unmount(struct gfsi_master_request *r, const Goosefs__V1__JournalEntry *entry,
                          struct gfs_err *err)
 {
     const char *path = entry->unmount->path;
@@ -412,7 +415,7 @@ static int check_unmount(struct gfs_master *m, const Goosefs__V1__JournalEntry *
     struct gfsi_master_mount nested;
     const char *rest;
     int64_t result;
-    int rc = gfsi_master_view_open(m->ns, &view, err);
+    int rc = gfsi_master_view_open(r->m->ns, &view, err);
 
     /* The journal answers a repeated call with its first result. */
     if (rc != 0 ||
@@ -423,14 +426,7 @@ static int check_unmount(struct gfs_master *m, const Goosefs__V1__JournalEntry *
         return rc;
     }
 
-    rc = gfsi_master_view_is_behind(view, point.mount_id);
-    if (rc == 1) {
-        return gfs_err_set(err, GFS_EPRECONDITION,
-                           "%s stays mounted: a file is being written there, or its origin lacks "
-                           "changes. Stop the writers, run 'fs persist' on it, and try again",
-                           path);
-    }
-
+    rc = gfsi_master_mount_check_unused(r, view, point.mount_id, path, GFSI_MOUNT_UNMOUNT, err);
     rc = rc != 0 ? rc : gfsi_master_view_nested_mount(view, point.id, &nested);
     return rc != 1
                ? rc
@@ -467,7 +463,7 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
     /* A delegation's log may have attributes that the origin lacks. The flush skips a mount that is behind, so it comes last. */
     gfsi_master_delegations_make_way(r->m->delegations, &entry);
 
-    int refused = check_unmount(r->m, &entry, err);
+    int refused = check_unmount(r, &entry, err);
 
     refused = refused != 0 ? refused : gfsi_master_metadata_flush(r->m->follow, path, err);
     rc = refused != 0 ? refused : gfsi_master_propose(r->m, &entry, &mount_id, err);

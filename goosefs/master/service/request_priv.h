@@ -276,7 +276,22 @@ int gfsi_master_run_orphans(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_try_writes(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_decommission(struct gfsi_master_request *r, struct gfs_err *err);
 
-/* mount_amend.c: a MountRequest with `amend`, for this normalised path. */
+enum gfsi_master_mount_change {
+    GFSI_MOUNT_UNMOUNT,
+    GFSI_MOUNT_AMEND, /* to read-only: the origin is to get no more changes */
+    /* To read-only, where an open file could not be closed. Closed files do not stand in the way: they are still uploaded,
+     * and a data set that is started read-only has to come up. */
+    GFSI_MOUNT_UPDATE,
+};
+/* mount_users.c: PRECONDITION, with the cause, if writers or unsaved changes stand in the way. */
+int gfsi_master_mount_check_unused(struct gfsi_master_request *r, struct gfsi_master_view *view,
+                                   uint32_t mount_id, const char *path,
+                                   enum gfsi_master_mount_change change, struct gfs_err *err);
+
+/* mount_amend.c: proposes an update that may make a writable mount read-only. Under `amend_mutex`. */
+int gfsi_master_mount_update(struct gfsi_master_request *r, const Goosefs__V1__MountEntry *after,
+                             struct gfs_err *err);
+/* ... a MountRequest with `amend`, for this normalised path. */
 int gfsi_master_mount_amend(struct gfsi_master_request *r, const char *path, struct gfs_err *err);
 /* mount_service.c: whether the origin can be listed with these options, which get its pin. Blocks. */
 int gfsi_master_mount_try(struct gfsi_master_request *r, Goosefs__V1__MountEntry *mount,

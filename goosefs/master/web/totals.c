@@ -79,7 +79,8 @@ static int count_some(struct total *t, struct gfsi_master_view *view)
             break;
         }
         rc = 0;
-        if ((inode.flags & (GFSI_DIRECTORY | GFSI_LINK)) == 0 && inode.mount_id == t->mount_id) {
+        if ((inode.flags & (GFSI_DIRECTORY | GFSI_LINK)) == 0 && inode.mount_id == t->mount_id &&
+            !gfsi_master_is_removed(&inode)) {
             t->sum.files++;
             t->sum.bytes += inode.length;
             t->sum.cached += gfsi_master_info_cached(m, view, &inode);

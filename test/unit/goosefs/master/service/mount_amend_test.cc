@@ -112,6 +112,53 @@ TEST_F(Amend, a_mount_stays_writable_until_its_origin_has_everything)
     EXPECT_EQ(Content("x"), "hello");
 }
 
+// As the controller sends it for a Dataset's `readOnly`.
+TEST_F(Amend, an_update_to_read_only_waits_for_open_files_and_not_for_their_upload)
+{
+    Goosefs__V1__MountRequest q = GOOSEFS__V1__MOUNT_REQUEST__INIT;
+    std::string path = "/m";
+    std::string uri = "file://" + origin.path;
+    const Reply made = edit.Create(dir, "x", 7);
+    const auto *created = made.As<Goosefs__V1__CreateResponse>();
+
+    q.path = path.data();
+    q.ufs_uri = uri.data();
+    q.update = q.read_only = true;
+    EXPECT_EQ(OnLeader("Mount", &q.base).code, GFS_EPRECONDITION);
+
+    contents[created->write->writer] = "hello";
+    ASSERT_EQ(
+        edit.WriteProgress(created->info->id, created->write->writer, {.length = 5, .closes = true})
+            .code,
+        0);
+    ASSERT_EQ(OnLeader("Mount", &q.base).code, 0);
+    EXPECT_EQ(edit.Create(dir, "y", 7).code, GFS_EROFS);
+    EXPECT_TRUE(Eventually([&] {
+        Upload(1);
+        return Content("x") == "hello";
+    }));
+}
+
+TEST_F(Amend, an_unnamed_file_is_named_as_the_obstacle_and_is_not_counted)
+{
+    const Reply made = edit.CreateUnnamed(dir, 7);
+    const auto *created = made.As<Goosefs__V1__CreateResponse>();
+    Goosefs__V1__MountRequest q = GOOSEFS__V1__MOUNT_REQUEST__INIT;
+
+    ASSERT_EQ(
+        edit.WriteProgress(created->info->id, created->write->writer, {.length = 9, .closes = true})
+            .code,
+        0);
+    q.has_read_only = q.read_only = true;
+    for (const Reply &reply : {Ask(q), cluster.At(1).Unmount("/m")}) {
+        EXPECT_EQ(reply.code, GFS_EPRECONDITION);
+        EXPECT_NE(reply.text.find("O_TMPFILE"), std::string::npos) << reply.text;
+    }
+
+    const Reply counted = cluster.At(1).Count("/m");
+    EXPECT_EQ(counted.As<Goosefs__V1__CountResponse>()->files, 1U);
+}
+
 TEST_F(Amend, a_writer_that_still_copies_its_file_keeps_the_mount_writable)
 {
     ASSERT_EQ(edit.OpenWrite(Node("/m/old"), 7).code, 0);
