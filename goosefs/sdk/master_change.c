@@ -151,7 +151,11 @@ void gfsi_sdk_make_way(struct gfsi_sdk_task *t, struct gfsi_sdk_way *way)
 
 static void on_directory_known(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *answer)
 {
-    gfsi_sdk_done(t, rc == 0 ? 0 : gfs_err_set(&t->err, GFS_EEXIST, "%s exists", t->path), answer);
+    if (rc != 0 && !gfs_err_retryable(rc)) {
+        rc = gfs_err_set(&t->err, GFS_EEXIST, "%s exists", t->path);
+    }
+
+    gfsi_sdk_done(t, rc, answer);
 }
 
 static void on_directory(struct gfsi_sdk_task *t)
@@ -203,7 +207,7 @@ struct renaming {
 
 static void on_rename_known(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *answer)
 {
-    if (rc != 0) {
+    if (rc != 0 && !gfs_err_retryable(rc)) {
         rc = gfs_err_set(&t->err, GFS_ENOENT, "path %s does not exist", t->path);
     }
 
