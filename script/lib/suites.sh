@@ -3,7 +3,7 @@
 # shellcheck shell=bash
 
 # The end-to-end cases of the default run: one for each main path through the product.
-DEFAULT_E2E=(up manual bucket written_bucket links kill_each killed_writer delegations signals stop_with_open_files stale_listing lost_worker stored_data write_trial)
+DEFAULT_E2E=(up manual bucket written_bucket links kill_each killed_writer delegations commands_beside_writers signals stop_with_open_files stale_listing lost_worker stored_data write_trial)
 
 # End-to-end cases that are suites of their own, because they need a large tool or take minutes.
 SEPARATE_E2E=(faults fsx pjdfstest web_page metrics)
