@@ -93,6 +93,7 @@ int64_t gfsi_kube_await_dataset(struct gfsi_kube_round *r)
         gfsi_kube_status_restore(r);
     }
 
+    gfsi_kube_tls_keep_fresh(r);
     gfsi_kube_explain_alone(r->k, GFSI_KUBE_DATASETS, r->ns, r->name, text);
     if (gfs_reconcile_refused(NULL, &r->rs, text, gfs_clock_wall_ms())) {
         gfsi_kube_event(r->k, r->runtime, true, "ErrorProcessRuntime", text);

@@ -102,6 +102,9 @@ int64_t gfsi_kube_delete_runtime(struct gfsi_kube_round *r)
     while (rc == 0 && i < sizeof(steps) / sizeof(steps[0])) {
         rc = steps[i++](r);
     }
+    if (rc > 0) { /* a job may use the claim for longer than a certificate lasts */
+        gfsi_kube_tls_keep_fresh(r);
+    }
     gfs_debug("kubernetes", "deleting", "runtime=%s step=%zu of=%zu done=%d", r->key, i,
               sizeof(steps) / sizeof(steps[0]), rc == 0);
     return rc;

@@ -102,6 +102,7 @@ struct gfsi_kube_kept {
     size_t n_applied;
     struct gfs_rpc_identity *identity; /* towards the masters; mutex */
     int64_t certified_at;              /* when its certificates were written last, monotonic ns */
+    int64_t renew_at;                  /* gfsi_kube_tls_keep_fresh */
     int next_secret;                   /* the role whose Secret is written next, after a failure */
     bool no_secret;                    /* ... and there is none yet */
     struct gfs_client *masters;        /* NULL: opened when it is needed; mutex */
@@ -438,6 +439,8 @@ const char *gfsi_kube_tls_dir(const struct gfsi_kube_round *r);
 /* Issues what is due, and writes the Secrets of the pods. Without a plan, too: that of an object which is
  * not valid any more, while its pods go on. */
 int gfsi_kube_tls_provide(struct gfsi_kube_round *r);
+/* The same once an hour, for pods that go on while the runtime waits for its deletion or lacks its Dataset. Logs a failure. */
+void gfsi_kube_tls_keep_fresh(struct gfsi_kube_round *r);
 int64_t gfsi_kube_tls_remove(struct gfsi_kube_round *r);
 
 /* ---- apply.c ---- */

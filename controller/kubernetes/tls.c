@@ -247,6 +247,24 @@ int gfsi_kube_tls_provide(struct gfsi_kube_round *r)
     return 0;
 }
 
+void gfsi_kube_tls_keep_fresh(struct gfsi_kube_round *r)
+{
+    json_auto_t *masters = gfsi_kube_own_set(r, GFS_ROLE_MASTER);
+    const int64_t now = gfs_clock_mono();
+
+    if (masters == NULL || gfsi_kube_deleting(masters) || now < r->kept->renew_at) {
+        return;
+    }
+
+    const int rc = gfsi_kube_tls_provide(r);
+
+    r->kept->renew_at = now + REST_NS;
+    if (rc < 0) { /* a namespace that is being deleted takes no Secrets */
+        gfs_warn("kubernetes", "certificates can't be renewed", "runtime=%s error=%s", r->key,
+                 GFS_Q(gfs_err_text(r->err, rc)));
+    }
+}
+
 static int remove_secret(struct gfsi_kube_round *r, bool of_clients)
 {
     const struct gfs_kube_delete_opts opts = {.grace_seconds = -1};

@@ -83,6 +83,22 @@ TEST_F(KubernetesTls, ARuntimeWhoseObjectIsNotValidAnyMoreGetsCertificates)
     EXPECT_TRUE(cluster_->WaitFor([&] { return !keys(ALL_OF_IT).empty(); })) << picture();
 }
 
+TEST_F(KubernetesTls, ADeletedRuntimeGetsCertificatesWhileItsClaimIsInUse)
+{
+    create("hbase");
+    start();
+    ASSERT_TRUE(wait_ready("hbase")) << picture();
+    end(SIGKILL);
+    cluster_->Create("/api/v1/namespaces/default/pods", R"({"metadata":{"name":"writer"},
+        "spec":{"volumes":[{"persistentVolumeClaim":{"claimName":"hbase"}}]}})");
+    cluster_->Edit("/api/v1/namespaces/default/persistentvolumeclaims/hbase",
+                   R"({"metadata":{"finalizers":["kubernetes.io/pvc-protection"]}})");
+    cluster_->Delete(path(RUNTIMES, "hbase"));
+    cluster_->Delete(ALL_OF_IT);
+    start();
+    EXPECT_TRUE(cluster_->WaitFor([&] { return !keys(ALL_OF_IT).empty(); })) << picture();
+}
+
 TEST_F(KubernetesTls, ARuntimeOfTheSameNameHasAnotherCa)
 {
     create("hbase");
