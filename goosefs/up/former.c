@@ -99,7 +99,11 @@ int gfsi_up_unmount_former(const struct gfsi_up *up, struct gfs_client *masters,
     while (rc >= 0 && (path = next_path(&former, &at)) != NULL) {
         rc = gfs_masters_unmount_former(masters, up->objects.dataset->dataset, path, err);
         if (rc > 0) {
+            const struct gfs_buf rest = {.data = former.data + at, .len = former.len - at};
+
             gfs_info("up", "unmounted what the data set has no more", "path=%s", GFS_Q(path));
+            /* If a later path is refused, the next try must not take the Dataset's mounts inside this one. */
+            rc = write_paths(up, &rest, err);
         }
     }
 

@@ -209,6 +209,8 @@ static int run_list_mounts(struct gfsi_master_request *r, struct gfs_err *err)
 
     (void)err;
     for (size_t i = 0; i < response.n_mounts; i++) {
+        response.mounts[i]->unsaved =
+            gfsi_master_view_is_behind(r->view, response.mounts[i]->id) == 1;
         for (size_t k = 0; k < response.mounts[i]->n_properties; k++) {
             Goosefs__V1__KeyValue *property = response.mounts[i]->properties[k];
 

@@ -44,6 +44,11 @@ int gfs_masters_mount(struct gfs_client *masters, const struct gfs_dataset_mount
 int gfs_masters_unmount_former(struct gfs_client *masters, const struct gfs_dataset *dataset,
                                const char *path, struct gfs_err *err);
 
+/* GFS_EPRECONDITION if the Dataset removes or replaces what is mounted at `path`, and a mount that would go has open files or
+ * unsaved changes. */
+int gfs_masters_check_former(struct gfs_client *masters, const struct gfs_dataset *dataset,
+                             const char *path, struct gfs_err *err);
+
 /* Has the masters read names and sizes of everything from the origins; takes up to an hour. */
 int gfs_masters_load(struct gfs_client *masters, struct gfs_err *err);
 /* The same, and what is known already is compared with the origins. Fills all of *out but the request. An
