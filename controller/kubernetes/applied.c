@@ -10,7 +10,8 @@
 #include "kubernetes/applied.h"
 #include "kubernetes/kube_priv.h"
 
-#define TEXT_MAX 65536 /* a longer one is not kept */
+#define DATA_FOLDER "goosefs.worker.data.folder"
+#define TEXT_MAX    65536 /* a longer one is not kept */
 
 static json_t *former(const struct gfsi_kube_round *r)
 {
@@ -20,12 +21,18 @@ static json_t *former(const struct gfsi_kube_round *r)
 /* The directories that outlive a pod as {PATH: true}, a new reference. */
 static json_t *caches_of(const struct gfs_runtime *runtime)
 {
+    const char *own = gfs_kvs_get(&runtime->worker.properties, DATA_FOLDER);
+    const char *folder = own != NULL ? own : gfs_kvs_get(&runtime->properties, DATA_FOLDER);
     json_t *paths = json_object();
 
     for (size_t level = 0; level < runtime->n_tiers; level++) {
         for (size_t i = 0; !runtime->tiers[level].in_pod && i < runtime->tiers[level].n_paths;
              i++) {
-            json_object_set_new(paths, runtime->tiers[level].paths[i], json_true());
+            json_auto_t *path = json_sprintf("%s%s%s", runtime->tiers[level].paths[i],
+                                             folder != NULL ? " with " DATA_FOLDER "=" : "",
+                                             folder != NULL ? folder : "");
+
+            json_object_set_new(paths, json_string_value(path), json_true());
         }
     }
 

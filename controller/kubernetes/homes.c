@@ -13,6 +13,7 @@
 #include <gfs/base/log.h>
 
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/node_loss.h"
 
 /* For a successor to get its node. A worker has 30 s to end, and the new template may not fit there. */
 #define RETURN_NS (60 * GFS_NS_PER_S)
@@ -151,6 +152,8 @@ static void decide(struct gfsi_kube_round *r, const struct homes *h, struct gfs_
         seen->away_unknown = json_object_size(h->alone) > 0;
     } else {
         tell_homeless(h, seen);
+        /* The masters have not counted all files, and the others may be on a missing worker. */
+        seen->away_unknown = seen->away[0] == '\0' && seen->unsaved.changes >= GFS_UNSAVED_MAX;
     }
     if (strcmp(r->kept->home, id) != 0) {
         gfs_info("kubernetes", id[0] != '\0' ? "a worker has to come back" : "no worker is missed",
@@ -228,6 +231,79 @@ bool gfsi_kube_prepare_return(struct gfsi_kube_round *r, const char *name)
     back->until = gfs_clock_mono() + RETURN_NS;
     r->unsettled = true;
     return false;
+}
+
+static bool has_volume(const json_t *pod, const json_t *source, const char *kind)
+{
+    json_t *volume = NULL;
+    size_t i = 0;
+
+    json_array_foreach(gfs_kube_at(pod, "spec", "volumes", NULL), i, volume)
+    {
+        if (json_equal(json_object_get(volume, kind), source)) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+struct volume_search {
+    const char *pod;
+    json_t *wanted; /* the volumes of the set's template */
+    bool lacks;
+};
+
+static int compare_volumes(void *arg, json_t *pod)
+{
+    static const char *const kinds[] = {"secret", "persistentVolumeClaim"};
+    struct volume_search *s = arg;
+
+    for (size_t i = 0; strcmp(gfs_kube_name(pod), s->pod) == 0 && i < json_array_size(s->wanted);
+         i++) {
+        for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++) {
+            const json_t *source = json_object_get(json_array_get(s->wanted, i), kinds[k]);
+
+            s->lacks = s->lacks || (source != NULL && !has_volume(pod, source, kinds[k]));
+        }
+    }
+
+    return 0;
+}
+
+/* Our copies of pods and sets have no volumes, so the API server is asked. The controller may list pods, but not get one. */
+static bool lacks_origin_volume(const struct gfsi_kube_round *r, const char *name)
+{
+    char fields[sizeof("metadata.name=") + GFS_KUBE_NAME_MAX];
+    const struct gfs_kube_selector one = {.ns = r->ns, .fields = fields};
+    json_auto_t *own = gfsi_kube_own_set(r, GFS_ROLE_WORKER);
+    json_auto_t *set = NULL;
+
+    if (own == NULL || gfs_kube_get(r->k->client, &gfs_kube_replicasets, r->ns, gfs_kube_name(own),
+                                    &set, NULL) != 0) {
+        return false;
+    }
+
+    struct volume_search s = {
+        .pod = name, .wanted = gfs_kube_at(set, "spec", "template", "spec", "volumes", NULL)};
+
+    snprintf(fields, sizeof(fields), "metadata.name=%s", name);
+    return gfs_kube_list(r->k->client, &gfs_kube_pods, &one, compare_volumes, &s, NULL, 0, NULL) ==
+               0 &&
+           s.lacks;
+}
+
+bool gfsi_kube_needs_new_volumes(const struct gfsi_kube_round *r,
+                                 const struct gfs_observation *seen, const char *name)
+{
+    json_auto_t *pod = gfsi_kube_get(r->k, GFSI_KUBE_PODS, r->ns, name);
+    json_auto_t *node =
+        gfsi_kube_get(r->k, GFSI_KUBE_NODES, "", gfs_kube_text(pod, "spec", "nodeName", NULL));
+    const bool fails =
+        seen->unsaved.known && !seen->unsaved.checking && seen->unsaved.error[0] != '\0';
+
+    return fails && r->kept->surplus == 0 && node != NULL && takes_pods(node) &&
+           !gfsi_kube_is_drained(node) && lacks_origin_volume(r, name);
 }
 
 static bool look_for_successor(void *arg, json_t *pod)

@@ -201,7 +201,8 @@ struct gfsi_kube_round {
     char workers[17];                   /* revision of the workers' template */
     char leader[GFS_KUBE_NAME_MAX + 1]; /* pod of the leading master; "": none answered */
     size_t live_workers;                /* that the masters count on */
-    bool unsettled;                     /* the next round has something to do */
+    bool unmounted; /* the status may forget the mounts that the spec has no more */
+    bool unsettled; /* the next round has something to do */
 };
 
 /* One round for a key ("ns/name"). Negative: again after the key's back-off; else again after so
@@ -429,6 +430,10 @@ void gfsi_kube_tell_zones(struct gfsi_kube_round *r);
 int gfsi_kube_find_homes(struct gfsi_kube_round *r, struct gfs_observation *seen);
 /* Before `pod` is replaced. True: it may be deleted now. The successor of a worker goes to its node, if that is possible. */
 bool gfsi_kube_prepare_return(struct gfsi_kube_round *r, const char *pod);
+/* Whether the worker `pod` has to be replaced although it has sole copies: write-back fails, it lacks a Secret or claim that the
+ * Dataset has got since, and its successor can come to its node. */
+bool gfsi_kube_needs_new_volumes(const struct gfsi_kube_round *r,
+                                 const struct gfs_observation *seen, const char *pod);
 /* Notices that the successor has got a node, or has waited for too long. */
 void gfsi_kube_end_return(struct gfsi_kube_round *r);
 
@@ -511,6 +516,8 @@ void gfsi_kube_masters_observe(struct gfsi_kube_round *r, struct gfs_observation
 /* Adds the ids of live workers to `ids`, by pod, and if they are wanted the numbers of files that a worker has alone
  * to `alone`, by id. False: the masters do not answer. */
 bool gfsi_kube_masters_holders(struct gfsi_kube_round *r, bool wanted, json_t *ids, json_t *alone);
+/* GFS_EPERM while an edit would take a mount's Secret or claim away from the write-back that needs it. */
+int gfsi_kube_masters_check_mounts(struct gfsi_kube_round *r);
 /* Unmounts origins that the status of the data set has and its spec has no more. */
 int gfsi_kube_masters_unmount_former(struct gfsi_kube_round *r);
 /* Leadership to the best follower. */

@@ -66,6 +66,49 @@ bool gfsi_kube_masters_holders(struct gfsi_kube_round *r, bool wanted, json_t *i
     return !wanted || add_alone(r, alone);
 }
 
+static bool is_unchanged(const struct gfs_dataset *dataset, const json_t *former)
+{
+    for (size_t i = 0; i < dataset->n_mounts; i++) {
+        if (strcmp(dataset->mounts[i].path, gfs_kube_text(former, "path", NULL)) == 0 &&
+            strcmp(dataset->mounts[i].mount_point, gfs_kube_text(former, "mountPoint", NULL)) ==
+                0) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
+static int refuse_unmount(struct gfsi_kube_round *r, const char *path)
+{
+    return gfs_err_set(
+        r->err, GFS_EPERM,
+        "spec.mounts removes or replaces the mount at %.200s, which has open files, "
+        "changes that its origin lacks, or another mount below: put it back, or stop its writers",
+        path);
+}
+
+/* Silent masters refuse nothing: the edit may take back what keeps them from starting. */
+int gfsi_kube_masters_check_mounts(struct gfsi_kube_round *r)
+{
+    json_t *former = NULL;
+    size_t i = 0;
+
+    json_array_foreach(gfs_kube_at(r->dataset, "status", "mounts", NULL), i, former)
+    {
+        const char *path = gfs_kube_text(former, "path", NULL);
+
+        if (r->plan->writable && path[0] != '\0' && !gfsi_kube_deleting(r->dataset) &&
+            !is_unchanged(r->dataset_object->dataset, former) &&
+            gfs_masters_check_former(r->masters, r->dataset_object->dataset, path, NULL) ==
+                GFS_EPRECONDITION) {
+            return refuse_unmount(r, path);
+        }
+    }
+
+    return 0;
+}
+
 int gfsi_kube_masters_unmount_former(struct gfsi_kube_round *r)
 {
     json_t *former = NULL;
@@ -81,7 +124,7 @@ int gfsi_kube_masters_unmount_former(struct gfsi_kube_round *r)
                 : 0;
 
         if (rc < 0) {
-            return rc;
+            return rc == GFS_EPRECONDITION ? refuse_unmount(r, path) : rc;
         }
         if (rc > 0) {
             gfs_info("kubernetes", "unmounted what the data set has no more", "runtime=%s path=%s",
@@ -89,6 +132,7 @@ int gfsi_kube_masters_unmount_former(struct gfsi_kube_round *r)
         }
     }
 
+    r->unmounted = true;
     return 0;
 }
 

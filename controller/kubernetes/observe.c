@@ -223,13 +223,15 @@ static int replace(struct gfsi_kube_round *r, const char *name)
 }
 
 /* `holds`: a pod of the group has what is nowhere else, and it works. */
-static int roll(struct gfsi_kube_round *r, struct group *g, size_t wanted, bool holds)
+static int roll(struct gfsi_kube_round *r, const struct gfs_observation *seen, struct group *g,
+                size_t wanted, bool holds)
 {
     size_t i = 0;
 
     switch (gfsi_kube_rollout_next(g->pods, g->n, wanted, &i)) {
     case GFSI_ROLLOUT_REPLACE:
-        if (holds && g->pods[i].ready && !g->pods[i].apart) {
+        if (holds && g->pods[i].ready && !g->pods[i].apart &&
+            !gfsi_kube_needs_new_volumes(r, seen, g->pods[i].name)) {
             return 0;
         }
         return gfsi_kube_prepare_return(r, g->pods[i].name) ? replace(r, g->pods[i].name) : 0;
@@ -250,12 +252,12 @@ static int roll_all(struct gfsi_kube_round *r, struct count *c)
         masters->pods[i].leader = strcmp(masters->pods[i].name, r->leader) == 0;
     }
 
-    int rc = roll(r, masters, r->plan->desired[GFS_ROLE_MASTER], false);
+    int rc = roll(r, c->seen, masters, r->plan->desired[GFS_ROLE_MASTER], false);
 
     /* The worker that scaling removes may still look ready, and have the other copy. */
     const bool holds = !r->kept->saved || r->kept->surplus != 0;
 
-    return rc < 0 ? rc : roll(r, &c->group[GFS_ROLE_WORKER], 0, holds);
+    return rc < 0 ? rc : roll(r, c->seen, &c->group[GFS_ROLE_WORKER], 0, holds);
 }
 
 int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)

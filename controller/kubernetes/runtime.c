@@ -201,17 +201,10 @@ static int check_allowed(struct gfsi_kube_round *r)
 static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
 {
     static int (*const steps[])(struct gfsi_kube_round * r) = {
-        gfsi_kube_note_operations,
-        gfsi_kube_check_claim,
-        check_allowed,
-        gfsi_kube_check_caches,
-        apply_objects,
-        gfsi_kube_journals_provide,
-        gfsi_kube_provide_directories,
-        gfsi_kube_journals_protect,
-        gfsi_kube_note_nodes,
-        gfsi_kube_delete_evicted,
-        gfsi_kube_journals_cleanup,
+        gfsi_kube_note_operations,  gfsi_kube_check_claim,          check_allowed,
+        gfsi_kube_check_caches,     gfsi_kube_masters_check_mounts, apply_objects,
+        gfsi_kube_journals_provide, gfsi_kube_provide_directories,  gfsi_kube_journals_protect,
+        gfsi_kube_note_nodes,       gfsi_kube_delete_evicted,       gfsi_kube_journals_cleanup,
         gfsi_kube_rebind,
     };
     bool mounted_at_master = gfsi_kube_is_mounted_at_master(r);

@@ -185,7 +185,12 @@ json_t *gfsi_kube_dataset_status(const struct gfsi_kube_round *r)
     set_references(r, status);
     set_size(ds, r->dataset, status);
     set_cache(ds, r->dataset, status);
-    json_object_set_new(status, "mounts", mounts_json(r->dataset_object));
+
+    json_t *former = r->unmounted ? NULL : gfs_kube_at(r->dataset, "status", "mounts", NULL);
+
+    json_object_set_new(status, "mounts",
+                        json_array_size(former) > 0 ? json_incref(former)
+                                                    : mounts_json(r->dataset_object));
     json_object_set_new(status, "hcfs", json_pack("{s:s}", "endpoint", r->plan->hcfs));
     json_object_set_new(status, "runtimes",
                         json_pack("[{s:s, s:s, s:s, s:s, s:i}]", "name", r->plan->name, "namespace",

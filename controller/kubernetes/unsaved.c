@@ -313,7 +313,8 @@ int gfsi_kube_check_caches(struct gfsi_kube_round *r)
                ? 0
                : gfs_err_set(r->err, GFS_EPERM,
                              "spec.tieredstore lacks %s, which may hold the only copy of dirty "
-                             "files: put it back, or wait until no pod uses the data set and the "
+                             "files, or has another data folder: put it back, or wait until no pod "
+                             "uses the data set and the "
                              "origin has everything. To give them up, annotate the Dataset "
                              "with " GFS_ANNOTATION_FORGET " until this edit is accepted",
                              path);

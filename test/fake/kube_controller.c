@@ -3,7 +3,7 @@
  * what a run needs of a cluster is then an API server alone. GFS_CSI_DRIVER names the node plugin beside Fluid's.
  *
  * The file GFS_UNSAVED has the number of changes that the origin lacks; without the file no master answers. The file
- * GFS_ALONE names the node whose worker has 8 files that nobody else has. With GFS_LAUNCH_PROCESS clients are in the
+ * GFS_ALONE names the node whose worker has 8 files that nobody else has; they are in /hbase, and their uploads fail. With GFS_LAUNCH_PROCESS clients are in the
  * keeper's pods. The file GFS_ZONES gets a line "POD ZONE" for each zone that the masters are told. */
 #include <stdbool.h>
 #include <stdio.h>
@@ -106,6 +106,8 @@ void __wrap_gfsi_kube_masters_observe(struct gfsi_kube_round *r, struct gfs_obse
     who_has_files_alone(alone);
     seen->has_leader = true;
     seen->unsaved.alone = alone[0] != '\0' ? 8 : 0;
+    snprintf(seen->unsaved.error, sizeof(seen->unsaved.error), "%s",
+             alone[0] != '\0' ? "refused" : "");
     seen->cache_known = loaded;
     seen->capacity = UINT64_C(6) << 30;
     seen->sized = loaded;
@@ -166,10 +168,32 @@ int __wrap_gfsi_kube_masters_hand_over(struct gfsi_kube_round *r)
     return 0;
 }
 
+static int list_mounts(ProtobufCMessage **out)
+{
+    Goosefs__V1__ListMountsResponse list = GOOSEFS__V1__LIST_MOUNTS_RESPONSE__INIT;
+    Goosefs__V1__MountInfo mount = GOOSEFS__V1__MOUNT_INFO__INIT;
+    Goosefs__V1__MountInfo *mounts = &mount;
+    char path[] = "/hbase";
+    char alone[32];
+    uint8_t bytes[64];
+
+    who_has_files_alone(alone);
+    mount.path = path;
+    mount.unsaved = true;
+    list.mounts = &mounts;
+    list.n_mounts = alone[0] != '\0';
+    *out = protobuf_c_message_unpack(list.base.descriptor, NULL,
+                                     protobuf_c_message_pack(&list.base, bytes), bytes);
+    return *out != NULL ? 0 : GFS_ENOMEM;
+}
+
 int __wrap_gfs_client_call(struct gfs_client *masters, enum gfs_client_method method,
                            const ProtobufCMessage *message, ProtobufCMessage **out,
                            int64_t deadline, struct gfs_err *err)
 {
+    if (method == GFS_CLIENT_METHOD_list_mounts) {
+        return list_mounts(out);
+    }
     if (method != GFS_CLIENT_METHOD_list_workers) {
         return __real_gfs_client_call(masters, method, message, out, deadline, err);
     }

@@ -77,6 +77,15 @@ class KubernetesWorkerDrain : public KubernetesRun
                            paths + R"("}]}}})");
     }
 
+    void use_secret(const std::string &name)
+    {
+        cluster_->Edit(
+            path(DATASETS, "hbase"),
+            R"({"spec":{"mounts":[{"mountPoint":"s3://bucket/path/","name":"hbase","encryptOptions":[
+                           {"name":"fs.s3a.secret.key","valueFrom":{"secretKeyRef":{"key":"k","name":")" +
+                name + R"("}}}]}]}})");
+    }
+
     bool workers_have(const std::string &directory)
     {
         const fake::Json set =
@@ -199,6 +208,74 @@ TEST_F(KubernetesWorkerDrain, ACacheDirectoryIsAddedAtOnceAndRemovedWhenNoPodUse
     EXPECT_TRUE(workers_have("/mnt/disk1"));
     mount(false);
     EXPECT_TRUE(cluster_->WaitFor([&] { return !workers_have("/mnt/disk1"); }));
+}
+
+TEST_F(KubernetesWorkerDrain, TheDataFolderChangesWhenNoPodUsesIt)
+{
+    mount();
+    cluster_->Edit(path(RUNTIMES, "hbase"),
+                   R"({"spec":{"properties":{"goosefs.worker.data.folder":"other"}}})");
+    ASSERT_TRUE(wait_condition("hbase", "Accepted", "another data folder"));
+    mount(false);
+    EXPECT_TRUE(wait_condition("hbase", "Accepted", "True"));
+}
+
+TEST_F(KubernetesWorkerDrain, AMountWithDirtyFilesKeepsItsSecretUntilTheyAreSaved)
+{
+    const auto first_mount = [&] {
+        const fake::Json dataset = cluster_->Get(path(DATASETS, "hbase"));
+
+        return std::string(json_string_value(
+            json_object_get(json_array_get(dataset.at("status", "mounts"), 0), "path")));
+    };
+
+    use_secret("former-key");
+    ASSERT_TRUE(cluster_->WaitFor([&] { return workers_have("former-key"); }));
+    sole_copies_on("node1");
+    cluster_->Edit(path(DATASETS, "hbase"),
+                   R"({"spec":{"mounts":[{"mountPoint":"s3://other/","name":"other"}]}})");
+    ASSERT_TRUE(wait_condition("hbase", "Accepted", "the mount at /hbase"))
+        << condition("hbase", "Accepted");
+    EXPECT_TRUE(workers_have("former-key"));
+    EXPECT_EQ(first_mount(), "/hbase") << "it still has to be unmounted";
+    sole_copies_on("");
+    EXPECT_TRUE(cluster_->WaitFor(
+        [&] { return !workers_have("former-key") && first_mount() == "/other"; }));
+}
+
+TEST_F(KubernetesWorkerDrain, AWorkerThatLacksTheNewSecretIsReplacedInSpiteOfItsSoleCopies)
+{
+    const std::string first = workers().at(0);
+
+    sole_copies_on("node1");
+    ASSERT_TRUE(wait_evictions(0));
+    use_secret("new-key");
+    EXPECT_TRUE(cluster_->WaitFor([&] {
+        const auto now = workers();
+
+        return now.size() == 1 && now.at(0) != first;
+    })) << picture();
+}
+
+TEST_F(KubernetesWorkerDrain, ANewSecretDoesNotTakeSoleCopiesFromANodeThatIsDrained)
+{
+    const std::string first = workers().at(0);
+    const std::string spare = start_spare();
+    const std::string clients = path(std::string(APPS) + "/daemonsets", "hbase-fuse");
+
+    use_secret("new-key");
+    ASSERT_TRUE(cluster_->WaitFor(
+        [&] { return cluster_->Get(spare).get() == nullptr && workers().size() == 2; }));
+    // Each edit takes a round, which could replace the next worker.
+    for (const std::string round : {"1", "2", "3", "4", "5"}) {
+        cluster_->Edit(path(RUNTIMES, "hbase"),
+                       R"({"spec":{"fuse":{"nodeSelector":{"round":")" + round + R"("}}}})");
+        ASSERT_TRUE(cluster_->WaitFor([&] {
+            return cluster_->Get(clients).text("spec", "template", "spec", "nodeSelector",
+                                               "round") == round;
+        }));
+    }
+    EXPECT_NE(cluster_->Get(first).get(), nullptr);
 }
 
 TEST_F(KubernetesWorkerDrain, ACacheDirectoryThatNoWorkerGotCanBeTakenBack)
