@@ -327,6 +327,7 @@ int gfsi_up_configure(struct gfsi_up *up, struct gfs_err *err)
     rc = rc < 0 ? rc : gfsi_up_check_caches(up->dir, up->plan, err);
 
     rc = rc < 0 ? rc : gfsi_up_find(up->dir, &running, err);
+    rc = rc < 0 ? rc : gfsi_up_check_mount_mode(up, &running, err);
     rc = rc < 0 ? rc : gfsi_up_hosts_choose(up->dir, up->plan, running.n > 0, &up->hosts, err);
     rc = rc < 0 ? rc : gfsi_up_note_mounts(up, err);
     rc = rc < 0 ? rc : write_all(up, err);

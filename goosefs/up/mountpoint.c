@@ -126,3 +126,26 @@ int gfsi_up_find_mountpoint(struct gfsi_up *up, struct gfs_err *err)
                  up->objects.dataset->name);
     return 0;
 }
+
+int gfsi_up_check_mount_mode(const struct gfsi_up *up, const struct gfsi_up_processes *running,
+                             struct gfs_err *err)
+{
+    struct gfs_mounttable *table gfs_auto_mounttable = NULL;
+    bool served = false;
+
+    for (size_t i = 0; i < running->n; i++) {
+        served = served || running->items[i].role == GFSI_UP_CLIENT;
+    }
+
+    const int rc = served ? gfs_mounttable_read(NULL, &table, err) : 0;
+    const struct gfs_mount_entry *entry =
+        table != NULL ? gfs_mounttable_find(table, up->mount) : NULL;
+
+    return entry == NULL || entry->read_only != up->plan->writable
+               ? rc
+               : gfs_err_set(err, GFS_EPRECONDITION,
+                             "%s is still mounted %s, which can't change while it runs: start it "
+                             "as before, or "
+                             "stop it first with 'goosefs down'",
+                             up->mount, entry->read_only ? "read-only" : "writable");
+}

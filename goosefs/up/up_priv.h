@@ -262,6 +262,9 @@ int gfsi_up_certify(const struct gfsi_up *up, struct gfs_err *err);
 int gfsi_up_find_mountpoint(struct gfsi_up *up, struct gfs_err *err);
 /* Nothing that is in use or has files is mounted over. */
 int gfsi_up_check_mountpoint(const struct gfsi_up *up, const char *state_dir, struct gfs_err *err);
+/* A client of the other mode could not take the mount over, and all its users would hang. Needs the plan. */
+int gfsi_up_check_mount_mode(const struct gfsi_up *up, const struct gfsi_up_processes *running,
+                             struct gfs_err *err);
 
 /* ---- talk.c: two threads that speak with the masters and the keeper ---- */
 

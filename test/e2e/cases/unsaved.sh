@@ -3,6 +3,12 @@
 
 mkdir -p "$ORIGIN" "$STATE/mnt"
 expect "a data set that can be written" goosefs up --detach --writable "file://$ORIGIN" "$STATE/mnt"
+kill -KILL "$(process_pid supervisor)"
+without_supervisor() { [ "$(process_pid supervisor)" = - ]; }
+wait_for 60 "the supervisor's end" without_supervisor
+refuse timeout 60 goosefs up --detach "file://$ORIGIN" "$STATE/mnt"
+expect_text "$STATE/output" "is still mounted writable"
+expect "the mount as before" goosefs up --detach --writable "file://$ORIGIN" "$STATE/mnt"
 for i in $(seq 100); do
     echo "$i" >"$STATE/mnt/$i"
 done
