@@ -31,6 +31,7 @@ struct gfsi_worker_master {
     size_t n_written; /* in the last heartbeat */
     uint64_t sequence;
     uint64_t since; /* the last change of the store that the master has */
+    uint64_t begun; /* the last change before its full report began */
     struct gfsi_worker_cached *cached;
     struct gfsi_worker_written_report *written;
     struct gfsi_worker_log_tails tails;

@@ -74,19 +74,32 @@ static void fill_figures(const struct gfsi_worker_master *m, struct gfsi_worker_
     }
 }
 
+/* The next page of cached files for this master; the first of a full report if the master has missed too much. */
+static size_t find_cached(struct gfsi_worker_master *m, uint64_t *next)
+{
+    struct gfsi_worker_store *store = m->link->worker->store;
+
+    for (;;) {
+        bool complete = true;
+
+        m->begun = m->sequence == 0 ? gfsi_worker_store_last_change(store) : m->begun;
+
+        const size_t n = gfsi_worker_store_changes(store, m->since, m->begun, m->cached,
+                                                   GFSI_HEARTBEAT_FILES, next, &complete);
+
+        if (complete) {
+            return n;
+        }
+        m->sequence = 0;
+        m->since = 0;
+    }
+}
+
 int gfsi_worker_heartbeat_fill(struct gfsi_worker_master *m, struct gfsi_worker_heartbeat *r,
                                uint64_t *next)
 {
-    bool complete = true;
-    size_t n = gfsi_worker_store_changes(m->link->worker->store, m->since, m->cached,
-                                         GFSI_HEARTBEAT_FILES, next, &complete);
+    const size_t n = find_cached(m, next);
 
-    if (!complete) {
-        m->sequence = 0;
-        m->since = 0;
-        n = gfsi_worker_store_changes(m->link->worker->store, 0, m->cached, GFSI_HEARTBEAT_FILES,
-                                      next, &complete);
-    }
     *r = (struct gfsi_worker_heartbeat){.files = calloc(n + 1, sizeof(*r->files)),
                                         .file_pointers =
                                             calloc(n + 1, sizeof(Goosefs__V1__CachedFile *))};

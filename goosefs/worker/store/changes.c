@@ -33,7 +33,7 @@ static struct gfsi_worker_cached cached_of(const struct gfsi_worker_store *store
 }
 
 static size_t changed_versions(const struct gfsi_worker_store *store, uint64_t since,
-                               struct gfsi_worker_changed *out, size_t max)
+                               uint64_t begun, struct gfsi_worker_changed *out, size_t max)
 {
     const struct gfsi_worker_version *v = NULL;
     size_t n = 0;
@@ -46,7 +46,7 @@ static size_t changed_versions(const struct gfsi_worker_store *store, uint64_t s
     for (; v != NULL && n < max; v = TAILQ_NEXT(v, in_changes)) {
         const struct gfsi_worker_cached cached = cached_of(store, v);
 
-        if (cached.bytes > 0 || since > 0) {
+        if (cached.bytes > 0 || v->change > begun) {
             out[n++] = (struct gfsi_worker_changed){v->change, cached};
         }
     }
@@ -77,10 +77,18 @@ static int by_change(const void *a, const void *b)
     return (x->change > y->change) - (x->change < y->change);
 }
 
-size_t gfsi_worker_store_changes(struct gfsi_worker_store *store, uint64_t since,
+uint64_t gfsi_worker_store_last_change(struct gfsi_worker_store *store)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+
+    return store->change;
+}
+
+size_t gfsi_worker_store_changes(struct gfsi_worker_store *store, uint64_t since, uint64_t begun,
                                  struct gfsi_worker_cached *out, size_t max, uint64_t *next,
                                  bool *complete)
 {
+    const uint64_t gone_since = since > begun ? since : begun;
     size_t found = 0;
     size_t n = 0;
 
@@ -90,10 +98,10 @@ size_t gfsi_worker_store_changes(struct gfsi_worker_store *store, uint64_t since
     struct gfsi_worker_changed *all gfs_auto_free = max > 0 ? calloc(3 * max, sizeof(*all)) : NULL;
 
     *next = since;
-    *complete = since == 0 || since >= store->forgotten;
+    *complete = gone_since >= store->forgotten;
     if (all != NULL) { /* else they are told the next time */
-        found = changed_versions(store, since, all, max);
-        found += since > 0 ? gone_versions(store, since, all + found, max) : 0;
+        found = changed_versions(store, since, begun, all, max);
+        found += gone_versions(store, gone_since, all + found, max);
         found += gfsi_worker_packs_changes(store, since, all + found, max);
     }
     pthread_mutex_unlock(&store->mutex);

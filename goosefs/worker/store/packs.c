@@ -5,6 +5,7 @@
 #include "store/store_priv.h"
 
 #define FIRST_ROOM 64
+#define SPARSE     4 /* a pack is nearly empty with less than one wanted file in so many */
 
 /* ---- the table of files --------------------------------------------------------------------- */
 
@@ -111,13 +112,45 @@ void gfsi_worker_place_drop(const struct gfsi_worker_place *place)
     }
 }
 
+/* Whether a pack's few files are not worth the memory of its other records. */
+static bool is_wasteful(const struct gfsi_worker_pack *pack)
+{
+    const struct gfsi_worker_packs *packs = pack->object.store->packs;
+
+    return packs->n_records - packs->n_files > GFSI_PACK_DROPPED_MAX &&
+           pack->n_wanted < pack->n / SPARSE && pack->object.state == GFSI_STATE_CLEAN &&
+           pack->object.space.priority != GFSI_PRIORITY_SPARED && pack->object.space.pins == 0;
+}
+
 void gfsi_worker_packs_drop(struct gfsi_worker_store *store, uint64_t inode_id, uint64_t version_id)
 {
     struct gfsi_worker_place place;
 
     while (find(store->packs, inode_id, version_id, &place) != NULL) {
         gfsi_worker_place_drop(&place);
-        gfsi_worker_object_settle(&place.pack->object);
+        if (is_wasteful(place.pack)) {
+            gfsi_worker_object_leave(&place.pack->object);
+        } else {
+            gfsi_worker_object_settle(&place.pack->object);
+        }
+    }
+}
+
+void gfsi_worker_packs_make_way(struct gfsi_worker_store *store, uint64_t inode_id,
+                                uint64_t version_id)
+{
+    struct gfsi_worker_place place;
+    unsigned versions = 0;
+
+    gfsi_worker_packs_drop(store, inode_id, version_id);
+    for (uint32_t id = *bucket_of(store->packs, inode_id); id != 0;) { /* newest first */
+        const struct gfsi_worker_packed *file = packed_of(store->packs, id, &place);
+
+        if (file->inode_id == inode_id && ++versions == GFSI_PACK_VERSIONS_MAX) {
+            gfsi_worker_packs_drop(store, inode_id, file->version_id);
+            return;
+        }
+        id = file->next;
     }
 }
 
@@ -139,6 +172,7 @@ static void detach(struct gfsi_worker_object *object)
     for (uint32_t i = 0; i < pack->n; i++) {
         drop_file(pack, i);
     }
+    object->store->packs->n_records -= pack->n;
 }
 
 static void free_pack(struct gfsi_worker_object *object)
@@ -272,6 +306,7 @@ bool gfsi_worker_pack_add(struct gfsi_worker_pack *pack, const struct gfsi_worke
 
     *added = *file;
     added->change = ++store->change;
+    store->packs->n_records++;
     if (!file->dropped) {
         added->next = *bucket;
         *bucket = id_of(pack, pack->n - 1);
@@ -294,8 +329,7 @@ bool gfsi_worker_packs_enter(const struct gfsi_worker_room *room, uint64_t inode
         .loaded = loaded ? 1 : 0,
         .extra = gfsi_worker_object_is_extra(&room->pack->object) ? 1 : 0};
 
-    gfsi_worker_packs_drop(room->pack->object.store, inode_id,
-                           version_id); /* of another length, before */
+    gfsi_worker_packs_make_way(room->pack->object.store, inode_id, version_id);
     if (!gfsi_worker_pack_add(room->pack, &file)) {
         return false;
     }

@@ -18,11 +18,13 @@
 #include "store/object.h"
 #include "store/store.h"
 
-#define GFSI_PACK_FILES_MAX 65536
-#define GFSI_PACKS_MAX      65535 /* of all directories: 4 TiB of small files */
-#define GFSI_PACK_RECORD    40    /* bytes, on disk */
-#define GFSI_PACKED_LENGTH  0x1fffff
-#define GFSI_PACK_BUCKETS   (UINT32_C(1) << 20)
+#define GFSI_PACK_FILES_MAX    65536
+#define GFSI_PACKS_MAX         65535 /* of all directories: 4 TiB of small files */
+#define GFSI_PACK_RECORD       40    /* bytes, on disk */
+#define GFSI_PACKED_LENGTH     0x1fffff
+#define GFSI_PACK_VERSIONS_MAX 16      /* of one inode: they share a chain */
+#define GFSI_PACK_DROPPED_MAX  1000000 /* records; beyond, packs that have few other files leave */
+#define GFSI_PACK_BUCKETS      (UINT32_C(1) << 20)
 
 /* A file in memory: a million of them take 40 MB. */
 struct gfsi_worker_packed {
@@ -59,6 +61,7 @@ struct gfsi_worker_packs {
     uint32_t n_slots;                    /* none is used behind them */
     uint32_t buckets[GFSI_PACK_BUCKETS]; /* the first file of each chain */
     size_t n_files;
+    size_t n_records; /* also of dropped files, which keep their memory until their pack leaves */
 };
 
 /* A file in a pack, which is pinned as long as somebody uses that. */
@@ -105,6 +108,9 @@ void gfsi_worker_place_drop(const struct gfsi_worker_place *place);
 /* version_id 0: all versions. */
 void gfsi_worker_packs_drop(struct gfsi_worker_store *store, uint64_t inode_id,
                             uint64_t version_id);
+/* Before a version is added: drops another copy of that version, and the inode's oldest one of too many. */
+void gfsi_worker_packs_make_way(struct gfsi_worker_store *store, uint64_t inode_id,
+                                uint64_t version_id);
 /* The files that came after change `since`, at most `max`, oldest first. */
 size_t gfsi_worker_packs_changes(const struct gfsi_worker_store *store, uint64_t since,
                                  struct gfsi_worker_changed *out, size_t max);

@@ -21,7 +21,7 @@ static bool add_files(struct gfsi_worker_pack *pack, uint64_t size)
             (struct gfsi_worker_packed *)(void *)records.data + i;
 
         if (!file->dropped) { /* of two, the newer one counts */
-            gfsi_worker_packs_drop(pack->object.store, file->inode_id, file->version_id);
+            gfsi_worker_packs_make_way(pack->object.store, file->inode_id, file->version_id);
         }
         if (!gfsi_worker_pack_add(pack, file)) {
             break;

@@ -242,11 +242,12 @@ struct gfsi_worker_cached {
     uint64_t extra_bytes; /* part of them: in extra copies */
 };
 
+/* The number of the last change: `begun` of a full report that begins now. */
+uint64_t gfsi_worker_store_last_change(struct gfsi_worker_store *store);
 /* Files whose cached bytes changed after change number `since`, oldest change first, at most `max`;
- * *next is what to pass the next time. Files that are gone have bytes 0; they are remembered for
- * `since` > 0 only as long as there is room, and *complete is false when some were forgotten: begin
- * again with 0. */
-size_t gfsi_worker_store_changes(struct gfsi_worker_store *store, uint64_t since,
+ * *next is what to pass the next time. Files that have gone after `begun` have bytes 0; they are remembered only as long as there is
+ * room, and *complete is false when some were forgotten: begin a full report, with `since` 0. */
+size_t gfsi_worker_store_changes(struct gfsi_worker_store *store, uint64_t since, uint64_t begun,
                                  struct gfsi_worker_cached *out, size_t max, uint64_t *next,
                                  bool *complete);
 

@@ -66,7 +66,8 @@ class Columns : public Store
         bool complete = false;
 
         gfsi_worker_store_wait_idle(store_);
-        gfsi_worker_store_changes(store_, 0, &cached, 1, &next, &complete);
+        gfsi_worker_store_changes(store_, 0, gfsi_worker_store_last_change(store_), &cached, 1,
+                                  &next, &complete);
         return cached.bytes;
     }
 

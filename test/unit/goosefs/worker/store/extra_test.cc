@@ -95,7 +95,8 @@ class ExtraCopies : public Store
         uint64_t next = 0;
         bool complete = false;
 
-        gfsi_worker_store_changes(store_, 0, &cached, 1, &next, &complete);
+        gfsi_worker_store_changes(store_, 0, gfsi_worker_store_last_change(store_), &cached, 1,
+                                  &next, &complete);
         return {cached.bytes, cached.extra_bytes};
     }
 

@@ -2,6 +2,7 @@
 #include <fstream>
 
 #include "../store_fixture.h"
+#include "inside_packs.h"
 
 namespace
 {
@@ -246,6 +247,75 @@ TEST_F(Packs, ForgetWhatIsFreed)
     EXPECT_EQ(0u, PackFiles(dir_).size());
 }
 
+TEST_F(Packs, KeepOnlyTheLastVersionsOfAFile)
+{
+    const auto fetches_of = [this](uint64_t first, uint64_t last) {
+        const int before = origin_.fetches;
+        gfsi_worker_target target = Target(1, kSmall, 0, kSmall);
+
+        for (target.version_id = first; target.version_id <= last; target.version_id++) {
+            EXPECT_EQ(Expected(0, kSmall), Read(target));
+        }
+        return origin_.fetches - before;
+    };
+
+    Fill(2, 2);
+    EXPECT_EQ(40, fetches_of(1, 40));
+    Restart();
+    EXPECT_EQ(0, fetches_of(25, 40));
+    EXPECT_EQ(1, fetches_of(24, 24));
+    Fill(2, 2);
+    EXPECT_EQ(42, origin_.fetches) << "another file has stayed";
+}
+
+TEST_F(Packs, ThatAreNearlyEmptyLeaveOnlyOnceManyFilesWereDropped)
+{
+    const uint64_t per_pack = config_.pack_size / kSmall;
+
+    Fill(1, per_pack + 1);
+    for (uint64_t i = 3; i <= per_pack; i++) {
+        gfsi_worker_store_free(store_, i, 0);
+    }
+    gfsi_worker_store_wait_idle(store_);
+    ASSERT_EQ(4u, PackFiles(dir_).size());
+    gfs_test_fill_with_dropped(store_);
+    Fill(1, 1);
+    gfsi_worker_store_wait_idle(store_);
+    ASSERT_EQ(4u, PackFiles(dir_).size()) << "a read evicts nothing";
+    gfsi_worker_store_free(store_, 2, 0);
+    gfsi_worker_store_wait_idle(store_);
+    EXPECT_EQ(2u, PackFiles(dir_).size());
+    EXPECT_EQ(Expected(0, kSmall), ReadSmall(1));
+}
+
+TEST_F(Packs, AFullReportEndsHoweverManyFilesHaveGoneBefore)
+{
+    std::vector<gfsi_worker_cached> page(20);
+    uint64_t since = 0;
+    bool complete = false;
+    uint64_t begun = 0;
+    const auto next_page = [&] {
+        return gfsi_worker_store_changes(store_, since, begun, page.data(), page.size(), &since,
+                                         &complete);
+    };
+
+    Fill(1, 50);
+    gfs_test_overflow_gone(store_);
+    begun = gfsi_worker_store_last_change(store_);
+    EXPECT_EQ(20u, next_page());
+    gfsi_worker_store_free(store_, 1, 0);
+    EXPECT_EQ(20u, next_page());
+    EXPECT_TRUE(complete);
+    ASSERT_EQ(11u, next_page());
+    EXPECT_TRUE(complete);
+    EXPECT_EQ(1u, page[10].inode_id);
+    EXPECT_EQ(0u, page[10].bytes);
+
+    gfs_test_overflow_gone(store_);
+    next_page();
+    EXPECT_FALSE(complete) << "this master has missed some";
+}
+
 TEST_F(Packs, TellMastersWhatCameAndWhatWent)
 {
     std::vector<gfsi_worker_cached> list(20);
@@ -260,7 +330,7 @@ TEST_F(Packs, TellMastersWhatCameAndWhatWent)
     std::vector<uint64_t> inodes;
     size_t n = 0;
 
-    while ((n = gfsi_worker_store_changes(store_, since, list.data(), list.size(), &next,
+    while ((n = gfsi_worker_store_changes(store_, since, 0, list.data(), list.size(), &next,
                                           &complete)) > 0) {
         EXPECT_TRUE(complete);
         for (size_t i = 0; i < n; i++) {
@@ -274,8 +344,8 @@ TEST_F(Packs, TellMastersWhatCameAndWhatWent)
         EXPECT_EQ(i + 1, inodes[i]);
     }
     gfsi_worker_store_free(store_, 9, 0);
-    ASSERT_EQ(1u,
-              gfsi_worker_store_changes(store_, since, list.data(), list.size(), &next, &complete));
+    ASSERT_EQ(1u, gfsi_worker_store_changes(store_, since, 0, list.data(), list.size(), &next,
+                                            &complete));
     EXPECT_EQ(9u, list[0].inode_id);
     EXPECT_EQ(0u, list[0].bytes);
 }

@@ -541,7 +541,8 @@ TEST_F(Store, ChangesTellWhatIsCached)
     Open();
     Read(1, 50000, 0, 10);
     Read(2, 50000, 0, 50000);
-    ASSERT_EQ(2u, gfsi_worker_store_changes(store_, 0, cached, 10, &next, &complete));
+    ASSERT_EQ(2u, gfsi_worker_store_changes(store_, 0, gfsi_worker_store_last_change(store_),
+                                            cached, 10, &next, &complete));
     EXPECT_TRUE(complete);
     EXPECT_EQ(1u, cached[0].inode_id);
     EXPECT_EQ(kBlock, cached[0].bytes);
@@ -550,14 +551,15 @@ TEST_F(Store, ChangesTellWhatIsCached)
 
     uint64_t seen = next;
 
-    EXPECT_EQ(0u, gfsi_worker_store_changes(store_, seen, cached, 10, &next, &complete));
+    EXPECT_EQ(0u, gfsi_worker_store_changes(store_, seen, 0, cached, 10, &next, &complete));
     gfsi_worker_store_free(store_, 2, 0);
-    ASSERT_EQ(1u, gfsi_worker_store_changes(store_, seen, cached, 10, &next, &complete));
+    ASSERT_EQ(1u, gfsi_worker_store_changes(store_, seen, 0, cached, 10, &next, &complete));
     EXPECT_EQ(2u, cached[0].inode_id);
     EXPECT_EQ(0u, cached[0].bytes);
 
     // In pages, and from the beginning without what is gone.
-    ASSERT_EQ(1u, gfsi_worker_store_changes(store_, 0, cached, 1, &next, &complete));
+    ASSERT_EQ(1u, gfsi_worker_store_changes(store_, 0, gfsi_worker_store_last_change(store_),
+                                            cached, 1, &next, &complete));
     EXPECT_EQ(1u, cached[0].inode_id);
 }
 
