@@ -48,7 +48,7 @@ gfs_component(master
             service/leases/lease_changes.c service/leases/lease_service.c service/leases/lease_thread.c
             service/loads/load_job.c service/loads/load_list.c service/loads/load_record.c service/loads/load_service.c service/loads/load_thread.c
             service/loads/load_walk.c service/loads/load_place.c service/loads/load_work.c service/loads/load_pinned.c service/policy.c service/ttl.c service/ttl_end.c
-            service/list_service.c service/lock_service.c service/meta_service.c service/mount_service.c
+            service/obsolete.c service/list_service.c service/lock_service.c service/meta_service.c service/mount_service.c
             service/permit.c service/persist_service.c service/pins.c service/progress_service.c
             service/quorum_service.c service/removed.c service/request.c service/worker_service.c
             service/trial_service.c service/unsaved_service.c service/walks.c service/write_service.c service/xattr_service.c
@@ -85,7 +85,7 @@ gfs_test(master_test
             registry/cachemap_test.cc registry/extra_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc registry/zones_test.cc
             service/change_service_test.cc service/cpu_budget_test.cc service/fs_service_test.cc service/permit_test.cc
             service/loads/load_service_test.cc service/loads/load_pinned_test.cc service/ttl_test.cc
-            service/decommission_service_test.cc service/mount_amend_test.cc
+            service/decommission_service_test.cc service/mount_amend_test.cc service/obsolete_test.cc
             service/worker_service_test.cc service/write_service_test.cc rights_test.cc
     DEPS gfs_master gfs_master_ns gfs_worker gfs_data_proto gfs_sdk_model gfs_ticket gfs_raft_node gfs_rpc_tls gfs_pki gfs_http
          gfs_proto_goosefs gfs_proto_sdk gfs_ufs

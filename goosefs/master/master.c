@@ -36,6 +36,7 @@
 #include "service/cpu_budget_priv.h"
 #include "service/leases/lease_priv.h"
 #include "service/loads/load_priv.h"
+#include "service/obsolete_priv.h"
 #include "service/policy_priv.h"
 #include "service/request_priv.h"
 #include "service/leases/delegation_priv.h"
@@ -363,6 +364,7 @@ int gfs_master_start(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_rejoin_start(m, err);
     rc = rc != 0 ? rc : gfsi_master_stall_watch_start(m, err);
     rc = rc != 0 ? rc : gfsi_master_ttls_start(m->ttls, err);
+    rc = rc != 0 ? rc : gfsi_master_obsolete_start(m, &m->obsolete, err);
     rc = rc != 0 ? rc : gfsi_master_restore_start(m->restore, err);
     if (rc != 0) {
         gfs_master_stop(m, 0);
@@ -418,6 +420,7 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
 
     m->expirer = gfs_ticker_free(m->expirer);
     gfsi_master_ttls_join(m->ttls);
+    gfsi_master_obsolete_free(GFS_TAKE_PTR(m->obsolete));
     m->rejoin.ticker = gfs_ticker_free(m->rejoin.ticker);
     gfsi_master_restore_join(m->restore);
 

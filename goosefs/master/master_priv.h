@@ -122,6 +122,7 @@ struct gfs_master {
     struct gfsi_master_delegations *delegations;
     struct gfsi_master_loads *loads;
     struct gfsi_master_ttls *ttls;
+    struct gfsi_master_obsolete *obsolete;
     struct gfsi_master_backups *backups;
     struct gfsi_master_restore *restore; /* NULL: no backup was given */
     atomic_bool making_key;              /* for read tickets */

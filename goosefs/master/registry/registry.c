@@ -47,8 +47,9 @@ struct gfsi_master_registry {
     struct gfsi_master_cachemap total; /* over live workers */
     struct gfsi_master_cachemap extra; /* the same */
     size_t n_cached;                   /* files in the records of all workers */
-    size_t n_to_free;                  /* files in all queues */
-    unsigned refused;                  /* heartbeats */
+    uint64_t arrivals;
+    size_t n_to_free; /* files in all queues */
+    unsigned refused; /* heartbeats */
 };
 
 int gfsi_master_registry_new(int64_t timeout_ms, struct gfsi_master_registry **out)
@@ -157,11 +158,13 @@ static size_t max_cached(const Goosefs__V1__WorkerInfo *worker)
 static void set_cached(struct gfsi_master_registry *r, struct record *rec,
                        const Goosefs__V1__CachedFile *c)
 {
+    const bool arrives =
+        c->bytes != 0 && gfsi_master_cachemap_get(&rec->cached, c->inode_id, c->version_id) == 0;
     size_t files = rec->cached.live;
     uint64_t before;
 
-    if ((r->n_cached >= GFSI_CACHED_MAX && c->bytes != 0 &&
-         gfsi_master_cachemap_get(&rec->cached, c->inode_id, c->version_id) == 0) ||
+    r->arrivals += arrives ? 1 : 0;
+    if ((arrives && r->n_cached >= GFSI_CACHED_MAX) ||
         gfsi_master_cachemap_set(&rec->cached, c->inode_id, c->version_id, c->bytes, &before) !=
             0) {
         return;
@@ -387,6 +390,28 @@ bool gfsi_master_registry_has_copy(struct gfsi_master_registry *r, uint64_t inod
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
 
     return gfsi_master_cachemap_get(&r->total, inode, version) > 0;
+}
+
+size_t gfsi_master_registry_versions(struct gfsi_master_registry *r, size_t *cursor,
+                                     struct gfsi_master_cached_version *out, size_t max)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
+    const struct gfsi_master_cachemap_slot *slot;
+    size_t n = 0;
+
+    while (n < max && (slot = gfsi_master_cachemap_next(&r->total, cursor)) != NULL) {
+        out[n++] = (struct gfsi_master_cached_version){slot->inode, slot->version, slot->bytes};
+    }
+
+    return n;
+}
+
+uint64_t gfsi_master_registry_arrivals(struct gfsi_master_registry *r, size_t *out_cached)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
+
+    *out_cached = r->n_cached;
+    return r->arrivals;
 }
 
 /* Under the lock. */

@@ -53,6 +53,19 @@ int gfsi_master_registry_caches(struct gfsi_master_registry *registry, uint64_t 
                                 uint64_t version, int64_t now_ms, struct gfs_arena *arena,
                                 Goosefs__V1__GetStatusResponse *out);
 
+struct gfsi_master_cached_version {
+    uint64_t inode_id;
+    uint64_t version_id;
+    uint64_t bytes; /* on all live workers together */
+};
+/* The next `max` versions that live workers have; fewer at the end. *cursor begins as 0. Heartbeats between two calls can make
+ * the walk miss or repeat versions. */
+size_t gfsi_master_registry_versions(struct gfsi_master_registry *registry, size_t *cursor,
+                                     struct gfsi_master_cached_version *out, size_t max);
+
+/* How many copies workers have reported as new, ever; also those that the table had no room for. *out_cached: copies now. */
+uint64_t gfsi_master_registry_arrivals(struct gfsi_master_registry *registry, size_t *out_cached);
+
 /* Queues a file for freeing on every worker that holds this version of it (0: any version). BUSY
  * when too many wait. */
 int gfsi_master_registry_free_file(struct gfsi_master_registry *registry, uint64_t inode,
