@@ -14,6 +14,7 @@
 #define GUESS (INT64_C(256) << 20)
 
 #define LATE_MS   3000 /* heartbeats come each second */
+#define GONE_MS   (INT64_C(24) * 3600 * 1000)
 #define SETTLE_MS 2000 /* after the first heartbeat: each live worker has tried to register */
 
 #define ROOM_MIN (UINT64_C(16) << 20) /* with less, a worker is the last choice */
@@ -78,11 +79,13 @@ static struct place *find(struct gfsi_master_placement *p, uint64_t worker)
     return NULL;
 }
 
-/* A place for a new worker: that of a silent one, if need be. */
+/* A place for a new worker. Every look-up walks the table, so places of workers that are long gone are taken first; and if the
+ * table is full, that of any silent one. */
 static struct place *add(struct gfsi_master_placement *p, int64_t now_ms)
 {
-    for (size_t i = 0; p->n == GFSI_WORKERS_MAX && i < p->n; i++) {
-        if (!is_live(p, &p->v[i], now_ms)) {
+    for (size_t i = 0; i < p->n; i++) {
+        if (now_ms - p->v[i].beat_ms > GONE_MS ||
+            (p->n == GFSI_WORKERS_MAX && !is_live(p, &p->v[i], now_ms))) {
             return &p->v[i];
         }
     }
@@ -287,10 +290,14 @@ size_t gfsi_master_placement_choose(struct gfsi_master_placement *p, uint64_t ho
 
         for (size_t i = 0; i < p->n; i++) {
             struct place *place = &p->v[i];
-            bool good = is_good_host(p, place, host, workers, *n);
 
-            if (can_be_added(p, place, workers, *n, now_ms) &&
-                (best == NULL || is_better(place, good, best, best_good, now_ms))) {
+            if (!can_be_added(p, place, workers, *n, now_ms)) {
+                continue;
+            }
+
+            const bool good = is_good_host(p, place, host, workers, *n);
+
+            if (best == NULL || is_better(place, good, best, best_good, now_ms)) {
                 best = place;
                 best_good = good;
             }

@@ -133,3 +133,15 @@ TEST_F(Placement, a_worker_that_may_be_dead_comes_last)
     Beat(2, 200, 90, 5300);
     EXPECT_EQ((Workers{1, 2}), Choose(100, 2, {}, 5400)) << "it is back";
 }
+
+TEST_F(Placement, a_new_worker_takes_the_place_of_one_that_is_long_gone)
+{
+    constexpr int64_t kHour = int64_t{3600} * 1000;
+
+    Beat(1, 100, 10, 0);
+    Beat(2, 200, 10, 2 * kHour);
+    Beat(3, 300, 10, 25 * kHour);
+    EXPECT_FALSE(gfsi_master_placement_heard(placement_, 1, 0));
+    EXPECT_TRUE(gfsi_master_placement_heard(placement_, 2, 0));
+    EXPECT_EQ(Choose(100, 2, {}, 25 * kHour), Workers{3});
+}
