@@ -102,6 +102,14 @@ static int record(struct save *s, bool begins, int64_t *out)
     return gfsi_master_propose(s->job.m, &entry, out, &step->err);
 }
 
+/* Whether another attempt may succeed. Expired credentials are refreshed. */
+static bool may_pass(int rc)
+{
+    return rc != GFS_ECHANGED && rc != GFS_ENOENT && rc != GFS_ENOTDIR && rc != GFS_EEXIST &&
+           rc != GFS_EISDIR && rc != GFS_EPRECONDITION && rc != GFS_ERANGE && rc != GFS_EINVAL &&
+           rc != GFS_ENAMETOOLONG && rc != GFS_EUNSUPPORTED;
+}
+
 /* ---- attributes ----------------------------------------------------------------------------- */
 
 static bool has_all(const struct gfs_ufs_access *have, const struct gfs_ufs_access *want)
@@ -243,7 +251,7 @@ static int copy_object(struct save *s, const char *replaces)
     rc = *job->link != '\0'
              ? gfs_ufs_put_link(job->ufs, &target, job->link, step->version, &step->err)
              : gfsi_master_step_copy(job, step->work.from, &source, &target, false, step->version);
-    if (rc == GFS_EEXIST || rc == GFS_ECHANGED || rc == GFS_ENOENT) {
+    if (rc != 0 && !may_pass(rc)) {
         take_back(s);
     }
 
@@ -293,14 +301,6 @@ static int save_link(struct save *s)
 }
 
 /* ---- the step ------------------------------------------------------------------------------- */
-
-/* Whether another attempt may succeed. Expired credentials are refreshed. */
-static bool may_pass(int rc)
-{
-    return rc != GFS_ECHANGED && rc != GFS_ENOENT && rc != GFS_ENOTDIR && rc != GFS_EEXIST &&
-           rc != GFS_EISDIR && rc != GFS_EPRECONDITION && rc != GFS_ERANGE && rc != GFS_EINVAL &&
-           rc != GFS_ENAMETOOLONG && rc != GFS_EUNSUPPORTED;
-}
 
 static int save(struct save *s)
 {

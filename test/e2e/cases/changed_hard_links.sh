@@ -43,6 +43,16 @@ rm "$MNT/day2/raced"
 expect "the removal of the link" goosefs fs persist --timeout 2m /
 both_have day2/raced theirs
 
+# The copy is refused for good, so the other tool's later object is no copy of ours.
+mock '{"faults": [{"operation": "CopyObject", "key": "day2/cold", "times": -1, "applied": false, "status": 403,
+                   "body": "<Error><Code>InvalidObjectState</Code></Error>"}]}'
+ln "$MNT/day2/first" "$MNT/day2/cold"
+expect "the refused copy" goosefs fs persist --timeout 2m /
+mock '{"objects": {"day2/cold": {"body": "theirs"}}, "faults": []}'
+rm "$MNT/day2/cold"
+expect "the removal of that link" goosefs fs persist --timeout 2m /
+both_have day2/cold theirs
+
 # One 404 does not say that the source is gone.
 mock '{"faults": [{"operation": "HeadObject", "key": "day2/first", "applied": false, "status": 404}]}'
 ln "$MNT/day2/first" "$MNT/day2/again"
