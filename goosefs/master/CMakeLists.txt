@@ -90,7 +90,7 @@ gfs_test(master_test
     DEPS gfs_master gfs_master_ns gfs_worker gfs_data_proto gfs_sdk_model gfs_ticket gfs_raft_node gfs_rpc_tls gfs_pki gfs_http
          gfs_proto_goosefs gfs_proto_sdk gfs_ufs
     TIMEOUT 300)
-target_link_options(master_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms
+target_link_options(master_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms -Wl,--wrap=gfs_ufs_rename
                     -Wl,--wrap=gfsi_master_now_ms)
 
 gfs_test(master_web_test

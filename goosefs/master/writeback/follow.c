@@ -69,6 +69,49 @@ static size_t collect(struct gfsi_master_follow *f, enum gfsi_master_step_state 
     return n;
 }
 
+/* The begin of a rename locks its inode. An origin may refuse the rename for days, so a begin without one unlocks the inode. */
+static void unlock_unmoved(struct gfsi_master_follow *f, struct gfsi_master_step **ended, size_t n)
+{
+    struct gfsi_master_step *unmoved[GFSI_STEPS_ACTIVE_MAX];
+    size_t n_unmoved = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        struct gfsi_master_step *step = ended[i];
+
+        step->unlocks =
+            step->unmoved && step->rc != 0 && step->rc != GFS_EABORTED && step->term == f->term;
+        if (step->unlocks) {
+            unmoved[n_unmoved++] = step;
+        }
+    }
+
+    const uint64_t index = n_unmoved > 0 ? record(f, unmoved, n_unmoved, false) : 0;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+    for (size_t i = 0; index != 0 && i < n_unmoved; i++) {
+        unmoved[i]->work.mark = index; /* by which the next attempt finds the pause */
+    }
+}
+
+/* A paused step outlives a file that is removed or replaced. Others return to the list's end with their next failure. */
+static void drop_stale_pauses(struct gfsi_master_follow *f)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_work work;
+
+    if (f->n_paused == 0 || gfsi_master_view_open(f->m->ns, &view, NULL) != 0) {
+        return;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+    while (!TAILQ_EMPTY(&f->paused) &&
+           gfsi_master_view_work(view, TAILQ_FIRST(&f->paused)->work.inode_id, &work) ==
+               GFS_ENOENT) {
+        gfsi_master_steps_remove(f, TAILQ_FIRST(&f->paused));
+    }
+}
+
 static void end_steps(struct gfsi_master_follow *f)
 {
     struct gfsi_master_step *ended[GFSI_STEPS_ACTIVE_MAX];
@@ -99,6 +142,8 @@ static void end_steps(struct gfsi_master_follow *f)
         gfsi_master_directory_copied(f->m, done[i]);
         gfsi_master_conflict_end(f->m, done[i]);
     }
+
+    unlock_unmoved(f, ended, n);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
 
@@ -304,6 +349,7 @@ static bool take_turn(struct gfsi_master_follow *f)
     gfsi_master_abandoned_turn(f);
     gfsi_master_uploads_record(f);
     end_steps(f);
+    drop_stale_pauses(f);
     gfsi_master_let_rest(f);
     gfsi_master_metadata_turn(f);
     more = gfsi_master_choose(f);

@@ -141,6 +141,10 @@ struct gfsi_master_step {
     /* Somebody else's object was in the way. The step looks whether it still is, and does what the mount wants then.
      * It renames nothing and copies only over identical bytes, so that the inode can get another name meanwhile. */
     bool looks;
+    bool looked_in_vain; /* the name was free: what is in the way lies above or below it */
+    /* The origin renames, and this step has certainly left the inode under its old name. */
+    bool unmoved;
+    bool unlocks;    /* ... and has failed: its next record says so */
     bool again;      /* COPY, metadata: a former attempt may have done it, or a part of it */
     bool keeps_copy; /* as in the journal's step */
     bool by_name;    /* of a file: all masters apply an end that has the name */
@@ -209,7 +213,8 @@ static inline bool gfsi_master_step_met_other(int rc)
 /* That is no failure yet. */
 static inline bool gfsi_master_step_looks_next(const struct gfsi_master_step *step)
 {
-    return !step->looks && step->policy != GFSI_FAIL && gfsi_master_step_met_other(step->rc);
+    return !step->looks && !step->looked_in_vain && step->policy != GFSI_FAIL &&
+           gfsi_master_step_met_other(step->rc);
 }
 
 /* The time of an inode, and its mode and owner if a client has set them or its object had them. access.c */

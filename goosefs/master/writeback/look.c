@@ -72,6 +72,16 @@ static bool is_ready(struct gfsi_master_follow *f, uint32_t mount_id,
     return !gfsi_master_steps_conflict(f, mount_id, work);
 }
 
+/* After `fs persist --replace`, a mark expects nothing in particular. That has to hold for directories, too, which have no version. */
+static enum gfsi_master_policy policy_for(const struct gfsi_master_mount *mount,
+                                          const struct gfsi_master_work *work)
+{
+    const enum gfsi_master_policy policy = gfsi_master_policy_of(mount);
+    const bool replaces = work->kind != GFSI_WORK_DELETE && !work->expected.known;
+
+    return policy == GFSI_FAIL && replaces ? GFSI_OVERWRITE : policy;
+}
+
 static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                    const struct gfsi_master_mount *mount, const struct gfsi_master_work *work,
                    bool only_looks)
@@ -106,6 +116,7 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         step->worker = before.failures > 0 ? known->worker : 0;
         step->told = known->told && before.failures > 0;
         step->last_resort = known->last_resort;
+        step->looked_in_vain = known->looked_in_vain && before.rc == GFS_EABORTED;
         gfsi_master_steps_remove(f, known);
     }
 
@@ -121,11 +132,12 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     step->at_bucket = at_bucket;
     step->renames = renames && !step->looks;
     step->again = work->renaming || work->copying;
+    step->unmoved = step->renames && !step->again;
     step->keeps_copy = work->aside && work->copying && !step->looks && all_upgraded;
     step->by_name = !work->directory && all_upgraded;
     step->untouched = step->by_name && work->kind == GFSI_WORK_COPY && !work->aside && !renames &&
                       !step->looks && !step->again && work->expected.known;
-    step->policy = gfsi_master_policy_of(mount);
+    step->policy = policy_for(mount, work);
     step->mount_id = mount->id;
     step->work = *work;
     step->failures = before.failures;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include <gfs/base/str.h>
+#include <gfs/ufs/bulk.h>
 #include <gfs/ufs/write.h>
 
 #include "namespace/metadata_priv.h"
@@ -158,6 +159,11 @@ static int has_copy(struct gfsi_master_job *job)
     return 1;
 }
 
+static bool is_gone(int rc)
+{
+    return rc == GFS_ENOENT || rc == GFS_ENOTDIR;
+}
+
 static int move_file(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
@@ -173,13 +179,14 @@ static int move_file(struct gfsi_master_job *job)
     }
 
     rc = gfs_ufs_stat_path(job->ufs, step->work.from, &from, &step->err);
-    if (rc != 0) {
-        return rc == GFS_ENOENT ? file_is_gone(job) : rc;
+    if (rc != 0 || from.type == GFS_UFS_DIRECTORY) { /* another tool's */
+        return rc == 0 || is_gone(rc) ? file_is_gone(job) : rc;
     }
 
     rc = check_place(job, &from, &to);
     /* The attempt after a look compares no bytes, so the look itself replaces an object that has the same ones. */
     if (rc < 0 || (rc == 0 && step->looks)) {
+        step->looked_in_vain |= rc == 0;
         return rc != 0 ? rc : GFS_EABORTED; /* nothing is in the way any more: again */
     }
 
@@ -187,6 +194,7 @@ static int move_file(struct gfsi_master_job *job)
     version = from.version_exact ? from.version : NULL;
     same = *job->known == '\0' || strcmp(job->known, from.version) == 0;
     gfsi_master_access_close(job);
+    step->unmoved = false;
     rc = step->renames
              ? gfs_ufs_rename(job->ufs, step->work.from, version, step->work.to, &step->err)
              : GFS_EUNSUPPORTED;
@@ -214,6 +222,7 @@ static int move_rclone_link(struct gfsi_master_job *job)
     struct gfs_ufs_stat to;
     const int rc = check_place(job, &from, &to);
 
+    job->step->unmoved = false;
     return rc < 0 ? rc
                   : gfsi_master_rclone_link_move(job, job->step->work.aside ? NULL : to.version);
 }
@@ -248,7 +257,7 @@ static int move_directory(struct gfsi_master_job *job)
     rc = rc != 0 ? rc : gfs_ufs_stat_path(job->ufs, step->work.from, &now, &step->err);
 
     if (rc != 0) {
-        return rc == GFS_ENOENT ? directory_is_gone(job) : rc;
+        return is_gone(rc) ? directory_is_gone(job) : rc;
     }
 
     /* Another tool's file. In a bucket, the directory may exist beside it. */
@@ -258,24 +267,53 @@ static int move_directory(struct gfsi_master_job *job)
 
     if (step->looks) {
         rc = gfsi_master_step_make_way(job);
+        step->looked_in_vain = rc == 0;
         return rc != 0 ? rc : GFS_EABORTED;
     }
 
     if (job->step->renames) {
+        step->unmoved = false;
         rc = gfs_ufs_rename(job->ufs, step->work.from, NULL, step->work.to, &step->err);
         if (rc != GFS_EUNSUPPORTED && rc != GFS_ENOTEMPTY && rc != GFS_EEXIST &&
             rc != GFS_ENOTDIR) {
             gfsi_master_directory_renamed(step);
             return rc;
         }
+
+        step->unmoved = !step->again; /* else the source may be another tool's new directory */
     }
 
     return gfsi_master_copy_directory(job);
 }
 
+/* Whether the origin has refused the step, and both names are as before. An error can also come after a rename, as from the
+ * directory's fsync. */
+static bool is_refused(struct gfsi_master_job *job, int rc)
+{
+    const struct gfsi_master_work *work = &job->step->work;
+    struct gfs_ufs_stat now;
+
+    if (rc == 0 || rc == GFS_EIO || (gfs_err_retryable(rc) && rc != GFS_ENOSPC) ||
+        gfs_ufs_stat_path(job->ufs, work->from, &now, NULL) != 0) {
+        return false;
+    }
+
+    const int found = gfs_ufs_stat_path(job->ufs, work->to, &now, NULL);
+
+    return is_gone(found) || (found == 0 && now.type == GFS_UFS_FILE && work->expected.known &&
+                              strcmp(now.version, work->expected.version) == 0);
+}
+
 int gfsi_master_step_move(struct gfsi_master_job *job)
 {
-    return job->step->work.directory            ? move_directory(job)
-           : gfs_ufs_is_rclone_link(job->known) ? move_rclone_link(job)
-                                                : move_file(job);
+    struct gfsi_master_step *step = job->step;
+    const uint64_t unanswered = gfs_ufs_unanswered();
+    const int rc = step->work.directory                 ? move_directory(job)
+                   : gfs_ufs_is_rclone_link(job->known) ? move_rclone_link(job)
+                                                        : move_file(job);
+
+    /* A request without an answer may still arrive. */
+    step->unmoved = step->renames && gfs_ufs_unanswered() == unanswered &&
+                    (step->unmoved || is_refused(job, rc));
+    return rc;
 }

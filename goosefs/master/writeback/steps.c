@@ -71,6 +71,12 @@ void gfsi_master_steps_fail(struct gfsi_master_follow *f, struct gfsi_master_ste
 {
     int64_t pause = step->failures < 16 ? (int64_t)PAUSE_MIN << step->failures : GFSI_PAUSE_MAX_MS;
 
+    if (step->rc == GFS_EABORTED && step->looks && step->looked_in_vain) {
+        step->next_ms = 0; /* the next attempt comes at once, and goes on counting the failures */
+        gfsi_master_steps_pause(f, step);
+        return;
+    }
+
     if (step->rc == GFS_EABORTED || step->rc == GFS_ECANCELLED) {
         gfsi_master_rest_given_up(f, step);
         gfsi_master_steps_remove(f, step); /* it has changed meanwhile, or goes on elsewhere */
@@ -144,7 +150,7 @@ void gfsi_master_steps_describe(const struct gfsi_master_step *step, bool done,
     out->mark = step->work.mark;
     out->aside = step->work.aside;
     out->lost = step->lost;
-    out->renames = step->renames && step->work.kind == GFSI_WORK_COPY;
+    out->renames = step->renames && !step->unlocks && step->work.kind == GFSI_WORK_COPY;
     out->copies = !step->renames && !step->looks && step->work.kind == GFSI_WORK_COPY;
     out->keeps_copy = step->keeps_copy;
     out->write = step->work.kind == GFSI_WORK_UPLOAD

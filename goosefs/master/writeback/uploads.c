@@ -353,7 +353,7 @@ int gfsi_master_follow_wanted(struct gfsi_master_follow *f, uint64_t inode_id)
     }
 
     step->next_ms = step->next_ms < soon_ms ? step->next_ms : soon_ms;
-    return gfsi_master_step_looks_next(step) ? 0 : step->rc;
+    return gfsi_master_step_looks_next(step) || step->rc == GFS_EABORTED ? 0 : step->rc;
 }
 
 void gfsi_master_follow_all_wanted(struct gfsi_master_follow *f)

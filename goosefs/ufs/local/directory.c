@@ -185,6 +185,11 @@ int gfsi_local_remove_directory(void *mount, const char *path, struct gfs_err *e
         errno = ENOTEMPTY;
         rc = left > 0 ? unlinkat(dir, name, AT_REMOVEDIR) : -1;
     }
+    if (rc < 0 && errno == EROFS) { /* Linux says so before it looks the name up */
+        struct stat st;
+
+        errno = fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 ? EROFS : errno;
+    }
     if (rc < 0 && errno != ENOENT) {
         return gfsi_local_fail(local, path, errno, err);
     }

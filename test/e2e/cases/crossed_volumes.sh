@@ -31,5 +31,22 @@ LINES
 done
 expect "no old names" test "$(cd "$ORIGIN" && echo *)" = "renamed volume"
 expect "the files' modes" test -z "$(find "$ORIGIN" -type f ! -perm 640)"
+
+# Changes that the origin refuses can be taken back: a copy to a full volume, and renames on a read-only one.
+fails() { goosefs fs stat "$1" | grep -qi "$2"; }
+head -c 2M /dev/urandom >"$MNT/large"
+expect "a large file" goosefs fs persist --timeout 1m /
+mount -o remount,size=1m "$ORIGIN/volume"
+mv "$MNT/large" "$MNT/volume"
+wait_for 30 "a full volume" fails /volume/large "no space"
+expect "the way back" timeout 30 mv "$MNT/volume/large" "$MNT"
+expect "nothing left to do" goosefs fs persist --timeout 1m /
+
+mount -o remount,ro "$ORIGIN/volume"
+mv "$MNT/volume/tree" "$MNT/volume/other"
+wait_for 30 "a read-only volume" fails /volume/other "read-only"
+expect "the old name" timeout 30 mv "$MNT/volume/other" "$MNT/volume/tree"
+expect "nothing left to do again" goosefs fs persist --timeout 1m /
+expect "the files as before" test "$(stat -c %s "$ORIGIN/large") $(cat "$MNT/volume/tree/file")" = "2097152 tree/file"
 expect "an end" goosefs down
 stop_more

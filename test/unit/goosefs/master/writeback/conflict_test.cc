@@ -1,8 +1,31 @@
 // Somebody else changes the origin while clients change the same names.
 #include "unit/goosefs/master/writeback/follow_fixture.h"
 
+#include <gfs/ufs/write.h>
+
 using namespace gfs_test;
 namespace fs = std::filesystem;
+
+extern "C" {
+int __real_gfs_ufs_rename(gfs_ufs *ufs, const char *from, const char *version, const char *to,
+                          gfs_err *err);
+int __wrap_gfs_ufs_rename(gfs_ufs *ufs, const char *from, const char *version, const char *to,
+                          gfs_err *err);
+}
+
+static std::atomic<int> rename_error{0};
+static std::atomic<bool> renames_first{false}; // ... and then returns the error
+
+// Permissions do not stop root.
+int __wrap_gfs_ufs_rename(gfs_ufs *ufs, const char *from, const char *version, const char *to,
+                          gfs_err *err)
+{
+    const int error = rename_error;
+    const int rc =
+        error == 0 || renames_first ? __real_gfs_ufs_rename(ufs, from, version, to, err) : 0;
+
+    return rc != 0 ? rc : error;
+}
 
 namespace
 {
@@ -10,6 +33,11 @@ namespace
 class Conflict : public Follow
 {
   protected:
+    ~Conflict() override
+    {
+        rename_error = 0;
+        renames_first = false;
+    }
     void Policy(const std::string &policy)
     {
         Mount("/m", false, false, "goosefs.user.file.persistence.conflict", policy);
@@ -31,10 +59,35 @@ class Conflict : public Follow
     }
     int64_t Conflicts()
     {
+        return Count("goosefs_master_origin_conflicts_total");
+    }
+    int64_t Failures()
+    {
+        return Count("goosefs_master_origin_step_failures_total");
+    }
+    int64_t Count(const std::string &metric)
+    {
         const std::string text = HttpGet(1, "/metrics");
-        const std::string name = "\ngoosefs_master_origin_conflicts_total ";
+        const std::string name = "\n" + metric + " ";
         const size_t at = text.find(name);
         return at == std::string::npos ? -1 : std::stoll(text.substr(at + name.size()));
+    }
+    static int64_t Now()
+    {
+        return __atomic_load_n(&gfs_test_mono_jump_ms, __ATOMIC_RELAXED) +
+               gfs_clock_mono() / GFS_NS_PER_MS;
+    }
+    // `fs persist --replace`
+    void Replace(const std::string &path)
+    {
+        Goosefs__V1__PersistRequest q = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+        q.id = Stat(path).As<Goosefs__V1__GetStatusResponse>()->info->id;
+        q.replace = true;
+        ASSERT_TRUE(Eventually([&] {
+            const std::string op = "replace-" + std::to_string(10000000 + n_once_++);
+            q.operation_id = Bytes(op);
+            return OnLeader("Persist", &q.base).code == 0;
+        }));
     }
     // Opens a file that is there, and replaces its content.
     void Rewrite(const std::string &path, const std::string &content)
@@ -264,6 +317,126 @@ TEST_F(Conflict, somebody_elses_file_in_place_of_a_directory_is_not_renamed_with
     ASSERT_EQ(edit.Rename(dir, "full", dir, "moved").code, 0);
     EXPECT_TRUE(InTime([&] { return fs::is_directory(origin.Sub("moved")); }));
     EXPECT_EQ(Content("full"), "somebody else's");
+}
+
+TEST_F(Conflict, somebody_elses_directory_in_place_of_a_file_is_not_renamed_with_it)
+{
+    Node("/m/old");
+    fs::remove(origin.Sub("old"));
+    origin.Write("old/part-0", "somebody else's");
+    ASSERT_EQ(edit.Rename(dir, "old", dir, "moved").code, 0);
+    EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("old/part-0"), "somebody else's");
+    EXPECT_FALSE(fs::exists(origin.Sub("moved")));
+}
+
+TEST_F(Conflict, renames_end_if_somebody_elses_file_has_replaced_the_directory_of_their_sources)
+{
+    const uint64_t full = Node("/m/full");
+    Node("/m/full/file");
+    Node("/m/full/deep");
+    fs::remove_all(origin.Sub("full"));
+    origin.Write("full", "somebody else's");
+    ASSERT_EQ(edit.Rename(full, "file", dir, "file").code, 0);
+    ASSERT_EQ(edit.Rename(full, "deep", dir, "deep").code, 0);
+    EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("full"), "somebody else's");
+    EXPECT_EQ(Stat("/m/file").code, GFS_ENOENT);
+    EXPECT_TRUE(fs::is_directory(origin.Sub("deep")));
+}
+
+TEST_F(Conflict, a_rename_that_keeps_failing_can_be_taken_back)
+{
+    const uint64_t deep = Node("/m/full/deep");
+    Node("/m/full/deep/er");
+    ASSERT_EQ(edit.MakeDirectory(dir, "dir").code, 0);
+    ASSERT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    fs::remove_all(origin.Sub("full/deep"));
+    origin.Write("full/deep", "somebody else's");
+    for (const std::string name : {"old", "dir"}) {
+        ASSERT_EQ(edit.Rename(dir, name, deep, name).code, 0);
+        ASSERT_TRUE(InTime([&] { return !Trouble("/m/full/deep/" + name).empty(); }));
+        ASSERT_TRUE(Eventually([&] { return edit.Rename(deep, name, dir, name).code == 0; }));
+    }
+    EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("old"), "12345");
+}
+
+TEST_F(Conflict, a_rename_that_the_origin_refuses_can_be_taken_back)
+{
+    const uint64_t full = Node("/m/full");
+    Node("/m/full/file");
+    rename_error = GFS_EPERM;
+    const int64_t begin_ms = Now();
+    ASSERT_EQ(edit.Rename(full, "file", dir, "file").code, 0);
+    ASSERT_TRUE(InTime([&] { return Failures() >= 7; }));
+    EXPECT_GE(Now() - begin_ms, 31500) << "the pauses grow";
+    EXPECT_NE(Trouble("/m/file"), "");
+    ASSERT_TRUE(Eventually([&] { return edit.Rename(dir, "file", full, "file").code == 0; }));
+    EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("full/file"), "x");
+}
+
+// As HDFS answers when a file is in the place of the target's directory.
+TEST_F(Conflict, a_rename_that_meets_what_no_look_finds_is_reported_and_pauses)
+{
+    const int64_t begin_ms = Now();
+    rename_error = GFS_EEXIST;
+    ASSERT_EQ(edit.Rename(dir, "old", dir, "new").code, 0);
+    ASSERT_TRUE(InTime([&] { return Failures() >= 6; }));
+    EXPECT_GE(Now() - begin_ms, 31500);
+    EXPECT_NE(Trouble("/m/new"), "");
+}
+
+TEST_F(Conflict, an_operator_can_have_a_new_directory_replace_a_file_and_the_reverse)
+{
+    ASSERT_NO_FATAL_FAILURE(Policy("fail"));
+    Beat(1);
+    Node("/m/old");
+    origin.Write("dir", "somebody else's");
+    fs::create_directory(origin.Sub("file"));
+    ASSERT_EQ(edit.MakeDirectory(dir, "dir").code, 0);
+    WriteFile(dir, "file", "hello");
+    ASSERT_TRUE(InTime([&] { return Failures() >= 6; }));
+    EXPECT_EQ(Content("dir"), "somebody else's");
+    EXPECT_TRUE(fs::is_directory(origin.Sub("file")));
+
+    Replace("/m/dir");
+    Replace("/m/file");
+    EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_TRUE(fs::is_directory(origin.Sub("dir")));
+    EXPECT_EQ(Content("file"), "hello");
+}
+
+TEST_F(Conflict, a_rename_that_fails_after_it_has_happened_loses_no_file)
+{
+    const uint64_t id = Stat("/m/old").As<Goosefs__V1__GetStatusResponse>()->info->id;
+    rename_error = GFS_ENOSPC;
+    renames_first = true;
+    ASSERT_EQ(edit.Rename(dir, "old", dir, "new").code, 0);
+    ASSERT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Failures(), 1);
+    EXPECT_EQ(Conflicts(), 0);
+    const Reply now = Stat("/m/new");
+    ASSERT_EQ(now.code, 0) << now.text;
+    EXPECT_EQ(now.As<Goosefs__V1__GetStatusResponse>()->info->id, id);
+}
+
+TEST_F(Conflict, one_below_a_renamed_directory_waits_for_an_operator_in_growing_pauses)
+{
+    ASSERT_NO_FATAL_FAILURE(Policy("fail"));
+    Node("/m/full/file");
+    origin.Write("taken/file", "somebody else's");
+    const int64_t begin_ms = Now();
+    ASSERT_EQ(edit.Rename(dir, "full", dir, "taken").code, 0);
+    ASSERT_TRUE(InTime([&] { return Failures() >= 7; }));
+    EXPECT_GE(Now() - begin_ms, 31500);
+    EXPECT_NE(Trouble("/m/taken").find("somebody else"), std::string::npos);
+    EXPECT_EQ(Content("taken/file"), "somebody else's");
+
+    Replace("/m/taken");
+    EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
+    EXPECT_EQ(Content("taken/file"), "x");
 }
 
 TEST_F(Conflict, a_new_file_takes_the_place_of_an_empty_directory)

@@ -65,6 +65,18 @@ TEST_F(Fair, a_worker_hears_of_a_file_behind_another_clients_backlog)
     EXPECT_TRUE(Eventually([&] { return IsTold(other); }));
 }
 
+TEST_F(Fair, the_failed_upload_of_a_replaced_file_is_forgotten)
+{
+    std::vector<Task> tasks;
+    Write(dir, "status", 7);
+    ASSERT_TRUE(Eventually([&] { return !(tasks = Tasks(1)).empty(); }));
+    Report(tasks[0], "", GFS_EPERM, "refused");
+    ASSERT_TRUE(Eventually([&] { return gfs_test_paused_steps(cluster.Master(1)) == 1; }));
+    ASSERT_EQ(edit.Rename(dir, "old", dir, "status").code, 0);
+    EXPECT_TRUE(Eventually([&] { return Unsaved() == 0; }));
+    EXPECT_TRUE(Eventually([&] { return gfs_test_paused_steps(cluster.Master(1)) == 0; }));
+}
+
 // The origin of /m, the mount with the lower id, does not answer.
 class TwoMounts : public Fair
 {

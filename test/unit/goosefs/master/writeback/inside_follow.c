@@ -83,3 +83,10 @@ void gfs_test_hang_steps(struct gfs_master *m, uint32_t mount_id, size_t n, bool
         step->metadata.inode_id = metadata ? step->work.inode_id : 0;
     }
 }
+
+size_t gfs_test_paused_steps(struct gfs_master *m)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&m->follow->mutex);
+
+    return m->follow->n_paused;
+}

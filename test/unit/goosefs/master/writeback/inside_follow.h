@@ -14,6 +14,8 @@ extern "C" {
 /* Has `n` steps fail, and says for how many of them it is known when they are tried again. */
 size_t gfs_test_pauses(size_t n);
 
+size_t gfs_test_paused_steps(struct gfs_master *m);
+
 /* Has `n` uploads end without an answer, and says how many steps look for them after that time, if no look ends. */
 size_t gfs_test_late_looks(size_t n, size_t per_mount, int after_ms);
 
