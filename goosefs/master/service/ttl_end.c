@@ -79,7 +79,7 @@ int gfsi_ttl_free(struct gfs_master *m, const char *path, struct gfs_err *err)
     return ask(m, &goosefs__v1__worker_master__descriptor, "Free", &q.base, NULL, err);
 }
 
-/* NOTEMPTY: it is a directory that has something. */
+/* NOTEMPTY: it is a directory that has something. NOENT: it has lost that name. */
 static int remove_name(struct gfs_master *m, const Goosefs__V1__FileInfo *info, struct gfs_err *err)
 {
     Goosefs__V1__RemoveRequest q = GOOSEFS__V1__REMOVE_REQUEST__INIT;
@@ -96,11 +96,9 @@ static int remove_name(struct gfs_master *m, const Goosefs__V1__FileInfo *info, 
     q.inode_id = info->id;
     q.operation_id = (ProtobufCBinaryData){sizeof(id), id};
     rc = ask(m, FILE_SYSTEM, "Remove", &q.base, NULL, err);
-    if (rc == GFS_EPRECONDITION) {
-        return gfs_err_set(err, rc, "something is mounted below it: unmount that");
-    }
-
-    return rc == GFS_ENOENT ? 0 : rc;
+    return rc == GFS_EPRECONDITION
+               ? gfs_err_set(err, rc, "something is mounted below it: unmount that")
+               : rc;
 }
 
 /* Removes the first names of directory *dir. That becomes one of them which has something, or else 0. */
@@ -124,7 +122,7 @@ static int remove_page(struct gfs_master *m, uint64_t *dir, struct gfs_err *err)
     for (size_t i = 0; rc == 0 && *dir == 0 && i < page->n_entries; i++) {
         rc = remove_name(m, page->entries[i], err);
         *dir = rc == GFS_ENOTEMPTY ? page->entries[i]->id : 0;
-        rc = rc == GFS_ENOTEMPTY ? 0 : rc;
+        rc = rc == GFS_ENOTEMPTY || rc == GFS_ENOENT ? 0 : rc;
     }
 
     goosefs__v1__list_status_response__free_unpacked(page, NULL);
@@ -148,7 +146,7 @@ int gfsi_ttl_remove(struct gfs_master *m, const struct gfsi_policy *ttl, struct 
     rc = rc != 0 ? rc : remove_name(m, status->info, err);
     goosefs__v1__get_status_response__free_unpacked(status, NULL);
     if (rc != GFS_ENOTEMPTY) {
-        return rc;
+        return rc; /* NOENT too: a later turn finds it under its new name, or gone */
     }
 
     do {
