@@ -44,13 +44,14 @@ static uint32_t number_of(const char *owner)
 static void go_down(struct gfsi_sdk_task *t);
 static void climb(struct gfsi_sdk_task *t);
 
-/* Others may make it at the same moment. */
+/* Others may make it at the same moment. A name that is still taken, and leads nowhere, is a dangling link. */
 static void on_made(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage *answer)
 {
     const Goosefs__V1__CreateResponse *a = (const Goosefs__V1__CreateResponse *)answer;
     struct gfsi_sdk_way *way = t->state;
 
-    if (rc == GFS_EEXIST) {
+    if (rc == GFS_EEXIST && way->at > way->taken_at) {
+        way->taken_at = way->at;
         climb(t);
         return;
     }

@@ -144,7 +144,8 @@ static void on_file_made(struct gfsi_sdk_task *t, int rc, const ProtobufCMessage
     }
 
     c->made = ((const Goosefs__V1__CreateResponse *)gfsi_sdk_keep(t))->info;
-    if ((c->block_size & (c->block_size - 1)) != 0) { /* the proof remembers others */
+    /* Readers need the size as soon as the file is closed, and the proof ends with the writer. */
+    if (note.block_size != gfs_sdk_block_size(0, 0)) {
         ask_note(t, c->made->id, &note, 3, reply_file);
     } else {
         reply_file(t, 0, NULL);

@@ -181,8 +181,8 @@ struct gfsi_sdk_way {
     struct gfsi_sdk_dir dir;
     bool made; /* it was not there before */
 
-    size_t at; /* bytes of the path that are looked at, or are there */
-    unsigned n;
+    size_t at;       /* bytes of the path that are looked at, or are there */
+    size_t taken_at; /* `at` of the last directory whose name was taken; 0: none */
 };
 /* `way` belongs to the task's arena. Takes the operation's changes from 100 on. */
 void gfsi_sdk_make_way(struct gfsi_sdk_task *t, struct gfsi_sdk_way *way);

@@ -401,6 +401,30 @@ TEST_F(SdkMaster, directoriesAreMadeWithAllThatIsMissing)
     EXPECT_EQ(MakeDirectory("/x", false, true).code, GFS_EPERM) << "above the mounts";
 }
 
+TEST_F(SdkMaster, noDirectoryIsMadeThroughADanglingLink)
+{
+    Editor editor(
+        [this](const char *method, const ProtobufCMessage *q) { return admin.Fs(method, q); });
+    const uint64_t mount = admin.Stat("/m").As<Goosefs__V1__GetStatusResponse>()->info->id;
+    ASSERT_EQ(editor.Link(mount, "latest", "run-42").code, 0);
+    EXPECT_EQ(MakeDirectory("/m/latest", true, true).code, GFS_EEXIST);
+    EXPECT_EQ(Create("/m/latest/below/file").code, GFS_EEXIST);
+}
+
+TEST_F(SdkMaster, aFileHasItsBlockSizeFromTheMomentOfItsClose)
+{
+    const Reply made = Create("/m/file", SDK__WRITE_TYPE__ASYNC_THROUGH, 0, 64 << 10);
+    ASSERT_EQ(made.code, 0) << made.text;
+    const Reply found = FindBlock(Created(made)->file_id, true, true);
+    ASSERT_EQ(found.code, 0) << found.text;
+    Editor writer(
+        [this](const char *method, const ProtobufCMessage *q) { return worker.Fs(method, q); });
+    const Reply closed = writer.WriteProgress(Found(found)->info->id, Found(found)->write->writer,
+                                              {.length = 100000, .closes = true});
+    ASSERT_EQ(closed.code, 0) << closed.text;
+    EXPECT_EQ(Info(Status("/m/file"))->block_size, 64 << 10);
+}
+
 TEST_F(SdkMaster, aRenameNeverReplaces)
 {
     ASSERT_EQ(MakeDirectory("/m/d", false, true).code, 0);
