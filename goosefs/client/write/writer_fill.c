@@ -305,7 +305,8 @@ static int end_copy(struct gfs_writer *w, uint64_t length, struct gfs_err *err)
     struct gfsi_write_request cut = {
         .client = w->client, .type = GFS_DATA_TRUNCATE, .offset = length, .fills = true};
     struct gfsi_write_request sync = {.client = w->client, .type = GFS_DATA_SYNC, .fills = true};
-    const int rc = gfsi_writer_change(w, &cut, gfs_clock_mono() + STEP_NS, err);
+    /* What a lagging copy has beyond the end is from another stream of this session. */
+    const int rc = w->catches_up ? 0 : gfsi_writer_change(w, &cut, gfs_clock_mono() + STEP_NS, err);
 
     return rc == 0 && w->durable ? gfsi_writer_change(w, &sync, gfs_clock_mono() + SYNC_NS, err)
                                  : rc;
@@ -409,8 +410,10 @@ void gfsi_writer_catch_up(struct gfs_writer *w)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->filling);
     char *buf gfs_auto_free = malloc(GFSI_COPY_STEP);
+    w->catches_up = true;
     while (buf != NULL && copy_step(w, buf, true)) {
     }
+    w->catches_up = false;
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     w->untold = w->untold || has_incomplete(w);
 }

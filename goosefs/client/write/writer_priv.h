@@ -93,6 +93,7 @@ struct gfs_writer {
     uint64_t inode_id;
     uint64_t number; /* WriteGrant.writer */
     pthread_mutex_t filling;
+    bool catches_up; /* with `filling`: incomplete copies lack only their ends */
     pthread_mutex_t turn;
     pthread_mutex_t telling;
     atomic_uint callers;      /* that wait for `turn` */

@@ -30,6 +30,21 @@ TEST_F(WriteFaultsTest, ASuccessorCompletesACopyThatMissedTheLastAppend)
     EXPECT_EQ(workers_[1]->received, 12U);
 }
 
+// GooseFS's own clients send each block on two streams, whose writers share a session.
+TEST_F(WriteFaultsTest, CompletingACopyDoesNotCutWhatAnotherStreamWritesMeanwhile)
+{
+    workers_[0]->SetWritten("written");
+    workers_[1]->SetWritten("wri");
+    workers_[1]->fails = [lagging = workers_[1].get()](uint16_t type) {
+        if (type == GFS_DATA_WRITE) {
+            lagging->SetWritten("written by the other stream");
+        }
+        return 0;
+    };
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text;
+    EXPECT_EQ(workers_[1]->Written(), "written by the other stream");
+}
+
 TEST_F(WriteFaultsTest, ASuccessorWaitsForTheOnlyHolderAlthoughAStaleWorkerAnswers)
 {
     const int64_t back = gfs_clock_mono() + 2 * GFS_NS_PER_S; // two rounds of the filling thread
