@@ -447,6 +447,7 @@ struct gfsi_master_todo {
     uint64_t inode_id;
 };
 int gfsi_master_view_next_todo(struct gfsi_master_view *view, struct gfsi_master_todo *at);
+#define GFSI_TODO_KEPT (UINT64_C(1) << 32) /* in keys of `todo`, beside the mount */
 /* 1: the origin of this mount lacks a change, or a file is being written there. 0, or an error. */
 int gfsi_master_view_is_behind(struct gfsi_master_view *view, uint32_t mount_id);
 /* Finds a mount that would lose its place if the mount at inode `point` went. 1 or 0. */

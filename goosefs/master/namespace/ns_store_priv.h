@@ -185,8 +185,6 @@ enum gfsi_master_mark_flags {
     GFSI_MARK_KEPT = 1u << 6,
 };
 
-#define GFSI_TODO_KEPT (UINT64_C(1) << 32) /* in keys of `todo`, beside the mount */
-
 /* A walk up the origin's tree. Entries of earlier releases can break that tree: a directory that was recorded as lost, or the
  * unmount of "/". Applying a later entry must neither fail nor loop for that. */
 struct gfsi_master_ascent {

@@ -25,18 +25,14 @@ static void look_at_writer(void *arg, const struct gfsi_master_writer *writer)
 }
 
 /* Until one is found that settles the matter. */
-static int look_at_marks(struct search *s, enum gfsi_master_mount_change change)
+static int look_at_marks(struct search *s, uint64_t list, enum gfsi_master_mount_change change)
 {
-    struct gfsi_master_todo at = {0, 0, 0};
+    struct gfsi_master_todo at = {.mount_id = list};
     struct gfsi_master_inode inode;
     int rc = 0;
 
     while (s->open == 0 && (!s->unsaved || change == GFSI_MOUNT_UPDATE) &&
-           (rc = gfsi_master_view_next_todo(s->view, &at)) == 1) {
-        if ((uint32_t)at.mount_id != s->mount_id) {
-            continue;
-        }
-
+           (rc = gfsi_master_view_next_todo(s->view, &at)) == 1 && at.mount_id == list) {
         rc = gfsi_master_view_inode(s->view, at.inode_id, &inode);
         if (rc != 0 && rc != GFS_ENOENT) { /* a removed file has a mark, too */
             return rc;
@@ -59,8 +55,9 @@ int gfsi_master_mount_check_unused(struct gfsi_master_request *r, struct gfsi_ma
 {
     const char *stays = change == GFSI_MOUNT_UNMOUNT ? "mounted" : "writable";
     struct search s = {.view = view, .mount_id = mount_id};
-    const int rc = look_at_marks(&s, change);
+    int rc = look_at_marks(&s, mount_id, change);
 
+    rc = rc != 0 ? rc : look_at_marks(&s, GFSI_TODO_KEPT | mount_id, change);
     if (rc != 0) {
         return rc;
     }
