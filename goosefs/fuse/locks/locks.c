@@ -9,7 +9,7 @@
 #include <gfs/base/log.h>
 
 #define MOMENT (1 * GFS_NS_PER_MS)
-#define TRIES  8 /* of who does not wait, while others close the file */
+#define TRIES  8 /* of a non-blocking request, while other processes close the file */
 #define KEEP_NS                                                                                    \
     (15 * GFS_NS_PER_S)  /* the backend takes locks away from who is silent for a minute */
 #define FILES      65536 /* places of `maybe`, shared by many files */

@@ -1,4 +1,4 @@
-/* Who waits for which directory or file of the origin: one request per inode at a time. Mounts have
+/* The calls that wait for a directory or file of the origin: one request per inode at a time. Mounts have
  * separate pools, since an origin that hangs keeps every thread that asks it. */
 #include "origin/loader_priv.h"
 
