@@ -33,6 +33,7 @@ struct record {
     uint64_t sequence;
     int64_t beat_ms;
     bool live;
+    bool partial; /* `cached` lacks files that the worker has reported */
     struct gfsi_master_cachemap cached;
     struct gfsi_master_cachemap extra; /* part of `cached`: in extra copies */
     struct free_queue to_free;
@@ -167,6 +168,12 @@ static void set_cached(struct gfsi_master_registry *r, struct record *rec,
     if ((arrives && r->n_cached >= GFSI_CACHED_MAX) ||
         gfsi_master_cachemap_set(&rec->cached, c->inode_id, c->version_id, c->bytes, &before) !=
             0) {
+        if (!rec->partial) {
+            gfs_warn(LOG, "the table of cached files is full: further ones count as not cached",
+                     "host=%s files=%zu", GFS_Q(rec->worker->host), r->n_cached);
+        }
+
+        rec->partial = true;
         return;
     }
 
@@ -189,6 +196,7 @@ static void forget_cached(struct gfsi_master_registry *r, struct record *rec)
     }
 
     r->n_cached -= rec->cached.live;
+    rec->partial = false;
     gfsi_master_cachemap_fini(&rec->cached);
     gfsi_master_cachemap_fini(&rec->extra);
 }
@@ -420,6 +428,10 @@ static int queue_free(struct gfsi_master_registry *r, struct record *rec, uint64
 {
     struct free_queue *q = &rec->to_free;
 
+    if (!rec->live && r->n_to_free >= GFSI_FREE_QUEUE_MAX / 2) {
+        return 0; /* its queue does not drain, and would keep the other workers' orders out */
+    }
+
     if (r->n_to_free >= GFSI_FREE_QUEUE_MAX) {
         return GFS_EBUSY;
     }
@@ -433,18 +445,31 @@ static int queue_free(struct gfsi_master_registry *r, struct record *rec, uint64
     return 0;
 }
 
-int gfsi_master_registry_free_file(struct gfsi_master_registry *r, uint64_t inode, uint64_t version)
+static int free_version(struct gfsi_master_registry *r, uint64_t inode, uint64_t version,
+                        bool untracked_too)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
     int rc = 0;
 
     for (size_t i = 0; i < r->n && rc == 0; i++) {
-        if (version == 0 || gfsi_master_cachemap_get(&r->v[i]->cached, inode, version) != 0) {
+        if (version == 0 || (untracked_too && r->v[i]->partial) ||
+            gfsi_master_cachemap_get(&r->v[i]->cached, inode, version) != 0) {
             rc = queue_free(r, r->v[i], inode, version);
         }
     }
 
     return rc;
+}
+
+int gfsi_master_registry_free_file(struct gfsi_master_registry *r, uint64_t inode, uint64_t version)
+{
+    return free_version(r, inode, version, true);
+}
+
+int gfsi_master_registry_free_tracked(struct gfsi_master_registry *r, uint64_t inode,
+                                      uint64_t version)
+{
+    return free_version(r, inode, version, false);
 }
 
 int gfsi_master_registry_free_files(struct gfsi_master_registry *r, uint64_t *inodes, size_t n)

@@ -66,10 +66,13 @@ size_t gfsi_master_registry_versions(struct gfsi_master_registry *registry, size
 /* How many copies workers have reported as new, ever; also those that the table had no room for. *out_cached: copies now. */
 uint64_t gfsi_master_registry_arrivals(struct gfsi_master_registry *registry, size_t *out_cached);
 
-/* Queues a file for freeing on every worker that holds this version of it (0: any version). BUSY
- * when too many wait. */
+/* Queues a file for freeing on every worker that may hold this version of it (0: any version). BUSY
+ * when too many wait. Lost workers get no further orders once the queue is half full. */
 int gfsi_master_registry_free_file(struct gfsi_master_registry *registry, uint64_t inode,
                                    uint64_t version);
+/* The same, without the copies that the table had no room for. */
+int gfsi_master_registry_free_tracked(struct gfsi_master_registry *registry, uint64_t inode,
+                                      uint64_t version);
 
 /* Queues whatever versions of these files each worker has told of, former ones, too. Sorts `inodes`; NULL: all files, also
  * those that are gone. BUSY when too many wait: some are queued then. */

@@ -83,7 +83,7 @@ static void free_batch(struct gfsi_master_obsolete *o)
     for (size_t i = 0; i < GFSI_BEAT_FREE_MAX && o->n_found > 0; i++) {
         const struct gfsi_master_cached_version *c = &o->found[--o->n_found];
 
-        (void)gfsi_master_registry_free_file(o->m->registry, c->inode_id, c->version_id);
+        (void)gfsi_master_registry_free_tracked(o->m->registry, c->inode_id, c->version_id);
     }
 
     o->free_ms = gfsi_master_now_ms() + BATCH_MS;

@@ -130,6 +130,29 @@ TEST_F(Registry, has_a_limit_for_the_files_that_all_workers_have_to_free)
     EXPECT_EQ(gfsi_master_registry_free_file(registry, 100, 1), 0);
 }
 
+TEST_F(Registry, frees_a_version_that_the_table_had_no_room_for)
+{
+    ASSERT_EQ(Beat(1, 10, 100, 20), 0);
+    ASSERT_EQ(gfsi_master_registry_free_file(registry, 115, 1), 0);
+    ASSERT_EQ(gfsi_master_registry_free_tracked(registry, 116, 1), 0);
+    ASSERT_EQ(Beat(1, 10, 0, 0, 1), 0);
+    EXPECT_EQ(freed, (std::vector<std::pair<uint64_t, uint64_t>>{{115, 1}}));
+}
+
+TEST_F(Registry, orders_for_a_lost_worker_leave_room_for_the_others)
+{
+    ASSERT_EQ(Beat(1, GFSI_BEAT_CACHED_MAX, 100, GFSI_BEAT_CACHED_MAX), 0);
+    now_ms += 2000;
+    gfsi_master_registry_expire(registry, now_ms);
+    for (int i = 0; i <= GFSI_FREE_QUEUE_MAX / GFSI_BEAT_CACHED_MAX; i++) {
+        ASSERT_EQ(gfsi_master_registry_free_files(registry, nullptr, 0), 0) << i;
+    }
+    ASSERT_EQ(Beat(2, 10, 7, 1), 0);
+    ASSERT_EQ(gfsi_master_registry_free_file(registry, 7, 1), 0);
+    ASSERT_EQ(Beat(2, 10, 0, 0, 1), 0);
+    EXPECT_EQ(freed.size(), 1u);
+}
+
 TEST_F(Registry, frees_former_versions_and_files_that_are_gone)
 {
     ASSERT_EQ(Beat(1, 100, 100, 2, 0, 1), 0);
