@@ -32,18 +32,27 @@ static struct gfsi_worker_cached cached_of(const struct gfsi_worker_store *store
     return cached;
 }
 
+/* Searches from both ends: a master that is away is offered the first page with every heartbeat, the others the last. */
+static const struct gfsi_worker_version *first_after(const struct gfsi_worker_store *store,
+                                                     uint64_t since)
+{
+    const struct gfsi_worker_version *older = TAILQ_FIRST(&store->changes);
+    const struct gfsi_worker_version *newer = TAILQ_LAST(&store->changes, gfsi_worker_changes);
+
+    while (older != NULL && older->change <= since && newer->change > since) {
+        older = TAILQ_NEXT(older, in_changes);
+        newer = TAILQ_PREV(newer, gfsi_worker_changes, in_changes);
+    }
+    return older == NULL || older->change > since ? older : TAILQ_NEXT(newer, in_changes);
+}
+
 static size_t changed_versions(const struct gfsi_worker_store *store, uint64_t since,
                                uint64_t begun, struct gfsi_worker_changed *out, size_t max)
 {
-    const struct gfsi_worker_version *v = NULL;
     size_t n = 0;
 
-    for (const struct gfsi_worker_version *older = TAILQ_LAST(&store->changes, gfsi_worker_changes);
-         older != NULL && older->change > since;
-         older = TAILQ_PREV(older, gfsi_worker_changes, in_changes)) {
-        v = older;
-    }
-    for (; v != NULL && n < max; v = TAILQ_NEXT(v, in_changes)) {
+    for (const struct gfsi_worker_version *v = first_after(store, since); v != NULL && n < max;
+         v = TAILQ_NEXT(v, in_changes)) {
         const struct gfsi_worker_cached cached = cached_of(store, v);
 
         if (cached.bytes > 0 || v->change > begun) {
