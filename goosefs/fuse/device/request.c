@@ -41,17 +41,17 @@ static const struct op {
     [16] = {"WRITE", "denied", RANGE},
     [17] = {"STATFS", "statfs", NOTHING},
     [18] = {"RELEASE", "release", NOTHING},
-    [20] = {"FSYNC", NULL, NOTHING},
+    [20] = {"FSYNC", "syncs", NOTHING},
     [21] = {"SETXATTR", "denied", NOTHING},
     [22] = {"GETXATTR", NULL, NOTHING},
     [23] = {"LISTXATTR", NULL, NOTHING},
     [24] = {"REMOVEXATTR", "denied", NAME},
-    [25] = {"FLUSH", NULL, NOTHING},
+    [25] = {"FLUSH", "syncs", NOTHING},
     [26] = {"INIT", NULL, NOTHING},
     [27] = {"OPENDIR", "opendir", NOTHING},
     [28] = {"READDIR", "readdir", RANGE},
     [29] = {"RELEASEDIR", "releasedir", NOTHING},
-    [30] = {"FSYNCDIR", NULL, NOTHING},
+    [30] = {"FSYNCDIR", "syncs", NOTHING},
     [31] = {"GETLK", NULL, NOTHING},
     [32] = {"SETLK", NULL, NOTHING},
     [33] = {"SETLKW", NULL, NOTHING},
@@ -102,7 +102,7 @@ static const enum judged judged[FUSE_OPS_MAX] = {
     [51] = BY_PATH,   /* TMPFILE */
 };
 
-/* What a read-only mount denies has a label of its own where it is carried out. */
+/* What a read-only mount denies, or has no need to sync, has a label of its own where it is carried out. */
 static void make_label(const char *name, char *out, size_t size)
 {
     char lower[32];
@@ -122,11 +122,13 @@ void gfsi_fuse_metrics_init(struct gfs_fuse *fuse)
     for (size_t i = 0; i < FUSE_OPS_MAX; i++) {
         char labels[64];
 
-        if (ops[i].label == NULL) {
+        const bool writable = fuse->config.backend.ops->writing != NULL;
+        const bool syncs = ops[i].label != NULL && strcmp(ops[i].label, "syncs") == 0;
+
+        if (ops[i].label == NULL || (syncs && !writable)) {
             continue;
         }
-        const bool denied = strcmp(ops[i].label, "denied") == 0;
-        if (denied && fuse->config.backend.ops->writing != NULL) {
+        if (writable && (syncs || strcmp(ops[i].label, "denied") == 0)) {
             make_label(ops[i].name, labels, sizeof(labels));
         } else {
             snprintf(labels, sizeof(labels), "op=\"%s\"", ops[i].label);

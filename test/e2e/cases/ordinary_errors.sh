@@ -47,6 +47,7 @@ expect "a file that is not uploaded" cmp "$ORIGIN/a/large" "$STATE/second/b/larg
 expect "an edit of a cached file" sh -c "touch '$STATE/first/a/large' && echo more >>'$STATE/first/a/large'"
 errors >"$STATE/errors-now.txt"
 expect "no error count" diff "$STATE/errors.txt" "$STATE/errors-now.txt"
+expect "the time of closes" grep -qE '^goosefs_fuse_op_seconds_count\{op="flush"\} [1-9]' "$STATE/first/.goosefs.stat"
 expect "no warning" diff "$STATE/warnings.txt" <(warnings)
 
 python3 -c 'import os, sys; os.setxattr(sys.argv[1], "user.goosefs.writetype", b"MUST_CACHE")' "$STATE/second/a"
