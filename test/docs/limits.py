@@ -79,6 +79,14 @@ CONSTANTS = {
         "goosefs/worker/store/written.h",
         "GFSI_WRITTEN_FILES_MAX",
     ),
+    "counted unsaved changes": (
+        MASTER + "service/unsaved_service.c",
+        "CHANGES_MAX",
+    ),
+    "tracked cached copies": (
+        MASTER + "registry/registry_priv.h",
+        "GFSI_CACHED_MAX",
+    ),
     "cached extents per worker": ("goosefs/worker/worker.c", "EXTENTS_MAX"),
     "dataset name": (OBJECT, "GFS_OBJECT_NAME_MAX"),
     "mounts per Dataset": (OBJECT, "GFS_DATASET_MAX_MOUNTS"),
