@@ -93,7 +93,8 @@ static void unlock_unmoved(struct gfsi_master_follow *f, struct gfsi_master_step
     }
 }
 
-/* A paused step outlives a file that is removed or replaced. Others return to the list's end with their next failure. */
+/* A paused step outlives a file that is removed or replaced. The oldest failure is in front, so a step that stays
+ * hides others only until its own next attempt. */
 static void drop_stale_pauses(struct gfsi_master_follow *f)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;

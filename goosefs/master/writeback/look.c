@@ -72,7 +72,8 @@ static bool is_ready(struct gfsi_master_follow *f, uint32_t mount_id,
     return !gfsi_master_steps_conflict(f, mount_id, work);
 }
 
-/* After `fs persist --replace`, a mark expects nothing in particular. That has to hold for directories, too, which have no version. */
+/* A mark that expects no version, as after `fs persist --replace`, lets any object be replaced. The same has to hold where a directory
+ * comes or goes. */
 static enum gfsi_master_policy policy_for(const struct gfsi_master_mount *mount,
                                           const struct gfsi_master_work *work)
 {

@@ -10,6 +10,11 @@
 
 #define LOOKS_MAX 1000000 /* entries below a directory that moves */
 
+static bool is_gone(int rc)
+{
+    return rc == GFS_ENOENT || rc == GFS_ENOTDIR;
+}
+
 /* The source is missing: a leader has renamed it and died before recording that, or another tool has deleted it. Then an empty
  * directory arrives instead. To record it as lost would leave the changes below it without a path at the origin. */
 static int directory_is_gone(struct gfsi_master_job *job)
@@ -35,7 +40,7 @@ static int file_is_gone(struct gfsi_master_job *job)
     const int rc = gfs_ufs_confirm_gone(job->ufs, step->work.from, &step->err);
     const int found = rc < 0 ? rc : gfsi_master_step_look(job, &now);
 
-    if (found < 0) {
+    if (found < 0 && (rc < 0 || !is_gone(found))) {
         return found;
     }
 
@@ -159,11 +164,6 @@ static int has_copy(struct gfsi_master_job *job)
     return 1;
 }
 
-static bool is_gone(int rc)
-{
-    return rc == GFS_ENOENT || rc == GFS_ENOTDIR;
-}
-
 static int move_file(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
@@ -280,7 +280,8 @@ static int move_directory(struct gfsi_master_job *job)
             return rc;
         }
 
-        step->unmoved = !step->again; /* else the source may be another tool's new directory */
+        /* After a rename that may have happened, the source may be another tool's new directory. */
+        step->unmoved = !step->again || rc == GFS_EUNSUPPORTED;
     }
 
     return gfsi_master_copy_directory(job);
@@ -300,8 +301,10 @@ static bool is_refused(struct gfsi_master_job *job, int rc)
 
     const int found = gfs_ufs_stat_path(job->ufs, work->to, &now, NULL);
 
-    return is_gone(found) || (found == 0 && now.type == GFS_UFS_FILE && work->expected.known &&
-                              strcmp(now.version, work->expected.version) == 0);
+    return is_gone(found) ||
+           (found == 0 &&
+            (work->directory ? !job->step->again
+                             : gfsi_master_has_version(&work->expected, now.version)));
 }
 
 int gfsi_master_step_move(struct gfsi_master_job *job)

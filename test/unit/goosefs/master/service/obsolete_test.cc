@@ -74,6 +74,7 @@ TEST_F(Obsolete, small_versions_are_freed_after_a_grace_period_once_there_are_ma
     const Cached current = Current("/m/old");
     const Cached replaced = {current.first, current.second + 1};
     const Cached large = {current.first, current.second + 2};
+    const int64_t begin_ms = Now();
     uint64_t removed = uint64_t{1} << 62;
 
     Tell({current, replaced});
@@ -85,17 +86,17 @@ TEST_F(Obsolete, small_versions_are_freed_after_a_grace_period_once_there_are_ma
         ASSERT_NO_FATAL_FAILURE(Tell(versions));
     }
 
-    int64_t passed_ms = 0;
     const auto pass_until = [&](size_t n_freed, int64_t step_ms) {
-        return Eventually([&] {
-            Jump(step_ms);
-            passed_ms += step_ms;
-            Tell({});
-            return freed.size() >= n_freed;
-        });
+        return Eventually(
+            [&] {
+                Jump(step_ms);
+                Tell({});
+                return freed.size() >= n_freed;
+            },
+            200);
     };
     ASSERT_TRUE(pass_until(1, 250));
-    EXPECT_GE(passed_ms, GFSI_OBSOLETE_GRACE_MS - 60000) << "the real clock runs too";
+    EXPECT_GE(Now() - begin_ms, GFSI_OBSOLETE_GRACE_MS);
     ASSERT_TRUE(pass_until(GFSI_OBSOLETE_MIN + 1, 1000)) << freed.size();
     EXPECT_EQ(freed.count(replaced), 1u);
     EXPECT_EQ(freed.count(current), 0u);

@@ -72,11 +72,6 @@ class Conflict : public Follow
         const size_t at = text.find(name);
         return at == std::string::npos ? -1 : std::stoll(text.substr(at + name.size()));
     }
-    static int64_t Now()
-    {
-        return __atomic_load_n(&gfs_test_mono_jump_ms, __ATOMIC_RELAXED) +
-               gfs_clock_mono() / GFS_NS_PER_MS;
-    }
     // `fs persist --replace`
     void Replace(const std::string &path)
     {
@@ -334,10 +329,13 @@ TEST_F(Conflict, renames_end_if_somebody_elses_file_has_replaced_the_directory_o
 {
     const uint64_t full = Node("/m/full");
     Node("/m/full/file");
-    Node("/m/full/deep");
+    const uint64_t deep = Node("/m/full/deep");
+    Node("/m/full/deep/er");
     fs::remove_all(origin.Sub("full"));
     origin.Write("full", "somebody else's");
     ASSERT_EQ(edit.Rename(full, "file", dir, "file").code, 0);
+    ASSERT_EQ(edit.Rename(deep, "er", deep, "est").code, 0);
+    ASSERT_TRUE(InTime([&] { return Unsaved() == 0; }));
     ASSERT_EQ(edit.Rename(full, "deep", dir, "deep").code, 0);
     EXPECT_TRUE(InTime([&] { return Unsaved() == 0; }));
     EXPECT_EQ(Content("full"), "somebody else's");

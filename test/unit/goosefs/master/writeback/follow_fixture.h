@@ -45,6 +45,12 @@ class Follow : public WritableMount
     {
         __atomic_add_fetch(&gfs_test_mono_jump_ms, ms, __ATOMIC_RELAXED);
     }
+    // The masters' monotonic clock, in ms.
+    static int64_t Now()
+    {
+        return __atomic_load_n(&gfs_test_mono_jump_ms, __ATOMIC_RELAXED) +
+               gfs_clock_mono() / GFS_NS_PER_MS;
+    }
     std::string Content(const std::string &name) const
     {
         std::ifstream in(origin.Sub(name), std::ios::binary);
