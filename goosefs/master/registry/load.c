@@ -108,6 +108,7 @@ static void begin_round(struct gfsi_load *l, const struct gfsi_load_cluster *clu
     l->who = cluster->who;
     l->there = l->fetched = l->fetched_files = l->fetched_bytes = l->failed = l->homeless = 0;
     l->awaited = 0;
+    l->was_hopeless = false;
     l->walked = false;
     l->n_missing = 0;
 }
@@ -185,6 +186,7 @@ void gfsi_load_part_begins(struct gfsi_load *l)
 void gfsi_load_part_ends(struct gfsi_load *l, uint64_t bytes, bool fetched, int rc)
 {
     l->waits--;
+    l->was_hopeless = l->was_hopeless || gfsi_load_is_hopeless(l);
     if (rc != 0) {
         l->failed++;
         return;
@@ -210,7 +212,7 @@ bool gfsi_load_is_hopeless(const struct gfsi_load *l)
 bool gfsi_load_has_seen_all(const struct gfsi_load *l)
 {
     return l->state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE ||
-           (l->round > 1 && !gfsi_load_is_hopeless(l));
+           (l->seen_all && !gfsi_load_is_hopeless(l));
 }
 
 /* Files may have come and gone since they were counted. */
@@ -255,6 +257,7 @@ static void end_round(struct gfsi_load *l, int64_t now_ms, const struct gfsi_loa
     bool better = l->round == 1 || l->there > l->most || l->who != cluster->who;
     const bool all_there = l->failed == 0 && l->fetched == 0 && l->who == cluster->who;
 
+    l->seen_all = l->seen_all || (!l->was_hopeless && !gfsi_load_is_hopeless(l));
     if (all_there && l->awaited == 0) {
         finish(l);
         *l->why = '\0';

@@ -64,6 +64,7 @@ struct gfsi_load {
     unsigned pass; /* of the round. 0: to the home workers; 1: to the workers of all other copies */
     unsigned vain; /* tries in a row that were of no use */
     unsigned upload_waits; /* rounds that lacked nothing but uploads */
+    bool seen_all;         /* a round has ended without skipping a file */
     int64_t next_ms;
     struct gfsi_load_sum total;
     struct gfsi_load_sum best; /* what users see */
@@ -81,6 +82,7 @@ struct gfsi_load {
     uint64_t awaited;  /* files whose copies need their upload */
     uint64_t homeless; /* files that failed in the first pass */
     uint64_t waits;    /* parts that workers have */
+    bool was_hopeless; /* so the walk may have skipped files */
     bool walked;       /* all of this pass were given out */
     struct gfsi_load_missing missing[GFSI_LOAD_MISSING_MAX];
     size_t n_missing;

@@ -238,6 +238,20 @@ TEST_F(Load, a_dead_origin_is_not_asked_for_every_file)
     EXPECT_TRUE(gfsi_load_is_hopeless(&load_));
 }
 
+TEST_F(Load, a_round_that_was_hopeless_for_a_while_has_not_seen_all_files)
+{
+    Count(90);
+    do {
+        for (int i = 0; i <= 1000; i++) {
+            gfsi_load_part_begins(&load_);
+            gfsi_load_part_ends(&load_, kMiB, false, i < 1000 ? GFS_EUNAVAIL : 0);
+        }
+        gfsi_load_walked(&load_);
+    } while (Wait() == GFSI_LOAD_GIVE);
+    EXPECT_EQ(load_.state, GOOSEFS__V1__LOAD_STATE__LOAD_FAILED);
+    EXPECT_FALSE(gfsi_load_has_seen_all(&load_)) << "or the skipped files would lose their pins";
+}
+
 TEST_F(Load, a_worker_that_is_lost_costs_a_round_and_not_the_load)
 {
     Count(9);
