@@ -190,6 +190,24 @@ static bool is_due(const struct gfsi_master_watch *w, int64_t now_ms, bool hears
            (w->abandoned && all);
 }
 
+/* Under the mutex. NULL: the client has lost nothing, or knows. */
+static uint32_t *find_loss(struct gfsi_master_delegations *all, uint32_t client)
+{
+    for (size_t i = 0; client != 0 && i < all->n_given_up && i < GFSI_GIVEN_UP_PLACES; i++) {
+        if (all->given_up[i] == client) {
+            return &all->given_up[i];
+        }
+    }
+    return NULL;
+}
+
+static void note_loss(struct gfsi_master_delegations *all, uint32_t client)
+{
+    if (find_loss(all, client) == NULL) {
+        all->given_up[all->n_given_up++ % GFSI_GIVEN_UP_PLACES] = client;
+    }
+}
+
 /* A watch with a tail stays until this thread removes it, but another heartbeat may replace the tail. */
 static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntry *batch,
                      struct gfs_buf *tail, struct gfsi_master_delegation *out)
@@ -214,7 +232,7 @@ static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntr
 
         const uint32_t client = (uint32_t)(w->delegation.first_writer >> 32);
         if (w->fenced_ms == 0 || is_ahead || (batch->incomplete && w->has_doubt)) {
-            all->given_up[client % GFSI_GIVEN_UP_PLACES] = client;
+            note_loss(all, client);
         }
 
         w->retry_ms = now_ms + HOLDER_MS;
@@ -231,11 +249,12 @@ static bool take_due(struct gfsi_master_delegations *all, Goosefs__V1__BatchEntr
 bool gfsi_master_delegations_take_loss(struct gfsi_master_delegations *all, uint32_t client)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
-    uint32_t *place = &all->given_up[client % GFSI_GIVEN_UP_PLACES];
-    const bool lost = client != 0 && *place == client;
+    uint32_t *place = find_loss(all, client);
 
-    *place = lost ? 0 : *place;
-    return lost;
+    if (place != NULL) {
+        *place = 0;
+    }
+    return place != NULL;
 }
 
 bool gfsi_master_delegations_recover(struct gfsi_master_delegations *all)

@@ -12,7 +12,7 @@
 #include "service/leases/delegation_priv.h"
 #include "service/leases/holdoff_priv.h"
 
-#define GFSI_GIVEN_UP_PLACES 251
+#define GFSI_GIVEN_UP_PLACES 4096
 
 /* What the leader knows of one delegation. Times are monotonic ms. */
 struct gfsi_master_watch {
@@ -38,8 +38,9 @@ struct gfsi_master_watch {
 struct gfsi_master_delegations {
     struct gfs_master *m;
     struct gfs_ticker *ticker;
-    uint32_t given_up
-        [GFSI_GIVEN_UP_PLACES]; /* clients that have not learnt of a loss yet; under the mutex */
+    /* A ring of the clients that have not learnt of a loss yet; under the mutex. */
+    uint32_t given_up[GFSI_GIVEN_UP_PLACES];
+    size_t n_given_up; /* ever */
 
     pthread_mutex_t mutex; /* guards what follows; the leases' mutex is never taken under it */
     bool stopped;
