@@ -71,16 +71,20 @@ int gfsi_master_metadata_plan(struct gfsi_master_view *view, const struct gfsi_m
 
 /* ---- failures; under the mutex -------------------------------------------------------------- */
 
-static struct gfsi_master_metadata_pause *pause_of(struct gfsi_master_follow *f, uint64_t inode_id)
+static struct gfsi_master_metadata_pause *pause_of(struct gfsi_master_follow *f, uint32_t mount_id,
+                                                   uint64_t inode_id)
 {
-    return &f->metadata.pauses[gfs_hash_number(&f->secret, inode_id) % GFSI_METADATA_PAUSES];
+    const uint64_t hash = gfs_hash_number(&f->secret, inode_id);
+
+    return &f->metadata.pauses[(hash * GFSI_METADATA_MOUNTS + mount_id % GFSI_METADATA_MOUNTS) %
+                               GFSI_METADATA_PAUSES];
 }
 
 void gfsi_master_metadata_ended(struct gfsi_master_step *step)
 {
     struct gfsi_master_follow *f = step->follow;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    struct gfsi_master_metadata_pause *pause = pause_of(f, step->metadata.inode_id);
+    struct gfsi_master_metadata_pause *pause = pause_of(f, step->mount_id, step->metadata.inode_id);
 
     if (step->rc == 0) {
         *pause = (struct gfsi_master_metadata_pause){.next_ms = 0};
@@ -223,7 +227,7 @@ static bool is_due(struct gfsi_master_follow *f, const struct gfsi_master_metada
     const bool rests_only = (inode->flags & GFSI_DIRECTORY) == 0 || needs_marker(inode) ||
                             at->access || f->m->opts.rest_ms == 0;
 
-    return pause_of(f, at->inode_id)->next_ms <= gfsi_master_now_ms() &&
+    return pause_of(f, inode->mount_id, at->inode_id)->next_ms <= gfsi_master_now_ms() &&
            ((rests_only && at->index <= f->rested) || at->first_index <= f->metadata.wanted ||
             llabs(gfs_clock_wall_ms() - at->first_ms) >= OVERDUE_MS);
 }
@@ -288,8 +292,8 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     if (step != NULL) {
         step->metadata = *at;
         step->length = inode.length;
-        step->again =
-            pause_of(f, at->inode_id)->ms != 0 || at->first_index <= f->metadata.inherited;
+        step->again = pause_of(f, inode.mount_id, at->inode_id)->ms != 0 ||
+                      at->first_index <= f->metadata.inherited;
     }
 
     pthread_mutex_unlock(&f->mutex);

@@ -96,7 +96,8 @@ struct gfsi_master_dirty {
     int32_t copy_ms;
 };
 
-#define GFSI_METADATA_PAUSES 1024
+#define GFSI_METADATA_MOUNTS 16 /* have pauses of their own; further ones share those */
+#define GFSI_METADATA_PAUSES ((size_t)GFSI_METADATA_MOUNTS * 1024)
 
 /* metadata.c */
 struct gfsi_master_metadata_steps {
@@ -107,7 +108,7 @@ struct gfsi_master_metadata_steps {
     struct gfsi_master_metadata_pause {
         int64_t next_ms;
         int64_t ms;
-    } pauses[GFSI_METADATA_PAUSES]; /* by inode; some share one */
+    } pauses[GFSI_METADATA_PAUSES]; /* by mount and inode; some inodes share one */
 };
 
 /* waits.c: changes that their origin can't take. */
