@@ -48,9 +48,9 @@ struct gfsi_master_registry {
     struct gfsi_master_cachemap total; /* over live workers */
     struct gfsi_master_cachemap extra; /* the same */
     size_t n_cached;                   /* files in the records of all workers */
-    uint64_t arrivals;
-    size_t n_to_free; /* files in all queues */
-    unsigned refused; /* heartbeats */
+    uint64_t arrivals;                 /* newly reported files, ever */
+    size_t n_to_free;                  /* files in all queues */
+    unsigned refused;                  /* heartbeats */
 };
 
 int gfsi_master_registry_new(int64_t timeout_ms, struct gfsi_master_registry **out)

@@ -7,6 +7,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/ufs/bulk.h>
 
 #include "origin/origin_priv.h"
 #include "quorum/quorum_priv.h"
@@ -67,8 +68,10 @@ static int prepare(struct save *s)
                    : gfsi_master_origins_get(s->job.m->origins, &mount, &s->origin, &step->err);
 }
 
+enum stage { BEGUN, REFUSED /* to be tried again */, ENDED };
+
 /* With step->version, the object has another version now. Returns the result of the entry in *out. */
-static int record(struct save *s, bool begins, int64_t *out)
+static int record(struct save *s, enum stage stage, int64_t *out)
 {
     struct gfsi_master_step *step = s->job.step;
     const bool link = step->metadata.parent_id != 0;
@@ -79,16 +82,16 @@ static int record(struct save *s, bool begins, int64_t *out)
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
 
     saved.inode_id = step->metadata.inode_id;
-    saved.index = step->metadata.index;
+    saved.index = stage == REFUSED ? 0 : step->metadata.index;
     saved.link = link;
     saved.directory_id = link ? step->metadata.parent_id : s->parent_id;
     saved.name.data = (uint8_t *)(link ? step->metadata.name : s->name);
     saved.name.len = strlen((const char *)saved.name.data);
-    saved.begins = begins;
+    saved.begins = stage == BEGUN;
     saved.version = step->version;
     saved.version_id = s->version_id;
-    saved.settles =
-        *step->version != '\0' && gfsi_master_transport_all_keep_metadata(s->job.m->transport);
+    saved.settles = stage != REFUSED && *step->version != '\0' &&
+                    gfsi_master_transport_all_keep_metadata(s->job.m->transport);
     pin.copied = true;
     pin.directory_id = saved.directory_id;
     pin.name = saved.name;
@@ -233,6 +236,17 @@ static int check_source_gone(struct save *s)
                : gfs_err_wrap(&step->err, GFS_EUNAVAIL, "the copy has failed");
 }
 
+/* After a failure, which may have come after the copy: whether the name has what it had before, or something else. */
+static bool has_no_copy(const struct save *s, const char *before)
+{
+    const struct gfsi_master_step *step = s->job.step;
+    struct gfs_ufs_stat now;
+    const int rc = gfs_ufs_stat_path(s->job.ufs, step->work.to, &now, NULL);
+
+    return rc == GFS_ENOENT || (rc == 0 && (strcmp(now.version, before) == 0 ||
+                                            (*s->job.link == '\0' && now.size != step->length)));
+}
+
 static int copy_object(struct save *s, const char *replaces)
 {
     struct gfsi_master_job *job = &s->job;
@@ -241,11 +255,13 @@ static int copy_object(struct save *s, const char *replaces)
         .path = step->work.to, .replaces = replaces, .access = &step->access};
     struct gfs_ufs_stat source = {.version_exact = *job->known != '\0'};
     int64_t begun = 0;
-    int rc = record(s, true, &begun);
+    int rc = record(s, BEGUN, &begun);
 
     if (rc != 0 || begun != 1) {
         return rc != 0 ? rc : GFS_EABORTED;
     }
+
+    const uint64_t unanswered = gfs_ufs_unanswered();
 
     gfs_str_copy(source.version, sizeof(source.version), job->known);
     rc = *job->link != '\0'
@@ -255,7 +271,14 @@ static int copy_object(struct save *s, const char *replaces)
         take_back(s);
     }
 
-    return rc == GFS_ENOENT ? check_source_gone(s) : rc;
+    rc = rc == GFS_ENOENT ? check_source_gone(s) : rc;
+    /* Else the next attempt would take another tool's object for this one's copy. */
+    if (rc != 0 && may_pass(rc) && gfs_ufs_unanswered() == unanswered && has_no_copy(s, replaces)) {
+        take_back(s);
+        (void)record(s, REFUSED, NULL);
+    }
+
+    return rc;
 }
 
 static int save_link(struct save *s)
@@ -340,6 +363,6 @@ void gfsi_master_metadata_run(struct gfs_master *m, struct gfsi_master_step *ste
     }
 
     gfsi_master_origin_put(m->origins, s.origin);
-    step->rc = rc == 0 || rc == GFS_ENOENT ? record(&s, false, NULL) : rc;
+    step->rc = rc == 0 || rc == GFS_ENOENT ? record(&s, ENDED, NULL) : rc;
     gfsi_master_metadata_ended(step);
 }

@@ -42,11 +42,21 @@ wait_for 30 "a full volume" fails /volume/large "no space"
 expect "the way back" timeout 30 mv "$MNT/volume/large" "$MNT"
 expect "nothing left to do" goosefs fs persist --timeout 1m /
 
-mount -o remount,ro "$ORIGIN/volume"
+mkdir "$STATE/layers/volume" # for another tool, which may still write
+mount --bind "$ORIGIN/volume" "$STATE/layers/volume"
+mount -o remount,bind,ro "$ORIGIN/volume"
 mv "$MNT/volume/tree" "$MNT/volume/other"
 wait_for 30 "a read-only volume" fails /volume/other "read-only"
 expect "the old name" timeout 30 mv "$MNT/volume/other" "$MNT/volume/tree"
 expect "nothing left to do again" goosefs fs persist --timeout 1m /
 expect "the files as before" test "$(stat -c %s "$ORIGIN/large") $(cat "$MNT/volume/tree/file")" = "2097152 tree/file"
+
+# The object that another tool makes between two attempts to copy a hard link is no result of the first.
+ln "$MNT/volume/file" "$MNT/volume/link"
+wait_for 30 "a refused link" grep -qs "write-back of metadata failed" "$STATE"/node/mnt/log/*master*.log
+echo theirs >"$STATE/layers/volume/link"
+mount -o remount,bind,rw "$ORIGIN/volume"
+expect "the end of the attempts" goosefs fs persist --timeout 2m /
+expect "the other tool's file" grep -qx theirs "$ORIGIN/volume/link"
 expect "an end" goosefs down
 stop_more
