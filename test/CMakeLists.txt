@@ -50,6 +50,11 @@ target_link_libraries(writes_load PRIVATE gfs_flags)
 add_executable(writes_one_directory bench/writes/one_directory.c)
 target_link_libraries(writes_one_directory PRIVATE gfs_flags)
 set_target_properties(writes_load writes_one_directory PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
+if(TARGET gfs_dep_fuse)
+    add_executable(writes_null_fuse bench/writes/null_fuse.c)
+    target_link_libraries(writes_null_fuse PRIVATE gfs_flags gfs_base gfs_dep_fuse)
+    set_target_properties(writes_null_fuse PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
+endif()
 
 # What script/bench data does to mounts, and a FUSE server to compare them with.
 add_executable(data_load bench/data/load.c)

@@ -203,7 +203,7 @@ bench_visible() {
 
 main() {
     local program part
-    build release programs writes_load writes_one_directory far
+    build release programs writes_load writes_one_directory writes_null_fuse far
     script/setup --for store
     program=$(store_program)
     state_dir writes-bench

@@ -2,13 +2,12 @@
 # shellcheck shell=bash
 
 declare -A PEER_PIDS=()
-MEMORY_DIR=
 
 # rclone is installed by script/setup. The others take part when their programs are on PATH.
 installed_peers() {
     local name
     printf rclone
-    for name in geesefs juicefs passthrough_ll; do
+    for name in geesefs juicefs; do
         if command -v "$name" >/dev/null; then
             printf ' %s' "$name"
         fi
@@ -42,10 +41,8 @@ mount_juicefs() {
         "sqlite3://$STATE/juicefs.db" "$STATE/juicefs"
 }
 
-# libfuse's example over memory, with a kernel that caches for a day: what FUSE's requests alone cost.
-mount_passthrough_ll() {
-    MEMORY_DIR=$(mktemp -d -p /dev/shm)
-    run_peer passthrough_ll passthrough_ll -f -o "source=$MEMORY_DIR,cache=always,default_permissions" "$STATE/passthrough_ll"
+mount_null_fuse() {
+    run_peer null_fuse "$BIN/test/writes_null_fuse" "$STATE/null_fuse"
 }
 
 leave_peers() {
@@ -55,5 +52,4 @@ leave_peers() {
         wait "$pid" || true
     done
     PEER_PIDS=()
-    [ -z "$MEMORY_DIR" ] || rm -rf "$MEMORY_DIR"
 }

@@ -75,7 +75,7 @@ measure_files() {
 
     begin=$EPOCHREALTIME cpu=$(side_cpu_us "$side")
     note "$side" create_16 "$FILES / $("$ONE_DIRECTORY" create "$dir/many" 16 "$FILES")"
-    if [[ $side != disk && $side != passthrough_ll ]]; then
+    if [[ $side != disk && $side != null_fuse ]]; then
         [ "$side" = juicefs ] || await_objects "$side/round-$2/many"
         note "$side" all_uploaded_s "$EPOCHREALTIME - $begin"
         settle "$side"
@@ -171,11 +171,12 @@ report_programs() {
     local side name
     for side in "$@"; do
         if [ "$side" = disk ]; then
+            beside_side untar_s s disk
             beside_side git_clone_s s disk
             beside_side sqlite_commits_s s disk
             beside_side ls_writable_s s disk
-        elif [ "$side" = passthrough_ll ]; then
-            for name in create_1:1/s create_16:1/s untar_s:s rm_tree_s:s git_clone_s:s sqlite_commits_s:s; do
+        elif [ "$side" = null_fuse ]; then
+            for name in create_1:1/s create_16:1/s untar_s:s rm_tree_s:s git_clone_s:s; do
                 beside_side "${name%:*}" "${name#*:}" "$side"
             done
         elif [ "$side" != ours ]; then
@@ -192,7 +193,7 @@ bench_programs() {
     local round side sides
     script/setup --for stores
     command -v sqlite3 >/dev/null || quietly apt-get install -y --no-install-recommends sqlite3
-    read -ra sides <<<"ours ${WRITES_BENCH_PEERS:-$(installed_peers) disk}"
+    read -ra sides <<<"ours ${WRITES_BENCH_PEERS:-$(installed_peers) null_fuse disk}"
     make_inputs
     stop_store
     start_minio
@@ -205,7 +206,7 @@ bench_programs() {
             say "programs on $side, round $round of $PROGRAM_ROUNDS"
             measure_files "$side" "$round"
             measure_trees "$side" "$round"
-            measure_edits "$side" "$round"
+            [ "$side" = null_fuse ] || measure_edits "$side" "$round"
         done
         measure_bare_uploads "$round"
     done
