@@ -16,6 +16,7 @@
 #include "device/kernel.h"
 #include "device/libfuse.h"
 #include "device/reply_bufs.h"
+#include "device/serial.h"
 #include "inode/dir_nodes.h"
 #include "inode/dir_table.h"
 #include "inode/judged.h"
@@ -81,6 +82,11 @@ struct gfs_fuse {
     struct gfsi_fuse_worker *parked; /* a stack, under pool_mutex */
     atomic_llong short_at;           /* when no thread was left to read the device, monotonic ns */
     atomic_uint pool_started;
+    struct gfsi_fuse_serial serial;
+    struct gfs_ticker *standby; /* NULL: the pool serves serial streams as any other load */
+    /* Under pool_mutex: when the device was last left to the standby; 0: the standby is idle. */
+    int64_t unattended_at;
+    atomic_uint awaited;           /* requests being served whose callers wait for the reply */
     struct gfsi_fuse_drain *drain; /* NULL: the kernel resends requests, or there is no keeper */
     atomic_uint recovering;        /* threads that have not served a predecessor's requests yet */
     struct gfs_spin spin;          /* for the next request */
@@ -123,6 +129,7 @@ struct gfsi_fuse_worker {
     struct gfsi_fuse_worker *next_parked;
     pthread_cond_t resumed;
     bool expected;             /* `waiting` has counted it since it was resumed or added */
+    bool awaited;              /* its request counts in the server's `awaited` */
     pthread_mutex_t releasing; /* held while it serves a RELEASE ... */
     atomic_ullong released;    /* ... of this node; else 0 */
     uint32_t op;               /* the request: its operation code and node */
@@ -153,6 +160,8 @@ struct gfsi_fuse_worker {
 struct gfsi_fuse_worker *gfsi_fuse_worker_self(void);
 int gfsi_fuse_pool_start(struct gfs_fuse *fuse, struct gfs_err *err);
 void gfsi_fuse_pool_join(struct gfs_fuse *fuse);
+/* Any thread, just before it replies to a request. */
+void gfsi_fuse_pool_before_reply(uint64_t unique);
 /* How many requests are being served; *out_oldest_ns: for how long the oldest of them. Any thread.
  */
 unsigned gfsi_fuse_pool_load(const struct gfs_fuse *fuse, int64_t *out_oldest_ns);

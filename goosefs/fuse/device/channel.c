@@ -234,6 +234,7 @@ static ssize_t channel_writev(int fd, struct iovec *iov, int count, void *userda
     if (h.unique != 0 && h.unique == load_header(state->init_request).unique) {
         return reply_init(fuse, fd, iov, count);
     }
+    gfsi_fuse_pool_before_reply(h.unique);
     ssize_t n = writev(fd, iov, count);
     if (slot != NULL && h.unique != 0 && h.unique == load_header(slot->data).unique) {
         memset(slot->data, 0, sizeof(uint32_t));

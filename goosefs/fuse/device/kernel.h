@@ -7,8 +7,12 @@
 #include <stdint.h>
 
 enum {
-    FUSE_READ = 15, /* operation codes; request.c has the others */
+    FUSE_FORGET = 2, /* operation codes; request.c has the others */
+    FUSE_READ = 15,
+    FUSE_RELEASE = 18,
+    FUSE_RELEASEDIR = 29,
     FUSE_INTERRUPT = 36,
+    FUSE_BATCH_FORGET = 42,
     FUSE_TMPFILE = 51,      /* the same; kernel 6.1 */
     FUSE_NOTIFY_RESEND = 7, /* kernel 6.9 */
     FUSE_OPS_MAX = 64,      /* above all operation codes */

@@ -25,6 +25,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/ticker.h>
 
 #define LEAVE_MS           5000 /* after our unmount we wait so long for its last users */
 #define INTERRUPT_GRACE_NS GFS_NS_PER_S
@@ -257,6 +258,7 @@ struct gfs_fuse *gfs_fuse_free(struct gfs_fuse *fuse)
     if (fuse == NULL) {
         return NULL;
     }
+    gfs_ticker_free(fuse->standby);
     gfsi_fuse_locks_free(fuse->locks); /* it could not start */
     gfsi_fuse_removed_free(fuse->removed);
     if (fuse->session != NULL) {

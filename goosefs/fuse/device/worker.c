@@ -4,23 +4,30 @@
  * free to read interrupts while the others wait for the backend.
  *
  * The kernel gives each request to the thread that has waited longest, whose stack and buffers have left the CPU caches. So
- * spare threads park, and are resumed before a new one is started. */
+ * spare threads park, and are resumed before a new one is started.
+ *
+ * The kernel also wakes a sleeping reader for each request, even if a polling thread takes it first. So during a serial stream
+ * (serial.h) all threads but one park. The standby ticker resumes one if that thread stays away from the device. */
 #include "drain.h"
 #include "fuse_priv.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/cond.h>
 #include <gfs/base/log.h>
+#include <gfs/base/ticker.h>
 
 #define STACK_SIZE ((size_t)256 << 10)
 #define READERS    3 /* threads that stay at the device: RELEASE overlaps a program's next request */
 #define SPARE_NS   (20 * GFS_NS_PER_MS) /* without a shortage of readers, before threads park */
 #define PARKED_NS  GFS_NS_PER_S /* before a thread frees its request buffer, which has up to 1 MiB */
+#define STANDBY_NS GFS_NS_PER_MS
 
 static __thread struct gfsi_fuse_worker *self;
 
@@ -34,16 +41,18 @@ static int start_one(struct gfs_fuse *fuse);
 static void park_if_spare(struct gfsi_fuse_worker *w)
 {
     struct gfs_fuse *fuse = w->fuse;
+    const bool serial = gfsi_fuse_serial_is_on(&fuse->serial);
+    const unsigned readers = serial ? 1 : READERS;
 
-    if (atomic_load(&fuse->waiting) < READERS ||
-        gfs_clock_mono() - atomic_load(&fuse->short_at) < SPARE_NS) {
+    if (atomic_load(&fuse->waiting) < readers ||
+        (!serial && gfs_clock_mono() - atomic_load(&fuse->short_at) < SPARE_NS)) {
         return;
     }
     gfsi_fuse_drain_after_read(w, 0);
 
     /* Checked again under the lock, which the last reader takes after it has left the device. */
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&fuse->pool_mutex);
-    if (atomic_load(&fuse->waiting) >= READERS) {
+    if (atomic_load(&fuse->waiting) >= readers) {
         w->parked = true;
         w->next_parked = fuse->parked;
         fuse->parked = w;
@@ -81,6 +90,93 @@ static bool resume_one(struct gfs_fuse *fuse)
     return w != NULL;
 }
 
+/* ---- serial streams ---- */
+
+/* Whether the last reader may leave the device without a replacement. The standby only resumes a thread; if the parked one is
+ * resumed sooner, it is a reader and sees to its own replacement. */
+static bool leave_to_standby(struct gfs_fuse *fuse)
+{
+    if (!gfsi_fuse_serial_is_on(&fuse->serial)) {
+        return false;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&fuse->pool_mutex);
+    if (fuse->parked == NULL) {
+        return false;
+    }
+    if (fuse->unattended_at == 0) {
+        gfs_ticker_wake(fuse->standby);
+    }
+    fuse->unattended_at = gfs_clock_mono();
+    return true;
+}
+
+/* Ticks until the stream stalls or pauses. */
+static int64_t stand_by(void *arg)
+{
+    struct gfs_fuse *fuse = arg;
+
+    pthread_mutex_lock(&fuse->pool_mutex);
+    const int64_t left = fuse->unattended_at + STANDBY_NS - gfs_clock_mono();
+    fuse->unattended_at = left > 0 ? fuse->unattended_at : 0;
+    pthread_mutex_unlock(&fuse->pool_mutex);
+    if (left > 0) {
+        return left;
+    }
+
+    gfsi_fuse_serial_end(&fuse->serial);
+    if (atomic_load(&fuse->waiting) == 0) {
+        resume_one(fuse);
+    }
+    return GFS_TICKER_IDLE;
+}
+
+static void begin_request(struct gfsi_fuse_worker *w, const struct fuse_buf *buf)
+{
+    struct fuse_in_header header;
+
+    memcpy(&header, buf->mem, sizeof(header));
+    switch (header.opcode) {
+    case FUSE_FORGET:
+    case FUSE_BATCH_FORGET:
+    case FUSE_RELEASE:
+    case FUSE_RELEASEDIR: break;
+    case FUSE_READ: gfsi_fuse_serial_end(&w->fuse->serial); break; /* read-ahead is parallel */
+    default: w->awaited = true; atomic_fetch_add(&w->fuse->awaited, 1);
+    }
+}
+
+/* True: the thread's request was awaited, and so is another one. */
+static bool end_request(struct gfsi_fuse_worker *w)
+{
+    const bool awaited = w->awaited;
+
+    w->awaited = false;
+    return awaited && atomic_fetch_sub(&w->fuse->awaited, 1) > 1;
+}
+
+static bool has_backlog(struct gfs_fuse *fuse)
+{
+    struct pollfd device = {.fd = fuse_session_fd(fuse->session), .events = POLLIN};
+
+    return atomic_load(&fuse->waiting) == 0 && poll(&device, 1, 0) > 0;
+}
+
+/* After the reply, the same caller's next request would look like an overlap. */
+void gfsi_fuse_pool_before_reply(uint64_t unique)
+{
+    struct gfsi_fuse_worker *w = self;
+
+    if (w == NULL || w->fuse->standby == NULL || unique == 0 || unique != atomic_load(&w->unique)) {
+        return;
+    }
+
+    const bool overlapped = !w->awaited || end_request(w) || has_backlog(w->fuse);
+    gfsi_fuse_serial_note(&w->fuse->serial, gfs_clock_mono() - atomic_load(&w->since), overlapped);
+}
+
+/* ---- the threads ---- */
+
 static void serve(struct gfsi_fuse_worker *w)
 {
     struct gfs_fuse *fuse = w->fuse;
@@ -95,7 +191,11 @@ static void serve(struct gfsi_fuse_worker *w)
         gfs_spin_for_input(&fuse->spin, fuse_session_fd(fuse->session));
         n = fuse_session_receive_buf(fuse->session, &buf);
         gfsi_fuse_drain_after_read(w, n);
-        if (atomic_fetch_sub(&fuse->waiting, 1) == 1 && n > 0 && !resume_one(fuse)) {
+        if (n > 0 && fuse->standby != NULL) {
+            begin_request(w, &buf);
+        }
+        if (atomic_fetch_sub(&fuse->waiting, 1) == 1 && n > 0 && !leave_to_standby(fuse) &&
+            !resume_one(fuse)) {
             start_one(fuse);
         }
         if (n == -EINTR || n == -EAGAIN || n == -ENOENT) {
@@ -110,6 +210,7 @@ static void serve(struct gfsi_fuse_worker *w)
         if (!gfsi_fuse_shutdown_refuses(fuse, &buf) && !gfsi_fuse_interrupt_take(fuse, &buf)) {
             gfsi_fuse_serve_request(w, &buf);
         }
+        end_request(w);
         park_if_spare(w);
     }
     atomic_fetch_sub(&fuse->waiting, w->expected ? 1 : 0);
@@ -178,8 +279,13 @@ static int start_one(struct gfs_fuse *fuse)
 
 int gfsi_fuse_pool_start(struct gfs_fuse *fuse, struct gfs_err *err)
 {
-    int rc = 0;
+    /* Only under a keeper do replies pass this program's hooks. */
+    const bool detects = fuse->state != NULL && fuse->config.backend.ops->writing != NULL;
+    int rc = detects ? gfs_ticker_start("fuse-standby", stand_by, fuse, &fuse->standby, err) : 0;
 
+    if (rc != 0) {
+        return rc;
+    }
     atomic_store(&fuse->workers, 1); /* ours, until all are started */
     atomic_store(&fuse->recovering, fuse->config.threads);
     /* The first ones serve already, and may start others. */
