@@ -106,7 +106,7 @@ gfs_test(master_lock_test
     SOURCES registry/lockers_test.cc inside.c service/lock_service_test.cc
     DEPS gfs_master gfs_master_ns gfs_ticket gfs_raft_node gfs_rpc_tls gfs_http gfs_proto_goosefs gfs_sdk_model
     TIMEOUT 300)
-target_link_options(master_lock_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms
+target_link_options(master_lock_test PRIVATE -Wl,--wrap=gfs_clock_wall_ms -Wl,--wrap=fdatasync -Wl,--wrap=raft_node_propose
                     -Wl,--wrap=gfsi_master_now_ms)
 
 gfs_test(master_lease_test

@@ -81,6 +81,8 @@ struct gfsi_master_elections {
 
 struct gfs_sdk_master;
 
+#define GFSI_LOCK_COUNTERS 1021
+
 struct gfs_master {
     struct gfs_master_opts opts; /* strings are copies */
     struct gfsi_master_members members;
@@ -115,6 +117,7 @@ struct gfs_master {
     struct gfsi_master_orphans *orphans;
     struct gfsi_master_inventory *inventory;
     struct gfsi_master_lockers *lockers;
+    atomic_uint locks_in_flight[GFSI_LOCK_COUNTERS]; /* proposed, by a hash of their clients */
     struct gfsi_master_follow *follow;
     struct gfsi_master_pins *pins;
     struct gfsi_master_walks *walks;

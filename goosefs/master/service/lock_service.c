@@ -163,6 +163,20 @@ static int find(struct gfsi_master_request *r, uint64_t id, struct gfsi_master_i
     return rc == GFS_ENOENT ? gfsi_master_not_found(r, GFS_ESTALE, err) : rc;
 }
 
+static atomic_uint *locks_in_flight(const struct gfsi_master_request *r, uint32_t client)
+{
+    return &r->m->locks_in_flight[client % GFSI_LOCK_COUNTERS];
+}
+
+/* A lock whose caller has timed out can still be committed, so until then no view proves that the client holds nothing. The counter
+ * is read before the barrier: the view after it has each lock that was no longer counted, and those of former leaders. */
+static void note_locks_in_flight(struct gfsi_master_request *r, uint32_t client)
+{
+    if (!r->sure) {
+        r->behind_lock = atomic_load(locks_in_flight(r, client)) > 0;
+    }
+}
+
 /* Answers what needs no entry, and proposes the rest. What is answered has to be sure. */
 static int decide(struct gfsi_master_request *r, uint64_t inode_id,
                   const struct gfsi_master_lock *want, struct gfs_err *err)
@@ -172,7 +186,7 @@ static int decide(struct gfsi_master_request *r, uint64_t inode_id,
     struct gfsi_master_lock by;
     int rc = q->type == GFSI_UNLOCK ? gfsi_master_view_lock_held(r->view, inode_id, want)
                                     : gfsi_master_view_lock_conflict(r->view, inode_id, want, &by);
-    bool answers = q->type == GFSI_UNLOCK ? rc == 0 : rc == 1 || q->test;
+    bool answers = q->type == GFSI_UNLOCK ? rc == 0 && !r->behind_lock : rc == 1 || q->test;
 
     if (rc < 0) {
         return rc;
@@ -192,6 +206,11 @@ static int decide(struct gfsi_master_request *r, uint64_t inode_id,
     rc = q->type == GFSI_UNLOCK ? 0 : make_room(r, want, err);
     if (rc != 0) {
         return rc == GFS_ERANGE && !r->sure ? GFSI_RUN_SURE : rc;
+    }
+
+    if (q->type != GFSI_UNLOCK && r->in_flight == NULL) {
+        r->in_flight = locks_in_flight(r, q->client);
+        atomic_fetch_add(r->in_flight, 1);
     }
 
     lock.inode_id = inode_id;
@@ -227,6 +246,7 @@ int gfsi_master_run_lock(struct gfsi_master_request *r, struct gfs_err *err)
         r->edited = false;
     }
 
+    note_locks_in_flight(r, q->client);
     rc = gfsi_master_edit_begin(r, &q->operation_id, err);
     if (rc == 0 && r->edited) {
         rc = hear(r, q->client, want.proof);
@@ -258,6 +278,7 @@ int gfsi_master_run_keep_locks(struct gfsi_master_request *r, struct gfs_err *er
     uint64_t proof = gfsi_master_proof(q->proof);
     int rc;
 
+    note_locks_in_flight(r, q->client);
     if (!r->sure) {
         return GFSI_RUN_SURE;
     }
@@ -268,6 +289,7 @@ int gfsi_master_run_keep_locks(struct gfsi_master_request *r, struct gfs_err *er
         return rc;
     }
 
+    response.held = r->behind_lock;
     for (uint64_t p = 0; p <= GFSI_PROOF_NONE; p++) {
         response.held = response.held || gfsi_master_view_client_locks(r->view, q->client, p) > 0;
     }

@@ -81,6 +81,10 @@ static void log_start(const struct gfsi_master_request *r)
 
 static void end(struct gfsi_master_request *r, int code, const struct gfs_err *err)
 {
+    if (r->in_flight != NULL) {
+        atomic_fetch_sub(r->in_flight, 1);
+    }
+
     if (code != 0) {
         gfsi_master_fail(r->m, r->call, code, err);
     }

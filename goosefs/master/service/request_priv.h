@@ -99,7 +99,9 @@ struct gfsi_master_request {
     struct gfs_buf edit; /* a journal entry */
     bool edited;         /* it has been applied, with this result */
     int64_t result;
-    bool ends_other; /* ... which was the end of a silent writer, before the request's own */
+    bool ends_other;        /* ... which was the end of a silent writer, before the request's own */
+    atomic_uint *in_flight; /* a counter of locks that includes this one until it ends; or NULL */
+    bool behind_lock;       /* a lock of its client may have been waiting for its commit */
     uint64_t
         writer; /* that the request's own entry begins, unless a former one has the operation's id */
 

@@ -2,7 +2,42 @@
 #include "unit/goosefs/master/inside.h"
 #include "unit/goosefs/master/writable_fixture.h"
 
+#include <atomic>
+#include <future>
+
+#include <raft/node.h>
+
+#include "goosefs_journal.pb-c.h"
+
 using namespace gfs_test;
+
+static std::atomic<bool> disk_stalls;
+static std::atomic<int> begun, edits; // proposals of lock entries, before and after the call
+
+extern "C" {
+int __real_fdatasync(int fd);
+decltype(raft_node_propose) __real_raft_node_propose;
+
+int __wrap_fdatasync(int fd)
+{
+    EXPECT_TRUE(Eventually([] { return !disk_stalls; }));
+    return __real_fdatasync(fd);
+}
+
+void __wrap_raft_node_propose(raft_node *node, const void *data, size_t len,
+                              raft_node_propose_cb done, void *arg)
+{
+    auto *entry =
+        goosefs__v1__journal_entry__unpack(nullptr, len, static_cast<const uint8_t *>(data));
+    const bool is_lock =
+        entry != nullptr && entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_LOCK;
+
+    goosefs__v1__journal_entry__free_unpacked(entry, nullptr);
+    begun += is_lock;
+    __real_raft_node_propose(node, data, len, done, arg);
+    edits += is_lock;
+}
+}
 
 namespace
 {
@@ -86,7 +121,7 @@ class LockService : public WritableMount
     uint64_t proof = 0; // the client's secret
 
   private:
-    int n_ = 0;
+    std::atomic<int> n_{0};
 };
 
 TEST_F(LockService, a_client_is_told_who_has_the_lock)
@@ -207,6 +242,29 @@ TEST_F(LockService, locks_of_removed_files_take_no_room)
     ASSERT_NO_FATAL_FAILURE(MakeFiles(20));
     EXPECT_FALSE(Keep(1));
     EXPECT_EQ(Fill(2), 7u);
+}
+
+TEST_F(LockService, an_unlock_does_not_overtake_a_lock_that_waits_for_the_journal)
+{
+    const int before = edits;
+    std::atomic<bool> unlocked{false};
+
+    disk_stalls = true;
+    auto lock = std::async(std::launch::async, [&] { return Ask(1, EXCLUSIVE).code; });
+    EXPECT_TRUE(Eventually([&] { return edits == before + 1; }));
+    EXPECT_TRUE(Keep(1)) << "or the client would forget to unlock";
+    auto unlock = std::async(std::launch::async, [&] { unlocked = Ask(1, UNLOCK).code == 0; });
+    EXPECT_TRUE(Eventually([&] { return unlocked || edits == before + 2; }));
+    disk_stalls = false;
+
+    EXPECT_EQ(lock.get(), 0);
+    unlock.get();
+    EXPECT_TRUE(unlocked);
+    EXPECT_EQ(Blocked(2, EXCLUSIVE, true), 0u);
+    EXPECT_TRUE(Eventually([&] {
+        const int so_far = begun;
+        return Ask(1, UNLOCK).code == 0 && begun == so_far;
+    })) << "without a lock in flight, such an unlock needs no entry";
 }
 
 TEST_F(LockService, bad_requests_are_refused)
