@@ -218,6 +218,14 @@ int gfsi_worker_peer_stat(struct gfsi_worker_peer *peer, struct gfs_data_written
     return rc;
 }
 
+void gfsi_worker_peer_suspect(struct gfsi_worker_peer *peer)
+{
+    const struct request q = {.type = GFS_DATA_STAT, .offset = GFS_DATA_SUSPECT};
+    struct gfs_data_written state;
+
+    (void)call(peer, &q, &state, sizeof(state), NULL);
+}
+
 int gfsi_worker_peer_read(struct gfsi_worker_peer *peer, uint64_t offset, void *buffer,
                           uint32_t len, struct gfs_err *err)
 {

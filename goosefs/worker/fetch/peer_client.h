@@ -41,6 +41,9 @@ struct gfsi_worker_peer {
 int gfsi_worker_peer_open(struct gfsi_worker_peer *peer, struct gfs_err *err);
 void gfsi_worker_peer_close(struct gfsi_worker_peer *peer);
 
+/* Asks the peer to verify its copy of the written file (GFS_DATA_SUSPECT). Best effort. */
+void gfsi_worker_peer_suspect(struct gfsi_worker_peer *peer);
+
 int gfsi_worker_peer_stat(struct gfsi_worker_peer *peer, struct gfs_data_written *out,
                           struct gfs_err *err);
 

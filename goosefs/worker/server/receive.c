@@ -136,6 +136,11 @@ static int carry_out(struct gfsi_worker_response *r, struct gfs_err *err)
     case GFS_DATA_TRUNCATE:
         return gfsi_worker_written_truncate(r->written, ticket, r->subject.target.offset, err);
     case GFS_DATA_CLOSE: return gfsi_worker_written_end(r->written, ticket, err);
+    case GFS_DATA_STAT:
+        if (r->subject.target.offset == GFS_DATA_SUSPECT) {
+            gfsi_worker_written_suspect(r->written);
+        }
+        return 0;
     default: return 0;
     }
 }

@@ -170,6 +170,11 @@ struct gfsi_worker_written_state {
 bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file);
 /* A closed file has failed its checksum. It is in doubt as after a reboot: used only if no other copy is, and never as cache. */
 void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file);
+/* Queues a sealed file for a comparison with its checksum (tasks/recheck.h). Does not touch a disk. */
+void gfsi_worker_written_suspect(struct gfsi_worker_written_file *file);
+/* Takes the next file from that queue. False: it is empty. */
+bool gfsi_worker_written_take_suspect(struct gfsi_worker_written *written,
+                                      struct gfsi_worker_written_id *out);
 /* Restores bytes of a closed file from a good copy. Its session and its recorded checksum stay. */
 int gfsi_worker_written_mend(struct gfsi_worker_written_file *file, uint64_t offset,
                              const void *data, size_t len, struct gfs_err *err);

@@ -22,6 +22,38 @@ static void list_as_open(struct gfsi_worker_written_file *file, bool is_open)
     file->is_open = is_open;
 }
 
+static void unlist_suspect(struct gfsi_worker_written_file *file)
+{
+    if (file->is_suspect) {
+        TAILQ_REMOVE(&file->all->suspects, file, in_suspects);
+        file->is_suspect = false;
+    }
+}
+
+void gfsi_worker_written_suspect(struct gfsi_worker_written_file *file)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
+
+    if (!file->is_suspect && file->array == &file->all->unreleased && file->sealed &&
+        !file->in_doubt) {
+        TAILQ_INSERT_TAIL(&file->all->suspects, file, in_suspects);
+        file->is_suspect = true;
+    }
+}
+
+bool gfsi_worker_written_take_suspect(struct gfsi_worker_written *written,
+                                      struct gfsi_worker_written_id *out)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&written->store->mutex);
+    struct gfsi_worker_written_file *file = TAILQ_FIRST(&written->suspects);
+
+    if (file != NULL) {
+        unlist_suspect(file);
+        *out = (struct gfsi_worker_written_id){file->id, file->inode_id};
+    }
+    return file != NULL;
+}
+
 bool gfsi_worker_written_relist(struct gfsi_worker_written_file *file,
                                 struct gfsi_worker_written_array *array)
 {
@@ -35,6 +67,7 @@ bool gfsi_worker_written_relist(struct gfsi_worker_written_file *file,
         former->files[file->position]->position = file->position;
     }
     list_as_open(file, false);
+    unlist_suspect(file);
     file->array = array;
     if (array != NULL) {
         file->position = array->n++;

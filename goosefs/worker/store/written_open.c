@@ -16,6 +16,7 @@ int gfsi_worker_written_open(struct gfsi_worker_store *store, struct gfs_err *er
     }
     written->store = store;
     TAILQ_INIT(&written->open);
+    TAILQ_INIT(&written->suspects);
     written->open_max = store->config.open_written > GFSI_WRITTEN_OPEN_MIN
                             ? store->config.open_written
                             : GFSI_WRITTEN_OPEN_MIN;

@@ -28,6 +28,8 @@ struct gfsi_worker_written_file {
     struct gfs_map_node in_table;
     TAILQ_ENTRY(gfsi_worker_written_file) in_open;
     bool is_open;
+    TAILQ_ENTRY(gfsi_worker_written_file) in_suspects;
+    bool is_suspect;
     struct gfsi_worker_written_array *array; /* that has it ... */
     size_t position;                         /* ... at this index */
     struct gfsi_worker_written_entry
@@ -109,6 +111,7 @@ struct gfsi_worker_written {
     struct gfsi_worker_written_array released;
     TAILQ_HEAD(, gfsi_worker_written_file) open; /* those of `unreleased` that may have a writer */
     size_t n_open;
+    TAILQ_HEAD(, gfsi_worker_written_file) suspects; /* those that wait for a recheck */
     struct gfsi_worker_written_push pushes[GFSI_WRITTEN_PUSHES_MAX]; /* a ring */
     unsigned first_push;
     unsigned n_pushes;

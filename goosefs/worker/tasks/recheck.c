@@ -1,5 +1,6 @@
 #include "tasks/recheck.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include <gfs/base/auto.h>
@@ -8,14 +9,18 @@
 
 #include "worker_priv.h"
 
-#define CHUNK (UINT32_C(1) << 20)
-#define PAGE  64
+#define CHUNK   (UINT32_C(1) << 20)
+#define PAGE    64
+#define LOOK_NS GFS_NS_PER_S /* for suspects */
 
-int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,
-                             const struct gfsi_worker_written_entry *entry, struct gfs_err *err)
+enum verdict { UNVERIFIABLE, INTACT, DAMAGED };
+
+/* A verdict, or an error. */
+static int verify(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,
+                  const struct gfsi_worker_written_entry *entry, struct gfs_err *err)
 {
     if (!entry->ended || entry->crc_length != entry->length) {
-        return 0;
+        return UNVERIFIABLE;
     }
 
     char *buffer gfs_auto_free = malloc(CHUNK);
@@ -31,11 +36,19 @@ int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_w
             return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
         }
         if (gfsi_worker_written_read(file, at, buffer, len, NULL) < 0) {
-            return 0;
+            return UNVERIFIABLE;
         }
         crc = gfs_crc32c(crc, buffer, len);
     }
-    return crc == entry->crc;
+    return crc == entry->crc ? INTACT : DAMAGED;
+}
+
+int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,
+                             const struct gfsi_worker_written_entry *entry, struct gfs_err *err)
+{
+    const int verdict = verify(pace, file, entry, err);
+
+    return verdict < 0 ? verdict : verdict == INTACT;
 }
 
 /* An empty file may have lost all its bytes, and had no checksum. */
@@ -54,9 +67,8 @@ static bool end_doubt(const struct gfs_worker *worker, struct gfsi_worker_pace *
     return intact;
 }
 
-int64_t gfsi_worker_recheck_tick(void *arg)
+static void check_after_reboot(const struct gfs_worker *worker)
 {
-    const struct gfs_worker *worker = arg;
     struct gfsi_worker_written_entry entries[PAGE];
     struct gfsi_worker_written_page page = {.entries = entries, .max = PAGE};
     struct gfsi_worker_pace pace = {.ticker = worker->recheck};
@@ -75,6 +87,39 @@ int64_t gfsi_worker_recheck_tick(void *arg)
     if (found > 0) {
         gfs_info("worker", "checked the unsynced files from before the reboot",
                  "intact=%zu in_doubt=%zu", intact, found - intact);
+    }
+}
+
+/* A file that a later version has overwritten meanwhile is no longer listed, and one that the masters have cut is shorter. */
+static void check_suspect(const struct gfs_worker *worker, struct gfsi_worker_written_id id)
+{
+    const struct gfs_write_ticket ticket = {.inode_id = id.inode_id, .file_id = id.file_id};
+    struct gfsi_worker_written *written = gfsi_worker_store_written(worker->store);
+    struct gfsi_worker_pace pace = {.ticker = worker->recheck};
+    struct gfsi_worker_written_file *file = NULL;
+    struct gfsi_worker_written_entry before, after;
+
+    if (gfsi_worker_written_find(written, &ticket, &file, NULL) == 0 &&
+        gfsi_worker_written_describe(written, id, &before) == 0 && !before.in_doubt &&
+        verify(&pace, file, &before, NULL) == DAMAGED &&
+        gfsi_worker_written_describe(written, id, &after) == 0 && after.length == before.length) {
+        gfsi_worker_written_doubt(file);
+        gfs_warn("worker", "a written file does not match its checksum",
+                 "file=%" PRIx64 " inode=%" PRIu64, id.file_id, id.inode_id);
+    }
+    gfsi_worker_written_unref(file);
+}
+
+int64_t gfsi_worker_recheck_tick(void *arg)
+{
+    const struct gfs_worker *worker = arg;
+    struct gfsi_worker_written_id id;
+
+    check_after_reboot(worker);
+    while (gfs_ticker_sleep(worker->recheck, LOOK_NS)) {
+        while (gfsi_worker_written_take_suspect(gfsi_worker_store_written(worker->store), &id)) {
+            check_suspect(worker, id);
+        }
     }
     return GFS_TICKER_IDLE;
 }

@@ -1,4 +1,5 @@
-/* Compares closed written files with their checksums, so that a reboot leaves only unverifiable or damaged copies in doubt. */
+/* Compares closed written files with their checksums. So a reboot leaves only unverifiable or damaged copies in doubt, and a copy
+ * that replication has found damaged no longer counts as good. */
 #ifndef GFSI_WORKER_RECHECK_H
 #define GFSI_WORKER_RECHECK_H
 
@@ -10,7 +11,7 @@
 int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,
                              const struct gfsi_worker_written_entry *entry, struct gfs_err *err);
 
-/* For the worker's ticker `recheck`: one pass through the files that are in doubt. */
+/* For the worker's ticker `recheck`: one pass through the files that are in doubt, then the suspects until it stops. */
 gfs_tick_fn gfsi_worker_recheck_tick;
 
 #endif

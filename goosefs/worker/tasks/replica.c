@@ -104,11 +104,12 @@ static int read_source(struct job *job, struct source *source, chunk_fn *take, s
 
         return gfsi_worker_peer_stat(&source->peer, &now, err);
     }
-    return rc == 0 && source->state.crc != 0 && source->state.length == length &&
-                   source->state.crc != crc
-               ? gfs_err_set(err, GFS_ECORRUPT, "the copy on %s is not what was written",
-                             source->peer.address)
-               : rc;
+    if (rc == 0 && source->state.length == length && source->state.crc != crc) {
+        gfsi_worker_peer_suspect(&source->peer); /* the network may be at fault instead */
+        return gfs_err_set(err, GFS_ECORRUPT, "the copy on %s is not what was written",
+                           source->peer.address);
+    }
+    return rc;
 }
 
 /* Finds a copy from before, unless it has failed or broke off. 1: it is known to be whole; 0: a source has to tell. */

@@ -121,6 +121,10 @@ enum gfs_data_type {
 /* gfs_data_target.flags of a CLOSE: it gets no answer, not even an error. Only for workers that keep delegations' logs. */
 #define GFS_DATA_NO_ANSWER 32u
 
+/* gfs_data_target.offset of a STAT: the bytes that the caller has read do not match the file's checksum, so the worker verifies its
+ * copy in the background. It is no flag, because workers before 0.3.0 refuse unknown flags and ignore the offset. */
+#define GFS_DATA_SUSPECT 1u
+
 struct gfs_data_header {
     uint32_t magic;
     uint16_t type;     /* enum gfs_data_type, the same in the answer */

@@ -230,6 +230,15 @@ TEST_F(SlowBucket, ManySmallFilesAreOnTheirWayAtTheSameTime)
 class Copies : public TwoWorkers
 {
   protected:
+    bool IsInDoubt(uint64_t file, uint64_t offset = 0)
+    {
+        const std::string answer = Ask(worker_, GFS_DATA_STAT, file, "", 0, offset).body;
+        gfs_data_written state = {};
+
+        EXPECT_EQ(answer.copy(reinterpret_cast<char *>(&state), sizeof(state)), sizeof(state));
+        return (state.flags & GFS_DATA_REBOOTED) != 0;
+    }
+
     void Damage()
     {
         for (const auto &file : std::filesystem::recursive_directory_iterator(dir_)) {
@@ -285,6 +294,22 @@ TEST_F(Copies, DamageIsNotPassedOn)
     master_.Copy(7, 5, Address());
     EXPECT_EQ(master_.WaitForCopy(), GFS_ECORRUPT);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).header.status, GFS_ESTALE);
+}
+
+TEST_F(Copies, ASourceDoubtsItsCopyOnlyIfItFindsTheDamageToo)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    Damage();
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 8, "sound"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 8), 0);
+    ASSERT_EQ(Ask(worker_, GFS_DATA_READ, 8, "", 5).body, "sound"); // which seals it
+    ASSERT_FALSE(IsInDoubt(8, GFS_DATA_SUSPECT));
+    ASSERT_FALSE(IsInDoubt(7));
+
+    master_.Copy(7, 5, Address());
+    EXPECT_TRUE(Eventually([&] { return IsInDoubt(7); }));
+    EXPECT_FALSE(IsInDoubt(8)) << "it was checked first";
 }
 
 TEST_F(Copies, AGoodCopyFromBeforeOutlivesADamagedSource)
