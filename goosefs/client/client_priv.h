@@ -95,6 +95,7 @@ struct gfs_client {
     int64_t try_ns;
     int64_t silence_ns;
     struct gfs_spin spin; /* for answers of workers */
+    int64_t removed_at;   /* atomic: when the last removal began, which may free room on workers */
     uint32_t copies;
     struct gfsi_client_rereads *rereads; /* NULL: no extra copies */
     uint64_t number;                     /* among all clients, by the name of the host */

@@ -289,6 +289,9 @@ int gfs_client_call(struct gfs_client *client, enum gfs_client_method method,
     struct gfsi_lease *lease = __atomic_load_n(&client->lease, __ATOMIC_ACQUIRE);
     union stamped copy;
 
+    if (method == GFS_CLIENT_METHOD_remove) {
+        __atomic_store_n(&client->removed_at, gfs_clock_mono(), __ATOMIC_RELAXED);
+    }
     request = stamp(client, method, request, &copy);
     return lease != NULL ? gfsi_lease_call(lease, method, request, out, deadline, err)
                          : gfsi_client_ask_masters(client, method, request, out, deadline, err);

@@ -105,11 +105,18 @@ static int lose(struct gfs_writer *w, int rc, struct gfs_err *err)
     return gfs_err_wrap(err, GFS_EIO, "the file can't be written any more");
 }
 
+/* Not soon after a wait in vain, unless this client has removed a file since: the workers hear of that a moment later. */
+static bool waits_for_room(const struct gfs_writer *w, int64_t now)
+{
+    return now >= w->full_until ||
+           __atomic_load_n(&w->client->removed_at, __ATOMIC_RELAXED) > w->full_until - GFSI_FULL_NS;
+}
+
 int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request, int64_t deadline,
                        struct gfs_err *err)
 {
     const int64_t begin = gfs_clock_mono();
-    const int64_t room = begin < w->full_until ? 0 : begin + ROOM_NS;
+    const int64_t room = waits_for_room(w, begin) ? begin + ROOM_NS : 0;
     struct gfs_rpc_retry retry;
     gfs_rpc_retry_init(&retry, deadline, NULL);
     if (w->lost != 0) { /* a copy has lost nothing: the caller opens the file again */

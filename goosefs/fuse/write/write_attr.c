@@ -60,9 +60,28 @@ bool gfsi_fuse_writer_attr(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs
     return true;
 }
 
-void gfsi_fuse_writer_told(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr)
+/* While a takeover fails, the masters' length may lack bytes that the predecessor has acknowledged. */
+static void add_inherited_bytes(struct gfsi_fuse_inodes *t, struct gfs_fuse_attr *attr)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, attr->node);
+
+    if (w != NULL && gfsi_fuse_writer_inherits_changes(w) && w->acked->version == attr->version) {
+        const uint64_t acked = w->acked->length;
+        /* A buffer behind that length was cut off by a truncation. */
+        const bool extends = w->buffered_end > acked && w->buffer->offset <= acked;
+        const uint64_t end = extends ? w->buffered_end : acked;
+
+        attr->size = end > attr->size ? end : attr->size;
+    }
+}
+
+void gfsi_fuse_writer_told(struct gfsi_fuse_inodes *t, struct gfs_fuse_attr *attr)
 {
     if (t->writing != NULL && S_ISREG(attr->mode)) {
+        if (attr->open) {
+            add_inherited_bytes(t, attr);
+        }
         gfsi_fuse_file_seen(t, attr->node, attr->version);
         /* Its writer may change bytes that are read from now on, still as this version. */
         if (gfsi_fuse_pages_length(t, attr->node, attr->version, attr->size) && attr->open) {

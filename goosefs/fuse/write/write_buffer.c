@@ -14,6 +14,8 @@
 #define SMALL_MAX (GFS_SESSION_BUFFER_SIZE / 2)
 #define QUICK_NS  (10 * GFS_NS_PER_MS) /* after the previous write; a slower writer gains nothing */
 #define DRAIN_NS  (40 * GFS_NS_PER_MS)
+#define PAUSE_NS  GFS_NS_PER_S       /* after a refusal; doubles with each further one */
+#define PAUSE_MAX (8 * GFS_NS_PER_S) /* after 15 s a write would wait for room again */
 
 #define LOAD(at)         __atomic_load_n(at, __ATOMIC_SEQ_CST)
 #define STORE(at, value) __atomic_store_n(at, value, __ATOMIC_SEQ_CST)
@@ -54,6 +56,33 @@ static int write_out(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, con
     return rc;
 }
 
+/* With the table's lock. */
+static void schedule_drain(struct gfsi_fuse_inodes *t, int64_t at)
+{
+    if (at < t->drain_at) {
+        t->drain_at = at;
+        gfs_ticker_wake(t->drainer);
+    }
+}
+
+static void wake_drainer(struct gfsi_fuse_inodes *t, int64_t at)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    schedule_drain(t, at);
+}
+
+/* Only a lack of room is retried in the background. After other errors a try takes minutes, and would hold up a hand-over. */
+static void note_refusal(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, int rc)
+{
+    const int64_t pause = w->refused ? 2 * w->refused_pause : PAUSE_NS;
+
+    w->refused = true;
+    w->refused_pause = pause < PAUSE_MAX ? pause : PAUSE_MAX;
+    w->refused_until = rc == GFS_ENOSPC ? gfs_clock_mono() + w->refused_pause : INT64_MAX;
+    wake_drainer(t, w->refused_until);
+}
+
 static int drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
 {
     const struct gfs_session_buffer *b = w->buffer;
@@ -64,23 +93,13 @@ static int drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w)
 
     const int rc = write_out(t, w, b->bytes, b->length, b->offset);
     if (rc != 0) {
-        w->refused = true;
+        note_refusal(t, w, rc);
         return rc;
     }
 
     t->writing->set_mtime(t->backend->ctx, w->writer, b->mtime_ms, b->mtime_ns);
     give_back(w);
     return 0;
-}
-
-static void wake_drainer(struct gfsi_fuse_inodes *t)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-
-    if (t->drain_at == INT64_MAX) {
-        t->drain_at = gfs_clock_mono() + DRAIN_NS;
-        gfs_ticker_wake(t->drainer);
-    }
 }
 
 /* False: all are in use. */
@@ -103,21 +122,26 @@ static bool take_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, 
         b->offset = offset;
         b->version = w->attr.version;
         STORE(&w->buffer, b);
-        wake_drainer(t);
+        wake_drainer(t, gfs_clock_mono() + DRAIN_NS);
         return true;
     }
     return false;
 }
 
-static void append(struct gfsi_fuse_writer *w, const void *buf, size_t size)
+static void resize_buffer(struct gfsi_fuse_writer *w, uint32_t length)
 {
-    struct gfs_session_buffer *b = w->buffer;
     struct timespec now;
 
     clock_gettime(CLOCK_REALTIME, &now);
+    publish(w, length, gfs_clock_ms_of(&now), (uint32_t)(now.tv_nsec % GFS_NS_PER_MS));
+}
+
+static void append(struct gfsi_fuse_writer *w, const void *buf, size_t size)
+{
+    struct gfs_session_buffer *b = w->buffer;
+
     memcpy(b->bytes + b->length, buf, size);
-    publish(w, b->length + (uint32_t)size, gfs_clock_ms_of(&now),
-            (uint32_t)(now.tv_nsec % GFS_NS_PER_MS));
+    resize_buffer(w, b->length + (uint32_t)size);
 }
 
 /* ---- a file's content ----------------------------------------------------------------------- */
@@ -191,29 +215,62 @@ int gfsi_fuse_writer_drain(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     return drain(t, w);
 }
 
+/* The buffer begins within the backend's bytes, or at their end. */
+static ssize_t read_with_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, char *buf,
+                                size_t size, uint64_t offset)
+{
+    const struct gfs_session_buffer *b = w->buffer;
+    const uint64_t from = offset > b->offset ? offset : b->offset;
+    const uint64_t to = offset + size < w->buffered_end ? offset + size : w->buffered_end;
+    const ssize_t n = t->writing->pread(t->backend->ctx, w->writer, buf, size, offset);
+
+    if (n < (ssize_t)(from - offset)) {
+        return n;
+    }
+    memcpy(buf + (from - offset), b->bytes + (from - b->offset), to - from);
+    return n > (ssize_t)(to - offset) ? n : (ssize_t)(to - offset);
+}
+
+/* A read drains nothing, so it succeeds when the cache is full. */
 ssize_t gfsi_fuse_writer_pread(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, void *buf,
                                size_t size, uint64_t offset)
 {
-    if (LOAD(&w->buffered_end) != 0) {
+    if (offset < LOAD(&w->buffered_end)) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
-        const int rc = w->buffer != NULL && offset + size > w->buffer->offset ? drain(t, w) : 0;
 
-        if (rc != 0) {
-            return rc;
+        if (offset < w->buffered_end && offset + size > w->buffer->offset) {
+            return read_with_buffer(t, w, buf, size, offset);
         }
     }
 
     return t->writing->pread(t->backend->ctx, w->writer, buf, size, offset);
 }
 
-/* A buffer that is cut off whole is not written, so a file can be emptied when the cache is full. */
+/* Bytes that a truncation cuts off are not written, and so need no room in a full cache. */
+static int write_below(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, uint64_t size)
+{
+    const struct gfs_session_buffer *b = w->buffer;
+
+    if (b == NULL || size <= b->offset) {
+        return 0;
+    }
+    return size < w->buffered_end ? write_out(t, w, b->bytes, size - b->offset, b->offset)
+                                  : drain(t, w);
+}
+
 int gfsi_fuse_writer_truncate(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, uint64_t size)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->buffering);
-    int rc = w->buffer != NULL && size > w->buffer->offset ? drain(t, w) : 0;
+    int rc = write_below(t, w, size);
     struct gfs_fuse_attr before = {.size = 0}, after = {.size = 0};
 
     w->wrote_at = 0; /* a successor takes a buffer behind the file's end for a loss */
+    if (rc == GFS_ENOSPC && size > w->acked->length && size <= w->buffered_end) {
+        resize_buffer(w, (uint32_t)(size - w->buffer->offset)); /* the backend has nothing to cut */
+        note_refusal(t, w, rc);
+        return 0;
+    }
+
     t->writing->stat(t->backend->ctx, w->writer, &before);
     STORE(&w->acked->length, size < before.size ? size : before.size);
     rc = rc != 0 ? rc : t->writing->truncate(t->backend->ctx, w->writer, size);
@@ -271,6 +328,7 @@ void gfsi_fuse_writer_adopt_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_
 
     if (current && b->offset <= now->size) {
         b->version = now->version;
+        schedule_drain(t, gfs_clock_mono() + DRAIN_NS); /* an earlier takeover may have failed */
     } else if (current && b->offset > w->acked->length) {
         give_back(w); /* the predecessor was killed in the truncation that cut it off */
     } else {          /* another machine has written the file since, or the masters have cut it */
@@ -291,7 +349,6 @@ void gfsi_fuse_writer_lose_buffer(struct gfsi_fuse_inodes *t, struct gfsi_fuse_w
 
 /* ---- the threads ---------------------------------------------------------------------------- */
 
-/* A refused buffer waits for its program's next call, which gets the error. */
 static void drain_slot(void *arg)
 {
     struct gfsi_fuse_buffer_task *slot = arg;
@@ -301,7 +358,9 @@ static void drain_slot(void *arg)
 
     if (w != NULL) {
         pthread_mutex_lock(&w->buffering);
-        if (!w->refused) {
+        if (w->refused && (gfs_clock_mono() < w->refused_until || LOAD(&t->unbuffered))) {
+            wake_drainer(t, w->refused_until);
+        } else {
             drain(t, w);
         }
         pthread_mutex_unlock(&w->buffering);
@@ -320,7 +379,8 @@ static void submit_drains(struct gfsi_fuse_inodes *t)
             continue;
         }
         if (__atomic_exchange_n(&slot->busy, true, __ATOMIC_SEQ_CST)) {
-            wake_drainer(t); /* the task may be past the bytes that the buffer has now */
+            /* The task may be past the bytes that the buffer has now. */
+            wake_drainer(t, gfs_clock_mono() + DRAIN_NS);
         } else if (gfs_pool_submit(t->drain_pool, 0, drain_slot, slot) != 0) {
             drain_slot(slot);
         }

@@ -2,7 +2,8 @@
  *
  * A small write that quickly continues the previous one is gathered in a buffer, which goes to the backend when it is full,
  * before any operation that depends on it, and after 40 ms. Buffers are in the session memfd, so a successor has them. A buffer
- * that the backend refuses is kept, and each later write, fsync(2) and close(2) tries again and returns the error.
+ * that the backend refuses is kept, and each later write, fsync(2) and close(2) tries again and returns the error. After ENOSPC
+ * the drainer tries again too, with growing pauses.
  *
  * Thread: any, with a use of the writer; others drain buffers that are due. */
 #ifndef GFSI_WRITE_BUFFER_H

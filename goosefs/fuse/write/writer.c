@@ -103,9 +103,9 @@ static int start_closer(struct gfsi_fuse_inodes *t)
 void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t)
 {
     gfsi_fuse_buffers_stop(t);
+    t->closer = gfs_ticker_free(t->closer); /* first: it wakes the drainer */
     t->drainer = gfs_ticker_free(t->drainer);
     gfs_pool_free(GFS_TAKE_PTR(t->drain_pool));
-    t->closer = gfs_ticker_free(t->closer);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     for (struct gfsi_fuse_writer *w; (w = TAILQ_FIRST(&t->writers)) != NULL;) {

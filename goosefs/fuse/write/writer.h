@@ -76,6 +76,8 @@ struct gfsi_fuse_writer {
     struct gfs_session_buffer *buffer; /* NULL: the backend has all bytes */
     uint64_t buffered_end;             /* offset behind the buffer's bytes, or 0 */
     bool refused;                      /* by the backend, at the last try */
+    int64_t refused_pause;             /* from then ... */
+    int64_t refused_until;             /* ... until the next try in the background */
     uint64_t wrote_to;                 /* where the last write ended ... */
     int64_t wrote_at;                  /* ... and when, monotonic ns; 0: there was none */
 };
@@ -158,8 +160,8 @@ void gfsi_fuse_writer_changed(struct gfsi_fuse_inodes *t, struct gfsi_fuse_write
 bool gfsi_fuse_writer_attr(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_fuse_attr *out);
 /* What the backend has said of a file may be older than what its writer here has, or had. */
 void gfsi_fuse_writer_overlay(struct gfsi_fuse_inodes *t, struct gfs_fuse_attr *attr);
-/* The kernel gets these attributes, which the backend has just told. */
-void gfsi_fuse_writer_told(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr);
+/* The kernel gets these attributes, which the backend has just told. The size is raised to what a predecessor has acknowledged. */
+void gfsi_fuse_writer_told(struct gfsi_fuse_inodes *t, struct gfs_fuse_attr *attr);
 
 /* Waits until a writer that is being opened here has begun, or a second if that waits for another machine. */
 void gfsi_fuse_writer_wait_begun(struct gfsi_fuse_inodes *t, uint64_t node);

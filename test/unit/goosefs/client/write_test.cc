@@ -454,6 +454,38 @@ TEST_F(WriteTest, NoSpaceReachesTheCallerAtTheWrite)
     EXPECT_EQ(Read(10, 0), "abcdef");
 }
 
+TEST_F(WriteTest, AfterARemovalAWriterWaitsForRoomAgain)
+{
+    Goosefs__V1__RemoveRequest request = GOOSEFS__V1__REMOVE_REQUEST__INIT;
+    Goosefs__V1__RemoveResponse *response = nullptr;
+    uint8_t id[GFS_CLIENT_OPERATION_ID];
+    const auto refusals = std::make_shared<std::atomic<int>>(0); // that are still to come
+
+    gfs_client_operation_id(id);
+    request.operation_id = {sizeof(id), id};
+    for (auto *worker : {workers_[0].get(), workers_[1].get()}) {
+        worker->before_answer = [refusals, worker] {
+            worker->write_status = (*refusals)-- > 0 ? GFS_ENOSPC : 0;
+        };
+    }
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0);
+    *refusals = INT32_MAX;
+    ASSERT_EQ(Write("def", 3), GFS_ENOSPC);
+
+    auto removed = std::async(std::launch::async, [&] {
+        return gfs_client_remove(client_, &request, &response, 0, nullptr);
+    });
+    const Goosefs__V1__RemoveResponse answer = GOOSEFS__V1__REMOVE_RESPONSE__INIT;
+    ASSERT_TRUE(Eventually([&] { return cluster_.removal != nullptr; }));
+    gfs_rpc_reply(cluster_.removal, &answer.base);
+    EXPECT_EQ(removed.get(), 0);
+    goosefs__v1__remove_response__free_unpacked(response, nullptr);
+
+    *refusals = 2;
+    EXPECT_EQ(Write("def", 3), 0) << err_.text;
+}
+
 TEST_F(WriteTest, AFileThatNoWorkerHasRoomForIsClosed)
 {
     ASSERT_EQ(Open(), 0) << err_.text;

@@ -13,6 +13,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 extern "C" {
 #include "write/write_buffer.h"
@@ -31,6 +32,8 @@ struct File {
     int writes = 0;
     int64_t mtime_ms = 0;
     std::atomic<int> error{0};
+    std::atomic<int> open_error{0};
+    std::atomic<size_t> room{SIZE_MAX}; // the file's greatest length
     std::atomic<uint64_t> version{4};
     std::function<void()> on_close = [] {};
     std::function<void()> before_write = [] {};
@@ -60,6 +63,9 @@ int GetAttr(void *ctx, uint64_t node, gfs_fuse_attr *out)
 
 int Open(void *ctx, uint64_t node, uint64_t /*keep*/, gfs_fuse_attr *out, void **writer)
 {
+    if (FileOf(ctx).open_error != 0) {
+        return FileOf(ctx).open_error;
+    }
     *writer = ctx;
     return GetAttr(ctx, node, out);
 }
@@ -71,6 +77,9 @@ int Write(void *ctx, void * /*writer*/, const void *buf, size_t size, uint64_t o
     const std::lock_guard<std::mutex> lock(file.mutex);
     if (file.error != 0) {
         return file.error;
+    }
+    if (offset + size > file.room) {
+        return GFS_ENOSPC;
     }
     file.bytes.resize(std::max<size_t>(file.bytes.size(), offset + size));
     file.bytes.replace(offset, size, static_cast<const char *>(buf), size);
@@ -126,12 +135,16 @@ class WriteBuffer : public ::testing::Test
     {
         Stop();
     }
-    void Start()
+    void Adopt()
     {
         ASSERT_EQ(gfsi_fuse_inodes_init(&t_, &backend_), 0);
         t_.acked = acked_.data();
         ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
         ASSERT_EQ(gfsi_fuse_buffers_start(&t_, buffers_.data()), 0);
+    }
+    void Start()
+    {
+        Adopt();
         ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, GFS_FUSE_KEEP_ALL, &w_), 0);
     }
     void Put()
@@ -189,6 +202,12 @@ class WriteBuffer : public ::testing::Test
         const std::lock_guard<std::mutex> lock(file_.mutex);
         return file_.bytes;
     }
+    bool BackendGetsAll()
+    {
+        std::unique_lock<std::mutex> lock(file_.mutex);
+        return file_.changed.wait_for(lock, std::chrono::minutes(1),
+                                      [&] { return file_.bytes == want_; });
+    }
     gfs_fuse_attr Attr()
     {
         gfs_fuse_attr attr = {};
@@ -215,9 +234,7 @@ TEST_F(WriteBuffer, SmallWritesAreGatheredAndReachTheBackendWithoutAnotherCall)
     }
     EXPECT_EQ(Attr().size, want_.size());
 
-    std::unique_lock<std::mutex> lock(file_.mutex);
-    ASSERT_TRUE(file_.changed.wait_for(lock, std::chrono::minutes(1),
-                                       [&] { return file_.bytes == want_; }));
+    ASSERT_TRUE(BackendGetsAll());
     EXPECT_LT(file_.writes, 2000);
 }
 
@@ -298,6 +315,27 @@ TEST_F(WriteBuffer, ARefusedBufferFailsLaterCallsAndIsWrittenOnceThereIsRoom)
     EXPECT_EQ(gfsi_fuse_writer_take_lost(&t_, kNode, 0), 0);
 }
 
+TEST_F(WriteBuffer, ARefusedBufferOfAnIdleProgramIsWrittenOnceThereIsRoom)
+{
+    BufferAndRefuse(GFS_ENOSPC);
+    ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), GFS_ENOSPC);
+    Put();
+    file_.error = 0;
+    EXPECT_TRUE(BackendGetsAll());
+}
+
+TEST_F(WriteBuffer, AFileCanBeReadWhileItsBufferIsRefused)
+{
+    BufferAndRefuse(GFS_ENOSPC);
+    for (size_t at = 0; at <= want_.size(); at++) {
+        std::string got(10, '?');
+        const ssize_t n = gfsi_fuse_writer_pread(&t_, w_, got.data(), got.size(), at);
+
+        ASSERT_GE(n, 0);
+        EXPECT_EQ(got.substr(0, n), want_.substr(at, got.size()));
+    }
+}
+
 // A child closes its copy of the descriptor at exec, and ignores the error.
 TEST_F(WriteBuffer, ACloseThatFailsKeepsTheBufferForTheHandleThatLivesOn)
 {
@@ -332,6 +370,27 @@ TEST_F(WriteBuffer, AFileCanBeEmptiedWhileItsBufferIsRefused)
     EXPECT_EQ(Attr().size, 0U);
 }
 
+TEST_F(WriteBuffer, ATruncationNeedsNoRoomForTheBufferedBytesThatItCutsOff)
+{
+    BufferAndRefuse(GFS_ENOSPC);
+    want_.resize(want_.size() - 3);
+    file_.room = want_.size();
+    file_.error = 0;
+    EXPECT_EQ(gfsi_fuse_writer_truncate(&t_, w_, want_.size()), 0);
+    EXPECT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
+    EXPECT_EQ(Stored(), want_);
+}
+
+TEST_F(WriteBuffer, ARefusedBufferCanBeShortened)
+{
+    BufferAndRefuse(GFS_ENOSPC);
+    want_.resize(want_.size() - 3);
+    EXPECT_EQ(gfsi_fuse_writer_truncate(&t_, w_, want_.size()), 0);
+    EXPECT_EQ(Attr().size, want_.size());
+    file_.error = 0;
+    EXPECT_TRUE(BackendGetsAll());
+}
+
 TEST_F(WriteBuffer, ATruncationThatTimesOutAndTakesEffectLeavesNoHoleBeforeTheBuffer)
 {
     BufferAndRefuse(GFS_ETIMEOUT);
@@ -360,6 +419,31 @@ TEST_F(WriteBuffer, ASuccessorWritesWhatItsPredecessorHadBuffered)
     EXPECT_EQ(Attr().size, want_.size());
     ASSERT_EQ(gfsi_fuse_writer_drain(&t_, w_), 0);
     EXPECT_EQ(Stored(), want_);
+}
+
+// Else a program that seeks to the end would overwrite acknowledged bytes.
+TEST_F(WriteBuffer, AFileKeepsItsSizeWhileItsTakeoverFails)
+{
+    WriteUnreported();
+    BufferAndRefuse(GFS_EUNAVAIL);
+    Kill();
+    file_.open_error = GFS_EUNAVAIL;
+    Adopt();
+
+    for (const uint64_t version : {file_.version + 0, file_.version + 4}) {
+        gfs_fuse_attr of_masters = {};
+        ASSERT_FALSE(gfsi_fuse_writer_attr(&t_, kNode, &of_masters));
+        GetAttr(&file_, kNode, &of_masters);
+        of_masters.mode = S_IFREG;
+        of_masters.size = 1;
+        of_masters.version = version;
+        gfsi_fuse_writer_told(&t_, &of_masters);
+        EXPECT_EQ(of_masters.size, version == file_.version ? want_.size() : 1);
+    }
+
+    file_.open_error = 0;
+    ASSERT_EQ(gfsi_fuse_writer_open(&t_, kNode, GFS_FUSE_KEEP_ALL, &w_), 0);
+    EXPECT_TRUE(BackendGetsAll());
 }
 
 TEST_F(WriteBuffer, ASuccessorWritesNothingIntoAnotherVersionAndSaysSo)
