@@ -151,7 +151,7 @@ static bool is_unused(const struct gfsi_lease *lease, int64_t now)
  * that are still on their way don't count any more. */
 static void give_back(struct gfsi_lease *lease)
 {
-    gfsi_names_recall(lease->names, 0, gfs_clock_mono());
+    gfsi_names_reset(lease->names, gfs_clock_mono());
     memset(lease->asked, 0, sizeof(lease->asked));
     lease->era++;
     gfsi_delegation_recall(lease->delegation);

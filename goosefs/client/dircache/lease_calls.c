@@ -433,7 +433,10 @@ static void end(struct gfsi_lease *lease, enum gfs_client_method method, const v
         change->writes =
             (said.writes || (said.info != NULL && own != 0 && said.info->node == own)) &&
             lease->opts.delegates;
+        /* A directory that the answer describes may have been changed under the delegation meanwhile. */
+        gfsi_names_answer_is_of(lease->names, change->touched[0].stamp);
         take_result(lease, method, request, change, &said);
+        gfsi_names_answer_is_of(lease->names, UINT64_MAX);
         gfsi_names_trim(lease->names, gfs_clock_mono());
     }
     const bool flush = lease->n_lost > 0;

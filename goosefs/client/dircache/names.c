@@ -395,15 +395,22 @@ void gfsi_names_extend(struct gfsi_names *t, int64_t until)
 }
 
 struct gfsi_names_dir *gfsi_names_dir_add(struct gfsi_names *t, uint64_t id, uint64_t index,
-                                          uint64_t floor, int64_t fresh_until)
+                                          int64_t fresh_until)
 {
     struct gfsi_names_dir *dir = calloc(1, sizeof(*dir));
 
     if (dir == NULL) {
         return NULL;
     }
-    *dir = (struct gfsi_names_dir){
-        .id = id, .from = index, .floor = floor, .self_floor = floor, .fresh_until = fresh_until};
+    /* Nothing recalls a change of this client, and one may have ended while the grant was on its way. */
+    const uint64_t floor = t->changed > index ? t->changed : index;
+
+    *dir = (struct gfsi_names_dir){.id = id,
+                                   .added = t->stamps,
+                                   .from = index,
+                                   .floor = floor,
+                                   .self_floor = floor,
+                                   .fresh_until = fresh_until};
     gfs_map_insert(&t->dirs, &dir->link, id);
     TAILQ_INSERT_TAIL(&t->by_use, dir, by_use);
     t->bytes += sizeof(*dir) + MALLOC_BYTES;
@@ -422,8 +429,7 @@ void gfsi_names_grant(struct gfsi_names *t, uint64_t id, uint64_t index, int64_t
         return;
     }
 
-    /* Nothing recalls a change of this client, and one may have ended while the grant was on its way. */
-    gfsi_names_dir_add(t, id, index, t->changed > index ? t->changed : index, fresh_until);
+    gfsi_names_dir_add(t, id, index, fresh_until);
 }
 
 void gfsi_names_recall(struct gfsi_names *t, uint64_t id, int64_t now)
@@ -441,7 +447,12 @@ void gfsi_names_recall(struct gfsi_names *t, uint64_t id, int64_t now)
     while ((dir = TAILQ_FIRST(&t->by_use)) != NULL) {
         dir_free(t, dir);
     }
-    t->changed = 0; /* the next leader may have a shorter journal */
+}
+
+void gfsi_names_reset(struct gfsi_names *t, int64_t now)
+{
+    gfsi_names_recall(t, 0, now);
+    t->changed = 0;
 }
 
 void gfsi_names_distrust(struct gfsi_names *t, int64_t now)

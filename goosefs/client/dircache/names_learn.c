@@ -2,6 +2,7 @@
 #include "dircache/names_table_priv.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <gfs/base/name.h>
@@ -112,6 +113,36 @@ void gfsi_names_learn_dir(struct gfsi_names *t, const Goosefs__V1__FileInfo *inf
     }
 }
 
+static int compare_with_entry(const void *name, const void *entry)
+{
+    return strcmp(name, (*(const Goosefs__V1__FileInfo *const *)entry)->name);
+}
+
+static bool page_has(const Goosefs__V1__ListStatusResponse *page, const char *name)
+{
+    return page->n_entries > 0 && bsearch(name, (const void *)page->entries, page->n_entries,
+                                          sizeof(*page->entries), compare_with_entry) != NULL;
+}
+
+/* An unknown name keeps its directory's listing from being answered here. If the page lacks it, it is absent. */
+static void learn_absences(struct gfsi_names *t, struct gfsi_names_dir *dir, const char *after,
+                           const char *last, const Goosefs__V1__ListStatusResponse *page)
+{
+    bool found;
+
+    for (size_t i = page->more ? gfsi_names_at(dir, last, &found) : dir->n;
+         i > 0 && dir->n_unknown > 0 && strcmp(dir->names[i - 1]->bytes, after) > 0; i--) {
+        const struct gfsi_name *entry = dir->names[i - 1];
+        char name[NAME_MAX + 1];
+
+        if (entry->kind == GFSI_NAME_UNKNOWN && !gfs_name_is_hidden(entry->bytes) &&
+            !page_has(page, entry->bytes)) {
+            snprintf(name, sizeof(name), "%s", entry->bytes);
+            put(t, dir, name, NULL, page->index, false);
+        }
+    }
+}
+
 void gfsi_names_learn_page(struct gfsi_names *t, uint64_t id, const char *after,
                            const Goosefs__V1__ListStatusResponse *page)
 {
@@ -141,6 +172,7 @@ void gfsi_names_learn_page(struct gfsi_names *t, uint64_t id, const char *after,
         return;
     }
     const char *last = page->n_entries > 0 ? page->entries[page->n_entries - 1]->name : after;
+    learn_absences(t, dir, after, last, page);
     if (strcmp(last, dir->covered) > 0) {
         snprintf(dir->covered, sizeof(dir->covered), "%s", last);
     }
@@ -285,6 +317,7 @@ static void changed_name(struct gfsi_names *t, struct gfsi_names_dir *dir, const
 void gfsi_names_changed(struct gfsi_names *t, struct gfsi_names_change *change, uint64_t index)
 {
     t->changed = index > t->changed ? index : t->changed;
+    t->stamps++; /* a directory that a pending Delegate finds empty may no longer be */
     for (unsigned i = 0; i < change->n; i++) {
         const uint64_t id = change->touched[i].dir;
         struct gfsi_names_slot *slot = slot_at(t, change, i);
@@ -334,7 +367,11 @@ void gfsi_names_result(struct gfsi_names *t, const struct gfsi_names_change *cha
     if (change->n > 0 && change->touched[0].dir == 0 && index > dir->attr_floor) {
         dir->attr_floor = index;
     }
-    if (alone && !late && index >= dir->from) {
+    /* The answer to a retry has the retry's index, and does not tell whether the removed name was taken again before the grant.
+     * Programs cannot take hidden names. */
+    const bool covered = index >= dir->from && (info != NULL || gfs_name_is_hidden(name) ||
+                                                dir->added < change->touched[0].stamp);
+    if (alone && !late && covered) {
         put(t, dir, name, info, index, change->writes);
     }
 }

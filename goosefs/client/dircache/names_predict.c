@@ -21,11 +21,12 @@ void gfsi_names_trust(struct gfsi_names *t, int64_t now, const Goosefs__V1__File
     t->now = now;
     if (dir == NULL || now >= t->until || (dir->unleased && now >= dir->fresh_until)) {
         gfsi_names_recall(t, info->id, now);
-        dir = gfsi_names_dir_add(t, info->id, index, index, until);
+        dir = gfsi_names_dir_add(t, info->id, index, until);
         if (dir == NULL) {
             return;
         }
         dir->unleased = true;
+        dir->self_floor = empty ? index : dir->self_floor; /* a new one has its parent's index */
     }
 
     dir->fresh_until = until > dir->fresh_until ? until : dir->fresh_until;

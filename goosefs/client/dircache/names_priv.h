@@ -48,7 +48,9 @@ bool gfsi_names_is_leased(const struct gfsi_names *t, uint64_t id, int64_t now);
 
 /* Forgets the directory; 0: all. */
 void gfsi_names_recall(struct gfsi_names *t, uint64_t id, int64_t now);
-/* The same of the directories that were not used for the longest time, until memory is below its maximum. Has to follow
+/* Forgets all, and the journal's index too, since the next leader may have a shorter journal. Only if no grant is on its way. */
+void gfsi_names_reset(struct gfsi_names *t, int64_t now);
+/* Forgets the directories that were not used for the longest time, until memory is below its maximum. Has to follow
  * whatever learns something. */
 void gfsi_names_trim(struct gfsi_names *t, int64_t now);
 

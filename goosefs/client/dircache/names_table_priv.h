@@ -43,6 +43,7 @@ struct gfsi_names_dir {
     struct gfs_map_node link;
     TAILQ_ENTRY(gfsi_names_dir) by_use;
     uint64_t id;
+    uint64_t added;      /* the table's stamp at that time */
     uint64_t from;       /* the grant's index */
     uint64_t floor;      /* ... or that of the last change that was made here */
     uint64_t attr_floor; /* of the last change of a file's attributes */
@@ -86,9 +87,9 @@ struct gfsi_names {
 };
 
 struct gfsi_names_dir *gfsi_names_dir_find(const struct gfsi_names *t, uint64_t id);
-/* The directory must not be in the table. It takes no answer from before journal index `floor`. NULL: out of memory. */
+/* The directory must not be in the table. It takes no answer from before `index`, or before an own change. NULL: out of memory. */
 struct gfsi_names_dir *gfsi_names_dir_add(struct gfsi_names *t, uint64_t id, uint64_t index,
-                                          uint64_t floor, int64_t fresh_until);
+                                          int64_t fresh_until);
 /* The same, if answers may come from it now. */
 struct gfsi_names_dir *gfsi_names_dir_use(struct gfsi_names *t, uint64_t id, int64_t now);
 

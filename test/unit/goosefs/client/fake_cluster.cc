@@ -35,6 +35,7 @@ void FakeMaster::Start()
                                  {"SetAttributes", SetAttributes},
                                  {"OpenWrite", OpenWrite},
                                  {"Persist", Persist},
+                                 {"Remove", Remove},
                                  {"Lookup", Lookup},
                                  {"Lease", Lease},
                                  {"Delegate", Delegate},

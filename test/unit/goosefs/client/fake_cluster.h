@@ -98,6 +98,7 @@ struct FakeCluster {
     // Files of directory 7, by name, and who answers for them.
     std::map<std::string, uint64_t> names;
     uint64_t journal = 1;
+    std::atomic<gfs_rpc_call *> removal{nullptr};        // which the test has to answer
     uint64_t session = 0, recall = 0, done = 0;          // of the only client
     bool renames = false;                                // no lease is granted meanwhile
     uint32_t wait_ms = 0;                                // of the last question for leases
@@ -138,6 +139,7 @@ class FakeMaster
     static void OpenWrite(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Persist(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void SetAttributes(gfs_rpc_call *, const ProtobufCMessage *, void *);
+    static void Remove(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Lookup(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Lease(gfs_rpc_call *, const ProtobufCMessage *, void *);
     static void Delegate(gfs_rpc_call *, const ProtobufCMessage *, void *);

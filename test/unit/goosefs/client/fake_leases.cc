@@ -26,6 +26,14 @@ void FakeMaster::Lookup(gfs_rpc_call *call, const ProtobufCMessage *request, voi
     gfs_rpc_reply(call, &response.base);
 }
 
+void FakeMaster::Remove(gfs_rpc_call *call, const ProtobufCMessage *, void *user)
+{
+    auto *self = static_cast<FakeMaster *>(user);
+    if (!self->Refuse(call, true)) {
+        self->cluster_->removal = call;
+    }
+}
+
 void FakeMaster::AnswerLeases()
 {
     std::vector<gfs_rpc_call *> waiting;

@@ -1,5 +1,7 @@
 #include <gfs/client/lease.h>
 
+#include <future>
+
 #include "support/eventually.h"
 #include "unit/goosefs/client/write_fixture.h"
 
@@ -233,9 +235,53 @@ class DelegationTest : public WriteTest
         request.name = name.data();
         request.directory = true;
         const int rc = gfs_client_create(client_, &request, &response, 0, &err_);
+        created_ = rc == 0 ? response->info->id : 0;
         goosefs__v1__create_response__free_unpacked(response, nullptr);
         return rc == 0;
     }
+    int Remove(uint64_t dir, std::string name)
+    {
+        Goosefs__V1__RemoveRequest request = GOOSEFS__V1__REMOVE_REQUEST__INIT;
+        Goosefs__V1__RemoveResponse *response = nullptr;
+        uint8_t id[GFS_CLIENT_OPERATION_ID];
+        gfs_client_operation_id(id);
+        request.operation_id = {sizeof(id), id};
+        request.parent_id = dir;
+        request.name = name.data();
+        const int rc = gfs_client_remove(client_, &request, &response, 0, nullptr);
+        goosefs__v1__remove_response__free_unpacked(response, nullptr);
+        return rc;
+    }
+    int SetMode(uint64_t inode, uint32_t mode)
+    {
+        Goosefs__V1__SetAttributesRequest request = GOOSEFS__V1__SET_ATTRIBUTES_REQUEST__INIT;
+        Goosefs__V1__SetAttributesResponse *response = nullptr;
+        uint8_t id[GFS_CLIENT_OPERATION_ID];
+        gfs_client_operation_id(id);
+        request.operation_id = {sizeof(id), id};
+        request.id = inode;
+        request.dated = request.set_mode = true;
+        request.mode = mode;
+        const int rc = gfs_client_set_attributes(client_, &request, &response, 0, &err_);
+        goosefs__v1__set_attributes_response__free_unpacked(response, nullptr);
+        return rc;
+    }
+    // 0 if the masters had to be asked: they know no modes.
+    uint32_t ModeOf(uint64_t inode)
+    {
+        Goosefs__V1__PathOrId target = GOOSEFS__V1__PATH_OR_ID__INIT;
+        Goosefs__V1__GetStatusRequest request = GOOSEFS__V1__GET_STATUS_REQUEST__INIT;
+        Goosefs__V1__GetStatusResponse *response = nullptr;
+        target.id = inode;
+        target.inode = true;
+        request.target = &target;
+        const int rc = gfs_client_get_status(client_, &request, &response, 0, &err_);
+        const uint32_t mode = rc == 0 ? response->info->mode : 0;
+        goosefs__v1__get_status_response__free_unpacked(response, nullptr);
+        return mode;
+    }
+
+    uint64_t created_ = 0;
 };
 
 TEST_F(DelegationTest, AChangeThatAPredecessorMayHaveMadeIsLeftToTheMasters)
@@ -253,6 +299,30 @@ TEST_F(DelegationTest, AChangeThatAPredecessorMayHaveMadeIsLeftToTheMasters)
     EXPECT_FALSE(Create("repeated"));
     repeated = false;
     EXPECT_TRUE(Eventually([&] { return Create("next"); })) << err_.text;
+}
+
+// RELEASE removes an unlinked file without the kernel's lock on its directory.
+TEST_F(DelegationTest, TheAnswerToARemovalDoesNotUndoALaterChmodOfItsDirectory)
+{
+    gfs_lease_opts opts = {};
+    opts.client = 5;
+    opts.delegates = true;
+    ASSERT_EQ(gfs_client_lease(client_, &opts, &err_), 0) << err_.text;
+    ASSERT_TRUE(Eventually([&] { return Create("dir"); })) << err_.text;
+    auto removed = std::async(std::launch::async, [&] { return Remove(created_, "unlinked"); });
+    ASSERT_TRUE(Eventually([&] { return cluster_.removal != nullptr; }));
+    EXPECT_EQ(SetMode(created_, 0700), 0) << err_.text;
+
+    Goosefs__V1__RemoveResponse response = GOOSEFS__V1__REMOVE_RESPONSE__INIT;
+    Goosefs__V1__FileInfo before = GOOSEFS__V1__FILE_INFO__INIT;
+    before.id = before.node = created_;
+    before.directory = true;
+    before.mode = 0777;
+    response.parent = &before;
+    response.index = 1000;
+    gfs_rpc_reply(cluster_.removal, &response.base);
+    EXPECT_EQ(removed.get(), 0);
+    EXPECT_NE(ModeOf(created_), before.mode);
 }
 
 // Otherwise other clients wait until the leader has fenced its log.

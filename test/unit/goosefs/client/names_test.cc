@@ -439,33 +439,73 @@ class Quiet
     uint8_t ticket_[4] = {1, 2, 3, 4};
 };
 
+int LookUp(const Quiet &table, uint64_t dir, const char *name)
+{
+    gfs_buf buf;
+    uint64_t index = 0;
+
+    gfs_buf_init(&buf, 1 << 20);
+    const int rc = gfsi_names_lookup(table.names, 0, dir, name, &buf, &index);
+    gfs_buf_fini(&buf);
+    return rc;
+}
+
 } // namespace
 
-// As `ls -l` does it: it reads the names, and then asks for each.
 TEST(Names, ALateGrantAdmitsNoAnswerFromBeforeAnOwnChange)
 {
     Quiet table(0, 1 << 20);
     Info removed(7, "f", File{70, 0644, false});
+    Info dir(1, "d", File{7, 0755, false});
     gfsi_names_change change = {};
-    gfs_buf buf;
-    uint64_t index = 0;
 
     gfsi_names_touch(table.names, &change, 7, "f");
+    const uint64_t asked = gfsi_names_stamp(table.names);
     gfsi_names_changed(table.names, &change, 11);
-    gfsi_names_grant(table.names, 7, 10, INT64_MAX);
-    gfsi_names_learn(table.names, 7, "f", &removed.info, 10);
-    gfs_buf_init(&buf, 1 << 20);
-    EXPECT_EQ(gfsi_names_lookup(table.names, 0, 7, "f", &buf, &index), 0);
-    gfsi_names_learn(table.names, 7, "f", nullptr, 11);
-    EXPECT_EQ(gfsi_names_lookup(table.names, 0, 7, "f", &buf, &index), GFS_ENOENT);
+    EXPECT_NE(gfsi_names_stamp(table.names), asked) << "or a late delegation finds no names";
+    for (const bool delegated : {false, true, false}) {
+        if (delegated) {
+            gfsi_names_trust(table.names, 0, &dir.info, 10, INT64_MAX, false);
+        } else {
+            gfsi_names_grant(table.names, 7, 10, INT64_MAX);
+        }
+        gfsi_names_learn(table.names, 7, "f", &removed.info, 10);
+        EXPECT_EQ(LookUp(table, 7, "f"), 0);
+        gfsi_names_learn(table.names, 7, "f", nullptr, 11);
+        EXPECT_EQ(LookUp(table, 7, "f"), GFS_ENOENT);
+        gfsi_names_recall(table.names, 0, 0); // as after RENAME_EXCHANGE
+    }
 
-    gfsi_names_recall(table.names, 0, 0); // the masters start from a backup
+    gfsi_names_reset(table.names, 0); // the masters start from a backup
     gfsi_names_grant(table.names, 7, 3, INT64_MAX);
     gfsi_names_learn(table.names, 7, "f", &removed.info, 3);
-    EXPECT_EQ(gfsi_names_lookup(table.names, 0, 7, "f", &buf, &index), 1);
-    gfs_buf_fini(&buf);
+    EXPECT_EQ(LookUp(table, 7, "f"), 1);
 }
 
+// Between the commit of a removal and the answer to its retry, another node may take the name.
+TEST(Names, ARemovedNameIsKnownAsAbsentOnlyUnderAnUnbrokenLease)
+{
+    for (const bool recalled : {false, true}) {
+        Quiet table(0, 1 << 20);
+        gfsi_names_change change = {};
+
+        gfsi_names_touch(table.names, &change, 1, "lock");
+        if (recalled) {
+            gfsi_names_recall(table.names, 1, 0);
+        }
+        gfsi_names_grant(table.names, 1, 20, INT64_MAX);
+        gfsi_names_changed(table.names, &change, 20);
+        gfsi_names_result(table.names, &change, 1, "lock", nullptr, 20);
+        EXPECT_EQ(LookUp(table, 1, "lock"), recalled ? 0 : GFS_ENOENT);
+
+        Goosefs__V1__ListStatusResponse page = GOOSEFS__V1__LIST_STATUS_RESPONSE__INIT;
+        page.index = 20;
+        gfsi_names_learn_page(table.names, 1, "", &page);
+        EXPECT_TRUE(gfsi_names_is_empty(table.names, 0, 1));
+    }
+}
+
+// As `ls -l` does it: it reads the names, and then asks for each.
 TEST(Names, WhoGoesThroughALargeDirectoryAsksTheMastersForPages)
 {
     const size_t n = 5000, bytes_max = 50000; // some hundred names
