@@ -9,6 +9,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/crc32c.h>
+#include <gfs/base/name.h>
 #include <gfs/base/str.h>
 #include <gfs/base/zeros.h>
 #include <gfs/client/file.h>
@@ -372,9 +373,11 @@ static int place(struct restore *r, const char *to, const char *kind, char out[G
 {
     const char *path = r->orphan->path;
     const char *suffix = kind != NULL ? kind : "orphan";
-    int rc = path[0] == '/' && kind == NULL ? try_path(r, to, "", path, NULL, out) : TAKEN;
+    /* The masters refuse the hidden name that a file of O_TMPFILE had. */
+    const bool has_path = path[0] == '/' && !gfs_name_is_hidden(strrchr(path, '/') + 1);
+    int rc = has_path && kind == NULL ? try_path(r, to, "", path, NULL, out) : TAKEN;
 
-    if (rc == TAKEN && path[0] == '/') {
+    if (rc == TAKEN && has_path) {
         rc = try_path(r, to, "", path, suffix, out);
         r->beside = kind == NULL && (rc == RESTORED || rc == FOUND);
     }

@@ -160,10 +160,11 @@ int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,
         .parent_id = inode->parent_id,
         .path_hash = gfs_hash_text(GFS_HASH_INIT, path),
         .mode = inode->mode,
-        /* An unnamed file may be linked at any moment. */
-        .flags = gfsi_master_is_removed(inode) && !gfsi_master_is_unnamed(inode)
-                     ? GFS_LABEL_RELEASED
-                     : 0,
+        /* An unnamed file may be linked at any moment, and another node's link can race with a removal. */
+        .flags =
+            gfsi_master_is_removed(inode) && !gfsi_master_is_unnamed(inode) && inode->links == 0
+                ? GFS_LABEL_RELEASED
+                : 0,
     };
     if (parse_id(inode->owner, &out->uid) && parse_id(inode->group, &out->gid)) {
         out->flags |= GFS_LABEL_OWNED;

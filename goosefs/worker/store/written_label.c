@@ -81,8 +81,12 @@ static int write_record(struct gfsi_worker_written_file *file)
     struct gfs_err err = GFS_ERR_INIT;
     const int rc = gfsi_worker_written_note(file, false, &err);
 
+    /* The leader repeats a label until the worker reports it, which helps only against a passing lack of descriptors or memory.
+     * An orphan's flag is reported at once, and retried by tasks/labels.c. */
+    if (rc < 0 && (rc != GFS_ENOMEM || (file->record.label.flags & GFS_LABEL_ORPHAN) != 0)) {
+        gfsi_worker_written_show(file);
+    }
     if (rc < 0) {
-        gfsi_worker_written_show(file); /* else the leader would send it again and again */
         gfs_warn("worker", "the label of a written file is not stored", "file=%" PRIx64 " error=%s",
                  file->id, GFS_Q(gfs_err_text(&err, rc)));
     }
@@ -117,11 +121,9 @@ int gfsi_worker_written_flag(struct gfsi_worker_written *written, struct gfsi_wo
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
         uint32_t *flags = &file->record.label.flags;
 
-        /* The record on disk may lack an orphan's flag, after a failure. */
-        if ((*flags & flag) == 0 || flag == GFS_LABEL_ORPHAN) {
-            *flags = (*flags & ~(uint32_t)(GFS_LABEL_RELEASED | GFS_LABEL_ORPHAN)) | flag;
-            rc = write_record(file);
-        }
+        /* Also if it is set: the record on disk may lack the flag, after a failure. */
+        *flags = (*flags & ~(uint32_t)(GFS_LABEL_RELEASED | GFS_LABEL_ORPHAN)) | flag;
+        rc = write_record(file);
         drops = flag == GFS_LABEL_RELEASED && file->spill != NULL && file->record.ended &&
                 file->successor == NULL;
     }

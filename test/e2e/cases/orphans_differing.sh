@@ -3,10 +3,11 @@
 # shellcheck source=test/e2e/lost_journals.sh
 . test/e2e/lost_journals.sh
 
-# Writes and syncs what each line says, and closes nothing: a close would end the file's writer.
+# Writes and syncs what each line says, and closes nothing: a close would end the file's writer. A directory stands for a
+# file of O_TMPFILE in it.
 WRITER='
 import functools, os, sys
-descriptor = functools.cache(lambda path: os.open(path, os.O_CREAT | os.O_WRONLY))
+descriptor = functools.cache(lambda path: os.open(path, (os.O_TMPFILE if os.path.isdir(path) else os.O_CREAT) | os.O_WRONLY))
 for path, offset, text in map(str.split, sys.stdin):
     os.pwrite(descriptor(path), text.encode(), int(offset))
     os.fsync(descriptor(path))
@@ -28,6 +29,7 @@ for dropped in 1 2; do
     worker=$(goosefs ps | awk '/-worker-/ { print $3 }' | sed -n "${dropped}p")
     supervisor=$(process_pid supervisor)
     coproc python3 -c "$WRITER"
+    write_at . 0 unnamed
     write_at "$edited" 0 old
     write_at "$appended" 0 begin
     wait_for 20 "the name in the workers' records" is_labelled "/$edited"
@@ -43,12 +45,13 @@ for dropped in 1 2; do
     lose_journals 0 1 2
 
     start
-    expect "both files" has_orphans 2
+    expect "all files" has_orphans 3
     wait_for 60 "both copies" lists_both_copies "/$edited"
     expect "a restore" goosefs fsadmin orphans --restore >"$STATE/restored.txt"
     expect_text "$STATE/restored.txt" "has a different copy, which may be the newer one: /$edited.copy-"
     expect "a last line on the remaining step" grep -q '^1 file(s) came back as .*PATH.copy-.*rename' <(tail -n 1 "$STATE/restored.txt")
     expect "both versions" test "$(sort "$MNT/$edited"* | xargs)" = "new old"
     expect "one file where a copy only lacks the end" test "$(cat "$MNT/$appended"*)" = begin-end
+    expect "the file without a name" test "$(cat "$MNT"/lost+found/*.orphan-*)" = unnamed
     expect "an end" goosefs down --volumes --discard-unsaved
 done

@@ -1,6 +1,7 @@
 // What a leader tells a worker of its written files: labels, drops on proof only, and orphans.
 #include <algorithm>
 
+#include <gfs/base/name.h>
 #include <gfs/ticket/change_log.h>
 #include <gfs/ticket/label.h>
 
@@ -190,6 +191,21 @@ class Retention : public Follow
     bool labels = true, decided = false;
     int relabels = 0;
 };
+
+// One node unlinks the open file while another one links it.
+TEST_F(Retention, a_hidden_file_is_released_only_if_it_has_no_other_name)
+{
+    for (const bool linked : {false, true}) {
+        const uint64_t writer = Write(dir, "x", "/m/x");
+        char hidden[GFS_NAME_HIDDEN_SIZE];
+
+        ASSERT_TRUE(!linked || edit.HardLink(held[writer].inode, dir, "y").code == 0);
+        gfs_name_hidden(held[writer].inode, hidden);
+        ASSERT_EQ(edit.Rename(dir, "x", dir, hidden).code, 0);
+        Settle();
+        EXPECT_EQ((held.at(writer).label.flags & GFS_LABEL_RELEASED) == 0, linked);
+    }
+}
 
 // The writer numbers of successive delegations are 65,536 apart.
 TEST_F(Retention, removed_files_of_many_delegations_all_go)

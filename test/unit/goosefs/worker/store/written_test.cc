@@ -449,6 +449,31 @@ TEST_F(Written, the_newest_label_and_its_path_survive_a_restart)
     EXPECT_EQ(4u, entry.crc_length);
 }
 
+// The leader repeats a label until it is reported.
+TEST_F(Written, a_label_that_lacked_a_descriptor_is_not_reported_until_it_is_stored)
+{
+    gfs_label label = {};
+    const auto relabel = [&] {
+        gfsi_worker_written_label(All(), {1, 0}, &label, "/renamed");
+        return gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_RELEASED);
+    };
+    const auto is_reported = [&] {
+        gfsi_worker_written_entry entry = {};
+        EXPECT_EQ(0, gfsi_worker_written_describe(All(), {1, 0}, &entry));
+        return entry.label.index == label.index || entry.label.flags == GFS_LABEL_RELEASED;
+    };
+
+    Open();
+    ASSERT_EQ(0, Write(Ticket(1), 0, "text"));
+    Restart();
+    label.index = 11;
+    EXPECT_EQ(GFS_ENOMEM, WithoutDescriptors(relabel));
+    EXPECT_FALSE(is_reported());
+    EXPECT_EQ(0, relabel());
+    Restart();
+    EXPECT_TRUE(is_reported());
+}
+
 TEST_F(Written, a_record_whose_label_is_torn_gives_way_to_the_one_before)
 {
     const gfs_label label = {};
