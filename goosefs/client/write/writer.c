@@ -123,9 +123,7 @@ int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request,
         return gfs_err_set(err, w->opened ? GFS_EIO : GFS_ECHANGED,
                            "the file can't be written any more");
     }
-    /* A frame without an answer does no harm beside its own repeats, but must not land after this change. */
-    w->unfenced = w->unfenced || w->unanswered;
-    w->unanswered = false;
+    gfsi_writer_require_fence(w);
     for (int tickets = 0;;) {
         struct gfs_err now = GFS_ERR_INIT;
         bool dropped = false;

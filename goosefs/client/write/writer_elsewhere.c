@@ -77,8 +77,7 @@ static bool empty_all(struct gfs_writer *w, int64_t deadline)
     const int rc =
         n > 0 ? gfsi_writer_settle(w, &request, lanes, (size_t)n, &dropped, &err) : GFS_EUNAVAIL;
 
-    w->unfenced = w->unfenced || w->unanswered; /* the caller's change follows this one */
-    w->unanswered = false;
+    gfsi_writer_require_fence(w); /* the caller's change follows this one */
     return rc == 0;
 }
 

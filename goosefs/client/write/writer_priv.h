@@ -196,6 +196,13 @@ size_t gfsi_writer_sources(struct gfs_writer *w, const struct gfsi_client_worker
 int gfsi_writer_settle(struct gfs_writer *w, const struct gfsi_write_request *request,
                        const struct gfsi_write_lane *lanes, size_t n, bool *out_dropped,
                        struct gfs_err *err);
+/* With `turn`, between two changes. A frame without an answer does no harm beside its own repeats, but must not land after the next
+ * change. */
+static inline void gfsi_writer_require_fence(struct gfs_writer *w)
+{
+    w->unfenced = w->unfenced || w->unanswered;
+    w->unanswered = false;
+}
 /* With `mutex`. The masters want the worker to have the file. `begins`: so it was from the begin on. */
 void gfsi_writer_add(struct gfs_writer *w, uint64_t worker, bool begins);
 /* With `mutex`: the copy's worker is a candidate that has nothing, and that the masters are not to name at once. */
