@@ -32,11 +32,10 @@ static bool is_there(int fd, uint64_t from, uint64_t to)
     return hole >= 0 && (uint64_t)hole >= to;
 }
 
-/* With the store's lock, after an eviction: what that had to leave because reads have pinned it. */
-static uint64_t being_read(const struct gfsi_worker_space *space)
+/* With the store's lock. All other room returns when its readers are done. */
+static uint64_t staying(const struct gfsi_worker_space *space)
 {
-    return space->bytes[GFSI_PRIORITY_NORMAL] + space->bytes[GFSI_PRIORITY_UNREAD] +
-           space->bytes[GFSI_PRIORITY_EXTRA] + space->leaving;
+    return space->bytes[GFSI_PRIORITY_DIRTY] + space->bytes[GFSI_PRIORITY_SPARED];
 }
 
 int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, uint64_t from,
@@ -50,7 +49,7 @@ int gfsi_worker_written_reserve(struct gfsi_worker_written_file *file, int fd, u
 
     const bool ok = gfsi_worker_space_reserve(&dir->space, wanted);
     const bool pinned = dir->space.bytes[GFSI_PRIORITY_SPARED] > 0;
-    const bool is_read = dir->space.used + wanted <= dir->space.quota + being_read(&dir->space);
+    const bool is_read = staying(&dir->space) + wanted <= dir->space.quota;
 
     gfsi_worker_space_charge(&dir->space, &file->object.space, ok ? wanted : 0);
     gfsi_worker_dir_show_usage(dir);
@@ -111,11 +110,6 @@ size_t gfsi_worker_written_put_bytes(struct gfsi_worker_written_file *file, int 
         done += gfsi_worker_dir_write(file->object.dir, fd, data + done, len - done, at + done);
     }
     return done;
-}
-
-static uint64_t staying(const struct gfsi_worker_space *space)
-{
-    return space->bytes[GFSI_PRIORITY_DIRTY] + space->bytes[GFSI_PRIORITY_SPARED];
 }
 
 /* What the disk of a directory can take once the cache is evicted. UINT64_MAX: not known. */

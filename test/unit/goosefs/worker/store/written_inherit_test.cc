@@ -134,6 +134,27 @@ TEST_F(WrittenInherit, a_writer_waits_for_the_room_of_an_uploaded_file_that_is_b
     EXPECT_EQ(0, Write({9}, 0, next, true)) << err_.text;
 }
 
+TEST_F(WrittenInherit, a_writer_waits_for_the_room_of_an_evicted_file_that_a_client_has_open)
+{
+    const std::string next = Noise(2 << 20);
+    gfsi_worker_target version = Target(kInode, first_.size(), 0, 4096);
+    Pending pending;
+    int fd = -1;
+
+    ASSERT_EQ(0, Upload(1, first_.size(), 55)) << err_.text;
+    gfsi_worker_written_keep(All(), {1, 0});
+    version.version_id = 55;
+    ASSERT_EQ(
+        1, gfsi_worker_store_read(store_, &version, Pending::Done, &pending, &pending.read, &err_));
+    ASSERT_EQ(0, gfsi_worker_read_hand_out(pending.read, &fd));
+    pending.read = gfsi_worker_read_free(pending.read);
+
+    EXPECT_EQ(GFS_EBUSY, Write({9}, 0, next, true));
+    EXPECT_NE(nullptr, strstr(err_.text, "being read")) << err_.text;
+    close(fd);
+    EXPECT_TRUE(Eventually([&] { return Write({9}, 0, next, true) == 0; })) << err_.text;
+}
+
 TEST_F(WrittenInherit, a_late_inherit_request_cuts_nothing)
 {
     ASSERT_EQ(0, Inherit(2, 1, first_.size()));
