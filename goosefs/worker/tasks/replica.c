@@ -32,6 +32,7 @@ struct job {
     struct gfsi_worker_written_file *file; /* on this worker, or NULL */
     bool is_held;                          /* the journal counts on `file` */
     uint64_t own_length;
+    uint64_t room;       /* that is left for the chunks not yet counted */
     uint32_t crc;        /* of the source's bytes, once all were read */
     bool is_same;        /* `file` has the bytes that were compared so far */
     char *theirs, *ours; /* CHUNK bytes each */
@@ -72,6 +73,18 @@ static int mend_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err
         return has < 0 ? has : 0;
     }
     return gfsi_worker_written_mend(job->file, at, job->theirs, len, err);
+}
+
+static int count_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
+{
+    const uint32_t takes = gfs_is_zeros(job->theirs, len) ? 0 : len;
+
+    (void)at;
+    if (takes > job->room) {
+        return gfs_err_set(err, GFS_ENOSPC, "the file is larger than this worker's room");
+    }
+    job->room -= takes;
+    return 0;
 }
 
 static int store_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err *err)
@@ -152,6 +165,13 @@ static void drop_own(struct job *job)
     gfsi_worker_written_drop_durably(job->written, &job->ticket);
 }
 
+/* A replica can't spill, so one that does not fit would evict the whole cache in vain. Holes take no room. */
+static int check_room(struct job *job, struct source *source, struct gfs_err *err)
+{
+    job->room = gfsi_worker_written_room(job->written) + job->own_length;
+    return job->ticket.length_max <= job->room ? 0 : read_source(job, source, count_chunk, err);
+}
+
 static int copy_anew(struct job *job, struct source *source, struct gfs_err *err)
 {
     const struct gfs_write_ticket *ticket = &job->ticket;
@@ -187,7 +207,8 @@ static int copy_from(struct job *job, struct source *source, struct gfs_err *err
     job->is_same = job->file != NULL;
     rc = rc < 0 || job->file == NULL ? rc : read_source(job, source, compare_chunk, err);
     if (rc == 0 && !job->is_same && !job->is_held) {
-        return copy_anew(job, source, err);
+        rc = check_room(job, source, err);
+        return rc < 0 ? rc : copy_anew(job, source, err);
     }
 
     rc = rc < 0 || job->is_same ? rc : read_source(job, source, mend_chunk, err);

@@ -144,6 +144,7 @@ class Master
     {
         std::lock_guard<std::mutex> guard(mutex_);
         copy_ = {writer, length, address, other};
+        copied_ = 1;
     }
     int WaitForCopy()
     {

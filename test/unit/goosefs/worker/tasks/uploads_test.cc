@@ -1,5 +1,7 @@
 // A whole worker that a master asks to put written files to their origin, and to drop them.
+#include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 
 #include <gfs/base/crc32c.h>
 
@@ -258,6 +260,41 @@ TEST_F(Copies, AWorkerTakesAClosedFileOver)
     master_.Copy(7, data.size(), Address());
     ASSERT_EQ(master_.WaitForCopy(), 0);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", static_cast<uint32_t>(data.size())).body, data);
+}
+
+TEST_F(Copies, AReplicaThatDoesNotFitEvictsNothingAndHolesNeedNoRoom)
+{
+    const std::string full(1 << 20, 'x');
+    DataClient reader(gfs_worker_data_port(other_));
+    DataClient::Target cached;
+
+    for (uint64_t i = 0; i < 7; i++) {
+        ASSERT_EQ(Ask(worker_, GFS_DATA_WRITE, 7, full, 0, i << 20).header.status, 0);
+    }
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    for (uint64_t i = 0; i < 4; i++) {
+        ASSERT_EQ(Ask(other_, GFS_DATA_WRITE, 8, full, 0, i << 20).header.status, 0);
+    }
+    std::ofstream(dir_ + "/origin/cached") << full << full;
+    const timespec times[2] = {{1, 0}, {1, 0}};
+    ASSERT_EQ(utimensat(AT_FDCWD, (dir_ + "/origin/cached").c_str(), times, 0), 0);
+    cached.path = "cached";
+    cached.version = "1.000000000-2097152";
+    cached.exact = true;
+    cached.mount_id = kMount;
+    cached.file_length = 2 << 20;
+    cached.length = 5;
+    ASSERT_EQ(reader.Call(GFS_DATA_READ, 1, cached).body, "xxxxx");
+    std::filesystem::remove(dir_ + "/origin/cached");
+
+    master_.Copy(7, 7 << 20, Address());
+    EXPECT_EQ(master_.WaitForCopy(), GFS_ENOSPC);
+    EXPECT_EQ(reader.Call(GFS_DATA_READ, 2, cached).body, "xxxxx");
+
+    ASSERT_EQ(Ask(worker_, GFS_DATA_WRITE, 9, "end", 0, 20 << 20).header.status, 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 9), 0);
+    master_.Copy(9, (20 << 20) + 3, Address());
+    EXPECT_EQ(master_.WaitForCopy(), 0);
 }
 
 TEST_F(Copies, AnotherInodesFileUnderTheSameWriterNumberStays)
