@@ -350,8 +350,10 @@ static int check_holes(const struct gfsi_worker_upload_job *job,
                          ? (uint64_t)st.st_blocks * 512 + spill.stored * spill.segment_size
                          : what->length;
     uint64_t holes = there < what->length ? what->length - there : 0;
+    /* Written in order, so what the disk lacks was compressed. A replica has a checksum with holes, too. */
+    const bool is_dense = job->has_crc && job->session != GFSI_WRITTEN_COPY;
 
-    if (limits->keeps_holes || holes <= HOLLOW) {
+    if (limits->keeps_holes || is_dense || holes <= HOLLOW) {
         return 0;
     }
     if (holes > HOLES_MAX) {

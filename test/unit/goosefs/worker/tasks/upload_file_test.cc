@@ -339,6 +339,27 @@ TEST_F(WrittenUpload, a_bucket_gets_zeros_for_a_long_time_only_if_that_is_allowe
     EXPECT_EQ(0, bucket_.parts_received);
 }
 
+// To stat(2), a file on a compressing disk looks the same.
+TEST_F(WrittenUpload, a_file_that_was_written_in_order_has_no_holes_whatever_the_disk_takes)
+{
+    gfsi_worker_written_file *file = nullptr;
+    gfs_write_ticket ticket = Ticket(GFSI_WRITTEN_COPY + 1);
+
+    OpenBucket();
+    sparse_ = ticket.length_max = uint64_t{8} << 30;
+    ASSERT_EQ(
+        0, gfsi_worker_written_get(gfsi_worker_store_written(store_), &ticket, true, &file, &err_));
+    EXPECT_EQ(0, gfsi_worker_written_truncate(file, &ticket, sparse_, &err_)) << err_.text;
+    gfsi_worker_written_set_crc(file, 1);
+    EXPECT_EQ(0, gfsi_worker_written_end(file, &ticket, &err_));
+    gfsi_worker_written_unref(file);
+
+    hollow_ = [](void *) { return false; };
+    pieces_ = 2; // spares the test the rest
+    wanted_ = WantsFew;
+    EXPECT_EQ(GFS_ECANCELLED, Upload()) << err_.text;
+}
+
 TEST_F(WrittenUpload, a_long_file_goes_in_parts)
 {
     OpenBucket();
