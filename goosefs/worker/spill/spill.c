@@ -230,6 +230,34 @@ static int put_segment(void *arg, struct gfs_ufs *ufs, struct gfs_err *err)
     return gfs_ufs_put(ufs, &target, &source, NULL, err);
 }
 
+static int punch(struct gfsi_worker_written_file *file, int fd, uint64_t segment, uint64_t n,
+                 struct gfs_err *err)
+{
+    const uint64_t size = gfsi_worker_written_segment_size(file);
+
+    if (fallocate(fd, PUNCH, (off_t)(GFSI_WRITTEN_HEADER + segment * size), (off_t)(n * size)) <
+        0) {
+        return gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
+    }
+    gfsi_worker_written_trim(file, fd);
+    return 0;
+}
+
+void gfsi_worker_written_punch_spilled(struct gfsi_worker_written_file *file, int fd)
+{
+    uint32_t from = gfsi_worker_spill_log_next(file->spill, 0);
+
+    while (from < GFSI_SPILL_SEGMENTS_MAX) {
+        uint32_t to = from + 1;
+
+        while (gfsi_worker_spill_log_find(file->spill, to).number != 0) {
+            to++;
+        }
+        (void)punch(file, fd, from, to - from, NULL);
+        from = gfsi_worker_spill_log_next(file->spill, to);
+    }
+}
+
 /* Steps 3 and 4, if `rc` is 0. 1: the file has changed, so the object is of no use. */
 static int end(struct gfsi_worker_spill_job *job, int fd, int rc, struct gfs_err *err)
 {
@@ -240,16 +268,9 @@ static int end(struct gfsi_worker_spill_job *job, int fd, int rc, struct gfs_err
         return 1;
     }
     rc = rc < 0 ? rc : gfsi_worker_spill_log_store(file->spill, job->segment, job->object, err);
-    if (rc < 0) {
-        return rc;
-    }
-    if (fallocate(fd, PUNCH, (off_t)(GFSI_WRITTEN_HEADER + job->segment * job->size),
-                  (off_t)job->size) < 0) {
-        return gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
-    }
-    gfsi_worker_written_trim(file, fd);
-    gfs_metric_add(file->all->spiller.m_bytes, (int64_t)job->size);
-    return 0;
+    rc = rc < 0 ? rc : punch(file, fd, job->segment, 1, err);
+    gfs_metric_add(file->all->spiller.m_bytes, rc == 0 ? (int64_t)job->size : 0);
+    return rc;
 }
 
 int gfsi_worker_spill_segment(struct gfsi_worker_spill_job *job, struct gfs_err *err)

@@ -149,6 +149,8 @@ int gfsi_worker_written_read_window(struct gfsi_worker_written_file *file,
 /* Under `io`, before bytes [from, to) change: their segments are on the disk. So is the last one, if the file grows. */
 int gfsi_worker_written_unspill(struct gfsi_worker_written_file *file, int fd, uint64_t from,
                                 uint64_t to, struct gfs_err *err);
+/* At a start: frees the disk's blocks of spilled segments, which a kill may have left. */
+void gfsi_worker_written_punch_spilled(struct gfsi_worker_written_file *file, int fd);
 /* Under `io`, after the file was cut: releases the objects behind its end. If that fails, the next growth does it. */
 int gfsi_worker_written_cut_spilled(struct gfsi_worker_written_file *file, int fd,
                                     struct gfs_err *err);

@@ -80,6 +80,7 @@ static int load_spill_log(struct gfsi_worker_written_file *file)
     rc = fd < 0 ? fd : 0;
     if (rc == 0) {
         (void)gfsi_worker_written_cut_spilled(file, fd, NULL); /* else before the file grows */
+        gfsi_worker_written_punch_spilled(file, fd);
     } else {
         gfs_warn("worker", "a written file has failed", "file=%" PRIx64 " error=%s", file->id,
                  GFS_Q(err.text));

@@ -100,6 +100,20 @@ TEST_F(WrittenSpill, a_file_larger_than_the_quota_is_written_read_and_uploaded)
     EXPECT_TRUE(Eventually([&] { return IsCleanedUp(); }));
 }
 
+TEST_F(WrittenSpill, a_start_frees_the_segment_that_a_kill_left_on_the_disk)
+{
+    ASSERT_EQ(0, WriteAll({1}, 0, data_)) << err_.text;
+    Reopen();
+
+    const uint64_t used = Used();
+
+    Close();
+    std::fstream(FilesIn("/written/").at(0)).seekp((16 << 10) + kMiB) << data_.substr(kMiB, kMiB);
+    OpenSpilling();
+    EXPECT_EQ(used, Used());
+    EXPECT_TRUE(Content(1) == data_);
+}
+
 TEST_F(WrittenSpill, a_spilled_file_leaves_room_for_others)
 {
     ASSERT_EQ(0, WriteAll({1}, 0, data_));
