@@ -71,10 +71,14 @@ int gfsi_master_metadata_plan(struct gfsi_master_view *view, const struct gfsi_m
 
 /* ---- failures; under the mutex -------------------------------------------------------------- */
 
+/* Each hard link has its own, so that a refused name holds up no other. Links have the odd places, so that many refused ones
+ * hold up no change of attributes. */
 static struct gfsi_master_metadata_pause *pause_of(struct gfsi_master_follow *f, uint32_t mount_id,
-                                                   uint64_t inode_id)
+                                                   const struct gfsi_master_metadata *of)
 {
-    const uint64_t hash = gfs_hash_number(&f->secret, inode_id);
+    const uint64_t link = of->parent_id != 0 ? gfs_hash_text(of->parent_id, of->name) : 0;
+    const uint64_t hash =
+        gfs_hash_number(&f->secret, of->inode_id ^ link) * 2 + (of->parent_id != 0);
 
     return &f->metadata.pauses[(hash * GFSI_METADATA_MOUNTS + mount_id % GFSI_METADATA_MOUNTS) %
                                GFSI_METADATA_PAUSES];
@@ -84,7 +88,7 @@ void gfsi_master_metadata_ended(struct gfsi_master_step *step)
 {
     struct gfsi_master_follow *f = step->follow;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    struct gfsi_master_metadata_pause *pause = pause_of(f, step->mount_id, step->metadata.inode_id);
+    struct gfsi_master_metadata_pause *pause = pause_of(f, step->mount_id, &step->metadata);
 
     if (step->rc == 0) {
         *pause = (struct gfsi_master_metadata_pause){.next_ms = 0};
@@ -226,8 +230,12 @@ static bool is_due(struct gfsi_master_follow *f, const struct gfsi_master_metada
 {
     const bool rests_only = (inode->flags & GFSI_DIRECTORY) == 0 || needs_marker(inode) ||
                             at->access || f->m->opts.rest_ms == 0;
+    /* A link must not overtake a change of attributes whose result is unknown: the source's version may be another. */
+    const struct gfsi_master_metadata attributes = {.inode_id = at->inode_id};
+    const int64_t now_ms = gfsi_master_now_ms();
 
-    return pause_of(f, inode->mount_id, at->inode_id)->next_ms <= gfsi_master_now_ms() &&
+    return pause_of(f, inode->mount_id, at)->next_ms <= now_ms &&
+           pause_of(f, inode->mount_id, &attributes)->next_ms <= now_ms &&
            ((rests_only && at->index <= f->rested) || at->first_index <= f->metadata.wanted ||
             llabs(gfs_clock_wall_ms() - at->first_ms) >= OVERDUE_MS);
 }
@@ -292,8 +300,8 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     if (step != NULL) {
         step->metadata = *at;
         step->length = inode.length;
-        step->again = pause_of(f, inode.mount_id, at->inode_id)->ms != 0 ||
-                      at->first_index <= f->metadata.inherited;
+        step->again =
+            pause_of(f, inode.mount_id, at)->ms != 0 || at->first_index <= f->metadata.inherited;
     }
 
     pthread_mutex_unlock(&f->mutex);

@@ -108,7 +108,7 @@ struct gfsi_master_metadata_steps {
     struct gfsi_master_metadata_pause {
         int64_t next_ms;
         int64_t ms;
-    } pauses[GFSI_METADATA_PAUSES]; /* by mount and inode; some inodes share one */
+    } pauses[GFSI_METADATA_PAUSES]; /* by mount and name; some names share one */
 };
 
 /* waits.c: changes that their origin can't take. */

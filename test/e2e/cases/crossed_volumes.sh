@@ -54,6 +54,10 @@ expect "the files as before" test "$(stat -c %s "$ORIGIN/large") $(cat "$MNT/vol
 # The object that another tool makes between two attempts to copy a hard link is no result of the first.
 ln "$MNT/volume/file" "$MNT/volume/link"
 wait_for 30 "a refused link" grep -qs "write-back of metadata failed" "$STATE"/node/mnt/log/*master*.log
+mkdir "$MNT/newer" # its link comes after the refused one
+ln "$MNT/volume/file" "$MNT/newer/link"
+expect "a link beside a refused one" goosefs fs persist --timeout 1m /newer
+expect "its object" grep -qx file "$ORIGIN/newer/link"
 echo theirs >"$STATE/layers/volume/link"
 mount -o remount,bind,rw "$ORIGIN/volume"
 expect "the end of the attempts" goosefs fs persist --timeout 2m /
