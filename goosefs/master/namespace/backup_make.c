@@ -246,7 +246,8 @@ static int write_directory(struct make *mk, const struct gfsi_master_inode *dir)
     mk->sync.first = true;
     mk->sync.listing_id = 1; /* another one when it is restored */
     while (rc == 0 && (rc = gfsi_master_cursor_next(cursor, &inode)) == 1) {
-        complete = complete && (inode.flags & GFSI_MARKS) == 0;
+        /* The origin has a hard link as a file of its own. */
+        complete = complete && (inode.flags & (GFSI_MARKS | GFSI_LINK)) == 0;
         rc = is_listed(&inode) ? add_child(mk, &inode) : 0;
         if (rc == 0 && (mk->sync.n_children == GFSI_BATCH_MAX || mk->arena.total > BYTES_MAX)) {
             rc = write_part(mk, false);

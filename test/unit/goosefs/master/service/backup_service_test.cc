@@ -188,6 +188,21 @@ TEST_F(Backup, WhatTheOriginDoesNotHaveIsNotInItAndItsCallerIsTold)
     })) << testing::PrintToString(Names());
 }
 
+TEST_F(Backup, TheFirstListingAfterARestoreHasTheCopiesOfHardLinks)
+{
+    Begin(1);
+    ASSERT_EQ(Mount().code, 0);
+    ASSERT_EQ(Names(), all);
+    ASSERT_EQ(edit.HardLink(Id("/m/a/other"), Id("/m/a"), "link").code, 0);
+    ASSERT_TRUE(Eventually([&] { return std::filesystem::exists(origin.Sub("a/link")); }));
+    Make();
+
+    Begin(1, From(file));
+    ASSERT_TRUE(Eventually([&] { return Mount().code == 0; })); // it is restored
+    EXPECT_EQ(masters->At(masters->Leader()).Names("/m/a", false),
+              (std::vector<std::string>{"b", "link", "other"}));
+}
+
 TEST_F(Backup, TheMasterThatHasTheFileLeadsUntilItIsRestored)
 {
     Begin(1);
