@@ -152,7 +152,7 @@ static Goosefs__V1__PersistRequest since_begin(const struct persist *p, uint64_t
 static void tell_conflict(struct persist *p, const char *path, const Goosefs__V1__FileInfo *before,
                           const Goosefs__V1__FileInfo *now)
 {
-    if (now->id != p->conflict && strcmp(before->name, now->name) != 0 &&
+    if (before->written && now->id != p->conflict && strcmp(before->name, now->name) != 0 &&
         strstr(now->name, GFS_NAME_CONFLICT) != NULL) {
         p->conflict = now->id;
         fprintf(p->cmd->err, "%s was also changed at the origin: this version is saved as %s\n",
@@ -160,14 +160,16 @@ static void tell_conflict(struct persist *p, const char *path, const Goosefs__V1
     }
 }
 
-static int wait_for(struct persist *p, const Goosefs__V1__FileInfo *info, const char *path)
+/* `only_move`: until the origin has the object under its present name. Later versions do not matter. */
+static int wait_for(struct persist *p, const Goosefs__V1__FileInfo *info, const char *path,
+                    bool only_move)
 {
     Goosefs__V1__PersistRequest request = since_begin(p, info->id);
     int64_t pause = POLL_MIN;
     int rc = 0;
 
     request.parent_id = info->parent_id;
-    request.name = info->name;
+    request.name = only_move ? "" : info->name;
     while (rc == 0) {
         Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
 
@@ -175,7 +177,7 @@ static int wait_for(struct persist *p, const Goosefs__V1__FileInfo *info, const 
         if (rc < 0) {
             break;
         }
-        if (!answer->info->written || answer->uploaded) {
+        if (!answer->info->written || answer->uploaded || (only_move && !answer->info->moved)) {
             tell_conflict(p, path, info, answer->info);
             break;
         }
@@ -185,25 +187,51 @@ static int wait_for(struct persist *p, const Goosefs__V1__FileInfo *info, const 
     return unless_removed(rc);
 }
 
-/* A walk misses files that are renamed meanwhile. */
-static int wait_for_missed(struct persist *p, const Goosefs__V1__FileInfo *top)
+/* A walk misses files that are renamed meanwhile, and those that have left. `only_moves`: files that were changed since are not
+ * waited for. */
+static int wait_for_missed(struct persist *p, const Goosefs__V1__FileInfo *top, const char *path,
+                           bool only_moves)
 {
     Goosefs__V1__PersistRequest request = since_begin(p, top->id);
     int rc = 0;
 
+    if (!top->directory) { /* the object may be on its way from another name of the file */
+        return only_moves ? wait_for(p, top, path, true) : 0;
+    }
     request.below = true;
     request.pending_from = 1;
-    while (rc == 0 && top->directory) {
+    while (rc == 0) {
         Goosefs__V1__PersistResponse *answer gfsi_auto_answer = NULL;
 
         rc = call(p, request, &answer, &p->cmd->error);
         if (rc < 0 || answer->pending == NULL) {
             break;
         }
-        request.pending_from = answer->pending->id + 1;
-        rc = wait_for(p, answer->pending, answer->pending->path);
+
+        const Goosefs__V1__FileInfo *file = answer->pending;
+        const bool has_left =
+            gfs_name_is_hidden(file->name) || !gfs_path_is_within(file->path, path);
+
+        request.pending_from = file->id + 1;
+        if (file->moved || !only_moves) {
+            rc = wait_for(p, file, file->path, file->moved && (only_moves || has_left));
+        }
     }
     return unless_removed(rc);
+}
+
+/* Attributes and links wait for their file's upload, which nothing requests for a MUST_CACHE file that is newer than the walks. */
+static int ask_if_kept(struct persist *p, const char *path)
+{
+    Goosefs__V1__GetStatusResponse *status gfsi_auto_answer = NULL;
+    int rc = gfsi_cli_stat_path(p->cmd, path, false, &status);
+
+    if (rc == 0 && !status->info->open &&
+        status->info->persistence == GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED) {
+        p->asks[p->n_asks++] = status->info->id;
+        rc = ask_gathered(p);
+    }
+    return rc == GFS_ENOTDIR ? 0 : unless_removed(rc);
 }
 
 /* Last of all, since a rename in a bucket leaves its source to be deleted, and an upload its hard links to be copied. */
@@ -226,6 +254,7 @@ static int wait_for_rest(struct persist *p, uint64_t dir)
         rc = answer->deleting[0] != '\0'
                  ? pause_for(p, answer->deleting, "to be deleted", answer->delete_error, &pause)
                  : pause_for(p, answer->updating, "to be updated", answer->delete_error, &pause);
+        rc = rc == 0 && answer->updating[0] != '\0' ? ask_if_kept(p, answer->updating) : rc;
     }
     return unless_removed(rc);
 }
@@ -251,7 +280,7 @@ static int on_entry(void *arg, const Goosefs__V1__FileInfo *info, const char *pa
     }
 
     const bool waits = p->round == WAIT_FOR_ALL || p->files <= SAMPLE || ++p->passed % SAMPLE == 0;
-    const int rc = waits ? wait_for(p, info, path) : 0;
+    const int rc = waits ? wait_for(p, info, path, false) : 0;
     const bool counts = rc == 0 && p->round == WAIT_FOR_SOME;
 
     gfsi_cli_progress_add(&p->progress, counts ? info->length : 0);
@@ -301,10 +330,10 @@ static int persist_files(struct persist *p, const Goosefs__V1__FileInfo *info, c
     }
     gfsi_cli_progress_start(&p->progress, gfsi_cli_raw_err(p->cmd), path, p->bytes);
     rc = p->files > 0 ? walk(p, WAIT_FOR_SOME, info, path) : 0;
-    rc = rc < 0 ? rc : wait_for_missed(p, info);
+    rc = rc < 0 ? rc : wait_for_missed(p, info, path, false);
     /* Each file from before the wait is uploaded or gone by now. This walk finds the replacements. */
     rc = rc < 0 ? rc : walk(p, WAIT_FOR_ALL, info, path);
-    rc = rc < 0 ? rc : wait_for_missed(p, info);
+    rc = rc < 0 ? rc : wait_for_missed(p, info, path, false);
     gfsi_cli_progress_end(&p->progress);
     return rc;
 }
@@ -321,7 +350,7 @@ static int wait_above(struct persist *p, const char *path)
 
         *slash = '\0';
         rc = gfsi_cli_stat_path(p->cmd, above, false, &answer);
-        rc = rc == 0 && answer->info->written ? wait_for(p, answer->info, above) : rc;
+        rc = rc == 0 && answer->info->written ? wait_for(p, answer->info, above, false) : rc;
     }
     return rc == GFS_ENOENT ? 0 : rc; /* it has moved again */
 }
@@ -332,7 +361,11 @@ static int persist_tree(struct persist *p, const Goosefs__V1__FileInfo *info, co
     int rc = persist_files(p, info, path);
 
     rc = rc == 0 ? wait_above(p, path) : rc;
-    rc = rc == 0 ? wait_for_rest(p, info->id) : rc;
+    /* A move out of it shows only now that it is in place. Twice: during the wait a link may become a move, or get another name. */
+    for (int i = 0; i < 2 && rc == 0; i++) {
+        rc = wait_for_missed(p, info, path, true);
+        rc = rc == 0 ? wait_for_rest(p, info->id) : rc;
+    }
     if (rc == 0) {
         fprintf(p->cmd->out, "persisted %s: %" PRIu64 " files, %s\n", path, p->files,
                 gfs_format_size(p->bytes, size, sizeof(size)));

@@ -4,37 +4,39 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <gfs/base/name.h>
+#include <gfs/base/str.h>
+
 #include "writeback/metadata_priv.h"
 #include "writeback/uploaded_priv.h"
 #include "service/leases/delegation_priv.h"
 
-/* Whether a path is `dir`, or lies below it. */
-static bool is_within(const char *path, const char *dir)
+/* Where the origin still has what was moved or removed, as a path of the namespace. False: the origin can't reach that path. */
+static bool find_at_origin(struct gfsi_master_view *view, const struct gfsi_master_todo *at,
+                           char out[2 * GFSI_PATH_MAX])
 {
-    const size_t len = strcmp(dir, "/") == 0 ? 0 : strlen(dir);
-
-    return strncmp(path, dir, len) == 0 && (path[len] == '/' || path[len] == '\0');
-}
-
-/* Where the origin still has what was removed, as a path of the namespace. False: the inode lives, or the origin can't
- * reach that path. */
-static bool find_removed(struct gfsi_master_view *view, const struct gfsi_master_todo *at,
-                         char out[2 * GFSI_PATH_MAX])
-{
-    const struct gfsi_master_inode removed = {.id = at->inode_id, .flags = GFSI_MOVED};
-    struct gfsi_master_inode inode;
+    const struct gfsi_master_inode moved = {.id = at->inode_id, .flags = GFSI_MOVED};
     struct gfsi_master_mount mount;
     char below[GFSI_PATH_MAX];
 
-    if (gfsi_master_view_inode(view, at->inode_id, &inode) != GFS_ENOENT ||
-        gfsi_master_view_mount(view, (uint32_t)at->mount_id, &mount) != 0 ||
-        gfsi_master_view_ufs_path(view, &removed, below, sizeof(below)) != 0) {
+    if (gfsi_master_view_mount(view, (uint32_t)at->mount_id, &mount) != 0 ||
+        gfsi_master_view_ufs_path(view, &moved, below, sizeof(below)) != 0) {
         return false;
     }
 
     snprintf(out, (size_t)2 * GFSI_PATH_MAX, "%s/%s",
              strcmp(mount.path, "/") == 0 ? "" : mount.path, below);
     return true;
+}
+
+/* The same. False also if the inode lives. */
+static bool find_removed(struct gfsi_master_view *view, const struct gfsi_master_todo *at,
+                         char out[2 * GFSI_PATH_MAX])
+{
+    struct gfsi_master_inode inode;
+
+    return gfsi_master_view_inode(view, at->inode_id, &inode) == GFS_ENOENT &&
+           find_at_origin(view, at, out);
 }
 
 /* The writer of an open file decides when its changes arrive. A further name without any object is waited for all the same. */
@@ -60,7 +62,9 @@ static int find_metadata(struct gfsi_master_view *view, uint64_t id, const char 
         struct gfsi_master_inode inode;
         struct gfsi_master_work work;
 
-        rc = (index_to == 0 || at.first_index <= index_to) &&
+        /* Write-back itself gives a link its conflict name, at any time. */
+        rc = (index_to == 0 || at.first_index <= index_to ||
+              strstr(at.name, GFS_NAME_CONFLICT) != NULL) &&
              gfsi_master_metadata_plan(view, &at, &inode, &work) != GFS_ENOENT &&
              !is_left_to_writer(view, &at, &inode) &&
              gfsi_master_view_path(view, at.parent_id != 0 ? at.parent_id : at.inode_id, out,
@@ -69,7 +73,7 @@ static int find_metadata(struct gfsi_master_view *view, uint64_t id, const char 
             snprintf(out + (out[1] == '\0' ? 0 : strlen(out)), GFSI_PATH_MAX, "/%s", at.name);
         }
 
-        rc = rc == 1 && (at.inode_id == id || is_within(out, path));
+        rc = rc == 1 && (at.inode_id == id || gfs_path_is_within(out, path));
     }
 
     return rc;
@@ -93,7 +97,7 @@ static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_
     rc = rc != 0 ? rc : gfsi_master_info_entry(r, dir, &info, err);
     while (rc == 0 && (rc = gfsi_master_view_next_todo(r->view, &at)) == 1) {
         rc = (ids_below == 0 || at.inode_id < ids_below || at.inode_id >= GFSI_LINK_OBJECT_IDS) &&
-             find_removed(r->view, &at, removed) && is_within(removed, path);
+             find_removed(r->view, &at, removed) && gfs_path_is_within(removed, path);
     }
 
     if (rc < 0) {
@@ -132,29 +136,52 @@ static bool is_uploaded(struct gfsi_master_request *r, const struct gfsi_master_
            gfsi_master_uploaded_since(r->m->follow, inode, q->index_to, inode->id >= q->ids_below);
 }
 
+/* Also by a removal: the object moves to a hard link, or to its hidden name if the file is open. */
+static bool is_moved_from(struct gfsi_master_view *view, const struct gfsi_master_todo *at,
+                          const struct gfsi_master_inode *inode, const char *dir)
+{
+    char former[2 * GFSI_PATH_MAX];
+
+    return (inode->flags & GFSI_MOVED) != 0 && find_at_origin(view, at, former) &&
+           gfs_path_is_within(former, dir);
+}
+
+/* *outside: the last parent that was not within `dir`. */
+static bool lies_in(struct gfsi_master_view *view, const struct gfsi_master_inode *inode,
+                    const char *dir, uint64_t *outside)
+{
+    char parent[GFSI_PATH_MAX];
+
+    if (gfsi_master_is_removed(inode)) {
+        return false;
+    }
+
+    if (inode->parent_id != *outside &&
+        gfsi_master_view_path(view, inode->parent_id, parent, sizeof(parent)) == 0 &&
+        gfs_path_is_within(parent, dir)) {
+        return true;
+    }
+
+    *outside = inode->parent_id;
+    return false;
+}
+
 /* Leaves `out` alone if there is none. */
 static int find_pending(struct gfsi_master_request *r, const char *dir,
                         const Goosefs__V1__PersistRequest *q, struct gfsi_master_inode *out)
 {
     struct gfsi_master_todo at = {0, 0, 0};
     uint64_t ids_below = q->ids_below;
-    uint64_t outside = 0; /* the last such parent */
+    uint64_t outside = 0;
     int rc = 0;
 
     while ((rc = gfsi_master_view_next_todo(r->view, &at)) == 1) {
         struct gfsi_master_inode inode;
-        char parent[GFSI_PATH_MAX];
 
-        if (at.inode_id < q->pending_from || at.inode_id >= ids_below ||
-            gfsi_master_view_inode(r->view, at.inode_id, &inode) != 0 ||
-            inode.parent_id == outside || gfsi_master_is_removed(&inode)) {
-            continue;
-        }
-
-        if (gfsi_master_view_path(r->view, inode.parent_id, parent, sizeof(parent)) != 0 ||
-            !is_within(parent, dir)) {
-            outside = inode.parent_id;
-        } else if (!is_uploaded(r, &inode, q)) {
+        if (at.inode_id >= q->pending_from && at.inode_id < ids_below &&
+            gfsi_master_view_inode(r->view, at.inode_id, &inode) == 0 &&
+            (lies_in(r->view, &inode, dir, &outside) || is_moved_from(r->view, &at, &inode, dir)) &&
+            !is_uploaded(r, &inode, q)) {
             *out = inode;
             ids_below = inode.id;
         }

@@ -58,3 +58,19 @@ TEST_F(CliTest, ChownSetsTheGroupAlone)
     EXPECT_EQ(Run({"fs", "chown", ":7", "/hbase/z"}).code, 0);
     EXPECT_EQ(fs_.changes.get(), std::vector<std::string>{"group 5 7"});
 }
+
+TEST_F(CliTest, PersistRequestsTheUploadThatALateChmodWaitsFor)
+{
+    fs_.kept = 5;
+    const Result result = Run({"fs", "persist", "--timeout", "20s", "/hbase"});
+    EXPECT_EQ(result.code, 0) << result.err;
+    EXPECT_EQ(fs_.kept, 0u);
+}
+
+TEST_F(CliTest, PersistWaitsForALateMoveOutOfItsDirectoryAndNotForTheFilesNextWriter)
+{
+    fs_.moves = 5;
+    const Result result = Run({"fs", "persist", "--timeout", "20s", "/hbase/dir"});
+    EXPECT_EQ(result.code, 0) << result.err;
+    EXPECT_TRUE(fs_.awaited);
+}

@@ -105,6 +105,9 @@ void GetStatus(gfs_rpc_call *call, const ProtobufCMessage *message, void *user)
     }
     Goosefs__V1__FileInfo info = InfoOf(*node);
     Goosefs__V1__GetStatusResponse response = GOOSEFS__V1__GET_STATUS_RESPONSE__INIT;
+    if (node->id == Fs(user)->kept) {
+        info.persistence = GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED;
+    }
     response.info = &info;
     Goosefs__V1__FileCache caches[2] = {GOOSEFS__V1__FILE_CACHE__INIT,
                                         GOOSEFS__V1__FILE_CACHE__INIT};
@@ -114,6 +117,33 @@ void GetStatus(gfs_rpc_call *call, const ProtobufCMessage *message, void *user)
     caches[0].bytes = caches[1].bytes = node->cached;
     response.caches = rows;
     response.n_caches = !request->caches || node->cached == 0 ? 0 : Fs(user)->two_copies ? 2 : 1;
+    gfs_rpc_reply(call, &response.base);
+}
+
+void Persist(gfs_rpc_call *call, const ProtobufCMessage *message, void *user)
+{
+    const auto *request = As<Goosefs__V1__PersistRequest>(message);
+    Goosefs__V1__FileInfo info = InfoOf(*Find(request->id));
+    Goosefs__V1__PersistResponse response = GOOSEFS__V1__PERSIST_RESPONSE__INIT;
+    if (request->id == Fs(user)->kept) {
+        Fs(user)->kept = 0;
+    }
+    if (const Node *kept = Find(Fs(user)->kept); kept != nullptr && request->below) {
+        response.updating = Text(kept->path);
+    }
+    Goosefs__V1__FileInfo pending;
+    const Node *moves = Find(Fs(user)->moves);
+    Fs(user)->rests += request->below && request->pending_from == 0;
+    if (moves != nullptr && Fs(user)->rests > 1 && request->pending_from == 1) {
+        pending = InfoOf(*moves);
+        pending.moved = true;
+        response.pending = &pending;
+    }
+    if (moves != nullptr && request->id == moves->id) {
+        info.written = info.open = true;
+        Fs(user)->awaited = true;
+    }
+    response.info = &info;
     gfs_rpc_reply(call, &response.base);
 }
 
@@ -608,7 +638,8 @@ FakeFs::FakeFs(FakeWorker *the_worker) : worker(the_worker)
                                  {"ListMounts", ListMounts}, {"Create", Create},
                                  {"Remove", Remove},         {"SetAttributes", SetAttributes},
                                  {"GetUnsaved", GetUnsaved}, {"WriteProgress", WriteProgress},
-                                 {"Rename", Rename},         {nullptr, nullptr}};
+                                 {"Rename", Rename},         {"Persist", Persist},
+                                 {nullptr, nullptr}};
     const gfs_rpc_method meta[] = {{"GetMasterInfo", GetMasterInfo},
                                    {"GetQuorumInfo", GetQuorumInfo},
                                    {"TransferLeadership", TransferLeadership},

@@ -71,6 +71,12 @@ class FakeFs
         false}; // LoadMetadata ends when GetMasterInfo has told of 3000 names
     std::atomic<gfs_rpc_call *> listing{nullptr};
     std::atomic<uint64_t> names{0};
+    // A MUST_CACHE file with a chmod, which no listing has as written.
+    std::atomic<uint64_t> kept{0};
+    // A file whose move shows after the first wait for deletes. Then it is written again.
+    std::atomic<uint64_t> moves{0};
+    std::atomic<bool> awaited{false}; // that move
+    std::atomic<int> rests{0};        // questions for deletes
     Shared<std::vector<std::string>> changes{{}};
     void Note(const std::string &what, uint64_t inode, const std::string &name)
     {

@@ -1,6 +1,8 @@
 // When the origin gets a file, and how much room there is: what clients are told.
 #include "unit/goosefs/master/writeback/follow_fixture.h"
 
+#include <gfs/base/name.h>
+
 using namespace gfs_test;
 
 namespace
@@ -104,6 +106,66 @@ TEST_F(Persist, a_link_without_an_object_is_waited_for_while_its_file_is_open)
         return reply.code == 0 &&
                std::string(reply.As<Goosefs__V1__PersistResponse>()->updating) == "/m/full/link";
     }));
+}
+
+TEST_F(Persist, a_link_that_gets_a_conflict_name_during_the_wait_is_waited_for)
+{
+    Beat(1);
+    const Reply made = edit.Create(dir, "first", 7);
+    ASSERT_EQ(edit.HardLink(made.As<Goosefs__V1__CreateResponse>()->info->id, dir, "link").code, 0);
+
+    Goosefs__V1__PersistRequest q = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+    const std::string op(16, 'p');
+    q.id = dir;
+    q.below = true;
+    q.operation_id = Bytes(op);
+    q.index_to = OnLeader("Persist", &q.base).As<Goosefs__V1__PersistResponse>()->index;
+    ASSERT_EQ(edit.Rename(dir, "link", dir, "link.conflict-1").code, 0);
+    EXPECT_TRUE(Eventually([&] {
+        const Reply reply = OnLeader("Persist", &q.base);
+        return reply.code == 0 && std::string(reply.As<Goosefs__V1__PersistResponse>()->updating) ==
+                                      "/m/link.conflict-1";
+    }));
+}
+
+class PersistAtRest : public Rest
+{
+  protected:
+    // The name of the first file that a wait for the directory has to look at.
+    std::string Pending(const std::string &path)
+    {
+        Goosefs__V1__PersistRequest q = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+        const std::string op(16, 'p');
+        q.id = Node(path);
+        q.below = true;
+        q.pending_from = 1;
+        q.ids_below = UINT64_MAX;
+        q.operation_id = Bytes(op);
+        const Reply reply = OnLeader("Persist", &q.base);
+        if (reply.code != 0) {
+            return reply.text;
+        }
+        const auto *pending = reply.As<Goosefs__V1__PersistResponse>()->pending;
+        return pending != nullptr ? pending->name : "";
+    }
+};
+
+TEST_F(PersistAtRest, a_removed_name_whose_object_moves_to_a_link_elsewhere_is_waited_for)
+{
+    ASSERT_EQ(edit.HardLink(Node("/m/full/file"), dir, "link").code, 0);
+    ASSERT_EQ(edit.Remove(Node("/m/full"), "file").code, 0);
+    EXPECT_EQ(Pending("/m/full"), "link");
+    EXPECT_EQ(Pending("/m/full/deep"), "");
+}
+
+TEST_F(PersistAtRest, a_file_that_was_removed_while_open_is_waited_for)
+{
+    const uint64_t full = Node("/m/full");
+    char hidden[GFS_NAME_HIDDEN_SIZE];
+
+    gfs_name_hidden(Node("/m/full/file"), hidden);
+    ASSERT_EQ(edit.Rename(full, "file", full, hidden).code, 0);
+    EXPECT_EQ(Pending("/m/full"), hidden);
 }
 
 TEST_F(Persist, a_must_cache_file_reaches_the_origin_when_somebody_asks_for_it)
