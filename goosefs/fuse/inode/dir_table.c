@@ -321,7 +321,7 @@ static int next_page(struct gfsi_fuse_dir_table *t, struct gfsi_fuse_dir *d)
                                &d->end);
     rc = rc != 0 ? rc : d->error;
     if (rc != 0) {
-        rewind_window(d);
+        empty_window(d, d->base); /* the next try goes on behind `after` */
         return rc;
     }
     d->listed_ns = gfs_clock_mono();

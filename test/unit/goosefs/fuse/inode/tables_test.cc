@@ -341,6 +341,28 @@ TEST_F(Tables, AnEmptyDirectoryEndsAtOnceAndAFailedPageIsTriedAgain)
     EXPECT_EQ(List(id, GFSI_DIR_FIRST).size(), tree_.entries);
 }
 
+// From the start, a program that removes what it has read would skip as many names.
+TEST_F(Tables, AListingGoesOnBehindItsLastNameAfterAFailedPage)
+{
+    uint64_t id;
+    gfsi_fuse_dir *d = nullptr;
+    gfsi_fuse_dir_entry e;
+
+    tree_.entries = GFSI_DIR_PAGE + 1;
+    ASSERT_EQ(gfsi_fuse_dir_open(&dirs_, 1, 0, &id), 0);
+    ASSERT_EQ(gfsi_fuse_dir_begin(&dirs_, id, 1, &d), 0);
+    EXPECT_EQ(gfsi_fuse_dir_at(&dirs_, d, GFSI_DIR_FIRST, &e), 1);
+    tree_.fail = GFS_EUNAVAIL;
+    EXPECT_EQ(gfsi_fuse_dir_at(&dirs_, d, GFSI_DIR_FIRST + GFSI_DIR_PAGE, &e), GFS_EUNAVAIL);
+    tree_.fail = 0;
+
+    const int lists = tree_.lists;
+
+    EXPECT_EQ(gfsi_fuse_dir_at(&dirs_, d, GFSI_DIR_FIRST + GFSI_DIR_PAGE, &e), 1);
+    EXPECT_EQ(tree_.lists, lists + 1);
+    gfsi_fuse_dir_done(&dirs_, d);
+}
+
 TEST_F(Tables, ALookAtADirectoryIsItsFirstPage)
 {
     uint64_t id;
