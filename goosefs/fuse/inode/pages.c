@@ -74,7 +74,25 @@ bool gfsi_fuse_pages_keep_unread(struct gfsi_fuse_inodes *t, const struct gfs_fu
     return false;
 }
 
-bool gfsi_fuse_pages_take_raced(struct gfsi_fuse_inodes *t, uint64_t node)
+static uint64_t take_old_end(struct gfsi_fuse_inode *inode, uint64_t end)
+{
+    const uint64_t old_end = inode != NULL && end > inode->pages_old_end ? inode->pages_old_end : 0;
+
+    if (old_end != 0) {
+        inode->pages_old_end = 0;
+    }
+    return old_end;
+}
+
+uint64_t gfsi_fuse_pages_take_old_end(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t end)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    return take_old_end(gfsi_fuse_inode_find(t, node), end);
+}
+
+bool gfsi_fuse_pages_take_raced(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t end,
+                                uint64_t *out_old_end)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
@@ -83,7 +101,8 @@ bool gfsi_fuse_pages_take_raced(struct gfsi_fuse_inodes *t, uint64_t node)
     if (raced) {
         inode->pages_raced = false;
     }
-    return raced;
+    *out_old_end = take_old_end(inode, end);
+    return raced || *out_old_end != 0;
 }
 
 void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)
@@ -271,6 +290,7 @@ void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *i
 
         if (current || gfsi_fuse_file_continues(from, inode->pages_version)) {
             inode->pages_stale |= !current;
+            inode->pages_old_end = current ? inode->pages_old_end : inode->pages_length;
             inode->pages_version = to;
         } else {
             inode->pages_mixed = true;

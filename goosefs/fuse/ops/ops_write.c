@@ -232,7 +232,8 @@ static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, 
 }
 
 /* The kernel may hold the pages until the reply. Without a spare thread they stay until the next open or lock. */
-static void reply_and_drop_pages(fuse_req_t req, fuse_ino_t node, uint64_t offset, size_t size)
+static void reply_and_drop_pages(fuse_req_t req, fuse_ino_t node, uint64_t offset, size_t size,
+                                 uint64_t old_end)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
 
@@ -243,6 +244,9 @@ static void reply_and_drop_pages(fuse_req_t req, fuse_ino_t node, uint64_t offse
     }
     gfsi_fuse_notify_hold(fuse);
     fuse_reply_write(req, size);
+    if (old_end != 0) {
+        gfsi_fuse_notify_drop_pages(fuse, node, old_end, 1);
+    }
     gfsi_fuse_notify_drop_pages(fuse, node, offset, size);
     gfsi_fuse_notify_release(fuse);
 }
@@ -268,7 +272,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     const bool appends = (fi->flags & O_APPEND) != 0 && !fi->writepage;
     const bool uncached = (fi->fh & UNCACHED) != 0 && !fi->writepage;
-    uint64_t offset = (uint64_t)off, spare;
+    uint64_t offset = (uint64_t)off, spare, old_end;
     uint64_t *noted = appends ? gfsi_fuse_note_append(fuse, &spare) : NULL;
     struct gfsi_fuse_writer *w;
 
@@ -312,8 +316,8 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     if (offset != (uint64_t)off && size > 0) {
         reply_and_correct_end(req, node, size, offset + size, buf[size - 1]);
     } else if (size > 0 && !appends && !fi->writepage &&
-               gfsi_fuse_pages_take_raced(&fuse->inodes, node)) {
-        reply_and_drop_pages(req, node, offset, size);
+               gfsi_fuse_pages_take_raced(&fuse->inodes, node, offset + size, &old_end)) {
+        reply_and_drop_pages(req, node, offset, size, old_end);
     } else {
         fuse_reply_write(req, size);
     }
@@ -389,6 +393,15 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
             rc = gfsi_fuse_writer_truncate(&fuse->inodes, w, (uint64_t)(offset + length));
         }
         gfsi_fuse_writer_put(&fuse->inodes, w);
+    }
+
+    /* Before the reply: unlike a WRITE, this request holds no page. */
+    const uint64_t old_end =
+        rc == 0 ? gfsi_fuse_pages_take_old_end(&fuse->inodes, node, (uint64_t)(offset + length))
+                : 0;
+
+    if (old_end != 0 && !gfsi_fuse_notify_is_crowded(fuse)) {
+        gfsi_fuse_notify_drop_pages(fuse, node, old_end, 1);
     }
     gfsi_fuse_reply_result(req, rc);
 }

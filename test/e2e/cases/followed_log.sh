@@ -8,11 +8,17 @@ seq 100000 >"$ORIGIN/long.log"
 start_writable "file://$ORIGIN"
 
 expect "readers that stay open" timeout 300 python3 - "$STATE/first" "$STATE/second" <<'PYTHON'
-import errno, os, sys
+import errno, os, sys, time
 
 def put(name, data, mode):
     with open(f"{sys.argv[1]}/{name}", mode) as file:
         file.write(data)
+
+def eventually(holds):
+    deadline = time.monotonic() + 60
+    while not holds():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
 
 def rest(fd):
     return b"".join(iter(lambda: os.read(fd, 1 << 16), b""))
@@ -46,6 +52,22 @@ with open(f"{sys.argv[1]}/direct", "wb", 0) as file:
 assert rest(fd) == b"first\nsecond\n"
 put("direct", b"third\n", "ab")
 assert rest(fd) == b"third\n"
+
+# Behind another node's append, the kernel's last page has zeros.
+put("extended", b"first", "wb")
+fd = os.open(f"{sys.argv[2]}/extended", os.O_RDWR)
+assert os.pread(fd, 100, 0) == b"first"
+put("extended", b" second", "ab")
+os.pwrite(fd, b" third", 12)
+eventually(lambda: os.pread(fd, 100, 0) == b"first second third")
+os.close(fd)
+put("allocated", b"first", "wb")
+fd = os.open(f"{sys.argv[2]}/allocated", os.O_RDWR)
+assert os.pread(fd, 100, 0) == b"first"
+put("allocated", b" second", "ab")
+os.posix_fallocate(fd, 0, 14)
+assert os.pread(fd, 100, 0) == b"first second\0\0"
+os.close(fd)
 
 # Cut by a writer that has not told the masters yet.
 put("cut", b"x" * 8_000_000, "wb")

@@ -336,11 +336,13 @@ TEST_F(Writers, WithoutAWriterOneTruncationCountsAsARollback)
 
 TEST_F(Writers, AnOpenThatDropsPagesMayRaceAnotherHandlesWrite)
 {
+    uint64_t old_end = 0;
+
     ASSERT_EQ(gfsi_fuse_writer_hold(&t_, 7, 1, O_RDWR, false), 0);
     EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version, 1));
-    EXPECT_FALSE(gfsi_fuse_pages_take_raced(&t_, 7)) << "its own handle";
+    EXPECT_FALSE(gfsi_fuse_pages_take_raced(&t_, 7, 1, &old_end)) << "its own handle";
     EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version + 4, 2));
-    EXPECT_TRUE(gfsi_fuse_pages_take_raced(&t_, 7));
+    EXPECT_TRUE(gfsi_fuse_pages_take_raced(&t_, 7, 1, &old_end));
 }
 
 TEST_F(Writers, ASuccessorDoesNotWaitForTheMachineThatOpenedTheFileAfterItsClose)
