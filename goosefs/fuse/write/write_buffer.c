@@ -254,8 +254,16 @@ static int write_below(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, u
     if (b == NULL || size <= b->offset) {
         return 0;
     }
-    return size < w->buffered_end ? write_out(t, w, b->bytes, size - b->offset, b->offset)
-                                  : drain(t, w);
+    if (size >= w->buffered_end) {
+        return drain(t, w);
+    }
+
+    const int rc = write_out(t, w, b->bytes, size - b->offset, b->offset);
+
+    if (rc != 0) {
+        note_refusal(t, w, rc);
+    }
+    return rc;
 }
 
 int gfsi_fuse_writer_truncate(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w, uint64_t size)
@@ -267,7 +275,6 @@ int gfsi_fuse_writer_truncate(struct gfsi_fuse_inodes *t, struct gfsi_fuse_write
     w->wrote_at = 0; /* a successor takes a buffer behind the file's end for a loss */
     if (rc == GFS_ENOSPC && size > w->acked->length && size <= w->buffered_end) {
         resize_buffer(w, (uint32_t)(size - w->buffer->offset)); /* the backend has nothing to cut */
-        note_refusal(t, w, rc);
         return 0;
     }
 
