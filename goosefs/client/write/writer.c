@@ -81,9 +81,7 @@ static int try_change(struct gfs_writer *w, const struct gfsi_write_request *req
     return rc;
 }
 
-/* Whether an error says that bytes are gone, or that somebody else writes the file. All others are about the request, or
- * about this process: the file goes on as it was. */
-static bool is_for_good(int code)
+bool gfsi_writer_is_for_good(int code)
 {
     return code == GFS_EIO || code == GFS_ECORRUPT || code == GFS_ESTALE || code == GFS_ENOENT ||
            code == GFS_EPRECONDITION || code == GFS_EUNKNOWN;
@@ -91,7 +89,7 @@ static bool is_for_good(int code)
 
 static int lose(struct gfs_writer *w, int rc, struct gfs_err *err)
 {
-    if (!is_for_good(rc)) {
+    if (!gfsi_writer_is_for_good(rc)) {
         return rc;
     }
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);

@@ -48,7 +48,7 @@ static void report_if_due(struct gfs_writer *w)
         gfs_warn("client", "the masters were not told of a writer", "inode=%" PRIu64 " error=%s",
                  w->inode_id, GFS_Q(gfs_err_text(&err, rc)));
     }
-    if (rc < 0 && !gfs_err_retryable(rc)) {
+    if (!gfs_err_retryable(rc) && gfsi_writer_is_for_good(rc)) {
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
         w->lost = rc; /* it was removed, or another one writes it */
     }

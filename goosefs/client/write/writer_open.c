@@ -353,13 +353,16 @@ static int open_existing(struct gfs_writer *w, const Goosefs__V1__FileInfo *info
                          struct gfs_err *err)
 {
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
-    const int64_t step_ns = deadline - gfs_clock_mono();
+    const int64_t granted = gfs_clock_mono(), step_ns = deadline - granted;
     const bool inherited = inherit(w, grant, info->n_written_on, deadline);
     int rc = inherited ? 0 : bring(w, info, keep > 0 ? keep : UINT64_MAX, step_ns, err);
     rc = rc < 0 ? rc : gfsi_writer_report(w, GFSI_REPORT_OPENS, gfs_clock_mono() + step_ns, err);
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     w->opened = rc == 0;
+    if (w->holders == gfsi_sum_of_workers(grant->workers, grant->n_workers)) { /* all that live */
+        w->ask_again = granted + GFSI_ASK_AGAIN_NS;
+    }
     if (rc == 0 && inherited) {
         /* Only the ticket in that answer proves to a worker that the former version is not needed. */
         for (size_t i = 0; i < w->n_copies; i++) {

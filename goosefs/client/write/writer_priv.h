@@ -171,6 +171,9 @@ static inline uint64_t gfsi_sum_of_workers(const uint64_t *workers, size_t n)
 void gfsi_writer_note_change(struct gfs_writer *w, uint64_t length);
 /* Whether a worker may take later what it has refused with this error. */
 bool gfsi_writer_may_pass(int code);
+/* Whether an error says that bytes are gone, or that another client writes the file. All others are about the request, or
+ * about this process: the file goes on as it was. */
+bool gfsi_writer_is_for_good(int code);
 /* With `turn`. Carries a change out on all copies; see gfs_writer_pwrite. */
 int gfsi_writer_change(struct gfs_writer *w, struct gfsi_write_request *request, int64_t deadline,
                        struct gfs_err *err);

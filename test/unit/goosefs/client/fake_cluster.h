@@ -77,6 +77,7 @@ struct FakeCluster {
     uint64_t later_node = 0; // the origin has got another version
     std::vector<Progress> progress;
     bool has_other_writer = false; // each report is refused
+    int failed_reports = 0;        // so many of the next ones meet an internal error
     int refused_closes = 0;        // so many of the next ones find that the file is not open
     int64_t mtime_ms = 0;          // as last reported or set
     std::function<void()> on_set_attributes;         // before the answer

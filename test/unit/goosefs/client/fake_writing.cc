@@ -24,6 +24,11 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
             gfs_rpc_fail(call, GFS_EPRECONDITION, "another client writes the file");
             return;
         }
+        if (self->cluster_->failed_reports > 0) {
+            self->cluster_->failed_reports--;
+            gfs_rpc_fail(call, GFS_EINTERNAL, "a fault of the master");
+            return;
+        }
         if (r->closes && self->cluster_->refused_closes > 0) {
             self->cluster_->refused_closes--;
             gfs_rpc_fail(call, GFS_EPRECONDITION, "the file is not open");

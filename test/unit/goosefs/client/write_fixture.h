@@ -89,6 +89,19 @@ class WriteTest : public MasterTest
         writer_ = nullptr;
         return gfs_writer_close(writer, In(kLong), &err_);
     }
+    int Remove(uint64_t dir, std::string name)
+    {
+        Goosefs__V1__RemoveRequest request = GOOSEFS__V1__REMOVE_REQUEST__INIT;
+        Goosefs__V1__RemoveResponse *response = nullptr;
+        uint8_t id[GFS_CLIENT_OPERATION_ID];
+        gfs_client_operation_id(id);
+        request.operation_id = {sizeof(id), id};
+        request.parent_id = dir;
+        request.name = name.data();
+        const int rc = gfs_client_remove(client_, &request, &response, 0, nullptr);
+        goosefs__v1__remove_response__free_unpacked(response, nullptr);
+        return rc;
+    }
     std::vector<FakeCluster::Progress> Progress()
     {
         std::lock_guard<std::mutex> guard(cluster_.mutex);
