@@ -47,7 +47,8 @@ struct gfsi_fuse_inode {
     uint64_t pages_length;    /* that the kernel was told last; UINT64_MAX: unknown */
     uint64_t pages_partial;   /* that writes here have left incomplete, roughly */
     uint64_t pages_refreshed; /* see gfsi_fuse_pages_refreshed() */
-    uint64_t pages_old_end;   /* the length before another node's edit; 0: none */
+    uint64_t pages_gap_from;  /* other nodes' appends, for which a page may have zeros ... */
+    uint64_t pages_gap_to;    /* ... up to here; none unless this is the greater */
     uint64_t pages_dropper;   /* serial of the handle whose open may still drop them; 0: none */
     uint32_t pages_epoch;     /* likewise */
     bool pages_mixed;         /* a writer here has begun on a version that does not continue them */

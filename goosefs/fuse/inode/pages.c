@@ -74,35 +74,39 @@ bool gfsi_fuse_pages_keep_unread(struct gfsi_fuse_inodes *t, const struct gfs_fu
     return false;
 }
 
-static uint64_t take_old_end(struct gfsi_fuse_inode *inode, uint64_t end)
+/* The kernel's size may be anywhere in the gap, so the part behind `end` remains. */
+static uint64_t take_gap(struct gfsi_fuse_inode *inode, uint64_t end)
 {
-    const uint64_t old_end = inode != NULL && end > inode->pages_old_end ? inode->pages_old_end : 0;
-
-    if (old_end != 0) {
-        inode->pages_old_end = 0;
+    if (inode == NULL || inode->pages_gap_from >= inode->pages_gap_to ||
+        inode->pages_gap_from >= end) {
+        return end;
     }
-    return old_end;
+
+    const uint64_t from = inode->pages_gap_from;
+
+    inode->pages_gap_from = end;
+    return from;
 }
 
-uint64_t gfsi_fuse_pages_take_old_end(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t end)
+uint64_t gfsi_fuse_pages_take_gap(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t end)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
 
-    return take_old_end(gfsi_fuse_inode_find(t, node), end);
+    return take_gap(gfsi_fuse_inode_find(t, node), end);
 }
 
-bool gfsi_fuse_pages_take_raced(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t end,
-                                uint64_t *out_old_end)
+uint64_t gfsi_fuse_pages_take_suspect(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t offset,
+                                      uint64_t end)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
-    const bool raced = inode != NULL && inode->pages_raced;
+    const uint64_t from = take_gap(inode, end);
 
-    if (raced) {
-        inode->pages_raced = false;
+    if (inode == NULL || !inode->pages_raced) {
+        return from;
     }
-    *out_old_end = take_old_end(inode, end);
-    return raced || *out_old_end != 0;
+    inode->pages_raced = false;
+    return from < offset ? from : offset;
 }
 
 void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial)
@@ -278,6 +282,16 @@ void gfsi_fuse_pages_created(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode 
     tell(t, inode->link.key, version);
 }
 
+/* A gap keeps its start: a writer's end sets `pages_length`, but tells the kernel nothing. */
+static void widen_gap(struct gfsi_fuse_inode *inode, uint64_t size)
+{
+    if (inode->pages_gap_from >= inode->pages_gap_to ||
+        inode->pages_gap_from > inode->pages_length) {
+        inode->pages_gap_from = inode->pages_length;
+    }
+    inode->pages_gap_to = size;
+}
+
 void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *inode,
                            const struct gfs_fuse_attr *from, uint64_t to)
 {
@@ -290,7 +304,7 @@ void gfsi_fuse_pages_go_on(struct gfsi_fuse_inodes *t, struct gfsi_fuse_inode *i
 
         if (current || gfsi_fuse_file_continues(from, inode->pages_version)) {
             inode->pages_stale |= !current;
-            inode->pages_old_end = current ? inode->pages_old_end : inode->pages_length;
+            widen_gap(inode, from->size);
             inode->pages_version = to;
         } else {
             inode->pages_mixed = true;

@@ -19,13 +19,13 @@ bool gfsi_fuse_pages_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t ve
 /* The same for a file that another machine writes. The handle's read(2) uses no pages, but its splice(2) does since Linux 6.5.
  * They stay only if the file is open for writing here too: see gfsi_fuse_keeps_pages(). */
 bool gfsi_fuse_pages_keep_unread(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr);
-/* For a change up to `end`. If that passes another node's append, the kernel's page at the returned offset has zeros in place of
- * the appended bytes. 0: there is no such page. */
-uint64_t gfsi_fuse_pages_take_old_end(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t end);
-/* For a WRITE: whether *out_old_end is such a page, or one of the opens above may have dropped the pages before the kernel sent
- * the WRITE. A READ may then have cached the old bytes again. */
-bool gfsi_fuse_pages_take_raced(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t end,
-                                uint64_t *out_old_end);
+/* For a change up to `end`: the offset from which the caller must drop the pages, or `end`. The kernel's last page has zeros in
+ * place of another node's append, and a change that passes the kernel's size uncovers those zeros. */
+uint64_t gfsi_fuse_pages_take_gap(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t end);
+/* The same for a WRITE at `offset`. One of the opens above may also have dropped its pages before the kernel sent the WRITE, and a
+ * READ may then have cached the old bytes again. */
+uint64_t gfsi_fuse_pages_take_suspect(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t offset,
+                                      uint64_t end);
 /* A READ or RELEASE of the handle has come. */
 void gfsi_fuse_pages_used(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t serial);
 

@@ -232,8 +232,8 @@ static void reply_and_correct_end(fuse_req_t req, fuse_ino_t node, size_t size, 
 }
 
 /* The kernel may hold the pages until the reply. Without a spare thread they stay until the next open or lock. */
-static void reply_and_drop_pages(fuse_req_t req, fuse_ino_t node, uint64_t offset, size_t size,
-                                 uint64_t old_end)
+static void reply_and_drop_pages(fuse_req_t req, fuse_ino_t node, size_t size, uint64_t from,
+                                 uint64_t end)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
 
@@ -244,10 +244,7 @@ static void reply_and_drop_pages(fuse_req_t req, fuse_ino_t node, uint64_t offse
     }
     gfsi_fuse_notify_hold(fuse);
     fuse_reply_write(req, size);
-    if (old_end != 0) {
-        gfsi_fuse_notify_drop_pages(fuse, node, old_end, 1);
-    }
-    gfsi_fuse_notify_drop_pages(fuse, node, offset, size);
+    gfsi_fuse_notify_drop_pages(fuse, node, from, end - from);
     gfsi_fuse_notify_release(fuse);
 }
 
@@ -272,7 +269,7 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
     struct gfs_fuse *fuse = fuse_req_userdata(req);
     const bool appends = (fi->flags & O_APPEND) != 0 && !fi->writepage;
     const bool uncached = (fi->fh & UNCACHED) != 0 && !fi->writepage;
-    uint64_t offset = (uint64_t)off, spare, old_end;
+    uint64_t offset = (uint64_t)off, spare;
     uint64_t *noted = appends ? gfsi_fuse_note_append(fuse, &spare) : NULL;
     struct gfsi_fuse_writer *w;
 
@@ -313,11 +310,16 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
 
     gfsi_fuse_answer_is(0, size, NULL);
     gfs_metric_add(fuse->written_bytes, (int64_t)size);
+
+    const uint64_t end = offset + size;
+    const uint64_t suspect = size > 0 && !appends && !fi->writepage
+                                 ? gfsi_fuse_pages_take_suspect(&fuse->inodes, node, offset, end)
+                                 : end;
+
     if (offset != (uint64_t)off && size > 0) {
-        reply_and_correct_end(req, node, size, offset + size, buf[size - 1]);
-    } else if (size > 0 && !appends && !fi->writepage &&
-               gfsi_fuse_pages_take_raced(&fuse->inodes, node, offset + size, &old_end)) {
-        reply_and_drop_pages(req, node, offset, size, old_end);
+        reply_and_correct_end(req, node, size, end, buf[size - 1]);
+    } else if (suspect < end) {
+        reply_and_drop_pages(req, node, size, suspect, end);
     } else {
         fuse_reply_write(req, size);
     }
@@ -370,6 +372,7 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
                             struct fuse_file_info *fi)
 {
     struct gfs_fuse *fuse = fuse_req_userdata(req);
+    const uint64_t end = (uint64_t)(offset + length);
     struct gfsi_fuse_writer *w;
 
     (void)fi;
@@ -377,7 +380,7 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
         gfsi_fuse_reply_errno(req, EOPNOTSUPP);
         return;
     }
-    if ((uint64_t)(offset + length) <= closed_size(fuse, node)) {
+    if (end <= closed_size(fuse, node)) {
         struct gfs_fuse_change change = {.set_mode = false};
 
         gfsi_fuse_clear_with(fuse, node, &change);
@@ -388,20 +391,18 @@ void gfsi_fuse_op_fallocate(fuse_req_t req, fuse_ino_t node, int mode, off_t off
     int rc = open_to_resize(fuse, node, UINT64_MAX, GFS_FUSE_KEEP_ALL, &w);
     if (rc == 0) {
         gfsi_fuse_clear_rights(fuse, node, w);
-        if ((uint64_t)(offset + length) > size_of(fuse, w)) {
+        if (end > size_of(fuse, w)) {
             gfsi_fuse_writer_changes(&fuse->inodes, w, false);
-            rc = gfsi_fuse_writer_truncate(&fuse->inodes, w, (uint64_t)(offset + length));
+            rc = gfsi_fuse_writer_truncate(&fuse->inodes, w, end);
         }
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }
 
     /* Before the reply: unlike a WRITE, this request holds no page. */
-    const uint64_t old_end =
-        rc == 0 ? gfsi_fuse_pages_take_old_end(&fuse->inodes, node, (uint64_t)(offset + length))
-                : 0;
+    const uint64_t gap = rc == 0 ? gfsi_fuse_pages_take_gap(&fuse->inodes, node, end) : end;
 
-    if (old_end != 0 && !gfsi_fuse_notify_is_crowded(fuse)) {
-        gfsi_fuse_notify_drop_pages(fuse, node, old_end, 1);
+    if (gap < end && !gfsi_fuse_notify_is_crowded(fuse)) {
+        gfsi_fuse_notify_drop_pages(fuse, node, gap, end - gap);
     }
     gfsi_fuse_reply_result(req, rc);
 }

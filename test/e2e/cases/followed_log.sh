@@ -8,7 +8,7 @@ seq 100000 >"$ORIGIN/long.log"
 start_writable "file://$ORIGIN"
 
 expect "readers that stay open" timeout 300 python3 - "$STATE/first" "$STATE/second" <<'PYTHON'
-import errno, os, sys, time
+import errno, itertools, os, sys, time
 
 def put(name, data, mode):
     with open(f"{sys.argv[1]}/{name}", mode) as file:
@@ -68,6 +68,24 @@ put("allocated", b" second", "ab")
 os.posix_fallocate(fd, 0, 14)
 assert os.pread(fd, 100, 0) == b"first second\0\0"
 os.close(fd)
+
+# The same after changes that leave the kernel with an earlier length.
+for steps in itertools.product(("append", "start", "middle", "read"), repeat=3):
+    name, want = "-".join(steps), bytearray(b"first")
+    put(name, want, "wb")
+    fd = os.open(f"{sys.argv[2]}/{name}", os.O_RDWR)
+    for step in ("read", *steps, "append", "end", "read"):
+        if step == "append":
+            os.close(os.dup(fd))  # ends this node's writer
+            put(name, b"a" * 10000, "ab")
+            want += b"a" * 10000
+        elif step == "read":
+            eventually(lambda: os.pread(fd, 50000, 0) == want)
+        else:
+            offset = {"start": 0, "middle": len(want) // 2, "end": len(want)}[step]
+            os.pwrite(fd, b"w", offset)
+            want[offset : offset + 1] = b"w"
+    os.close(fd)
 
 # Cut by a writer that has not told the masters yet.
 put("cut", b"x" * 8_000_000, "wb")

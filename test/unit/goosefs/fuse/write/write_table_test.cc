@@ -336,13 +336,11 @@ TEST_F(Writers, WithoutAWriterOneTruncationCountsAsARollback)
 
 TEST_F(Writers, AnOpenThatDropsPagesMayRaceAnotherHandlesWrite)
 {
-    uint64_t old_end = 0;
-
     ASSERT_EQ(gfsi_fuse_writer_hold(&t_, 7, 1, O_RDWR, false), 0);
     EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version, 1));
-    EXPECT_FALSE(gfsi_fuse_pages_take_raced(&t_, 7, 1, &old_end)) << "its own handle";
+    EXPECT_EQ(gfsi_fuse_pages_take_suspect(&t_, 7, 10, 20), 20u) << "its own handle";
     EXPECT_FALSE(gfsi_fuse_pages_keep(&t_, 7, file_.version + 4, 2));
-    EXPECT_TRUE(gfsi_fuse_pages_take_raced(&t_, 7, 1, &old_end));
+    EXPECT_EQ(gfsi_fuse_pages_take_suspect(&t_, 7, 10, 20), 10u);
 }
 
 TEST_F(Writers, ASuccessorDoesNotWaitForTheMachineThatOpenedTheFileAfterItsClose)
