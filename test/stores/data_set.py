@@ -77,7 +77,8 @@ class DataSet:
         except subprocess.TimeoutExpired as late:
             output, status = late.stdout or b"", "timeout"
         text = output.decode(errors="replace")
-        assert status == 0, f"goosefs {arguments[0]} ({status}): {text[-600:]}"
+        excerpt = text if len(text) <= 1200 else f"{text[:600]} [...] {text[-600:]}"
+        assert status == 0, f"goosefs {arguments[0]} ({status}): {excerpt}"
         return text
 
     def persist(self):
