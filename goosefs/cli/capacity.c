@@ -163,8 +163,7 @@ json_t *gfsi_cli_workers_json(const Goosefs__V1__ListWorkersResponse *list)
 
 int gfsi_cli_list_workers(struct gfs_command *cmd, Goosefs__V1__ListWorkersResponse **out)
 {
-    const Goosefs__V1__ListWorkersRequest request = GOOSEFS__V1__LIST_WORKERS_REQUEST__INIT;
-    return gfs_client_list_workers(gfsi_cli_client(cmd), &request, out, 0, &cmd->error);
+    return gfsi_cli_ask_for_workers(cmd, out, 0, &cmd->error);
 }
 
 int gfsi_cli_report_capacity(struct gfs_command *cmd)

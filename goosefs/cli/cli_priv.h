@@ -147,6 +147,10 @@ int gfsi_cli_run_leader(struct gfs_command *cmd);
 /* Asks until a leader is known or the deadline passes: GFS_EUNAVAIL then, and *out may be set all
  * the same, with the masters' addresses. */
 int gfsi_cli_find_leader(struct gfs_command *cmd, Goosefs__V1__GetMasterInfoResponse **out);
+/* The leader's list, because a master that has just started lacks the workers that have not reconnected yet. Without a
+ * reachable leader, any master's list. `deadline` as in gfs_client_call(). */
+int gfsi_cli_ask_for_workers(struct gfs_command *cmd, Goosefs__V1__ListWorkersResponse **out,
+                             int64_t deadline, struct gfs_err *err);
 
 /* ---- fs_change.c: what commands that write share ---- */
 

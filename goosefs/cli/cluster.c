@@ -155,7 +155,6 @@ static Goosefs__V1__GetUnsavedResponse *ask_unsaved(struct gfs_client *client)
 void gfsi_cli_cluster_look(struct gfs_command *cmd, struct gfsi_cli_cluster *out)
 {
     const Goosefs__V1__GetQuorumInfoRequest quorum = GOOSEFS__V1__GET_QUORUM_INFO_REQUEST__INIT;
-    const Goosefs__V1__ListWorkersRequest workers = GOOSEFS__V1__LIST_WORKERS_REQUEST__INIT;
     Goosefs__V1__GetLoadsRequest pinned = GOOSEFS__V1__GET_LOADS_REQUEST__INIT;
     struct gfs_client *client = gfsi_cli_client(cmd);
 
@@ -168,7 +167,7 @@ void gfsi_cli_cluster_look(struct gfs_command *cmd, struct gfsi_cli_cluster *out
     out->unsaved = ask_unsaved(client);
     pinned.id = (char *)(uintptr_t)GFS_LOAD_PINNED;
     gfs_client_get_loads(client, &pinned, &out->pinned, gfs_clock_mono() + LEADER_NS, NULL);
-    gfs_client_list_workers(client, &workers, &out->workers, gfs_clock_mono() + LEADER_NS, NULL);
+    gfsi_cli_ask_for_workers(cmd, &out->workers, gfs_clock_mono() + LEADER_NS, NULL);
     out->workers_ms = gfs_clock_wall_ms();
     look_at_page(out);
     look_at_origins(out);

@@ -1,4 +1,4 @@
-/* masterInfo, leader. */
+/* masterInfo, leader, and the questions for the leader that other commands share. */
 #include "cli_priv.h"
 
 #include <string.h>
@@ -6,6 +6,7 @@
 #include <gfs/base/clock.h>
 
 #define ASK_AGAIN_NS (50 * GFS_NS_PER_MS)
+#define LEADER_NS    (2 * GFS_NS_PER_S) /* then any master is asked */
 
 /* Any master can answer. During an election none of them knows a leader for a moment. */
 int gfsi_cli_find_leader(struct gfs_command *cmd, Goosefs__V1__GetMasterInfoResponse **out)
@@ -31,6 +32,32 @@ int gfsi_cli_find_leader(struct gfs_command *cmd, Goosefs__V1__GetMasterInfoResp
         }
         gfs_clock_sleep_until(gfs_clock_mono() + ASK_AGAIN_NS);
     }
+}
+
+int gfsi_cli_ask_for_workers(struct gfs_command *cmd, Goosefs__V1__ListWorkersResponse **out,
+                             int64_t deadline, struct gfs_err *err)
+{
+    const Goosefs__V1__GetMasterInfoRequest ask_info = GOOSEFS__V1__GET_MASTER_INFO_REQUEST__INIT;
+    const Goosefs__V1__ListWorkersRequest request = GOOSEFS__V1__LIST_WORKERS_REQUEST__INIT;
+    Goosefs__V1__GetMasterInfoResponse *info gfsi_auto_answer = NULL;
+    struct gfs_client *client = gfsi_cli_client(cmd);
+    const int rc = gfs_client_get_master_info(client, &ask_info, &info, deadline, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    for (size_t i = 0; i < gfs_client_n_masters(client); i++) {
+        ProtobufCMessage *list = NULL;
+
+        if (strcmp(gfs_client_master(client, i), info->leader_rpc_address) == 0 &&
+            gfs_client_call_master(client, i, GFS_CLIENT_METHOD_list_workers, &request.base, &list,
+                                   gfs_clock_mono() + LEADER_NS, NULL) == 0) {
+            *out = (Goosefs__V1__ListWorkersResponse *)(void *)list;
+            return 0;
+        }
+    }
+    return gfs_client_list_workers(client, &request, out, deadline, err);
 }
 
 /* The two lines that GooseFS's guide for several masters shows. */

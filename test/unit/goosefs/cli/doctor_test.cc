@@ -107,6 +107,33 @@ TEST_F(Doctor, AsksAMasterAgainBeforeItCallsItUnreachable)
     EXPECT_FALSE(fs_.refuses_next_info);
 }
 
+// A command begins with a random master, so the test repeats the commands.
+TEST_F(Doctor, TakesTheWorkersFromTheLeaderWhenAFollowerKnowsNoneYet)
+{
+    FakeFs follower(&worker_);
+    const std::string leader = "127.0.0.1:" + std::to_string(fs_.port());
+    const std::string both = leader + ",127.0.0.1:" + std::to_string(follower.port());
+
+    fs_.leader = leader;
+    follower.leader = leader;
+    follower.edit_workers = [](Goosefs__V1__ListWorkersResponse *list) { list->n_workers = 0; };
+    for (int i = 0; i < 24; i++) {
+        ASSERT_EQ(Goosefs({"fsadmin", "doctor"}, {{"GOOSEFS_MASTER_RPC_ADDRESSES", both}}).out,
+                  "No problem was found. Masters: 2. Workers: 2. Mounts: 1.\n");
+        ASSERT_EQ(Goosefs({"fs", "getCapacityBytes"}, {{"GOOSEFS_MASTER_RPC_ADDRESSES", both}}).out,
+                  "Capacity Bytes: 6442450944\n");
+    }
+}
+
+TEST_F(Doctor, TakesTheWorkersFromAFollowerWhenTheLeaderIsUnreachable)
+{
+    const std::string both = "127.0.0.1:1,127.0.0.1:" + std::to_string(fs_.port());
+
+    fs_.leader = std::string("127.0.0.1:1");
+    EXPECT_EQ(Goosefs({"fs", "getCapacityBytes"}, {{"GOOSEFS_MASTER_RPC_ADDRESSES", both}}).out,
+              "Capacity Bytes: 6442450944\n");
+}
+
 TEST_F(Doctor, FindsMastersWithoutALeader)
 {
     fs_.leader = std::string();
