@@ -31,7 +31,7 @@ expect() {
 start_minio() {
     local tool
     tool=$(installed "$MINIO" workloads)
-    mkdir -p "$STATE/minio/work"
+    mkdir -p "$STATE/minio/workloads"
     MINIO_ROOT_USER=$KEY MINIO_ROOT_PASSWORD=$SECRET MINIO_UPDATE=off MINIO_BROWSER=off \
         "$tool/bin/minio" server --quiet --address "${ENDPOINT#*//}" "$STATE/minio" >"$STATE/minio.txt" 2>&1 &
     wait_for 120 "MinIO" curl -fsS -m 5 "$ENDPOINT/minio/health/cluster"
@@ -39,7 +39,7 @@ start_minio() {
 
 start_cluster() {
     quietly start_writable --option "fs.s3a.endpoint=$ENDPOINT" --option "fs.s3a.access.key=$KEY" \
-        --option "fs.s3a.secret.key=$SECRET" s3://work/
+        --option "fs.s3a.secret.key=$SECRET" s3://workloads/
 }
 
 # step write|read WORKLOAD DIR [OTHER_DIR]: OTHER_DIR is the same directory as another machine sees it.

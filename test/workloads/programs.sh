@@ -29,24 +29,24 @@ describe_tree() (
 
 # A clone from a directory of the same file system consists of hard links.
 write_git() {
-    git init -q -b main "$1/work"
-    cp -r "$(sample_tree)/." "$1/work"
-    git -C "$1/work" add .
-    git -C "$1/work" commit -qm first
-    git -C "$1/work" gc -q
-    git -C "$1/work" checkout -qb change
-    git -C "$1/work" mv kube moved
-    echo more >>"$1/work/base/str.c"
-    git -C "$1/work" commit -qam second
-    git -C "$1/work" checkout -q main
-    git -C "$1/work" merge -q --no-ff -m third change
-    git clone -q "$1/work" "$1/clone"
+    git init -q -b main "$1/checkout"
+    cp -r "$(sample_tree)/." "$1/checkout"
+    git -C "$1/checkout" add .
+    git -C "$1/checkout" commit -qm first
+    git -C "$1/checkout" gc -q
+    git -C "$1/checkout" checkout -qb change
+    git -C "$1/checkout" mv kube moved
+    echo more >>"$1/checkout/base/str.c"
+    git -C "$1/checkout" commit -qam second
+    git -C "$1/checkout" checkout -q main
+    git -C "$1/checkout" merge -q --no-ff -m third change
+    git clone -q "$1/checkout" "$1/clone"
     [ -n "$(find "$1/clone/.git/objects" -type f -links 2)" ] || fail "the clone has no hard links"
 }
 
 read_git() {
     local repository
-    for repository in "$1"/{work,clone}; do
+    for repository in "$1"/{checkout,clone}; do
         git -C "$repository" fsck --strict
         git -C "$repository" log --format='%H %s'
         git -C "$repository" status --short
