@@ -47,15 +47,14 @@ int gfsi_cli_ask_for_workers(struct gfs_command *cmd, Goosefs__V1__ListWorkersRe
         return rc;
     }
 
-    for (size_t i = 0; i < gfs_client_n_masters(client); i++) {
-        ProtobufCMessage *list = NULL;
+    const int leader = gfs_client_find_master(client, info->leader_rpc_address);
+    ProtobufCMessage *list = NULL;
 
-        if (strcmp(gfs_client_master(client, i), info->leader_rpc_address) == 0 &&
-            gfs_client_call_master(client, i, GFS_CLIENT_METHOD_list_workers, &request.base, &list,
-                                   gfs_clock_mono() + LEADER_NS, NULL) == 0) {
-            *out = (Goosefs__V1__ListWorkersResponse *)(void *)list;
-            return 0;
-        }
+    if (leader >= 0 &&
+        gfs_client_call_master(client, (size_t)leader, GFS_CLIENT_METHOD_list_workers,
+                               &request.base, &list, gfs_clock_mono() + LEADER_NS, NULL) == 0) {
+        *out = (Goosefs__V1__ListWorkersResponse *)(void *)list;
+        return 0;
     }
     return gfs_client_list_workers(client, &request, out, deadline, err);
 }

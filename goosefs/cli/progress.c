@@ -2,7 +2,6 @@
 #include "cli_priv.h"
 
 #include <inttypes.h>
-#include <string.h>
 #include <unistd.h>
 
 #include <gfs/base/clock.h>
@@ -76,17 +75,17 @@ static bool ask_for_names(const struct gfs_command *cmd, uint64_t *out)
     if (gfs_client_get_master_info(client, &request, &any, deadline, NULL) < 0) {
         return false;
     }
-    for (size_t i = 0; i < gfs_client_n_masters(client); i++) {
-        ProtobufCMessage *leader gfsi_auto_answer = NULL;
 
-        if (strcmp(gfs_client_master(client, i), any->leader_rpc_address) == 0 &&
-            gfs_client_call_master(client, i, GFS_CLIENT_METHOD_get_master_info, &request.base,
-                                   &leader, deadline, NULL) == 0) {
-            *out = ((Goosefs__V1__GetMasterInfoResponse *)(void *)leader)->names_listed;
-            return true;
-        }
+    const int leader = gfs_client_find_master(client, any->leader_rpc_address);
+    ProtobufCMessage *own gfsi_auto_answer = NULL;
+
+    if (leader < 0 ||
+        gfs_client_call_master(client, (size_t)leader, GFS_CLIENT_METHOD_get_master_info,
+                               &request.base, &own, deadline, NULL) != 0) {
+        return false;
     }
-    return false;
+    *out = ((Goosefs__V1__GetMasterInfoResponse *)(void *)own)->names_listed;
+    return true;
 }
 
 static void *names_main(void *arg)

@@ -91,15 +91,13 @@ static int leader_info(struct gfs_command *cmd, Goosefs__V1__GetMasterInfoRespon
     if (rc < 0 || (*out)->this_is_leader) {
         return rc;
     }
-    for (size_t i = 0; i < gfs_client_n_masters(gfsi_cli_client(cmd)); i++) {
-        if (strcmp(gfs_client_master(gfsi_cli_client(cmd), i), (*out)->leader_rpc_address) == 0) {
-            Goosefs__V1__GetMasterInfoResponse *own = ask_master(cmd, i);
-            if (own != NULL) {
-                goosefs__v1__get_master_info_response__free_unpacked(*out, NULL);
-                *out = own;
-            }
-            break;
-        }
+
+    const int leader = gfs_client_find_master(gfsi_cli_client(cmd), (*out)->leader_rpc_address);
+    Goosefs__V1__GetMasterInfoResponse *own = leader >= 0 ? ask_master(cmd, (size_t)leader) : NULL;
+
+    if (own != NULL) {
+        goosefs__v1__get_master_info_response__free_unpacked(*out, NULL);
+        *out = own;
     }
     return 0;
 }

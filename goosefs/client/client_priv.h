@@ -148,7 +148,6 @@ int64_t gfsi_client_deadline(const struct gfs_client *client, int64_t deadline);
  * `failed`: the master that just failed; the other masters may still name it. Returns the leader's
  * index or -1. */
 int gfsi_client_discover(struct gfs_client *client, unsigned failed, int64_t deadline);
-int gfsi_client_find_master(const struct gfs_client *client, const char *address);
 
 /* workers.c */
 /* The present list, waiting for the first one; NULL after the deadline, with err. Release it. */

@@ -40,7 +40,7 @@ static void round_unref(struct round *round)
     }
 }
 
-int gfsi_client_find_master(const struct gfs_client *client, const char *address)
+int gfs_client_find_master(const struct gfs_client *client, const char *address)
 {
     for (unsigned i = 0; i < client->n_masters; i++) {
         if (strcmp(client->masters[i].address, address) == 0) {
@@ -62,7 +62,7 @@ static void answered(void *arg, const struct gfs_rpc_result *result, ProtobufCMe
             (const Goosefs__V1__GetMasterInfoResponse *)(const void *)message;
         const int leader = info->this_is_leader
                                ? (int)probe->master
-                               : gfsi_client_find_master(round->client, info->leader_rpc_address);
+                               : gfs_client_find_master(round->client, info->leader_rpc_address);
         const bool newer = round->leader < 0 || info->term > round->term;
         if (leader >= 0 &&
             (info->this_is_leader ? !round->certain || newer : !round->certain && newer)) {

@@ -78,7 +78,7 @@ static void note_success(const struct attempt *a)
 /* A master refused because it does not lead. Whether it named another one to ask. */
 static bool follow_hint(struct attempt *a, const struct gfs_rpc_result *result)
 {
-    const int hint = gfsi_client_find_master(a->client, result->leader);
+    const int hint = gfs_client_find_master(a->client, result->leader);
     pthread_mutex_lock(&a->client->mutex);
     if (!a->to_leader) {
         a->client->reader_again = gfs_clock_mono() + FOLLOWER_REST_NS;

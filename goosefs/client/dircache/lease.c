@@ -274,7 +274,7 @@ static void lost_leader(struct session *s, const struct gfsi_lease_call *call)
     pthread_mutex_unlock(&lease->mutex);
     gfsi_lease_flush_names(lease);
 
-    int next = call->leader[0] != '\0' ? gfsi_client_find_master(lease->client, call->leader) : -1;
+    int next = call->leader[0] != '\0' ? gfs_client_find_master(lease->client, call->leader) : -1;
     if (next < 0 || next == (int)lease->master) {
         next = gfsi_client_discover(lease->client, lease->master, now + CALL_NS);
     }

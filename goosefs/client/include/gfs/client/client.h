@@ -84,6 +84,8 @@ struct gfs_client *gfs_client_free(struct gfs_client *client); /* accepts NULL, 
 /* The addresses in the order of the configuration. Borrowed. */
 size_t gfs_client_n_masters(const struct gfs_client *client);
 const char *gfs_client_master(const struct gfs_client *client, size_t i);
+/* The index of an address; -1: the configuration lacks that address. */
+int gfs_client_find_master(const struct gfs_client *client, const char *address);
 
 /* ---- calls ----
  *
