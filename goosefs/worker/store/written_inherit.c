@@ -11,9 +11,9 @@
  *   superseded  the new file has its disk file, by a rename. It exists in memory only, so that reads and an upload go on
  *               while bytes are appended. It is gone before the first of its own bytes changes
  *
- * Order on the disk, if the base may have been synced. Each step is durable before the next one:
+ * Order on the disk. Each step is durable before the next one:
  *
- *   1. the borrowing file and its name; only then may the journal name it
+ *   1. the base's bytes, the borrowing file and its name; only then may the journal name it
  *   2. the new file's record, in the base's header beside the base's record. A start takes the one that matches the name
  *   3. the rename over the borrowing file; only then does a byte change */
 #include <errno.h>
@@ -90,9 +90,8 @@ int gfsi_worker_written_borrow(struct gfsi_worker_written_file *file, uint64_t l
         return not_held(file, err);
     }
 
-    /* fsync has relied on the origin for a base that is named by its version. The journal is about to give that version up. */
-    const bool safe =
-        base->id == file->record.label.base || gfsi_worker_written_flush(base, NULL) == 0;
+    /* The journal is about to give up a version that the origin has, or may still get. A power failure must not leave less. */
+    const bool safe = gfsi_worker_written_flush(base, NULL) == 0;
 
     pthread_mutex_lock(&base->io);
 
@@ -124,23 +123,12 @@ void gfsi_worker_written_borrow_again(struct gfsi_worker_written_file *file)
     }
 }
 
-/* Under its `io`: whether a writer may have been told that its bytes are on disk. */
-static bool may_be_synced(const struct gfsi_worker_written_file *file)
-{
-    return file->named || file->found;
-}
-
 int gfsi_worker_written_confirm_borrow(struct gfsi_worker_written_file *file, struct gfs_err *err)
 {
-    pthread_mutex_lock(&file->base->io);
-
-    const bool durable = may_be_synced(file->base);
-
-    pthread_mutex_unlock(&file->base->io);
     if (atomic_load(&file->failed)) {
         return not_held(file, err);
     }
-    if (!durable || file->named) {
+    if (file->named) {
         return 0;
     }
 
@@ -176,7 +164,6 @@ static int rename_base(struct gfsi_worker_written_file *file, struct gfsi_worker
                        struct gfs_err *err)
 {
     struct gfsi_worker_written_record record = file->record;
-    const bool durable = may_be_synced(base);
     char from[GFSI_STORE_PATH];
     char to[GFSI_STORE_PATH];
 
@@ -185,7 +172,7 @@ static int rename_base(struct gfsi_worker_written_file *file, struct gfsi_worker
     record.spill_id = base->record.spill_id;
     record.number = base->record.number + 1;
 
-    const int rc = gfsi_worker_written_put_record(base, &record, durable, err);
+    const int rc = gfsi_worker_written_put_record(base, &record, true, err);
 
     base->object.type->path(&base->object, from);
     file->object.type->path(&file->object, to);
@@ -193,8 +180,8 @@ static int rename_base(struct gfsi_worker_written_file *file, struct gfsi_worker
         return rc < 0 ? rc : gfs_err_set_errno(err, errno, "%s", from);
     }
     file->record = record;
-    file->recorded = durable;
-    file->named = durable;
+    file->recorded = true;
+    file->named = true;
     file->found = false;
     file->shared = atomic_load(&base->length);
     return 0;
@@ -261,7 +248,7 @@ int gfsi_worker_written_succeed(struct gfsi_worker_written_file *file, struct gf
               file->id, base->id);
     gfsi_worker_written_unref(base);
     gfsi_worker_written_show(file);
-    return file->named ? gfsi_worker_written_sync_name(file, err) : 0;
+    return gfsi_worker_written_sync_name(file, err);
 }
 
 void gfsi_worker_written_unshare(struct gfsi_worker_written_file *file, uint64_t offset)

@@ -388,13 +388,11 @@ int gfsi_worker_written_mend(struct gfsi_worker_written_file *file, uint64_t off
     return rc == 0 ? write_bytes(file, offset, data, len, err) : rc;
 }
 
-/* A version that begins to borrow before the flush has ended takes the bytes over without syncs (written_inherit.c). */
 static int sync_for_reader(struct gfsi_worker_written_file *file, struct gfs_err *err)
 {
-    int rc = check_unshared(file, err);
+    const int rc = check_unshared(file, err);
 
-    rc = rc == 0 ? gfsi_worker_written_flush(file, err) : rc;
-    return rc == 0 ? check_unshared(file, err) : rc;
+    return rc == 0 ? gfsi_worker_written_flush(file, err) : rc;
 }
 
 int gfsi_worker_written_sync(struct gfsi_worker_written_file *file,

@@ -247,6 +247,18 @@ TEST_F(WrittenPower, uploaded_bytes_survive_a_failure_after_an_append)
     EXPECT_TRUE(WrittenVersions::Content(2).substr(0, data.size()) == data);
 }
 
+TEST_F(WrittenPower, bytes_that_another_worker_may_upload_survive_a_failure_after_an_append)
+{
+    const std::string data = Noise(2 << 20);
+
+    ASSERT_EQ(0, WriteAll({1}, 0, data));
+    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, Inherit(2, 1, data.size())) << err_.text;
+    ASSERT_EQ(0, Write({2}, data.size(), "x"));
+    Fail();
+    EXPECT_TRUE(WrittenVersions::Content(2).substr(0, data.size()) == data);
+}
+
 TEST_F(WrittenPower, a_copy_in_doubt_does_not_become_cache_by_a_failed_upload)
 {
     const std::string data = Noise(2 << 20);
