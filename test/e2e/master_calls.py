@@ -131,6 +131,20 @@ def many_writers_do_not_poll_for_a_second_worker():
     sys.exit(f"{count} calls of WriteProgress for {FILES} open files")
 
 
+def a_cut_of_an_existing_file_is_journaled_at_once():
+    """A power failure could keep the cut and lose the delegation's log."""
+    top = FIRST / "cut"
+    top.mkdir()
+    for n in range(FILES):
+        (top / str(n)).write_text("text")
+        with (top / str(n)).open("r+b", buffering=0) as file:
+            file.write(b"T")
+            lock(top / str(n))
+            before = calls("WriteProgress")
+            file.truncate(1)
+            assert calls("WriteProgress") > before
+
+
 def pending_changes_show_in_an_open():
     path = FIRST / "pending"
     path.mkdir()
@@ -196,6 +210,7 @@ expect_few("Delegate", commit_directory)
 a_moved_directory_has_its_new_path_limit()
 late_closes_begin_a_delegation()
 many_writers_do_not_poll_for_a_second_worker()
+a_cut_of_an_existing_file_is_journaled_at_once()
 pending_changes_show_in_an_open()
 removal_asks_for_whole_subtrees()
 xattrs_show_at_once()

@@ -186,6 +186,7 @@ void gfsi_writer_note_change(struct gfs_writer *w, uint64_t length)
 {
     struct timespec now;
     const bool vital = w->changes == 0 || length != w->state.length;
+    w->has_grown = w->has_grown || length > w->state.length;
     w->state.length = length;
     clock_gettime(CLOCK_REALTIME, &now);
     w->state.mtime_ms = gfs_clock_ms_of(&now);
@@ -291,7 +292,9 @@ static int shrink(struct gfs_writer *w, struct gfsi_write_request *request, int6
     gfsi_writer_note_change(w, request->offset);
     pthread_mutex_unlock(&w->mutex);
 
-    int rc = tells ? gfsi_writer_report(w, GFSI_REPORT_LENGTH, deadline, err) : 0;
+    /* A power failure may lose a delegation's log. The leader would then take the stump for a longer version of the object. */
+    const enum gfsi_report what = w->durable ? GFSI_REPORT_STATE : GFSI_REPORT_LENGTH;
+    int rc = tells ? gfsi_writer_report(w, what, deadline, err) : 0;
     const bool sends = rc == 0 || rc == GFS_ESTALE;
     rc = sends ? gfsi_writer_change(w, request, deadline, err) : lose(w, rc, err);
 

@@ -93,6 +93,16 @@ static void close_late(struct gfs_writer *w)
     (void)gfsi_writer_ask_all(w, &request, lanes, gfs_clock_mono() + GFS_NS_PER_S, NULL);
 }
 
+/* A power failure only shortens an open file, but a closed file that has lost its end can't be read or changed any more. Without a
+ * second copy, that would put its synced bytes out of the program's reach. */
+static bool must_sync_before_close(struct gfs_writer *w)
+{
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return w->durable && w->n_copies == 1 && w->has_grown;
+}
+
 int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
     if (w == NULL) {
@@ -100,8 +110,9 @@ int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err
     }
     begin_end(w);
     deadline = gfsi_client_deadline(w->client, deadline);
-    const uint64_t queued = queue_close(w);
-    int rc = queued != 0 ? 0 : gfsi_writer_finish(w, GFS_DATA_CLOSE, deadline, err);
+    int rc = must_sync_before_close(w) ? gfsi_writer_finish(w, GFS_DATA_SYNC, deadline, err) : 0;
+    const uint64_t queued = rc == 0 ? queue_close(w) : 0;
+    rc = rc < 0 || queued != 0 ? rc : gfsi_writer_finish(w, GFS_DATA_CLOSE, deadline, err);
     /* Full workers have all acknowledged bytes, and an empty file needs no copy. The file must not stay open for a minute. */
     rc = rc == GFS_ENOSPC ? 0 : rc;
     gfsi_writers_remove(w); /* nothing is reported for it any more but: */

@@ -113,6 +113,7 @@ struct gfs_writer {
     bool unfenced;       /* ... or of one before, so the next request needs a higher session */
     bool shares_session; /* GFS_WRITER_SHARED */
     bool durable;        /* the same: some bytes may have been synced */
+    bool has_grown;      /* the same: since its open or last sync */
     bool brings;         /* the same: the file's present bytes are on their way to the workers */
     bool brought;        /* the same: the workers have some of these bytes */
     bool anew;           /* the same: others get them now, from the beginning */
@@ -167,7 +168,7 @@ static inline uint64_t gfsi_sum_of_workers(const uint64_t *workers, size_t n)
 }
 
 /* writer.c */
-/* With `mutex`: the file has changed now, and has this length. */
+/* With `turn` and `mutex`: the file has changed now, and has this length. */
 void gfsi_writer_note_change(struct gfs_writer *w, uint64_t length);
 /* Whether a worker may take later what it has refused with this error. */
 bool gfsi_writer_may_pass(int code);

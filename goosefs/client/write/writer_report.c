@@ -291,7 +291,9 @@ int gfsi_writer_finish(struct gfs_writer *w, enum gfs_data_type type, int64_t de
         w->durable = true;
         rc = gfsi_writer_cut_ragged(w, UINT64_MAX, deadline, err);
     }
-    return rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);
+    rc = rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);
+    w->has_grown = w->has_grown && (rc < 0 || type != GFS_DATA_SYNC);
+    return rc;
 }
 
 /* Databases sync many times a second and change no length. Then only the date is new. The masters hear of it from

@@ -273,6 +273,47 @@ TEST_F(WriteTest, SyncReachesTheDisksAndThenTheMasters)
     EXPECT_EQ(Progress().size(), 1u) << "nothing has changed since";
 }
 
+TEST_F(WriteTest, TheOnlyCopyOfSyncedBytesIsNotClosedWithAnUnsyncedEnd)
+{
+    granted_ = cluster_.replacements = {11};
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0);
+    ASSERT_NO_FATAL_FAILURE(Sync());
+    ASSERT_EQ(Write("def", 3), 0);
+    ASSERT_EQ(Close(), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->syncs, 2);
+}
+
+TEST_F(WriteTest, TheOnlyCopyIsClosedWithoutAnotherSyncAfterAWriteInPlace)
+{
+    granted_ = cluster_.replacements = {11};
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0);
+    ASSERT_NO_FATAL_FAILURE(Sync());
+    ASSERT_EQ(Write("def", 0), 0);
+    ASSERT_EQ(Close(), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->syncs, 1);
+}
+
+TEST_F(WriteTest, TheOnlyCopyOfANewFileIsClosedWithoutASync)
+{
+    granted_ = cluster_.replacements = {11};
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0);
+    ASSERT_EQ(Close(), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->syncs, 0);
+}
+
+TEST_F(WriteTest, TwoCopiesAreClosedWithoutAnotherSync)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0);
+    ASSERT_NO_FATAL_FAILURE(Sync());
+    ASSERT_EQ(Write("def", 3), 0);
+    ASSERT_EQ(Close(), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->syncs, 1);
+}
+
 TEST_F(WriteTest, ASyncThatChangesNoLengthLeavesTheDateForLater)
 {
     ASSERT_EQ(Open(), 0) << err_.text;
