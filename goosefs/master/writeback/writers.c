@@ -364,8 +364,11 @@ void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint6
     }
 
     if (i < GFSI_HOLDERS_MAX) {
-        writer->has[i] = (struct gfsi_master_written){worker, file->failed ? 0 : file->length,
-                                                      file->failed || file->in_doubt};
+        writer->has[i] = (struct gfsi_master_written){.worker = worker,
+                                                      .length = file->failed ? 0 : file->length,
+                                                      .heard_ms = gfsi_master_now_ms(),
+                                                      .in_doubt = file->failed || file->in_doubt,
+                                                      .failed = file->failed};
         writer->n_has += i == writer->n_has ? 1 : 0;
     }
 }
@@ -403,12 +406,40 @@ static uint64_t find_held(const struct gfs_master *m, const struct gfsi_master_h
     return best.length;
 }
 
-/* A worker that was lost with the writer did not live to say how much it has. What was reported counts in any case: a
- * worker may have lost bytes, and a writer reports a truncation before its workers get it. */
+/* Whether a reboot has hit every copy, so that only unsynced bytes are missing. A heartbeat from around the writer's last report
+ * proves nothing: a successor may have written and synced more since. */
+static bool have_all_rebooted(const struct gfsi_master_holders *at,
+                              const struct gfsi_master_writer *writer)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < writer->n_has; i++) {
+        const struct gfsi_master_written *has = &writer->has[i];
+
+        n += gfsi_master_is_holder(at, has->worker) && has->in_doubt && !has->failed &&
+             has->heard_ms - writer->heard_ms > GFSI_WRITER_SILENT / 2;
+    }
+
+    return n > 0 && n == at->n;
+}
+
+/* Whether the origin's object, if there is one, may be replaced by what a power failure has left. Unless the writer has truncated
+ * the file, that rest begins with the last closed version, which the workers have synced. */
+static bool may_replace_object(const struct gfsi_master_inode *inode)
+{
+    return (inode->flags & GFSI_ABSENT) != 0 || inode->edit_of != 0;
+}
+
+/* A worker that was lost with the writer did not live to say how much it has. What was reported counts unless a power failure
+ * explains the lack: a worker may have lost synced bytes, and a writer reports a truncation before its workers get it. */
 static uint64_t find_length(const struct gfs_master *m, const struct gfsi_master_inode *inode,
                             const struct gfsi_master_holders *at,
                             const struct gfsi_master_writer *writer)
 {
+    if (have_all_rebooted(at, writer) && may_replace_object(inode)) {
+        return find_held(m, at, writer, false);
+    }
+
     uint64_t length = find_held(m, at, writer, true);
 
     length = length != UINT64_MAX ? length : find_held(m, at, writer, false);
@@ -426,6 +457,15 @@ void gfsi_master_writers_end_entry(const struct gfs_master *m, struct gfsi_maste
     gfs_warn("master", "a writer is silent, and its file is closed",
              "inode=%" PRIu64 " writer=%016" PRIx64 " bytes=%" PRIu64, inode->id, at->writer,
              length);
+    if (length < inode->length) {
+        char path[GFSI_PATH_MAX];
+        const int rc = gfsi_master_view_path(view, inode->id, path, sizeof(path));
+
+        gfs_warn("master", "a reboot has lost the unsynced end of an open file",
+                 "inode=%" PRIu64 " path=%s from=%" PRIu64 " to=%" PRIu64, inode->id,
+                 GFS_Q(rc == 0 ? path : ""), length, inode->length);
+    }
+
     goosefs__v1__write_entry__init(out);
     out->inode_id = inode->id;
     out->writer = at->writer;

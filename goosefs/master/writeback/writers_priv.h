@@ -30,7 +30,9 @@ struct gfsi_master_writers;
 struct gfsi_master_written {
     uint64_t worker;
     uint64_t length;
-    bool in_doubt;
+    int64_t heard_ms; /* monotonic */
+    bool in_doubt;    /* also if it has failed */
+    bool failed;
 };
 
 struct gfsi_master_writer {

@@ -309,6 +309,7 @@ class WritableMount : public testing::Test
             files[i].length = written_length;
             files[i].version_id = written_version;
             files[i].in_doubt = written_in_doubt;
+            files[i].failed = written_failed;
             list.push_back(&files[i]);
         }
         q.written = list.data();
@@ -344,6 +345,7 @@ class WritableMount : public testing::Test
     uint64_t written_length = 0;                        // of each
     uint64_t written_version = 0;                       // the same
     bool written_in_doubt = false;                      // the same
+    bool written_failed = false;                        // the same
     uint64_t failed_disk = 0;                           // the worker that reports one
     int n_once_ = 0;
     const char *disk_error = "Input/output error";

@@ -501,26 +501,6 @@ TEST_F(Copies, a_short_copy_in_doubt_does_not_cut_the_file_of_a_silent_writer)
     }
 }
 
-TEST_F(Copies, a_power_failure_does_not_cut_an_open_file_below_its_reported_length)
-{
-    Beat(1);
-    const Reply made = edit.Create(dir, "log", 7);
-    const auto *created = made.As<Goosefs__V1__CreateResponse>();
-    Editor::Progress reported;
-
-    reported.length = 20;
-    ASSERT_EQ(edit.WriteProgress(created->info->id, created->write->writer, reported).code, 0);
-    written = {{created->info->id, created->write->writer}};
-    written_length = 5;
-    written_in_doubt = true;
-    ASSERT_TRUE(Eventually([&] {
-        Beat(1);
-        Jump(1000);
-        return !Stat("/m/log").As<Goosefs__V1__GetStatusResponse>()->info->open;
-    }));
-    EXPECT_EQ(Stat("/m/log").As<Goosefs__V1__GetStatusResponse>()->info->length, 20u);
-}
-
 TEST_F(Copies, one_that_fails_is_tried_again)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
