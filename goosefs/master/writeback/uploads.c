@@ -224,10 +224,11 @@ static void note_loss(struct gfsi_master_follow *f, struct gfsi_master_step *ste
 
     gfs_err_set(
         &step->err, step->rc,
-        "what was written is lost: none of its %zu workers has all the bytes any more. Synced "
-        "bytes may still be readable: copy them first with 'goosefs fs cat'. Remove the file, or "
-        "write it anew: both delete what the origin has under its name",
-        work->n_workers);
+        "what was written is lost: no worker has all the bytes any more. Synced bytes may still be "
+        "readable: copy them first with 'goosefs fs cat', and save the origin's earlier version. "
+        "Then remove the file or write it anew, which deletes that version. The leader's log names "
+        "all lost files; this one is %s",
+        work->to);
     if (!step->told_lost) {
         step->told_lost = true;
         gfs_error(GFSI_LOG, "a written file is lost", "inode=%" PRIu64 " path=%s bytes=%" PRIu64,

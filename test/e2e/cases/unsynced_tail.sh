@@ -30,6 +30,8 @@ truncate -s -100000 "$(find "$STATE/node" -path '*/written/??/*' -size +300k)"
 
 start
 wait_for 120 "the advice to copy" advises_a_copy
+goosefs fsadmin doctor >"$STATE/doctor.txt" 2>&1 || true
+expect_text "$STATE/doctor.txt" "this one is log"
 expect "no short file at the origin" [ ! -e "$ORIGIN/log" ]
 ! cat "$STATE/mnt/log" >/dev/null || fail "the mount has shown a short file as whole"
 ! goosefs fs copyToLocal /log "$STATE/local" || fail "copyToLocal has taken a short file for whole"
