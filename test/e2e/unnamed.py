@@ -2,6 +2,7 @@
 
 import errno
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -50,12 +51,13 @@ def wait_for(what, holds):
 
 
 def unnamed_at_masters():
-    count = subprocess.run(
-        ["goosefs", "fs", "count", "/"], check=True, capture_output=True, text=True
-    ).stdout
-    return int(count.splitlines()[-1].split()[0]) - sum(
-        len(files) for _, _, files in os.walk(second)
-    )
+    """The walk comes first, since it recalls the delegations."""
+    named = 1 + sum(len(dirs) + len(files) for _, dirs, files in os.walk(second))
+    page = re.search(
+        r"http://\S+/", subprocess.check_output(["goosefs", "ps"], text=True)
+    )[0]
+    metrics = subprocess.check_output(["curl", "-fsS", f"{page}metrics"], text=True)
+    return int(re.search(r"^goosefs_master_inodes (\d+)", metrics, re.M)[1]) - named
 
 
 def scratch():
@@ -67,7 +69,7 @@ def scratch():
         status
     )
     assert os.listdir(f"{first}/scratch") == os.listdir(f"{second}/scratch") == []
-    assert unnamed_at_masters() == 1
+    wait_for("the unnamed file at the masters", lambda: unnamed_at_masters() == 1)
 
     with open(f"{first}/scratch/later", "wb") as f:
         f.write(b"later")
