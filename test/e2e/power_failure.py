@@ -53,10 +53,11 @@ def discard(path):
 
 
 def check_resumable(log, synced):
-    before = read(log)
-    assert before.startswith(synced)
+    """The log has its final length only once the masters have closed it."""
+    assert read(log).startswith(synced)
     write(log, b"resumed", "ab")
-    assert read(log) == before + b"resumed"
+    found = read(log)
+    assert found.startswith(synced) and found.endswith(b"resumed")
 
 
 class NewFiles:
