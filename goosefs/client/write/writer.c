@@ -186,7 +186,7 @@ void gfsi_writer_note_change(struct gfs_writer *w, uint64_t length)
 {
     struct timespec now;
     const bool vital = w->changes == 0 || length != w->state.length;
-    w->has_grown = w->has_grown || length > w->state.length;
+    w->unsynced_end = w->unsynced_end || length > w->state.length;
     w->state.length = length;
     clock_gettime(CLOCK_REALTIME, &now);
     w->state.mtime_ms = gfs_clock_ms_of(&now);

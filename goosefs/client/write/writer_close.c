@@ -100,7 +100,22 @@ static bool must_sync_before_close(struct gfs_writer *w)
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    return w->durable && w->n_copies == 1 && w->has_grown;
+    return w->durable && w->n_copies == 1 && w->unsynced_end;
+}
+
+/* Before the journal's close. `queued`: as queue_close. */
+static int end_at_workers(struct gfs_writer *w, uint64_t *queued, int64_t deadline,
+                          struct gfs_err *err)
+{
+    int rc = must_sync_before_close(w) ? gfsi_writer_finish(w, GFS_DATA_SYNC, deadline, err) : 0;
+
+    *queued = rc == 0 ? queue_close(w) : 0;
+    /* After ENOSPC only the answer to CLOSE tells whether the sync has cost the copy its bytes. */
+    if (*queued == 0 && (rc == 0 || rc == GFS_ENOSPC)) {
+        rc = gfsi_writer_finish(w, GFS_DATA_CLOSE, deadline, err);
+    }
+    /* Full workers have all acknowledged bytes, and an empty file needs no copy. The file must not stay open for a minute. */
+    return rc == GFS_ENOSPC ? 0 : rc;
 }
 
 int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
@@ -110,11 +125,8 @@ int gfs_writer_close(struct gfs_writer *w, int64_t deadline, struct gfs_err *err
     }
     begin_end(w);
     deadline = gfsi_client_deadline(w->client, deadline);
-    int rc = must_sync_before_close(w) ? gfsi_writer_finish(w, GFS_DATA_SYNC, deadline, err) : 0;
-    const uint64_t queued = rc == 0 ? queue_close(w) : 0;
-    rc = rc < 0 || queued != 0 ? rc : gfsi_writer_finish(w, GFS_DATA_CLOSE, deadline, err);
-    /* Full workers have all acknowledged bytes, and an empty file needs no copy. The file must not stay open for a minute. */
-    rc = rc == GFS_ENOSPC ? 0 : rc;
+    uint64_t queued;
+    int rc = end_at_workers(w, &queued, deadline, err);
     gfsi_writers_remove(w); /* nothing is reported for it any more but: */
     rc = rc < 0 ? rc : report_close(w, deadline, err);
     if (queued != 0 && !gfsi_delegation_has_sent_close(w->client->lease->delegation, queued)) {

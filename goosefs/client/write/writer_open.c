@@ -97,7 +97,7 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
     gfsi_holes_fill(&w->holes, w->state.length, length);
     w->changes += length != w->state.length ? 1 : 0; /* the masters have not heard of it */
     w->vital = w->changes;
-    w->has_grown = true; /* perhaps, in the session before */
+    w->unsynced_end = true; /* from the session before */
     w->state.length = length;
     return present == n && complete < n ? 1 : 0;
 }

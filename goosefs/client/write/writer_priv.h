@@ -113,7 +113,7 @@ struct gfs_writer {
     bool unfenced;       /* ... or of one before, so the next request needs a higher session */
     bool shares_session; /* GFS_WRITER_SHARED */
     bool durable;        /* the same: some bytes may have been synced */
-    bool has_grown;      /* the same: since its open or last sync */
+    bool unsynced_end;   /* the same: the file may have grown since its last sync */
     bool brings;         /* the same: the file's present bytes are on their way to the workers */
     bool brought;        /* the same: the workers have some of these bytes */
     bool anew;           /* the same: others get them now, from the beginning */

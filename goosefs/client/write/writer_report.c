@@ -292,7 +292,7 @@ int gfsi_writer_finish(struct gfs_writer *w, enum gfs_data_type type, int64_t de
         rc = gfsi_writer_cut_ragged(w, UINT64_MAX, deadline, err);
     }
     rc = rc < 0 ? rc : gfsi_writer_change(w, &request, deadline, err);
-    w->has_grown = w->has_grown && (rc < 0 || type != GFS_DATA_SYNC);
+    w->unsynced_end = w->unsynced_end && (rc < 0 || type != GFS_DATA_SYNC);
     return rc;
 }
 

@@ -273,15 +273,46 @@ TEST_F(WriteTest, SyncReachesTheDisksAndThenTheMasters)
     EXPECT_EQ(Progress().size(), 1u) << "nothing has changed since";
 }
 
-TEST_F(WriteTest, TheOnlyCopyOfSyncedBytesIsNotClosedWithAnUnsyncedEnd)
+// The only copy of a file has grown since its sync.
+class UnsyncedEnd : public WriteTest
 {
-    granted_ = cluster_.replacements = {11};
-    ASSERT_EQ(Open(), 0) << err_.text;
-    ASSERT_EQ(Write("abc", 0), 0);
-    ASSERT_NO_FATAL_FAILURE(Sync());
-    ASSERT_EQ(Write("def", 3), 0);
+  protected:
+    void SetUp() override
+    {
+        WriteTest::SetUp();
+        workers_[0]->fails = [this](uint16_t type) -> int {
+            return type == GFS_DATA_SYNC    ? sync_status_.load()
+                   : type == GFS_DATA_CLOSE ? close_status_.load()
+                                            : 0;
+        };
+        granted_ = cluster_.replacements = {11};
+        ASSERT_EQ(Open(), 0) << err_.text;
+        ASSERT_EQ(Write("abc", 0), 0);
+        ASSERT_NO_FATAL_FAILURE(Sync());
+        ASSERT_EQ(Write("def", 3), 0);
+    }
+
+    std::atomic<int> sync_status_{0}, close_status_{0};
+};
+
+TEST_F(UnsyncedEnd, IsSyncedBeforeTheClose)
+{
     ASSERT_EQ(Close(), 0) << err_.text;
     EXPECT_EQ(workers_[0]->syncs, 2);
+}
+
+TEST_F(UnsyncedEnd, IsClosedThoughTheSyncFindsNoRoom)
+{
+    sync_status_ = GFS_ENOSPC;
+    ASSERT_EQ(Close(), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->closes, 1);
+}
+
+TEST_F(UnsyncedEnd, FailsTheCloseIfAFullDiskHasLostIt)
+{
+    sync_status_ = GFS_ENOSPC;
+    close_status_ = GFS_EIO;
+    EXPECT_EQ(Close(), GFS_EIO);
 }
 
 TEST_F(WriteTest, TheOnlyCopyIsClosedWithoutAnotherSyncAfterAWriteInPlace)
