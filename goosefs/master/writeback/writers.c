@@ -338,6 +338,11 @@ uint32_t gfsi_master_writers_number(struct gfsi_master_writers *w, uint32_t coun
     return w->number - count + 1;
 }
 
+static enum gfsi_master_soundness soundness_of(const Goosefs__V1__WrittenFile *file)
+{
+    return file->failed ? GFSI_COPY_FAILED : file->in_doubt ? GFSI_COPY_IN_DOUBT : GFSI_COPY_SOUND;
+}
+
 void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint64_t worker,
                              const Goosefs__V1__WrittenFile *file)
 {
@@ -367,8 +372,7 @@ void gfsi_master_writers_has(struct gfsi_master_writers *w, uint64_t term, uint6
         writer->has[i] = (struct gfsi_master_written){.worker = worker,
                                                       .length = file->failed ? 0 : file->length,
                                                       .heard_ms = gfsi_master_now_ms(),
-                                                      .in_doubt = file->failed || file->in_doubt,
-                                                      .failed = file->failed};
+                                                      .soundness = soundness_of(file)};
         writer->n_has += i == writer->n_has ? 1 : 0;
     }
 }
@@ -393,8 +397,10 @@ static uint64_t find_held(const struct gfs_master *m, const struct gfsi_master_h
 
     for (size_t i = 0; i < writer->n_has; i++) {
         const struct gfsi_master_written *has = &writer->has[i];
-        const bool better = has->in_doubt ? best.in_doubt && has->length > best.length
-                                          : best.in_doubt || has->length < best.length;
+        const bool has_sound = best.soundness == GFSI_COPY_SOUND;
+        const bool better = has->soundness == GFSI_COPY_SOUND
+                                ? !has_sound || has->length < best.length
+                                : !has_sound && has->length > best.length;
 
         if ((best.worker == 0 || better) && gfsi_master_is_holder(at, has->worker) &&
             (!live ||
@@ -416,7 +422,7 @@ static bool have_all_rebooted(const struct gfsi_master_holders *at,
     for (size_t i = 0; i < writer->n_has; i++) {
         const struct gfsi_master_written *has = &writer->has[i];
 
-        n += gfsi_master_is_holder(at, has->worker) && has->in_doubt && !has->failed &&
+        n += gfsi_master_is_holder(at, has->worker) && has->soundness == GFSI_COPY_IN_DOUBT &&
              has->heard_ms - writer->heard_ms > GFSI_WRITER_SILENT / 2;
     }
 

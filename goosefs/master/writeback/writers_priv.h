@@ -26,13 +26,18 @@
 struct gfs_master;
 struct gfsi_master_writers;
 
+enum gfsi_master_soundness {
+    GFSI_COPY_SOUND,
+    GFSI_COPY_IN_DOUBT, /* may lack unsynced bytes */
+    GFSI_COPY_FAILED,   /* may lack any byte */
+};
+
 /* What a worker has said that it has of a file which is written. */
 struct gfsi_master_written {
     uint64_t worker;
     uint64_t length;
     int64_t heard_ms; /* monotonic */
-    bool in_doubt;    /* also if it has failed */
-    bool failed;
+    enum gfsi_master_soundness soundness;
 };
 
 struct gfsi_master_writer {
