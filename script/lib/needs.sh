@@ -89,15 +89,10 @@ needs_packages() {
     install_pip "spdx-tools-$SPDX_TOOLS" "spdx-tools==$SPDX_TOOLS"
 }
 
-# Directory origins need openat2, which qemu-user has from 9.2 on. Debian 12 has 7.2.
-has_qemu_with_openat2() {
-    [ -z "$(missing qemu-user-static)" ] &&
-        dpkg --compare-versions "$(dpkg-query -W -f='${Version}' qemu-user-static)" ge 1:9.2
-}
-
 needs_arm64() {
     install_packages arch-test g++-aarch64-linux-gnu mmdebstrap
-    has_qemu_with_openat2 || install_newer qemu-user-static
+    # Directory origins need openat2, which qemu-user has from 9.2 on. Debian 12 has 7.2.
+    has_version qemu-user-static 1:9.2 || install_newer qemu-user-static
     install_once "debian-$(arm64_release)-arm64" make_arm64_system "$TOOLS/debian-$(arm64_release)-arm64"
 }
 
