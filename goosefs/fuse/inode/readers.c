@@ -344,6 +344,16 @@ static bool was_edited(const struct gfsi_fuse_inodes *t, const struct gfs_fuse_a
            now.version > read->version && gfsi_fuse_file_continues(&now, read->version);
 }
 
+/* A backend returns what is left of a file whose end was lost, and EIO only for a read that begins behind that. */
+static int why_short(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_file *f, uint64_t end)
+{
+    char next;
+
+    return t->backend->ops->pread(t->backend->ctx, f->file, &next, 1, end) == GFS_EIO
+               ? GFS_EIO
+               : GFS_ECHANGED;
+}
+
 /* *out_old: there may be a later version, or more of it. */
 static ssize_t read_one(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, void *buf,
                         size_t size, uint64_t offset, bool *out_old)
@@ -360,7 +370,7 @@ static ssize_t read_one(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t vers
      * shorter, and not for the pages of an earlier version, which the kernel would fill up with zeros. */
     if (n >= 0 && (uint64_t)n < (size < left ? size : left) &&
         (!f->attr.open || (t->writing != NULL && version != 0 && f->attr.version > version))) {
-        n = GFS_ECHANGED;
+        n = why_short(t, f, offset + (uint64_t)n);
     }
     *out_old = n == GFS_ECHANGED || n == GFS_ESTALE || (f->attr.open && size > left) ||
                (t->writing != NULL && left == 0 && was_edited(t, &f->attr));
