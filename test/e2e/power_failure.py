@@ -195,6 +195,8 @@ def run(program, top, record):
 
 
 def main(command, directory, records):
+    for name in PROGRAMS:  # so a program without a step shows
+        write(f"{records}/{name}", b"", "ab", sync=False)
     for name, program in PROGRAMS.items():
         top, record = f"{directory}/{name}", f"{records}/{name}"
         if command == "write":

@@ -2,7 +2,6 @@
 # the reboot the programs find what they have synced, go on with their files, and the origin gets them.
 # shellcheck shell=bash
 
-PROGRAMS=8
 MNT=$STATE/mnt
 DISK=$STATE/node
 BOOT_ID=/proc/sys/kernel/random/boot_id
@@ -18,7 +17,7 @@ stop_more() {
 }
 
 start() { expect "a writable data set" goosefs up --detach --writable "file://$ORIGIN" "$MNT"; }
-has_steps() { [ "$(find "$RECORDS" -type f -size "+$1c" | wc -l)" = $PROGRAMS ]; }
+has_steps() { [ -n "$(ls "$RECORDS")" ] && [ -z "$(find "$RECORDS" -type f ! -size "+$1c")" ]; }
 
 # The processes stop first, so none of them sees the disk fail.
 reboot_without_sync() {
