@@ -92,10 +92,11 @@ int gfsi_cli_source_changed(struct gfs_command *cmd);
 int gfsi_cli_count(struct gfs_command *cmd, const char *path, Goosefs__V1__CountResponse **out);
 /* All entries of a directory, page after page. */
 enum {
-    GFSI_CLI_RECURSIVE = 1, /* and all below */
-    GFSI_CLI_FRESH = 2,     /* compared with the origin first */
-    GFSI_CLI_TICKETS = 4,   /* the files will be read */
-    GFSI_CLI_WRITTEN = 8,   /* entries that the origin has may be left out */
+    GFSI_CLI_RECURSIVE = 1,    /* and all below */
+    GFSI_CLI_FRESH = 2,        /* compared with the origin first */
+    GFSI_CLI_TICKETS = 4,      /* the files will be read */
+    GFSI_CLI_WRITTEN = 8,      /* entries that the origin has may be left out */
+    GFSI_CLI_PERSISTENCE = 16, /* the state of unsaved files will be shown */
 };
 typedef int (*gfsi_cli_entry_fn)(void *arg, const Goosefs__V1__FileInfo *info, const char *path);
 int gfsi_cli_walk(struct gfs_command *cmd, const char *path, unsigned how, gfsi_cli_entry_fn each,

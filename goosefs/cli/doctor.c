@@ -60,6 +60,10 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
     X(CLOCKS, CONFIGURATION, "clocks-differ", "Clocks differ", "Run NTP on all nodes.")            \
     X(UNSAVED, STORAGE, "origin-behind", "Write-back is failing",                                  \
       "Fix that error; the masters retry automatically.")                                          \
+    X(LOST, STORAGE, "files-lost", "Written files are lost",                                       \
+      "'goosefs fs ls -R /' shows them as LOST. Check that the workers have their disks; else "    \
+      "save "                                                                                      \
+      "what 'goosefs fs cat' prints and the origin's version, then remove or rewrite each file.")  \
     X(ORPHANS, STORAGE, "orphaned-files", "Workers hold orphaned files",                           \
       "List them with 'goosefs fsadmin orphans', and add --restore to put them back.")             \
     X(TRIAL, BOTH, "writes-refused", "An origin refuses writes",                                   \
@@ -420,6 +424,10 @@ static void check_unsaved(struct doctor *d, const struct gfsi_cli_cluster *c)
     if (c->unsaved != NULL && c->unsaved->error[0] != '\0') {
         found(d, UNSAVED, 0, "%" PRIu64 " %s write-back: %s", c->unsaved->changes,
               c->unsaved->changes == 1 ? "change awaits" : "changes await", c->unsaved->error);
+    }
+    if (c->unsaved != NULL && c->unsaved->lost > 0) {
+        found(d, LOST, 0, "no worker has all bytes of %" PRIu64 " unsaved file(s), such as %s",
+              c->unsaved->lost, c->unsaved->lost_path);
     }
     if (c->unsaved != NULL && c->unsaved->orphans > 0) {
         char size[32];

@@ -213,7 +213,7 @@ int gfsi_cli_run_ls(struct gfs_command *cmd)
     } else if (rc == 0) {
         rc = gfsi_cli_walk(cmd, path,
                            (gfs_cfg_bool(cmd->cfg, "-R") ? GFSI_CLI_RECURSIVE : 0) |
-                               (fresh ? GFSI_CLI_FRESH : 0),
+                               (fresh ? GFSI_CLI_FRESH : 0) | GFSI_CLI_PERSISTENCE,
                            on_entry, &list);
     }
     if (rc == 0) {

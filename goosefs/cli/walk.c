@@ -259,6 +259,7 @@ int gfsi_cli_walk(struct gfs_command *cmd, const char *path, unsigned how, gfsi_
     request.limit = PAGE;
     request.recursive = recursive;
     request.tickets = (how & GFSI_CLI_TICKETS) != 0;
+    request.persistence = (how & GFSI_CLI_PERSISTENCE) != 0;
     request.only_written = (how & GFSI_CLI_WRITTEN) != 0;
     request.has_sync_interval = (how & GFSI_CLI_FRESH) != 0 || gfsi_cli_wants_fresh(cmd);
     request.after = after;

@@ -7,6 +7,7 @@
 #include <gfs/base/uri.h>
 
 #include "namespace/holes_priv.h"
+#include "writeback/inventory_priv.h"
 #include "writeback/timeline_priv.h"
 #include "writeback/writers_priv.h"
 #include "namespace/dates_priv.h"
@@ -39,13 +40,15 @@ static char *owner(struct gfs_arena *arena, struct gfsi_master_str s)
                : name;
 }
 
-/* Whether no worker that has the file is there. */
-static bool is_lost(struct gfs_master *m, const struct gfsi_master_holders *at)
+/* Whether no live worker has all of the file. */
+static bool is_lost(struct gfs_master *m, const struct gfsi_master_inode *inode,
+                    const struct gfsi_master_holders *at)
 {
     size_t n = 0;
 
     while (n < at->n &&
-           !gfsi_master_placement_is_live(m->placement, at->workers[n], gfsi_master_now_ms())) {
+           (!gfsi_master_placement_is_live(m->placement, at->workers[n], gfsi_master_now_ms()) ||
+            gfsi_master_inventory_lacks_bytes(m->inventory, at->workers[n], inode, at))) {
         n++;
     }
 
@@ -63,7 +66,8 @@ uint64_t gfsi_master_info_cached(struct gfs_master *m, struct gfsi_master_view *
     }
 
     if ((inode->flags & GFSI_WRITTEN) != 0) { /* each worker that has it has all of it */
-        return gfsi_master_view_holders(view, inode->id, &at) == 0 && at.n > 0 && !is_lost(m, &at)
+        return gfsi_master_view_holders(view, inode->id, &at) == 0 && at.n > 0 &&
+                       !is_lost(m, inode, &at)
                    ? inode->length
                    : 0;
     }
@@ -99,7 +103,7 @@ static int info_written(struct gfsi_master_request *r, const struct gfsi_master_
     }
 
     rc = gfsi_master_view_holders(r->view, inode->id, &at);
-    lost = rc == 0 && inode->length > 0 && is_lost(r->m, &at); /* no bytes can't be lost */
+    lost = rc == 0 && inode->length > 0 && is_lost(r->m, inode, &at); /* no bytes can't be lost */
     if (rc == 0 && (at.kept || lost)) {
         out->persistence =
             lost ? GOOSEFS__V1__PERSISTENCE__LOST : GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED;

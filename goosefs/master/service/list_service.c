@@ -229,6 +229,14 @@ static int reply_page(struct page *page, const struct gfsi_master_inode *dir,
     return rc;
 }
 
+/* Only the leader knows which copies workers have lost. */
+static bool persistence_needs_leader(const struct gfsi_master_request *r)
+{
+    struct gfsi_master_todo first = {0, 0, 0};
+
+    return !raft_node_is_leader(r->m->node) && gfsi_master_view_next_todo(r->view, &first) == 1;
+}
+
 int gfsi_master_run_list_status(struct gfsi_master_request *r, struct gfs_err *err)
 {
     const Goosefs__V1__ListStatusRequest *q = (const Goosefs__V1__ListStatusRequest *)r->message;
@@ -247,6 +255,10 @@ int gfsi_master_run_list_status(struct gfsi_master_request *r, struct gfs_err *e
     rc = gfsi_master_find(r, q->target, true, path, &inode, err);
     if (rc != 0) {
         return rc;
+    }
+
+    if (q->persistence && persistence_needs_leader(r)) {
+        return GFS_ENOTLEADER;
     }
 
     /* The leader hears of a client with a session by its leases. */

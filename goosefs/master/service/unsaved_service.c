@@ -21,6 +21,7 @@ struct count {
     char kept_path[GFSI_PATH_MAX];
     char open_path[GFSI_PATH_MAX];
     char orphan_path[GFSI_PATH_MAX];
+    char lost_path[GFSI_PATH_MAX];
     char open_by[GFS_ERR_TEXT_MAX];
 };
 
@@ -56,13 +57,11 @@ static void count_holders(struct count *c, const struct gfsi_master_inode *inode
         n += sound[i];
     }
 
-    /* Without a good copy, those in doubt count. Without any, no repair will come, and a rollout must not wait for one. */
-    n = n > 0 ? n
-              : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_IN_DOUBT,
-                                              sound);
-    n = n > 0 ? n
-              : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_UNSEEN,
-                                              sound);
+    /* Without a good copy, the best of the others count. Without any, no repair will come, and a rollout must not wait for one. */
+    for (int held = GFSI_HELD_IN_DOUBT; n == 0 && held >= GFSI_HELD_UNSEEN; held--) {
+        n = gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at,
+                                          (enum gfsi_master_held)held, sound);
+    }
 
     for (size_t i = 0; i < at->n; i++) {
         Goosefs__V1__UnsavedWorker *worker = find_worker(c, at->workers[i]);
@@ -92,6 +91,24 @@ static void count_waiting(struct count *c, const struct gfsi_master_inode *inode
         }
     } else if (at->kept && c->response.kept++ == 0) {
         find_path(c, inode->id, c->kept_path);
+    }
+}
+
+/* A worker that is away may come back with the bytes. */
+static void count_lost(struct count *c, const struct gfsi_master_inode *inode,
+                       const struct gfsi_master_holders *at)
+{
+    const struct gfs_master *m = c->r->m;
+    size_t n = 0;
+
+    while (n < at->n &&
+           gfsi_master_placement_is_live(m->placement, at->workers[n], gfsi_master_now_ms()) &&
+           gfsi_master_inventory_lacks_bytes(m->inventory, at->workers[n], inode, at)) {
+        n++;
+    }
+
+    if (n > 0 && n == at->n && c->response.lost++ == 0) {
+        find_path(c, inode->id, c->lost_path);
     }
 }
 
@@ -125,6 +142,7 @@ static int count_one(struct count *c, uint64_t id)
 
     c->response.bytes += inode.length;
     count_holders(c, &inode, &at);
+    count_lost(c, &inode, &at);
     return 0;
 }
 
@@ -231,6 +249,7 @@ static void answer(struct count *c)
     c->response.error = c->error;
     c->response.kept_path = c->kept_path;
     c->response.open_path = c->open_path;
+    c->response.lost_path = c->lost_path;
     c->response.open_by = c->open_by;
     gfs_rpc_reply(c->r->call, &c->response.base);
 }

@@ -211,6 +211,11 @@ static void jobs(struct health *h)
                  str(load, "error"));
         }
     }
+    if (num(unsaved, "lost") > 0) {
+        find(h, ERROR, "goosefs fsadmin doctor says what to do.",
+             "%.0f lost file(s): neither a worker nor the origin has all their bytes.",
+             num(unsaved, "lost"));
+    }
     if (num(unsaved, "orphans") > 0) {
         find(h, ERROR,
              "goosefs fsadmin orphans lists them, and with --restore puts them back under their "

@@ -190,9 +190,9 @@ size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t
     return n;
 }
 
-bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
-                                 const struct gfsi_master_inode *inode,
-                                 const struct gfsi_master_holders *at)
+static bool is_known_worse(struct gfsi_master_inventory *all, uint64_t worker,
+                           const struct gfsi_master_inode *inode,
+                           const struct gfsi_master_holders *at, enum gfsi_master_held than)
 {
     /* An empty file needs no copy, and a removed one is not part of a pass. */
     if ((inode->flags & GFSI_OPEN) != 0 || inode->length == 0 || gfsi_master_is_removed(inode)) {
@@ -203,7 +203,21 @@ bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t wor
     const struct worker *w = find_worker(all, worker);
 
     return w != NULL && at->mark <= w->judged &&
-           held_by(w, gfs_label_file_key(inode->id, at->writer)) != GFSI_HELD_GOOD;
+           held_by(w, gfs_label_file_key(inode->id, at->writer)) < than;
+}
+
+bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
+                                 const struct gfsi_master_inode *inode,
+                                 const struct gfsi_master_holders *at)
+{
+    return is_known_worse(all, worker, inode, at, GFSI_HELD_GOOD);
+}
+
+bool gfsi_master_inventory_lacks_bytes(struct gfsi_master_inventory *all, uint64_t worker,
+                                       const struct gfsi_master_inode *inode,
+                                       const struct gfsi_master_holders *at)
+{
+    return is_known_worse(all, worker, inode, at, GFSI_HELD_IN_DOUBT);
 }
 
 bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,

@@ -10,9 +10,11 @@
 struct gfsi_master_inventory;
 struct gfsi_master_placement;
 
+/* From the worst to the best. */
 enum gfsi_master_held {
-    GFSI_HELD_UNSEEN,   /* missing, short or failed, unless the worker has yet to list it */
-    GFSI_HELD_IN_DOUBT, /* a reboot may have cost unsynced bytes, also those at the end */
+    GFSI_HELD_UNSEEN,   /* missing, failed, or short without a reboot; or yet to be listed */
+    GFSI_HELD_SHORT,    /* a reboot has cost its unsynced end */
+    GFSI_HELD_IN_DOUBT, /* whole, but a reboot may have cost unsynced changes */
     GFSI_HELD_GOOD
 };
 
@@ -41,6 +43,10 @@ size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,
                                  const struct gfsi_master_holders *at);
+/* Whether a holder is known to have no copy of the file's length, not even one in doubt. */
+bool gfsi_master_inventory_lacks_bytes(struct gfsi_master_inventory *all, uint64_t worker,
+                                       const struct gfsi_master_inode *inode,
+                                       const struct gfsi_master_holders *at);
 /* Whether a holder's copy counts: the worker is sound, and is not known to lack it. */
 bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,
                                   const struct gfsi_master_inode *inode,

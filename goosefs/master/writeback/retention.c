@@ -335,6 +335,18 @@ static int decide(struct check *c, const struct report *r)
     return 0;
 }
 
+static enum gfsi_master_held held_as(const struct report *r)
+{
+    if (r->file->failed) {
+        return GFSI_HELD_UNSEEN;
+    }
+    if (r->file->length < r->inode.length) {
+        return r->file->in_doubt ? GFSI_HELD_SHORT : GFSI_HELD_UNSEEN;
+    }
+
+    return r->file->in_doubt ? GFSI_HELD_IN_DOUBT : GFSI_HELD_GOOD;
+}
+
 /* A database that fails to answer proves nothing. */
 static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
 {
@@ -364,10 +376,9 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
     }
 
     r.current = r.exists && mark_rc == 0 && r.at.writer == file->writer;
-    if (r.current && (file->length >= r.inode.length || file->in_doubt) && !file->failed) {
+    if (r.current && held_as(&r) != GFSI_HELD_UNSEEN) {
         gfsi_master_inventory_note(c->f->m->inventory, c->beat->worker->id,
-                                   gfsi_master_file_key(file),
-                                   file->in_doubt ? GFSI_HELD_IN_DOUBT : GFSI_HELD_GOOD, false);
+                                   gfsi_master_file_key(file), held_as(&r), false);
     }
 
     return decide(c, &r);

@@ -13,6 +13,10 @@ advises_a_copy() {
     goosefs fs stat /log >>"$STATE/persist.txt"
     grep -q "copy them first" "$STATE/persist.txt"
 }
+finds_loss() {
+    goosefs fsadmin doctor >"$STATE/doctor.txt" 2>&1 || true
+    grep -q "Written files are lost" "$STATE/doctor.txt"
+}
 
 start
 noise 1 300001 >"$STATE/synced"
@@ -33,12 +37,20 @@ wait_for 120 "the advice to copy" advises_a_copy
 goosefs fsadmin doctor >"$STATE/doctor.txt" 2>&1 || true
 expect_text "$STATE/doctor.txt" "this one is log"
 expect "no short file at the origin" [ ! -e "$ORIGIN/log" ]
-! cat "$STATE/mnt/log" >/dev/null || fail "the mount has shown a short file as whole"
+! cat "$STATE/mnt/log" >/dev/null 2>"$STATE/cat.txt" || fail "the mount has shown a short file as whole"
+expect_text "$STATE/cat.txt" "Input/output error"
+wait_for 60 "the doctor's finding" finds_loss
+expect_text "$STATE/doctor.txt" "1 unsaved file(s), such as /log"
+for _ in 1 2 3 4 5 6; do # each run asks a random master
+    goosefs fs ls -R / >"$STATE/ls.txt"
+    expect_text "$STATE/ls.txt" "LOST"
+done
 ! goosefs fs copyToLocal /log "$STATE/local" || fail "copyToLocal has taken a short file for whole"
 ! goosefs fs cat /log >"$STATE/mnt/copy" 2>"$STATE/cat.txt" || fail "fs cat has taken a short file for whole"
 expect "the lost range" grep "from 300001 to its end at 400001" "$STATE/cat.txt"
 expect "the synced bytes" cmp "$STATE/synced" "$STATE/mnt/copy"
 mv "$STATE/mnt/copy" "$STATE/mnt/log"
 expect "an upload" timeout 120 goosefs fs persist /
+! finds_loss || fail "the doctor finds a file lost that was written anew"
 expect "the synced bytes at the origin" cmp "$STATE/synced" "$ORIGIN/log"
 expect "an end" goosefs down --volumes

@@ -97,6 +97,74 @@ TEST_F(Copies, a_file_is_lost_only_when_each_holder_says_so)
     EXPECT_TRUE(Eventually([&] { return fails(GFS_ESTALE); })) << Trouble("/m/x");
 }
 
+// A MUST_CACHE file of five bytes, of which no upload would reveal a loss. One holder's disk is empty.
+class LostCopies : public Copies
+{
+  protected:
+    void SetUp() override
+    {
+        Copies::SetUp();
+        ASSERT_NO_FATAL_FAILURE(LoseWorker());
+        wiped = lost;
+    }
+    // What the leader makes of whole passes through the workers' lists.
+    void Judge(const std::vector<uint64_t> &workers)
+    {
+        for (int passes = 0; passes < 4; passes++) {
+            for (const uint64_t worker : workers) {
+                ASSERT_TRUE(Eventually([&] {
+                    return Beat(worker).As<Goosefs__V1__WorkerHeartbeatResponse>()->proves_drops;
+                }));
+            }
+        }
+    }
+    // "COUNT PATH"
+    std::string Losses()
+    {
+        const Goosefs__V1__GetUnsavedRequest q = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
+        const Reply reply = OnLeader("GetUnsaved", &q.base);
+        const auto *unsaved = reply.As<Goosefs__V1__GetUnsavedResponse>();
+        return std::to_string(unsaved->lost) + " " + unsaved->lost_path;
+    }
+    bool ShowsLost()
+    {
+        return Stat("/m/x").As<Goosefs__V1__GetStatusResponse>()->info->persistence ==
+               GOOSEFS__V1__PERSISTENCE__LOST;
+    }
+};
+
+TEST_F(LostCopies, a_file_is_lost_while_no_holder_has_its_end)
+{
+    for (const bool in_doubt : {false, true}) {
+        written_in_doubt = in_doubt;
+        written_length = 4;
+        ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+        EXPECT_TRUE(ShowsLost());
+        EXPECT_EQ(Losses(), "1 /m/x");
+
+        written_length = 5;
+        ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+        EXPECT_FALSE(ShowsLost());
+        EXPECT_EQ(Losses(), "0 ");
+    }
+}
+
+TEST_F(LostCopies, a_holder_that_has_yet_to_list_its_files_may_have_it)
+{
+    ASSERT_NO_FATAL_FAILURE(Judge({lost}));
+    EXPECT_FALSE(ShowsLost());
+    EXPECT_EQ(Losses(), "0 ");
+}
+
+TEST_F(LostCopies, the_loss_is_not_final_while_a_holder_is_away)
+{
+    ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+    Jump(11000);
+    ASSERT_NO_FATAL_FAILURE(Judge({lost}));
+    EXPECT_TRUE(ShowsLost());
+    EXPECT_EQ(Losses(), "0 ");
+}
+
 TEST_F(Copies, a_file_that_stays_with_the_workers_is_copied_when_one_is_lost)
 {
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
