@@ -187,6 +187,12 @@ static int read_and_take(struct gfsi_holder *h, const char *path,
 
     if (rc == 0) {
         rc = gfsi_keeper_state_decode(gfs_buf_str(&content), content.len, h->boot_id, file, err);
+        /* The file is never synced, so a power failure may leave it empty. */
+        if (rc == GFS_ENOENT || content.len == 0) {
+            gfs_info("keeper", "the mount ended with the last boot", "id=%s", h->config.id);
+            unlink(path);
+            return 0;
+        }
     }
     if (rc != 0) {
         return rc;

@@ -55,6 +55,8 @@ for type in ext4 xfs; do
     reboot_without_sync
 
     start
+    goosefs logs >"$STATE/logs.txt"
+    ! grep "mount not recovered" "$STATE/logs.txt" || fail "the keeper takes a reboot for an error"
     expect "the synced bytes on $type" python3 test/e2e/power_failure.py check "$MNT/$type" "$RECORDS"
     expect "write-back" goosefs fs persist --timeout 3m /
     expect "the same files at the origin" diff -r -x '.goosefs-new-*' "$MNT/$type" "$ORIGIN/$type"
