@@ -31,9 +31,15 @@ static void run(struct gfsi_worker_copies *copies, const Goosefs__V1__CopyTask *
     struct gfs_err err = GFS_ERR_INIT;
     int rc = gfsi_worker_replica_make(copies->worker, copies->ticker, task, &err);
 
-    gfs_info("worker", "a file that had lost a worker is copied",
-             "file=%" PRIx64 " from=%s bytes=%" PRIu64 " error=%s", task->writer,
-             GFS_Q(task->address), task->length, GFS_Q(rc < 0 ? gfs_err_text(&err, rc) : ""));
+    if (rc == 0) {
+        gfs_info("worker", "a file that had lost a worker is copied",
+                 "file=%" PRIx64 " from=%s bytes=%" PRIu64, task->writer, GFS_Q(task->address),
+                 task->length);
+    } else {
+        gfs_info("worker", "the copy of a written file has failed",
+                 "file=%" PRIx64 " from=%s error=%s", task->writer, GFS_Q(task->address),
+                 GFS_Q(gfs_err_text(&err, rc)));
+    }
     request.inode_id = task->inode_id;
     request.copied = task->writer;
     request.copied_to = copies->worker->id;
