@@ -64,6 +64,9 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
       "'goosefs fs ls -R /' shows them as LOST. Check that the workers have their disks; else "    \
       "save "                                                                                      \
       "what 'goosefs fs cat' prints and the origin's version, then remove or rewrite each file.")  \
+    X(STRANDED, STORAGE, "files-stranded", "A worker is lost",                                     \
+      "Start these workers with their disks; a worker whose cache is gone returns as another "     \
+      "one, and its files are lost.")                                                              \
     X(ORPHANS, STORAGE, "orphaned-files", "Workers hold orphaned files",                           \
       "List them with 'goosefs fsadmin orphans', and add --restore to put them back.")             \
     X(TRIAL, BOTH, "writes-refused", "An origin refuses writes",                                   \
@@ -421,13 +424,18 @@ static void check_throttling(struct doctor *d, const struct gfsi_cli_cluster *c)
 
 static void check_unsaved(struct doctor *d, const struct gfsi_cli_cluster *c)
 {
-    if (c->unsaved != NULL && c->unsaved->error[0] != '\0') {
-        found(d, UNSAVED, 0, "%" PRIu64 " %s write-back: %s", c->unsaved->changes,
-              c->unsaved->changes == 1 ? "change awaits" : "changes await", c->unsaved->error);
-    }
     if (c->unsaved != NULL && c->unsaved->lost > 0) {
         found(d, LOST, 0, "no worker has all bytes of %" PRIu64 " unsaved file(s), such as %s",
               c->unsaved->lost, c->unsaved->lost_path);
+    }
+    if (c->unsaved != NULL && c->unsaved->stranded > 0) {
+        found(d, STRANDED, 0,
+              "%" PRIu64 " unsaved file(s), such as %s, are only on workers that are away",
+              c->unsaved->stranded, c->unsaved->stranded_path);
+    }
+    if (c->unsaved != NULL && c->unsaved->error[0] != '\0') {
+        found(d, UNSAVED, 0, "%" PRIu64 " %s write-back: %s", c->unsaved->changes,
+              c->unsaved->changes == 1 ? "change awaits" : "changes await", c->unsaved->error);
     }
     if (c->unsaved != NULL && c->unsaved->orphans > 0) {
         char size[32];

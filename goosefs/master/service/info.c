@@ -44,15 +44,7 @@ static char *owner(struct gfs_arena *arena, struct gfsi_master_str s)
 static bool is_lost(struct gfs_master *m, const struct gfsi_master_inode *inode,
                     const struct gfsi_master_holders *at)
 {
-    size_t n = 0;
-
-    while (n < at->n &&
-           (!gfsi_master_placement_is_live(m->placement, at->workers[n], gfsi_master_now_ms()) ||
-            gfsi_master_inventory_lacks_bytes(m->inventory, at->workers[n], inode, at))) {
-        n++;
-    }
-
-    return at->n > 0 && n == at->n;
+    return gfsi_master_inventory_loss(m->inventory, inode, at) != GFSI_LOSS_NONE;
 }
 
 uint64_t gfsi_master_info_cached(struct gfs_master *m, struct gfsi_master_view *view,
@@ -103,7 +95,7 @@ static int info_written(struct gfsi_master_request *r, const struct gfsi_master_
     }
 
     rc = gfsi_master_view_holders(r->view, inode->id, &at);
-    lost = rc == 0 && inode->length > 0 && is_lost(r->m, inode, &at); /* no bytes can't be lost */
+    lost = rc == 0 && is_lost(r->m, inode, &at);
     if (rc == 0 && (at.kept || lost)) {
         out->persistence =
             lost ? GOOSEFS__V1__PERSISTENCE__LOST : GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED;

@@ -22,6 +22,7 @@ struct count {
     char open_path[GFSI_PATH_MAX];
     char orphan_path[GFSI_PATH_MAX];
     char lost_path[GFSI_PATH_MAX];
+    char stranded_path[GFSI_PATH_MAX];
     char open_by[GFS_ERR_TEXT_MAX];
 };
 
@@ -94,21 +95,16 @@ static void count_waiting(struct count *c, const struct gfsi_master_inode *inode
     }
 }
 
-/* A worker that is away may come back with the bytes. */
-static void count_lost(struct count *c, const struct gfsi_master_inode *inode,
+static void count_loss(struct count *c, const struct gfsi_master_inode *inode,
                        const struct gfsi_master_holders *at)
 {
-    const struct gfs_master *m = c->r->m;
-    size_t n = 0;
+    const enum gfsi_master_loss loss = gfsi_master_inventory_loss(c->r->m->inventory, inode, at);
 
-    while (n < at->n &&
-           gfsi_master_placement_is_live(m->placement, at->workers[n], gfsi_master_now_ms()) &&
-           gfsi_master_inventory_lacks_bytes(m->inventory, at->workers[n], inode, at)) {
-        n++;
-    }
-
-    if (n > 0 && n == at->n && c->response.lost++ == 0) {
+    if (loss == GFSI_LOSS_FINAL && c->response.lost++ == 0) {
         find_path(c, inode->id, c->lost_path);
+    }
+    if (loss == GFSI_LOSS_AWAY && c->response.stranded++ == 0) {
+        find_path(c, inode->id, c->stranded_path);
     }
 }
 
@@ -142,7 +138,7 @@ static int count_one(struct count *c, uint64_t id)
 
     c->response.bytes += inode.length;
     count_holders(c, &inode, &at);
-    count_lost(c, &inode, &at);
+    count_loss(c, &inode, &at);
     return 0;
 }
 
@@ -250,6 +246,7 @@ static void answer(struct count *c)
     c->response.kept_path = c->kept_path;
     c->response.open_path = c->open_path;
     c->response.lost_path = c->lost_path;
+    c->response.stranded_path = c->stranded_path;
     c->response.open_by = c->open_by;
     gfs_rpc_reply(c->r->call, &c->response.base);
 }

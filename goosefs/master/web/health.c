@@ -216,6 +216,10 @@ static void jobs(struct health *h)
              "%.0f lost file(s): neither a worker nor the origin has all their bytes.",
              num(unsaved, "lost"));
     }
+    if (num(unsaved, "stranded") > 0) {
+        find(h, ERROR, "Start these workers with their disks.",
+             "%.0f unsaved file(s) are only on workers that are away.", num(unsaved, "stranded"));
+    }
     if (num(unsaved, "orphans") > 0) {
         find(h, ERROR,
              "goosefs fsadmin orphans lists them, and with --restore puts them back under their "

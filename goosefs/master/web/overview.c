@@ -254,12 +254,12 @@ static json_t *unsaved(const Goosefs__V1__GetUnsavedResponse *answer)
 {
     return answer == NULL
                ? json_null()
-               : json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:o,s:o}", "changes",
+               : json_pack("{s:I,s:I,s:I,s:I,s:I,s:I,s:I,s:o,s:o}", "changes",
                            (json_int_t)answer->changes, "bytes", (json_int_t)answer->bytes, "kept",
-                           (json_int_t)answer->kept, "lost", (json_int_t)answer->lost, "orphans",
-                           (json_int_t)answer->orphans, "orphanBytes",
-                           (json_int_t)answer->orphan_bytes, "error", text(answer->error),
-                           "conflict", text(answer->conflict));
+                           (json_int_t)answer->kept, "lost", (json_int_t)answer->lost, "stranded",
+                           (json_int_t)answer->stranded, "orphans", (json_int_t)answer->orphans,
+                           "orphanBytes", (json_int_t)answer->orphan_bytes, "error",
+                           text(answer->error), "conflict", text(answer->conflict));
 }
 
 /* ---- all ------------------------------------------------------------------------------------ */

@@ -8,13 +8,16 @@
 
 #include "master_priv.h"
 #include "registry/placement_priv.h"
+#include "writeback/steps_priv.h"
 
-#define ROWS_MAX 1000000 /* 40 MB. A worker whose copies do not all fit is not judged. */
+#define ROWS_MAX  1000000 /* 40 MB. A worker whose copies do not all fit is not judged. */
+#define VERDICT_S 600     /* since its last use; the search for missing copies renews it */
 
 struct row {
     struct gfs_map_node link; /* by gfs_label_file_key() */
     uint64_t pass;            /* the last one that vouches for the copy */
     enum gfsi_master_held held;
+    uint32_t verdict_s; /* when `held` was last taken as final, monotonic; 0: never */
 };
 
 struct worker {
@@ -29,6 +32,7 @@ struct gfsi_master_inventory {
     pthread_mutex_t mutex;
     struct gfsi_master_placement *placement;
     struct gfs_map workers;
+    int64_t started_ms;   /* monotonic */
     uint64_t warned_term; /* in which the table was last full */
     uint64_t term;
     size_t n_rows;
@@ -45,6 +49,7 @@ int gfsi_master_inventory_new(struct gfsi_master_placement *placement,
 
     pthread_mutex_init(&all->mutex, NULL);
     all->placement = placement;
+    all->started_ms = gfsi_master_now_ms();
     *out = all;
     return 0;
 }
@@ -54,10 +59,34 @@ static struct worker *find_worker(const struct gfsi_master_inventory *all, uint6
     return GFS_MAP_FIND(&all->workers, id, struct worker, link);
 }
 
-static void sweep(struct gfsi_master_inventory *all, struct worker *w, uint64_t before_pass)
+static uint32_t now_s(void)
 {
+    return (uint32_t)(gfsi_master_now_ms() / 1000) + 1;
+}
+
+/* NULL: the table is full. */
+static struct row *find_or_add(struct gfsi_master_inventory *all, struct worker *w, uint64_t key)
+{
+    struct row *row = GFS_MAP_FIND(&w->rows, key, struct row, link);
+
+    if (row == NULL && all->n_rows < ROWS_MAX && (row = calloc(1, sizeof(*row))) != NULL) {
+        gfs_map_insert(&w->rows, &row->link, key);
+        all->n_rows++;
+    }
+
+    return row;
+}
+
+/* Removes the rows that no pass since `pass` has vouched for; UINT64_MAX: all. No pass names a missing copy. */
+static void sweep(struct gfsi_master_inventory *all, struct worker *w, uint64_t pass)
+{
+    const uint32_t now = now_s();
+
     GFS_MAP_EACH (row, &w->rows, struct row, link) {
-        if (row->pass < before_pass) {
+        const bool is_missing =
+            row->held == GFSI_HELD_UNSEEN && now - row->verdict_s < VERDICT_S && pass != UINT64_MAX;
+
+        if (row->pass < pass && !is_missing) {
             gfs_map_remove(&w->rows, &row->link);
             free(row);
             all->n_rows--;
@@ -120,23 +149,18 @@ void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t work
         return;
     }
 
-    struct row *row = GFS_MAP_FIND(&w->rows, key, struct row, link);
+    struct row *row = find_or_add(all, w, key);
 
     if (row == NULL) {
-        row = all->n_rows < ROWS_MAX ? malloc(sizeof(*row)) : NULL;
-        if (row == NULL) {
-            if (all->warned_term != all->term) {
-                all->warned_term = all->term;
-                gfs_warn(GFSI_LOG,
-                         "too many dirty files: missing or damaged copies may go unnoticed",
-                         "copies=%zu", all->n_rows);
-            }
-            w->begun = w->judged = 0;
-            return;
+        if (all->warned_term != all->term) {
+            all->warned_term = all->term;
+            gfs_warn(GFSI_LOG, "too many dirty files: missing or damaged copies may go unnoticed",
+                     "copies=%zu", all->n_rows);
         }
-        gfs_map_insert(&w->rows, &row->link, key);
-        all->n_rows++;
+        w->begun = w->judged = 0;
+        return;
     }
+    row->verdict_s = row->held == held ? row->verdict_s : 0;
     row->held = held;
     row->pass = w->pass + (is_new ? 1 : 0);
 }
@@ -190,34 +214,64 @@ size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t
     return n;
 }
 
-static bool is_known_worse(struct gfsi_master_inventory *all, uint64_t worker,
-                           const struct gfsi_master_inode *inode,
-                           const struct gfsi_master_holders *at, enum gfsi_master_held than)
+/* The verdict on a holder's copy; GOOD while there is none. A verdict stays although each rename and each attempt to upload renews
+ * the mark: the writer's closed file is still the same. */
+static enum gfsi_master_held judge(struct gfsi_master_inventory *all, uint64_t worker,
+                                   const struct gfsi_master_inode *inode,
+                                   const struct gfsi_master_holders *at)
 {
     /* An empty file needs no copy, and a removed one is not part of a pass. */
     if ((inode->flags & GFSI_OPEN) != 0 || inode->length == 0 || gfsi_master_is_removed(inode)) {
-        return false;
+        return GFSI_HELD_GOOD;
     }
 
+    const uint64_t key = gfs_label_file_key(inode->id, at->writer);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
-    const struct worker *w = find_worker(all, worker);
+    struct worker *w = find_worker(all, worker);
 
-    return w != NULL && at->mark <= w->judged &&
-           held_by(w, gfs_label_file_key(inode->id, at->writer)) < than;
+    if (w == NULL) {
+        return GFSI_HELD_GOOD;
+    }
+
+    const bool is_judged = at->mark <= w->judged;
+    struct row *row =
+        is_judged ? find_or_add(all, w, key) : GFS_MAP_FIND(&w->rows, key, struct row, link);
+
+    if (row == NULL) {
+        return is_judged ? GFSI_HELD_UNSEEN : GFSI_HELD_GOOD;
+    }
+    if (!is_judged && row->verdict_s == 0) {
+        return GFSI_HELD_GOOD;
+    }
+
+    row->verdict_s = now_s();
+    return row->held;
 }
 
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,
                                  const struct gfsi_master_holders *at)
 {
-    return is_known_worse(all, worker, inode, at, GFSI_HELD_GOOD);
+    return judge(all, worker, inode, at) != GFSI_HELD_GOOD;
 }
 
-bool gfsi_master_inventory_lacks_bytes(struct gfsi_master_inventory *all, uint64_t worker,
-                                       const struct gfsi_master_inode *inode,
-                                       const struct gfsi_master_holders *at)
+enum gfsi_master_loss gfsi_master_inventory_loss(struct gfsi_master_inventory *all,
+                                                 const struct gfsi_master_inode *inode,
+                                                 const struct gfsi_master_holders *at)
 {
-    return is_known_worse(all, worker, inode, at, GFSI_HELD_IN_DOUBT);
+    const int64_t since_ms = gfsi_master_now_ms() - GFSI_WORKER_GONE;
+    enum gfsi_master_loss loss = GFSI_LOSS_FINAL;
+
+    for (size_t i = 0; i < at->n; i++) {
+        if (all->started_ms < since_ms &&
+            !gfsi_master_placement_heard(all->placement, at->workers[i], since_ms)) {
+            loss = GFSI_LOSS_AWAY;
+        } else if (judge(all, at->workers[i], inode, at) >= GFSI_HELD_IN_DOUBT) {
+            return GFSI_LOSS_NONE;
+        }
+    }
+
+    return at->n > 0 && inode->length > 0 ? loss : GFSI_LOSS_NONE;
 }
 
 bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,

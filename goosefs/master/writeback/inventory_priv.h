@@ -18,6 +18,12 @@ enum gfsi_master_held {
     GFSI_HELD_GOOD
 };
 
+enum gfsi_master_loss {
+    GFSI_LOSS_NONE,  /* a holder has the file's length, or may have it */
+    GFSI_LOSS_AWAY,  /* only holders that are away may */
+    GFSI_LOSS_FINAL, /* all holders are there, and lack bytes */
+};
+
 int gfsi_master_inventory_new(struct gfsi_master_placement *placement,
                               struct gfsi_master_inventory **out);
 void gfsi_master_inventory_free(struct gfsi_master_inventory *all); /* NULL is fine */
@@ -43,10 +49,10 @@ size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,
                                  const struct gfsi_master_holders *at);
-/* Whether a holder is known to have no copy of the file's length, not even one in doubt. */
-bool gfsi_master_inventory_lacks_bytes(struct gfsi_master_inventory *all, uint64_t worker,
-                                       const struct gfsi_master_inode *inode,
-                                       const struct gfsi_master_holders *at);
+/* A holder is away after GFSI_WORKER_GONE of silence, so not during a restart of its own or of this master. */
+enum gfsi_master_loss gfsi_master_inventory_loss(struct gfsi_master_inventory *all,
+                                                 const struct gfsi_master_inode *inode,
+                                                 const struct gfsi_master_holders *at);
 /* Whether a holder's copy counts: the worker is sound, and is not known to lack it. */
 bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,
                                   const struct gfsi_master_inode *inode,

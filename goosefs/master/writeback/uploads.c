@@ -224,10 +224,8 @@ static void note_loss(struct gfsi_master_follow *f, struct gfsi_master_step *ste
 
     gfs_err_set(
         &step->err, step->rc,
-        "what was written is lost: no worker has all the bytes any more. Synced bytes may still be "
-        "readable: copy them first with 'goosefs fs cat', and save the origin's earlier version. "
-        "Then remove the file or write it anew, which deletes that version. The leader's log names "
-        "all lost files; this one is %s",
+        "a written file is lost: no worker has all its bytes. Save what 'goosefs fs cat' prints, "
+        "and the origin's version; then remove or rewrite the file. At the origin it is %s",
         work->to);
     if (!step->told_lost) {
         step->told_lost = true;

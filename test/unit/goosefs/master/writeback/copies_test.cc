@@ -118,13 +118,17 @@ class LostCopies : public Copies
             }
         }
     }
-    // "COUNT PATH"
+    // "lost COUNT PATH", "stranded COUNT PATH" or "".
     std::string Losses()
     {
         const Goosefs__V1__GetUnsavedRequest q = GOOSEFS__V1__GET_UNSAVED_REQUEST__INIT;
         const Reply reply = OnLeader("GetUnsaved", &q.base);
         const auto *unsaved = reply.As<Goosefs__V1__GetUnsavedResponse>();
-        return std::to_string(unsaved->lost) + " " + unsaved->lost_path;
+        const auto part = [](const std::string &kind, uint64_t n, const char *path) {
+            return n == 0 ? "" : kind + " " + std::to_string(n) + " " + path;
+        };
+        return part("lost", unsaved->lost, unsaved->lost_path) +
+               part("stranded", unsaved->stranded, unsaved->stranded_path);
     }
     bool ShowsLost()
     {
@@ -140,12 +144,12 @@ TEST_F(LostCopies, a_file_is_lost_while_no_holder_has_its_end)
         written_length = 4;
         ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
         EXPECT_TRUE(ShowsLost());
-        EXPECT_EQ(Losses(), "1 /m/x");
+        EXPECT_EQ(Losses(), "lost 1 /m/x");
 
         written_length = 5;
         ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
         EXPECT_FALSE(ShowsLost());
-        EXPECT_EQ(Losses(), "0 ");
+        EXPECT_EQ(Losses(), "");
     }
 }
 
@@ -153,16 +157,41 @@ TEST_F(LostCopies, a_holder_that_has_yet_to_list_its_files_may_have_it)
 {
     ASSERT_NO_FATAL_FAILURE(Judge({lost}));
     EXPECT_FALSE(ShowsLost());
-    EXPECT_EQ(Losses(), "0 ");
+    EXPECT_EQ(Losses(), "");
 }
 
-TEST_F(LostCopies, the_loss_is_not_final_while_a_holder_is_away)
+TEST_F(LostCopies, a_loss_stays_known_when_the_file_gets_another_mark)
+{
+    written_in_doubt = true;
+    written_length = 4;
+    ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+    ASSERT_EQ(Losses(), "lost 1 /m/x");
+    ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+    ASSERT_EQ(edit.Rename(dir, "x", dir, "y").code, 0);
+    EXPECT_EQ(Losses(), "lost 1 /m/y");
+}
+
+TEST_F(LostCopies,
+       a_file_is_stranded_once_its_good_holder_has_been_silent_for_longer_than_a_restart)
 {
     ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
     Jump(11000);
     ASSERT_NO_FATAL_FAILURE(Judge({lost}));
+    EXPECT_FALSE(ShowsLost());
+    Jump(10000);
+    ASSERT_NO_FATAL_FAILURE(Judge({lost}));
     EXPECT_TRUE(ShowsLost());
-    EXPECT_EQ(Losses(), "0 ");
+    EXPECT_EQ(Losses(), "stranded 1 /m/x");
+}
+
+TEST_F(LostCopies, restarted_masters_give_the_workers_time_to_register)
+{
+    cluster.Stop(1, 0);
+    cluster.StartAll([](gfs_master_opts &o) { o.worker_timeout_ms = 10000; });
+    EXPECT_FALSE(ShowsLost());
+    EXPECT_EQ(Losses(), "");
+    Jump(21000);
+    EXPECT_EQ(Losses(), "stranded 1 /m/x");
 }
 
 TEST_F(Copies, a_file_that_stays_with_the_workers_is_copied_when_one_is_lost)

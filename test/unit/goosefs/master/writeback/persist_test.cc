@@ -184,7 +184,7 @@ TEST_F(Persist, a_must_cache_file_reaches_the_origin_when_somebody_asks_for_it)
     EXPECT_EQ(Content("x"), "hello");
     EXPECT_EQ(Content("y"), "-");
     EXPECT_EQ(State("/m/y"), GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED);
-    Jump(11000);
+    Jump(21000);
     EXPECT_EQ(State("/m/y"), GOOSEFS__V1__PERSISTENCE__LOST) << "its worker is silent";
     EXPECT_EQ(Cached("/m/y"), 0u);
 }
