@@ -76,6 +76,7 @@ gfs_fuzzer(backup_record_fuzz DEPS gfs_master_ns)
 gfs_test(master_test
     SOURCES cluster_test.cc writeback/conflict_test.cc writeback/follow_test.cc
             writeback/late_test.cc writeback/moved_test.cc writeback/long_paths_test.cc writeback/persist_test.cc writeback/worker_test.cc
+            writeback/inventory_test.cc
             writeback/copies_test.cc writeback/rebooted_test.cc writeback/refused_names_test.cc
             writeback/rest_clock_test.cc
             writeback/orphans_test.cc writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc

@@ -41,10 +41,11 @@ static char *owner(struct gfs_arena *arena, struct gfsi_master_str s)
 }
 
 /* Whether no live worker has all of the file. */
-static bool is_lost(struct gfs_master *m, const struct gfsi_master_inode *inode,
-                    const struct gfsi_master_holders *at)
+static bool is_lost(struct gfs_master *m, struct gfsi_master_view *view,
+                    const struct gfsi_master_inode *inode, const struct gfsi_master_holders *at)
 {
-    return gfsi_master_inventory_loss(m->inventory, inode, at) != GFSI_LOSS_NONE;
+    return gfsi_master_inventory_judge(m->inventory, gfsi_master_view_index(view), inode, at) !=
+           GFSI_LOSS_NONE;
 }
 
 uint64_t gfsi_master_info_cached(struct gfs_master *m, struct gfsi_master_view *view,
@@ -59,7 +60,7 @@ uint64_t gfsi_master_info_cached(struct gfs_master *m, struct gfsi_master_view *
 
     if ((inode->flags & GFSI_WRITTEN) != 0) { /* each worker that has it has all of it */
         return gfsi_master_view_holders(view, inode->id, &at) == 0 && at.n > 0 &&
-                       !is_lost(m, inode, &at)
+                       !is_lost(m, view, inode, &at)
                    ? inode->length
                    : 0;
     }
@@ -95,7 +96,7 @@ static int info_written(struct gfsi_master_request *r, const struct gfsi_master_
     }
 
     rc = gfsi_master_view_holders(r->view, inode->id, &at);
-    lost = rc == 0 && is_lost(r->m, inode, &at);
+    lost = rc == 0 && is_lost(r->m, r->view, inode, &at);
     if (rc == 0 && (at.kept || lost)) {
         out->persistence =
             lost ? GOOSEFS__V1__PERSISTENCE__LOST : GOOSEFS__V1__PERSISTENCE__NOT_PERSISTED;

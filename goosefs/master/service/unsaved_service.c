@@ -58,11 +58,13 @@ static void count_holders(struct count *c, const struct gfsi_master_inode *inode
         n += sound[i];
     }
 
-    /* Without a good copy, the best of the others count. Without any, no repair will come, and a rollout must not wait for one. */
-    for (int held = GFSI_HELD_IN_DOUBT; n == 0 && held >= GFSI_HELD_UNSEEN; held--) {
-        n = gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at,
-                                          (enum gfsi_master_held)held, sound);
-    }
+    /* Without a good copy, those in doubt count. Without any, no repair will come, and a rollout must not wait for one. */
+    n = n > 0 ? n
+              : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_SHORT,
+                                              sound);
+    n = n > 0 ? n
+              : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_UNSEEN,
+                                              sound);
 
     for (size_t i = 0; i < at->n; i++) {
         Goosefs__V1__UnsavedWorker *worker = find_worker(c, at->workers[i]);
@@ -98,7 +100,8 @@ static void count_waiting(struct count *c, const struct gfsi_master_inode *inode
 static void count_loss(struct count *c, const struct gfsi_master_inode *inode,
                        const struct gfsi_master_holders *at)
 {
-    const enum gfsi_master_loss loss = gfsi_master_inventory_loss(c->r->m->inventory, inode, at);
+    const enum gfsi_master_loss loss = gfsi_master_inventory_judge(
+        c->r->m->inventory, gfsi_master_view_index(c->r->view), inode, at);
 
     if (loss == GFSI_LOSS_FINAL && c->response.lost++ == 0) {
         find_path(c, inode->id, c->lost_path);

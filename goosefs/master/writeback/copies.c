@@ -334,6 +334,12 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         return;
     }
 
+    /* No copy of a lost file could complete. */
+    if (gfsi_master_inventory_judge(f->m->inventory, gfsi_master_view_index(view), &inode, &at) ==
+        GFSI_LOSS_FINAL) {
+        return;
+    }
+
     if (!hand_over(f, view, list, &inode, &at) && !replace_lost(f, view, list, &inode, &at)) {
         repair(f, view, list, &inode, &at);
     }

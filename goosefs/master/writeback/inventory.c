@@ -17,7 +17,7 @@ struct row {
     struct gfs_map_node link; /* by gfs_label_file_key() */
     uint64_t pass;            /* the last one that vouches for the copy */
     enum gfsi_master_held held;
-    uint32_t verdict_s; /* when `held` was last taken as final, monotonic; 0: never */
+    uint32_t verdict_s; /* when the copy was last judged to lack bytes, monotonic; 0: never */
 };
 
 struct worker {
@@ -26,6 +26,7 @@ struct worker {
     uint64_t pass;
     uint64_t begun;  /* a journal index from before this pass */
     uint64_t judged; /* `rows` has each usable copy whose mark is not later */
+    uint64_t swept;  /* an older view may have files whose rows are gone */
 };
 
 struct gfsi_master_inventory {
@@ -174,7 +175,7 @@ void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t 
     if (w != NULL) {
         sweep(all, w, w->pass++);
         w->judged = w->begun;
-        w->begun = index;
+        w->begun = w->swept = index;
     }
 }
 
@@ -195,7 +196,7 @@ enum gfsi_master_held gfsi_master_inventory_held(struct gfsi_master_inventory *a
 
 size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t inode_id,
                                      const struct gfsi_master_holders *at,
-                                     enum gfsi_master_held held, bool out[GFSI_HOLDERS_MAX])
+                                     enum gfsi_master_held least, bool out[GFSI_HOLDERS_MAX])
 {
     size_t n = 0;
 
@@ -203,7 +204,7 @@ size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t
         const bool holds =
             gfsi_master_placement_is_sound(all->placement, at->workers[i], gfsi_master_now_ms()) &&
             gfsi_master_inventory_held(all, at->workers[i],
-                                       gfs_label_file_key(inode_id, at->writer)) == held;
+                                       gfs_label_file_key(inode_id, at->writer)) >= least;
 
         n += holds ? 1 : 0;
         if (out != NULL) {
@@ -214,59 +215,68 @@ size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t
     return n;
 }
 
-/* The verdict on a holder's copy; GOOD while there is none. A verdict stays although each rename and each attempt to upload renews
- * the mark: the writer's closed file is still the same. */
-static enum gfsi_master_held judge(struct gfsi_master_inventory *all, uint64_t worker,
-                                   const struct gfsi_master_inode *inode,
-                                   const struct gfsi_master_holders *at)
+/* An empty file needs no copy, and a removed one is not part of a pass. */
+static bool is_listed(const struct gfsi_master_inode *inode)
 {
-    /* An empty file needs no copy, and a removed one is not part of a pass. */
-    if ((inode->flags & GFSI_OPEN) != 0 || inode->length == 0 || gfsi_master_is_removed(inode)) {
-        return GFSI_HELD_GOOD;
-    }
-
-    const uint64_t key = gfs_label_file_key(inode->id, at->writer);
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
-    struct worker *w = find_worker(all, worker);
-
-    if (w == NULL) {
-        return GFSI_HELD_GOOD;
-    }
-
-    const bool is_judged = at->mark <= w->judged;
-    struct row *row =
-        is_judged ? find_or_add(all, w, key) : GFS_MAP_FIND(&w->rows, key, struct row, link);
-
-    if (row == NULL) {
-        return is_judged ? GFSI_HELD_UNSEEN : GFSI_HELD_GOOD;
-    }
-    if (!is_judged && row->verdict_s == 0) {
-        return GFSI_HELD_GOOD;
-    }
-
-    row->verdict_s = now_s();
-    return row->held;
+    return (inode->flags & GFSI_OPEN) == 0 && inode->length > 0 && !gfsi_master_is_removed(inode);
 }
 
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,
                                  const struct gfsi_master_holders *at)
 {
-    return judge(all, worker, inode, at) != GFSI_HELD_GOOD;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    const struct worker *w = find_worker(all, worker);
+
+    return is_listed(inode) && w != NULL && at->mark <= w->judged &&
+           held_by(w, gfs_label_file_key(inode->id, at->writer)) != GFSI_HELD_GOOD;
 }
 
-enum gfsi_master_loss gfsi_master_inventory_loss(struct gfsi_master_inventory *all,
-                                                 const struct gfsi_master_inode *inode,
-                                                 const struct gfsi_master_holders *at)
+/* Whether a holder is certain to lack bytes of a file as it is at journal `index`. The verdict stays although each rename and each
+ * attempt to upload renews the mark: the writer's closed file is still the same. */
+static bool lacks_bytes(struct gfsi_master_inventory *all, uint64_t worker, uint64_t index,
+                        const struct gfsi_master_inode *inode, const struct gfsi_master_holders *at)
 {
-    const int64_t since_ms = gfsi_master_now_ms() - GFSI_WORKER_GONE;
+    const uint64_t key = gfs_label_file_key(inode->id, at->writer);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    struct worker *w = find_worker(all, worker);
+
+    if (w == NULL || !is_listed(inode) || held_by(w, key) >= GFSI_HELD_IN_DOUBT) {
+        return false;
+    }
+
+    /* The worker may have begun its first pass before that pass's index was read. */
+    const bool is_certain = w->pass > 1 && at->mark <= w->judged && index >= w->swept;
+    struct row *row =
+        is_certain ? find_or_add(all, w, key) : GFS_MAP_FIND(&w->rows, key, struct row, link);
+
+    if (row == NULL || (!is_certain && row->verdict_s == 0)) {
+        return is_certain;
+    }
+
+    row->verdict_s = now_s();
+    return true;
+}
+
+static bool is_away(const struct gfsi_master_inventory *all, uint64_t worker)
+{
+    const int64_t now_ms = gfsi_master_now_ms();
+
+    return now_ms - all->started_ms > GFSI_WORKER_GONE &&
+           !gfsi_master_placement_is_live(all->placement, worker, now_ms) &&
+           !gfsi_master_placement_heard(all->placement, worker, now_ms - GFSI_WORKER_GONE);
+}
+
+enum gfsi_master_loss gfsi_master_inventory_judge(struct gfsi_master_inventory *all, uint64_t index,
+                                                  const struct gfsi_master_inode *inode,
+                                                  const struct gfsi_master_holders *at)
+{
     enum gfsi_master_loss loss = GFSI_LOSS_FINAL;
 
     for (size_t i = 0; i < at->n; i++) {
-        if (all->started_ms < since_ms &&
-            !gfsi_master_placement_heard(all->placement, at->workers[i], since_ms)) {
+        if (is_away(all, at->workers[i])) {
             loss = GFSI_LOSS_AWAY;
-        } else if (judge(all, at->workers[i], inode, at) >= GFSI_HELD_IN_DOUBT) {
+        } else if (!lacks_bytes(all, at->workers[i], index, inode, at)) {
             return GFSI_LOSS_NONE;
         }
     }

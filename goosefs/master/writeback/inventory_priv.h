@@ -41,18 +41,19 @@ void gfsi_master_inventory_end_pass(struct gfsi_master_inventory *all, uint64_t 
 /* What the worker has listed in its last pass, or since. */
 enum gfsi_master_held gfsi_master_inventory_held(struct gfsi_master_inventory *all, uint64_t worker,
                                                  uint64_t key);
-/* The number of sound holders that have listed such a copy. `out`: NULL, or set for each holder. */
+/* The number of sound holders that have listed at least such a copy. `out`: NULL, or set for each holder. */
 size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t inode_id,
                                      const struct gfsi_master_holders *at,
-                                     enum gfsi_master_held held, bool out[GFSI_HOLDERS_MAX]);
+                                     enum gfsi_master_held least, bool out[GFSI_HOLDERS_MAX]);
 /* Whether a holder is known to have no good copy. */
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,
                                  const struct gfsi_master_holders *at);
-/* A holder is away after GFSI_WORKER_GONE of silence, so not during a restart of its own or of this master. */
-enum gfsi_master_loss gfsi_master_inventory_loss(struct gfsi_master_inventory *all,
-                                                 const struct gfsi_master_inode *inode,
-                                                 const struct gfsi_master_holders *at);
+/* `index`: of the view that has the file. A holder is away after GFSI_WORKER_GONE of silence, so not during a restart of its own or
+ * of this master. A loss that one call has found stays known while calls go on; a busy journal can hide it from a single one. */
+enum gfsi_master_loss gfsi_master_inventory_judge(struct gfsi_master_inventory *all, uint64_t index,
+                                                  const struct gfsi_master_inode *inode,
+                                                  const struct gfsi_master_holders *at);
 /* Whether a holder's copy counts: the worker is sound, and is not known to lack it. */
 bool gfsi_master_inventory_counts(struct gfsi_master_inventory *all, uint64_t worker,
                                   const struct gfsi_master_inode *inode,

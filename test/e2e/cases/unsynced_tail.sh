@@ -51,6 +51,6 @@ expect "the lost range" grep "from 300001 to its end at 400001" "$STATE/cat.txt"
 expect "the synced bytes" cmp "$STATE/synced" "$STATE/mnt/copy"
 mv "$STATE/mnt/copy" "$STATE/mnt/log"
 expect "an upload" timeout 120 goosefs fs persist /
-! finds_loss || fail "the doctor finds a file lost that was written anew"
+expect "a healthy data set" goosefs fsadmin doctor
 expect "the synced bytes at the origin" cmp "$STATE/synced" "$ORIGIN/log"
 expect "an end" goosefs down --volumes

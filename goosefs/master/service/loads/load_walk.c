@@ -162,7 +162,7 @@ static int check_written(struct page *page, const struct gfsi_master_inode *inod
 
     if (gfsi_master_info_cached(page->r.m, page->r.view, inode) != inode->length) {
         return gfs_err_set(err, GFS_EUNAVAIL,
-                           "the origin does not have it yet, and the workers that do are away");
+                           "the origin does not have it yet, and no live worker has it whole");
     }
 
     if (!needs_upload(page, inode)) {
