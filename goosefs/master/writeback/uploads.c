@@ -225,7 +225,8 @@ static void note_loss(struct gfsi_master_follow *f, struct gfsi_master_step *ste
     gfs_err_set(
         &step->err, step->rc,
         "a written file is lost: no worker has all its bytes. Save what 'goosefs fs cat' prints, "
-        "and the origin's version; then remove or rewrite the file. At the origin it is %s",
+        "and the origin's version; then remove or rewrite the file, which deletes that version. "
+        "Its path at the origin is %s",
         work->to);
     if (!step->told_lost) {
         step->told_lost = true;
