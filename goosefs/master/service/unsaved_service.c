@@ -60,7 +60,7 @@ static void count_holders(struct count *c, const struct gfsi_master_inode *inode
 
     /* Without a good copy, those in doubt count. Without any, no repair will come, and a rollout must not wait for one. */
     n = n > 0 ? n
-              : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_SHORT,
+              : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_PARTLY,
                                               sound);
     n = n > 0 ? n
               : gfsi_master_inventory_holding(c->r->m->inventory, inode->id, at, GFSI_HELD_UNSEEN,

@@ -257,7 +257,7 @@ static size_t plan_from_doubt(struct gfsi_master_follow *f, uint64_t inode_id,
 
         const enum gfsi_master_held held = gfsi_master_inventory_held(f->m->inventory, worker, key);
 
-        if (held == GFSI_HELD_IN_DOUBT || held == GFSI_HELD_SHORT) {
+        if (held == GFSI_HELD_IN_DOUBT || held == GFSI_HELD_PARTLY) {
             copy->from.worker = sources[n++] = worker;
         } else if (!disk_failed(f, worker)) {
             copy->to = worker;

@@ -13,7 +13,7 @@ struct gfsi_master_placement;
 /* From the worst to the best. */
 enum gfsi_master_held {
     GFSI_HELD_UNSEEN,   /* missing, failed, or short without a reboot; or yet to be listed */
-    GFSI_HELD_SHORT,    /* a reboot has cost its unsynced end */
+    GFSI_HELD_PARTLY,   /* a reboot has cost its unsynced end, or it has failed its checksum */
     GFSI_HELD_IN_DOUBT, /* whole, but a reboot may have cost unsynced changes */
     GFSI_HELD_GOOD
 };

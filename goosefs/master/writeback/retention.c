@@ -340,8 +340,8 @@ static enum gfsi_master_held held_as(const struct report *r)
     if (r->file->failed) {
         return GFSI_HELD_UNSEEN;
     }
-    if (r->file->length < r->inode.length) {
-        return r->file->in_doubt ? GFSI_HELD_SHORT : GFSI_HELD_UNSEEN;
+    if (r->file->length < r->inode.length || r->file->damaged) {
+        return r->file->in_doubt ? GFSI_HELD_PARTLY : GFSI_HELD_UNSEEN;
     }
 
     return r->file->in_doubt ? GFSI_HELD_IN_DOUBT : GFSI_HELD_GOOD;

@@ -77,6 +77,7 @@ static void add_row(struct gfsi_worker_written_report *report,
     row->version_id = entry->version_id;
     row->session = entry->session;
     row->in_doubt = entry->in_doubt;
+    row->damaged = entry->damaged;
     row->failed = entry->failed;
     gfs_label_encode(&entry->label, label);
     row->label = (ProtobufCBinaryData){GFS_LABEL_SIZE, label};

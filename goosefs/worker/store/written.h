@@ -168,7 +168,8 @@ struct gfsi_worker_written_state {
 
 /* Whether a reboot may have lost unsynced bytes (docs/decisions/015-written-files-on-workers.md). Waits for nothing. */
 bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file);
-/* A closed file has failed its checksum. It is in doubt as after a reboot: used only if no other copy is, and never as cache. */
+/* A closed file has failed its checksum. It is listed as damaged, and is in doubt as after a reboot: used only if no other copy
+ * is, and never as cache. Only the doubt outlasts the process. */
 void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file);
 /* Queues a sealed file for a comparison with its checksum (tasks/recheck.h). Does not touch a disk. */
 void gfsi_worker_written_suspect(struct gfsi_worker_written_file *file);
@@ -215,6 +216,7 @@ struct gfsi_worker_written_entry {
     bool ended;
     bool failed;
     bool in_doubt;
+    bool damaged; /* has failed its checksum; then it is in doubt, too */
     bool clean;
     int64_t
         released_ns; /* when it got GFS_LABEL_RELEASED; monotonic. 0: it is from before this process */

@@ -75,6 +75,7 @@ void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
 
+    file->damaged = true;
     file->record.boot = ~file->all->boot;
     file->record.synced = false;
     if (gfsi_worker_written_note(file, false, NULL) < 0) {
@@ -93,6 +94,7 @@ bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file)
     if (!file->in_doubt) {
         return false;
     }
+    file->damaged = false;
     file->record.synced = true;
     if (gfsi_worker_written_note(file, false, NULL) < 0) {
         gfsi_worker_written_show(file); /* the next process checks it again */
@@ -190,6 +192,7 @@ static void begin_edit(struct gfsi_worker_written_file *file, uint64_t from, uin
     file->last_edit = gfsi_worker_edit_map_note(file->edit_map, from, to);
     gfsi_worker_written_unshare(file, from);
     file->edits++;
+    file->damaged = false;
 }
 
 /* Under `io`: bytes [offset, offset + len) have changed. */

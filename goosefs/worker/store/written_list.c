@@ -117,6 +117,7 @@ static struct gfsi_worker_written_entry entry_of(const struct gfsi_worker_writte
     entry.version_id = atomic_load(&file->version_id);
     entry.failed = atomic_load(&file->failed);
     entry.in_doubt = file->in_doubt;
+    entry.damaged = file->damaged && entry.in_doubt;
     entry.clean = file->object.state == GFSI_STATE_CLEAN;
     entry.path = "";
     return entry;

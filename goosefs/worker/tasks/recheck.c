@@ -51,24 +51,45 @@ int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_w
     return verdict < 0 ? verdict : verdict == INTACT;
 }
 
-/* An empty file may have lost all its bytes, and had no checksum. */
-static bool end_doubt(const struct gfs_worker *worker, struct gfsi_worker_pace *pace,
-                      const struct gfsi_worker_written_entry *entry)
+/* A file that a later version has overwritten is no longer listed, one that the masters have cut is shorter, and one that was
+ * mended is no longer in doubt. */
+static bool is_unchanged(struct gfsi_worker_written *written, struct gfsi_worker_written_id id,
+                         const struct gfsi_worker_written_entry *before)
 {
-    const struct gfs_write_ticket ticket = {.inode_id = entry->inode_id, .file_id = entry->file_id};
-    struct gfsi_worker_written_file *file = NULL;
-    const bool intact = entry->length > 0 &&
-                        gfsi_worker_written_find(gfsi_worker_store_written(worker->store), &ticket,
-                                                 &file, NULL) == 0 &&
-                        gfsi_worker_recheck_file(pace, file, entry, NULL) == 1 &&
-                        gfsi_worker_written_end_doubt(file);
+    struct gfsi_worker_written_entry now;
 
+    return gfsi_worker_written_describe(written, id, &now) == 0 && now.length == before->length &&
+           now.session == before->session && now.in_doubt == before->in_doubt;
+}
+
+/* Records a file's verdict. True: that has ended its doubt. An empty file may have lost all its bytes, and had no checksum. */
+static bool check(struct gfsi_worker_written *written, struct gfsi_worker_pace *pace,
+                  struct gfsi_worker_written_id id)
+{
+    const struct gfs_write_ticket ticket = {.inode_id = id.inode_id, .file_id = id.file_id};
+    struct gfsi_worker_written_file *file = NULL;
+    struct gfsi_worker_written_entry entry;
+
+    if (gfsi_worker_written_describe(written, id, &entry) != 0 || entry.length == 0 ||
+        gfsi_worker_written_find(written, &ticket, &file, NULL) != 0) {
+        return false;
+    }
+
+    const int verdict = verify(pace, file, &entry, NULL);
+    const bool cleared = verdict == INTACT && entry.in_doubt && gfsi_worker_written_end_doubt(file);
+
+    if (verdict == DAMAGED && is_unchanged(written, id, &entry)) {
+        gfsi_worker_written_doubt(file);
+        gfs_warn("worker", "a written file does not match its checksum",
+                 "file=%" PRIx64 " inode=%" PRIu64, id.file_id, id.inode_id);
+    }
     gfsi_worker_written_unref(file);
-    return intact;
+    return cleared;
 }
 
 static void check_after_reboot(const struct gfs_worker *worker)
 {
+    struct gfsi_worker_written *written = gfsi_worker_store_written(worker->store);
     struct gfsi_worker_written_entry entries[PAGE];
     struct gfsi_worker_written_page page = {.entries = entries, .max = PAGE};
     struct gfsi_worker_pace pace = {.ticker = worker->recheck};
@@ -76,11 +97,14 @@ static void check_after_reboot(const struct gfs_worker *worker)
     size_t intact = 0;
 
     do {
-        const size_t n = gfsi_worker_written_list(gfsi_worker_store_written(worker->store), &page);
+        const size_t n = gfsi_worker_written_list(written, &page);
 
         for (size_t i = 0; i < n; i++) {
+            const struct gfsi_worker_written_id id = {.inode_id = entries[i].inode_id,
+                                                      .file_id = entries[i].file_id};
+
             found += entries[i].in_doubt;
-            intact += entries[i].in_doubt && end_doubt(worker, &pace, &entries[i]);
+            intact += entries[i].in_doubt && check(written, &pace, id);
         }
     } while (page.at != 0 && gfs_ticker_sleep(worker->recheck, 0));
 
@@ -90,35 +114,16 @@ static void check_after_reboot(const struct gfs_worker *worker)
     }
 }
 
-/* A file that a later version has overwritten meanwhile is no longer listed, and one that the masters have cut is shorter. */
-static void check_suspect(const struct gfs_worker *worker, struct gfsi_worker_written_id id)
-{
-    const struct gfs_write_ticket ticket = {.inode_id = id.inode_id, .file_id = id.file_id};
-    struct gfsi_worker_written *written = gfsi_worker_store_written(worker->store);
-    struct gfsi_worker_pace pace = {.ticker = worker->recheck};
-    struct gfsi_worker_written_file *file = NULL;
-    struct gfsi_worker_written_entry before, after;
-
-    if (gfsi_worker_written_find(written, &ticket, &file, NULL) == 0 &&
-        gfsi_worker_written_describe(written, id, &before) == 0 && !before.in_doubt &&
-        verify(&pace, file, &before, NULL) == DAMAGED &&
-        gfsi_worker_written_describe(written, id, &after) == 0 && after.length == before.length) {
-        gfsi_worker_written_doubt(file);
-        gfs_warn("worker", "a written file does not match its checksum",
-                 "file=%" PRIx64 " inode=%" PRIu64, id.file_id, id.inode_id);
-    }
-    gfsi_worker_written_unref(file);
-}
-
 int64_t gfsi_worker_recheck_tick(void *arg)
 {
     const struct gfs_worker *worker = arg;
+    struct gfsi_worker_written *written = gfsi_worker_store_written(worker->store);
     struct gfsi_worker_written_id id;
 
     check_after_reboot(worker);
     while (gfs_ticker_sleep(worker->recheck, LOOK_NS)) {
-        while (gfsi_worker_written_take_suspect(gfsi_worker_store_written(worker->store), &id)) {
-            check_suspect(worker, id);
+        while (gfsi_worker_written_take_suspect(written, &id)) {
+            check(written, &(struct gfsi_worker_pace){.ticker = worker->recheck}, id);
         }
     }
     return GFS_TICKER_IDLE;

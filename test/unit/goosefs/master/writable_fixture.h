@@ -309,6 +309,7 @@ class WritableMount : public testing::Test
             files[i].length = written_length;
             files[i].version_id = written_version;
             files[i].in_doubt = written_in_doubt;
+            files[i].damaged = written_damaged;
             files[i].failed = written_failed;
             list.push_back(&files[i]);
         }
@@ -345,6 +346,7 @@ class WritableMount : public testing::Test
     uint64_t written_length = 0;                        // of each
     uint64_t written_version = 0;                       // the same
     bool written_in_doubt = false;                      // the same
+    bool written_damaged = false;                       // the same
     bool written_failed = false;                        // the same
     uint64_t failed_disk = 0;                           // the worker that reports one
     int n_once_ = 0;

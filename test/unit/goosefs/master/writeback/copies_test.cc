@@ -153,6 +153,18 @@ TEST_F(LostCopies, a_file_is_lost_while_no_holder_has_its_end)
     }
 }
 
+TEST_F(LostCopies, a_file_is_lost_while_its_only_copy_fails_its_checksum)
+{
+    written_in_doubt = written_damaged = true;
+    ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+    EXPECT_TRUE(ShowsLost());
+    EXPECT_EQ(Losses(), "lost 1 /m/x");
+
+    written_damaged = false;
+    ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+    EXPECT_EQ(Losses(), "");
+}
+
 TEST_F(LostCopies, a_holder_that_has_yet_to_list_its_files_may_have_it)
 {
     ASSERT_NO_FATAL_FAILURE(Judge({lost}));

@@ -70,7 +70,7 @@ TEST_F(Inventory, a_file_that_was_uploaded_during_a_request_is_not_lost)
 
 TEST_F(Inventory, a_known_loss_outlasts_a_busy_journal_and_ends_with_a_whole_copy)
 {
-    for (const gfsi_master_held held : {GFSI_HELD_UNSEEN, GFSI_HELD_SHORT}) {
+    for (const gfsi_master_held held : {GFSI_HELD_UNSEEN, GFSI_HELD_PARTLY}) {
         const uint64_t index = at_.mark;
 
         Pass(index, held);

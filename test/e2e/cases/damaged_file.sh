@@ -1,0 +1,35 @@
+# A disk changes a byte of a file's only copy. Once an upload has noticed, the file shows as lost, also after a restart.
+# shellcheck shell=bash
+
+mkdir "$ORIGIN" "$STATE/mnt"
+export GOOSEFS_CONF_DIR=$STATE/node/mnt/goosefs/default/mnt/conf
+start() {
+    expect "a writable data set" goosefs up --detach --writable \
+        --property goosefs.user.file.writetype.default=MUST_CACHE "file://$ORIGIN" "$STATE/mnt"
+}
+is_lost() {
+    goosefs fs ls / | grep LOST >"$STATE/lost.txt" && [ "$(awk '{ print $NF }' "$STATE/lost.txt")" = /model ]
+}
+
+start
+head -c 2M /dev/zero >"$STATE/mnt/model"
+echo intact >"$STATE/mnt/other"
+sync "$STATE/mnt/model" "$STATE/mnt/other"
+copy=$(find "$STATE/node" -path '*/written/*' -type f -size +2000k)
+printf X | dd of="$copy" bs=1 seek=1M conv=notrunc status=none
+
+refuse goosefs fs persist --timeout 1s /model
+wait_for 120 "the loss in the listing" is_lost
+refuse goosefs fsadmin doctor
+expect_text "$STATE/output" "no worker has all bytes of 1 unsaved file(s), such as /model"
+
+goosefs down
+start
+wait_for 120 "the loss after a restart" is_lost
+expect "no damaged object" test ! -e "$ORIGIN/model"
+
+echo again >"$STATE/mnt/model"
+expect "write-back of the rewritten file" goosefs fs persist --timeout 2m /
+expect "its bytes" test "$(cat "$ORIGIN/model" "$ORIGIN/other")" = $'again\nintact'
+expect "a healthy data set" goosefs fsadmin doctor
+expect "an end" goosefs down --volumes
