@@ -103,6 +103,7 @@ static int info_written(struct gfsi_master_request *r, const struct gfsi_master_
     }
 
     if (rc == 0 && at.n > 0) {
+        out->cached_bytes = lost ? 0 : inode->length;
         out->written_on = gfs_arena_alloc(&r->arena, at.n * sizeof(at.workers[0]));
         if (out->written_on == NULL) {
             return GFS_ENOMEM;
@@ -179,7 +180,8 @@ int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_maste
     out->children_loaded = (inode->flags & GFSI_LOADED) != 0;
     out->mount_point = (inode->flags & GFSI_MOUNT_POINT) != 0;
     out->block_size = r->m->opts.block_size;
-    out->cached_bytes = gfsi_master_info_cached(r->m, r->view, inode);
+    out->cached_bytes =
+        (inode->flags & GFSI_WRITTEN) == 0 ? gfsi_master_info_cached(r->m, r->view, inode) : 0;
     rc = (inode->flags & (GFSI_MARKS | GFSI_SYMLINK)) != 0 ? info_written(r, inode, out) : 0;
     return out->name == NULL || out->owner == NULL || out->group == NULL || out->version == NULL
                ? GFS_ENOMEM
