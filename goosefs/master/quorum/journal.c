@@ -215,7 +215,7 @@ void gfsi_master_journal_hand_over(struct gfs_master *m, uint32_t timeout_ms)
     if (rc == RAFT_NODE_OK) {
         gfs_info(GFSI_LOG, "leadership handed over", "to=%s ms=%.1f", gfsi_master_leader_address(m),
                  (double)(gfs_clock_mono() - begin) / (double)GFS_NS_PER_MS);
-    } else if (m->members.n > 1) {
+    } else if (rc != RAFT_NODE_NOT_FOUND) { /* no follower: all masters stop, or there is one */
         gfs_warn(GFSI_LOG, "leadership not handed over", "why=%s", raft_node_strerror(rc));
     }
 }
