@@ -48,6 +48,7 @@
     X(steps, COUNTER, "origin_steps_total", "changes written back to origins")                     \
     X(step_failures, COUNTER, "origin_step_failures_total", "failed write-back attempts")          \
     X(orphans, GAUGE, "orphaned_files", "written files on workers that are not in the journal")    \
+    X(lost_files, GAUGE, "lost_files", "closed dirty files that no live worker has whole")         \
     X(conflicts, COUNTER, "origin_conflicts_total", "write-back conflicts")                        \
     X(lease_sessions, GAUGE, "lease_sessions", "clients with a lease session")                     \
     X(leases, GAUGE, "lease_directories", "directory leases held by clients")                      \

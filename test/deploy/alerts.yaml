@@ -81,6 +81,18 @@ tests:
           - {labels: '{alertname="GooseFSWriteBackFailing",dataset="hbase",error="403 AccessDenied"}', value: 1}
           - {labels: '{alertname="GooseFSOrphanedFiles",dataset="hbase"}', value: 1}
 
+  - name: lost files
+    interval: 1m
+    input_series:
+      - {series: 'goosefs_master_lost_files{namespace="team",dataset="hbase",pod="leader"}', values: "2x10"}
+      - {series: 'goosefs_master_lost_files{namespace="team",dataset="hbase",pod="follower"}', values: "0x10"}
+      - {series: 'goosefs_master_lost_files{namespace="team",dataset="restarts",pod="leader"}', values: "0x3 9x3"}
+    promql_expr_test:
+      - expr: 'count by (alertname, dataset) (ALERTS{alertstate="firing"})'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="GooseFSFilesLost",dataset="hbase"}', value: 1}
+
   - name: workers and clients
     interval: 1m
     input_series:

@@ -334,10 +334,12 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         return;
     }
 
-    /* No copy of a lost file could complete. */
-    if (gfsi_master_inventory_judge(f->m->inventory, gfsi_master_view_index(view), &inode, &at) ==
-        GFSI_LOSS_FINAL) {
-        return;
+    const enum gfsi_master_loss loss =
+        gfsi_master_inventory_judge(f->m->inventory, gfsi_master_view_index(view), &inode, &at);
+
+    f->n_lost += loss != GFSI_LOSS_NONE;
+    if (loss == GFSI_LOSS_FINAL) {
+        return; /* no copy could complete */
     }
 
     if (!hand_over(f, view, list, &inode, &at) && !replace_lost(f, view, list, &inode, &at)) {
@@ -358,6 +360,8 @@ static void search(struct gfsi_master_follow *f, const workers_list *list)
     }
 
     if (more != 1) {
+        gfs_metric_set(f->m->count.lost_files, f->n_lost);
+        f->n_lost = 0;
         f->copies_at = (struct gfsi_master_todo){.mount_id = 0};
         f->copies_ms = gfsi_master_now_ms() + EACH;
     }

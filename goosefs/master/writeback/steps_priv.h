@@ -244,6 +244,7 @@ struct gfsi_master_follow {
     bool refused;     /* the journal had no room for this turn's steps */
     struct gfsi_master_todo copies_at; /* where the search for lost copies goes on */
     int64_t copies_ms;                 /* ... and when */
+    int64_t n_lost;                    /* files that it has found lost so far */
     uint64_t silent[GFSI_SILENT_MAX];  /* inodes whose writers are gone */
     size_t n_silent;
     struct gfsi_master_abandoned abandoned;

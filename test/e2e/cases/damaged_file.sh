@@ -10,6 +10,9 @@ start() {
 is_lost() {
     goosefs fs ls / | grep LOST >"$STATE/lost.txt" && [ "$(awk '{ print $NF }' "$STATE/lost.txt")" = /model ]
 }
+counts_lost() { # counts_lost N
+    curl -fs "$(goosefs ps | grep -o 'http://[^ ]*')metrics" | grep -x "goosefs_master_lost_files $1"
+}
 
 start
 head -c 2M /dev/zero >"$STATE/mnt/model"
@@ -20,6 +23,7 @@ printf X | dd of="$copy" bs=1 seek=1M conv=notrunc status=none
 
 refuse goosefs fs persist --timeout 1s /model
 wait_for 120 "the loss in the listing" is_lost
+wait_for 60 "the loss in the alert's metric" counts_lost 1
 refuse goosefs fsadmin doctor
 expect_text "$STATE/output" "no worker has all bytes of 1 unsaved file(s), such as /model"
 
@@ -31,5 +35,6 @@ expect "no damaged object" test ! -e "$ORIGIN/model"
 echo again >"$STATE/mnt/model"
 expect "write-back of the rewritten file" goosefs fs persist --timeout 2m /
 expect "its bytes" test "$(cat "$ORIGIN/model" "$ORIGIN/other")" = $'again\nintact'
+wait_for 60 "the end of the alert" counts_lost 0
 expect "a healthy data set" goosefs fsadmin doctor
 expect "an end" goosefs down --volumes

@@ -114,6 +114,16 @@ groups:
           description: "The workers keep the files, and the masters retry. Last error: {{ $labels.error }}"
           runbook_url: docs/troubleshooting.md#write-back-is-failing
 
+      # The delay covers a worker's restart.
+      - alert: GooseFSFilesLost
+        expr: max by (namespace, dataset) (goosefs_master_lost_files) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: No live worker of {{ $labels.namespace }}/{{ $labels.dataset }} has all bytes of {{ $value }} dirty files.
+          description: The origin lacks them, too. Recover absent workers and disks first. `goosefs fs ls -R /` shows the files as LOST.
+          runbook_url: docs/troubleshooting.md#written-files-are-lost
+
       - alert: GooseFSOrphanedFiles
         expr: max by (namespace, dataset) (goosefs_master_orphaned_files) > 0
         for: 1m
