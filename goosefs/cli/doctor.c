@@ -433,7 +433,9 @@ static void check_unsaved(struct doctor *d, const struct gfsi_cli_cluster *c)
               "%" PRIu64 " unsaved file(s), such as %s, are only on workers that are away",
               c->unsaved->stranded, c->unsaved->stranded_path);
     }
-    if (c->unsaved != NULL && c->unsaved->error[0] != '\0') {
+    /* The upload of a lost file fails, too, and no retry helps. */
+    if (c->unsaved != NULL && c->unsaved->error[0] != '\0' &&
+        (c->unsaved->lost == 0 || c->unsaved->changes > c->unsaved->lost)) {
         found(d, UNSAVED, 0, "%" PRIu64 " %s write-back: %s", c->unsaved->changes,
               c->unsaved->changes == 1 ? "change awaits" : "changes await", c->unsaved->error);
     }

@@ -228,7 +228,8 @@ static void jobs(struct health *h)
              "journal.",
              num(unsaved, "orphans"));
     }
-    if (str(unsaved, "error")[0] != '\0') {
+    if (str(unsaved, "error")[0] != '\0' &&
+        (num(unsaved, "lost") == 0 || num(unsaved, "changes") > num(unsaved, "lost"))) {
         find(h, ERROR, "Workers keep the dirty data, and the masters retry.",
              "Write-back is failing: %s", str(unsaved, "error"));
     }

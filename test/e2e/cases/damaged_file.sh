@@ -10,6 +10,10 @@ start() {
 is_lost() {
     goosefs fs ls / | grep LOST >"$STATE/lost.txt" && [ "$(awk '{ print $NF }' "$STATE/lost.txt")" = /model ]
 }
+finds_only_loss() {
+    ! goosefs fsadmin doctor >"$STATE/doctor.txt" && [ "$(wc -l <"$STATE/doctor.txt")" = 1 ] &&
+        grep "no worker has all bytes of 1 unsaved file(s), such as /model" "$STATE/doctor.txt"
+}
 counts_lost() { # counts_lost N
     curl -fs "$(goosefs ps | grep -o 'http://[^ ]*')metrics" | grep -x "goosefs_master_lost_files $1"
 }
@@ -24,8 +28,8 @@ printf X | dd of="$copy" bs=1 seek=1M conv=notrunc status=none
 refuse goosefs fs persist --timeout 1s /model
 wait_for 120 "the loss in the listing" is_lost
 wait_for 60 "the loss in the alert's metric" counts_lost 1
-refuse goosefs fsadmin doctor
-expect_text "$STATE/output" "no worker has all bytes of 1 unsaved file(s), such as /model"
+expect "write-back of the other file" goosefs fs persist --timeout 2m /other
+wait_for 60 "the loss as the doctor's only finding" finds_only_loss
 
 goosefs down
 start

@@ -34,8 +34,7 @@ truncate -s -100000 "$(find "$STATE/node" -path '*/written/??/*' -size +300k)"
 
 start
 wait_for 120 "the advice to copy" advises_a_copy
-goosefs fsadmin doctor >"$STATE/doctor.txt" 2>&1 || true
-expect_text "$STATE/doctor.txt" "path at the origin is log"
+expect_text "$STATE/persist.txt" "path at the origin is log"
 expect "no short file at the origin" [ ! -e "$ORIGIN/log" ]
 ! cat "$STATE/mnt/log" >/dev/null 2>"$STATE/cat.txt" || fail "the mount has shown a short file as whole"
 expect_text "$STATE/cat.txt" "Input/output error"
