@@ -44,7 +44,8 @@ end_while_invalidating() (
         expect "an answer" stat "$STATE/$1/.goosefs.stat" >/dev/null
         expect "a client that serves on ($*)" test "$(client_of "$1")" = "$client"
     else
-        wait_for 60 "a dead client that cannot exit" grep -q '^State:.Z' "/proc/$client/status"
+        (wait_for 60 "a dead client that cannot exit" grep -q '^State:.Z' "/proc/$client/status") ||
+            fail "its threads ($*): $(grep -h -e ^Name: -e ^State: "/proc/$client/task/"*/status 2>&1)"
     fi
     kill -CONT "$worker"
     wait_for 120 "the client's exit ($*)" test ! -e "/proc/$client"
