@@ -168,9 +168,13 @@ struct gfsi_worker_written_state {
 
 /* Whether a reboot may have lost unsynced bytes (docs/decisions/015-written-files-on-workers.md). Waits for nothing. */
 bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file);
-/* A closed file has failed its checksum. It is listed as damaged, and is in doubt as after a reboot: used only if no other copy
- * is, and never as cache. Only the doubt outlasts the process. */
+/* A closed file has failed its checksum. It is in doubt as after a reboot: used only if no other copy is, and never as cache. */
 void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file);
+/* Counts the changes of its bytes. */
+uint64_t gfsi_worker_written_edits(struct gfsi_worker_written_file *file);
+/* The failure is confirmed for the bytes at `edits`: the file is in doubt, and listed as damaged until this process ends. False:
+ * the bytes have changed since. */
+bool gfsi_worker_written_confirm_damage(struct gfsi_worker_written_file *file, uint64_t edits);
 /* Queues a sealed file for a comparison with its checksum (tasks/recheck.h). Does not touch a disk. */
 void gfsi_worker_written_suspect(struct gfsi_worker_written_file *file);
 /* Takes the next file from that queue. False: it is empty. */
@@ -216,7 +220,7 @@ struct gfsi_worker_written_entry {
     bool ended;
     bool failed;
     bool in_doubt;
-    bool damaged; /* has failed its checksum; then it is in doubt, too */
+    bool damaged; /* keeps failing its checksum; then it is in doubt, too */
     bool clean;
     int64_t
         released_ns; /* when it got GFS_LABEL_RELEASED; monotonic. 0: it is from before this process */

@@ -71,11 +71,9 @@ bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file
     return file->in_doubt;
 }
 
-void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file)
+/* Under `io`. */
+static void doubt(struct gfsi_worker_written_file *file)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
-
-    file->damaged = true;
     file->record.boot = ~file->all->boot;
     file->record.synced = false;
     if (gfsi_worker_written_note(file, false, NULL) < 0) {
@@ -85,6 +83,32 @@ void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file)
     pthread_mutex_t *store gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
 
     gfsi_worker_written_withdraw(file);
+}
+
+void gfsi_worker_written_doubt(struct gfsi_worker_written_file *file)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    doubt(file);
+}
+
+uint64_t gfsi_worker_written_edits(struct gfsi_worker_written_file *file)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    return file->edits;
+}
+
+bool gfsi_worker_written_confirm_damage(struct gfsi_worker_written_file *file, uint64_t edits)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+
+    if (file->edits != edits) {
+        return false;
+    }
+    file->damaged = true;
+    doubt(file);
+    return true;
 }
 
 bool gfsi_worker_written_end_doubt(struct gfsi_worker_written_file *file)

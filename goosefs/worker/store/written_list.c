@@ -35,7 +35,7 @@ void gfsi_worker_written_suspect(struct gfsi_worker_written_file *file)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->object.store->mutex);
 
     if (!file->is_suspect && file->array == &file->all->unreleased && file->sealed &&
-        !file->in_doubt) {
+        !file->damaged) {
         TAILQ_INSERT_TAIL(&file->all->suspects, file, in_suspects);
         file->is_suspect = true;
     }

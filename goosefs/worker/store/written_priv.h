@@ -45,7 +45,7 @@ struct gfsi_worker_written_file {
 
     atomic_bool failed;
     atomic_bool in_doubt;
-    atomic_bool damaged;      /* has failed its checksum in this process, and is unchanged since */
+    atomic_bool damaged;      /* confirmed in this process, and unchanged since */
     atomic_bool lacks_victim; /* no segment can be spilled before its next write */
     atomic_bool overwritten;  /* a successor has changed its bytes */
     atomic_bool sealed;       /* and the record says so */

@@ -51,38 +51,37 @@ int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_w
     return verdict < 0 ? verdict : verdict == INTACT;
 }
 
-/* A file that a later version has overwritten is no longer listed, one that the masters have cut is shorter, and one that was
- * mended is no longer in doubt. */
-static bool is_unchanged(struct gfsi_worker_written *written, struct gfsi_worker_written_id id,
-                         const struct gfsi_worker_written_entry *before)
+/* Damage makes the operator remove a file, so it takes two reads: the origin may have sent a spilled segment wrong. An empty file
+ * may have lost all its bytes, and had no checksum. */
+static int judge(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,
+                 struct gfsi_worker_written *written, struct gfsi_worker_written_id id)
 {
-    struct gfsi_worker_written_entry now;
-
-    return gfsi_worker_written_describe(written, id, &now) == 0 && now.length == before->length &&
-           now.session == before->session && now.in_doubt == before->in_doubt;
-}
-
-/* Records a file's verdict. True: that has ended its doubt. An empty file may have lost all its bytes, and had no checksum. */
-static bool check(struct gfsi_worker_written *written, struct gfsi_worker_pace *pace,
-                  struct gfsi_worker_written_id id)
-{
-    const struct gfs_write_ticket ticket = {.inode_id = id.inode_id, .file_id = id.file_id};
-    struct gfsi_worker_written_file *file = NULL;
+    const uint64_t edits = gfsi_worker_written_edits(file);
     struct gfsi_worker_written_entry entry;
+    int verdict = DAMAGED;
 
-    if (gfsi_worker_written_describe(written, id, &entry) != 0 || entry.length == 0 ||
-        gfsi_worker_written_find(written, &ticket, &file, NULL) != 0) {
-        return false;
+    for (int reads = 0; reads < 2 && verdict == DAMAGED; reads++) {
+        verdict = gfsi_worker_written_describe(written, id, &entry) == 0 && entry.length > 0
+                      ? verify(pace, file, &entry, NULL)
+                      : UNVERIFIABLE;
     }
-
-    const int verdict = verify(pace, file, &entry, NULL);
-    const bool cleared = verdict == INTACT && entry.in_doubt && gfsi_worker_written_end_doubt(file);
-
-    if (verdict == DAMAGED && is_unchanged(written, id, &entry)) {
-        gfsi_worker_written_doubt(file);
+    if (verdict == DAMAGED && gfsi_worker_written_confirm_damage(file, edits)) {
         gfs_warn("worker", "a written file does not match its checksum",
                  "file=%" PRIx64 " inode=%" PRIu64, id.file_id, id.inode_id);
     }
+    return verdict;
+}
+
+/* True: the file's doubt has ended. That says that its bytes are on the disk, which a read proves only after a reboot. */
+static bool check(struct gfsi_worker_written *written, struct gfsi_worker_pace *pace,
+                  struct gfsi_worker_written_id id, bool after_reboot)
+{
+    const struct gfs_write_ticket ticket = {.inode_id = id.inode_id, .file_id = id.file_id};
+    struct gfsi_worker_written_file *file = NULL;
+    const bool cleared = gfsi_worker_written_find(written, &ticket, &file, NULL) == 0 &&
+                         judge(pace, file, written, id) == INTACT && after_reboot &&
+                         gfsi_worker_written_end_doubt(file);
+
     gfsi_worker_written_unref(file);
     return cleared;
 }
@@ -104,7 +103,7 @@ static void check_after_reboot(const struct gfs_worker *worker)
                                                       .file_id = entries[i].file_id};
 
             found += entries[i].in_doubt;
-            intact += entries[i].in_doubt && check(written, &pace, id);
+            intact += entries[i].in_doubt && check(written, &pace, id, true);
         }
     } while (page.at != 0 && gfs_ticker_sleep(worker->recheck, 0));
 
@@ -123,7 +122,7 @@ int64_t gfsi_worker_recheck_tick(void *arg)
     check_after_reboot(worker);
     while (gfs_ticker_sleep(worker->recheck, LOOK_NS)) {
         while (gfsi_worker_written_take_suspect(written, &id)) {
-            check(written, &(struct gfsi_worker_pace){.ticker = worker->recheck}, id);
+            check(written, &(struct gfsi_worker_pace){.ticker = worker->recheck}, id, false);
         }
     }
     return GFS_TICKER_IDLE;

@@ -1,5 +1,5 @@
 /* Compares closed written files with their checksums. So a reboot leaves only unverifiable or damaged copies in doubt, and a copy
- * that replication has found damaged no longer counts as good. */
+ * that an upload or a replication has found damaged is listed as such. */
 #ifndef GFSI_WORKER_RECHECK_H
 #define GFSI_WORKER_RECHECK_H
 

@@ -12,6 +12,7 @@
 int gfsi_worker_upload_damaged(const struct gfsi_worker_upload_job *job, struct gfs_err *err)
 {
     gfsi_worker_written_doubt(job->file);
+    gfsi_worker_written_suspect(job->file);
     gfs_warn("worker", "a written file is damaged and not uploaded", "file=%" PRIx64 " path=%s",
              job->file->id, GFS_Q(job->what->target.path));
     return gfs_err_set(err, GFS_ECORRUPT, "file %" PRIu64 " is not what was written",

@@ -8,6 +8,7 @@
 #include <fstream>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -109,6 +110,11 @@ class Master
     {
         std::lock_guard<std::mutex> guard(mutex_);
         return written_.count(writer) != 0 ? written_[writer] : 0;
+    }
+    bool IsDamaged(uint64_t writer)
+    {
+        const std::lock_guard<std::mutex> lock(mutex_);
+        return damaged_.count(writer) != 0;
     }
     bool Has(uint64_t writer)
     {
@@ -256,8 +262,12 @@ class Master
             m->open_when_left_ = static_cast<int>(m->tasks_.size());
         }
         m->written_.clear();
+        m->damaged_.clear();
         for (size_t i = 0; i < q->n_written; i++) {
             m->written_[q->written[i]->writer] = q->written[i]->length;
+            if (q->written[i]->damaged) {
+                m->damaged_.insert(q->written[i]->writer);
+            }
             m->orphan_heard_ =
                 *q->written[i]->path != '\0' ? q->written[i]->writer : m->orphan_heard_;
         }
@@ -354,6 +364,7 @@ class Master
     std::mutex mutex_;
     std::vector<Task> tasks_;
     std::map<uint64_t, End> ends_;
+    std::set<uint64_t> damaged_;
     std::map<uint64_t, uint64_t> written_; // length by writer
     Goosefs__V1__WrittenFile cut_ = GOOSEFS__V1__WRITTEN_FILE__INIT;
     uint64_t drop_ = 0, drop_inode_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0, release_ = 0;

@@ -513,11 +513,14 @@ TEST_F(WrittenUpload, a_damaged_copy_stays_in_doubt)
     Write(Random(2 * kMiB));
     Damage();
     EXPECT_EQ(GFS_ECORRUPT, Upload());
-    Close();
-    Open();
     gfsi_worker_written_page page = {};
     page.entries = &entry;
     page.max = 1;
+    ASSERT_EQ(gfsi_worker_written_list(gfsi_worker_store_written(store_), &page), 1U);
+    EXPECT_FALSE(entry.damaged) << "no recheck has confirmed it";
+    Close();
+    Open();
+    page.at = 0;
     ASSERT_EQ(gfsi_worker_written_list(gfsi_worker_store_written(store_), &page), 1U);
     EXPECT_TRUE(entry.in_doubt);
     EXPECT_EQ(entry.version_id, 0U) << "it is served as cache";

@@ -349,6 +349,16 @@ TEST_F(Copies, ASourceDoubtsItsCopyOnlyIfItFindsTheDamageToo)
     EXPECT_FALSE(IsInDoubt(8)) << "it was checked first";
 }
 
+TEST_F(Copies, DamageThatAnUploadFindsIsListed)
+{
+    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
+    ASSERT_EQ(Call(GFS_DATA_CLOSE, 7), 0);
+    Damage();
+    master_.Ask({1007, 7, 100, 5, "x", ""});
+    EXPECT_EQ(master_.Wait(100).error, GFS_ECORRUPT);
+    EXPECT_TRUE(Eventually([&] { return master_.IsDamaged(7); }));
+}
+
 TEST_F(Copies, AGoodCopyFromBeforeOutlivesADamagedSource)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
