@@ -40,6 +40,24 @@ int gfs_file_read(const char *path, struct gfs_buf *out, struct gfs_err *err)
     }
 }
 
+ssize_t gfs_pread_all(int fd, void *buffer, size_t len, off_t offset)
+{
+    size_t done = 0;
+
+    while (done < len) {
+        const ssize_t n = pread(fd, (char *)buffer + done, len - done, offset + (off_t)done);
+
+        if (n == 0) {
+            break;
+        }
+        if (n < 0 && errno != EINTR) {
+            return -1;
+        }
+        done += n > 0 ? (size_t)n : 0;
+    }
+    return (ssize_t)done;
+}
+
 int gfs_write_all(int fd, const void *data, size_t len)
 {
     const char *p = data;

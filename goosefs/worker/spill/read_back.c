@@ -10,6 +10,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/crc32c.h>
+#include <gfs/base/file.h>
 
 #include "store/written_priv.h"
 
@@ -67,7 +68,8 @@ static int read_disk(struct gfsi_worker_written_file *file, uint64_t offset, cha
                      size_t len, bool pads, struct gfs_err *err)
 {
     const int fd = gfsi_worker_written_bytes_fd(file, err);
-    const ssize_t n = fd >= 0 ? pread(fd, buffer, len, (off_t)(GFSI_WRITTEN_HEADER + offset)) : 0;
+    const ssize_t n =
+        fd >= 0 ? gfs_pread_all(fd, buffer, len, (off_t)(GFSI_WRITTEN_HEADER + offset)) : 0;
 
     if (fd < 0 || n < 0) {
         return fd < 0 ? fd : gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);

@@ -34,7 +34,7 @@ static int read_record(int fd, const char *name, uint8_t header[GFSI_WRITTEN_HEA
                        struct gfsi_worker_written_record *out)
 {
     static const uint8_t zeros[GFSI_WRITTEN_PLACE];
-    ssize_t n = pread(fd, header, GFSI_WRITTEN_HEADER, 0);
+    ssize_t n = gfs_pread_all(fd, header, GFSI_WRITTEN_HEADER, 0);
     struct gfsi_worker_written_record record;
     bool empty = true;
     int rc = GFS_ECORRUPT;

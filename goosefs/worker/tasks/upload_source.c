@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <gfs/base/crc32c.h>
+#include <gfs/base/file.h>
 #include <gfs/base/log.h>
 
 #define CHUNK (64U << 10) /* on the stack */
@@ -45,16 +46,11 @@ int gfsi_worker_upload_check_wanted(const struct gfsi_worker_upload_job *job, st
 static int read_disk(const struct gfsi_worker_upload_job *job, uint64_t at, char *buffer,
                      size_t len, struct gfs_err *err)
 {
-    for (size_t done = 0; done < len;) {
-        ssize_t n =
-            pread(job->fd, buffer + done, len - done, (off_t)(GFSI_WRITTEN_HEADER + at + done));
+    const ssize_t n = gfs_pread_all(job->fd, buffer, len, (off_t)(GFSI_WRITTEN_HEADER + at));
 
-        if (n == 0 || (n < 0 && errno != EINTR)) {
-            return gfs_err_set_errno(err, n == 0 ? EIO : errno, "file %" PRIu64, job->file->id);
-        }
-        done += n > 0 ? (size_t)n : 0;
-    }
-    return 0;
+    return n == (ssize_t)len
+               ? 0
+               : gfs_err_set_errno(err, n < 0 ? errno : EIO, "file %" PRIu64, job->file->id);
 }
 
 int gfsi_worker_upload_read(void *arg, uint64_t offset, void *buffer, size_t len,

@@ -26,6 +26,9 @@ int gfs_sync_directory(const char *path);
 /* mkdir -p. Existing directories are fine. */
 int gfs_mkdirs(const char *path, mode_t mode, struct gfs_err *err);
 
+/* pread(2) until `len` bytes or the end of the file; -1 and errno. A single call also returns less if a later page is unreadable. */
+ssize_t gfs_pread_all(int fd, void *buffer, size_t len, off_t offset);
+
 /* write(2) until all is written; returns 0 or -errno mapped. */
 int gfs_write_all(int fd, const void *data, size_t len);
 

@@ -15,6 +15,7 @@ namespace
 struct Disk {
     std::atomic<bool> on{false};     // only for the tests here, which have one writer
     std::atomic<bool> broken{false}; // fdatasync fails, and so does waiting for write-back
+    std::atomic<off_t> bad_page{-1}; // offset of the page that can't be read, in each file
     std::mutex mutex;
     std::map<ino_t, std::string> bytes; // of a file, when it was last synced
     std::map<std::string, ino_t> names; // that were there when their directory was
@@ -124,6 +125,7 @@ class WrittenPower : public WrittenVersions
 
     void TearDown() override
     {
+        g_disk.bad_page = -1;
         WrittenVersions::TearDown();
         g_disk.on = false;
     }
@@ -372,6 +374,33 @@ TEST_F(WrittenPower, a_file_without_a_checksum_is_not_uploaded_after_the_disk_ha
     Restart();
     EXPECT_EQ(GFS_EIO, Upload(1, 2));
     EXPECT_EQ("", Uploaded());
+}
+
+TEST_F(WrittenPower, a_bad_sector_of_a_spilled_file_is_not_uploaded_as_zeros)
+{
+    constexpr size_t kMiB = 1 << 20;
+    const std::string data = Noise(6 * kMiB);
+
+    tiers_[0].quota = 4 * kMiB;
+    Close();
+    OpenSpilling();
+    ASSERT_EQ(0, WriteAll({1}, 0, data));
+    ASSERT_EQ(0, WriteAll({1}, data.size() - 1, data.substr(data.size() - 1))); // no checksum
+    ASSERT_EQ(0, End({1}));
+    g_disk.bad_page = 6 * kMiB - 4096;
+    EXPECT_EQ(GFS_EIO, Upload(1, data.size()));
+    g_disk.bad_page = -1;
+    ASSERT_EQ(0, Upload(1, data.size())) << err_.text;
+    EXPECT_TRUE(Uploaded() == data);
+}
+
+TEST_F(WrittenPower, a_file_is_set_aside_if_its_newer_record_may_be_the_unreadable_one)
+{
+    ASSERT_EQ(0, Write({1}, 0, "a", true));
+    ASSERT_EQ(0, End({1}));
+    g_disk.bad_page = 8192;
+    Restart();
+    EXPECT_EQ(1U, FilesIn(".damaged").size());
 }
 
 TEST_F(WrittenPower, a_read_that_a_cut_has_overtaken_gets_no_zeros)
@@ -648,6 +677,21 @@ extern "C" int fdatasync(int fildes)
     }
     NoteSync(fildes);
     return static_cast<int>(syscall(SYS_fdatasync, fildes));
+}
+
+// As the kernel does, a read returns the bytes before a bad page.
+extern "C" ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
+{
+    const off_t bad = g_disk.bad_page;
+
+    if (bad >= 0 && offset < bad + 4096 && IsDirtyData(PathOf(fd))) {
+        if (offset >= bad) {
+            errno = EIO;
+            return -1;
+        }
+        nbytes = std::min(nbytes, static_cast<size_t>(bad - offset));
+    }
+    return syscall(SYS_pread64, fd, buf, nbytes, offset);
 }
 
 extern "C" int sync_file_range(int fd, off_t offset, off_t count, unsigned flags)
