@@ -83,9 +83,6 @@ void gfsi_master_counters_refresh(struct gfs_master *m)
     gfs_metric_set(m->count.applied_index, (int64_t)info.applied_index);
     gfs_metric_set(m->count.disk_full, atomic_load(&m->full) ? 1 : 0);
     gfs_metric_set(m->count.orphans, count_orphans(m, &info));
-    if (info.role != RAFT_NODE_LEADER) {
-        gfs_metric_set(m->count.lost_files, 0); /* the leader counts them: writeback/copies.c */
-    }
     gfs_metric_set(m->count.silent, silent_masters(&info));
     gfs_metric_set(m->count.certificate_end, gfs_rpc_identity_end(m->identity));
     gfs_metric_set(m->count.workers_live, (int64_t)live);

@@ -337,7 +337,7 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     const enum gfsi_master_loss loss =
         gfsi_master_inventory_judge(f->m->inventory, gfsi_master_view_index(view), &inode, &at);
 
-    f->n_lost += loss != GFSI_LOSS_NONE;
+    f->n_lost += loss != GFSI_LOSS_NONE && !gfsi_master_is_removed(&inode);
     if (loss == GFSI_LOSS_FINAL) {
         return; /* no copy could complete */
     }
@@ -347,10 +347,22 @@ static void plan(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     }
 }
 
+static void rewind_search(struct gfsi_master_follow *f)
+{
+    f->n_lost = 0;
+    f->copies_at = (struct gfsi_master_todo){.mount_id = 0};
+}
+
+void gfsi_master_copies_new_term(struct gfsi_master_follow *f)
+{
+    rewind_search(f);
+    gfs_metric_set(f->m->count.lost_files, 0);
+}
+
 static void search(struct gfsi_master_follow *f, const workers_list *list)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
-    int more = gfsi_master_view_open(f->m->ns, &view, NULL) == 0;
+    int more = gfsi_master_view_open(f->m->ns, &view, NULL) == 0 ? 1 : GFS_EIO;
 
     for (int i = 0; more == 1 && i < LOOK_MAX; i++) {
         more = gfsi_master_view_next_todo(view, &f->copies_at);
@@ -359,10 +371,12 @@ static void search(struct gfsi_master_follow *f, const workers_list *list)
         }
     }
 
-    if (more != 1) {
+    if (more == 0) {
         gfs_metric_set(f->m->count.lost_files, f->n_lost);
-        f->n_lost = 0;
-        f->copies_at = (struct gfsi_master_todo){.mount_id = 0};
+    }
+
+    if (more != 1) {
+        rewind_search(f);
         f->copies_ms = gfsi_master_now_ms() + EACH;
     }
 }

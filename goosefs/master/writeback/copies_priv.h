@@ -4,7 +4,9 @@
 
 #include "writeback/steps_priv.h"
 
-/* On the thread: looks for them, and records which workers have copied one. */
+/* On the thread, when this master begins or ceases to lead. */
+void gfsi_master_copies_new_term(struct gfsi_master_follow *f);
+/* On the thread: looks for them, counts the lost files, and records which workers have copied one. */
 void gfsi_master_copies_turn(struct gfsi_master_follow *f);
 
 /* Under the mutex. Adds to the answer of a worker's heartbeat what it has to copy. NOMEM. */

@@ -290,6 +290,7 @@ static bool leads(struct gfsi_master_follow *f)
         forget(f);
         set_term(f, info.term);
         gfsi_master_look_begin(f);
+        gfsi_master_copies_new_term(f);
         f->begins_ms = now_ms + HAND_OVER;
     }
 
