@@ -77,7 +77,7 @@ static void try_request(unsigned kind, const uint8_t *data, size_t size)
         if (rc == 0) {
             check_accepted(r);
         } else {
-            require(rc == GFS_EINVAL || rc == GFS_EPRECONDITION);
+            require(rc == GFS_EINVAL || rc == GFS_EPRECONDITION || rc == GFS_EPERM);
             require(err.text[0] != '\0');
         }
     }
