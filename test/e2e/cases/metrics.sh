@@ -73,7 +73,8 @@ asked() {
 cat "$STATE/answer"
 
 alarms() { curl -fsS "http://$PROMETHEUS/api/v1/alerts" | grep -o '"alertname":"[^"]*"'; }
-expect "no alarm" test -z "$(alarms || true)"
+is_quiet() { curl -fsS "http://$PROMETHEUS/api/v1/alerts" | grep -F '"alerts":[]'; }
+wait_for 60 "no alarm" is_quiet # GooseFSNoLeader is pending until the leader's first scrape
 leader=$(goosefs fs leader)
 for i in 0 1 2; do
     [ "hbase-master-$i" = "$leader" ] || follower=$(process_pid "hbase-master-$i")
