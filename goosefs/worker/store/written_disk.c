@@ -13,6 +13,11 @@
 
 /* ---- descriptors ---------------------------------------------------------------------------- */
 
+static bool is_unsupported(int errnum)
+{
+    return errnum == EINVAL || errnum == ENOSYS || errnum == ESPIPE;
+}
+
 /* Whether the disk took all that was written. What it did not take is told once, to a descriptor that was open
  * then. This makes nothing durable, so it is much cheaper than fdatasync. */
 static bool is_taken(int fd)
@@ -23,9 +28,7 @@ static bool is_taken(int fd)
         return true;
     }
 
-    bool unsupported = errno == EINVAL || errno == ENOSYS || errno == ESPIPE;
-
-    return unsupported && fdatasync(fd) == 0;
+    return is_unsupported(errno) && fdatasync(fd) == 0;
 }
 
 bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigned keep)
@@ -149,9 +152,9 @@ int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd
     /* The kernel reports an error of any page, and only once: with `io`, a concurrent flush finds the file failed. */
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&owner->io);
 
-    if (sync_file_range(fd, 0, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
-        (errno == EIO || errno == ENOSPC)) {
-        return fail_and_record(owner, errno, err);
+    /* XFS passes the device's code on, such as ENODATA for a medium error. */
+    if (sync_file_range(fd, 0, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 && !is_unsupported(errno)) {
+        return fail_and_record(owner, errno == ENOSPC ? ENOSPC : EIO, err);
     }
     return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
 }

@@ -91,10 +91,15 @@ uint64_t gfsi_worker_upload_next_data(void *arg, uint64_t offset)
     if (atomic_load(&part->job->file->overwritten) || part->job->file->spill != NULL) {
         return offset; /* what was cut off or spilled only looks like a hole */
     }
-    if (at < 0) {
-        return !part->job->has_crc && errno == ENXIO ? part->length : offset;
+    if (at < 0 && (part->job->has_crc || errno != ENXIO)) {
+        return offset;
     }
-    return (uint64_t)(at - begin) < part->length ? (uint64_t)(at - begin) : part->length;
+    /* Pages that the disk has refused look like a hole once they are evicted. The read at `offset` then fails. */
+    if (at != begin + (off_t)offset &&
+        gfsi_worker_written_check_disk(part->job->file, part->job->fd, NULL) < 0) {
+        return offset;
+    }
+    return at >= 0 && (uint64_t)(at - begin) < part->length ? (uint64_t)(at - begin) : part->length;
 }
 
 int gfsi_worker_upload_check_range(struct gfsi_worker_upload_range *part, struct gfs_err *err)

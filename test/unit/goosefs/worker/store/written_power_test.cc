@@ -15,6 +15,7 @@ namespace
 struct Disk {
     std::atomic<bool> on{false};     // only for the tests here, which have one writer
     std::atomic<bool> broken{false}; // fdatasync fails, and so does waiting for write-back
+    std::atomic<int> write_back_error{EIO};
     std::atomic<off_t> bad_page{-1}; // offset of the page that can't be read, in each file
     std::mutex mutex;
     std::map<ino_t, std::string> bytes; // of a file, when it was last synced
@@ -126,6 +127,7 @@ class WrittenPower : public WrittenVersions
     void TearDown() override
     {
         g_disk.bad_page = -1;
+        g_disk.write_back_error = EIO;
         WrittenVersions::TearDown();
         g_disk.on = false;
     }
@@ -374,6 +376,38 @@ TEST_F(WrittenPower, a_file_without_a_checksum_is_not_uploaded_after_the_disk_ha
     Restart();
     EXPECT_EQ(GFS_EIO, Upload(1, 2));
     EXPECT_EQ("", Uploaded());
+}
+
+TEST_F(WrittenPower, a_medium_error_of_xfs_counts_as_lost_pages)
+{
+    ASSERT_EQ(0, Write({1}, 1, "b", true));
+    ASSERT_EQ(0, Write({1}, 0, "a"));
+    ASSERT_EQ(0, End({1}));
+    g_disk.write_back_error = ENODATA;
+    g_disk.broken = true;
+    EXPECT_EQ(GFS_EIO, Upload(1, 2));
+    g_disk.broken = false;
+    EXPECT_EQ("", Uploaded());
+}
+
+TEST_F(WrittenPower, lost_pages_are_not_uploaded_as_a_hole)
+{
+    constexpr size_t kPage = 4096;
+
+    ASSERT_EQ(0, Write({1}, kPage, Noise(kPage), true));
+    ASSERT_EQ(0, Write({1}, 0, Noise(kPage)));
+    ASSERT_EQ(0, End({1}));
+
+    const int fd = open(FilesIn("/written/").at(0).c_str(), O_WRONLY | O_CLOEXEC);
+    const off_t end = lseek(fd, 0, SEEK_END);
+
+    ASSERT_EQ(0, fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, end - 2 * off_t{kPage},
+                           2 * kPage));
+    close(fd);
+    g_disk.broken = true;
+    EXPECT_EQ(GFS_EIO, Upload(1, 2 * kPage));
+    g_disk.broken = false;
+    EXPECT_EQ(0U, Uploaded().size());
 }
 
 TEST_F(WrittenPower, a_bad_sector_of_a_spilled_file_is_not_uploaded_as_zeros)
@@ -697,7 +731,7 @@ extern "C" ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
 extern "C" int sync_file_range(int fd, off_t offset, off_t count, unsigned flags)
 {
     if (g_disk.broken && flags == SYNC_FILE_RANGE_WAIT_BEFORE) {
-        errno = EIO;
+        errno = g_disk.write_back_error;
         return -1;
     }
     return static_cast<int>(syscall(SYS_sync_file_range, fd, offset, count, flags));
