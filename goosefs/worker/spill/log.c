@@ -294,6 +294,8 @@ static int load(const char *folder, uint64_t id, bool discarded, struct gfsi_wor
     /* A killed process may have left an entry unsynced, and a power failure must not undo what this one acts on. */
     int rc = fd >= 0 && fdatasync(fd) == 0 ? 0 : failed(log, err);
 
+    /* After a failed sync, the page cache has entries that the disk will never get. */
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     for (uint32_t number = 0; rc == 0; number++) {
         struct entry entry = {.check = 0};
         const ssize_t n = read(fd, &entry, sizeof(entry));
