@@ -195,13 +195,12 @@ static int scan(const char *path, gfsi_worker_visit_file *visit, void *arg)
     if (dir == NULL && gfsi_worker_error_fails_start(gfs_err_from_errno(errno))) {
         return gfs_err_from_errno(errno);
     }
-    if (dir == NULL) {
+    while (dir != NULL && rc == 0 && (errno = 0, entry = readdir(dir)) != NULL) {
+        rc = entry->d_name[0] != '.' ? visit(arg, dirfd(dir), path, entry->d_name) : 0;
+    }
+    if (rc == 0 && errno != 0) {
         gfs_warn("worker", "a directory can't be read, its files are missing", "path=%s errno=%d",
                  GFS_Q(path), errno);
-        return 0;
-    }
-    while (rc == 0 && (entry = readdir(dir)) != NULL) {
-        rc = entry->d_name[0] != '.' ? visit(arg, dirfd(dir), path, entry->d_name) : 0;
     }
     return rc;
 }
