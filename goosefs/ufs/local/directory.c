@@ -72,8 +72,8 @@ int gfsi_local_sync_name(const struct gfsi_local *local, const char *path, struc
     if (dir < 0) {
         return dir == GFS_EPERM ? 0 : dir; /* then no attempt has changed it */
     }
-    /* Some volumes can't sync a directory. */
-    return fsync(dir) == 0 || errno == EINVAL || errno == EROFS || errno == ENOTSUP
+    /* Some volumes can't sync a directory. EROFS says that ext4 has aborted its journal, and the change may be lost. */
+    return fsync(dir) == 0 || errno == EINVAL || errno == ENOTSUP
                ? 0
                : gfsi_local_fail(local, path, errno, err);
 }

@@ -68,6 +68,8 @@ TEST_F(LocalFaults, RepeatsSyncWhatTheFirstAttemptHasChanged)
                                [&] { return gfs_ufs_remove_directory(ufs_, "gone", &err_); }));
     EXPECT_EQ(GFS_EIO,
               Failing(SYS_fsync, EIO, [&] { return gfs_ufs_confirm_gone(ufs_, "gone", &err_); }));
+    EXPECT_EQ(GFS_EROFS, Failing(SYS_fsync, EROFS,
+                                 [&] { return gfs_ufs_make_directory(ufs_, "made", &err_); }));
     EXPECT_EQ(
         0, Failing(SYS_fsync, EINVAL, [&] { return gfs_ufs_make_directory(ufs_, "made", &err_); }));
     EXPECT_EQ(0, gfs_ufs_confirm_gone(ufs_, "gone/too", &err_));
