@@ -329,7 +329,7 @@ static size_t cut(uint64_t offset, uint64_t end, uint64_t step, char *buf,
 }
 
 /* How long a written file is at its workers. All have what its writer was answered, but one may have lost some of it: the
- * longest is right. */
+ * longest is right. An open file's length is the reader's end of file, so a copy in doubt counts only if no holder may have more. */
 static int ask_length(struct gfs_client_file *file, const struct gfsi_client_ticket *ticket,
                       int64_t deadline, uint64_t *out)
 {
@@ -338,21 +338,27 @@ static int ask_length(struct gfs_client_file *file, const struct gfsi_client_tic
     struct gfsi_client_workers *workers = gfsi_client_workers_get(file->client, deadline, NULL);
     struct gfsi_client_worker *order[GFSI_COPIES_MAX];
     const size_t n = workers != NULL ? find_writtens(workers, ticket, order) : 0;
-    int rc = GFS_EUNAVAIL;
+    size_t answered = 0, without = 0;
+    bool sound = false;
     *out = 0;
     for (size_t i = 0; i < n; i++) {
         struct gfs_data_written now;
         struct gfsi_client_chunk chunk = {.length = sizeof(now), .buf = (char *)&now};
-        if (gfsi_client_request(&ask, order[i], &chunk, 1, PATIENCE * file->client->try_ns,
-                                deadline, NULL) == 0) {
+        const int rc = gfsi_client_request(&ask, order[i], &chunk, 1,
+                                           PATIENCE * file->client->try_ns, deadline, NULL);
+        if (rc == 0) {
             *out = now.length > *out ? now.length : *out;
-            rc = 0;
+            sound = sound || (now.flags & GFS_DATA_REBOOTED) == 0;
         }
+        answered += rc == 0;
+        without += rc == GFS_ESTALE || rc == GFS_ENOENT;
     }
     if (workers != NULL) {
         gfsi_client_workers_release(file->client, workers);
     }
-    return rc;
+    return answered > 0 && (sound || file->closed || answered + without == ticket->n_workers)
+               ? 0
+               : GFS_EUNAVAIL;
 }
 
 /* After a read of [at, *end) has failed with `rc`. The writer of a file may make it shorter at any time, and the masters

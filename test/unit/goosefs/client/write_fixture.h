@@ -69,13 +69,14 @@ class WriteTest : public MasterTest
     }
     // To read a written file, with the length that the masters know.
     gfs_client_file *OpenWritten(uint64_t length, std::vector<uint64_t> ids = {22, 33},
-                                 uint64_t node = 77)
+                                 uint64_t node = 77, bool is_open = false)
     {
         std::string ticket = "ticket";
         Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
         info.id = node;
         info.node = node;
         info.length = length;
+        info.open = is_open;
         info.ticket = {ticket.size(), reinterpret_cast<uint8_t *>(ticket.data())};
         info.n_written_on = ids.size();
         info.written_on = ids.data();

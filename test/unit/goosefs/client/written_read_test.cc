@@ -55,6 +55,21 @@ TEST_F(WriteTest, AWorkerThatLacksTheEndOfAWrittenFileDoesNotMakeItShorter)
     }
 }
 
+TEST_F(WriteTest, ACopyInDoubtEndsAnOpenFileOnlyIfNoHolderMayHaveMore)
+{
+    char buf[2];
+
+    for (int i : {1, 2}) {
+        workers_[i]->SetWritten("byt");
+        workers_[i]->rebooted = true;
+    }
+    gfs_client_file *file = OpenWritten(5, {22, 33}, 77, true);
+    EXPECT_EQ(gfs_client_file_pread(file, buf, 2, 3, 0, &err_), 0) << err_.text;
+    workers_[1]->write_status = GFS_EIO;
+    EXPECT_LT(gfs_client_file_pread(file, buf, 2, 3, 0, &err_), 0);
+    gfs_client_file_close(file);
+}
+
 TEST_F(WriteTest, AFileThatAllItsWorkersHaveLostIsAnErrorAtOnce)
 {
     cluster_.written_on = {22, 33};
