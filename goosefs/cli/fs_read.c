@@ -79,7 +79,8 @@ static int print_range(struct gfs_command *cmd, struct gfs_client_file *file, ui
     if (p.rc == 0 && from + p.printed < to) { /* cut by its writer, or lost: the next read tells */
         const ssize_t n = gfs_client_file_pread(file, buffers, 1, from + p.printed, 0, &cmd->error);
 
-        return n < 0 ? (int)n : 0;
+        return n <= 0 ? (int)n
+                      : gfs_err_set(&cmd->error, GFS_ECHANGED, "the file was shorter for a moment");
     }
     return p.rc;
 }
