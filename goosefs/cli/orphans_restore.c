@@ -439,7 +439,15 @@ int gfsi_cli_orphan_restore(struct gfs_command *cmd, const struct gfsi_cli_orpha
 
     rc = rc < 0 ? rc : place(&r, to, r.damaged ? "damaged" : NULL, out_path);
     for (size_t i = 0; rc >= 0 && i < orphan->n_copies; i++) {
-        if (may_differ(&r, orphan->copies[i]->file) && place_other(&r, orphan->copies[i], to) < 0) {
+        const Goosefs__V1__WrittenFile *other = orphan->copies[i]->file;
+
+        if (other->failed && other->length > orphan->length &&
+            (orphan->label.flags & GFS_LABEL_CLOSED) == 0) {
+            rc = gfs_err_set(&cmd->error, GFS_EIO,
+                             "%" PRIu64 " bytes are at %.300s, but a failed disk has %" PRIu64
+                             " (--discard gives them up)",
+                             orphan->length, out_path, other->length);
+        } else if (may_differ(&r, other) && place_other(&r, orphan->copies[i], to) < 0) {
             rc = gfs_err_wrap(
                 &cmd->error, GFS_EIO,
                 "it is at %.300s, but another copy may be newer (--discard gives that up)",
