@@ -3,9 +3,9 @@
  * The tree is walked in one thread, which makes directories and links. Files are collected, and copied in batches. */
 #include "cli_priv.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -373,35 +373,83 @@ static int put_listed(void *arg, const Goosefs__V1__FileInfo *info, const char *
     return put_entry(p, &e);
 }
 
-/* Sums the sizes up (`p` NULL), or copies. */
+struct local_walk {
+    struct gfs_command *cmd;
+    struct put *put; /* NULL: sizes are summed up */
+    uint64_t bytes;
+    size_t root_len;
+    char path[GFSI_CLI_PATH_MAX];
+    char link[GFSI_CLI_PATH_MAX];
+};
+
+static int unreadable(struct local_walk *w, int errnum)
+{
+    return gfs_err_set_errno(&w->cmd->error, errnum, "cannot read %s", w->path);
+}
+
+static int put_local(struct local_walk *w, const struct stat *st)
+{
+    const ssize_t n = S_ISLNK(st->st_mode) ? readlink(w->path, w->link, sizeof(w->link) - 1) : 0;
+    const struct entry e = {.from = w->path,
+                            .below = w->path + w->root_len,
+                            .type = st->st_mode & S_IFMT,
+                            .mode = st->st_mode,
+                            .id = st->st_ino,
+                            .link = w->link};
+
+    if (n < 0) {
+        return unreadable(w, errno);
+    }
+    w->link[n] = '\0';
+    return put_entry(w->put, &e);
+}
+
+static int is_child(const struct dirent *entry)
+{
+    return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+}
+
+/* Not fts(3), which takes a failed readdir for the directory's end. */
+static int visit_local(struct local_walk *w)
+{
+    const size_t len = strlen(w->path);
+    struct dirent **children = NULL;
+    struct stat st;
+
+    if (lstat(w->path, &st) != 0) {
+        return unreadable(w, errno);
+    }
+    w->bytes += S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
+
+    int rc = w->put != NULL ? put_local(w, &st) : 0;
+    const int n = rc == 0 && S_ISDIR(st.st_mode) ? scandir(w->path, &children, is_child, NULL) : 0;
+
+    rc = n < 0 ? unreadable(w, errno) : rc;
+    for (int i = 0; i < n; i++) {
+        if (rc == 0) {
+            const size_t room = sizeof(w->path) - len;
+
+            rc = (size_t)snprintf(w->path + len, room, "/%s", children[i]->d_name) < room
+                     ? visit_local(w)
+                     : unreadable(w, ENAMETOOLONG);
+        }
+        free(children[i]);
+    }
+    free((void *)children);
+    return rc;
+}
+
+/* Sums the sizes up (`p` NULL), or copies. `root` is absolute, and no link. */
 static int walk_local(struct gfs_command *cmd, const char *root, struct put *p, uint64_t *bytes)
 {
-    char *const roots[] = {(char *)(uintptr_t)root, NULL};
-    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
-    int rc = tree != NULL ? 0 : gfs_err_set_errno(&cmd->error, errno, "cannot read %s", root);
+    struct local_walk w = {.cmd = cmd, .put = p, .root_len = strlen(root)};
 
-    for (FTSENT *f; rc == 0 && (f = fts_read(tree)) != NULL;) {
-        char link[GFSI_CLI_PATH_MAX] = "";
+    gfs_str_copy(w.path, sizeof(w.path), root);
 
-        if (f->fts_info == FTS_DNR || f->fts_info == FTS_ERR || f->fts_info == FTS_NS) {
-            rc = gfs_err_set_errno(&cmd->error, f->fts_errno, "cannot read %s", f->fts_path);
-        } else if (f->fts_info != FTS_DP && p == NULL) {
-            *bytes += S_ISREG(f->fts_statp->st_mode) ? (uint64_t)f->fts_statp->st_size : 0;
-        } else if (f->fts_info != FTS_DP) {
-            const struct entry e = {.from = f->fts_path,
-                                    .below = f->fts_path + strlen(root),
-                                    .type = f->fts_statp->st_mode & S_IFMT,
-                                    .mode = f->fts_statp->st_mode,
-                                    .id = f->fts_statp->st_ino,
-                                    .link = link};
+    const int rc = visit_local(&w);
 
-            rc = e.type == S_IFLNK && readlink(f->fts_accpath, link, sizeof(link) - 1) < 0
-                     ? gfs_err_set_errno(&cmd->error, errno, "cannot read %s", f->fts_path)
-                     : put_entry(p, &e);
-        }
-    }
-    if (tree != NULL) {
-        fts_close(tree);
+    if (p == NULL) {
+        *bytes = w.bytes;
     }
     return rc;
 }

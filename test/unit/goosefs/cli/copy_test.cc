@@ -2,6 +2,7 @@
 #include "unit/goosefs/cli/fake_fs.h"
 
 #include <pty.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cstring>
@@ -215,6 +216,26 @@ TEST_F(CliTest, CheckConsistencyNamesWhatTheOriginHasOtherwise)
     EXPECT_EQ(r.out,
               "The following files are inconsistent:\n/hbase/z1\n/hbase/z1/closed\n/hbase/z2\n"
               "/hbase/z2/evil\n/hbase/z3\n/hbase/z4\n/hbase/zz\n");
+}
+
+// A zombie's /proc/PID/net can be opened, but not read.
+TEST_F(CliTest, ALocalListingThatFailsIsNotTakenForAnEmptyDirectory)
+{
+    siginfo_t ended;
+    const pid_t child = fork();
+
+    if (child == 0) {
+        _exit(0);
+    }
+    ASSERT_EQ(0, waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT));
+
+    const std::string source = "/proc/" + std::to_string(child) + "/net";
+    const Result r = Run({"fs", "copyFromLocal", source, "/hbase/dir"});
+
+    waitpid(child, nullptr, 0);
+    EXPECT_EQ(r.code, 1);
+    EXPECT_NE(r.err.find("cannot read " + source + ": Invalid argument"), std::string::npos)
+        << r.err;
 }
 
 TEST_F(CliTest, ErrorsHaveNoControlCharactersOfNames)
