@@ -115,6 +115,14 @@ struct gfsi_fuse_write_range {
 };
 
 /* One of the pool's threads; also what the library's I/O hooks find their slot by. */
+/* file_reply.c */
+struct gfsi_fuse_reply_pipe {
+    int fds[2];
+    bool is_open;
+    size_t size;    /* that the kernel has granted */
+    size_t refused; /* the smallest size that the kernel has not granted; 0: none */
+};
+
 struct gfsi_fuse_worker {
     struct gfs_fuse *fuse;
     pthread_t thread;
@@ -145,6 +153,7 @@ struct gfsi_fuse_worker {
     const char *served;      /* where the bytes come from: "copied" ...; NULL: there are none */
     pthread_mutex_t telling; /* held while the kernel gets something that it may believe */
     struct gfsi_fuse_write_range writing;
+    struct gfsi_fuse_reply_pipe pipe;
     atomic_ullong pinned_node, pinned_size; /* gfsi_fuse_pin_size(); node 0: none */
     uint32_t backing_seq;
     uint32_t backing_ticket; /* of the keeper's answer it waits for; 0: none */
@@ -223,6 +232,8 @@ bool gfsi_fuse_channel_negotiated(const struct gfs_fuse *fuse, uint64_t flag, bo
 void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w);
 /* Between two requests: frees the pages of the calling thread's request buffer. */
 void gfsi_fuse_channel_release_buffer(struct gfsi_fuse_worker *w);
+/* Sends a whole reply from a pipe, past the library. */
+bool gfsi_fuse_channel_splice(struct gfs_fuse *fuse, int pipe, size_t len);
 /* Answers with an errno, past the library and the slots. False: the request has been answered before. */
 bool gfsi_fuse_channel_refuse(const struct gfs_fuse *fuse, uint64_t unique, int error);
 

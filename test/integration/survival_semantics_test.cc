@@ -134,6 +134,33 @@ TEST_P(Semantics, BehindFourGibibytesAndMapped)
     close(fd);
 }
 
+// A file that is cut stands for one with a bad sector: a read returns the bytes before it.
+TEST_F(Survival, AShortReadOfAWorkersFileIsNotTheEndOfTheFile)
+{
+    Client c;
+    c.args = {"--size", std::to_string(kSize), "--splice", "--uncached"};
+    ASSERT_EQ(Mount(c), 0);
+    const int fd = open(File(3).c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
+    ASSERT_GE(fd, 0);
+
+    int cut = 0;
+    for (const auto &held :
+         std::filesystem::directory_iterator("/proc/" + std::to_string(Stat().pid) + "/fd")) {
+        std::error_code gone;
+        if (std::filesystem::read_symlink(held, gone).string().rfind("/memfd:survival", 0) == 0) {
+            cut += truncate(held.path().c_str(), 2048) == 0;
+        }
+    }
+    EXPECT_GT(cut, 0);
+    for (const size_t size : {size_t{4096}, size_t{128} << 10, size_t{1} << 20}) {
+        std::vector<char> got(size), want(size);
+        survival_fill(survival_ino_of_file(3), 0, want.data(), size);
+        EXPECT_EQ(pread(fd, got.data(), size, 0), static_cast<ssize_t>(size));
+        EXPECT_TRUE(got == want) << size;
+    }
+    close(fd);
+}
+
 // Forces each way, and shows that it was the one: the backend answers no read at all meanwhile.
 TEST_F(Survival, AWorkersFileIsSplicedWhereTheKernelMayNotReadItAlone)
 {

@@ -245,21 +245,20 @@ static ssize_t channel_writev(int fd, struct iovec *iov, int count, void *userda
     return n;
 }
 
-/* A whole reply, from a pipe. */
-static ssize_t channel_splice_send(int fdin, off_t *offin, int fdout, off_t *offout, size_t len,
-                                   unsigned int flags, void *userdata)
+bool gfsi_fuse_channel_splice(struct gfs_fuse *fuse, int pipe, size_t len)
 {
-    struct gfs_fuse *fuse = userdata;
     struct gfs_session_slot *slot = own_slot(fuse);
-    ssize_t n = splice(fdin, offin, fdout, offout, len, flags);
 
-    if (n >= 0 && slot != NULL) {
+    if (splice(pipe, NULL, fuse_session_fd(fuse->session), NULL, len, 0) != (ssize_t)len) {
+        return false;
+    }
+    if (slot != NULL) {
         memset(slot->data, 0, sizeof(uint32_t));
     }
-    if (n > 0) {
+    if (fuse->state != NULL) {
         __atomic_add_fetch(&fuse->state->answered, 1, __ATOMIC_RELAXED);
     }
-    return n;
+    return true;
 }
 
 bool gfs_fuse_kill_fails_writes(const struct gfs_fuse *fuse)
@@ -279,8 +278,7 @@ void *gfs_fuse_kept_memory(const struct gfs_fuse *fuse, size_t *out_size)
 
 int gfsi_fuse_channel_open(struct gfs_fuse *fuse, struct gfs_err *err)
 {
-    static const struct fuse_custom_io io = {
-        .read = channel_read, .writev = channel_writev, .splice_send = channel_splice_send};
+    static const struct fuse_custom_io io = {.read = channel_read, .writev = channel_writev};
     struct gfs_session *state;
     struct stat st;
 

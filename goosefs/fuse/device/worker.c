@@ -9,6 +9,7 @@
  * The kernel also wakes a sleeping reader for each request, even if a polling thread takes it first. So during a serial stream
  * (serial.h) all threads but one park. The standby ticker resumes one if that thread stays away from the device. */
 #include "drain.h"
+#include "file_reply.h"
 #include "fuse_priv.h"
 
 #include <errno.h>
@@ -216,6 +217,7 @@ static void serve(struct gfsi_fuse_worker *w)
     atomic_fetch_sub(&fuse->waiting, w->expected ? 1 : 0);
     resume_one(fuse); /* which ends in its turn */
     free(buf.mem);
+    gfsi_fuse_reply_pipe_close(&w->pipe);
 }
 
 static void *run(void *arg)

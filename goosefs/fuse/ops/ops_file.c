@@ -10,6 +10,8 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 
+#include "device/file_reply.h"
+
 /* Of a handle for reading whose file nobody else wrote when it was opened, on a mount that can be written. */
 #define ONE_VERSION (UINT64_C(1) << 63)
 #define READS_MAX   16 /* of one request, while the file is opened for writing here again and again */
@@ -346,20 +348,12 @@ static bool read_spliced(struct gfs_fuse *fuse, fuse_req_t req, uint64_t node, u
     } else if (size > length - offset) {
         size = length - offset;
     }
-    struct fuse_bufvec bytes = {
-        .count = 1,
-        .buf = {{.size = size,
-                 .flags = FUSE_BUF_IS_FD | FUSE_BUF_FD_SEEK | FUSE_BUF_FD_RETRY,
-                 .fd = fd,
-                 .pos = (off_t)offset}},
-    };
-    gfsi_fuse_answer_is(0, size, "spliced");
-    gfs_metric_add(fuse->read_bytes, (int64_t)size);
-    gfs_metric_add(fuse->spliced_bytes, (int64_t)size);
-    /* Pages are copied, not moved: they belong to the worker's cache. */
-    fuse_reply_data(req, &bytes, 0);
+
+    /* Else the worker is asked, and so meets the error itself. */
+    const bool answered = gfsi_fuse_reply_file(req, fd, offset, size);
+
     gfsi_fuse_file_local_end(&fuse->inodes, file);
-    return true;
+    return answered;
 }
 
 /* Whether a stale read may succeed with a later version: one that another machine has edited, or one of a writer here. The

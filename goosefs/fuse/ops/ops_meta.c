@@ -70,12 +70,7 @@ void gfsi_fuse_op_init(void *userdata, struct fuse_conn_info *conn)
         fuse_unset_feature_flag(conn, FUSE_CAP_READDIRPLUS_AUTO);
     }
     fuse_set_feature_flag(conn, FUSE_CAP_DIRECT_IO_ALLOW_MMAP);
-    /* Splicing replies from a file concerns only this process and the device, not the INIT
-     * reply. */
     fuse->splice = fuse->config.splice && fuse->config.backend.ops->backing != NULL;
-    if (fuse->splice) {
-        fuse_set_feature_flag(conn, FUSE_CAP_SPLICE_WRITE);
-    }
     /* A successor negotiates what the mount's first client did. Older ones had one node for all
      * versions of a file, the inode's id, and the kernel dropped pages when dates changed. */
     fuse->shared_nodes = inherit(fuse, conn, FUSE_AUTO_INVAL_DATA, FUSE_CAP_AUTO_INVAL_DATA);
