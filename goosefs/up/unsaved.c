@@ -4,6 +4,7 @@
  *      |                                                                            |                            |
  *      +--- refused: nothing has changed                    stopped, and refused ---+      the masters' last word: DIR/unsaved
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -32,26 +33,51 @@
 #define SETTLE_LOOKS 10
 #define SETTLE_CHECK (5 * GFS_NS_PER_S) /* for a new leader to search the workers for orphans */
 
-/* A file that is there as long as the origin may lack something, also while the data set is stopped. */
-static void note_of(const char *dir, char out[GFSI_UP_PATH_MAX])
+/* Files in the state directory, from a start until the masters have said at a stop that the origin has everything. A read-only data
+ * set gets the second one, because `goosefs fs mount` can add a writable origin to it. */
+#define UNSAVED   "unsaved"
+#define UNSETTLED "unsettled"
+
+static bool has_file(const char *dir, const char *name)
 {
-    gfsi_up_path(out, "%s/unsaved", dir);
+    char path[GFSI_UP_PATH_MAX];
+
+    gfsi_up_path(path, "%s/%s", dir, name);
+    return access(path, F_OK) == 0 || errno != ENOENT;
 }
 
+static bool any_worker_has_written(const char *dir)
+{
+    struct gfsi_up_processes list gfsi_auto_up_processes = {0};
+    bool written = gfsi_up_list(dir, &list, NULL) < 0;
+
+    for (size_t i = 0; !written && i < list.n; i++) {
+        written = list.items[i].role == GFSI_UP_WORKER && gfsi_up_has_written(dir, &list.items[i]);
+    }
+
+    return written;
+}
+
+/* Whether the origin may lack something. */
 static bool has_note(const char *dir)
 {
-    char path[GFSI_UP_PATH_MAX];
-
-    note_of(dir, path);
-    return access(path, F_OK) == 0;
+    return has_file(dir, UNSAVED) || (has_file(dir, UNSETTLED) && any_worker_has_written(dir));
 }
 
-int gfsi_up_note_unsaved(const char *dir, struct gfs_err *err)
+int gfsi_up_note_unsaved(const char *dir, bool writable, struct gfs_err *err)
 {
     char path[GFSI_UP_PATH_MAX];
 
-    note_of(dir, path);
+    gfsi_up_path(path, "%s/%s", dir, writable ? UNSAVED : UNSETTLED);
     return gfs_file_write_atomic(path, "", 0, 0600, err);
+}
+
+static void remove_note(const char *dir, const char *name)
+{
+    char path[GFSI_UP_PATH_MAX];
+
+    gfsi_up_path(path, "%s/%s", dir, name);
+    unlink(path);
 }
 
 /* The masters know nothing of the orphans on a worker that they have not heard from. */
@@ -105,13 +131,13 @@ static bool ask(const char *dir, struct gfs_unsaved *out)
     return runs;
 }
 
-/* A read-only data set begins without the note, but `goosefs fs mount` can add a writable origin to it. */
+/* For a read-only data set whose journal alone has changes. */
 static int note_if_unsaved(const char *dir, struct gfs_err *err)
 {
     struct gfs_unsaved now;
 
     return !has_note(dir) && ask(dir, &now) && now.known && now.changes > 0
-               ? gfsi_up_note_unsaved(dir, err)
+               ? gfsi_up_note_unsaved(dir, true, err)
                : 0;
 }
 
@@ -120,14 +146,12 @@ void gfsi_up_settle(const char *dir)
     const int64_t deadline = gfs_clock_mono() + SETTLE_CHECK;
     struct gfs_unsaved now = {0};
     struct gfs_err err = GFS_ERR_INIT;
-    char path[GFSI_UP_PATH_MAX];
 
     if (note_if_unsaved(dir, &err) < 0) {
         gfs_warn("up", "the origin lacks changes, and `down --volumes` will not know", "error=%s",
                  GFS_Q(err.text));
     }
 
-    note_of(dir, path);
     for (int tries = 0; tries < SETTLE_TRIES && !now.known && has_note(dir);) {
         if (!ask(dir, &now)) {
             return;
@@ -144,7 +168,8 @@ void gfsi_up_settle(const char *dir)
         ask(dir, &now);
     }
     if (now.known && now.changes == 0) {
-        unlink(path);
+        remove_note(dir, UNSAVED);
+        remove_note(dir, UNSETTLED);
     }
 }
 

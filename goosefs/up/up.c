@@ -76,7 +76,7 @@ static int supervise(struct gfsi_up *up, struct gfs_err *err)
     rc = rc < 0 ? rc : link_mount(up, err);
     rc = rc < 0 ? rc : gfsi_up_configure(up, err);
     rc = rc < 0 ? rc : gfsi_up_note_shell_keys(up, err);
-    rc = rc < 0 || !up->plan->writable ? rc : gfsi_up_note_unsaved(up->dir, err);
+    rc = rc < 0 ? rc : gfsi_up_note_unsaved(up->dir, up->plan->writable, err);
     return rc < 0 ? rc : gfsi_up_supervise(up, err);
 }
 

@@ -115,8 +115,8 @@ struct gfs_client *gfsi_up_masters(const char *dir, const struct gfsi_up_process
 
 /* ---- unsaved.c ---- */
 
-/* The data set can be written from now on: its origin may lack something. */
-int gfsi_up_note_unsaved(const char *dir, struct gfs_err *err);
+/* From now on the origin may lack something; if not `writable`, only while a worker has written files. */
+int gfsi_up_note_unsaved(const char *dir, bool writable, struct gfs_err *err);
 /* When nothing but the masters runs any more: forgets the note if the origin has everything. */
 void gfsi_up_settle(const char *dir);
 /* Waits until the origin has everything, or for a moment if somebody writes all the time. Then unmounts the data set

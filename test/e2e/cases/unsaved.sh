@@ -87,6 +87,19 @@ refuse goosefs down --volumes
 expect_text "$STATE/output" "it was stopped while its origin lacked changes"
 expect "an end at once" goosefs down --volumes --discard-unsaved
 
+add_unsaved_file
+kill -KILL "$(process_pid supervisor)"
+for master in 0 1 2; do
+    kill -KILL "$(process_pid "mnt-master-$master")"
+done
+refuse timeout 60 goosefs down --volumes
+expect_text "$STATE/output" "--discard-unsaved"
+expect "the data set after the crash" goosefs up --detach "file://$ORIGIN" "$STATE/mnt"
+GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf" expect "write-back" goosefs fs persist /out
+expect "the file at the origin" cmp "$STATE/acknowledged" "$ORIGIN/many/added"
+expect "an end that keeps everything" goosefs down
+expect "no doubt about a saved data set" goosefs down --volumes
+
 expect "a new one" goosefs up --detach --writable "file://$ORIGIN" "$STATE/mnt"
 mv "$ORIGIN" "$ORIGIN-away"
 echo nothing >"$STATE/mnt/nothing"

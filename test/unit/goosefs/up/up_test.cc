@@ -189,7 +189,7 @@ TEST_F(Up, WorkersOfTheLastTimeCountWhileTheOriginMayLackSomething)
 
     EXPECT_EQ(gfsi_up_count_former_workers(dir.c_str(), &n, nullptr), 0);
     EXPECT_EQ(n, 0u);
-    ASSERT_EQ(gfsi_up_note_unsaved(dir.c_str(), nullptr), 0);
+    ASSERT_EQ(gfsi_up_note_unsaved(dir.c_str(), true, nullptr), 0);
     EXPECT_EQ(gfsi_up_count_former_workers(dir.c_str(), &n, nullptr), 0);
     EXPECT_EQ(n, 2u) << "one has the configuration of a killed `up`, too";
 }
@@ -536,7 +536,7 @@ TEST_F(Up, ACacheWithWhatTheOriginLacksKeepsItsPath)
     write(file, "goosefs.worker.tieredstore.level0.dirs.path=/old/place\n");
     EXPECT_EQ(gfsi_up_check_caches(dir.c_str(), p, &err), 0) << "the origin has everything";
 
-    ASSERT_EQ(gfsi_up_note_unsaved(dir.c_str(), nullptr), 0);
+    ASSERT_EQ(gfsi_up_note_unsaved(dir.c_str(), true, nullptr), 0);
     EXPECT_EQ(gfsi_up_check_caches(dir.c_str(), p, &err), GFS_EPRECONDITION);
     EXPECT_NE(strstr(err.text, "they are in /old/place: start it with this path"), nullptr)
         << err.text;
