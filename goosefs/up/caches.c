@@ -1,9 +1,11 @@
 /* The directories in which workers keep what they have: by their configurations, also those of the last time. */
+#include <dirent.h>
 #include <errno.h>
-#include <fts.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
@@ -82,37 +84,47 @@ int gfsi_up_remove_caches(const char *dir, const struct gfsi_up_process *worker,
     return rc;
 }
 
-/* 1: a file is below FOLDER/written. */
+/* Whether a file is below a directory, or an error hides that. */
+static bool may_have_file(int parent, const char *name)
+{
+    const int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *dir gfs_auto_dir = fd >= 0 ? fdopendir(fd) : NULL;
+    const struct dirent *e = NULL;
+
+    if (fd < 0) {
+        return errno != ENOENT; /* a file gives ENOTDIR */
+    }
+    if (dir == NULL) {
+        close(fd);
+        return true;
+    }
+    while ((errno = 0, e = readdir(dir)) != NULL) {
+        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 &&
+            may_have_file(fd, e->d_name)) {
+            return true;
+        }
+    }
+
+    return errno != 0;
+}
+
+/* 1: a file may be below FOLDER/written. */
 static int has_written(void *arg, const char *path, const char *folder, struct gfs_err *err)
 {
     char dir[GFSI_UP_PATH_MAX];
-    char *const roots[] = {dir, NULL};
-    const FTSENT *entry = NULL;
+    struct stat st;
 
     (void)arg;
     (void)err;
     gfsi_up_path(dir, "%.*s/%.*s/written", GFSI_UP_PATH_MAX / 2, path, NAME_MAX, folder);
-
-    FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
-
-    if (tree == NULL) {
-        return 1; /* nobody knows */
-    }
-    while ((entry = fts_read(tree)) != NULL && entry->fts_info != FTS_F &&
-           entry->fts_info != FTS_DNR) {
-    }
-
-    const bool found = entry != NULL;
-
-    fts_close(tree);
-    return found;
+    return stat(dir, &st) == 0 ? may_have_file(AT_FDCWD, dir) : errno != ENOENT && errno != ENOTDIR;
 }
 
 bool gfsi_up_has_written(const char *dir, const struct gfsi_up_process *worker)
 {
     struct gfs_props *props = gfs_props_new();
     const bool found =
-        load(dir, worker, props, NULL) == 0 && each_cache(props, has_written, NULL, NULL) == 1;
+        load(dir, worker, props, NULL) != 0 || each_cache(props, has_written, NULL, NULL) == 1;
 
     gfs_props_free(props);
     return found;

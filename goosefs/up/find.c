@@ -2,6 +2,7 @@
  * DIR/run/NAME.HASH.properties`, so its command line says all: whose it is, its name, and whether
  * it has the configuration wanted now. Nothing has to be written down when a process starts, and
  * nothing can be missing after a crash. */
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
@@ -234,7 +235,8 @@ int gfsi_up_list(const char *dir, struct gfsi_up_processes *out, struct gfs_err 
 
     DIR *files gfs_auto_dir = opendir(path);
 
-    for (struct dirent *e = NULL; rc == 0 && files != NULL && (e = readdir(files)) != NULL;) {
+    for (struct dirent *e = NULL;
+         rc == 0 && files != NULL && (errno = 0, e = readdir(files)) != NULL;) {
         struct gfsi_up_process process = {.pidfd = -1};
 
         if (!gfsi_up_parse_file(e->d_name, &process)) {
@@ -247,6 +249,10 @@ int gfsi_up_list(const char *dir, struct gfsi_up_processes *out, struct gfs_err 
             }
         }
         rc = add(out, &process);
+    }
+    /* A worker that is missing from the list would lose its cache without a check. */
+    if (rc == 0 && errno != 0 && errno != ENOENT && errno != ENOTDIR) {
+        rc = gfs_err_set_errno(err, errno, "cannot list %s", path);
     }
     if (rc < 0) {
         gfsi_up_processes_fini(out);
