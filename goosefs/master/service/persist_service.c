@@ -100,15 +100,17 @@ static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_
              find_removed(r->view, &at, removed) && gfs_path_is_within(removed, path);
     }
 
-    if (rc < 0) {
-        return rc;
+    const int updates = rc == 0 ? find_metadata(r->view, dir->id, path, q->index_to, removed) : 0;
+
+    if (rc < 0 || updates < 0) {
+        return rc < 0 ? rc : updates;
     }
 
     if (rc == 1) {
         response.deleting = removed;
         (void)gfsi_master_follow_wanted(r->m->follow, at.inode_id);
         gfsi_master_follow_trouble(r->m->follow, at.inode_id, trouble);
-    } else if (find_metadata(r->view, dir->id, path, q->index_to, removed) == 1) {
+    } else if (updates == 1) {
         response.updating = removed;
         gfsi_master_metadata_wanted(r->m->follow);
         gfsi_master_metadata_trouble(r->m->follow, trouble);

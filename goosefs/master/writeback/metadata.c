@@ -155,14 +155,16 @@ static bool lacks_only_metadata(struct gfs_master *m, const char *path)
         return false;
     }
 
-    while (gfsi_master_view_next_metadata(view, &at) == 1) {
+    int more;
+
+    while ((more = gfsi_master_view_next_metadata(view, &at)) == 1) {
         if (gfsi_master_view_inode(view, at.inode_id, &inode) == 0 &&
             inode.mount_id == root.mount_id) {
             return true;
         }
     }
 
-    return false;
+    return more < 0; /* the caller looks again */
 }
 
 int gfsi_master_metadata_flush(struct gfsi_master_follow *f, const char *path, struct gfs_err *err)

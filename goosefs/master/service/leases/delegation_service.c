@@ -300,9 +300,14 @@ static int reply_batch(struct gfsi_master_request *r, const struct gfsi_master_d
     const Goosefs__V1__BatchRequest *q = (const Goosefs__V1__BatchRequest *)r->message;
     Goosefs__V1__BatchResponse response = GOOSEFS__V1__BATCH_RESPONSE__INIT;
     struct gfsi_master_delegation lost = {.applied = 0};
+    const int found = gfsi_master_view_incomplete(r->view, q->delegation, &lost);
+
+    if (found != 0 && found != GFS_ENOENT) {
+        return found;
+    }
 
     response.index = gfsi_master_view_index(r->view);
-    response.incomplete = gfsi_master_view_incomplete(r->view, q->delegation, &lost) == 0;
+    response.incomplete = found == 0;
     response.refused_create = has_refused_create(r, d);
     gfsi_master_request_end_view(r);
     if (d == NULL && gfsi_master_delegations_take_loss(r->m->delegations, q->client)) {
