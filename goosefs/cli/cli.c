@@ -1,8 +1,10 @@
 /* From the command line to a function of the table, from its error to an exit code. */
 #include "cli_priv.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
@@ -37,6 +39,14 @@ static const char *get_property(void *cfg, const char *key)
     return gfs_cfg_property(cfg, key);
 }
 
+/* NFS reports a full disk only when a descriptor is closed. */
+static bool fails_at_close(FILE *out)
+{
+    const int fd = fileno(out) >= 0 ? fcntl(fileno(out), F_DUPFD_CLOEXEC, 0) : -1;
+
+    return fd >= 0 && close(fd) != 0;
+}
+
 static int run(struct gfs_command *cmd, struct gfs_cfg *cfg, struct app *app)
 {
     const char *group = cmd->verb->group;
@@ -52,7 +62,9 @@ static int run(struct gfs_command *cmd, struct gfs_cfg *cfg, struct app *app)
         rc = cmd->verb->run(cmd);
     }
     /* Output that did not reach its file is a failure too. */
-    if ((fflush(cmd->out) != 0 || ferror(cmd->out) || fflush(app->raw_out) != 0) && rc == 0) {
+    if ((fflush(cmd->out) != 0 || ferror(cmd->out) || fflush(app->raw_out) != 0 ||
+         fails_at_close(app->raw_out)) &&
+        rc == 0) {
         rc = gfs_err_set(&cmd->error, GFS_EIO, "cannot write the output");
     }
     return rc;

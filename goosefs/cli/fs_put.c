@@ -404,6 +404,16 @@ static int put_local(struct local_walk *w, const struct stat *st)
     return put_entry(w->put, &e);
 }
 
+/* Hours may lie between a directory's listing and an entry's turn. */
+static int skip_vanished(const struct local_walk *w)
+{
+    if (w->put != NULL) {
+        fprintf(w->cmd->err, "%s is left out: it was removed during the copy\n", GFS_Q(w->path));
+        w->put->left_out++;
+    }
+    return 0;
+}
+
 static int is_child(const struct dirent *entry)
 {
     return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
@@ -417,7 +427,7 @@ static int visit_local(struct local_walk *w)
     struct stat st;
 
     if (lstat(w->path, &st) != 0) {
-        return unreadable(w, errno);
+        return errno == ENOENT && len > w->root_len ? skip_vanished(w) : unreadable(w, errno);
     }
     w->bytes += S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
 
