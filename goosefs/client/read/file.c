@@ -374,9 +374,10 @@ static int find_end(struct gfs_client_file *file, int rc, uint64_t at, int64_t d
     uint64_t length = ticket->length; /* it may have been cut and uploaded since the open */
     const bool known = ticket->n_workers > 0 ? ask_length(file, ticket, deadline, &length) == 0
                                              : rc == GFS_ERANGE && length < *end;
+    const bool written = ticket->n_workers > 0;
     gfsi_client_ticket_put(file, ticket);
     if (!known || (rc == GFS_EIO && length >= *end)) {
-        return rc;
+        return written ? GFS_EIO : rc;
     }
     *end = length >= *end ? *end : length > at ? length : at;
     return 1;

@@ -66,7 +66,7 @@ TEST_F(WriteTest, ACopyInDoubtEndsAnOpenFileOnlyIfNoHolderMayHaveMore)
     gfs_client_file *file = OpenWritten(5, {22, 33}, 77, true);
     EXPECT_EQ(gfs_client_file_pread(file, buf, 2, 3, 0, &err_), 0) << err_.text;
     workers_[1]->write_status = GFS_EIO;
-    EXPECT_LT(gfs_client_file_pread(file, buf, 2, 3, 0, &err_), 0);
+    EXPECT_EQ(gfs_client_file_pread(file, buf, 2, 3, 0, &err_), GFS_EIO);
     gfs_client_file_close(file);
 }
 
