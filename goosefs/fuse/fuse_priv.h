@@ -233,7 +233,7 @@ void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w);
 /* Between two requests: frees the pages of the calling thread's request buffer. */
 void gfsi_fuse_channel_release_buffer(struct gfsi_fuse_worker *w);
 /* Sends a whole reply from a pipe, past the library. */
-bool gfsi_fuse_channel_splice(struct gfs_fuse *fuse, int pipe, size_t len);
+bool gfsi_fuse_channel_splice(struct gfs_fuse *fuse, int pipe, const struct fuse_out_header *h);
 /* Answers with an errno, past the library and the slots. False: the request has been answered before. */
 bool gfsi_fuse_channel_refuse(const struct gfs_fuse *fuse, uint64_t unique, int error);
 

@@ -223,11 +223,20 @@ static ssize_t reply_init(struct gfs_fuse *fuse, int fd, struct iovec *iov, int 
     return n;
 }
 
+/* During recovery, the thread's slot may have another request of the predecessor's. */
+static void clear_slot(const struct gfs_fuse *fuse, uint64_t answered)
+{
+    struct gfs_session_slot *slot = own_slot(fuse);
+
+    if (slot != NULL && answered != 0 && answered == load_header(slot->data).unique) {
+        memset(slot->data, 0, sizeof(uint32_t));
+    }
+}
+
 static ssize_t channel_writev(int fd, struct iovec *iov, int count, void *userdata)
 {
     struct gfs_fuse *fuse = userdata;
     struct gfs_session *state = fuse->state;
-    struct gfs_session_slot *slot = own_slot(fuse);
     struct fuse_out_header h;
 
     memcpy(&h, iov[0].iov_base, sizeof(h));
@@ -236,25 +245,19 @@ static ssize_t channel_writev(int fd, struct iovec *iov, int count, void *userda
     }
     gfsi_fuse_pool_before_reply(h.unique);
     ssize_t n = writev(fd, iov, count);
-    if (slot != NULL && h.unique != 0 && h.unique == load_header(slot->data).unique) {
-        memset(slot->data, 0, sizeof(uint32_t));
-    }
+    clear_slot(fuse, h.unique);
     if (n > 0 && h.unique != 0) {
         __atomic_add_fetch(&state->answered, 1, __ATOMIC_RELAXED);
     }
     return n;
 }
 
-bool gfsi_fuse_channel_splice(struct gfs_fuse *fuse, int pipe, size_t len)
+bool gfsi_fuse_channel_splice(struct gfs_fuse *fuse, int pipe, const struct fuse_out_header *h)
 {
-    struct gfs_session_slot *slot = own_slot(fuse);
-
-    if (splice(pipe, NULL, fuse_session_fd(fuse->session), NULL, len, 0) != (ssize_t)len) {
+    if (splice(pipe, NULL, fuse_session_fd(fuse->session), NULL, h->len, 0) != (ssize_t)h->len) {
         return false;
     }
-    if (slot != NULL) {
-        memset(slot->data, 0, sizeof(uint32_t));
-    }
+    clear_slot(fuse, h->unique);
     if (fuse->state != NULL) {
         __atomic_add_fetch(&fuse->state->answered, 1, __ATOMIC_RELAXED);
     }

@@ -65,7 +65,7 @@ static bool send_spliced(struct gfsi_fuse_worker *w, int fd, off_t offset, size_
     if (n > 0) {
         count(w->fuse, size);
     }
-    if (n > 0 && gfsi_fuse_channel_splice(w->fuse, fds[0], header.len)) {
+    if (n > 0 && gfsi_fuse_channel_splice(w->fuse, fds[0], &header)) {
         return true;
     }
     gfsi_fuse_reply_pipe_close(&w->pipe); /* with what is left in it */
