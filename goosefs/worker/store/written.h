@@ -175,6 +175,8 @@ uint64_t gfsi_worker_written_edits(struct gfsi_worker_written_file *file);
 /* The failure is confirmed for the bytes at `edits`: the file is in doubt, and listed as damaged until this process ends. False:
  * the bytes have changed since. */
 bool gfsi_worker_written_confirm_damage(struct gfsi_worker_written_file *file, uint64_t edits);
+/* Fails the idle files whose write-back the disk has refused. Reads don't ask, and would get zeros once the pages are evicted. */
+void gfsi_worker_written_check_idle(struct gfsi_worker_written *written);
 /* Queues a sealed file for a comparison with its checksum (tasks/recheck.h). Does not touch a disk. */
 void gfsi_worker_written_suspect(struct gfsi_worker_written_file *file);
 /* Takes the next file from that queue. False: it is empty. */

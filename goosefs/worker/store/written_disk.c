@@ -11,6 +11,8 @@
 
 #include "store/written_priv.h"
 
+#define NO_PAGE (INT64_MAX / 2) /* an offset at which sync_file_range has nothing to wait for */
+
 /* ---- descriptors ---------------------------------------------------------------------------- */
 
 static bool is_unsupported(int errnum)
@@ -153,10 +155,40 @@ int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&owner->io);
 
     /* XFS passes the device's code on, such as ENODATA for a medium error. */
-    if (sync_file_range(fd, 0, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 && !is_unsupported(errno)) {
+    if (sync_file_range(fd, NO_PAGE, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
+        !is_unsupported(errno)) {
         return fail_and_record(owner, errno == ENOSPC ? ENOSPC : EIO, err);
     }
     return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
+}
+
+/* With a pin; NULL: there is none. The pin's end puts the file last, so a whole round keeps the queue's order. */
+static struct gfsi_worker_written_file *take_idle(struct gfsi_worker_store *store, int *out_fd)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+    struct gfsi_worker_object *object = gfsi_worker_object_queue_take(&store->idle_files);
+
+    if (object != NULL) {
+        gfsi_worker_object_pin(object);
+        *out_fd = object->fd;
+    }
+    return (struct gfsi_worker_written_file *)object;
+}
+
+void gfsi_worker_written_check_idle(struct gfsi_worker_written *written)
+{
+    struct gfsi_worker_written_file *file = NULL;
+    int fd = -1;
+
+    pthread_mutex_lock(&written->store->mutex);
+
+    size_t n = written->store->idle_files.n;
+
+    pthread_mutex_unlock(&written->store->mutex);
+    for (; n > 0 && (file = take_idle(written->store, &fd)) != NULL; n--) {
+        (void)gfsi_worker_written_check_disk(file, fd, NULL);
+        gfsi_worker_written_unref(file);
+    }
 }
 
 int gfsi_worker_written_check_pages(struct gfsi_worker_written_file *file,

@@ -11,7 +11,7 @@
 
 #define CHUNK   (UINT32_C(1) << 20)
 #define PAGE    64
-#define LOOK_NS GFS_NS_PER_S /* for suspects */
+#define LOOK_NS GFS_NS_PER_S /* for suspects, and for errors of the disk */
 
 enum verdict { UNVERIFIABLE, INTACT, DAMAGED };
 
@@ -121,6 +121,7 @@ int64_t gfsi_worker_recheck_tick(void *arg)
 
     check_after_reboot(worker);
     while (gfs_ticker_sleep(worker->recheck, LOOK_NS)) {
+        gfsi_worker_written_check_idle(written);
         while (gfsi_worker_written_take_suspect(written, &id)) {
             check(written, &(struct gfsi_worker_pace){.ticker = worker->recheck}, id, false);
         }

@@ -11,7 +11,8 @@
 int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,
                              const struct gfsi_worker_written_entry *entry, struct gfs_err *err);
 
-/* For the worker's ticker `recheck`: one pass through the files that are in doubt, then the suspects until it stops. */
+/* For the worker's ticker `recheck`: one pass through the files that are in doubt, then the suspects and the idle files
+ * until it stops. */
 gfs_tick_fn gfsi_worker_recheck_tick;
 
 #endif

@@ -378,6 +378,21 @@ TEST_F(WrittenPower, a_file_without_a_checksum_is_not_uploaded_after_the_disk_ha
     EXPECT_EQ("", Uploaded());
 }
 
+TEST_F(WrittenPower, an_idle_file_is_not_read_after_the_disk_has_lost_pages)
+{
+    for (const uint64_t id : {1U, 2U}) {
+        ASSERT_EQ(0, Write({id}, 0, "a", true));
+        ASSERT_EQ(0, End({id}));
+    }
+    gfsi_worker_written_check_idle(gfsi_worker_store_written(store_));
+    ASSERT_EQ("a", WrittenVersions::Content(1));
+    g_disk.broken = true;
+    gfsi_worker_written_check_idle(gfsi_worker_store_written(store_));
+    g_disk.broken = false;
+    EXPECT_EQ(gfs_err_name(GFS_EIO), WrittenVersions::Content(1));
+    EXPECT_EQ(gfs_err_name(GFS_EIO), WrittenVersions::Content(2));
+}
+
 TEST_F(WrittenPower, a_medium_error_of_xfs_counts_as_lost_pages)
 {
     ASSERT_EQ(0, Write({1}, 1, "b", true));
