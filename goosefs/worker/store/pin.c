@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/crc32c.h>
 
 #include "store/written_priv.h"
 
@@ -56,6 +57,12 @@ static int move_to_spared(struct gfsi_worker_store *store, const struct gfsi_wor
     }
     if (pread(piece.fd, data, file.length, (off_t)piece.offset) != (ssize_t)file.length) {
         return gfs_err_set(err, GFS_EIO, "its pack can't be read");
+    }
+    if (gfs_crc32c(0, data, file.length) != file.crc) { /* the copy gets a checksum of its own */
+        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+
+        gfsi_worker_place_drop(place);
+        return gfs_err_set(err, GFS_EABORTED, "its file is damaged");
     }
     for (size_t i = 0; i < store->n_dirs; i++) {
         const size_t at = ((size_t)(place->pack->object.dir - store->dirs) + i) % store->n_dirs;
