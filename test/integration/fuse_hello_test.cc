@@ -34,15 +34,17 @@ TEST_F(Survival, TheExampleIsKilledUnderAReader)
     FILE *numbers = fopen((mountpoint_ + "/numbers").c_str(), "r");
     ASSERT_NE(numbers, nullptr);
     char line[16];
+    uint32_t killed = 0; // read-ahead may carry the reader to the next kill before the keeper knows
     for (unsigned i = 0; i < kLines; i++) {
         if (i % (kLines / kKills) == 0) {
-            ASSERT_EQ(KillOne(static_cast<pid_t>(SuccessorOf(0).pid), SIGKILL), 0);
+            killed = SuccessorOf(killed).pid;
+            ASSERT_EQ(KillOne(static_cast<pid_t>(killed), SIGKILL), 0);
         }
         ASSERT_NE(fgets(line, sizeof(line), numbers), nullptr) << "line " << i << ": " << errno;
         ASSERT_EQ(strtoul(line, nullptr, 10), i);
     }
     fclose(numbers);
-    EXPECT_GE(Stat().restarts, kKills);
+    EXPECT_GE(SuccessorOf(killed).restarts, kKills);
     EXPECT_EQ(Unmount(), 0);
 
     const std::string log = ReadFile(dir_ + "/keeper.log");
