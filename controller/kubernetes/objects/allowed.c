@@ -92,8 +92,8 @@ int gfsi_kube_check_writes(const struct gfs_plan *plan, const json_t *volume, st
     }
     if (volume != NULL && !same) {
         return gfs_err_set(err, GFS_EPERM,
-                           "spec.accessModes can't change while the data set has a volume: put "
-                           "them back, or delete the GooseFSRuntime and create it anew");
+                           GFSI_KUBE_MODES_FIXED
+                           ": put them back, or delete the GooseFSRuntime and create it anew");
     }
     if (plan->writable && !keeps_files(plan->runtime)) {
         return gfs_err_set(err, GFS_EPERM,

@@ -142,6 +142,8 @@ void gfsi_kube_fit_job(json_t *pod, const json_t *bounds);
 /* ... and of the one node whose pods have a volume that is ReadWriteOnce. */
 #define GFSI_KUBE_ONCE "fluid.io/o-"
 
+#define GFSI_KUBE_MODES_FIXED "spec.accessModes can't change while the data set has a volume"
+
 /* GFS_EPERM when the access modes can't be had: workers would lose what is written with their pods, or the
  * data set has a `volume` (NULL: none) with others. */
 int gfsi_kube_check_writes(const struct gfs_plan *plan, const json_t *volume, struct gfs_err *err);

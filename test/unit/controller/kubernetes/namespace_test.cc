@@ -64,12 +64,18 @@ class KubernetesNamespace : public KubernetesRun
     // Why the deletion waits.
     std::string Why(const std::string &reason = "MastersGone")
     {
+        return Message("OriginUpToDate", reason);
+    }
+
+    // Of the Dataset's condition. `reason` "": any.
+    std::string Message(const std::string &type, const std::string &reason)
+    {
         fake::Json dataset = cluster_->Get(path(DATASETS, "hbase"));
         json_t *conditions = dataset.at("status", "conditions");
 
         for (size_t i = 0; i < json_array_size(conditions); i++) {
             fake::Json c(json_incref(json_array_get(conditions, i)));
-            if (c.text("type") == "OriginUpToDate" && c.text("reason") == reason) {
+            if (c.text("type") == type && (reason.empty() || c.text("reason") == reason)) {
                 return c.text("message");
             }
         }
@@ -148,6 +154,21 @@ TEST_F(KubernetesNamespace, ARuntimeWaitsForTheOriginAfterItsDatasetWasMadeReadO
     cluster_->Edit(path(DATASETS, "hbase"), R"({"spec":{"accessModes":["ReadOnlyMany"]}})");
     cluster_->Delete(path(RUNTIMES, "hbase"));
     ExpectTheRuntimeToWaitUntil([&] { Say("0"); });
+}
+
+TEST_F(KubernetesNamespace, ADataSetWaitsForTheOriginAfterARefusedEditToReadOnly)
+{
+    Begin("0");
+    cluster_->Edit(path(DATASETS, "hbase"), R"({"spec":{"accessModes":["ReadOnlyMany"]}})");
+    ASSERT_TRUE(cluster_->WaitFor([&] { return !Message("Accepted", "").empty(); })) << picture();
+    Say("3");
+    cluster_->Delete(path(DATASETS, "hbase"));
+    EXPECT_TRUE(cluster_->WaitFor([&] {
+        return Message("OriginUpToDate", "").find("3 change") != std::string::npos;
+    })) << picture();
+    Say("0");
+    EXPECT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths("/datasets/hbase").empty(); }))
+        << picture();
 }
 
 TEST_F(KubernetesNamespace, ARuntimeWaitsForChangesInAMountThatItsDatasetDoesNotHave)
