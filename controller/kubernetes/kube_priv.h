@@ -133,6 +133,7 @@ struct gfsi_kube_kept {
     int64_t users_asked_at; /* for pods in the way of the deletion, monotonic ns; 0: never */
     int64_t placed_at;      /* gfsi_kube_place_clients; 0: never */
     bool clients_stay;      /* ... on all nodes */
+    bool placed_blind;      /* ... before the nodes were listed */
     int64_t alone_since;    /* a round found no Dataset, monotonic ns; 0: none did */
 
     struct gfsi_kube_warning warnings[GFS_ROLES];

@@ -183,7 +183,9 @@ void gfsi_kube_place_clients(struct gfsi_kube_round *r)
         gfs_kube_at(set, "spec", "template", "spec", "nodeSelector", nodes.label, NULL) != NULL) {
         return;
     }
-    if (r->kept->placed_at == 0 || now - r->kept->placed_at > AGAIN_NS) {
+    if (r->kept->placed_at == 0 || now - r->kept->placed_at > AGAIN_NS ||
+        (r->kept->placed_blind && gfsi_kube_knows_nodes(r))) {
+        r->kept->placed_blind = !gfsi_kube_knows_nodes(r);
         r->kept->placed_at = now;
         r->kept->clients_stay =
             each_user(r->k, r->ns, r->name, check_node, &nodes, NULL) < 0 || nodes.unmarked;
