@@ -270,6 +270,8 @@ void gfsi_kube_each_own(const struct gfsi_kube_round *r, enum gfsi_kube_kind kin
 int gfsi_kube_role(const json_t *object);
 /* Whether this condition of a pod is True. */
 bool gfsi_kube_pod_is(const json_t *pod, const char *condition);
+/* Of any object's status. NULL: it has none of that type. */
+const json_t *gfsi_kube_find_condition(const json_t *object, const char *type);
 bool gfsi_kube_is_ready(const json_t *pod);
 /* Ready, and not being deleted. */
 bool gfsi_kube_is_serving(const json_t *pod);

@@ -108,19 +108,26 @@ json_t *gfsi_kube_own_set(const struct gfsi_kube_round *r, enum gfs_role role)
     return set != NULL ? set : gfsi_kube_own_named(r, kinds[role], gfs_role_name(role));
 }
 
-bool gfsi_kube_pod_is(const json_t *pod, const char *condition)
+const json_t *gfsi_kube_find_condition(const json_t *object, const char *type)
 {
     json_t *item = NULL;
     size_t i = 0;
 
-    json_array_foreach(gfs_kube_at(pod, "status", "conditions", NULL), i, item)
+    json_array_foreach(gfs_kube_at(object, "status", "conditions", NULL), i, item)
     {
-        if (strcmp(gfs_kube_text(item, "type", NULL), condition) == 0) {
-            return strcmp(gfs_kube_text(item, "status", NULL), "True") == 0;
+        if (strcmp(gfs_kube_text(item, "type", NULL), type) == 0) {
+            return item;
         }
     }
 
-    return false;
+    return NULL;
+}
+
+bool gfsi_kube_pod_is(const json_t *pod, const char *condition)
+{
+    const json_t *found = gfsi_kube_find_condition(pod, condition);
+
+    return strcmp(gfs_kube_text(found, "status", NULL), "True") == 0;
 }
 
 bool gfsi_kube_is_ready(const json_t *pod)

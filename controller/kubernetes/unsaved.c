@@ -39,34 +39,21 @@ static bool has_write_mode(const json_t *object)
     return false;
 }
 
-/* "": it has no such condition. */
-static const char *condition_text(const json_t *dataset, const char *type, const char *field)
-{
-    json_t *condition = NULL;
-    size_t i = 0;
-
-    json_array_foreach(gfs_kube_at(dataset, "status", "conditions", NULL), i, condition)
-    {
-        if (strcmp(gfs_kube_text(condition, "type", NULL), type) == 0) {
-            return gfs_kube_text(condition, field, NULL);
-        }
-    }
-
-    return "";
-}
-
 /* After a refused edit to ReadOnlyMany the volume is still writable. */
 static bool may_have_written(const json_t *dataset)
 {
+    const char *refusal =
+        gfs_kube_text(gfsi_kube_find_condition(dataset, "Accepted"), "message", NULL);
+
     return is_bound(dataset) &&
-           (has_write_mode(dataset) ||
-            strstr(condition_text(dataset, "Accepted", "message"), GFSI_KUBE_MODES_FIXED) != NULL);
+           (has_write_mode(dataset) || strstr(refusal, GFSI_KUBE_MODES_FIXED) != NULL);
 }
 
 static bool says_saved(const json_t *dataset)
 {
-    return strcmp(condition_text(dataset, GFS_CONDITION_SAVED, "reason"), GFS_REASON_ALL_SAVED) ==
-           0;
+    const json_t *saved = gfsi_kube_find_condition(dataset, GFS_CONDITION_SAVED);
+
+    return strcmp(gfs_kube_text(saved, "reason", NULL), GFS_REASON_ALL_SAVED) == 0;
 }
 
 bool gfsi_kube_is_saved(const json_t *dataset)

@@ -19,18 +19,9 @@ struct search {
 
 static const json_t *not_scheduled(const json_t *pod)
 {
-    json_t *item = NULL;
-    size_t i = 0;
+    const json_t *scheduled = gfsi_kube_find_condition(pod, "PodScheduled");
 
-    json_array_foreach(gfs_kube_at(pod, "status", "conditions", NULL), i, item)
-    {
-        if (strcmp(gfs_kube_text(item, "type", NULL), "PodScheduled") == 0 &&
-            strcmp(gfs_kube_text(item, "status", NULL), "False") == 0) {
-            return item;
-        }
-    }
-
-    return NULL;
+    return strcmp(gfs_kube_text(scheduled, "status", NULL), "False") == 0 ? scheduled : NULL;
 }
 
 static bool is_in_creation(const json_t *waiting)

@@ -114,7 +114,6 @@ struct gfsi_fuse_write_range {
     _Atomic uint64_t from, to;
 };
 
-/* One of the pool's threads; also what the library's I/O hooks find their slot by. */
 /* file_reply.c */
 struct gfsi_fuse_reply_pipe {
     int fds[2];
@@ -123,6 +122,7 @@ struct gfsi_fuse_reply_pipe {
     size_t refused; /* the smallest size that the kernel has not granted; 0: none */
 };
 
+/* One of the pool's threads; also what the library's I/O hooks find their slot by. */
 struct gfsi_fuse_worker {
     struct gfs_fuse *fuse;
     pthread_t thread;

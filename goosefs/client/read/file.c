@@ -372,9 +372,9 @@ static int find_end(struct gfs_client_file *file, int rc, uint64_t at, int64_t d
     }
     struct gfsi_client_ticket *ticket = gfsi_client_ticket_get(file);
     uint64_t length = ticket->length; /* it may have been cut and uploaded since the open */
-    const bool known = ticket->n_workers > 0 ? ask_length(file, ticket, deadline, &length) == 0
-                                             : rc == GFS_ERANGE && length < *end;
     const bool written = ticket->n_workers > 0;
+    const bool known = written ? ask_length(file, ticket, deadline, &length) == 0
+                               : rc == GFS_ERANGE && length < *end;
     gfsi_client_ticket_put(file, ticket);
     if (!known || (rc == GFS_EIO && length >= *end)) {
         return written ? GFS_EIO : rc;

@@ -16,6 +16,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/fds.h>
+#include <gfs/base/file.h>
 #include <gfs/client/data_proto.h>
 
 #define LOOK_NS  (1 * GFS_NS_PER_S)    /* a worker that hangs does not delay a read for longer */
@@ -182,15 +183,12 @@ int gfsi_client_here_read(struct gfs_client *client, struct gfsi_client_conn *co
         conn->broken = GFS_EPROTO;
         return gfs_err_set(err, GFS_EPROTO, "the worker's descriptor is of no file");
     }
-    for (size_t done = 0; done < len;) {
-        const ssize_t n = pread(fd, buf + done, len - done, (off_t)(place.offset + done));
-        if (n == 0 || (n < 0 && errno != EINTR)) {
-            /* A writer may have cut the file. The next request finds the origin's bytes. */
-            return n == 0 ? gfs_err_set(err, GFS_EABORTED, "the worker's file is too short")
-                          : gfs_err_set(err, GFS_EIO, "cannot read the worker's file: %s",
-                                        strerrordesc_np(errno));
-        }
-        done += n > 0 ? (size_t)n : 0;
+    const ssize_t n = gfs_pread_all(fd, buf, len, (off_t)place.offset);
+    if (n != (ssize_t)len) {
+        /* A writer may have cut the file. The next request finds the origin's bytes. */
+        return n >= 0 ? gfs_err_set(err, GFS_EABORTED, "the worker's file is too short")
+                      : gfs_err_set(err, GFS_EIO, "cannot read the worker's file: %s",
+                                    strerrordesc_np(errno));
     }
     return 0;
 }
