@@ -100,8 +100,10 @@ TEST_F(Disks, what_another_version_or_master_wrote_is_refused_by_name)
     const std::string journal = masters_->Journal(follower_);
     std::filesystem::copy(journal, dir_ + "/journal", std::filesystem::copy_options::recursive);
     std::filesystem::remove_all(journal);
+    masters_->Stop(leader_); // a running master renames and removes files
     std::filesystem::copy(masters_->Journal(leader_), journal,
                           std::filesystem::copy_options::recursive);
+    masters_->Start(leader_);
     said = Refusal(follower_);
     EXPECT_NE(said.find("belongs to another cluster, master or version"), std::string::npos)
         << said;

@@ -110,10 +110,15 @@ class KubernetesWorkerDrain : public KubernetesRun
         return both.at(0) == first ? both.at(1) : both.at(0);
     }
 
-    void unschedule(const std::string &pod)
+    // A round that still counts the spare as ready would replace it, and the new pod would get a node.
+    void start_spare_without_a_node()
     {
+        const std::string spare = start_spare();
+
+        EXPECT_TRUE(wait_condition("hbase", "WorkersEvictable", "closed and written back"));
         cluster_->Edit(
-            pod, R"({"spec":{"nodeName":null},"status":{"phase":"Pending","conditions":null}})");
+            spare, R"({"spec":{"nodeName":null},"status":{"phase":"Pending","conditions":null}})");
+        EXPECT_TRUE(wait_condition("hbase", "WorkersEvictable", "a second worker has to start"));
     }
 
     int wakes_ = 0;
@@ -148,9 +153,7 @@ TEST_F(KubernetesWorkerDrain, ASpareRunsUntilNoWorkerIsOnADrainedNode)
 
 TEST_F(KubernetesWorkerDrain, ASpareWithoutANodeIsExplainedAndGoesWithTheSoleCopies)
 {
-    unschedule(start_spare());
-    EXPECT_TRUE(wait_condition("hbase", "WorkersEvictable", "a second worker has to start"));
-
+    start_spare_without_a_node();
     sole_copies_on("");
     EXPECT_TRUE(wait_workers(1));
     EXPECT_TRUE(wait_evictions(1));
@@ -158,7 +161,7 @@ TEST_F(KubernetesWorkerDrain, ASpareWithoutANodeIsExplainedAndGoesWithTheSoleCop
 
 TEST_F(KubernetesWorkerDrain, ASurplusPodWithoutANodeGoesDespiteSoleCopies)
 {
-    unschedule(start_spare());
+    start_spare_without_a_node();
     cordon(false);
     EXPECT_TRUE(wait_workers(1));
     EXPECT_TRUE(wait_evictions(0));
@@ -177,7 +180,7 @@ TEST_F(KubernetesWorkerDrain, TheOnlyWorkerOfAMountedDataSetStaysUntilASpareRuns
 TEST_F(KubernetesWorkerDrain, WithoutANodeForTheSpareTheDrainWaitsForThePodsThatMayWrite)
 {
     mount();
-    unschedule(start_spare());
+    start_spare_without_a_node();
     sole_copies_on("");
     EXPECT_TRUE(wait_condition("hbase", "WorkersEvictable", "or the pods have to end"));
     EXPECT_TRUE(wait_evictions(0));
