@@ -15,7 +15,8 @@ gfs_component(worker
             server/request.c server/send.c server/server.c server/sources.c server/ticket.c
             server/ticket_keys.c
             spill/cleanup.c spill/log.c spill/read_back.c spill/scheduler.c spill/snapshot.c spill/spill.c spill/victim.c
-            store/backing.c store/changes.c store/cleanup.c store/columns.c store/directory.c store/edit_map.c store/eviction_age.c store/health.c
+            store/backing.c store/changes.c store/cleanup.c store/columns.c store/directory.c store/disk_errors.c
+            store/edit_map.c store/eviction_age.c store/health.c
             store/extent.c store/hand_out.c store/index.c store/object.c store/pack_record.c store/packs.c store/packs_disk.c
             store/pin.c store/read.c store/record.c store/recover.c store/recover_extents.c
             store/recover_packs.c store/recover_written.c store/space.c store/store.c
@@ -39,7 +40,7 @@ gfs_test(worker_test
             server/adopt_test.cc server/listen_test.cc server/packs_test.cc server/places_test.cc
             server/server_test.cc server/written_test.cc
             spill/spill_test.cc
-            store/backing_test.cc store/columns_test.cc
+            store/backing_test.cc store/columns_test.cc store/disk_errors_test.cc
             store/disk_test.cc store/eviction_age_test.cc store/extra_test.cc store/inside_packs.c store/packs_test.cc
             store/large_blocks_test.cc store/pin_test.cc store/quota_test.cc store/record_test.cc store/space_test.cc store/store_test.cc store/written_clean_test.cc
             store/written_inherit_test.cc store/written_power_test.cc store/written_test.cc

@@ -21,7 +21,7 @@
 #include "store/written.h"
 
 #define QUEUE_MAX   8192 /* fetches waiting for a thread */
-#define OPEN_FILES  1024 /* descriptors of idle extents */
+#define OPEN_FILES  1024 /* descriptors of idle extents, and as many of unconfirmed ones */
 #define SPARE_FILES 512  /* descriptors for origins, masters and the web port */
 /* Descriptors of idle written files. To close one forces the file to the disk, which a small file is otherwise spared if it
  * is uploaded within the kernel's 30 s. */
@@ -123,8 +123,8 @@ static int use_origin(void *mounts, uint32_t mount_id, uint32_t uri_crc,
 static unsigned raise_descriptors(const struct gfs_worker *w)
 {
     /* Some connections have ended, see server/places.c. */
-    const rlim_t others =
-        2 * (rlim_t)w->config.connections_max + OPEN_FILES + GFSI_HELD_MAX + SPARE_FILES;
+    const rlim_t others = 2 * (rlim_t)w->config.connections_max + 2 * (rlim_t)OPEN_FILES +
+                          GFSI_HELD_MAX + SPARE_FILES;
     const rlim_t wanted = others + OPEN_WRITTEN;
     struct rlimit limit;
 

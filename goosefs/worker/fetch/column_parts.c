@@ -4,6 +4,7 @@
 
 #include "fetch/origin.h"
 #include "store/columns.h"
+#include "store/disk_errors.h"
 
 /* With the mutex, which is free meanwhile. False: the disk did not take the range. */
 static bool fetch_column(struct gfsi_worker_store *store, struct gfsi_worker_work *w, uint64_t from,
@@ -79,8 +80,10 @@ bool gfsi_worker_work_reuse_part(struct gfsi_worker_store *store, struct gfsi_wo
     const size_t length = (size_t)(*out_end - from);
     const int fd = gfsi_worker_object_open(&extent->object, 0, NULL);
 
-    if (fd < 0 || pread(fd, w->data->data + from, length,
-                        (off_t)(extent->object.offset + w->at + from)) != (ssize_t)length) {
+    if (fd < 0 ||
+        pread(fd, w->data->data + from, length, (off_t)(extent->object.offset + w->at + from)) !=
+            (ssize_t)length ||
+        !gfsi_worker_object_is_intact(&extent->object, fd)) {
         return false;
     }
     w->written += length;

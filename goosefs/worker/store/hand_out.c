@@ -6,6 +6,7 @@
 #include <gfs/base/log.h>
 
 #include "store/backing.h"
+#include "store/disk_errors.h"
 #include "store/store_priv.h"
 
 /* Locked. Pins the extents of the file that `extent` is in, if they fill it and are clean. Returns how many; 0: none is pinned. */
@@ -36,7 +37,8 @@ static size_t pin_complete(struct gfsi_worker_extent *extent, struct gfsi_worker
 /* Takes the caller's pins. */
 static int hand_out(struct gfsi_worker_extent **extents, size_t n, int *out_fd, struct gfs_err *err)
 {
-    const int rc = gfsi_worker_object_hand_out(&extents[0]->object, out_fd, err);
+    const int fd = gfsi_worker_object_open_intact(&extents[0]->object, err);
+    const int rc = fd < 0 ? fd : gfsi_worker_object_hand_out(&extents[0]->object, out_fd, err);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&extents[0]->object.store->mutex);
 
     for (size_t i = 0; i < n; i++) {
@@ -44,7 +46,8 @@ static int hand_out(struct gfsi_worker_extent **extents, size_t n, int *out_fd, 
 
         object->handed_out = object->handed_out || rc == 0;
         if (rc < 0 && rc != GFS_EBUSY && rc != GFS_ENOMEM) {
-            gfsi_worker_object_leave(object); /* its file was removed: fetch it again */
+            gfsi_worker_object_leave(
+                object); /* its file was removed or is damaged: fetch it again */
         }
         gfsi_worker_object_unpin(object);
     }

@@ -10,6 +10,7 @@
 #include <gfs/base/log.h>
 
 #include "store/backing.h"
+#include "store/disk_errors.h"
 #include "store/store_priv.h"
 
 static const bool allowed[GFSI_STATES][GFSI_STATES] = {
@@ -148,6 +149,17 @@ static void close_fd(struct gfsi_worker_object *object)
     }
 }
 
+void gfsi_worker_object_close_surplus(struct gfsi_worker_object *object)
+{
+    const struct gfsi_worker_store *store = object->store;
+
+    if (is_unused(object) && !gfsi_worker_object_is_leaving(object) && object->filled_ns == 0 &&
+        store->n_open[GFSI_KIND_EXTENT] + store->n_open[GFSI_KIND_PACK] >
+            store->config.open_files) {
+        close_fd(object);
+    }
+}
+
 /* ---- pins ----------------------------------------------------------------------------------- */
 
 void gfsi_worker_object_pin(struct gfsi_worker_object *object)
@@ -185,14 +197,14 @@ void gfsi_worker_object_settle(struct gfsi_worker_object *object)
         gfsi_worker_object_leave(object);
     } else if (object->fd >= 0 && object->type->kind == GFSI_KIND_WRITTEN) {
         set_queue(object, &store->idle_files); /* to close it waits for the disk's write errors */
-    } else if (object->fd >= 0 && store->n_open[GFSI_KIND_EXTENT] + store->n_open[GFSI_KIND_PACK] >
-                                      store->config.open_files) {
-        close_fd(object);
+    } else {
+        gfsi_worker_object_close_surplus(object);
     }
 }
 
 void gfsi_worker_object_free(struct gfsi_worker_object *object)
 {
+    gfsi_worker_object_confirm(object);
     close_fd(object);
     gfsi_worker_backing_unref(object->backing);
     if (object->state != GFSI_STATE_NEW) {
@@ -260,13 +272,18 @@ int gfsi_worker_object_fill(struct gfsi_worker_object *object, const char *data,
     if (fd < 0) {
         return fd;
     }
-    return gfsi_worker_dir_write(object->dir, fd, data, len, object->offset + offset) == len
-               ? 0
-               : gfs_err_set_errno(err, errno, "write");
+    if (gfsi_worker_dir_write(object->dir, fd, data, len, object->offset + offset) != len) {
+        return gfs_err_set_errno(err, errno, "write");
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&object->store->mutex);
+
+    gfsi_worker_object_unconfirm(object);
+    return 0;
 }
 
-bool gfsi_worker_object_copy_now(const struct gfsi_worker_object *object, uint64_t offset,
-                                 size_t len, char *out)
+bool gfsi_worker_object_copy_now(struct gfsi_worker_object *object, uint64_t offset, size_t len,
+                                 char *out)
 {
     const struct iovec iov = {.iov_base = out, .iov_len = len};
 
@@ -275,8 +292,10 @@ bool gfsi_worker_object_copy_now(const struct gfsi_worker_object *object, uint64
     const int fd = object->fd;
 
     pthread_mutex_unlock(&object->store->mutex);
-    return fd >= 0 && preadv2(fd, &iov, 1, (off_t)(object->offset + offset),
-                              object->dir->in_memory ? 0 : RWF_NOWAIT) == (ssize_t)len;
+    return fd >= 0 &&
+           preadv2(fd, &iov, 1, (off_t)(object->offset + offset),
+                   object->dir->in_memory ? 0 : RWF_NOWAIT) == (ssize_t)len &&
+           gfsi_worker_object_is_intact(object, fd);
 }
 
 int gfsi_worker_object_hand_out(struct gfsi_worker_object *object, int *out_fd, struct gfs_err *err)

@@ -78,6 +78,8 @@ struct gfsi_worker_object {
     struct gfsi_worker_dir *dir;
     struct gfsi_worker_object_queue *queue; /* the one of the store's that it is in, or NULL */
     TAILQ_ENTRY(gfsi_worker_object) in_queue;
+    TAILQ_ENTRY(gfsi_worker_object) in_unconfirmed;
+    int64_t filled_ns; /* its last fill, while it is unconfirmed (disk_errors.h); else 0 */
     struct gfsi_worker_backing *backing; /* the file that it shares (backing.h), or NULL */
     uint64_t offset;                     /* of its first byte in that file; else 0 */
     enum gfsi_worker_state state;
@@ -88,6 +90,7 @@ struct gfsi_worker_object {
     bool handed_out; /* a client may have its file open */
     bool keeps_range; /* its name could not be removed, so its bytes in a backing file must stay */
     bool read;        /* a client has read from it */
+    bool refused;     /* the disk has refused bytes of its file; only extents and packs */
 };
 
 void gfsi_worker_object_init(struct gfsi_worker_object *object,
@@ -119,6 +122,8 @@ void gfsi_worker_object_use(struct gfsi_worker_object *object);
 void gfsi_worker_object_unpin(struct gfsi_worker_object *object);
 /* After it has lost a link, or some of its content without being pinned. */
 void gfsi_worker_object_settle(struct gfsi_worker_object *object);
+/* Closes the descriptor of an unused, confirmed extent or pack if more than `open_files` are open. */
+void gfsi_worker_object_close_surplus(struct gfsi_worker_object *object);
 /* Its record on disk is out of date: the clean-up thread will write it. */
 void gfsi_worker_object_mark_stale(struct gfsi_worker_object *object);
 /* The first object of a queue, which is taken out; or NULL. */
@@ -139,8 +144,8 @@ int gfsi_worker_object_open(struct gfsi_worker_object *object, int create, struc
 int gfsi_worker_object_fill(struct gfsi_worker_object *object, const char *data, size_t len,
                             uint64_t offset, struct gfs_err *err);
 /* Copies bytes of its file if that is open and they are in memory, else false. Does not wait for a disk. */
-bool gfsi_worker_object_copy_now(const struct gfsi_worker_object *object, uint64_t offset,
-                                 size_t len, char *out);
+bool gfsi_worker_object_copy_now(struct gfsi_worker_object *object, uint64_t offset, size_t len,
+                                 char *out);
 /* A read-only descriptor of its file for a client. GFS_EBUSY: too many unlinked files are open at clients. */
 int gfsi_worker_object_hand_out(struct gfsi_worker_object *object, int *out_fd,
                                 struct gfs_err *err);

@@ -329,6 +329,9 @@ bool gfsi_worker_packs_enter(const struct gfsi_worker_room *room, uint64_t inode
         .loaded = loaded ? 1 : 0,
         .extra = gfsi_worker_object_is_extra(&room->pack->object) ? 1 : 0};
 
+    if (gfsi_worker_object_is_leaving(&room->pack->object)) {
+        return false;
+    }
     gfsi_worker_packs_make_way(room->pack->object.store, inode_id, version_id);
     if (!gfsi_worker_pack_add(room->pack, &file)) {
         return false;

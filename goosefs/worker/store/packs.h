@@ -100,7 +100,8 @@ bool gfsi_worker_packs_find(struct gfsi_worker_store *store,
 /* In a pack of that priority: normal, extra or spared. False: the quota is full. */
 bool gfsi_worker_packs_reserve(struct gfsi_worker_dir *dir, uint32_t length,
                                enum gfsi_worker_priority priority, struct gfsi_worker_room *out);
-/* Enters a file whose bytes are there. False: it is out of memory. `loaded`: nobody has asked for its bytes yet. */
+/* Enters a file whose bytes are there. False: memory is short, or the pack is leaving.
+ * `loaded`: nobody has asked for its bytes yet. */
 bool gfsi_worker_packs_enter(const struct gfsi_worker_room *room, uint64_t inode_id,
                              uint64_t version_id, bool loaded, struct gfsi_worker_place *out);
 /* For one that turned out to be damaged. Its pack may be NULL. */

@@ -7,6 +7,7 @@
 #include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
+#include "store/disk_errors.h"
 #include "store/store_priv.h"
 
 bool gfsi_worker_packs_put(struct gfsi_worker_dir *dir, uint64_t inode_id, uint64_t version_id,
@@ -51,7 +52,7 @@ int gfsi_worker_place_piece(const struct gfsi_worker_place *place, uint64_t offs
 {
     struct gfsi_worker_pack *pack = place->pack;
     struct gfsi_worker_store *store = pack->object.store;
-    int fd = gfsi_worker_object_open(&pack->object, 0, err);
+    int fd = gfsi_worker_object_open_intact(&pack->object, err);
 
     if (fd == GFS_ENOMEM) { /* out of descriptors, which passes */
         return GFS_EBUSY;
@@ -86,7 +87,7 @@ int gfsi_worker_place_piece(const struct gfsi_worker_place *place, uint64_t offs
 bool gfsi_worker_place_copy(const struct gfsi_worker_place *place, uint64_t offset, size_t length,
                             char *out)
 {
-    const struct gfsi_worker_object *object = &place->pack->object;
+    struct gfsi_worker_object *object = &place->pack->object;
 
     pthread_mutex_lock(&object->store->mutex);
 

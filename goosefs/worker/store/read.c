@@ -10,6 +10,7 @@
 #include <gfs/ticket/ticket.h>
 
 #include "store/columns.h"
+#include "store/disk_errors.h"
 #include "store/store_priv.h"
 #include "store/written_priv.h"
 
@@ -367,13 +368,13 @@ int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
             struct gfsi_worker_object *object =
                 &read->extents[number != read->extents[0]->number]->object;
 
-            piece.fd = gfsi_worker_object_open(object, 0, err);
+            piece.fd = gfsi_worker_object_open_intact(object, err);
             piece.offset = object->offset + at % store->config.extent_size;
             if (piece.fd == GFS_ENOMEM) { /* out of descriptors, which passes */
                 return GFS_EBUSY;
             }
             if (piece.fd < 0) {
-                /* The file of a cached extent is gone: forget it, and let the client ask again. */
+                /* The file of a cached extent is gone or damaged: forget it, and let the client ask again. */
                 gfsi_worker_read_broken(read);
                 return GFS_EABORTED;
             }

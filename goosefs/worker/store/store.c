@@ -14,6 +14,7 @@
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
+#include "store/disk_errors.h"
 #include "store/recover.h"
 #include "store/written_priv.h"
 
@@ -112,6 +113,9 @@ static int start_threads(struct gfsi_worker_store *store, struct gfs_err *err)
                                    &store->written->pusher, err);
     rc = rc < 0 ? rc
                 : gfs_ticker_start("health", gfsi_worker_health_tick, store, &store->health, err);
+    rc = rc < 0 ? rc
+                : gfs_ticker_start("cache-confirm", gfsi_worker_store_confirm_tick, store,
+                                   &store->confirmer, err);
     rc = rc < 0 ? rc : gfsi_worker_verify_start(store, err);
     return rc < 0 || gfsi_worker_fetcher_start(store)
                ? rc
@@ -135,6 +139,7 @@ int gfsi_worker_store_open(const struct gfsi_worker_store_config *config,
     gfs_cond_init(&store->idle);
     TAILQ_INIT(&store->changes);
     TAILQ_INIT(&store->idle_files.objects);
+    TAILQ_INIT(&store->unconfirmed.objects);
     TAILQ_INIT(&store->stale.objects);
     TAILQ_INIT(&store->dead.objects);
     for (size_t i = 0; i <= GFSI_LOAD_SLOT; i++) {
@@ -178,6 +183,7 @@ static void stop_threads(struct gfsi_worker_store *store)
     store->health = gfs_ticker_free(store->health);
     gfsi_worker_verify_stop(store);
     gfsi_worker_written_stop(store->written);
+    gfs_ticker_stop(store->confirmer);
     gfs_ticker_stop(store->cleanup);
 }
 
@@ -253,6 +259,7 @@ struct gfsi_worker_store *gfsi_worker_store_close(struct gfsi_worker_store *stor
     gfsi_worker_recent_expire(store, INT64_MAX);
     gfsi_worker_spares_free(store);
     gfsi_worker_written_close(store->written);
+    gfs_ticker_free(store->confirmer);
     gfs_ticker_free(store->cleanup);
     gfs_map_fini(&store->versions);
     free(store->packs);

@@ -114,14 +114,16 @@ struct gfsi_worker_store {
     uint64_t stamp;
     uint64_t next_seq;
     struct gfsi_worker_kept kept;
-    unsigned n_open[GFSI_KINDS];                /* descriptors */
-    struct gfsi_worker_object_queue idle_files; /* unused written files with a descriptor */
-    struct gfsi_worker_object_queue stale;      /* their records are to be written */
-    struct gfsi_worker_object_queue dead;       /* leaving and unused: to be destroyed */
+    unsigned n_open[GFSI_KINDS];                 /* descriptors */
+    struct gfsi_worker_object_queue idle_files;  /* unused written files with a descriptor */
+    struct gfsi_worker_object_queue unconfirmed; /* linked by `in_unconfirmed` */
+    struct gfsi_worker_object_queue stale;       /* their records are to be written */
+    struct gfsi_worker_object_queue dead;        /* leaving and unused: to be destroyed */
     struct gfsi_worker_held held[GFSI_HELD_MAX];
     size_t n_held;
     struct gfs_ticker *cleanup;
     struct gfs_ticker *health;
+    struct gfs_ticker *confirmer;
     int64_t flush_ns;    /* since when records are out of date; 0: none is */
     unsigned n_cleaning; /* threads that destroy an object or write records */
     unsigned waiters;    /* for `idle`: records are written without delay */

@@ -9,6 +9,7 @@
 #include <gfs/base/log.h>
 #include <gfs/ufs/hub.h>
 
+#include "store/disk_errors.h"
 #include "store/store_priv.h"
 
 #define PAUSE_MIN  (1 * GFS_NS_PER_S) /* until other workers are asked again for a missing block */
@@ -156,7 +157,7 @@ static bool hash_block(struct gfsi_worker_store *store, struct gfsi_worker_verif
     }
     pthread_mutex_unlock(&store->mutex);
     if (here) {
-        const int fd = gfsi_worker_object_open(&extent->object, 0, NULL);
+        const int fd = gfsi_worker_object_open_intact(&extent->object, NULL);
 
         got = fd >= 0 && pread(fd, block, range.length,
                                (off_t)(extent->object.offset + in_extent)) == (ssize_t)range.length;

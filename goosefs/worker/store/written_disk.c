@@ -9,29 +9,10 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/log.h>
 
+#include "store/disk_errors.h"
 #include "store/written_priv.h"
 
-#define NO_PAGE (INT64_MAX / 2) /* an offset at which sync_file_range has nothing to wait for */
-
 /* ---- descriptors ---------------------------------------------------------------------------- */
-
-static bool is_unsupported(int errnum)
-{
-    return errnum == EINVAL || errnum == ENOSYS || errnum == ESPIPE;
-}
-
-/* Whether the disk took all that was written. What it did not take is told once, to a descriptor that was open
- * then. This makes nothing durable, so it is much cheaper than fdatasync. */
-static bool is_taken(int fd)
-{
-    if (sync_file_range(fd, 0, 0,
-                        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE |
-                            SYNC_FILE_RANGE_WAIT_AFTER) == 0) {
-        return true;
-    }
-
-    return is_unsupported(errno) && fdatasync(fd) == 0;
-}
 
 bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigned keep)
 {
@@ -49,9 +30,12 @@ bool gfsi_worker_written_close_idle(struct gfsi_worker_written *written, unsigne
 
     gfsi_worker_object_pin(object);
     pthread_mutex_unlock(&store->mutex);
-    if (!is_taken(fd)) {
+
+    const int errnum = gfsi_worker_disk_await(fd);
+
+    if (errnum != 0) {
         gfs_warn("worker", "a written file has failed", "file=%" PRIx64 " errno=%d", file->id,
-                 errno);
+                 errnum);
         /* The next process has to know, too. The caller may have another file's `io`. */
         if (!atomic_exchange(&file->failed, true) && pthread_mutex_trylock(&file->io) == 0) {
             (void)gfsi_worker_written_note(file, false, NULL);
@@ -153,11 +137,11 @@ int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd
 
     /* The kernel reports an error of any page, and only once: with `io`, a concurrent flush finds the file failed. */
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&owner->io);
+    const int errnum = gfsi_worker_disk_poll(fd);
 
     /* XFS passes the device's code on, such as ENODATA for a medium error. */
-    if (sync_file_range(fd, NO_PAGE, 1, SYNC_FILE_RANGE_WAIT_BEFORE) < 0 &&
-        !is_unsupported(errno)) {
-        return fail_and_record(owner, errno == ENOSPC ? ENOSPC : EIO, err);
+    if (errnum != 0) {
+        return fail_and_record(owner, errnum == ENOSPC ? ENOSPC : EIO, err);
     }
     return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
 }
