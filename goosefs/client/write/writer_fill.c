@@ -12,7 +12,6 @@
 
 #define STEP_NS       (5 * GFS_NS_PER_S) /* one writer does not keep the others waiting for longer */
 #define SYNC_NS       (30 * GFS_NS_PER_S)
-#define LOCK_MS       100
 #define CALLERS_TRIES 100 /* half a millisecond each */
 #define POLLERS_MAX   16  /* writers that ask the masters for a worker which the list lacks */
 #define GREETINGS_MAX 6   /* workers that fail in a row, before a file goes on with fewer copies */
@@ -20,20 +19,6 @@
 #define LISTED_NS     (1 * GFS_NS_PER_S)    /* until the list has a worker that was named */
 #define SILENT_NS     (1 * GFS_NS_PER_S)    /* without a ping, for each further unanswered one */
 #define SILENCES_MAX  10
-
-/* A caller holds `turn` for minutes while it waits for room. The thread that fills copies for all writers must not wait
- * that long. NULL: not `patient`, and the mutex was not free within LOCK_MS. */
-static pthread_mutex_t *lock_within(pthread_mutex_t *mutex, bool patient)
-{
-    const int64_t until_ms = gfs_clock_wall_ms() + LOCK_MS;
-    const struct timespec until = {.tv_sec = until_ms / 1000,
-                                   .tv_nsec = until_ms % 1000 * GFS_NS_PER_MS};
-
-    if (patient) {
-        return gfs_lock(mutex);
-    }
-    return pthread_mutex_timedlock(mutex, &until) == 0 ? mutex : NULL;
-}
 
 /* ---- candidates ----------------------------------------------------------------------------- */
 
@@ -180,7 +165,7 @@ static bool admit_one(struct gfs_writer *w, bool patient)
     if (workers != NULL) {
         gfsi_client_workers_release(w->client, workers);
     }
-    pthread_mutex_t *turn gfs_auto_mutex = lock_within(&w->turn, patient);
+    pthread_mutex_t *turn gfs_auto_mutex = gfsi_writer_lock(&w->turn, patient);
     if (turn != NULL) {
         admit(w, &c, rc);
     }
@@ -386,7 +371,7 @@ static uint64_t skip_hole(struct gfs_writer *w, struct gfsi_write_copy *copy)
 static bool copy_step(struct gfs_writer *w, char *buf, bool patient)
 {
     let_callers_go_first(w);
-    pthread_mutex_t *turn gfs_auto_mutex = lock_within(&w->turn, patient);
+    pthread_mutex_t *turn gfs_auto_mutex = gfsi_writer_lock(&w->turn, patient);
     if (turn == NULL) {
         return false;
     }
@@ -401,7 +386,7 @@ static bool copy_step(struct gfs_writer *w, char *buf, bool patient)
 bool gfsi_writer_fill(struct gfs_writer *w, char *buf, bool patient)
 {
     /* fsync(2) must not miss the worker that the other thread is just asking the masters for. */
-    pthread_mutex_t *guard gfs_auto_mutex = lock_within(&w->filling, patient);
+    pthread_mutex_t *guard gfs_auto_mutex = gfsi_writer_lock(&w->filling, patient);
     return guard != NULL && ((has_incomplete(w) && copy_step(w, buf, patient)) ||
                              admit_one(w, patient) || find_more(w));
 }
@@ -428,7 +413,11 @@ bool gfsi_writer_lacks(struct gfs_writer *w, uint64_t completions)
 static void tell_how_many(struct gfs_writer *w)
 {
     pthread_mutex_lock(&w->mutex);
-    const size_t n = w->n_copies, wanted = w->wanted;
+    const size_t wanted = w->wanted;
+    size_t n = 0;
+    for (size_t i = 0; i < w->n_copies; i++) {
+        n += w->copies[i].complete ? 1 : 0;
+    }
     pthread_mutex_unlock(&w->mutex);
     pthread_mutex_lock(&w->client->mutex);
     const bool before = w->client->short_of_workers;
@@ -439,10 +428,10 @@ static void tell_how_many(struct gfs_writer *w)
         gfs_info("client", "there is one worker, so files have one copy until write-back",
                  "configured=%zu", wanted);
     } else if (n < wanted && !before) {
-        gfs_warn(
-            "client",
-            "files are written to fewer workers than configured: no other one has room or lives",
-            "workers=%zu configured=%zu", n, wanted);
+        gfs_warn("client",
+                 "files are written to fewer workers than configured: no other one has room, lives "
+                 "or keeps up",
+                 "workers=%zu configured=%zu", n, wanted);
     } else if (n >= wanted && before) {
         gfs_info("client", "files are written to as many workers as configured again",
                  "workers=%zu", n);

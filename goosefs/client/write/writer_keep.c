@@ -4,14 +4,31 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
+#define LOCK_MS  100
 #define LOOK_NS  (1 * GFS_NS_PER_S)
 #define TELL_NS  (15 * GFS_NS_PER_S) /* the masters want to hear every 20 s */
 #define PATIENCE (5 * GFS_NS_PER_S)  /* one writer does not keep the others waiting for longer */
+/* The rest of a round after a timeout. A stuck delegation can hold the reports of many files, and the leader hears a writer
+ * even if its answer comes too late. */
+#define HURRIED (200 * GFS_NS_PER_MS)
+
+pthread_mutex_t *gfsi_writer_lock(pthread_mutex_t *mutex, bool patient)
+{
+    const int64_t until_ms = gfs_clock_wall_ms() + LOCK_MS;
+    const struct timespec until = {.tv_sec = until_ms / 1000,
+                                   .tv_nsec = until_ms % 1000 * GFS_NS_PER_MS};
+
+    if (patient) {
+        return gfs_lock(mutex);
+    }
+    return pthread_mutex_timedlock(mutex, &until) == 0 ? mutex : NULL;
+}
 
 void gfsi_writer_unref(struct gfs_writer *w)
 {
@@ -32,7 +49,8 @@ void gfsi_writer_unref(struct gfs_writer *w)
     }
 }
 
-static void report_if_due(struct gfs_writer *w)
+/* False: the masters have not answered by the deadline. */
+static bool report_if_due(struct gfs_writer *w, bool hurried)
 {
     const int64_t now = gfs_clock_mono();
     pthread_mutex_lock(&w->mutex);
@@ -40,11 +58,22 @@ static void report_if_due(struct gfs_writer *w)
     const bool limited = w->length_max != 0 && w->reported != w->changes;
     const bool silent = now - w->told >= (limited || w->late ? GFSI_DATE_NS : TELL_NS);
     const bool due = w->lost == 0 && (silent || w->completed);
+    pthread_mutex_unlock(&w->mutex);
+
+    /* A caller's own report can wait for minutes. */
+    pthread_mutex_t *telling gfs_auto_mutex = due ? gfsi_writer_lock(&w->telling, false) : NULL;
+    if (telling == NULL) {
+        return true;
+    }
+    pthread_mutex_lock(&w->mutex);
     w->completed = false;
     pthread_mutex_unlock(&w->mutex);
+
     struct gfs_err err = GFS_ERR_INIT;
-    const int rc = due ? gfsi_writer_report(w, GFSI_REPORT_STATE, now + PATIENCE, &err) : 0;
-    if (rc < 0 && rc != GFS_ESTALE) { /* any program may remove a file that another one writes */
+    const int64_t deadline = gfs_clock_mono() + (hurried ? HURRIED : PATIENCE);
+    const int rc = gfsi_writer_report_telling(w, GFSI_REPORT_STATE, deadline, &err);
+    /* Any program may remove a file that another one writes. */
+    if (rc < 0 && rc != GFS_ESTALE && !(hurried && gfs_err_retryable(rc))) {
         gfs_warn("client", "the masters were not told of a writer", "inode=%" PRIu64 " error=%s",
                  w->inode_id, GFS_Q(gfs_err_text(&err, rc)));
     }
@@ -52,6 +81,7 @@ static void report_if_due(struct gfs_writer *w)
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
         w->lost = rc; /* it was removed, or another one writes it */
     }
+    return !gfs_err_retryable(rc);
 }
 
 /* Whether there is more to do at once. */
@@ -97,8 +127,9 @@ static int64_t report_all(void *arg)
     if (gfsi_client_closed(client)) {
         return LOOK_NS;
     }
+    bool hurried = false;
     for (struct gfs_writer *w = next(client, NULL); w != NULL; w = next(client, w)) {
-        report_if_due(w);
+        hurried = !report_if_due(w, hurried) || hurried;
     }
     return LOOK_NS;
 }

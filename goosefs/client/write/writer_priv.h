@@ -249,6 +249,12 @@ enum gfsi_report {
 };
 int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
                        struct gfs_err *err);
+/* Callers hold `turn` and `telling` for minutes, while they wait for room or for the masters. The threads that serve all writers
+ * must not wait that long. NULL: not `patient`, and the mutex was not free within 100 ms. */
+pthread_mutex_t *gfsi_writer_lock(pthread_mutex_t *mutex, bool patient);
+/* gfsi_writer_report for a caller that holds `telling`. */
+int gfsi_writer_report_telling(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
+                               struct gfs_err *err);
 /* All copies, or with CLOSE those that are complete, have carried out the request. */
 int gfsi_writer_finish(struct gfs_writer *w, enum gfs_data_type type, int64_t deadline,
                        struct gfs_err *err);

@@ -91,10 +91,11 @@ static bool fits_log(const struct gfs_writer *w, enum gfsi_report what,
            gfsi_sum_of_workers(request->workers, request->n_workers) == w->holders;
 }
 
-/* `response` NULL: the report went to a delegation's log. */
-static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRequest *request,
-                        const Goosefs__V1__WriteProgressResponse *response, uint64_t changes,
-                        int64_t sent)
+/* `response` NULL: the report went to a delegation's log. Fails if a new session's ticket is not taken: the former one
+ * would fence nothing. */
+static int take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRequest *request,
+                       const Goosefs__V1__WriteProgressResponse *response, uint64_t changes,
+                       int64_t sent)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
@@ -103,7 +104,7 @@ static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRe
     w->late = false;
     w->told_holes = request->n_holes > 0;
     if (response == NULL) {
-        return;
+        return 0;
     }
 
     w->told = sent;
@@ -114,9 +115,11 @@ static void take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressRe
         response->info->node != 0) {
         w->state.node = response->info->node;
     }
-    if (response->write != NULL && response->write->ticket.len > 0) {
-        gfsi_writer_take_grant(w, response->write, false);
-    }
+
+    const int rc = response->write != NULL && response->write->ticket.len > 0
+                       ? gfsi_writer_take_grant(w, response->write, false)
+                       : 0;
+    return request->replace ? rc : 0;
 }
 
 /* The leader lets the workers drop the copy of a silent writer that has not opened its file yet. The next leader can't know that,
@@ -139,15 +142,14 @@ static int send_report(struct gfs_writer *w, const Goosefs__V1__WriteProgressReq
                : rc;
 }
 
-int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
-                       struct gfs_err *err)
+int gfsi_writer_report_telling(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
+                               struct gfs_err *err)
 {
     Goosefs__V1__WriteProgressRequest request = GOOSEFS__V1__WRITE_PROGRESS_REQUEST__INIT;
     Goosefs__V1__WriteProgressResponse *response = NULL;
     uint8_t id[GFS_CLIENT_OPERATION_ID];
     uint64_t workers[GFSI_COPIES_MAX], without[GFSI_COPIES_MAX];
 
-    pthread_mutex_t *telling gfs_auto_mutex = gfs_lock(&w->telling);
     if (w->told_end && what == GFSI_REPORT_STATE) { /* the reporter has come late */
         return 0;
     }
@@ -169,11 +171,20 @@ int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t dead
         rc = send_report(w, &request, &response, expires, deadline, err);
     }
     if (rc == 0) {
-        take_answer(w, &request, response, changes, sent);
+        rc = take_answer(w, &request, response, changes, sent);
+        rc = rc < 0 ? gfs_err_set(err, rc, "the writer's new ticket can't be used") : 0;
         goosefs__v1__write_progress_response__free_unpacked(response, NULL);
     }
     free(request.holes);
     return rc;
+}
+
+int gfsi_writer_report(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
+                       struct gfs_err *err)
+{
+    pthread_mutex_t *telling gfs_auto_mutex = gfs_lock(&w->telling);
+
+    return gfsi_writer_report_telling(w, what, deadline, err);
 }
 
 /* With `mutex`. */

@@ -76,6 +76,8 @@ struct FakeCluster {
     };
     uint64_t later_node = 0; // the origin has got another version
     std::vector<Progress> progress;
+    uint64_t held_below = 0; // reports of lower inodes get no answer
+    std::vector<gfs_rpc_call *> held;
     bool has_other_writer = false; // each report is refused
     int failed_reports = 0;        // so many of the next ones meet an internal error
     int refused_closes = 0;        // so many of the next ones find that the file is not open

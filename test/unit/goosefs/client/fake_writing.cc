@@ -20,6 +20,10 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
     {
         std::lock_guard<std::mutex> guard(self->cluster_->mutex);
         ticket = self->cluster_->replace_ticket;
+        if (r->id < self->cluster_->held_below) {
+            self->cluster_->held.push_back(call);
+            return;
+        }
         if (self->cluster_->has_other_writer) {
             gfs_rpc_fail(call, GFS_EPRECONDITION, "another client writes the file");
             return;

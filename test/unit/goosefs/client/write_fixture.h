@@ -37,8 +37,8 @@ class WriteTest : public MasterTest
         std::string write = "write", read = "ticket";
         Goosefs__V1__FileInfo info = GOOSEFS__V1__FILE_INFO__INIT;
         Goosefs__V1__WriteGrant grant = GOOSEFS__V1__WRITE_GRANT__INIT;
-        info.id = 77;
-        info.node = 77;
+        info.id = inode_;
+        info.node = inode_;
         info.length = length;
         info.ticket = {read.size(), reinterpret_cast<uint8_t *>(read.data())};
         grant.writer = UINT64_C(5) << 32;
@@ -119,6 +119,7 @@ class WriteTest : public MasterTest
 
     std::vector<std::unique_ptr<FakeWorker>> workers_;
     gfs_writer *writer_ = nullptr;
+    uint64_t inode_ = 77;
     uint64_t length_max_ = 0;
     std::vector<uint64_t> granted_ = {11, 22};
     std::vector<uint64_t> heirs_;

@@ -460,6 +460,43 @@ TEST_F(WriteTest, AReadAndAWriteThatRenewAtOnceKeepTheLaterSession)
     EXPECT_EQ(workers_[0]->Written(), "abcdefghi");
 }
 
+// The leader holds the reports of files whose directory is in a stuck delegation, and closes the file of a silent writer.
+TEST_F(WriteTest, FilesWhoseReportsGetNoAnswerDoNotSilenceAnotherWriter)
+{
+    constexpr uint64_t kFree = 21;
+    std::vector<gfs_writer *> stuck;
+    const auto has_held = [&] {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        return !cluster_.held.empty();
+    };
+    const auto hold_below = [&](uint64_t inode) {
+        const std::lock_guard<std::mutex> guard(cluster_.mutex);
+        cluster_.held_below = inode;
+        for (gfs_rpc_call *call : std::exchange(cluster_.held, {})) {
+            gfs_rpc_fail(call, GFS_EBUSY, "was held");
+        }
+    };
+
+    length_max_ = 1000; // changes are reported each second
+    hold_below(kFree);
+    for (inode_ = 1; inode_ < kFree; inode_++) {
+        ASSERT_EQ(Open(), 0) << err_.text;
+        ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+        stuck.push_back(writer_);
+    }
+    std::thread caller([&] { EXPECT_EQ(gfs_writer_report(stuck[0], In(2 * kLong), nullptr), 0); });
+    EXPECT_TRUE(Eventually(has_held));
+    EXPECT_EQ(Open(), 0) << err_.text;
+    EXPECT_EQ(Write("abcd", 0), 0) << err_.text;
+    EXPECT_TRUE(Eventually([&] { return !Progress().empty(); }));
+
+    hold_below(0);
+    caller.join();
+    for (gfs_writer *writer : stuck) {
+        EXPECT_EQ(gfs_writer_close(writer, In(kLong), &err_), 0) << err_.text;
+    }
+}
+
 TEST_F(WriteTest, ALostWritersReadReservesNoFile)
 {
     std::atomic<int> status{0};
