@@ -219,8 +219,9 @@ static int answer_applied(struct gfsi_master_request *r, struct gfsi_master_inod
     return rc != 0 ? rc : reply_progress(r, inode, &writer, err);
 }
 
-/* Who has a file open can go on with it after it was removed: workers keep it as long as we hear of them. */
-static void hear_of_removed(struct gfsi_master_request *r)
+/* A writer is not silent even if its report gets no answer. Workers keep a removed file as long as its writer is heard, and a
+ * report can wait a minute for another client's delegation. */
+static void hear_unanswered(struct gfsi_master_request *r)
 {
     const Goosefs__V1__WriteProgressRequest *q =
         (const Goosefs__V1__WriteProgressRequest *)r->message;
@@ -283,8 +284,8 @@ static int find(struct gfsi_master_request *r, struct gfsi_master_inode *inode,
     }
 
     rc = rc != 0 ? rc : gfsi_master_write_find(r, q->id, inode, err);
-    if (rc == GFS_ESTALE) {
-        hear_of_removed(r);
+    if (rc == GFS_ESTALE || (rc != 0 && r->recall_to != 0)) {
+        hear_unanswered(r);
     }
 
     if (rc == 0 && (inode->flags & GFSI_MARKS) != 0) {

@@ -47,6 +47,17 @@ void gfs_test_end_stall(struct gfs_master *m)
     gfsi_master_writers_pulse(m->writers, gfsi_master_now_ms(), true);
 }
 
+int64_t gfs_test_writer_silence(struct gfs_master *m, uint64_t inode_id)
+{
+    struct gfsi_master_writer writer;
+    struct raft_node_info info;
+
+    raft_node_status(m->node, &info);
+    return gfsi_master_writers_get(m->writers, info.term, inode_id, &writer)
+               ? gfsi_master_now_ms() - writer.heard_ms
+               : -1;
+}
+
 int64_t gfs_test_propose(struct gfs_master *m, const void *bytes, size_t len)
 {
     struct proposal p;

@@ -38,6 +38,9 @@ bool gfs_test_is_linked(struct gfs_master *m, uint64_t peer); /* in both directi
 /* By how much the wall clock of this process is wrong. */
 extern int64_t gfs_test_clock_jump_ms;
 
+/* For how long the leader has not heard of a file's writer, in ms; -1: it knows none. */
+int64_t gfs_test_writer_silence(struct gfs_master *m, uint64_t inode_id);
+
 /* How much later it is for those who ask how long a writer or a worker has been silent. */
 extern int64_t gfs_test_mono_jump_ms;
 

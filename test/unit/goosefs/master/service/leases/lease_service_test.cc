@@ -169,6 +169,29 @@ class LeaseService : public WritableMount
         q.operation_id = Bytes(id);
         return OnLeader("Create", &q.base);
     }
+    // Of /m/d; 0: none was given.
+    uint64_t Delegate(LeaseClient &client, uint32_t number)
+    {
+        uint64_t delegation = 0;
+
+        keeps_logs = true;
+        EXPECT_EQ(cluster.At(1).List("/m/d").code, 0);
+        EXPECT_TRUE(Eventually([&] {
+            Goosefs__V1__DelegateRequest q = GOOSEFS__V1__DELEGATE_REQUEST__INIT;
+            const std::string id(16, 'd');
+            Beat(1);
+            client.Ask({d}, 0);
+            q.operation_id = Bytes(id);
+            q.session = client.session;
+            q.client = number;
+            q.directory_id = d;
+            const Reply reply = OnLeader("Delegate", &q.base);
+            delegation =
+                reply.code == 0 ? reply.As<Goosefs__V1__DelegateResponse>()->delegation : 0;
+            return delegation != 0;
+        }));
+        return delegation;
+    }
     uint64_t d = 0, e = 0;
 };
 
@@ -198,22 +221,8 @@ TEST_F(LeaseService, the_holder_of_a_delegation_is_told_of_a_refused_create)
     Goosefs__V1__BatchRequest batch = GOOSEFS__V1__BATCH_REQUEST__INIT;
     LeaseClient client(cluster);
     batch.client = 7;
-    keeps_logs = true;
-    ASSERT_EQ(cluster.At(1).List("/m/d").code, 0);
-    ASSERT_TRUE(Eventually([&] {
-        Goosefs__V1__DelegateRequest q = GOOSEFS__V1__DELEGATE_REQUEST__INIT;
-        const std::string id(16, 'd');
-        Beat(1);
-        client.Ask({d}, 0);
-        q.operation_id = Bytes(id);
-        q.session = client.session;
-        q.client = batch.client;
-        q.directory_id = d;
-        const Reply reply = OnLeader("Delegate", &q.base);
-        batch.delegation =
-            reply.code == 0 ? reply.As<Goosefs__V1__DelegateResponse>()->delegation : 0;
-        return batch.delegation != 0;
-    }));
+    batch.delegation = Delegate(client, batch.client);
+    ASSERT_NE(batch.delegation, 0U);
 
     uint64_t inode_id = batch.delegation - 3; // its range ends below its id
     for (const bool exists : {false, true}) {
@@ -245,6 +254,23 @@ TEST_F(LeaseService, the_holder_of_a_delegation_is_told_of_a_refused_create)
     const Reply reply = OnLeader("Batch", &batch.base);
     ASSERT_EQ(reply.code, 0) << reply.text;
     EXPECT_TRUE(reply.As<Goosefs__V1__BatchResponse>()->refused_create);
+}
+
+TEST_F(LeaseService, a_writer_is_heard_while_its_report_waits_for_a_delegation)
+{
+    ASSERT_EQ(Beat(1).code, 0);
+    const Reply made = edit.Create(d, "x", 8);
+    ASSERT_EQ(made.code, 0) << made.text;
+    const auto *created = made.As<Goosefs__V1__CreateResponse>();
+    LeaseClient holder(cluster);
+    ASSERT_NE(Delegate(holder, 7), 0U); // neither the holder nor its worker will answer a recall
+
+    __atomic_add_fetch(&gfs_test_mono_jump_ms, 30000, __ATOMIC_RELAXED);
+    ASSERT_GE(gfs_test_writer_silence(cluster.Master(1), created->info->id), 30000);
+    cluster.At(1).patience = GFS_NS_PER_S;
+    EXPECT_EQ(Once(created->info->id, created->write->writer, {}).code, GFS_ETIMEOUT);
+    EXPECT_TRUE(Eventually(
+        [&] { return gfs_test_writer_silence(cluster.Master(1), created->info->id) < 30000; }, 20));
 }
 
 TEST_F(LeaseService, a_client_that_is_gone_keeps_nobody_from_truncating_the_file_that_it_writes)
