@@ -156,6 +156,9 @@ void gfsi_names_learn_page(struct gfsi_names *t, uint64_t id, const char *after,
         dir->misses = 0;
         return;
     }
+
+    bool has_all = true;
+
     for (size_t i = 0; i < page->n_entries; i++) {
         const char *name = page->entries[i]->name;
         bool found;
@@ -164,10 +167,12 @@ void gfsi_names_learn_page(struct gfsi_names *t, uint64_t id, const char *after,
         gfsi_names_at(dir, name, &found);
         if (!found) { /* it is being changed */
             gfsi_names_put(t, dir, name, GFSI_NAME_UNKNOWN, NULL, 0);
+            gfsi_names_at(dir, name, &found);
         }
+        has_all = has_all && found; /* else memory is short */
     }
     /* A change that is on its way may be missing in the page. */
-    if (!gfsi_names_goes_on(dir, after) || gfsi_names_slot_of(t, id, "")->busy > 0) {
+    if (!has_all || !gfsi_names_goes_on(dir, after) || gfsi_names_slot_of(t, id, "")->busy > 0) {
         dir->misses = 0;
         return;
     }
