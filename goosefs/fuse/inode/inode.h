@@ -91,6 +91,7 @@ struct gfsi_fuse_inodes {
     /* write/ */
     TAILQ_HEAD(, gfsi_fuse_writer) writers;
     size_t n_writers;
+    size_t n_creating;                  /* reserved places */
     pthread_cond_t settled;             /* a writer is open, has ended, or is not in use any more */
     struct gfs_session_writer *notes;   /* GFS_SESSION_WRITERS_MAX, or NULL */
     struct gfs_session_acked *acked;    /* the same; set before gfsi_fuse_writers_adopt() */

@@ -41,14 +41,18 @@ static int create(struct gfs_fuse *fuse, uint64_t parent, const struct gfs_fuse_
                   int flags, struct gfs_fuse_attr *attr, struct gfsi_fuse_writer **out)
 {
     void *writer = NULL;
-    int rc = fuse->config.backend.ops->writing->create(fuse->config.backend.ctx, parent, what, attr,
-                                                       &writer);
+    int rc = gfsi_fuse_writer_reserve(&fuse->inodes);
 
     if (rc != 0) {
         return rc;
     }
-    return writer != NULL ? gfsi_fuse_writer_add(&fuse->inodes, attr, writer, out)
-                          : open_created(fuse, what, flags, attr, out);
+    rc = fuse->config.backend.ops->writing->create(fuse->config.backend.ctx, parent, what, attr,
+                                                   &writer);
+    if (rc == 0 && writer != NULL) {
+        return gfsi_fuse_writer_add(&fuse->inodes, attr, writer, out);
+    }
+    gfsi_fuse_writer_unreserve(&fuse->inodes);
+    return rc != 0 ? rc : open_created(fuse, what, flags, attr, out);
 }
 
 /* From here on the file is like one that was removed while it is open: it goes with its last handle. `rc` is that of making

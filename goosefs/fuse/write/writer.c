@@ -154,6 +154,15 @@ int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_write
 
 /* ---- one file ------------------------------------------------------------------------------- */
 
+/* With the lock. */
+static int check_room(struct gfsi_fuse_inodes *t)
+{
+    if (t->n_writers + t->n_creating >= GFSI_WRITERS_MAX) {
+        return GFS_EBUSY;
+    }
+    return start_closer(t) == 0 ? 0 : GFS_ENOMEM;
+}
+
 /* With the lock: the file's entry, a new one if it has none. */
 static int enter(struct gfsi_fuse_inodes *t, uint64_t node, struct gfsi_fuse_writer **out)
 {
@@ -167,12 +176,11 @@ static int enter(struct gfsi_fuse_inodes *t, uint64_t node, struct gfsi_fuse_wri
         gfs_cond_wait(&t->settled, &t->mutex, gfs_clock_mono() + CANCEL_NS);
     }
     if (w == NULL) {
-        if (t->n_writers >= GFSI_WRITERS_MAX) {
-            return GFS_EBUSY;
-        }
-        w = start_closer(t) == 0 ? gfsi_fuse_writer_new(t, node) : NULL;
+        const int rc = check_room(t);
+
+        w = rc == 0 ? gfsi_fuse_writer_new(t, node) : NULL;
         if (w == NULL) {
-            return GFS_ENOMEM;
+            return rc < 0 ? rc : GFS_ENOMEM;
         }
     }
     *out = w;
@@ -268,10 +276,28 @@ int gfsi_fuse_writer_open_for_pages(struct gfsi_fuse_inodes *t, uint64_t node,
     return open_file(t, node, GFS_FUSE_KEEP_ALL, true, out);
 }
 
+int gfsi_fuse_writer_reserve(struct gfsi_fuse_inodes *t)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const int rc = check_room(t);
+
+    t->n_creating += rc == 0 ? 1 : 0;
+    return rc;
+}
+
+void gfsi_fuse_writer_unreserve(struct gfsi_fuse_inodes *t)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    t->n_creating--;
+}
+
 int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr, void *writer,
                          struct gfsi_fuse_writer **out)
 {
     pthread_mutex_lock(&t->mutex);
+    t->n_creating--;
+
     struct gfsi_fuse_writer *w;
     int rc = enter(t, attr->node, &w);
 

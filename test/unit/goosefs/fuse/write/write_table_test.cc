@@ -446,6 +446,7 @@ TEST_F(Writers, ARepeatedCreateBehindTheTakeoverOfItsFileLeavesOneWriter)
     writing_.abandon = [](void *ctx, void *) { static_cast<Backend *>(ctx)->open--; };
     OpenHandle(&t_, 7);
 
+    ASSERT_EQ(gfsi_fuse_writer_reserve(&t_), 0);
     ASSERT_EQ(Open(&file_, 7, 0, &attr, &created), 0);
     ASSERT_EQ(gfsi_fuse_writer_add(&t_, &attr, created, &w), 0);
     EXPECT_EQ(file_.open, 1);
@@ -453,6 +454,26 @@ TEST_F(Writers, ARepeatedCreateBehindTheTakeoverOfItsFileLeavesOneWriter)
     EXPECT_EQ(gfsi_fuse_writer_finish(&t_, 7), 0);
     EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), 0);
     EXPECT_EQ(file_.open, 0);
+}
+
+TEST_F(Writers, ACreateKeepsItsPlaceInAFullTable)
+{
+    gfsi_fuse_writer *w = nullptr;
+    gfs_fuse_attr attr;
+    void *created = nullptr;
+
+    for (size_t i = 0; i < GFSI_WRITERS_MAX; i++) {
+        ASSERT_EQ(gfsi_fuse_writer_reserve(&t_), 0);
+    }
+    EXPECT_EQ(gfsi_fuse_writer_reserve(&t_), GFS_EBUSY);
+    EXPECT_EQ(gfsi_fuse_writer_open(&t_, 8, GFS_FUSE_KEEP_ALL, &w), GFS_EBUSY);
+
+    ASSERT_EQ(Open(&file_, 7, 0, &attr, &created), 0);
+    ASSERT_EQ(gfsi_fuse_writer_add(&t_, &attr, created, &w), 0);
+    gfsi_fuse_writer_put(&t_, w);
+    gfsi_fuse_writer_unreserve(&t_);
+    EXPECT_EQ(gfsi_fuse_writer_reserve(&t_), 0);
+    EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), 0);
 }
 
 TEST_F(Writers, CloseWaitsForTheOriginAlsoInASuccessorAndAfterAPause)
