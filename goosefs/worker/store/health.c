@@ -21,7 +21,7 @@ static bool is_disk_error(int error)
            error == EUCLEAN || error == ENOTCONN;
 }
 
-/* 0, or an errno. A file system without unnamed files still shows whether it is writable. */
+/* 0, or an errno. A file system without unnamed files still shows whether it is writable. A shortage leaves the last result. */
 static int probe(const struct gfsi_worker_dir *dir)
 {
     char path[GFSI_STORE_PATH];
@@ -30,6 +30,9 @@ static int probe(const struct gfsi_worker_dir *dir)
 
     const int fd = open(path, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
 
+    if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM)) {
+        return __atomic_load_n(&dir->error, __ATOMIC_RELAXED);
+    }
     if (fd < 0) {
         return is_disk_error(errno) ? errno : 0;
     }

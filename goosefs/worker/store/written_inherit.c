@@ -91,21 +91,26 @@ int gfsi_worker_written_borrow(struct gfsi_worker_written_file *file, uint64_t l
     }
 
     /* The journal is about to give up a version that the origin has, or may still get. A power failure must not leave less. */
-    const bool safe = gfsi_worker_written_flush(base, NULL) == 0;
+    int rc = gfsi_worker_written_flush(base, err);
 
     pthread_mutex_lock(&base->io);
 
-    /* The ticket proves that the journal has named the base, so a base that still borrows may succeed. */
-    const bool lent = safe && atomic_load(&base->length) == length &&
-                      (base->record.label.flags & GFS_LABEL_ORPHAN) == 0 &&
-                      gfsi_worker_written_succeed(base, NULL) == 0 && lend(base, file);
+    const bool fits =
+        atomic_load(&base->length) == length && (base->record.label.flags & GFS_LABEL_ORPHAN) == 0;
 
-    pthread_mutex_unlock(&base->io);
-    if (!lent) {
-        gfsi_worker_written_unref(base);
-        return not_held(file, err);
+    /* The ticket proves that the journal has named the base, so a base that still borrows may succeed. */
+    rc = rc == 0 && fits ? gfsi_worker_written_succeed(base, err) : rc;
+    if (!fits || atomic_load(&base->failed) || rc == GFS_ESTALE || (rc == 0 && !lend(base, file))) {
+        rc = not_held(file, err);
+    } else if (rc < 0) {
+        /* Its bytes may be the only sound ones. The client must not take another holder's copy in doubt for the last one. */
+        rc = gfs_err_wrap(err, GFS_EBUSY, "the former version can't be lent now");
     }
-    return 0;
+    pthread_mutex_unlock(&base->io);
+    if (rc < 0) {
+        gfsi_worker_written_unref(base);
+    }
+    return rc;
 }
 
 void gfsi_worker_written_borrow_again(struct gfsi_worker_written_file *file)

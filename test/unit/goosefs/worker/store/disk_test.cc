@@ -8,6 +8,9 @@
 #include <gfs/base/log.h>
 
 #include "../store_fixture.h"
+#include "support/eventually.h"
+
+extern "C" int64_t gfsi_worker_health_tick(void *arg); // its header is not C++
 
 namespace
 {
@@ -50,6 +53,17 @@ TEST_F(Store, ADiskThatTakesNothingIsToldOfOnce)
     close(log);
     EXPECT_NE(std::string::npos, text.find("not cached")) << text;
     EXPECT_EQ(text.find("not cached"), text.rfind("not cached")) << text;
+}
+
+TEST_F(Store, AShortageOfDescriptorsDoesNotMendAFailedDisk)
+{
+    const auto fails = [&] { return *gfsi_worker_store_disk_error(store_) != '\0'; };
+
+    Open();
+    std::filesystem::remove_all(dir_ + "/hdd/goosefsworker/written");
+    ASSERT_TRUE(Eventually(fails));
+    WithoutDescriptors([&] { return gfsi_worker_health_tick(store_); });
+    EXPECT_TRUE(fails());
 }
 
 TEST_F(Store, SurvivesARestart)

@@ -81,6 +81,16 @@ TEST_F(WrittenInherit, only_the_named_base_with_the_named_length_is_inherited)
     EXPECT_EQ(GFS_ESTALE, Inherit(2, 1, first_.size()));
 }
 
+// After ESTALE the client would settle for another holder's copy, even one in doubt.
+TEST_F(WrittenInherit, a_holder_without_descriptors_does_not_deny_having_the_base)
+{
+    Close();
+    Open();
+    EXPECT_EQ(GFS_EBUSY, WithoutDescriptors([&] { return Inherit(2, 1, first_.size()); }));
+    ASSERT_EQ(0, Inherit(2, 1, first_.size())) << err_.text;
+    EXPECT_TRUE(Content(2) == first_);
+}
+
 TEST_F(WrittenInherit, a_discarded_orphan_stays_while_the_journal_needs_its_former_version)
 {
     ASSERT_EQ(0, Inherit(2, 1, first_.size()));
