@@ -39,6 +39,7 @@ enum gfsi_kube_kind {
     GFSI_KUBE_POLICIES,
     GFSI_KUBE_VOLUMES,
     GFSI_KUBE_CLAIMS,
+    GFSI_KUBE_SIDECARS, /* users' pods with a sidecar client */
     /* Those from here on may stay unknown: an older role has no right to see them, an older cluster does not have
      * the kind. */
     GFSI_KUBE_NODES,
@@ -146,9 +147,10 @@ struct gfsi_kube_kept {
     char *nodes_left; /* cleanup.c: status.nodes as a deletion has written it last; or NULL */
 
     /* last_word.c */
-    char client_label[GFS_LABEL_KEY_MAX]; /* of nodes that mount it, if it can be written; mutex */
-    bool unused;                          /* mutex */
-    struct gfs_unsaved last_answer;       /* that was `known` */
+    char client_label[GFS_LABEL_KEY_MAX];  /* of nodes that mount it, if it can be written; mutex */
+    char sidecar_label[GFS_LABEL_KEY_MAX]; /* the same of pods with a sidecar for it */
+    bool unused;                           /* mutex */
+    struct gfs_unsaved last_answer;        /* that was `known` */
 };
 
 /* The argument of an informer's handler. */
@@ -408,16 +410,18 @@ int gfsi_kube_find_referring_users(struct gfsi_kube *k, const char *ns, const ch
 /* ---- last_word.c ---- */
 /* False until the nodes have been listed once. */
 bool gfsi_kube_knows_nodes(const struct gfsi_kube_round *r);
-/* Whether a node has the data set mounted, as far as we know. */
+/* Whether a node or a sidecar has the data set mounted, as far as we know. */
 bool gfsi_kube_is_mounted(const struct gfsi_kube_round *r);
 /* False under a clean policy that leaves a node's label when its last pod has gone: a wait for that label would never end. */
 bool gfsi_kube_labels_show_use(const struct gfsi_kube_round *r);
-bool gfsi_kube_is_in_use(const struct gfsi_kube_round *r); /* both of the above */
+/* gfsi_kube_is_mounted, without node labels that do not show use. */
+bool gfsi_kube_is_in_use(const struct gfsi_kube_round *r);
 /* Keeps what the masters have said; `mounted`: gfsi_kube_is_mounted, before they were asked. */
 void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved,
                          bool mounted);
-/* The labels of a node have changed. */
-void gfsi_kube_note_mounts(struct gfsi_kube *k, const json_t *before, const json_t *now);
+/* The labels of a node have changed, or a pod with a sidecar. Either object may be NULL. */
+void gfsi_kube_note_mounts(struct gfsi_kube *k, enum gfsi_kube_kind kind, const json_t *before,
+                           const json_t *now);
 /* Whether the runtime is being deleted and has neither masters nor what makes them. */
 bool gfsi_kube_masters_gone(struct gfsi_kube_round *r);
 /* What is known of the origins then. */

@@ -1,14 +1,15 @@
 /* A data set whose masters were deleted before it: of a namespace that is deleted, Kubernetes ends the pods first
  * and lets nobody make new ones. What the masters said last has to do then.
  *
- * "The origin has everything" holds only while nobody can write. So it counts if no node had the data set mounted
- * when they said it, and until one has: the node plugin labels its node before it mounts. It is not in the status,
- * since a controller that was away may have missed a mount. */
+ * "The origin has everything" holds only while nobody can write. So it counts if no node and no sidecar had the data set
+ * mounted when they said it, and until one has: the node plugin labels its node before it mounts, and the webhook labels a pod
+ * before it exists. It is not in the status, since a controller that was away may have missed a mount. */
 #include <stdio.h>
 #include <string.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/controller/webhook.h>
 
 #include "kubernetes/kube_priv.h"
 
@@ -17,11 +18,18 @@ struct search {
     bool found;
 };
 
-static bool find_label(void *arg, json_t *node)
+/* Of a node or a pod. */
+static bool mounts(const json_t *object, const char *label)
+{
+    return gfs_kube_at(object, "metadata", "labels", label, NULL) != NULL &&
+           !gfsi_kube_ended(object);
+}
+
+static bool find_label(void *arg, json_t *object)
 {
     struct search *s = arg;
 
-    s->found = gfs_kube_at(node, "metadata", "labels", s->label, NULL) != NULL;
+    s->found = mounts(object, s->label);
     return !s->found;
 }
 
@@ -35,13 +43,28 @@ bool gfsi_kube_knows_nodes(const struct gfsi_kube_round *r)
     return gfs_kube_informer_wait_synced(r->k->informers[GFSI_KUBE_NODES], gfs_clock_mono());
 }
 
-bool gfsi_kube_is_mounted(const struct gfsi_kube_round *r)
+static bool is_mounted_by_node(const struct gfsi_kube_round *r)
 {
     struct gfs_kube_informer *nodes = r->k->informers[GFSI_KUBE_NODES];
     struct search s = {.label = label_of(r)};
 
     gfs_kube_informer_each(nodes, find_label, &s);
     return s.found || !gfsi_kube_knows_nodes(r);
+}
+
+static bool is_mounted_by_sidecar(const struct gfsi_kube_round *r)
+{
+    char label[GFS_LABEL_KEY_MAX];
+    struct search s = {.label = label};
+
+    gfs_label_key(GFS_WEBHOOK_CLIENT, r->ns, r->name, label);
+    gfs_kube_informer_each(r->k->informers[GFSI_KUBE_SIDECARS], find_label, &s);
+    return s.found;
+}
+
+bool gfsi_kube_is_mounted(const struct gfsi_kube_round *r)
+{
+    return is_mounted_by_node(r) || is_mounted_by_sidecar(r);
 }
 
 bool gfsi_kube_labels_show_use(const struct gfsi_kube_round *r)
@@ -53,7 +76,7 @@ bool gfsi_kube_labels_show_use(const struct gfsi_kube_round *r)
 
 bool gfsi_kube_is_in_use(const struct gfsi_kube_round *r)
 {
-    return gfsi_kube_labels_show_use(r) && gfsi_kube_is_mounted(r);
+    return (gfsi_kube_labels_show_use(r) && is_mounted_by_node(r)) || is_mounted_by_sidecar(r);
 }
 
 static void set_unused(struct gfsi_kube_round *r, bool unused)
@@ -61,6 +84,7 @@ static void set_unused(struct gfsi_kube_round *r, bool unused)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->k->mutex);
 
     snprintf(r->kept->client_label, sizeof(r->kept->client_label), "%s", label_of(r));
+    gfs_label_key(GFS_WEBHOOK_CLIENT, r->ns, r->name, r->kept->sidecar_label);
     r->kept->unused = unused;
 }
 
@@ -78,19 +102,20 @@ void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *un
     }
 }
 
-void gfsi_kube_note_mounts(struct gfsi_kube *k, const json_t *before, const json_t *now)
+void gfsi_kube_note_mounts(struct gfsi_kube *k, enum gfsi_kube_kind kind, const json_t *before,
+                           const json_t *now)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&k->mutex);
 
     for (struct gfsi_kube_kept *kept = k->kept; kept != NULL; kept = kept->next) {
-        const char *label = kept->client_label;
+        const char *label = kind == GFSI_KUBE_NODES ? kept->client_label : kept->sidecar_label;
 
         if (label[0] == '\0') {
             continue;
         }
 
-        bool has = gfs_kube_at(now, "metadata", "labels", label, NULL) != NULL;
-        bool had = gfs_kube_at(before, "metadata", "labels", label, NULL) != NULL;
+        const bool has = mounts(now, label);
+        const bool had = mounts(before, label);
 
         kept->unused = kept->unused && !has;
         if (has != had) {

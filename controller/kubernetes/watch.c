@@ -5,6 +5,7 @@
 
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
+#include <gfs/controller/webhook.h>
 
 #include "kubernetes/kube_priv.h"
 #include "kubernetes/mount_failures.h"
@@ -17,6 +18,7 @@
 static const struct gfs_kube_selector ALL = {0};
 static const struct gfs_kube_selector OURS = {.labels = "fluid.io/managed-by=fluid"};
 static const struct gfs_kube_selector PLUGIN = {.labels = "app=" GFSI_KUBE_PLUGIN};
+static const struct gfs_kube_selector SIDECARS = {.labels = GFS_WEBHOOK_INJECTED "=true"};
 static const struct gfs_kube_selector FAILED_MOUNTS = {
     .fields = "involvedObject.kind=Pod,reason=" GFSI_KUBE_FAILED_MOUNT};
 
@@ -60,6 +62,10 @@ static const struct {
                           &OURS,
                           {"metadata", "spec.storageClassName", "spec.volumeName",
                            "spec.resources"}},
+    [GFSI_KUBE_SIDECARS] = {&gfs_kube_pods,
+                            &SIDECARS,
+                            {"metadata.name", "metadata.namespace", "metadata.uid",
+                             "metadata.resourceVersion", "metadata.labels", "status.phase"}},
     [GFSI_KUBE_NODES] = {&gfs_kube_nodes,
                          &ALL,
                          {"metadata.name", "metadata.uid", "metadata.resourceVersion",
@@ -193,7 +199,7 @@ static void on_change(void *arg, json_t *before, json_t *now)
     if (source->kind == GFSI_KUBE_NODES) {
         if (now != NULL && !json_equal(gfs_kube_at(before, "metadata", "labels", NULL),
                                        gfs_kube_at(now, "metadata", "labels", NULL))) {
-            gfsi_kube_note_mounts(k, before, now);
+            gfsi_kube_note_mounts(k, source->kind, before, now);
             gfs_kube_queue_add(k->nodes, name);
         }
         /* A drain begins or ends. */
@@ -203,6 +209,10 @@ static void on_change(void *arg, json_t *before, json_t *now)
                                         name, wake_journals_owner, k);
         }
         return; /* without a word: kubelets write them all the time */
+    }
+    if (source->kind == GFSI_KUBE_SIDECARS) {
+        gfsi_kube_note_mounts(k, source->kind, before, now);
+        return;
     }
     if (source->kind == GFSI_KUBE_EVENTS) {
         gfsi_kube_mount_failed(k, now);

@@ -12,7 +12,6 @@
 #include "webhook/review.h"
 
 /* Fluid's: the pod has its sidecars. */
-#define DONE "done.sidecar.fluid.io/inject"
 
 /* Where the client shows the mount. A directory of the volume, not the volume itself: kubelet can't start a container whose
  * volume is a mount that has ended, and it measures volumes file by file, but not other mounts in them. */
@@ -191,7 +190,7 @@ void gfsi_webhook_add_sidecars(struct gfsi_webhook_pod *pod)
 {
     int n = 0;
 
-    if (strcmp(gfsi_webhook_label(pod, DONE), "true") == 0) {
+    if (strcmp(gfsi_webhook_label(pod, GFS_WEBHOOK_INJECTED), "true") == 0) {
         return;
     }
     for (size_t i = 0; i < pod->n_volumes; i++) {
@@ -209,7 +208,7 @@ void gfsi_webhook_add_sidecars(struct gfsi_webhook_pod *pod)
         }
     }
     if (n > 0) {
-        json_object_set_new(gfs_kube_at(pod->json, "metadata", "labels", NULL), DONE,
-                            json_string("true"));
+        json_object_set_new(gfs_kube_at(pod->json, "metadata", "labels", NULL),
+                            GFS_WEBHOOK_INJECTED, json_string("true"));
     }
 }

@@ -45,6 +45,17 @@ class KubernetesNamespace : public KubernetesRun
             << picture();
     }
 
+    // Returns the pod's path.
+    std::string StartSidecar()
+    {
+        cluster_->Create("/api/v1/namespaces/default/pods",
+                         R"({"apiVersion":"v1","kind":"Pod","status":{"phase":"Running"},
+            "metadata":{"name":"trainer","labels":{"done.sidecar.fluid.io/inject":"true",
+                                                   "fluid.io/f-default-hbase":"true"}}})");
+        EXPECT_TRUE(cluster_->WaitQuiet());
+        return "/api/v1/namespaces/default/pods/trainer";
+    }
+
     void EndPodsAndClaims()
     {
         std::filesystem::remove(dir_ + "/unsaved");
@@ -241,6 +252,27 @@ TEST_F(KubernetesNamespace, TheMastersLastWordDoesNotCountOnceANodeHasMountedThe
     EndTheRest();
     ASSERT_TRUE(cluster_->WaitFor([&] { return !Why().empty(); })) << picture();
     EXPECT_NE(Why().find("what was written last, if anything"), std::string::npos) << Why();
+}
+
+TEST_F(KubernetesNamespace, TheMastersLastWordDoesNotCountOnceASidecarHasMountedTheDataSet)
+{
+    Begin("0");
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    StartSidecar();
+    EndPodsAndClaims();
+    EndTheRest();
+    ASSERT_TRUE(cluster_->WaitFor([&] { return !Why().empty(); })) << picture();
+    EXPECT_NE(Why().find("what was written last, if anything"), std::string::npos) << Why();
+}
+
+TEST_F(KubernetesNamespace, TheMastersAreAskedAgainWhenTheLastSidecarHasEnded)
+{
+    Begin("0");
+    cluster_->Edit(StartSidecar(), R"({"status":{"phase":"Succeeded"}})");
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    EndPodsAndClaims();
+    EndTheRest();
+    EXPECT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths().empty(); })) << Why() << picture();
 }
 
 TEST_F(KubernetesNamespace, TheMastersAreAskedAgainWhenTheLastMountIsGone)
