@@ -97,13 +97,12 @@ static int begin_removal(struct gfs_fuse *fuse, uint64_t dir, const char *name, 
     return rc;
 }
 
-/* A successor that repeats a finished rename has taken the renamed file for the victim. */
-static bool has_kept_name(struct gfs_fuse *fuse, const struct victim *victim)
+static bool has_name(struct gfs_fuse *fuse, const struct victim *victim)
 {
     const struct gfs_fuse_backend *b = &fuse->config.backend;
     struct gfs_fuse_attr attr;
 
-    return gfsi_fuse_worker_self()->again && victim->fate != NO_NODE &&
+    return victim->fate != NO_NODE &&
            b->ops->lookup(b->ctx, victim->dir, victim->name, &attr) == 0 &&
            attr.node == victim->node;
 }
@@ -118,9 +117,12 @@ static void end_removal(struct gfs_fuse *fuse, const struct victim *victim, int 
         gfsi_fuse_tombstone_end_delete(&fuse->inodes, victim->ticket);
     }
 
-    if (rc != 0 || has_kept_name(fuse, victim)) {
+    /* A successor that repeats a finished rename has taken the renamed file for the victim. */
+    if (rc != 0 || (gfsi_fuse_worker_self()->again && has_name(fuse, victim))) {
         gfsi_fuse_tombstone_drop(&fuse->inodes, victim->node);
-        if (victim->fate == HIDDEN && !gfs_err_retryable(rc)) { /* else it may be hidden */
+        /* After other errors it may be hidden. Masters with full disks still answer lookups. */
+        if (victim->fate == HIDDEN &&
+            (!gfs_err_retryable(rc) || (rc == GFS_ENOSPC && has_name(fuse, victim)))) {
             gfsi_fuse_mode_hide(&fuse->inodes, victim->node, 0);
         }
     } else if (victim->fate == HIDDEN) {

@@ -64,12 +64,17 @@ wait_for 60 "the first lines" has_lines 20
 # Write-back has something to record, too.
 echo waits >"$STATE/second/closed"
 expect "a synced file" sync "$STATE/second/closed"
+exec 8>"$STATE/second/stays"
+expect "a synced open file" sync "$STATE/second/stays"
 refuse dd if=/dev/zero of="$disk/other" bs=4k
 expect "refused changes" change_until_refused
+refuse rm "$STATE/second/stays"
+[ "$(stat -L --cached=never -c %h /proc/self/fd/8)" = 1 ] || fail "a refused removal has taken the name of an open file"
 wait_for 180 "70 s of lines" has_lines $(($(wc -l <"$STATE/expected") + 700))
 
 rm "$disk/other"
 wait_for 60 "a change" goosefs fs mkdir /room
+exec 8>&-
 refuse flock --verbose --nonblock "$STATE/second/locked" true
 wait_for 60 "more lines" has_lines $(($(wc -l <"$STATE/expected") + 30))
 : >"$STATE/stop"
