@@ -1,7 +1,7 @@
 # The FUSE server over any backend: libfuse3, no network.
 gfs_component(fuse
     SOURCES device/server.c device/worker.c device/serial.c device/request.c device/channel.c device/control.c device/drain.c device/shutdown.c device/page_notify.c ops/ops_table.c ops/ops_common.c ops/ops_meta.c ops/ops_file.c
-            ops/ops_dir.c ops/ops_sync.c ops/ops_write.c ops/ops_create.c ops/ops_change.c ops/ops_remove.c ops/ops_seek.c write/writer.c write/linger.c write/refused.c write/open_log.c write/write_attr.c write/write_buffer.c write/write_notes.c write/write_order.c write/write_steps.c
+            ops/ops_dir.c ops/ops_sync.c ops/ops_write.c ops/ops_create.c ops/ops_change.c ops/ops_remove.c ops/ops_seek.c write/writer.c write/closer.c write/linger.c write/refused.c write/open_log.c write/write_attr.c write/write_buffer.c write/write_notes.c write/write_order.c write/write_steps.c
             inode/inode.c inode/readers.c inode/dir_table.c inode/dir_nodes.c inode/judged.c inode/tombstone.c ops/release_order.c ops/sent_back.c ops/skip_open.c
             inode/opens.c inode/pages.c device/backing.c ops/clear_rights.c device/interrupt.c locks/locks.c locks/lock_owners.c locks/lock_waits.c inode/removed.c ops/ops_lock.c ops/stat_file.c device/reply_bufs.c device/file_reply.c device/confine.c ops/counted.c ops/append.c ops/tell.c
     DEPS gfs_base gfs_keeper_client

@@ -105,6 +105,7 @@ struct gfsi_fuse_inodes {
         bool busy; /* a task of `drain_pool` has it; atomic */
     } buffer_tasks[GFS_SESSION_BUFFERS_MAX];
     struct gfs_ticker *closer, *drainer;
+    struct gfs_pool *closer_pool;
     int64_t close_at; /* when `closer` looks next, monotonic ns */
 };
 

@@ -7,103 +7,23 @@
 #include <gfs/base/cond.h>
 #include <gfs/fuse/server.h>
 
+#include "write/closer.h"
 #include "write/linger.h"
 #include "write/refused.h"
 #include "write/write_buffer.h"
 #include "write/write_steps.h"
 
-#define IDLE_NS   (5 * GFS_NS_PER_S)
-#define LOOK_NS   (1 * GFS_NS_PER_S) /* how often idle ones are looked for */
-#define BEGIN_NS  (1 * GFS_NS_PER_S) /* a reader waits for a writer that begins */
-#define IDLE_MAX  (64 << 20)         /* a larger file stays open in a pause, to spare its upload */
+#define BEGIN_NS  (1 * GFS_NS_PER_S)    /* a reader waits for a writer that begins */
 #define CANCEL_NS (100 * GFS_NS_PER_MS) /* between looks for a signal */
 #define OTHERS_NS (5 * GFS_NS_PER_S)    /* close(2) waits for writes by others at the same moment */
 #define USERS_NS  (120 * GFS_NS_PER_S)  /* ... and for other uses of the writer */
-
-/* ---- the thread that ends what is not used -------------------------------------------------- */
-
-/* What has a handle here goes on, unless it is so small that another one costs little. */
-static bool may_end(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w)
-{
-    struct gfs_fuse_attr now = {.size = 0};
-
-    if (!gfsi_fuse_writer_is_settled(w) || w->uses > 0) {
-        return false;
-    }
-    /* A file whose workers are gone must not occupy this thread. */
-    if (w->handles == 0 || (w->inherited && !w->timed_out)) {
-        return true;
-    }
-    if (w->state == GFSI_WRITER_OPEN) {
-        gfsi_fuse_writer_stat(t, w, &now);
-    }
-    return w->state == GFSI_WRITER_OPEN && now.size <= IDLE_MAX && !w->refused;
-}
-
-/* Readers use a writer, too, and must not prolong its lingering. */
-static int64_t idle_at(const struct gfsi_fuse_writer *w)
-{
-    if (w->handles > 0 || w->inherited) {
-        return w->used + IDLE_NS;
-    }
-    return w->linger_until != 0 ? w->linger_until : w->used + LOOK_NS;
-}
-
-static bool is_due_as_log(const struct gfsi_fuse_writer *w, int64_t now)
-{
-    return w->state == GFSI_WRITER_OPEN && w->uses == 0 && !w->refused &&
-           gfsi_fuse_open_log_is_due(&w->pattern, now - w->began, w->acked->length);
-}
-
-/* NULL: none is due before t->close_at. */
-static struct gfsi_fuse_writer *find_idle(struct gfsi_fuse_inodes *t)
-{
-    const int64_t now = gfs_clock_mono();
-
-    t->close_at = now + LOOK_NS;
-    for (struct gfsi_fuse_writer *w = TAILQ_FIRST(&t->writers); w != NULL;
-         w = TAILQ_NEXT(w, link)) {
-        const int64_t due = idle_at(w);
-
-        if ((due <= now && may_end(t, w)) || is_due_as_log(w, now)) {
-            return w;
-        }
-        t->close_at = due > now && due < t->close_at ? due : t->close_at;
-    }
-    return NULL;
-}
-
-static int64_t end_idle(void *arg)
-{
-    struct gfsi_fuse_inodes *t = arg;
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-    struct gfsi_fuse_writer *w = find_idle(t);
-
-    if (w == NULL) {
-        return t->close_at - gfs_clock_mono();
-    }
-    if (w->inherited) { /* it is ended when it was not used for another moment */
-        gfsi_fuse_writer_begin(t, w, GFS_FUSE_KEEP_ALL);
-        return 0;
-    }
-    if (w->state == GFSI_WRITER_OPEN) {
-        gfsi_fuse_writer_end(t, w);
-    }
-    gfsi_fuse_writer_drop_unused(t, w);
-    return 0;
-}
-
-static int start_closer(struct gfsi_fuse_inodes *t)
-{
-    return t->closer != NULL ? 0 : gfs_ticker_start("idle-writers", end_idle, t, &t->closer, NULL);
-}
 
 /* ---- all writers ---------------------------------------------------------------------------- */
 
 void gfsi_fuse_writers_end(struct gfsi_fuse_inodes *t)
 {
     gfsi_fuse_buffers_stop(t);
-    t->closer = gfs_ticker_free(t->closer); /* first: it wakes the drainer */
+    gfsi_fuse_closer_stop(t); /* first: it wakes the drainer */
     t->drainer = gfs_ticker_free(t->drainer);
     gfs_pool_free(GFS_TAKE_PTR(t->drain_pool));
 
@@ -149,7 +69,7 @@ int gfsi_fuse_writers_adopt(struct gfsi_fuse_inodes *t, struct gfs_session_write
         }
         gfsi_fuse_writer_recall(t, w, &notes[i]);
     }
-    return t->n_writers > 0 ? start_closer(t) : 0;
+    return t->n_writers > 0 ? gfsi_fuse_closer_start(t) : 0;
 }
 
 /* ---- one file ------------------------------------------------------------------------------- */
@@ -160,7 +80,7 @@ static int check_room(struct gfsi_fuse_inodes *t)
     if (t->n_writers + t->n_creating >= GFSI_WRITERS_MAX) {
         return GFS_EBUSY;
     }
-    return start_closer(t) == 0 ? 0 : GFS_ENOMEM;
+    return gfsi_fuse_closer_start(t) == 0 ? 0 : GFS_ENOMEM;
 }
 
 /* With the lock: the file's entry, a new one if it has none. */
@@ -330,7 +250,7 @@ void gfsi_fuse_writer_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w
     w->used = gfs_clock_mono();
     if (w->uses == 0) {
         pthread_cond_broadcast(&t->settled);
-        if (idle_at(w) <= w->used) {
+        if (gfsi_fuse_writer_idle_at(w) <= w->used) {
             gfs_ticker_wake(t->closer);
         }
     }

@@ -43,6 +43,7 @@ struct gfsi_fuse_writer {
     bool inherited; /* a predecessor had it open: NONE, but there is something to go on with */
     bool timed_out; /* ... or this process had; `attr` is as of the failed end */
     bool closing;   /* an end is in flight, or was when a predecessor was killed */
+    bool has_task;  /* in the closer's queue */
     bool through;   /* close(2) waits until the origin has what the last writer wrote */
     bool changed;   /* something was written, and perhaps the masters have not heard of it */
     bool dated;     /* ... and then the file's date was set */

@@ -8,6 +8,8 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 
+#include "support/eventually.h"
+
 extern "C" {
 #include "inode/opens.h"
 #include "inode/pages.h"
@@ -454,6 +456,25 @@ TEST_F(Writers, ARepeatedCreateBehindTheTakeoverOfItsFileLeavesOneWriter)
     EXPECT_EQ(gfsi_fuse_writer_finish(&t_, 7), 0);
     EXPECT_EQ(gfsi_fuse_writer_yield(&t_, 7), 0);
     EXPECT_EQ(file_.open, 0);
+}
+
+// Without a takeover nobody reports a file's writer, and the leader closes the file after a minute.
+TEST_F(Writers, AFileWhoseWorkersAreAwayDoesNotHoldUpTheTakeoverOfAnother)
+{
+    static std::atomic<bool> away;
+    away = true;
+    writing_.open = [](void *ctx, uint64_t node, uint64_t keep, gfs_fuse_attr *out, void **writer) {
+        return node == 7 && Eventually([] { return !away; }, 120)
+                   ? GFS_ESTALE
+                   : Open(ctx, node, keep, out, writer);
+    };
+    file_.open = 1;
+    notes_[0] = {7, 1, GFS_SESSION_WRITER_OPEN};
+    notes_[1] = {8, 1, GFS_SESSION_WRITER_OPEN};
+    ASSERT_EQ(gfsi_fuse_writers_adopt(&t_, notes_.data()), 0);
+
+    EXPECT_TRUE(Eventually([&] { return file_.opened > 0; }));
+    away = false;
 }
 
 TEST_F(Writers, ACreateKeepsItsPlaceInAFullTable)
