@@ -8,6 +8,7 @@
 struct gfsi_worker_turn_share {
     TAILQ_ENTRY(gfsi_worker_turn_share) next;
     uint64_t id;
+    uint32_t mount_id;
     unsigned n;
     unsigned running[GFSI_TURN_SIZES]; /* as in the queue */
     TAILQ_HEAD(, gfsi_worker_turn) waiting[GFSI_TURN_SIZES];
@@ -68,7 +69,7 @@ static struct gfsi_worker_turn_share *get_share(struct gfsi_worker_turns *turns,
 }
 
 bool gfsi_worker_turns_add(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn,
-                           uint64_t share_id, enum gfsi_worker_turn_size size)
+                           uint64_t share_id, uint32_t mount_id, enum gfsi_worker_turn_size size)
 {
     struct gfsi_worker_turn_share *share = get_share(turns, share_id);
 
@@ -78,6 +79,7 @@ bool gfsi_worker_turns_add(struct gfsi_worker_turns *turns, struct gfsi_worker_t
 
     *turn = (struct gfsi_worker_turn){.share = share, .order = ++turns->last_order, .size = size};
     TAILQ_INSERT_TAIL(&share->waiting[size], turn, next);
+    share->mount_id = mount_id;
     share->n++;
     return true;
 }
@@ -125,11 +127,44 @@ void gfsi_worker_turns_requeue(struct gfsi_worker_turns *turns, struct gfsi_work
     TAILQ_INSERT_TAIL(&turn->share->waiting[turn->size], turn, next);
 }
 
+/* Backwards: the shares that run were served last. */
+static bool is_first_of_mount(const struct gfsi_worker_turns *turns,
+                              const struct gfsi_worker_turn *turn)
+{
+    const struct gfsi_worker_turn_share *share = NULL;
+
+    TAILQ_FOREACH_REVERSE(share, &turns->shares, gfsi_worker_turn_shares, next)
+    {
+        if (share->mount_id == turn->share->mount_id && share->running[turn->size] > 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool needs_spare(const struct gfsi_worker_turns *turns, const struct gfsi_worker_turn *turn)
 {
     return turn->size == GFSI_TURN_TINY &&
            (turns->running[GFSI_TURN_TINY] >= GFSI_TURNS_BULKY ||
-            turn->share->running[GFSI_TURN_TINY] >= GFSI_TURNS_BULKY_SHARE);
+            turn->share->running[GFSI_TURN_TINY] >= GFSI_TURNS_BULKY_SHARE) &&
+           !is_first_of_mount(turns, turn);
+}
+
+static bool is_within_limits(const struct gfsi_worker_turns *turns,
+                             const struct gfsi_worker_turn *turn)
+{
+    bool needs_reserve = false;
+
+    for (size_t size = 0; size <= turn->size; size++) {
+        const unsigned reserve = size == GFSI_TURN_HOLLOW ? 0 : GFSI_TURNS_RESERVE;
+
+        if (turns->running[size] >= LIMITS[size].all + reserve ||
+            turn->share->running[size] >= LIMITS[size].share) {
+            return false;
+        }
+        needs_reserve = needs_reserve || turns->running[size] >= LIMITS[size].all;
+    }
+    return !needs_reserve || is_first_of_mount(turns, turn);
 }
 
 /* The share's first upload that may run. `spare`: tiny files may run beyond the limits for bulky ones. */
@@ -141,11 +176,7 @@ static struct gfsi_worker_turn *find_first(const struct gfsi_worker_turns *turns
     for (size_t size = 0; size < GFSI_TURN_SIZES; size++) {
         struct gfsi_worker_turn *turn = TAILQ_FIRST(&share->waiting[size]);
 
-        if (turns->running[size] >= LIMITS[size].all ||
-            share->running[size] >= LIMITS[size].share) {
-            break;
-        }
-        if (turn != NULL && (spare || !needs_spare(turns, turn)) &&
+        if (turn != NULL && is_within_limits(turns, turn) && (spare || !needs_spare(turns, turn)) &&
             (first == NULL || turn->order < first->order)) {
             first = turn;
         }

@@ -15,6 +15,9 @@
 #define GFSI_TURNS_BULKY_SHARE 16 /* ... of such files of one share */
 #define GFSI_TURNS_LARGE       8  /* ... of large files */
 #define GFSI_TURNS_OF_ONE      4  /* ... of large files of one share */
+/* Uploads to a hung origin keep their turns. So a mount that runs no upload of a size may begin one, up to so many beyond the
+ * limits of all shares. */
+#define GFSI_TURNS_RESERVE 4
 
 #define GFSI_TINY  (UINT64_C(256) << 10) /* bytes at most */
 #define GFSI_LARGE (UINT64_C(64) << 20)  /* bytes; a longer file is a large one */
@@ -33,8 +36,9 @@ struct gfsi_worker_turn {
 
 /* A choice costs a step for each share, however many uploads wait. An empty queue owns no memory. */
 struct gfsi_worker_turns {
-    TAILQ_HEAD(, gfsi_worker_turn_share) shares; /* the least recently served one first */
-    unsigned running[GFSI_TURN_SIZES];           /* uploads of this size or a larger one */
+    TAILQ_HEAD(gfsi_worker_turn_shares, gfsi_worker_turn_share)
+    shares;                            /* least recently served first */
+    unsigned running[GFSI_TURN_SIZES]; /* uploads of this size or a larger one */
     int64_t last_order;
 };
 
@@ -47,7 +51,7 @@ void gfsi_worker_turns_init(struct gfsi_worker_turns *turns);
 
 /* False: out of memory. */
 bool gfsi_worker_turns_add(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn,
-                           uint64_t share_id, enum gfsi_worker_turn_size size);
+                           uint64_t share_id, uint32_t mount_id, enum gfsi_worker_turn_size size);
 
 /* Of an upload that waits or runs. */
 void gfsi_worker_turns_remove(struct gfsi_worker_turns *turns, struct gfsi_worker_turn *turn);

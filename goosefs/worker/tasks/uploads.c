@@ -21,7 +21,8 @@
 #include "tasks/labels.h"
 #include "tasks/upload_results.h"
 
-#define THREADS GFSI_TURNS_MAX /* each with 1 MiB at most; an upload in parts has 4 more */
+/* Each with 1 MiB at most; an upload in parts has 4 more. */
+#define THREADS (GFSI_TURNS_MAX + GFSI_TURNS_RESERVE)
 /* So long after the last word of the leader an upload ends: this process may have been halted, and another worker
  * has the task by then. */
 #define SURE (8 * GFS_NS_PER_S)
@@ -411,7 +412,7 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
         gfsi_worker_share(task->writer, task->mount_id, task->has_owner, task->uid);
 
     if (job->path == NULL || job->expected == NULL || job->upload == NULL || job->id == NULL ||
-        !gfsi_worker_turns_add(&uploads->queue, &job->turn, share,
+        !gfsi_worker_turns_add(&uploads->queue, &job->turn, share, task->mount_id,
                                gfsi_worker_turn_size_of(task->length))) {
         free_job(job);
         return;

@@ -31,7 +31,7 @@ class Turns : public testing::Test
     }
     gfsi_worker_turn *Add(uint64_t share, gfsi_worker_turn_size size = GFSI_TURN_SMALL)
     {
-        EXPECT_TRUE(gfsi_worker_turns_add(&list_, &all_.emplace_back(), share, size));
+        EXPECT_TRUE(gfsi_worker_turns_add(&list_, &all_.emplace_back(), share, mount_, size));
         return &all_.back();
     }
     void AddMany(int n, uint64_t share, gfsi_worker_turn_size size = GFSI_TURN_SMALL)
@@ -60,9 +60,36 @@ class Turns : public testing::Test
     }
 
     bool spare_ = true;
+    uint32_t mount_ = 1;
     gfsi_worker_turns list_;
     std::deque<gfsi_worker_turn> all_;
 };
+
+TEST_F(Turns, AHungOriginLeavesEachOtherMountOneUploadOfEachSize)
+{
+    for (const auto size : {GFSI_TURN_LARGE, GFSI_TURN_SMALL, GFSI_TURN_TINY}) {
+        for (uint64_t share = 1; share <= 3; share++) {
+            AddMany(50, share, size);
+        }
+        TakeAll();
+    }
+    ASSERT_EQ(list_.running[GFSI_TURN_TINY], unsigned{GFSI_TURNS_MAX});
+
+    mount_ = 2;
+    spare_ = false;
+    for (const auto size : {GFSI_TURN_TINY, GFSI_TURN_SMALL, GFSI_TURN_LARGE}) {
+        const gfsi_worker_turn *first = Add(4, size);
+
+        Add(5, size);
+        EXPECT_EQ(TakeAll(), 1);
+        EXPECT_TRUE(first->runs || all_.back().runs);
+    }
+    for (mount_ = 3; mount_ < 10; mount_++) {
+        Add(10 + mount_);
+    }
+    TakeAll();
+    EXPECT_EQ(list_.running[GFSI_TURN_TINY], unsigned{GFSI_TURNS_MAX + GFSI_TURNS_RESERVE});
+}
 
 TEST_F(Turns, LargeFilesLeaveThreadsForSmallOnes)
 {
