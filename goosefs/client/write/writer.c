@@ -296,10 +296,13 @@ static int shrink(struct gfs_writer *w, struct gfsi_write_request *request, int6
     const enum gfsi_report what = w->durable ? GFSI_REPORT_STATE : GFSI_REPORT_LENGTH;
     int rc = tells ? gfsi_writer_report(w, what, deadline, err) : 0;
     const bool sends = rc == 0 || rc == GFS_ESTALE;
+    const int64_t sent_at = gfs_clock_mono();
     rc = sends ? gfsi_writer_change(w, request, deadline, err) : lose(w, rc, err);
 
-    /* After a timeout the workers may still cut the file, so its former end can't be promised any more. */
-    const bool in_doubt = sends && rc != GFS_ENOSPC && (gfs_err_retryable(rc) || rc == GFS_EPROTO);
+    /* After a timeout the workers may still cut the file, so its former end can't be promised any more. They have cut it
+     * if only the report of a dropped copy has failed. */
+    const bool may_cut = rc != GFS_ENOSPC && (gfs_err_retryable(rc) || rc == GFS_EPROTO);
+    const bool in_doubt = sends && rc < 0 && (may_cut || w->acked_at >= sent_at);
     w->ragged |= in_doubt;
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);

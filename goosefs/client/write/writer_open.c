@@ -64,17 +64,18 @@ static bool counts(const struct gfsi_write_lane *lanes, size_t n, size_t i)
 static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lanes, size_t n)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    size_t present = 0, absent = 0, complete = 0;
+    size_t present = 0, absent = 0, failed = 0, complete = 0;
     uint64_t length = 0;
     bool sound = false;
     for (size_t i = 0; i < n; i++) {
         const bool whole = counts(lanes, n, i);
         present += whole ? 1 : 0;
         absent += lanes[i].rc == GFS_ESTALE ? 1 : 0;
+        failed += lanes[i].rc == GFS_EIO || lanes[i].rc == GFS_ECORRUPT ? 1 : 0;
         length = whole && lanes[i].written.length > length ? lanes[i].written.length : length;
     }
     if (present == 0 && (absent == 0 || w->state.length > 0)) {
-        return absent < n ? GFS_EUNAVAIL : GFS_EIO;
+        return absent + failed < n ? GFS_EUNAVAIL : GFS_EIO;
     }
     if (present == 0) { /* nothing was written yet: the workers that have answered lack no byte */
         for (size_t i = 0; i < n; i++) {

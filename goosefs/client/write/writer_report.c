@@ -136,7 +136,7 @@ static int send_report(struct gfs_writer *w, const Goosefs__V1__WriteProgressReq
     const int rc = gfs_clock_mono() < expires
                        ? gfs_client_write_progress(w->client, request, out, expires, err)
                        : GFS_ETIMEOUT;
-    return gfs_err_retryable(rc)
+    return gfs_err_retryable(rc) && rc != GFS_ENOSPC /* a full journal answers at once */
                ? gfs_err_set(err, GFS_ECHANGED,
                              "the masters have not heard of the copy for too long")
                : rc;

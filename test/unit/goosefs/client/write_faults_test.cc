@@ -679,6 +679,41 @@ TEST_F(WriteFaultsTest, ATruncationThatHasTimedOutLeavesALengthThatAllWorkersHav
     EXPECT_EQ(Progress().back().length, 2U);
 }
 
+TEST_F(WriteFaultsTest, ATruncationWhoseReportIsRefusedKeepsTheLengthThatTheWorkerHas)
+{
+    gfs_writer_state state;
+
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abcdef", 0), 0) << err_.text;
+    workers_[1]->write_status = GFS_EIO;
+    FailWith(GFS_ENOSPC);
+    EXPECT_EQ(gfs_writer_truncate(writer_, 2, 0, &err_), GFS_ENOSPC);
+    FailWith(0);
+    gfs_writer_stat(writer_, &state);
+    EXPECT_EQ(workers_[0]->Written(), "ab");
+    EXPECT_EQ(state.length, 2U);
+}
+
+TEST_F(WriteFaultsTest, AFullJournalRefusesAnEditWithItsOwnError)
+{
+    heirs_ = granted_;
+    workers_[0]->SetWritten("abc");
+    workers_[1]->SetWritten("abc");
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 3), 0) << err_.text; // the client learns the workers
+    ASSERT_EQ(Close(), 0) << err_.text;
+    FailWith(GFS_ENOSPC);
+    EXPECT_EQ(Open(GFS_WRITER_OPENED, 3, true, 2 * kLong), GFS_ENOSPC) << err_.text;
+}
+
+TEST_F(WriteFaultsTest, ASuccessorDoesNotWaitForCopiesThatHaveFailed)
+{
+    for (const auto &worker : workers_) {
+        worker->SetWritten("abc");
+        worker->fails = [](uint16_t) { return GFS_EIO; };
+    }
+    EXPECT_EQ(Open(GFS_WRITER_OPENED, 3), GFS_EIO) << err_.text;
+}
+
 class WriteAmongManyWorkers : public WriteTest
 {
   protected:
