@@ -178,8 +178,9 @@ int gfsi_worker_written_spill(struct gfsi_worker_written *written,
         return gfs_err_set(err, GFS_EBUSY, "the cache is full until the origin has taken more");
     }
 
-    /* Expired credentials are often being replaced. */
-    const bool may_pass = gfs_err_retryable(s->err.code) || s->err.code == GFS_EUNAUTH;
+    /* Expired credentials are often being replaced. A full origin stays full. */
+    const bool may_pass =
+        (gfs_err_retryable(s->err.code) && s->err.code != GFS_ENOSPC) || s->err.code == GFS_EUNAUTH;
 
     return s->failed_ns == 0 || s->failed_ns <= since_ns - PAUSE_NS
                ? full

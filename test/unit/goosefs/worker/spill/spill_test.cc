@@ -278,6 +278,12 @@ TEST_F(WrittenSpill, an_origin_that_refuses_frees_nothing_and_is_named)
     EXPECT_TRUE(kept == data_.substr(0, kept.size()));
 }
 
+TEST_F(WrittenSpill, a_full_origin_is_not_waited_for)
+{
+    origin_error_ = GFS_ENOSPC;
+    EXPECT_EQ(GFS_ENOSPC, WriteAll({1}, 0, data_));
+}
+
 TEST_F(WrittenSpill, an_origin_that_refuses_does_not_keep_another_mounts_file_from_spilling)
 {
     tiers_[0].quota = 12 * kMiB;
