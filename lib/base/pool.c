@@ -180,6 +180,7 @@ static void *worker(void *arg)
 static int make_lines(struct gfs_pool *pool, const struct gfs_pool_opts *opts)
 {
     const unsigned half = opts->threads > 1 ? opts->threads / 2 : 1;
+    const unsigned share = opts->share_threads > 0 ? opts->share_threads : half;
 
     STAILQ_INIT(&pool->ready);
     STAILQ_INIT(&pool->unused);
@@ -187,7 +188,7 @@ static int make_lines(struct gfs_pool *pool, const struct gfs_pool_opts *opts)
         const bool bounded = opts->shares && i != 0;
 
         STAILQ_INIT(&pool->lines[i].waiting);
-        pool->lines[i].max_running = bounded ? half : opts->threads;
+        pool->lines[i].max_running = bounded ? share : opts->threads;
         pool->lines[i].max_waiting = bounded ? opts->max_queue / 4 : opts->max_queue;
     }
 

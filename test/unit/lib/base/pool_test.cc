@@ -29,7 +29,8 @@ class Pool : public testing::Test
     void Make(unsigned threads, size_t queue, bool shares, bool is_quick = false,
               bool on_demand = false)
     {
-        const gfs_pool_opts opts = {"test", threads, queue, shares, is_quick, on_demand};
+        const gfs_pool_opts opts = {"test",   threads,   queue,         shares,
+                                    is_quick, on_demand, share_threads_};
         ASSERT_EQ(gfs_pool_new(&opts, &pool_), 0);
     }
     // A task that lasts until the end of the test.
@@ -50,10 +51,22 @@ class Pool : public testing::Test
         return gfs_pool_submit(
             pool_, caller, [](void *arg) { static_cast<Pool *>(arg)->quick_++; }, this);
     }
+    unsigned share_threads_ = 0;
     gfs_pool *pool_ = nullptr;
     sem_t go_on_;
     std::atomic<int> blocked_{0}, ended_{0}, quick_{0};
 };
+
+TEST_F(Pool, SmallSharesLeaveThreadsBesideSeveralBlockedCallers)
+{
+    share_threads_ = 2;
+    Make(8, 100, true, false, true);
+    for (uint64_t i = 0; i < 30; i++) {
+        ASSERT_EQ(Block(1 + i % 3), 0);
+    }
+    ASSERT_EQ(Quick(4), 0);
+    EXPECT_TRUE(Eventually([&] { return quick_ == 1 && blocked_ == 6; }));
+}
 
 TEST_F(Pool, LeavesOthersHalfOfTheThreads)
 {

@@ -24,6 +24,7 @@ struct gfs_pool_opts {
     bool shares;      /* a caller has at most half of the threads, and a quarter of the queue */
     bool is_quick;    /* the tasks of caller 0 are short, so few threads do them */
     bool on_demand;   /* begins with one thread, and adds one whenever a task finds none idle */
+    unsigned share_threads; /* with `shares`: a caller's threads, instead of half; 0: half */
 };
 
 int gfs_pool_new(const struct gfs_pool_opts *opts, struct gfs_pool **out);
