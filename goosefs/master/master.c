@@ -45,7 +45,7 @@
 #define POOL_QUEUE     16384
 #define UFS_THREADS    16
 #define WALK_THREADS   2  /* each keeps a processor busy; a host has one */
-#define STEP_THREADS   48 /* of step_pool, and of rename_pool */
+#define STEP_THREADS   24 /* of one mount, in step_pool and in rename_pool */
 #define UFS_QUEUE      8192
 #define RPC_CALLS      32768 /* most of them wait for a barrier or an origin */
 #define RPC_POLLERS    64    /* 256 connections each at the limit of 16,384 */
@@ -211,10 +211,12 @@ static int64_t expire(void *arg)
     return MIN(m->opts.worker_timeout_ms / 4 + 1, 1000) * GFS_NS_PER_MS;
 }
 
+/* A hung directory origin keeps its threads. There is one for each step, so the mounts' shares of steps hold for threads too. */
 static int new_step_pool(const char *name, struct gfs_pool **out)
 {
     const struct gfs_pool_opts opts = {.name = name,
-                                       .threads = STEP_THREADS,
+                                       .threads = GFSI_STEPS_ACTIVE_MAX,
+                                       .share_threads = STEP_THREADS,
                                        .max_queue = UFS_QUEUE,
                                        .shares = true,
                                        .on_demand = true};

@@ -106,13 +106,16 @@ static struct gfsi_master_copy *find_place(struct gfsi_master_follow *f)
     return NULL;
 }
 
-/* Under the mutex. */
+/* Under the mutex. Copies that a full worker has refused count too, or they would take all places. */
 static bool is_busy(const struct gfsi_master_follow *f, uint64_t worker)
 {
     size_t n = 0;
 
     for (size_t i = 0; i < GFSI_COPIES_MAX; i++) {
-        n += f->copies[i].state == GFSI_COPY_RUNS && f->copies[i].to == worker ? 1 : 0;
+        const struct gfsi_master_copy *copy = &f->copies[i];
+
+        n += copy->to == worker && (copy->state == GFSI_COPY_RUNS ||
+                                    (copy->state == GFSI_COPY_RESTS && copy->lacks_room));
     }
 
     return n >= GFSI_WORKER_COPIES_MAX;
@@ -529,6 +532,7 @@ void gfsi_master_copies_report(struct gfsi_master_follow *f,
     }
 
     copy->state = q->error == 0 ? GFSI_COPY_DONE : GFSI_COPY_RESTS;
+    copy->lacks_room = q->error == GFS_ENOSPC;
     copy->rests_ms = gfsi_master_now_ms() + REST;
     f->awake = true;
     pthread_cond_signal(&f->changed);

@@ -144,6 +144,11 @@ void gfsi_master_inventory_note(struct gfsi_master_inventory *all, uint64_t work
                                 enum gfsi_master_held held, bool is_new)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+
+    if (all->n_rows >= ROWS_MAX) { /* a worker that has left ends no pass */
+        forget_workers(all, false);
+    }
+
     struct worker *w = find_worker(all, worker);
 
     if (w == NULL) {

@@ -7,7 +7,7 @@
 
 /* Each may hold this multiple of the steps that are free (the dynamic threshold of Choudhury and Hahne). So some steps stay
  * free however many origins are silent: 64 beside one, about 17 beside four. */
-#define MOUNT_FACTOR 7 /* 448 steps if it is alone */
+#define MOUNT_FACTOR 7 /* if it is alone: 448 steps, and 224 large uploads */
 #define SHARE_FACTOR 3 /* one user on one client: 384 */
 
 static size_t room_beside(const struct gfsi_master_follow *f, size_t held)
@@ -43,6 +43,7 @@ bool gfsi_master_has_turn(const struct gfsi_master_follow *f, uint32_t mount_id,
     size_t held = 0;
     size_t share = 0;
     size_t large = 0;
+    size_t large_mount = 0;
     size_t large_share = 0;
     const size_t share_max = SHARE_FACTOR * (GFSI_STEPS_ACTIVE_MAX - f->n_active);
 
@@ -57,9 +58,11 @@ bool gfsi_master_has_turn(const struct gfsi_master_follow *f, uint32_t mount_id,
         held += step->mount_id == mount_id;
         share += same;
         large += gfsi_master_is_large(&step->work);
+        large_mount += step->mount_id == mount_id && gfsi_master_is_large(&step->work);
         large_share += same && gfsi_master_is_large(&step->work);
     }
 
     return share < share_max && room_beside(f, held) > 0 &&
-           (!gfsi_master_is_large(work) || (large < LARGE_MAX && large_share < LARGE_SHARE_MAX));
+           (!gfsi_master_is_large(work) ||
+            (large_mount < MOUNT_FACTOR * (LARGE_MAX - large) && large_share < LARGE_SHARE_MAX));
 }

@@ -59,6 +59,7 @@ struct gfsi_master_copy {
     uint64_t to;
     uint64_t replaces; /* a worker that must be left, whose place `to` takes; 0: one was lost */
     bool repairs;      /* `to` is a holder already */
+    bool lacks_room;   /* it rests because `to` is full */
     int64_t rests_ms;
 };
 

@@ -619,6 +619,47 @@ TEST_F(Copies, one_that_fails_is_tried_again)
     EXPECT_TRUE(Eventually([&] { return IsCopyAsked(1000); }));
 }
 
+// The leader has 1,024 places for all copies, and a refused one keeps its place for 30 s.
+TEST_F(Copies, a_full_worker_is_not_offered_file_after_file)
+{
+    const auto ask = [&](int64_t ms) {
+        Jump(ms);
+        Beat(stays);
+        return Beat(third);
+    };
+    const auto count = [](const Reply &beat) {
+        return beat.As<Goosefs__V1__WorkerHeartbeatResponse>()->n_copies;
+    };
+    std::set<uint64_t> refused;
+    Reply beat;
+
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    written.clear();
+    for (int i = 0; i < 300; i++) {
+        Beat(stays);
+        Beat(lost);
+        const Reply made = edit.Create(dir, "f" + std::to_string(i), 7);
+        const auto *file = made.As<Goosefs__V1__CreateResponse>();
+        ASSERT_EQ(edit.WriteProgress(file->info->id, file->write->writer,
+                                     {.length = 5, .closes = true, .workers = {stays, lost}})
+                      .code,
+                  0);
+    }
+    ASSERT_TRUE(Eventually([&] { return count(beat = ask(1000)) == 256; }));
+    for (size_t i = 0; i < 256; i++) {
+        const auto *task = beat.As<Goosefs__V1__WorkerHeartbeatResponse>()->copies[i];
+
+        writer = task->writer;
+        written = {{task->inode_id, writer}};
+        refused.insert(writer);
+        ReportCopy(GFS_ENOSPC);
+    }
+    written.clear();
+    ASSERT_TRUE(Eventually([&] { return count(beat = ask(1000)) > 0; }));
+    EXPECT_EQ(refused.count(beat.As<Goosefs__V1__WorkerHeartbeatResponse>()->copies[0]->writer), 1U)
+        << "a further file was offered before the rest had ended";
+}
+
 TEST_F(Copies, a_worker_that_is_soon_back_keeps_its_files)
 {
     // By the masters' clock, which also goes on by itself.

@@ -108,6 +108,16 @@ TEST_F(TwoMounts, uploads_of_many_clients_leave_room_for_the_other_mount)
     EXPECT_TRUE(Eventually([&] { return IsTold(other); }));
 }
 
+TEST_F(TwoMounts, large_files_of_many_clients_leave_room_for_the_other_mount)
+{
+    for (uint32_t i = 0; i < 300; i++) {
+        WriteLarge("stuck" + std::to_string(i), 7 + i % 10);
+    }
+    EXPECT_TRUE(Eventually([&] { return Tasks(1).size() >= 128; }));
+    const uint64_t other = Write(Node("/n"), "other", 7, 1 << 30);
+    EXPECT_TRUE(Eventually([&] { return IsTold(other); }));
+}
+
 TEST_F(TwoMounts, a_burst_goes_on_in_order_when_its_mount_has_room_again)
 {
     HangSteps(448, false);
