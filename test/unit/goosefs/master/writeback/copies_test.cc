@@ -622,42 +622,49 @@ TEST_F(Copies, one_that_fails_is_tried_again)
 // The leader has 1,024 places for all copies, and a refused one keeps its place for 30 s.
 TEST_F(Copies, a_full_worker_is_not_offered_file_after_file)
 {
-    const auto ask = [&](int64_t ms) {
-        Jump(ms);
-        Beat(stays);
-        return Beat(third);
+    const auto write_on = [&](uint64_t holder, const std::string &name) {
+        const Reply made = edit.Create(dir, name, 7);
+        const auto *file = made.As<Goosefs__V1__CreateResponse>();
+        return edit
+            .WriteProgress(file->info->id, file->write->writer,
+                           {.length = 5, .closes = true, .workers = {holder, lost}})
+            .code;
     };
-    const auto count = [](const Reply &beat) {
+    const auto copies_of = [](const Reply &beat) {
         return beat.As<Goosefs__V1__WorkerHeartbeatResponse>()->n_copies;
     };
-    std::set<uint64_t> refused;
     Reply beat;
 
     ASSERT_NO_FATAL_FAILURE(LoseWorker());
     written.clear();
     for (int i = 0; i < 300; i++) {
         Beat(stays);
-        Beat(lost);
-        const Reply made = edit.Create(dir, "f" + std::to_string(i), 7);
-        const auto *file = made.As<Goosefs__V1__CreateResponse>();
-        ASSERT_EQ(edit.WriteProgress(file->info->id, file->write->writer,
-                                     {.length = 5, .closes = true, .workers = {stays, lost}})
-                      .code,
-                  0);
+        ASSERT_EQ(write_on(stays, "f" + std::to_string(i)), 0);
     }
-    ASSERT_TRUE(Eventually([&] { return count(beat = ask(1000)) == 256; }));
+    ASSERT_TRUE(Eventually([&] {
+        Jump(1000);
+        Beat(stays);
+        return copies_of(beat = Beat(third)) == 256;
+    }));
     for (size_t i = 0; i < 256; i++) {
         const auto *task = beat.As<Goosefs__V1__WorkerHeartbeatResponse>()->copies[i];
 
         writer = task->writer;
         written = {{task->inode_id, writer}};
-        refused.insert(writer);
         ReportCopy(GFS_ENOSPC);
     }
     written.clear();
-    ASSERT_TRUE(Eventually([&] { return count(beat = ask(1000)) > 0; }));
-    EXPECT_EQ(refused.count(beat.As<Goosefs__V1__WorkerHeartbeatResponse>()->copies[0]->writer), 1U)
-        << "a further file was offered before the rest had ended";
+
+    // The copy of the last file shows that a search has passed all others.
+    ASSERT_EQ(write_on(third, "last"), 0);
+    Beat(stays);
+    Beat(third);
+    Jump(5000);
+    ASSERT_TRUE(Eventually([&] {
+        Beat(third);
+        return copies_of(Beat(stays)) == 1;
+    }));
+    EXPECT_EQ(copies_of(Beat(third)), 0U);
 }
 
 TEST_F(Copies, a_worker_that_is_soon_back_keeps_its_files)
