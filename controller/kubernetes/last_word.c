@@ -14,14 +14,16 @@
 #include "kubernetes/kube_priv.h"
 
 struct search {
+    const char *ns; /* "": of nodes */
     const char *label;
     bool found;
 };
 
-/* Of a node or a pod. */
-static bool mounts(const json_t *object, const char *label)
+/* Of a node or a pod. Pods of other namespaces get no sidecar, and the same label may stand for another data set there. */
+static bool mounts(const json_t *object, const char *ns, const char *label)
 {
-    return gfs_kube_at(object, "metadata", "labels", label, NULL) != NULL &&
+    return strcmp(gfs_kube_namespace(object), ns) == 0 &&
+           gfs_kube_at(object, "metadata", "labels", label, NULL) != NULL &&
            !gfsi_kube_ended(object);
 }
 
@@ -29,7 +31,7 @@ static bool find_label(void *arg, json_t *object)
 {
     struct search *s = arg;
 
-    s->found = mounts(object, s->label);
+    s->found = mounts(object, s->ns, s->label);
     return !s->found;
 }
 
@@ -46,7 +48,7 @@ bool gfsi_kube_knows_nodes(const struct gfsi_kube_round *r)
 static bool is_mounted_by_node(const struct gfsi_kube_round *r)
 {
     struct gfs_kube_informer *nodes = r->k->informers[GFSI_KUBE_NODES];
-    struct search s = {.label = label_of(r)};
+    struct search s = {.ns = "", .label = label_of(r)};
 
     gfs_kube_informer_each(nodes, find_label, &s);
     return s.found || !gfsi_kube_knows_nodes(r);
@@ -55,10 +57,11 @@ static bool is_mounted_by_node(const struct gfsi_kube_round *r)
 static bool is_mounted_by_sidecar(const struct gfsi_kube_round *r)
 {
     char label[GFS_LABEL_KEY_MAX];
-    struct search s = {.label = label};
+    struct search s = {.ns = r->ns, .label = label};
 
     gfs_label_key(GFS_WEBHOOK_CLIENT, r->ns, r->name, label);
-    gfs_kube_informer_each(r->k->informers[GFSI_KUBE_SIDECARS], find_label, &s);
+    gfs_kube_informer_each_with(r->k->informers[GFSI_KUBE_SIDECARS], "namespace", r->ns, find_label,
+                                &s);
     return s.found;
 }
 
@@ -114,8 +117,14 @@ void gfsi_kube_note_mounts(struct gfsi_kube *k, enum gfsi_kube_kind kind, const 
             continue;
         }
 
-        const bool has = mounts(now, label);
-        const bool had = mounts(before, label);
+        char ns[GFS_KUBE_KEY_MAX] = "";
+
+        if (kind == GFSI_KUBE_SIDECARS) {
+            snprintf(ns, sizeof(ns), "%.*s", (int)strcspn(kept->key, "/"), kept->key);
+        }
+
+        const bool has = mounts(now, ns, label);
+        const bool had = mounts(before, ns, label);
 
         kept->unused = kept->unused && !has;
         if (has != had) {

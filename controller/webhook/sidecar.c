@@ -11,8 +11,6 @@
 
 #include "webhook/review.h"
 
-/* Fluid's: the pod has its sidecars. */
-
 /* Where the client shows the mount. A directory of the volume, not the volume itself: kubelet can't start a container whose
  * volume is a mount that has ended, and it measures volumes file by file, but not other mounts in them. */
 #define SHARED "/pod"

@@ -46,14 +46,14 @@ class KubernetesNamespace : public KubernetesRun
     }
 
     // Returns the pod's path.
-    std::string StartSidecar()
+    std::string StartSidecar(const std::string &ns = "default")
     {
-        cluster_->Create("/api/v1/namespaces/default/pods",
+        cluster_->Create("/api/v1/namespaces/" + ns + "/pods",
                          R"({"apiVersion":"v1","kind":"Pod","status":{"phase":"Running"},
             "metadata":{"name":"trainer","labels":{"done.sidecar.fluid.io/inject":"true",
                                                    "fluid.io/f-default-hbase":"true"}}})");
         EXPECT_TRUE(cluster_->WaitQuiet());
-        return "/api/v1/namespaces/default/pods/trainer";
+        return "/api/v1/namespaces/" + ns + "/pods/trainer";
     }
 
     void EndPodsAndClaims()
@@ -263,6 +263,16 @@ TEST_F(KubernetesNamespace, TheMastersLastWordDoesNotCountOnceASidecarHasMounted
     EndTheRest();
     ASSERT_TRUE(cluster_->WaitFor([&] { return !Why().empty(); })) << picture();
     EXPECT_NE(Why().find("what was written last, if anything"), std::string::npos) << Why();
+}
+
+TEST_F(KubernetesNamespace, APodOfAnotherNamespaceDoesNotHoldTheDeletionUp)
+{
+    Begin("0");
+    const std::string pod = StartSidecar("other");
+    EndPodsAndClaims();
+    EndTheRest();
+    EXPECT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths() == std::vector{pod}; }))
+        << Why() << picture();
 }
 
 TEST_F(KubernetesNamespace, TheMastersAreAskedAgainWhenTheLastSidecarHasEnded)

@@ -21,7 +21,7 @@ extern "C" {
 
 /* Label of pods with a client of their own, with namespace and name of the cache behind it (gfs_label_key). */
 #define GFS_WEBHOOK_CLIENT "fluid.io/f-"
-/* Label of all such pods; its value is "true". */
+/* Fluid's label of all such pods; its value is "true". */
 #define GFS_WEBHOOK_INJECTED "done.sidecar.fluid.io/inject"
 
 /* Whose cache pods use that have this claim: a data set's own, or that of the one it refers to. False: none of ours. */
