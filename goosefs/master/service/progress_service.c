@@ -219,8 +219,8 @@ static int answer_applied(struct gfsi_master_request *r, struct gfsi_master_inod
     return rc != 0 ? rc : reply_progress(r, inode, &writer, err);
 }
 
-/* A writer is not silent even if its report gets no answer. Workers keep a removed file as long as its writer is heard, and a
- * report can wait a minute for another client's delegation. */
+/* A writer is not silent even if its report gets no answer. Workers keep a removed file as long as its writer is heard, a
+ * report can wait a minute for another client's delegation, and its client may give it up before a slow commit. */
 static void hear_unanswered(struct gfsi_master_request *r)
 {
     const Goosefs__V1__WriteProgressRequest *q =
@@ -284,7 +284,8 @@ static int find(struct gfsi_master_request *r, struct gfsi_master_inode *inode,
     }
 
     rc = rc != 0 ? rc : gfsi_master_write_find(r, q->id, inode, err);
-    if (rc == GFS_ESTALE || (rc != 0 && r->recall_to != 0)) {
+    if (rc == 0 ? !r->sure && (inode->flags & GFSI_OPEN) != 0
+                : rc == GFS_ESTALE || r->recall_to != 0) {
         hear_unanswered(r);
     }
 

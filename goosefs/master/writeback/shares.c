@@ -64,5 +64,6 @@ bool gfsi_master_has_turn(const struct gfsi_master_follow *f, uint32_t mount_id,
 
     return share < share_max && room_beside(f, held) > 0 &&
            (!gfsi_master_is_large(work) ||
-            (large_mount < MOUNT_FACTOR * (LARGE_MAX - large) && large_share < LARGE_SHARE_MAX));
+            (large < LARGE_MAX && large_mount < MOUNT_FACTOR * (LARGE_MAX - large) &&
+             large_share < LARGE_SHARE_MAX));
 }

@@ -315,7 +315,8 @@ class WritableMount : public testing::Test
         }
         q.written = list.data();
         q.n_written = id == wiped ? 0 : list.size();
-        q.labels = q.written_ends = wiped != 0;
+        q.written_ends = wiped != 0;
+        q.labels = sends_labels || q.written_ends;
         q.short_of_room = short_of_room;
         q.keeps_logs = keeps_logs;
         q.sequence = sequence;
@@ -354,6 +355,7 @@ class WritableMount : public testing::Test
     uint64_t wiped = 0;         // the worker that lists no file
     bool short_of_room = false; // says each worker
     bool keeps_logs = false;    // the same
+    bool sends_labels = false;  // the same
     uint64_t sequence = 0;      // of each beat; 0: the worker has just been started
     Editor edit{
         [this](const char *method, const ProtobufCMessage *q) { return OnLeader(method, q); }};

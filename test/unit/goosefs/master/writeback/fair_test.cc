@@ -110,6 +110,7 @@ TEST_F(TwoMounts, uploads_of_many_clients_leave_room_for_the_other_mount)
 
 TEST_F(TwoMounts, large_files_of_many_clients_leave_room_for_the_other_mount)
 {
+    sends_labels = true;
     for (uint32_t i = 0; i < 300; i++) {
         WriteLarge("stuck" + std::to_string(i), 7 + i % 10);
     }
