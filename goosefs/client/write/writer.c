@@ -255,7 +255,8 @@ int gfs_writer_pwrite(struct gfs_writer *w, const void *buf, size_t size, uint64
     pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&w->turn);
     atomic_fetch_sub(&w->callers, 1);
     int rc = check_room(w, offset + size, deadline, err);
-    rc = rc < 0 ? rc : gfsi_writer_cut_ragged(w, offset, deadline, err);
+    rc = rc < 0 ? rc
+                : gfsi_writer_cut_ragged(w, w->shares_session ? offset : UINT64_MAX, deadline, err);
     rc = rc < 0 ? rc : fill_holes(w, offset, offset + size, deadline, err);
     if (rc < 0) {
         return rc;
@@ -270,6 +271,10 @@ int gfs_writer_pwrite(struct gfs_writer *w, const void *buf, size_t size, uint64
         rc = gfsi_writer_change(w, &request, deadline, err);
         if (rc < 0) {
             w->ragged = true;
+            /* At once: a successor, or the masters, would take the refused bytes for a write in flight. */
+            if (rc == GFS_ENOSPC && !w->shares_session) {
+                (void)gfsi_writer_cut_ragged(w, offset + n, deadline, NULL);
+            }
             return rc;
         }
         data += n;

@@ -694,6 +694,33 @@ TEST_F(WriteFaultsTest, ATruncationWhoseReportIsRefusedKeepsTheLengthThatTheWork
     EXPECT_EQ(state.length, 2U);
 }
 
+TEST_F(WriteFaultsTest, AWriteThatFitsOnlyInPartLeavesNoBytesForASuccessor)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    for (const auto &worker : workers_) {
+        worker->fails = [held = worker.get()](uint16_t type) {
+            return type == GFS_DATA_WRITE && held->received > 3 ? GFS_ENOSPC : 0;
+        };
+    }
+    EXPECT_EQ(Write(Pattern(2 << 20), 3), GFS_ENOSPC);
+    EXPECT_GT(workers_[0]->received, 3U);
+    EXPECT_TRUE(workers_[0]->Written() == "abc");
+}
+
+// With a full journal nothing reaches the workers, not even a cut.
+TEST_F(WriteFaultsTest, AShorterWriteAfterARefusedReportLeavesNoBytesForASuccessor)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(Write("abc", 0), 0) << err_.text;
+    workers_[1]->write_status = GFS_EIO;
+    FailWith(GFS_ENOSPC);
+    EXPECT_EQ(Write("def", 3), GFS_ENOSPC);
+    FailWith(0);
+    ASSERT_EQ(Write("x", 3), 0) << err_.text;
+    EXPECT_EQ(workers_[0]->Written(), "abcx");
+}
+
 TEST_F(WriteFaultsTest, AFullJournalRefusesAnEditWithItsOwnError)
 {
     heirs_ = granted_;
