@@ -65,7 +65,7 @@ int gfsi_worker_place_piece(const struct gfsi_worker_place *place, uint64_t offs
 
     bool good = fd >= 0 && (file.checked || matches(fd, &file));
 
-    if (!good) {
+    if (!good && fd != GFS_EABORTED) { /* else the pack has left, with a warning */
         gfs_metric_add(store->metrics.crc_errors, 1);
         gfs_warn("worker", "small file is damaged or gone, fetched again",
                  "dir=%s pack=%" PRIx64 " inode=%" PRIu64, GFS_Q(pack->object.dir->folder),

@@ -34,7 +34,7 @@ struct gfsi_worker_turn {
     bool runs;
 };
 
-/* A choice costs a step for each share, however many uploads wait. An empty queue owns no memory. */
+/* A choice visits each share, however many uploads wait. An empty queue owns no memory. */
 struct gfsi_worker_turns {
     TAILQ_HEAD(gfsi_worker_turn_shares, gfsi_worker_turn_share)
     shares;                            /* least recently served first */
