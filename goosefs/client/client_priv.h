@@ -136,6 +136,11 @@ struct gfs_client {
 int gfsi_client_ask_masters(struct gfs_client *client, enum gfs_client_method method,
                             const ProtobufCMessage *request, ProtobufCMessage **out,
                             int64_t deadline, struct gfs_err *err);
+/* The same. *out_may_apply, which may be NULL: a try has got no verdict, so the journal may still commit it after a later try
+ * was refused. */
+int gfsi_client_ask_to_change(struct gfs_client *client, enum gfs_client_method method,
+                              const ProtobufCMessage *request, ProtobufCMessage **out,
+                              bool *out_may_apply, int64_t deadline, struct gfs_err *err);
 
 /* Sleeps until `until` (monotonic ns); false when the client is closed. */
 bool gfsi_client_sleep(struct gfs_client *client, int64_t until);

@@ -186,39 +186,36 @@ static int pause_before(struct attempt *a, struct gfs_rpc_retry *retry, int code
     return gfsi_client_sleep(a->client, gfs_clock_mono() + delay) ? 0 : GFS_ECANCELLED;
 }
 
-int gfsi_client_ask_masters(struct gfs_client *client, enum gfs_client_method method,
-                            const ProtobufCMessage *request, ProtobufCMessage **out,
-                            int64_t deadline, struct gfs_err *err)
+static int ask(struct attempt *a, const ProtobufCMessage *request, ProtobufCMessage **out,
+               struct gfs_err *err)
 {
-    struct attempt a = {.client = client,
-                        .method = &methods[method],
-                        .deadline = gfsi_client_deadline(client, deadline)};
-    a.target = first_target(&a);
+    struct gfs_client *client = a->client;
+    a->target = first_target(a);
     struct gfs_rpc_retry retry;
-    gfs_rpc_retry_init(&retry, a.deadline, &client->budget);
+    gfs_rpc_retry_init(&retry, a->deadline, &client->budget);
     retry.backoff.max_ns = PAUSE_MAX_NS;
     struct gfs_err last = GFS_ERR_INIT;
 
     for (;;) {
         struct gfs_rpc_result result;
         struct gfs_err now = GFS_ERR_INIT;
-        const int rc = try_once(&a, request, out, &result, &now);
+        const int rc = try_once(a, request, out, &result, &now);
         if (rc == 0) {
             int64_t unused;
             gfs_rpc_retry_delay(&retry, 0, &unused);
-            note_success(&a);
-            gfs_debug("client", "master answered", "method=%s master=%s", a.method->name,
-                      client->masters[a.target].address);
+            note_success(a);
+            gfs_debug("client", "master answered", "method=%s master=%s", a->method->name,
+                      client->masters[a->target].address);
             return 0;
         }
         if (gfsi_client_closed(client)) {
             return gfs_err_set(err, GFS_ECANCELLED, "the client is closed");
         }
-        if (!is_temporary(rc) || gives_up(&a, rc)) {
+        if (!is_temporary(rc) || gives_up(a, rc)) {
             return gfs_err_set(err, rc, "%s", gfs_err_text(&now, rc));
         }
 
-        if (is_refused(&a, &result)) {
+        if (is_refused(a, &result)) {
             return gfs_err_set(
                 err, GFS_EUNAUTH,
                 "no master lets this process in: %s. Its pods have certificates; for "
@@ -234,14 +231,14 @@ int gfsi_client_ask_masters(struct gfs_client *client, enum gfs_client_method me
             last.code = rc;
         }
         gfs_metric_add(client->retries, 1);
-        const char *asked = client->masters[a.target].address;
-        a.reason = "it is busy";
-        const bool at_once = rc != GFS_EBUSY && move(&a, rc, &result);
+        const char *asked = client->masters[a->target].address;
+        a->reason = "it is busy";
+        const bool at_once = rc != GFS_EBUSY && move(a, rc, &result);
         gfs_debug("client", "master failed", "method=%s master=%s error=%s next=%s reason=\"%s\"",
-                  a.method->name, asked, GFS_Q(gfs_err_text(&now, rc)),
-                  client->masters[a.target].address, a.reason);
+                  a->method->name, asked, GFS_Q(gfs_err_text(&now, rc)),
+                  client->masters[a->target].address, a->reason);
         const int stop =
-            at_once && gfs_clock_mono() < a.deadline ? 0 : pause_before(&a, &retry, rc);
+            at_once && gfs_clock_mono() < a->deadline ? 0 : pause_before(a, &retry, rc);
         if (stop == GFS_ECANCELLED && gfsi_client_closed(client)) {
             return gfs_err_set(err, GFS_ECANCELLED, "the client is closed");
         }
@@ -250,6 +247,28 @@ int gfsi_client_ask_masters(struct gfs_client *client, enum gfs_client_method me
                                gfs_err_text(&last, last.code));
         }
     }
+}
+
+int gfsi_client_ask_to_change(struct gfs_client *client, enum gfs_client_method method,
+                              const ProtobufCMessage *request, ProtobufCMessage **out,
+                              bool *out_may_apply, int64_t deadline, struct gfs_err *err)
+{
+    struct attempt a = {.client = client,
+                        .method = &methods[method],
+                        .deadline = gfsi_client_deadline(client, deadline)};
+    const int rc = ask(&a, request, out, err);
+
+    if (out_may_apply != NULL) {
+        *out_may_apply = a.may_apply;
+    }
+    return rc;
+}
+
+int gfsi_client_ask_masters(struct gfs_client *client, enum gfs_client_method method,
+                            const ProtobufCMessage *request, ProtobufCMessage **out,
+                            int64_t deadline, struct gfs_err *err)
+{
+    return gfsi_client_ask_to_change(client, method, request, out, NULL, deadline, err);
 }
 
 union stamped {

@@ -416,6 +416,9 @@ static void *run(void *arg)
         if (lease->restart) {
             lease->restart = false;
             lease->session = 0;
+            if (lease->opts.keep != NULL) { /* a successor must not resume it either */
+                lease->opts.keep(lease->opts.arg, 0);
+            }
             drop_all(lease); /* an answer that is on its way would bring the session back */
         }
         if (lease->to_list != 0 && lease->lists == 0) {

@@ -104,8 +104,8 @@ static void learn(struct gfsi_lease *lease, enum gfs_client_method method,
 
 /* With the session, if the request has a place for it: the masters do not recall this client's delegation then. */
 static int ask_masters(struct gfsi_lease *lease, enum gfs_client_method method,
-                       const ProtobufCMessage *request, ProtobufCMessage **out, int64_t deadline,
-                       struct gfs_err *err)
+                       const ProtobufCMessage *request, ProtobufCMessage **out, bool *out_may_apply,
+                       int64_t deadline, struct gfs_err *err)
 {
     const ProtobufCMessageDescriptor *type = request->descriptor;
     const ProtobufCFieldDescriptor *field =
@@ -124,7 +124,8 @@ static int ask_masters(struct gfsi_lease *lease, enum gfs_client_method method,
         request = &copy.base;
     }
 
-    return gfsi_client_ask_masters(lease->client, method, request, out, deadline, err);
+    return gfsi_client_ask_to_change(lease->client, method, request, out, out_may_apply, deadline,
+                                     err);
 }
 
 /* With the lock. Whether the answer may depend on changes that the masters have not got. */
@@ -185,12 +186,12 @@ static int ask_and_learn(struct gfsi_lease *lease, enum gfs_client_method method
     pthread_mutex_unlock(&lease->mutex);
 
     int rc = flushes ? gfsi_delegation_flush(lease->delegation, deadline, err) : 0;
-    rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
+    rc = rc != 0 ? rc : ask_masters(lease, method, request, out, NULL, deadline, err);
     if (rc == 0 && pending && !flushes && shows_delegated(lease, id, method, *out)) {
         protobuf_c_message_free_unpacked(*out, NULL);
         *out = NULL;
         rc = gfsi_delegation_flush(lease->delegation, deadline, err);
-        rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
+        rc = rc != 0 ? rc : ask_masters(lease, method, request, out, NULL, deadline, err);
     }
     if (rc == 0) {
         learn(lease, method, request, *out, stamp);
@@ -480,10 +481,14 @@ int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,
 
     deadline = gfsi_client_deadline(lease->client, deadline);
     rc = gfsi_delegation_flush(lease->delegation, deadline, err);
-    rc = rc != 0 ? rc : ask_masters(lease, method, request, out, deadline, err);
+    bool may_apply = false;
+    rc = rc != 0 ? rc : ask_masters(lease, method, request, out, &may_apply, deadline, err);
     if (changes) {
-        /* An earlier try's refusal is reported for one that the deadline has cut short. */
-        const int outcome = rc == GFS_EBUSY && gfs_clock_mono() >= deadline ? GFS_ETIMEOUT : rc;
+        /* A full journal or queue says nothing of an earlier try, also of a predecessor's. */
+        const bool is_pending =
+            (rc == GFS_EBUSY || rc == GFS_ENOSPC) &&
+            (may_apply || (lease->opts.is_repeated != NULL && lease->opts.is_repeated()));
+        const int outcome = is_pending ? GFS_EUNKNOWN : rc;
 
         end(lease, method, request, &change, own, outcome, rc == 0 ? *out : NULL);
     }

@@ -18,6 +18,11 @@ class LeaseTest : public MasterTest
             std::lock_guard<std::mutex> guard(self->mutex_);
             self->forgotten_.insert(nodes, nodes + n);
         };
+        opts.keep = [](void *arg, uint64_t session) {
+            auto *self = static_cast<LeaseTest *>(arg);
+            self->kept_none_ = self->kept_none_ || session == 0;
+            self->kept_ = session;
+        };
         opts.arg = this;
         opts.rest_ms = 1000;
         ASSERT_EQ(gfs_client_lease(client_, &opts, &err_), 0) << err_.text;
@@ -59,6 +64,8 @@ class LeaseTest : public MasterTest
 
     std::mutex mutex_;
     std::set<uint64_t> forgotten_;
+    std::atomic<uint64_t> kept_{0};
+    std::atomic<bool> kept_none_{false};
 };
 
 TEST_F(LeaseTest, ALeasedDirectoryIsAnsweredForFromMemory)
@@ -187,6 +194,38 @@ TEST_F(LeaseTest, AChangeWithAnUnknownOutcomeEndsTheSession)
         std::lock_guard<std::mutex> guard(cluster_.mutex);
         return cluster_.session > session;
     }));
+}
+
+// The masters do not tell a session of its own change, whenever that commits.
+TEST_F(LeaseTest, AFullJournalAfterATryWithoutAVerdictEndsTheSession)
+{
+    Goosefs__V1__RemoveRequest request = GOOSEFS__V1__REMOVE_REQUEST__INIT;
+    Goosefs__V1__RemoveResponse *response = nullptr;
+    uint8_t id[GFS_CLIENT_OPERATION_ID];
+    std::string name = "a";
+
+    gfs_client_operation_id(id);
+    request.operation_id = {sizeof(id), id};
+    request.parent_id = 7;
+    request.name = name.data();
+    ASSERT_TRUE(Eventually([&] { return Knows("a"); }));
+
+    const uint64_t session = kept_;
+    auto removed = std::async(std::launch::async, [&] {
+        return gfs_client_remove(client_, &request, &response, 0, nullptr);
+    });
+
+    for (const int answer : {GFS_EUNKNOWN, GFS_ENOSPC}) {
+        ASSERT_TRUE(Eventually([&] { return cluster_.removal != nullptr; }));
+        gfs_rpc_fail(cluster_.removal.exchange(nullptr), answer, nullptr);
+    }
+    EXPECT_EQ(removed.get(), GFS_ENOSPC);
+    EXPECT_TRUE(Eventually([&] {
+        Lookup("a");
+        masters_[0]->AnswerLeases();
+        return kept_ > session;
+    }));
+    EXPECT_TRUE(kept_none_) << "a successor would have resumed the former session";
 }
 
 TEST_F(LeaseTest, AClientAtRestGivesAllBackAndWakesWithTheNextCall)
