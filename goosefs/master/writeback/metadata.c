@@ -91,12 +91,15 @@ void gfsi_master_metadata_ended(struct gfsi_master_step *step)
     struct gfsi_master_metadata_pause *pause = pause_of(f, step->mount_id, &step->metadata);
 
     if (step->rc == 0) {
-        *pause = (struct gfsi_master_metadata_pause){.next_ms = 0};
+        *pause = (struct gfsi_master_metadata_pause){.failed_index = pause->failed_index};
         *f->metadata.why = '\0';
         gfsi_master_late_step_done(f, step);
         return;
     }
 
+    if (step->metadata.first_index > pause->failed_index) {
+        pause->failed_index = step->metadata.first_index;
+    }
     pause->ms = pause->ms == 0 ? PAUSE_MIN_MS : 2 * pause->ms;
     pause->ms = pause->ms < PAUSE_MAX_MS ? pause->ms : PAUSE_MAX_MS;
     pause->next_ms = gfsi_master_now_ms() + pause->ms;
@@ -302,8 +305,8 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     if (step != NULL) {
         step->metadata = *at;
         step->length = inode.length;
-        step->again =
-            pause_of(f, inode.mount_id, at)->ms != 0 || at->first_index <= f->metadata.inherited;
+        step->again = at->first_index <= pause_of(f, inode.mount_id, at)->failed_index ||
+                      at->first_index <= f->metadata.inherited;
     }
 
     pthread_mutex_unlock(&f->mutex);

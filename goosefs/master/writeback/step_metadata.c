@@ -219,7 +219,7 @@ static void take_back(struct save *s)
     s->version_id = s->has_object ? s->object.version_id : 0;
 }
 
-/* A gateway's 404, an aborted upload and a missing root are GFS_ENOENT too, and no reason to give the link up. */
+/* A gateway's 404, an aborted upload and a missing root are GFS_ENOENT too, and no reason to give a link or attributes up. */
 static int check_source_gone(struct save *s)
 {
     struct gfsi_master_step *step = s->job.step;
@@ -334,9 +334,13 @@ static int save(struct save *s)
         return 0;
     }
 
-    const int rc =
-        link ? save_link(s)
-             : save_attributes(s, step->work.from, *s->job.known != '\0' ? s->job.known : NULL);
+    int rc = link
+                 ? save_link(s)
+                 : save_attributes(s, step->work.from, *s->job.known != '\0' ? s->job.known : NULL);
+
+    if (rc == GFS_ENOENT && !link && s->at_bucket && step->access.type != S_IFDIR) {
+        rc = check_source_gone(s);
+    }
 
     /* The key may be a read-only one. A hard link is worth any wait for a better key. */
     if (rc == 0 || (may_pass(rc) && (rc != GFS_EPERM || s->insists || link))) {

@@ -152,7 +152,10 @@ static int is_copy(const struct tree *tree, const char *path, const struct gfs_u
 
     const int rc = gfsi_master_same_ends(tree->job, from, of, path, there);
 
-    return is_refusal(rc) || rc == GFS_EPRECONDITION ? 0 : rc; /* unreadable, or archived */
+    /* Unreadable for good, or archived. */
+    return (is_refusal(rc) && tree->job->step->failures >= REFUSALS) || rc == GFS_EPRECONDITION
+               ? 0
+               : rc;
 }
 
 /* Somebody else may have something where a part of a directory is to go. Then that part gets another name. 1: *there is at

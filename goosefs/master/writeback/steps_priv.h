@@ -109,6 +109,8 @@ struct gfsi_master_metadata_steps {
     struct gfsi_master_metadata_pause {
         int64_t next_ms;
         int64_t ms;
+        /* Changes that began up to this index may have had a failed attempt. Another name's success does not clear it. */
+        uint64_t failed_index;
     } pauses[GFSI_METADATA_PAUSES]; /* by mount and name; some names share one */
 };
 

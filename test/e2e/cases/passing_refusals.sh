@@ -41,3 +41,17 @@ mock '{"faults": []}'
 expect "the end of the rename" goosefs fs persist --timeout 1m /
 expect "the directory at its new place" has_objects "file to/a to/z"
 expect "one more copy" test "$(requests CopyObject)" = 1
+
+# One 404 does not say that the object is gone.
+mock '{"faults": [{"operation": "HeadObject", "key": "file", "applied": false, "status": 404}]}'
+chmod 604 "$MNT/file"
+expect "the second attempt" goosefs fs persist --timeout 1m /
+expect "the mode after a false 404" has_mode file 604
+
+# With new ETags only a read tells a former attempt's copy from another writer's object.
+mock "{\"set\": {\"random_etags\": true}, \"faults\": [$(refusal CopyObject ExpiredToken again/z)]}"
+mv "$MNT/to" "$MNT/again"
+wait_for 20 "half a copy" has_body again/a a
+mock '{"faults": [{"operation": "GetObject", "key": "again/a", "applied": false, "status": 403}]}'
+expect "the end of the rename" goosefs fs persist --timeout 1m /
+expect "no conflict with our own copy" has_objects "again/a again/z file"
