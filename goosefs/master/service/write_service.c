@@ -21,6 +21,7 @@
 #include "quorum/transport_priv.h"
 #include "writeback/decommission_priv.h"
 #include "writeback/follow_priv.h"
+#include "writeback/inventory_priv.h"
 #include "writeback/orphans_priv.h"
 #include "writeback/timeline_priv.h"
 #include "registry/placement_priv.h"
@@ -424,6 +425,28 @@ static int refuse_for_now(struct gfsi_master_request *r, const struct gfsi_maste
                        holder->copies ? "is about to write" : "writes");
 }
 
+/* An edit would give a lost file's damaged bytes a new checksum, and write-back would replace the
+ * origin's intact version with them. An absent holder may return, so the client waits for that one. */
+static int check_editable(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                          struct gfs_err *err)
+{
+    struct gfsi_master_holders at;
+
+    if ((inode->flags & GFSI_WRITTEN) == 0) {
+        return 0;
+    }
+
+    const int rc = gfsi_master_view_holders(r->view, inode->id, &at);
+
+    if (rc != 0 || gfsi_master_inventory_judge(r->m->inventory, gfsi_master_view_index(r->view),
+                                               inode, &at) != GFSI_LOSS_FINAL) {
+        return rc;
+    }
+
+    return gfs_err_set(err, GFS_EIO,
+                       "no worker has an intact copy of the file: remove it or rewrite it");
+}
+
 /* The file has no writer. */
 static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                      struct gfs_err *err)
@@ -555,6 +578,7 @@ int gfsi_master_run_open_write(struct gfsi_master_request *r, struct gfs_err *er
         const struct gfsi_master_holders nobody = {.writer = 0};
 
         rc = gfsi_master_write_check_caller(r, &nobody, err);
+        rc = rc != 0 || r->edited || q->truncate ? rc : check_editable(r, &inode, err);
         return rc != 0 ? rc : r->edited ? refuse_late(err) : open_anew(r, &inode, err);
     }
 

@@ -34,6 +34,8 @@ wait_for 60 "the loss as the doctor's only finding" finds_only_loss
 goosefs down
 start
 wait_for 120 "the loss after a restart" is_lost
+refuse dd if=/dev/zero of="$STATE/mnt/model" bs=1 count=1 conv=notrunc,fsync status=none
+expect "the loss after the refused edit" is_lost
 expect "no damaged object" test ! -e "$ORIGIN/model"
 
 echo again >"$STATE/mnt/model"

@@ -165,6 +165,24 @@ TEST_F(LostCopies, a_file_is_lost_while_its_only_copy_fails_its_checksum)
     EXPECT_EQ(Losses(), "");
 }
 
+TEST_F(LostCopies, a_lost_file_can_be_rewritten_but_not_edited)
+{
+    written_in_doubt = written_damaged = true;
+    ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+    EXPECT_EQ(edit.OpenWrite(written[0].first, 9).code, GFS_EIO);
+    EXPECT_EQ(Losses(), "lost 1 /m/x");
+
+    EXPECT_EQ(edit.OpenWrite(written[0].first, 9, true).code, 0);
+    EXPECT_EQ(Losses(), "");
+}
+
+TEST_F(LostCopies, a_file_whose_only_copy_is_merely_in_doubt_can_be_edited)
+{
+    written_in_doubt = true;
+    ASSERT_NO_FATAL_FAILURE(Judge({stays, lost}));
+    EXPECT_EQ(edit.OpenWrite(written[0].first, 9).code, 0);
+}
+
 TEST_F(LostCopies, a_holder_that_has_yet_to_list_its_files_may_have_it)
 {
     ASSERT_NO_FATAL_FAILURE(Judge({lost}));
