@@ -233,7 +233,7 @@ static int check_source_gone(struct save *s)
 
     return rc == 0 && now.type == GFS_UFS_DIRECTORY
                ? GFS_ENOENT
-               : gfs_err_wrap(&step->err, GFS_EUNAVAIL, "the copy has failed");
+               : gfs_err_wrap(&step->err, GFS_EUNAVAIL, "the source still exists");
 }
 
 /* After a failure, which may have come after the copy: whether the name has what it had before, or something else. */
