@@ -4,6 +4,8 @@
 extern "C" {
 #include "registry/placement_priv.h"
 #include "writeback/inventory_priv.h"
+
+int64_t gfsi_master_now_ms(void); // master_priv.h is not C++
 }
 
 namespace
@@ -17,7 +19,7 @@ class Inventory : public ::testing::Test
   protected:
     void SetUp() override
     {
-        ASSERT_EQ(0, gfsi_master_placement_new(1000, &placement_));
+        ASSERT_EQ(0, gfsi_master_placement_new(3600000, &placement_));
         ASSERT_EQ(0, gfsi_master_inventory_new(placement_, &inventory_));
         inode_.id = 7;
         inode_.length = 5;
@@ -83,6 +85,25 @@ TEST_F(Inventory, a_known_loss_outlasts_a_busy_journal_and_ends_with_a_whole_cop
         EXPECT_FALSE(IsLost(index + 9));
         at_.mark = index + 9;
     }
+}
+
+TEST_F(Inventory, the_rows_of_a_departed_worker_make_way_when_the_table_is_full)
+{
+    constexpr uint64_t kDeparted = 2, kRowsMax = 1000000;
+    Goosefs__V1__WorkerInfo info = GOOSEFS__V1__WORKER_INFO__INIT;
+
+    info.id = kWorker;
+    gfsi_master_placement_beat(placement_, &info, 1, gfsi_master_now_ms());
+    gfsi_master_inventory_beat(inventory_, 1, kWorker, 10);
+    gfsi_master_inventory_beat(inventory_, 1, kDeparted, 10);
+    for (uint64_t key = 1; key <= kRowsMax; key++) {
+        gfsi_master_inventory_note(inventory_, kDeparted, key, GFSI_HELD_GOOD, false);
+    }
+    ASSERT_EQ(gfsi_master_inventory_held(inventory_, kDeparted, kRowsMax), GFSI_HELD_GOOD);
+
+    Pass(10, GFSI_HELD_PARTLY);
+    Pass(10, GFSI_HELD_PARTLY);
+    EXPECT_TRUE(IsLost(10));
 }
 
 } // namespace
