@@ -22,7 +22,7 @@ namespace
 
 struct Backend {
     std::atomic<int> open{0}, opened{0}, most{0};
-    uint64_t version = 4; // of the only file
+    std::atomic<uint64_t> version{4}; // of every file
     uint64_t size = 1;
     uint64_t edit_of = 0;
     std::atomic<bool> through{false};
