@@ -217,8 +217,13 @@ class Master
         std::lock_guard<std::mutex> guard(m->mutex_);
 
         if (q->copied != 0) {
-            m->copied_ = q->copied == m->copy_.writer ? q->error : GFS_EINTERNAL;
-            m->copy_.writer = 0;
+            // A heartbeat's answer that crosses the report makes the worker repeat the task.
+            if (q->copied == m->copy_.writer) {
+                m->copied_ = q->error;
+                m->reported_.insert(q->copied);
+                m->copy_.writer = 0;
+            }
+            EXPECT_EQ(m->reported_.count(q->copied), 1u) << "a copy that was never asked for";
             gfs_rpc_reply(call, &response.base);
             return;
         }
@@ -382,7 +387,8 @@ class Master
         std::string other;
     } copy_ = {0, 0, "", ""};
     int copied_ = 1;
-    uint64_t id_ = 0; // of "w"
+    std::set<uint64_t> reported_; // writers of copies
+    uint64_t id_ = 0;             // of "w"
     uint64_t another_ = 0;
 };
 
