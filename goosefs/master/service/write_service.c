@@ -455,7 +455,12 @@ static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_ino
     struct gfsi_master_writer writer = {.inode_id = inode->id};
     struct gfsi_master_writer other;
     Goosefs__V1__WriteEntry write = GOOSEFS__V1__WRITE_ENTRY__INIT;
-    int rc;
+    int rc = q->truncate ? 0 : check_editable(r, inode, err);
+
+    if (rc != 0) {
+        return rc;
+    }
+
     const bool reserved =
         gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &other) &&
         other.copies && !is_silent(&other);
@@ -578,7 +583,6 @@ int gfsi_master_run_open_write(struct gfsi_master_request *r, struct gfs_err *er
         const struct gfsi_master_holders nobody = {.writer = 0};
 
         rc = gfsi_master_write_check_caller(r, &nobody, err);
-        rc = rc != 0 || r->edited || q->truncate ? rc : check_editable(r, &inode, err);
         return rc != 0 ? rc : r->edited ? refuse_late(err) : open_anew(r, &inode, err);
     }
 
