@@ -41,6 +41,9 @@ extern int64_t gfs_test_clock_jump_ms;
 /* For how long the leader has not heard of a file's writer, in ms; -1: it knows none. */
 int64_t gfs_test_writer_silence(struct gfs_master *m, uint64_t inode_id);
 
+/* The masters' clock for silence. master_priv.h, which declares it too, is not C++. */
+int64_t gfsi_master_now_ms(void);
+
 /* How much later it is for those who ask how long a writer or a worker has been silent. */
 extern int64_t gfs_test_mono_jump_ms;
 

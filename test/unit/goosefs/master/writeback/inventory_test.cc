@@ -1,11 +1,11 @@
 // When the leader is certain that a dirty file is lost.
 #include <gtest/gtest.h>
 
+#include "unit/goosefs/master/inside.h"
+
 extern "C" {
 #include "registry/placement_priv.h"
 #include "writeback/inventory_priv.h"
-
-int64_t gfsi_master_now_ms(void); // master_priv.h is not C++
 }
 
 namespace
