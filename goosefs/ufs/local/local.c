@@ -17,13 +17,18 @@
 
 #include "local/local.h"
 
-/* ESTALE is about the NFS mount or a descriptor. It does not prove that another writer has changed the object. */
+/* ESTALE is about the NFS mount or a descriptor. It does not prove that another writer has changed the object. EBUSY
+ * passes, as when an SMB client has the file open; write-back would take GFS_EPRECONDITION for an archived object. */
 int gfsi_local_fail(const struct gfsi_local *local, const char *path, int errnum,
                     struct gfs_err *err)
 {
-    return errnum == ESTALE ? gfs_err_set(err, GFS_EUNAVAIL, "file://%s/%s: stale file handle",
-                                          local->root, path)
-                            : gfs_err_set_errno(err, errnum, "file://%s/%s", local->root, path);
+    switch (errnum) {
+    case ESTALE:
+        return gfs_err_set(err, GFS_EUNAVAIL, "file://%s/%s: stale file handle", local->root, path);
+    case EBUSY:
+        return gfs_err_set(err, GFS_EBUSY, "file://%s/%s: resource busy", local->root, path);
+    default: return gfs_err_set_errno(err, errnum, "file://%s/%s", local->root, path);
+    }
 }
 
 int gfsi_local_open_how(const struct gfsi_local *local, const char *path, int flags,

@@ -48,6 +48,13 @@ TEST_F(LocalFaults, AStaleHandleIsNoChangeByAnotherWriter)
     EXPECT_EQ(GFS_EUNAVAIL, Failing(SYS_fsync, ESTALE, [&] { return Rename("f", "g"); }));
 }
 
+TEST_F(LocalFaults, ABusyFileIsNoArchivedObject)
+{
+    EXPECT_EQ(GFS_EBUSY,
+              Failing(SYS_fchmod, EBUSY, [&] { return SetAccess("f", ModeAndOwner(0600)); }));
+    EXPECT_NE(std::string(err_.text).find("/f: resource busy"), std::string::npos) << err_.text;
+}
+
 TEST_F(LocalFaults, TheRootKeepsItsMode)
 {
     EXPECT_EQ(GFS_EUNSUPPORTED, SetAccess("", ModeAndOwner(0777)));
