@@ -48,7 +48,7 @@ void gfsi_kube_applied_note(struct gfsi_kube_round *r, bool reached_workers)
         json_pack("{s:s*, s:{s:{s:O*}, s:O*}}", "masters", addresses, "spec", "master", "journal",
                   journal, "tieredstore", json_object_get(spec, "tieredstore"));
 
-    if (r->plan->writable) { /* an edit that the API server refuses can be undone */
+    if (gfsi_kube_takes_writes(r)) { /* an edit that the API server refuses can be undone */
         json_auto_t *before = reached_workers ? NULL : former(r);
 
         json_object_set_new(all, "caches",
@@ -57,6 +57,9 @@ void gfsi_kube_applied_note(struct gfsi_kube_round *r, bool reached_workers)
     }
     if (r->kept->restricted) {
         json_object_set_new(all, "restricted", json_true());
+    }
+    if (r->kept->has_writable_mount) {
+        json_object_set_new(all, "writableMount", json_true());
     }
     free(r->applied);
     r->applied = json_dumps(all, JSON_COMPACT | JSON_SORT_KEYS);
@@ -77,6 +80,13 @@ bool gfsi_kube_applied_restricted(const struct gfsi_kube_round *r)
     json_auto_t *all = former(r);
 
     return json_is_true(json_object_get(all, "restricted"));
+}
+
+bool gfsi_kube_applied_writable_mount(const struct gfsi_kube_round *r)
+{
+    json_auto_t *all = former(r);
+
+    return json_is_true(json_object_get(all, "writableMount"));
 }
 
 bool gfsi_kube_applied_drops_cache(const struct gfsi_kube_round *r, char out[GFSI_KUBE_CACHE_SHOWN])

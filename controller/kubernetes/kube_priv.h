@@ -139,6 +139,8 @@ struct gfsi_kube_kept {
 
     struct gfsi_kube_warning warnings[GFS_ROLES];
 
+    bool has_writable_mount; /* in a read-only data set, when last listed; in status.applied too */
+
     bool restricted, level_read; /* restricted.h */
 
     char *bounds;       /* quotas.c; as JSON, NULL: not read yet */
@@ -370,6 +372,8 @@ int gfsi_kube_once(struct gfsi_kube_round *r, char waits[GFS_WAITS_MAX]);
 #define GFSI_KUBE_SAVE_NS (2 * GFS_NS_PER_S) /* between looks at what the origins lack */
 /* Whether it has the annotation GFS_ANNOTATION_FORGET. */
 bool gfsi_kube_is_given_up(const json_t *object);
+/* Whether workers may have dirty files. `goosefs fs mount` adds writable origins to any data set. */
+bool gfsi_kube_takes_writes(const struct gfsi_kube_round *r);
 /* Whether a Dataset may go: nobody has written, its origins have everything, or its user gives it up. Pure. */
 bool gfsi_kube_is_saved(const json_t *dataset);
 /* While a worker has written files alone, the plan keeps all workers there are. Else one leaves at a time: two could
@@ -410,11 +414,11 @@ int gfsi_kube_find_referring_users(struct gfsi_kube *k, const char *ns, const ch
 /* ---- last_word.c ---- */
 /* False until the nodes have been listed once. */
 bool gfsi_kube_knows_nodes(const struct gfsi_kube_round *r);
-/* Whether a node or a sidecar has the data set mounted, as far as we know. */
+/* Whether a node or a sidecar has the data set mounted, as far as we know, or GooseFS's own clients are let in. */
 bool gfsi_kube_is_mounted(const struct gfsi_kube_round *r);
 /* False under a clean policy that leaves a node's label when its last pod has gone: a wait for that label would never end. */
 bool gfsi_kube_labels_show_use(const struct gfsi_kube_round *r);
-/* gfsi_kube_is_mounted, without node labels that do not show use. */
+/* Whether a node or a sidecar has it mounted, without node labels that do not show use. */
 bool gfsi_kube_is_in_use(const struct gfsi_kube_round *r);
 /* Keeps what the masters have said; `mounted`: gfsi_kube_is_mounted, before they were asked. */
 void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved,

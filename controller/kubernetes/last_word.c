@@ -3,7 +3,8 @@
  *
  * "The origin has everything" holds only while nobody can write. So it counts if no node and no sidecar had the data set
  * mounted when they said it, and until one has: the node plugin labels its node before it mounts, and the webhook labels a pod
- * before it exists. It is not in the status, since a controller that was away may have missed a mount. */
+ * before it exists. Nothing shows GooseFS's own clients, so it never counts where they are let in. It is not in the status, since
+ * a controller that was away may have missed a mount. */
 #include <stdio.h>
 #include <string.h>
 
@@ -67,7 +68,7 @@ static bool is_mounted_by_sidecar(const struct gfsi_kube_round *r)
 
 bool gfsi_kube_is_mounted(const struct gfsi_kube_round *r)
 {
-    return is_mounted_by_node(r) || is_mounted_by_sidecar(r);
+    return r->plan->sdk || is_mounted_by_node(r) || is_mounted_by_sidecar(r);
 }
 
 bool gfsi_kube_labels_show_use(const struct gfsi_kube_round *r)
@@ -93,7 +94,7 @@ static void set_unused(struct gfsi_kube_round *r, bool unused)
 
 void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved, bool mounted)
 {
-    if (!r->plan->writable || !unsaved->known) {
+    if (!gfsi_kube_takes_writes(r) || !unsaved->known) {
         return;
     }
 

@@ -267,6 +267,16 @@ static int roll_all(struct gfsi_kube_round *r, struct count *c)
     return rc < 0 ? rc : roll(r, c->seen, &c->group[GFS_ROLE_WORKER], 0, holds);
 }
 
+/* The next round records a change in the status. */
+static void note_writable_mount(struct gfsi_kube_round *r, const struct gfs_observation *seen)
+{
+    if (seen->mounts_listed && !r->plan->writable &&
+        seen->has_writable_mount != r->kept->has_writable_mount) {
+        r->kept->has_writable_mount = seen->has_writable_mount;
+        r->unsettled = true;
+    }
+}
+
 int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
 {
     struct count *c gfs_auto_free = calloc(1, sizeof(*c));
@@ -289,17 +299,18 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
         bool mounted = gfsi_kube_is_mounted(r);
 
         gfsi_kube_masters_observe(r, seen);
+        note_writable_mount(r, seen);
         gfsi_kube_check_reports(&seen->unsaved, seen->ready[GFS_ROLE_WORKER]);
         gfsi_kube_note_word(r, &seen->unsaved, mounted);
         gfsi_kube_compared(r->k, r->key, &seen->compared);
     }
-    r->kept->writes = r->plan->writable && !gfsi_kube_is_given_up(r->dataset);
+    r->kept->writes = gfsi_kube_takes_writes(r) && !gfsi_kube_is_given_up(r->dataset);
     r->kept->alone = seen->unsaved.alone;
     r->kept->ready_workers = seen->ready[GFS_ROLE_WORKER];
     r->unsettled = r->unsettled || seen->unsaved.checking;
     /* Nothing is written before it is bound. While the masters count on a worker whose pod is leaving, its files seem
      * to have company. */
-    r->kept->saved = !r->plan->writable || r->ds.phase != GFS_DATASET_BOUND ||
+    r->kept->saved = !gfsi_kube_takes_writes(r) || r->ds.phase != GFS_DATASET_BOUND ||
                      (seen->unsaved.known && !seen->unsaved.checking && seen->unsaved.alone == 0 &&
                       seen->unsaved.changes < GFS_UNSAVED_MAX &&
                       r->live_workers <= seen->ready[GFS_ROLE_WORKER]);

@@ -18,6 +18,11 @@ bool gfsi_kube_is_given_up(const json_t *object)
     return gfs_kube_at(object, "metadata", "annotations", GFS_ANNOTATION_FORGET, NULL) != NULL;
 }
 
+bool gfsi_kube_takes_writes(const struct gfsi_kube_round *r)
+{
+    return r->plan->writable || r->kept->has_writable_mount;
+}
+
 static bool is_bound(const json_t *dataset)
 {
     return strcmp(gfs_kube_text(dataset, "status", "phase", NULL), "Bound") == 0;
@@ -264,7 +269,7 @@ void gfsi_kube_keep_workers(struct gfsi_kube_round *r)
         r->plan->home = r->kept->back.hostname;
         r->plan->home_is_hostname = true;
     }
-    if (r->plan->writable && there > 0 && (size_t)there > *wanted) {
+    if (gfsi_kube_takes_writes(r) && there > 0 && (size_t)there > *wanted) {
         /* The round before must have seen the same workers and the wish for fewer. */
         const bool current = r->kept->judged == (size_t)there;
         bool harmless =
@@ -286,8 +291,9 @@ int gfsi_kube_close_budget(struct gfsi_kube_round *r)
 {
     json_auto_t *volume = gfsi_kube_own_volume(r);
     json_auto_t *budget = gfsi_kube_own_named(r, GFSI_KUBE_BUDGETS, gfs_role_name(GFS_ROLE_WORKER));
+    const bool writes = has_write_mode(volume) || r->kept->has_writable_mount;
 
-    return r->kept->saved || budget == NULL || !has_write_mode(volume)
+    return r->kept->saved || budget == NULL || !writes
                ? 0
                : gfsi_kube_patch(r->k, &gfs_kube_poddisruptionbudgets, budget,
                                  json_pack("{s:{s:i}}", "spec", "maxUnavailable", 0), r->err);
@@ -298,7 +304,7 @@ int gfsi_kube_check_caches(struct gfsi_kube_round *r)
     char path[GFSI_KUBE_CACHE_SHOWN];
     struct gfs_unsaved unsaved = {0};
 
-    if (!r->plan->writable || r->ds.phase != GFS_DATASET_BOUND ||
+    if (!gfsi_kube_takes_writes(r) || r->ds.phase != GFS_DATASET_BOUND ||
         gfsi_kube_is_given_up(r->dataset) || !gfsi_kube_applied_drops_cache(r, path)) {
         return 0;
     }

@@ -49,14 +49,14 @@ static bool serves_alone(const struct gfsi_kube_round *r)
 
 bool gfsi_kube_must_keep_workers(const struct gfsi_kube_round *r, bool saved)
 {
-    return r->plan->writable && (!saved || serves_alone(r));
+    return gfsi_kube_takes_writes(r) && (!saved || serves_alone(r));
 }
 
 void gfsi_kube_add_spare_worker(struct gfsi_kube_round *r)
 {
     size_t *wanted = &r->plan->desired[GFS_ROLE_WORKER];
 
-    if (!r->plan->writable || *wanted != 1) {
+    if (!gfsi_kube_takes_writes(r) || *wanted != 1) {
         return;
     }
 

@@ -138,9 +138,9 @@ void gfs_masters_observe(struct gfs_client *masters, const struct gfs_dataset *d
         return;
     }
 
-    gfsi_masters_see_mounts(masters, dataset, status);
+    gfsi_masters_see_mounts(masters, dataset, status, seen);
     see_workers(masters, bound, seen, view);
-    if (bound && dataset->writable) {
+    if (bound && (dataset->writable || seen->has_writable_mount)) {
         ask_unsaved(masters, true, &seen->unsaved);
     }
     /* The capacity alone would say that nothing is cached. */

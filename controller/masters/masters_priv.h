@@ -26,8 +26,8 @@ int gfsi_masters_ask_each(struct gfs_client *masters, enum gfs_client_method met
                           const ProtobufCMessage *request, ProtobufCMessage **response, int64_t ns,
                           struct gfs_err *err);
 
-/* Marks the mounts that the masters have lost as absent. */
+/* Marks the mounts that the masters have lost as absent, and looks for a writable one. */
 void gfsi_masters_see_mounts(struct gfs_client *masters, const struct gfs_dataset *dataset,
-                             struct gfs_dataset_status *status);
+                             struct gfs_dataset_status *status, struct gfs_observation *seen);
 
 #endif

@@ -35,13 +35,18 @@ static const char *origin_at(const Goosefs__V1__ListMountsResponse *list, const 
 /* Masters lose their mounts with their journals (emptyDir) or by `fs unmount`. What was mounted
  * once is mounted again. */
 void gfsi_masters_see_mounts(struct gfs_client *masters, const struct gfs_dataset *dataset,
-                             struct gfs_dataset_status *status)
+                             struct gfs_dataset_status *status, struct gfs_observation *seen)
 {
     Goosefs__V1__ListMountsRequest request = GOOSEFS__V1__LIST_MOUNTS_REQUEST__INIT;
     Goosefs__V1__ListMountsResponse *list auto_answer = NULL;
 
     if (gfs_client_list_mounts(masters, &request, &list, in(ASK_NS), NULL) < 0) {
         return;
+    }
+
+    seen->mounts_listed = true;
+    for (size_t i = 0; i < list->n_mounts; i++) {
+        seen->has_writable_mount |= list->mounts[i]->writable;
     }
 
     for (size_t i = 0; i < dataset->n_mounts; i++) {

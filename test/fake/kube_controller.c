@@ -4,7 +4,8 @@
  *
  * The file GFS_UNSAVED has the number of changes that the origin lacks; without the file no master answers. The file
  * GFS_ALONE names the node whose worker has 8 files that nobody else has; they are in /hbase, and their uploads fail. With GFS_LAUNCH_PROCESS clients are in the
- * keeper's pods. The file GFS_ZONES gets a line "POD ZONE" for each zone that the masters are told. */
+ * keeper's pods. The file GFS_ZONES gets a line "POD ZONE" for each zone that the masters are told. While the file GFS_WRITABLE_MOUNT
+ * exists, the masters list a writable mount. */
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -95,6 +96,7 @@ bool __wrap_gfsi_kube_masters_holders(struct gfsi_kube_round *r, bool wanted, js
 
 void __wrap_gfsi_kube_masters_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
 {
+    const char *writable = getenv("GFS_WRITABLE_MOUNT");
     bool loaded = gfsi_kube_loaded(r->k, r->key);
     char alone[32];
 
@@ -105,6 +107,8 @@ void __wrap_gfsi_kube_masters_observe(struct gfsi_kube_round *r, struct gfs_obse
 
     who_has_files_alone(alone);
     seen->has_leader = true;
+    seen->mounts_listed = true;
+    seen->has_writable_mount = writable != NULL && access(writable, F_OK) == 0;
     seen->unsaved.alone = alone[0] != '\0' ? 8 : 0;
     snprintf(seen->unsaved.error, sizeof(seen->unsaved.error), "%s",
              alone[0] != '\0' ? "refused" : "");

@@ -15,7 +15,8 @@ target_link_options(kube_controller PRIVATE
     -Wl,--wrap=gfs_masters_follow_load,--wrap=gfs_masters_stop_load)
 
 gfs_test(controller_kubernetes_test
-    SOURCES ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/beside_test.cc
+    SOURCES ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/added_mount_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/beside_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/evicted_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/fuzz_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/journal_move_test.cc

@@ -160,6 +160,8 @@ struct gfs_observation {
     size_t missing_clients; /* nodes that should have a client pod and have none */
     bool has_leader;        /* a leader master answers */
     bool volume_ready;      /* PV and PVC exist */
+    bool mounts_listed;
+    bool has_writable_mount; /* also one that the Dataset does not have */
     bool sized;
     uint64_t ufs_total, files;
     bool cache_known;

@@ -265,6 +265,19 @@ TEST_F(KubernetesNamespace, TheMastersLastWordDoesNotCountOnceASidecarHasMounted
     EXPECT_NE(Why().find("what was written last, if anything"), std::string::npos) << Why();
 }
 
+TEST_F(KubernetesNamespace, TheMastersLastWordDoesNotCountWhereSdkClientsAreLetIn)
+{
+    Begin("0");
+    cluster_->Edit(path(RUNTIMES, "hbase"),
+                   R"({"spec":{"properties":{"goosefs.sdk.enabled":"true"}}})");
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    EndPodsAndClaims();
+    EndTheRest();
+    ASSERT_TRUE(cluster_->WaitFor([&] { return !Why().empty(); })) << picture();
+    EXPECT_NE(Why().find("what was written last, if anything"), std::string::npos) << Why();
+    EXPECT_EQ(cluster_->Paths(JOURNALS).size(), 3u);
+}
+
 TEST_F(KubernetesNamespace, APodOfAnotherNamespaceDoesNotHoldTheDeletionUp)
 {
     Begin("0");

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <memory>
 #include <string>
 
 #include <gfs/controller/masters.h>
@@ -20,7 +21,9 @@ class MastersMount : public testing::Test
         const gfs_rpc_method methods[] = {{"Mount", OnMount},
                                           {"ListMounts", OnListMounts},
                                           {"Unmount", OnUnmount},
+                                          {"GetUnsaved", OnGetUnsaved},
                                           {nullptr, nullptr}};
+        const gfs_rpc_method meta[] = {{"GetMasterInfo", OnGetMasterInfo}, {nullptr, nullptr}};
         gfs_client_opts client = {};
         uint16_t port = 0;
 
@@ -28,6 +31,9 @@ class MastersMount : public testing::Test
         ASSERT_EQ(gfs_rpc_server_listen(server_, "127.0.0.1:0", nullptr, 0, &port, nullptr), 0);
         ASSERT_EQ(gfs_rpc_server_add_service(server_, &goosefs__v1__file_system_master__descriptor,
                                              methods, this, nullptr),
+                  0);
+        ASSERT_EQ(gfs_rpc_server_add_service(server_, &goosefs__v1__meta_master__descriptor, meta,
+                                             this, nullptr),
                   0);
         ASSERT_EQ(gfs_rpc_server_start(server_, nullptr), 0);
         address_ = "127.0.0.1:" + std::to_string(port);
@@ -49,9 +55,22 @@ class MastersMount : public testing::Test
         refusal_ = refusal;
         return gfs_masters_mount(client_, &mount, &err);
     }
+    // Of a read-only data set.
+    gfs_observation Observe()
+    {
+        const auto dataset = std::make_unique<gfs_dataset>();
+        const auto status = std::make_unique<gfs_dataset_status>();
+        gfs_observation seen = {};
+        gfs_masters_view view = {};
+
+        status->phase = GFS_DATASET_BOUND;
+        gfs_masters_observe(client_, dataset.get(), false, status.get(), &seen, &view);
+        return seen;
+    }
 
     std::atomic<int> unmounts_{0};
-    std::atomic<bool> unsaved_{false}; // /m is
+    std::atomic<bool> writable_{false}; // /m/inner is
+    std::atomic<bool> unsaved_{false};  // /m is
 
   private:
     static void OnMount(gfs_rpc_call *call, const ProtobufCMessage *message, void *user)
@@ -75,6 +94,7 @@ class MastersMount : public testing::Test
         outer.ufs_uri = const_cast<char *>("s3://mounted");
         outer.unsaved = static_cast<MastersMount *>(user)->unsaved_;
         inner.path = const_cast<char *>("/m/inner");
+        inner.writable = static_cast<MastersMount *>(user)->writable_;
         response.mounts = mounts;
         response.n_mounts = 2;
         gfs_rpc_reply(call, &response.base);
@@ -83,6 +103,20 @@ class MastersMount : public testing::Test
     {
         static_cast<MastersMount *>(user)->unmounts_++;
         gfs_rpc_fail(call, GFS_EPRECONDITION, "told to fail");
+    }
+    static void OnGetMasterInfo(gfs_rpc_call *call, const ProtobufCMessage *, void *)
+    {
+        Goosefs__V1__GetMasterInfoResponse response = GOOSEFS__V1__GET_MASTER_INFO_RESPONSE__INIT;
+
+        response.leader_rpc_address = const_cast<char *>("master-0:1");
+        gfs_rpc_reply(call, &response.base);
+    }
+    static void OnGetUnsaved(gfs_rpc_call *call, const ProtobufCMessage *, void *)
+    {
+        Goosefs__V1__GetUnsavedResponse response = GOOSEFS__V1__GET_UNSAVED_RESPONSE__INIT;
+
+        response.changes = 3;
+        gfs_rpc_reply(call, &response.base);
     }
 
     std::atomic<int> refusal_{0};
@@ -111,6 +145,21 @@ TEST_F(MastersMount, OptionsReachAMountWhoseOriginLacksTheFinalSlash)
 {
     EXPECT_EQ(Mount("s3://mounted/", GFS_EPERM), GFS_EPERM) << "the answer to the update";
     EXPECT_EQ(unmounts_, 0);
+}
+
+TEST_F(MastersMount, AReadOnlyDataSetIsAskedForDirtyDataOnceAMountIsWritable)
+{
+    const gfs_observation before = Observe();
+
+    EXPECT_TRUE(before.mounts_listed);
+    EXPECT_FALSE(before.has_writable_mount);
+    EXPECT_FALSE(before.unsaved.known);
+
+    writable_ = true;
+    const gfs_observation after = Observe();
+
+    EXPECT_TRUE(after.has_writable_mount);
+    EXPECT_EQ(after.unsaved.changes, 3u);
 }
 
 } // namespace
