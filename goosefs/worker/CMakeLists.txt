@@ -44,7 +44,7 @@ gfs_test(worker_test
             store/disk_test.cc store/eviction_age_test.cc store/extra_test.cc store/inside_packs.c store/packs_test.cc
             store/large_blocks_test.cc store/pin_test.cc store/quota_test.cc store/record_test.cc store/space_test.cc store/store_test.cc store/written_clean_test.cc
             store/written_inherit_test.cc store/written_power_test.cc store/written_test.cc
-            tasks/loads_test.cc tasks/pace_test.cc tasks/upload_file_test.cc tasks/upload_queue_test.cc
+            tasks/loads_test.cc tasks/log_tails_test.cc tasks/pace_test.cc tasks/upload_file_test.cc tasks/upload_queue_test.cc
             tasks/uploads_test.cc
     DEPS gfs_worker gfs_options gfs_data_proto gfs_proto_goosefs gfs_rpc_tls gfs_pki gfs_ticket gfs_ufs)
 

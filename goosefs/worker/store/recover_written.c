@@ -170,9 +170,27 @@ static void set_aside(struct gfsi_worker_dir *dir, int at, const char *path, con
     }
     gfs_warn("worker", "a written file is damaged and not used: its bytes may be on other workers",
              "path=%s/%s", GFS_Q(path), GFS_Q(aside));
+    dir->has_damaged = true;
     if (fstatat(at, aside, &st, AT_SYMLINK_NOFOLLOW) == 0) {
         charge(dir, &dir->damaged, &st);
     }
+}
+
+bool gfsi_worker_written_was_set_aside(const struct gfsi_worker_written *written,
+                                       const struct gfs_write_ticket *ticket)
+{
+    for (uint32_t i = 0; i < written->store->n_dirs; i++) {
+        const struct gfsi_worker_dir *dir = &written->store->dirs[i];
+        char path[GFSI_STORE_PATH];
+        char aside[GFSI_STORE_PATH + sizeof(DAMAGED)];
+
+        gfsi_worker_written_path(dir, ticket->file_id, ticket->inode_id, path);
+        snprintf(aside, sizeof(aside), "%s" DAMAGED, path);
+        if (dir->has_damaged && (access(aside, F_OK) == 0 || errno != ENOENT)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 struct scan {

@@ -31,6 +31,7 @@ struct gfsi_worker_dir {
     int64_t probing_ns; /* since when one runs, or 0; atomic */
     struct gfsi_worker_space space;
     struct gfsi_worker_space_entry damaged; /* the room of written files that were set aside */
+    bool has_damaged;                       /* constant after the start */
     struct gfs_metric *used;
     struct gfs_metric *extra;
     struct gfsi_worker_index *index;

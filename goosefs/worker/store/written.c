@@ -21,12 +21,18 @@ struct gfsi_worker_written *gfsi_worker_store_written(struct gfsi_worker_store *
 
 /* ---- as an object --------------------------------------------------------------------------- */
 
+void gfsi_worker_written_path(const struct gfsi_worker_dir *dir, uint64_t file_id,
+                              uint64_t inode_id, char out[GFSI_STORE_PATH])
+{
+    snprintf(out, GFSI_STORE_PATH, "%s/written/%02x/%" PRIx64 "-%" PRIx64, dir->folder,
+             (unsigned)(file_id % GFSI_SUBDIRS), file_id, inode_id);
+}
+
 static void path_of(const struct gfsi_worker_object *object, char out[GFSI_STORE_PATH])
 {
     const struct gfsi_worker_written_file *file = (const struct gfsi_worker_written_file *)object;
 
-    snprintf(out, GFSI_STORE_PATH, "%s/written/%02x/%" PRIx64 "-%" PRIx64, object->dir->folder,
-             (unsigned)(file->id % GFSI_SUBDIRS), file->id, file->inode_id);
+    gfsi_worker_written_path(object->dir, file->id, file->inode_id, out);
 }
 
 static void detach(struct gfsi_worker_object *object)

@@ -99,6 +99,10 @@ int gfsi_worker_written_find(struct gfsi_worker_written *written,
                              const struct gfs_write_ticket *ticket,
                              struct gfsi_worker_written_file **out, struct gfs_err *err);
 
+/* Whether a start has found the ticket's file damaged. Touches only disks that have such files. */
+bool gfsi_worker_written_was_set_aside(const struct gfsi_worker_written *written,
+                                       const struct gfs_write_ticket *ticket);
+
 /* A new file, with a pin, for the bytes of another worker's; the ticket's session is GFSI_WRITTEN_COPY. Until it is ended, a restart
  * finds it failed: the journal may name this worker already, and a copy in doubt has to have all synced bytes. GFS_EEXIST: there is one. */
 int gfsi_worker_written_create_replica(struct gfsi_worker_written *written,

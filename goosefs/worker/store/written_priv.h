@@ -129,6 +129,8 @@ void gfsi_worker_written_close(struct gfsi_worker_written *written);
 
 /* ---- written.c ---- */
 
+void gfsi_worker_written_path(const struct gfsi_worker_dir *dir, uint64_t file_id,
+                              uint64_t inode_id, char out[GFSI_STORE_PATH]);
 /* In the state NEW. NULL: out of memory. */
 struct gfsi_worker_written_file *gfsi_worker_written_file_new(struct gfsi_worker_dir *dir,
                                                               uint64_t file_id, uint64_t inode_id,

@@ -11,14 +11,15 @@
 
 #include "store/written.h"
 
-/* A log that is not here is made, so that its client can't begin it later. */
-static int fence(struct gfsi_worker_written *written, const Goosefs__V1__LogTail *order,
-                 struct gfsi_worker_written_file **out, uint64_t *out_length, struct gfs_err *err)
+/* A log that is not here is made, so that its client can't begin it later. In the place of a damaged log it is in doubt, or the
+ * leader would conclude that the client has acknowledged nothing. */
+static int fence(struct gfsi_worker_written *written, Goosefs__V1__LogTail *tail,
+                 struct gfsi_worker_written_file **out, struct gfs_err *err)
 {
     const struct gfs_label label = {.time_ms = 1, .flags = GFS_LABEL_LOG | GFS_LABEL_RELEASED};
     uint8_t label_bytes[GFS_LABEL_SIZE];
-    const struct gfs_write_ticket ticket = {.inode_id = order->delegation,
-                                            .file_id = order->writer,
+    const struct gfs_write_ticket ticket = {.inode_id = tail->delegation,
+                                            .file_id = tail->writer,
                                             .session = GFSI_WRITTEN_MASTERS,
                                             .path = "",
                                             .label = label_bytes};
@@ -32,7 +33,9 @@ static int fence(struct gfsi_worker_written *written, const Goosefs__V1__LogTail
         rc = rc < 0 ? rc : gfsi_worker_written_stat(*out, &state, err);
     }
 
-    *out_length = state.length;
+    tail->length = state.length;
+    tail->in_doubt = rc == 0 && (gfsi_worker_written_is_in_doubt(*out) ||
+                                 gfsi_worker_written_was_set_aside(written, &ticket));
     return rc;
 }
 
@@ -43,7 +46,6 @@ static int read_tail(struct gfsi_worker_written_file *file, Goosefs__V1__LogTail
     const size_t len = rest < GFS_CHANGE_LOG_TAIL_MAX ? (size_t)rest : GFS_CHANGE_LOG_TAIL_MAX;
     struct gfsi_worker_piece piece = {.fd = -1};
 
-    tail->in_doubt = gfsi_worker_written_is_in_doubt(file);
     if (len == 0) {
         return 0;
     }
@@ -91,7 +93,7 @@ void gfsi_worker_log_tails_take(struct gfsi_worker_log_tails *tails,
         tail->writer = order->writer;
         tail->offset = order->offset;
 
-        int rc = fence(written, order, &file, &tail->length, &err);
+        int rc = fence(written, tail, &file, &err);
         rc = rc < 0 ? rc : read_tail(file, tail, &err);
         gfsi_worker_written_unref(file);
         if (rc == 0) {
