@@ -23,6 +23,7 @@ EXTRA_FLAGS = [
     "-Wno-unknown-warning-option",
     "-Wno-cast-qual",  # protobuf-c's strings are char *, and clang minds literals in such casts
     "-Wno-unused-parameter",
+    "-Wunused-member-function",  # gcc is silent about a test's model that no case runs
 ]
 
 
