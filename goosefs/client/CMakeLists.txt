@@ -8,6 +8,7 @@ gfs_component(client
     PRIVATE_DEPS gfs_ticket)
 
 gfs_test(client_test
-    SOURCES ahead_test.cc client_test.cc extent_test.cc fake_cluster.cc fake_writing.cc file_test.cc here_test.cc placement_test.cc proof_test.cc names_test.cc fake_leases.cc lease_test.cc
-            deferred_test.cc holes_test.cc large_edit_test.cc names_eviction_test.cc props_test.cc recheck_test.cc rereads_test.cc write_faults_test.cc write_replace_test.cc write_test.cc written_read_test.cc
+    SOURCES ahead_test.cc client_test.cc extent_test.cc failing_allocations.cc fake_cluster.cc fake_writing.cc file_test.cc here_test.cc placement_test.cc proof_test.cc names_test.cc fake_leases.cc lease_test.cc
+            deferred_test.cc holes_test.cc large_edit_test.cc names_eviction_test.cc names_model_test.cc props_test.cc recheck_test.cc rereads_test.cc write_faults_test.cc write_replace_test.cc write_test.cc written_read_test.cc
     DEPS gfs_client gfs_pki gfs_ticket)
+target_link_options(client_test PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
