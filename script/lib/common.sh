@@ -1,6 +1,8 @@
 # Shared by the scripts: messages, quiet commands, build steps. Sourced, not run.
 # shellcheck shell=bash
 
+umask 022 # goosefs up refuses a state directory that others can write, and clients run unprivileged
+
 JOBS=$(nproc)
 export JOBS
 
