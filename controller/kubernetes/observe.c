@@ -267,12 +267,13 @@ static int roll_all(struct gfsi_kube_round *r, struct count *c)
     return rc < 0 ? rc : roll(r, c->seen, &c->group[GFS_ROLE_WORKER], 0, holds);
 }
 
-/* The next round records a change in the status. */
+/* The next round records a change in the status. Masters unmount only an origin that has everything. */
 static void note_writable_mount(struct gfsi_kube_round *r, const struct gfs_observation *seen)
 {
     if (seen->mounts_listed && !r->plan->writable &&
         seen->has_writable_mount != r->kept->has_writable_mount) {
         r->kept->has_writable_mount = seen->has_writable_mount;
+        r->kept->last_answer = (struct gfs_unsaved){0};
         r->unsettled = true;
     }
 }

@@ -118,6 +118,15 @@ void gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out)
     }
 }
 
+/* Also after the last writable mount has gone, or the condition would stay. */
+static bool says_behind(const struct gfs_dataset_status *status)
+{
+    const struct gfs_condition *saved =
+        gfs_conditions_get(&status->conditions, GFS_CONDITION_SAVED);
+
+    return saved != NULL && !saved->status;
+}
+
 void gfs_masters_observe(struct gfs_client *masters, const struct gfs_dataset *dataset, bool loaded,
                          struct gfs_dataset_status *status, struct gfs_observation *seen,
                          struct gfs_masters_view *view)
@@ -140,7 +149,7 @@ void gfs_masters_observe(struct gfs_client *masters, const struct gfs_dataset *d
 
     gfsi_masters_see_mounts(masters, dataset, status, seen);
     see_workers(masters, bound, seen, view);
-    if (bound && (dataset->writable || seen->has_writable_mount)) {
+    if (bound && (dataset->writable || seen->has_writable_mount || says_behind(status))) {
         ask_unsaved(masters, true, &seen->unsaved);
     }
     /* The capacity alone would say that nothing is cached. */

@@ -49,6 +49,15 @@ class KubernetesAddedMount : public KubernetesRun
         cluster_->Edit(path(DATASETS, "hbase"), R"({"metadata":{"labels":{"look":"now"}}})");
     }
 
+    void DeleteTheNamespace()
+    {
+        std::filesystem::remove(dir_ + "/unsaved");
+        cluster_->EndNamespace("default");
+        for (const auto &object : cluster_->Paths("/namespaces/default/")) {
+            cluster_->Delete(object);
+        }
+    }
+
     void ExpectWorkersToStayUntilTheUpload()
     {
         EXPECT_TRUE(cluster_->WaitFor([&] { return cluster_->Told("WorkersStay", "3 workers"); }));
@@ -92,12 +101,7 @@ TEST_F(KubernetesAddedMount, ACacheDirectoryStaysWhileItMayHaveDirtyFiles)
 TEST_F(KubernetesAddedMount, JournalsOutliveTheNamespaceWhileTheOriginLacksChanges)
 {
     ASSERT_NO_FATAL_FAILURE(Begin());
-    std::filesystem::remove(dir_ + "/unsaved");
-    cluster_->EndNamespace("default");
-    for (const auto &object : cluster_->Paths("/namespaces/default/")) {
-        cluster_->Delete(object);
-    }
-
+    DeleteTheNamespace();
     ASSERT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths("/datasets/").empty(); }))
         << picture();
     ASSERT_TRUE(cluster_->WaitQuiet());
@@ -116,6 +120,8 @@ TEST_F(KubernetesAddedMount, TheGuardsEndWithTheMount)
     ASSERT_TRUE(cluster_->WaitFor([&] { return !IsRecorded(); })) << picture();
     AskForOneWorker();
     EXPECT_TRUE(cluster_->WaitFor([&] { return Workers() == 1; })) << picture();
+    DeleteTheNamespace();
+    EXPECT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths().empty(); })) << picture();
 }
 
 } // namespace

@@ -56,7 +56,7 @@ class MastersMount : public testing::Test
         return gfs_masters_mount(client_, &mount, &err);
     }
     // Of a read-only data set.
-    gfs_observation Observe()
+    gfs_observation Observe(bool was_behind = false)
     {
         const auto dataset = std::make_unique<gfs_dataset>();
         const auto status = std::make_unique<gfs_dataset_status>();
@@ -64,6 +64,10 @@ class MastersMount : public testing::Test
         gfs_masters_view view = {};
 
         status->phase = GFS_DATASET_BOUND;
+        if (was_behind) {
+            status->conditions.items[status->conditions.n++] = {GFS_CONDITION_SAVED, false, "", "",
+                                                                0};
+        }
         gfs_masters_observe(client_, dataset.get(), false, status.get(), &seen, &view);
         return seen;
     }
@@ -154,6 +158,8 @@ TEST_F(MastersMount, AReadOnlyDataSetIsAskedForDirtyDataOnceAMountIsWritable)
     EXPECT_TRUE(before.mounts_listed);
     EXPECT_FALSE(before.has_writable_mount);
     EXPECT_FALSE(before.unsaved.known);
+
+    EXPECT_TRUE(Observe(true).unsaved.known);
 
     writable_ = true;
     const gfs_observation after = Observe();
