@@ -4,7 +4,7 @@ gfs_component(ufs
             secret.c trial.c ufs.c write.c xml.c
             blob/copy.c blob/directory.c blob/list.c blob/metadata.c blob/object.c blob/write.c
             hdfs/ask.c hdfs/data.c hdfs/hdfs.c hdfs/names.c hdfs/nodes.c hdfs/read.c hdfs/redirect.c hdfs/status.c hdfs/write.c
-            http/address.c http/answer.c http/body.c http/client.c http/digest.c http/error.c http/host.c http/pace.c
+            http/address.c http/answer.c http/body.c http/client.c http/date.c http/digest.c http/error.c http/host.c http/pace.c
             http/oauth.c http/range.c http/repeat.c http/transfer.c http/url.c
             local/clean.c local/directory.c local/link.c local/local.c local/names.c local/volume.c local/write.c
             s3/credentials.c s3/encryption.c s3/error.c s3/identity.c s3/list.c s3/machine.c s3/order.c
@@ -19,7 +19,7 @@ gfs_component(ufs
 gfs_test(ufs_test
     SOURCES props_test.cc secret_test.cc
             hdfs/hdfs_test.cc hdfs/nodes_test.cc hdfs/redirect_test.cc hdfs/write_test.cc
-            http/address_test.cc http/client_test.cc http/host_test.cc http/pace_test.cc
+            http/address_test.cc http/client_test.cc http/date_test.cc http/host_test.cc http/pace_test.cc
             http/repeat_test.cc http/url_test.cc
             local/local_test.cc local/volume_faults_test.cc
             s3/identity_test.cc s3/order_test.cc s3/page_test.cc s3/parts_test.cc s3/place_test.cc s3/s3_test.cc

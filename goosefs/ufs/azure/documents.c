@@ -11,6 +11,7 @@
 #include <gfs/base/str.h>
 
 #include "azure/xml.h"
+#include "http/date.h"
 #include "http/url.h"
 
 #define UPLOAD_DIGITS 32
@@ -101,9 +102,7 @@ static void take_property(struct gfsi_azure_listing *listing, const char *name, 
     } else if (strcmp(name, "Etag") == 0) {
         gfsi_azure_version(text, object->version);
     } else if (strcmp(name, "Last-Modified") == 0) {
-        const time_t seconds = curl_getdate(text, NULL);
-
-        object->mtime_ms = seconds > 0 ? (int64_t)seconds * 1000 : 0;
+        object->mtime_ms = gfsi_http_date_ms(text);
     } else if (strcmp(name, "AccessTier") == 0) {
         object->archived = strcmp(text, "Archive") == 0;
     } else if (strcmp(name, "ResourceType") == 0) {

@@ -11,6 +11,7 @@
 #include <gfs/base/str.h>
 
 #include "http/client.h"
+#include "http/date.h"
 
 #define RETRY_AFTER_MAX_S 86400 /* what is later counts as not said */
 
@@ -89,8 +90,6 @@ static void parse_etag(struct gfsi_http_answer *answer, const char *value)
 
 void gfsi_http_answer_read(struct gfsi_http_answer *answer)
 {
-    time_t modified = curl_getdate(gfsi_http_answer_header(answer, "Last-Modified"), NULL);
-
     answer->size = GFS_UFS_SIZE_ANY;
     answer->range_first = UINT64_MAX;
     if (answer->status == 206) {
@@ -99,7 +98,7 @@ void gfsi_http_answer_read(struct gfsi_http_answer *answer)
         gfs_parse_u64(gfsi_http_answer_header(answer, "Content-Length"), INT64_MAX, &answer->size);
     }
     parse_etag(answer, gfsi_http_answer_header(answer, "ETag"));
-    answer->last_modified_ms = modified > 0 ? (int64_t)modified * 1000 : 0;
+    answer->last_modified_ms = gfsi_http_date_ms(gfsi_http_answer_header(answer, "Last-Modified"));
     snprintf(answer->content_type, sizeof(answer->content_type), "%.90s",
              gfsi_http_answer_header(answer, "Content-Type"));
 }
@@ -129,7 +128,7 @@ int64_t gfsi_http_answer_retry_after(const struct gfsi_http_answer *answer)
         return (int64_t)seconds * GFS_NS_PER_S;
     }
 
-    int64_t left = (int64_t)curl_getdate(value, NULL) - gfs_clock_wall_ms() / 1000;
+    int64_t left = gfsi_http_date_ms(value) / 1000 - gfs_clock_wall_ms() / 1000;
 
     return left > 0 && left <= RETRY_AFTER_MAX_S ? left * GFS_NS_PER_S
                                                  : quota_restored_after(answer);

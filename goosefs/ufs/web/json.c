@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <curl/curl.h>
 #include <jansson.h>
 
 #include "driver.h"
+#include "http/date.h"
 #include "json_text.h"
 #include "web/row.h"
 
@@ -28,10 +28,10 @@ void gfsi_ufs_web_json_fini(struct gfsi_ufs_web_json *json)
 static bool read_nginx(const json_t *object, struct gfs_ufs_stat *stat)
 {
     const char *type = gfsi_json_text(object, "type");
-    time_t mtime = curl_getdate(gfsi_json_text(object, "mtime"), NULL);
+    const int64_t mtime_ms = gfsi_http_date_ms(gfsi_json_text(object, "mtime"));
 
-    if (mtime > 0) {
-        stat->mtime_ms = (int64_t)mtime * 1000;
+    if (mtime_ms > 0) {
+        stat->mtime_ms = mtime_ms;
         stat->mtime_granularity_ms = 1000;
     }
     if (strcmp(type, "directory") == 0) {
