@@ -184,9 +184,12 @@ bool gfsi_worker_written_was_set_aside(const struct gfsi_worker_written *written
         char path[GFSI_STORE_PATH];
         char aside[GFSI_STORE_PATH + sizeof(DAMAGED)];
 
+        if (!dir->has_damaged) {
+            continue;
+        }
         gfsi_worker_written_path(dir, ticket->file_id, ticket->inode_id, path);
         snprintf(aside, sizeof(aside), "%s" DAMAGED, path);
-        if (dir->has_damaged && (access(aside, F_OK) == 0 || errno != ENOENT)) {
+        if (access(aside, F_OK) == 0 || errno != ENOENT) {
             return true;
         }
     }
