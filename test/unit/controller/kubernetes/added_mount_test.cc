@@ -51,11 +51,8 @@ class KubernetesAddedMount : public KubernetesRun
 
     void DeleteTheNamespace()
     {
-        std::filesystem::remove(dir_ + "/unsaved");
-        cluster_->EndNamespace("default");
-        for (const auto &object : cluster_->Paths("/namespaces/default/")) {
-            cluster_->Delete(object);
-        }
+        EndPodsAndClaims();
+        EndTheRest();
     }
 
     void ExpectWorkersToStayUntilTheUpload()

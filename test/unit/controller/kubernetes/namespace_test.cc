@@ -56,22 +56,6 @@ class KubernetesNamespace : public KubernetesRun
         return "/api/v1/namespaces/" + ns + "/pods/trainer";
     }
 
-    void EndPodsAndClaims()
-    {
-        std::filesystem::remove(dir_ + "/unsaved");
-        cluster_->EndNamespace("default");
-        for (const auto &claim : cluster_->Paths("/persistentvolumeclaims/")) {
-            cluster_->Delete(claim);
-        }
-    }
-
-    void EndTheRest()
-    {
-        for (const auto &object : cluster_->Paths("/namespaces/default/")) {
-            cluster_->Delete(object);
-        }
-    }
-
     // Why the deletion waits.
     std::string Why(const std::string &reason = "MastersGone")
     {

@@ -172,6 +172,23 @@ class KubernetesRun : public testing::Test
         return cluster_->WaitFor([&] { return ready(name); });
     }
 
+    // A namespace's deletion in two halves. The masters stop answering in the first.
+    void EndPodsAndClaims()
+    {
+        std::filesystem::remove(dir_ + "/unsaved");
+        cluster_->EndNamespace("default");
+        for (const auto &claim : cluster_->Paths("/persistentvolumeclaims/")) {
+            cluster_->Delete(claim);
+        }
+    }
+
+    void EndTheRest()
+    {
+        for (const auto &object : cluster_->Paths("/namespaces/default/")) {
+            cluster_->Delete(object);
+        }
+    }
+
     // Who may work.
     std::string holder()
     {
