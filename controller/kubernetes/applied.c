@@ -75,18 +75,14 @@ void gfsi_kube_applied_status(const struct gfsi_kube_round *r, json_t *status)
     }
 }
 
-bool gfsi_kube_applied_restricted(const struct gfsi_kube_round *r)
+void gfsi_kube_applied_recall(struct gfsi_kube_round *r)
 {
     json_auto_t *all = former(r);
 
-    return json_is_true(json_object_get(all, "restricted"));
-}
-
-bool gfsi_kube_applied_writable_mount(const struct gfsi_kube_round *r)
-{
-    json_auto_t *all = former(r);
-
-    return json_is_true(json_object_get(all, "writableMount"));
+    r->kept->restricted = r->kept->restricted || json_is_true(json_object_get(all, "restricted"));
+    if (r->fresh) {
+        r->kept->has_writable_mount = json_is_true(json_object_get(all, "writableMount"));
+    }
 }
 
 bool gfsi_kube_applied_drops_cache(const struct gfsi_kube_round *r, char out[GFSI_KUBE_CACHE_SHOWN])

@@ -7,8 +7,8 @@
 /* The plan has been carried out, or a part of it: the next status says of what. `reached_workers`: new workers get its cache paths. */
 void gfsi_kube_applied_note(struct gfsi_kube_round *r, bool reached_workers);
 void gfsi_kube_applied_status(const struct gfsi_kube_round *r, json_t *status);
-bool gfsi_kube_applied_restricted(const struct gfsi_kube_round *r);
-bool gfsi_kube_applied_writable_mount(const struct gfsi_kube_round *r);
+/* Takes what an earlier controller has recorded into `r->kept`. */
+void gfsi_kube_applied_recall(struct gfsi_kube_round *r);
 /* Whether the plan lacks a cache directory of the former one; `out` is its path, perhaps cut. */
 #define GFSI_KUBE_CACHE_SHOWN 200
 bool gfsi_kube_applied_drops_cache(const struct gfsi_kube_round *r,

@@ -415,14 +415,14 @@ int gfsi_kube_find_referring_users(struct gfsi_kube *k, const char *ns, const ch
 /* False until the nodes have been listed once. */
 bool gfsi_kube_knows_nodes(const struct gfsi_kube_round *r);
 /* Whether a node or a sidecar has the data set mounted, as far as we know, or GooseFS's own clients are let in. */
-bool gfsi_kube_is_mounted(const struct gfsi_kube_round *r);
+bool gfsi_kube_may_have_clients(const struct gfsi_kube_round *r);
 /* False under a clean policy that leaves a node's label when its last pod has gone: a wait for that label would never end. */
 bool gfsi_kube_labels_show_use(const struct gfsi_kube_round *r);
 /* Whether a node or a sidecar has it mounted, without node labels that do not show use. */
 bool gfsi_kube_is_in_use(const struct gfsi_kube_round *r);
-/* Keeps what the masters have said; `mounted`: gfsi_kube_is_mounted, before they were asked. */
+/* Keeps what the masters have said; `had_clients`: gfsi_kube_may_have_clients, before they were asked. */
 void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved,
-                         bool mounted);
+                         bool had_clients);
 /* The labels of a node have changed, or a pod with a sidecar. Either object may be NULL. */
 void gfsi_kube_note_mounts(struct gfsi_kube *k, enum gfsi_kube_kind kind, const json_t *before,
                            const json_t *now);

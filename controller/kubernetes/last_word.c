@@ -66,7 +66,7 @@ static bool is_mounted_by_sidecar(const struct gfsi_kube_round *r)
     return s.found;
 }
 
-bool gfsi_kube_is_mounted(const struct gfsi_kube_round *r)
+bool gfsi_kube_may_have_clients(const struct gfsi_kube_round *r)
 {
     return r->plan->sdk || is_mounted_by_node(r) || is_mounted_by_sidecar(r);
 }
@@ -92,16 +92,17 @@ static void set_unused(struct gfsi_kube_round *r, bool unused)
     r->kept->unused = unused;
 }
 
-void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved, bool mounted)
+void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved,
+                         bool had_clients)
 {
     if (!gfsi_kube_takes_writes(r) || !unsaved->known) {
         return;
     }
 
     r->kept->last_answer = *unsaved;
-    set_unused(r, unsaved->changes == 0 && !mounted);
+    set_unused(r, unsaved->changes == 0 && !had_clients);
     /* Since they were asked. Later ones come to gfsi_kube_note_mounts. */
-    if (gfsi_kube_is_mounted(r)) {
+    if (gfsi_kube_may_have_clients(r)) {
         set_unused(r, false);
     }
 }

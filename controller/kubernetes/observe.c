@@ -297,12 +297,12 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
     count_clients(r, seen);
     seen->volume_ready = pv != NULL && gfsi_kube_is_own(pvc, r->ns, r->name);
     if (seen->current[GFS_ROLE_MASTER] > 0) {
-        bool mounted = gfsi_kube_is_mounted(r);
+        bool had_clients = gfsi_kube_may_have_clients(r);
 
         gfsi_kube_masters_observe(r, seen);
         note_writable_mount(r, seen);
         gfsi_kube_check_reports(&seen->unsaved, seen->ready[GFS_ROLE_WORKER]);
-        gfsi_kube_note_word(r, &seen->unsaved, mounted);
+        gfsi_kube_note_word(r, &seen->unsaved, had_clients);
         gfsi_kube_compared(r->k, r->key, &seen->compared);
     }
     r->kept->writes = gfsi_kube_takes_writes(r) && !gfsi_kube_is_given_up(r->dataset);

@@ -152,10 +152,7 @@ int gfsi_kube_round_open(struct gfsi_kube_round *r)
     r->was_saved = r->kept->saved;
     r->kept->saved = false;
     r->kept->given_up = r->dataset != NULL ? gfsi_kube_is_given_up(r->dataset) : r->kept->given_up;
-    r->kept->restricted = r->kept->restricted || gfsi_kube_applied_restricted(r);
-    if (r->fresh) {
-        r->kept->has_writable_mount = gfsi_kube_applied_writable_mount(r);
-    }
+    gfsi_kube_applied_recall(r);
     gfsi_kube_unpack(&r->kept->ds, &r->ds, sizeof(r->ds));
     gfsi_kube_unpack(&r->kept->rs, &r->rs, sizeof(r->rs));
 
