@@ -456,6 +456,21 @@ TEST_F(Fences, SoHasTheChangeAfterOneThatFailedOnAllWorkers)
     EXPECT_TRUE(is_raised_);
 }
 
+TEST_F(Fences, NoChangeFollowsUntilTheHigherSessionHasAUsableTicket)
+{
+    Begin();
+    workers_[0]->hangs_up = 1;
+    ASSERT_EQ(Write("two", 0), 0) << err_.text;
+
+    SetReplaceTicket(std::string(GFS_DATA_TICKET_MAX + 1, 't').c_str());
+    EXPECT_LT(Write("six", 0, gfs_clock_mono() + GFS_NS_PER_S / 5), 0);
+    EXPECT_EQ(workers_[0]->Written(), "two");
+
+    SetReplaceTicket("higher");
+    WriteTwice();
+    EXPECT_TRUE(is_raised_);
+}
+
 TEST_F(Fences, AWorkerThatHasRestartedMeanwhileCostsNoSession)
 {
     Begin();

@@ -449,6 +449,17 @@ TEST_F(Writers, a_client_can_t_choose_under_which_number_workers_keep_its_file)
     EXPECT_EQ(told.code, GFS_EABORTED) << told.text;
 }
 
+TEST_F(Writers, a_writer_is_heard_although_its_report_is_not_committed)
+{
+    const Reply made = edit.Create(dir, "x", 7);
+    const uint64_t id = Created(made)->info->id, writer = Created(made)->write->writer;
+
+    __atomic_add_fetch(&gfs_test_mono_jump_ms, 15000, __ATOMIC_RELAXED);
+    ASSERT_GE(gfs_test_writer_silence(cluster.Master(cluster.Leader()), id), 15000);
+    EXPECT_EQ(Once(id, writer, {.length = 5, .workers = {99}}).code, GFS_EBUSY);
+    EXPECT_LT(gfs_test_writer_silence(cluster.Master(cluster.Leader()), id), 15000);
+}
+
 TEST_F(Writers, a_writer_is_believed_what_can_be_true)
 {
     const Reply made = edit.Create(dir, "x", 7);
