@@ -2,7 +2,7 @@
  *
  *   data_packs DIR FILES BYTES
  *
- * reads each once from an origin that makes them up, and then starts again with what is in DIR. Prints the process's memory
+ * reads each once from an origin that makes them up, and then starts again with what is in DIR. Prints the store's memory
  * in MiB, files per second and the seconds of the second start. */
 #include <semaphore.h>
 #include <stdio.h>
@@ -124,12 +124,13 @@ int main(int argc, char **argv)
     }
     sem_init(&places, 0, AT_A_TIME);
 
+    const double libraries_mib = memory_mib();
     struct gfsi_worker_store *store = open_store(argv[1]);
     int64_t start = gfs_clock_mono();
 
     read_all(store, files, bytes);
     printf("per_s %.0f\n", (double)files * GFS_NS_PER_S / (double)(gfs_clock_mono() - start));
-    printf("mib %.1f\n", memory_mib());
+    printf("mib %.1f\n", memory_mib() - libraries_mib);
     gfsi_worker_store_close(store);
     start = gfs_clock_mono();
     store = open_store(argv[1]);
