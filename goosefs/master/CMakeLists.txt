@@ -6,7 +6,7 @@ gfs_component(master_ns
             namespace/ns_record.c namespace/ns_settled.c namespace/ns_step.c namespace/ns_sync.c
             namespace/ns_timeline_end.c namespace/ns_tx.c
             namespace/ns_version.c namespace/ns_view.c namespace/ns_walk.c namespace/ns_work.c namespace/unsaved_dirs.c
-            namespace/ns_depth.c namespace/ns_holes.c namespace/ns_dates.c namespace/ns_differs.c namespace/ns_metadata.c
+            namespace/ns_deleted.c namespace/ns_depth.c namespace/ns_holes.c namespace/ns_dates.c namespace/ns_differs.c namespace/ns_metadata.c
             namespace/ns_removed.c namespace/ns_batch.c namespace/ns_delegation.c namespace/ns_entry_dirs.c
     DEPS gfs_base gfs_proto_goosefs
     PRIVATE_DEPS gfs_ticket gfs_dep_lmdb gfs_dep_zlib)
@@ -64,7 +64,7 @@ gfs_test(master_ns_test
             namespace/ns_lock_test.cc namespace/ns_mount_test.cc namespace/ns_persist_test.cc
             namespace/ns_sync_test.cc namespace/ns_test.cc namespace/ns_version_test.cc
             namespace/ns_walk_test.cc namespace/ns_work_test.cc
-            namespace/ns_batch_test.cc namespace/ns_depth_test.cc
+            namespace/ns_batch_test.cc namespace/ns_deleted_test.cc namespace/ns_depth_test.cc
             namespace/ns_forced_close_test.cc namespace/ns_holes_test.cc namespace/ns_removed_test.cc
             namespace/ns_dates_test.cc
     DEPS gfs_master_ns gfs_ticket gfs_dep_lmdb)

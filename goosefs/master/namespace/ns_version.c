@@ -48,27 +48,6 @@ int gfsi_master_view_at_origin(struct gfsi_master_view *view, uint64_t dir, cons
     return rc != 0 ? rc : (inode.flags & GFSI_ABSENT) != 0 ? GFS_ENOENT : 0;
 }
 
-bool gfsi_master_view_has_deleted(struct gfsi_master_view *view, uint64_t dir, const char *path)
-{
-    for (;;) {
-        const size_t len = strcspn(path, "/");
-        const struct gfsi_master_str name = {path, len};
-        const uint64_t parent = dir;
-
-        if (len > GFSI_NAME_MAX) {
-            return false;
-        }
-
-        const int rc = gfsi_master_view_at_origin(view, parent, path, len, &dir);
-
-        if (rc != 0 || path[len] == '\0') {
-            return rc == GFS_ENOENT && gfsi_master_tx_believes(view, parent, name, 0) == 0;
-        }
-
-        path += len + 1;
-    }
-}
-
 /* What is to be replaced or deleted there has the new version, too. */
 static int expect_copy(struct gfsi_master_view *tx, uint64_t id,
                        const Goosefs__V1__PinVersionsEntry__Pin *pin)
