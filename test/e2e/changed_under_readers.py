@@ -3,6 +3,7 @@ or the new ones, and never an error.
 
     changed_under_readers.py ROUNDS FIRST SECOND
 """
+import mmap
 import os
 import sys
 import time
@@ -58,8 +59,32 @@ def replaced(path, times):
     print(f"{count} reads of a file that was replaced {times} times")
 
 
+def grown_during_scan(directory, times):
+    """The scan has listed the file with its former length, and reaches it after another process has mapped the rest."""
+    first, second = os.path.join(FIRST, directory), os.path.join(SECOND, directory)
+    os.mkdir(first)
+    for number in range(250):  # more than the kernel takes at once
+        os.mknod(f"{first}/{number}")
+    for _ in range(times):
+        with open(f"{first}/z", "wb") as file:
+            file.write(b"a" * 4096)
+        with os.scandir(second) as entries:
+            next(entries).stat()
+            with open(f"{first}/z", "ab") as file:
+                file.write(b"b" * 8192)
+            with open(f"{second}/z", "r+b") as file, mmap.mmap(file.fileno(), 0) as mapped:
+                mapped[9000:9004] = b"mine"
+                for entry in entries:
+                    if entry.name != "z":
+                        entry.stat()  # so the kernel goes on asking for attributes
+                mapped.flush()
+        with open(f"{first}/z", "rb") as file:
+            assert file.read()[9000:9004] == b"mine", "a store into the mapping is lost"
+
+
 began = time.monotonic()
 for round in range(ROUNDS):
     shorter(f"shorter-{round}", (LARGE, 1000)[round % 2])
 replaced("replaced", 30 * ROUNDS)
+grown_during_scan("scanned", ROUNDS)
 print(f"{ROUNDS} files that became shorter under their readers, in {time.monotonic() - began:.1f} s")

@@ -232,6 +232,14 @@ bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t
     return at->node == node && at->version == version;
 }
 
+bool gfsi_fuse_pages_is_told_later(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfs_session_told *at = told_of(t, node);
+
+    return at->node == node && at->version > version;
+}
+
 uint32_t gfsi_fuse_pages_distrust(struct gfsi_fuse_inodes *t, uint64_t node)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);

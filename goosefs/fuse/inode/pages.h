@@ -54,6 +54,8 @@ bool gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
 /* The kernel has got attributes of this version. It appends where it believes the end to be, and does not ask. */
 void gfsi_fuse_pages_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
+/* ... of a later one. Another node may have taken the place that says so. */
+bool gfsi_fuse_pages_is_told_later(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
 /* Pages may differ from the file, whatever its version: the next cluster lock drops them. */
 uint32_t gfsi_fuse_pages_distrust(struct gfsi_fuse_inodes *t, uint64_t node);

@@ -58,6 +58,15 @@ struct filler {
     uint64_t next; /* the position behind the last entry */
 };
 
+/* Another machine may have changed the file since the listing. The kernel applies a length whatever its timeout, and would cut
+ * off an open file's mappings and dirty pages. */
+static bool may_know_later(struct gfsi_fuse_inodes *inodes, const struct gfs_fuse_attr *attr)
+{
+    return inodes->writing != NULL && S_ISREG(attr->mode) && attr->node != 0 &&
+           (gfsi_fuse_mode_is_open(inodes, attr->node) ||
+            gfsi_fuse_pages_is_told_later(inodes, attr->node, attr->version));
+}
+
 /* The kernel takes an entry for newer than every change before its request. It would link the old name of a renamed file again. */
 static bool is_current(const struct filler *f, const struct gfsi_fuse_dir_entry *listed)
 {
@@ -65,6 +74,7 @@ static bool is_current(const struct filler *f, const struct gfsi_fuse_dir_entry 
     const struct gfs_fuse_write_ops *writing = b->ops->writing;
 
     return f->now - listed->listed_ns < FRESH_NS &&
+           !may_know_later(&f->fuse->inodes, &listed->attr) &&
            (writing == NULL || writing->changed_since == NULL ||
             !writing->changed_since(b->ctx, listed->attr.node, listed->asked_ns));
 }
