@@ -411,6 +411,11 @@ void gfsi_fuse_clear_with(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse_
 /* tell.c: answers that the kernel may believe for a while. */
 /* For how long the kernel believes the name of a file. */
 int64_t gfsi_fuse_file_name_ns(const struct gfs_fuse *fuse);
+/* Gives the entry of a directory one of its nodes (inode/dir_nodes.h). */
+void gfsi_fuse_entry_set_node(struct gfs_fuse *fuse, struct fuse_entry_param *entry,
+                              fuse_ino_t node);
+/* Returns when the kernel has nothing cached under a directory's other nodes. Any other node returns at once. */
+void gfsi_fuse_before_change(struct gfs_fuse *fuse, fuse_ino_t node);
 /* `moves`: gfsi_fuse_dir_nodes_moves() before the name was looked up. */
 void gfsi_fuse_reply_entry(fuse_req_t req, fuse_ino_t parent, const char *name,
                            const struct gfs_fuse_attr *attr, uint64_t moves);

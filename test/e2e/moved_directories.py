@@ -8,6 +8,7 @@ import os
 import subprocess
 import sys
 import threading
+import time
 
 ROUNDS, FIRST, SECOND = int(sys.argv[1]), *sys.argv[2:4]
 for name in ("from/d", "to", "other", "x", "y"):
@@ -71,6 +72,27 @@ def stay_inside():
         assert os.stat(".").st_ino == os.stat(f"{here}/{new}").st_ino
 
 
+def change_by_both_paths():
+    """The kernel has the working directory and its new path as two directories. Each sees the changes through the other."""
+    for number in range(2):
+        old, new = f"both{number}", f"both{number}.moved"
+        os.mkdir(f"{there}/{old}")
+        os.chdir(f"{here}/{old}")
+        os.rename(f"{there}/{old}", f"{there}/{new}")
+        paths = (".", f"{here}/{new}")
+        writes, renames = paths[::-1] if number else paths
+        ends = time.monotonic() + 4  # the kernel caches names only once the other machine has left the directory alone
+        while time.monotonic() < ends:
+            put(f"{writes}/draft", "first")
+            os.rename(f"{renames}/draft", f"{renames}/final")
+            put(f"{writes}/draft", "second")
+            assert get(f"{renames}/final") == "first", f"a write through {writes} went to the renamed file"
+        for mode, (changes, looks) in ((0o700, paths), (0o750, paths[::-1])):
+            os.stat(looks)
+            os.chmod(changes, mode)
+            assert os.stat(looks).st_mode & 0o777 == mode, f"{looks} has the old mode"
+
+
 def outcome(call, *args):
     try:
         call(*args)
@@ -108,6 +130,7 @@ def use_made_anew():
 rename_unseen()
 use_while_others_rename()
 stay_inside()
+change_by_both_paths()
 stay_in_removed()
 use_made_anew()
 print(f"{ROUNDS} rounds of moved directories")

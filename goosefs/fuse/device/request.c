@@ -414,6 +414,10 @@ void gfsi_fuse_serve_request(struct gfsi_fuse_worker *w, const struct fuse_buf *
     }
     gfs_log_set_request(request_id(fuse, header.unique));
 
+    if (judged[w->op] != NOT && fuse->config.backend.ops->writing != NULL) {
+        gfsi_fuse_before_change(fuse, w->node);
+    }
+
     /* TMPFILE has the form of a CREATE, and libfuse 3.14 does not know it. */
     if (header.opcode == FUSE_TMPFILE) {
         header.opcode = CREATE;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/err.h>
 #include <gfs/base/hash.h>
 
@@ -18,8 +19,19 @@
 #define WAYS                                                                                       \
     8 /* a directory is in one of so many entries: the one that was used least recently gives way */
 
+#define TICKS_NS (20 * GFS_NS_PER_MS) /* the kernel rounds a timeout up to its ticks */
+#define LATE_NS  GFS_NS_PER_S /* ... and counts it from when the caller goes on after the answer */
+
+/* What the kernel may have cached of a directory. Monotonic ns. */
+struct cached {
+    int64_t told;         /* when it was last allowed to keep a name of the latest node; 0: never */
+    int64_t change_after; /* until then it may have names that a change would miss */
+    bool forbidden;       /* a former node is used for changes, so it may keep nothing */
+};
+
 /* Beside an entry of the memfd. */
 struct gfsi_fuse_dir_use {
+    struct cached cached;
     uint64_t used;  /* of all uses, which was the last */
     uint64_t moved; /* which of all renames on this machine moved it last; 0: none */
     uint32_t now;   /* renames that are being carried out */
@@ -112,6 +124,8 @@ static struct gfs_session_known *find_room(const struct gfsi_fuse_dir_nodes *t, 
 static void put(struct gfsi_fuse_dir_nodes *t, struct gfs_session_known *k, uint64_t id,
                 uint64_t place, uint64_t node)
 {
+    const struct cached cached = k->id == id ? use_of(t, k)->cached : (struct cached){.told = 0};
+
     if (k->id != 0) {
         unlink_place(t, k);
     }
@@ -119,7 +133,7 @@ static void put(struct gfsi_fuse_dir_nodes *t, struct gfs_session_known *k, uint
     __atomic_store_n(&k->place, place, __ATOMIC_SEQ_CST);
     __atomic_store_n(&k->node, node, __ATOMIC_SEQ_CST);
     __atomic_store_n(&k->id, id, __ATOMIC_SEQ_CST);
-    *use_of(t, k) = (struct gfsi_fuse_dir_use){.used = ++t->count};
+    *use_of(t, k) = (struct gfsi_fuse_dir_use){.cached = cached, .used = ++t->count};
     link_place(t, k);
 }
 
@@ -185,6 +199,66 @@ static uint64_t other_node(const struct gfsi_fuse_dir_nodes *t, const struct gfs
     return OTHER | given << ID_BITS | (k->id - kept->base);
 }
 
+/* ---- what the kernel caches ----------------------------------------------------------------- */
+
+/* With the lock. Changes wait until the names that the kernel has now have expired. */
+static void outwait_names(const struct gfsi_fuse_dir_nodes *t, struct cached *cached)
+{
+    const int64_t now = gfs_clock_mono();
+
+    if (cached->told != 0 && now - cached->told < LATE_NS) {
+        cached->change_after = now + t->name_ns + TICKS_NS;
+    }
+    cached->told = 0;
+}
+
+bool gfsi_fuse_dir_nodes_may_cache(struct gfsi_fuse_dir_nodes *t, uint64_t node, int64_t name_ns)
+{
+    if (t->kept == NULL) {
+        return true;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfs_session_known *k = find(t, gfsi_fuse_dir_nodes_id(t, node));
+
+    if (k == NULL) {
+        return (node & OTHER) == 0;
+    }
+    if (k->node != node || use_of(t, k)->cached.forbidden) {
+        return false;
+    }
+    if (name_ns > 0) {
+        use_of(t, k)->cached.told = gfs_clock_mono();
+        t->name_ns = name_ns > t->name_ns ? name_ns : t->name_ns;
+    }
+    return true;
+}
+
+bool gfsi_fuse_dir_nodes_change(struct gfsi_fuse_dir_nodes *t, uint64_t node, int64_t *out_after)
+{
+    *out_after = 0;
+    if (t->kept == NULL) {
+        return false;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfs_session_known *k = find(t, gfsi_fuse_dir_nodes_id(t, node));
+
+    if (k == NULL) {
+        return false;
+    }
+
+    struct cached *cached = &use_of(t, k)->cached;
+    const bool is_former = k->node != node;
+
+    if (is_former) {
+        cached->forbidden = true;
+        outwait_names(t, cached);
+    }
+    *out_after = cached->change_after;
+    return is_former;
+}
+
 /* ---- places --------------------------------------------------------------------------------- */
 
 static uint64_t place_of(uint64_t parent, const char *name)
@@ -225,6 +299,7 @@ uint64_t gfsi_fuse_dir_nodes_found(struct gfsi_fuse_dir_nodes *t, uint64_t paren
         touch(t, k);
     } else if (use_of(t, k)->now == 0 && use_of(t, k)->moved <= moves) {
         put(t, k, id, place, other_node(t, k));
+        outwait_names(t, &use_of(t, k)->cached);
     }
     return k->node;
 }

@@ -10,12 +10,16 @@
  * To drop the old name instead (FUSE_NOTIFY_INVAL_ENTRY) takes the lock of its directory. Whoever has that may wait for
  * this process, which could then not even be killed, so no successor would answer him.
  *
+ * The kernel applies a change only to the node that the change goes through. So only the latest node has names and attributes
+ * cached, and only until a former one is used for a change.
+ *
  * Places and nodes are in the session memfd, for 16,384 directories. What was forgotten, the kernel tries to move.
  * Thread: any. */
 #ifndef GFSI_DIR_NODES_H
 #define GFSI_DIR_NODES_H
 
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include <gfs/mounter/session.h>
@@ -29,6 +33,7 @@ struct gfsi_fuse_dir_nodes {
     uint32_t *first;                /* by place: an entry's index + 1; 0: none */
     uint64_t count;                 /* uses of all entries */
     uint64_t moves;                 /* renames on this machine */
+    int64_t name_ns;                /* the longest time for which the kernel keeps a name */
 };
 
 int gfsi_fuse_dir_nodes_init(struct gfsi_fuse_dir_nodes *t);
@@ -41,6 +46,12 @@ uint64_t gfsi_fuse_dir_nodes_id(const struct gfsi_fuse_dir_nodes *t, uint64_t no
 
 /* The kernel's latest node of this directory. */
 uint64_t gfsi_fuse_dir_nodes_of(struct gfsi_fuse_dir_nodes *t, uint64_t id);
+
+/* Whether the kernel may cache the attributes of a directory's node, and with `name_ns` a name in it for so long. */
+bool gfsi_fuse_dir_nodes_may_cache(struct gfsi_fuse_dir_nodes *t, uint64_t node, int64_t name_ns);
+/* Before a change through a node, which has to wait until *out_after (monotonic ns). True: the latest node is another one,
+ * whose attributes the caller drops. */
+bool gfsi_fuse_dir_nodes_change(struct gfsi_fuse_dir_nodes *t, uint64_t node, int64_t *out_after);
 
 /* How many renames there were. To be asked before a name is looked up. */
 uint64_t gfsi_fuse_dir_nodes_moves(const struct gfsi_fuse_dir_nodes *t);

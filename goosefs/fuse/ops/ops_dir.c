@@ -100,8 +100,9 @@ static bool add_entry(struct filler *f, const char *name, const struct gfsi_fuse
             gfsi_fuse_writer_overlay(&f->fuse->inodes, &now);
             gfsi_fuse_entry_from_attr(f->fuse, &now, &entry);
             if (S_ISDIR(now.mode) && now.node != 0) {
-                entry.ino =
-                    gfsi_fuse_dir_nodes_listed(&f->fuse->dir_nodes, f->node, name, now.node);
+                gfsi_fuse_entry_set_node(
+                    f->fuse, &entry,
+                    gfsi_fuse_dir_nodes_listed(&f->fuse->dir_nodes, f->node, name, now.node));
             }
         } else {
             gfsi_fuse_stat_from_attr(f->fuse, &now, &entry.attr);

@@ -199,6 +199,8 @@ void gfsi_fuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fu
         return;
     }
 
+    gfsi_fuse_before_change(fuse, to_parent);
+
     const uint64_t to_dir = gfsi_fuse_backend_node(fuse, to_parent);
     int rc = flags == 0 ? begin_removal(fuse, to_dir, to_name, &victim) : 0;
 

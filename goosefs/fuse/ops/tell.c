@@ -48,7 +48,7 @@ int64_t gfsi_fuse_file_name_ns(const struct gfs_fuse *fuse)
 }
 
 /* On a mount that can be written the backend knows for how long nobody else changes a name. */
-static int64_t entry_ns(const struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr)
+static int64_t entry_ns(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr)
 {
     const struct gfs_fuse_backend *b = &fuse->config.backend;
 
@@ -58,6 +58,10 @@ static int64_t entry_ns(const struct gfs_fuse *fuse, const struct gfs_fuse_attr 
 
     const int64_t ns =
         S_ISDIR(attr->mode) || attr->links == 0 ? b->ops->writing->tell_name(b->ctx, attr) : 0;
+    if (ns <= 0 ||
+        !gfsi_fuse_dir_nodes_may_cache(&fuse->dir_nodes, gfsi_fuse_worker_self()->node, ns)) {
+        return 0;
+    }
     return ns < fuse->config.entry_timeout_ns ? ns : fuse->config.entry_timeout_ns;
 }
 
@@ -91,6 +95,15 @@ void gfsi_fuse_entry_from_attr(struct gfs_fuse *fuse, const struct gfs_fuse_attr
     out->entry_timeout = gfsi_fuse_seconds(entry_ns(fuse, attr));
 }
 
+void gfsi_fuse_entry_set_node(struct gfs_fuse *fuse, struct fuse_entry_param *entry,
+                              fuse_ino_t node)
+{
+    entry->ino = node;
+    if (node != 0 && !gfsi_fuse_dir_nodes_may_cache(&fuse->dir_nodes, node, 0)) {
+        entry->attr_timeout = 0;
+    }
+}
+
 /* The kernel's latest node of a directory, or of anything else. */
 static fuse_ino_t latest_node(struct gfs_fuse *fuse, uint64_t node)
 {
@@ -107,7 +120,9 @@ void gfsi_fuse_reply_entry(fuse_req_t req, fuse_ino_t parent, const char *name,
 
     gfsi_fuse_entry_from_attr(fuse, attr, &entry);
     if (S_ISDIR(attr->mode) && entry.ino != FUSE_ROOT_ID) {
-        entry.ino = gfsi_fuse_dir_nodes_found(&fuse->dir_nodes, parent, name, attr->node, moves);
+        gfsi_fuse_entry_set_node(
+            fuse, &entry,
+            gfsi_fuse_dir_nodes_found(&fuse->dir_nodes, parent, name, attr->node, moves));
     }
     gfsi_fuse_answer_is(0, entry.ino, NULL);
     gfsi_fuse_inode_count_lookups(&fuse->inodes, attr->node, 1);
@@ -149,8 +164,8 @@ void gfsi_fuse_reply_attr(fuse_req_t req, const struct gfs_fuse_attr *attr, bool
     struct fuse_entry_param entry;
 
     tell_attributes(fuse, attr, &entry);
-    if (S_ISDIR(attr->mode) && w->node != latest_node(fuse, attr->node)) {
-        entry.attr_timeout = 0; /* only the latest node's are dropped when they change */
+    if (S_ISDIR(attr->mode)) {
+        gfsi_fuse_entry_set_node(fuse, &entry, w->node);
     }
     entry.attr.st_nlink = hidden ? 0 : entry.attr.st_nlink;
     fuse_reply_attr(req, &entry.attr, entry.attr_timeout);
@@ -199,6 +214,19 @@ void gfs_fuse_forget(struct gfs_fuse *fuse, const uint64_t *nodes, size_t n)
     }
     for (size_t i = 0; i < n; i++) {
         drop_attributes(fuse, nodes[i]);
+    }
+}
+
+void gfsi_fuse_before_change(struct gfs_fuse *fuse, fuse_ino_t node)
+{
+    const uint64_t id = gfsi_fuse_backend_node(fuse, node);
+    int64_t after;
+
+    if (gfsi_fuse_dir_nodes_change(&fuse->dir_nodes, node, &after)) {
+        gfs_fuse_forget(fuse, &id, 1);
+    }
+    if (after > gfs_clock_mono()) {
+        gfs_clock_sleep_until(after);
     }
 }
 
