@@ -206,7 +206,7 @@ static void outwait_names(const struct gfsi_fuse_dir_nodes *t, struct cached *ca
 {
     const int64_t now = gfs_clock_mono();
 
-    if (cached->told != 0 && now - cached->told < LATE_NS) {
+    if (cached->told != 0 && now - cached->told < t->name_ns + LATE_NS) {
         cached->change_after = now + t->name_ns + TICKS_NS;
     }
     cached->told = 0;

@@ -1,5 +1,7 @@
 extern "C" {
 #include "inode/dir_nodes.h"
+
+#include <gfs/base/clock.h>
 }
 
 #include <memory>
@@ -38,6 +40,35 @@ class DirNodes : public testing::Test
     std::unique_ptr<gfs_session_dir_nodes> kept_ = std::make_unique<gfs_session_dir_nodes>();
     gfsi_fuse_dir_nodes t_ = {};
 };
+
+TEST_F(DirNodes, OnlyTheLatestNodeIsCachedAndOnlyUntilAFormerOneChangesSomething)
+{
+    int64_t after = 0;
+    const uint64_t moved = find(THERE, "d");
+
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_may_cache(&t_, DIR, 0));
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_change(&t_, moved, &after));
+    EXPECT_EQ(after, 0) << "no name was cached";
+    EXPECT_TRUE(gfsi_fuse_dir_nodes_may_cache(&t_, moved, 0));
+
+    EXPECT_TRUE(gfsi_fuse_dir_nodes_change(&t_, DIR, &after));
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_may_cache(&t_, moved, 0));
+    rename(THERE, "d", THERE, "e");
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_may_cache(&t_, moved, 0));
+}
+
+TEST_F(DirNodes, AChangeWaitsForTheNamesThatWereCachedBeforeTheMove)
+{
+    constexpr int64_t NAME_NS = 1000 * GFS_NS_PER_S;
+    const int64_t begin = gfs_clock_mono();
+    int64_t after = 0;
+
+    ASSERT_TRUE(gfsi_fuse_dir_nodes_may_cache(&t_, DIR, NAME_NS));
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_change(&t_, DIR, &after));
+    EXPECT_EQ(after, 0);
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_change(&t_, find(THERE, "d"), &after));
+    EXPECT_GE(after, begin + NAME_NS);
+}
 
 TEST_F(DirNodes, OneThatAnotherMachineHasMovedGetsAnotherNode)
 {
