@@ -17,6 +17,16 @@ static bool is_discarded(struct gfsi_master_view *view, uint64_t id, bool with_e
            (!with_entries || (mark.flags & GFSI_MARK_TREE) != 0);
 }
 
+/* Whether a file has taken the name over while its predecessor was being deleted. */
+static bool is_taken_over(struct gfsi_master_view *view, uint64_t dir, struct gfsi_master_str name,
+                          uint64_t id)
+{
+    struct gfsi_master_mark mark;
+
+    return gfsi_master_view_hides(view, dir, name.s, name.len) == 0 &&
+           gfsi_master_view_mark(view, id, &mark) == 0 && mark.expected.deleting;
+}
+
 /* Whether a name has an inode of which the origin gets nothing, or no object yet, without a mark that says so. */
 static bool lacks_object(struct gfsi_master_view *view, uint64_t dir, struct gfsi_master_str name)
 {
@@ -30,7 +40,8 @@ static bool lacks_object(struct gfsi_master_view *view, uint64_t dir, struct gfs
              gfsi_master_view_link_object(view, &inode, &object) == GFS_ENOENT));
 }
 
-bool gfsi_master_view_has_deleted(struct gfsi_master_view *view, uint64_t dir, const char *path)
+bool gfsi_master_view_has_deleted(struct gfsi_master_view *view, uint64_t dir, const char *path,
+                                  uint64_t since)
 {
     for (;;) {
         const size_t len = strcspn(path, "/");
@@ -45,12 +56,13 @@ bool gfsi_master_view_has_deleted(struct gfsi_master_view *view, uint64_t dir, c
                            ? GFS_ENOENT
                            : gfsi_master_view_at_origin(view, parent, path, len, &dir);
 
-        if (rc == 0 && is_discarded(view, dir, path[len] != '\0')) {
+        if (rc == 0 && (is_discarded(view, dir, path[len] != '\0') ||
+                        is_taken_over(view, parent, name, dir))) {
             return true;
         }
 
         if (rc != 0 || path[len] == '\0') {
-            return rc == GFS_ENOENT && gfsi_master_tx_believes(view, parent, name, 0) == 0;
+            return rc == GFS_ENOENT && gfsi_master_tx_believes(view, parent, name, since) == 0;
         }
 
         path += len + 1;

@@ -422,9 +422,10 @@ int gfsi_master_view_hides_some(struct gfsi_master_view *view, uint64_t dir);
 /* Whose object or directory the origin has under a name: not always the one that readers see there. NOENT: nobody's. */
 int gfsi_master_view_at_origin(struct gfsi_master_view *view, uint64_t dir, const char *name,
                                size_t len, uint64_t *out_id);
-/* ns_deleted.c: whether write-back has recently deleted `path` below `dir` or a directory above it, or is about to. A name that
- * only a listing has taken away does not count. */
-bool gfsi_master_view_has_deleted(struct gfsi_master_view *view, uint64_t dir, const char *path);
+/* ns_deleted.c: whether write-back has deleted `path` below `dir`, or a directory above it, after the index `since`, or is
+ * about to. It must have made nothing below `dir` since then. A name that only a listing has taken away does not count. */
+bool gfsi_master_view_has_deleted(struct gfsi_master_view *view, uint64_t dir, const char *path,
+                                  uint64_t since);
 
 /* Whether a marked inode exists, is closed, and its work has this share. Costs the same at any depth. */
 bool gfsi_master_view_has_share(struct gfsi_master_view *view, uint64_t id, uint64_t share);

@@ -131,6 +131,22 @@ bool gfsi_master_moved_has(const struct gfsi_master_moved *log, const char *path
                                           sizeof(hash), gfs_array_compare_u64) != NULL;
 }
 
+void gfsi_master_moved_add_index(struct gfsi_master_moved *log, uint64_t index)
+{
+    (void)gfs_buf_append(&log->added, &index, sizeof(index));
+}
+
+uint64_t gfsi_master_moved_since(const struct gfsi_master_moved *log, uint64_t now)
+{
+    uint64_t lowest = 0;
+
+    if (log->loaded.len > 0) {
+        memcpy(&lowest, log->loaded.data, sizeof(lowest));
+    }
+
+    return lowest <= now ? lowest : 0;
+}
+
 void gfsi_master_moved_add(struct gfsi_master_moved *log, const char *path, const char *detail)
 {
     const uint64_t hash = hash_of(path, detail);

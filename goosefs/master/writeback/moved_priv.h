@@ -41,6 +41,10 @@ bool gfsi_master_moved_has(const struct gfsi_master_moved *log, const char *path
                            const char *detail);
 /* A lack of memory shows when the log is stored. */
 void gfsi_master_moved_add(struct gfsi_master_moved *log, const char *path, const char *detail);
+/* A log of targets also has the journal index at which its first attempt began: the lowest number in it, since a hash is
+ * practically never as low. `_since` returns 0 if it has none up to `now`, as the log of an older master. */
+void gfsi_master_moved_add_index(struct gfsi_master_moved *log, uint64_t index);
+uint64_t gfsi_master_moved_since(const struct gfsi_master_moved *log, uint64_t now);
 int gfsi_master_moved_store(struct gfs_master *m, struct gfsi_master_moved *log,
                             struct gfs_err *err);
 

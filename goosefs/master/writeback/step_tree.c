@@ -119,6 +119,10 @@ static int log_targets(const struct tree *tree, const struct gfs_ufs_listing *li
         }
     }
 
+    if (targets.loaded.len == 0 && tree->from[tree->from_len] == '\0') {
+        gfsi_master_moved_add_index(&targets, job->step->work.mark);
+    }
+
     rc = rc != 0 ? rc : gfsi_master_moved_store(job->m, &targets, job->err);
     gfs_buf_fini(&targets.added);
     return rc;
@@ -341,13 +345,15 @@ static int delete_entry(struct tree *tree, const struct gfs_ufs_entry *entry, co
     return rc;
 }
 
-static bool has_deleted(struct gfsi_master_job *job, const char *original)
+static bool has_deleted(const struct tree *tree, const char *original)
 {
+    struct gfsi_master_job *job = tree->job;
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     const struct gfsi_master_work *work = &job->step->work;
 
     return gfsi_master_view_open(job->m->ns, &view, NULL) == 0 &&
-           gfsi_master_view_has_deleted(view, work->inode_id, original + strlen(work->from) + 1);
+           gfsi_master_view_has_deleted(view, work->inode_id, original + strlen(work->from) + 1,
+                                        gfsi_master_moved_since(tree->targets, work->mark));
 }
 
 /* Between two attempts to copy a directory, its entries can be removed or moved at the old place. The first attempt's copies
@@ -370,7 +376,7 @@ static int prune_entry(struct tree *tree, const struct gfs_ufs_entry *entry, con
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
-    rc = has_deleted(job, original) ? gfs_ufs_stat_path(job->ufs, original, &stat, job->err) : 0;
+    rc = has_deleted(tree, original) ? gfs_ufs_stat_path(job->ufs, original, &stat, job->err) : 0;
     if (!gfsi_master_is_gone(rc)) {
         return rc;
     }
@@ -501,7 +507,8 @@ static int copy_tree(const struct tree *tree)
      * that entry's copy. */
     if (rc == 0 && tree->job->step->at_bucket && tree->from[tree->from_len] == '\0' &&
         gfs_ufs_access_is_empty(&access)) {
-        (void)gfs_ufs_make_directory(tree->job->ufs, tree->from, NULL);
+        rc = gfs_ufs_make_directory(tree->job->ufs, tree->from, err);
+        rc = gfs_err_retryable(rc) || rc == GFS_EUNAUTH ? rc : 0;
     }
 
     rc = rc != 0 ? rc : make_target(tree, &access);

@@ -32,6 +32,7 @@ finish_with() {
     mock '{"faults": []}'
     expect "the end of the rename" goosefs fs persist --timeout 2m /
     expect "just these objects: $1" has_objects "$1"
+    expect "a listing" goosefs fs loadMetadata -R -F /
     rm -r "${MNT:?}"/*
 }
 
@@ -53,4 +54,26 @@ wait_for 60 "the removal of the link's predecessor" has_body taken.old/link None
 wait_for 60 "the removal of the FIFO's predecessor" has_body taken.old/fifo None
 finish_with "first taken/link taken/z"
 
+# Another tool finishes the move of a file that this data set has uploaded. Its copy is the last one.
+half_rename last kept
+mock "{\"faults\": [$stuck], \"objects\": {\"last.old/kept\": null}}"
+expect "a listing without the original" goosefs fs loadMetadata -F /last
+finish_with "last/kept last/z"
+
+# Without a marker the directory would vanish with its last entry, and no attempt would prune that entry's copy.
+mock "{\"objects\": {\"bare.old/a\": {\"body\": \"a\"}}, \"faults\": [{\"operation\": \"PutObject\", \"key\": \"bare.old/\", $refusal}]}"
+expect "another tool's directory" goosefs fs loadMetadata -R -F /
+mv "$MNT/bare.old" "$MNT/bare"
+wait_for 60 "a failed attempt" grep -qs "is tried again.* path=bare " "$STATE"/node/mnt/log/*master*.log
+expect "no copy before the marker" has_body bare/a None
+finish_with "bare/a"
+
+# A name is used again before the delete of its object is recorded. The upload would take a copy with a new ETag for a conflict.
+mock '{"set": {"random_etags": true}}'
+half_rename reused name
+mock "{\"faults\": [$stuck, {\"operation\": \"DeleteObject\", \"blanks\": 3, \"pause\": 1, \"status\": 500}]}"
+rm "$MNT/reused/name"
+wait_for 60 "the removal at the old place" has_body reused.old/name None
+printf new >"$MNT/reused/name"
+finish_with "reused/name reused/z"
 expect "an end" goosefs down --volumes

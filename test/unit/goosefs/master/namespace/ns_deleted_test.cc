@@ -22,7 +22,7 @@ class Deleted : public testing::Test
     {
         gfsi_master_view *view = nullptr;
         EXPECT_EQ(gfsi_master_view_open(ns.ns, &view, nullptr), 0);
-        const bool deleted = gfsi_master_view_has_deleted(view, m, path);
+        const bool deleted = gfsi_master_view_has_deleted(view, m, path, 0);
         gfsi_master_view_close(view);
         return deleted;
     }
