@@ -25,6 +25,7 @@
 /* What the kernel may have cached of a directory. Monotonic ns. */
 struct cached {
     int64_t told;         /* when it was last allowed to keep a name of the latest node; 0: never */
+    int64_t changed;      /* when a change last began; 0: never */
     int64_t change_after; /* until then it may have names that a change would miss */
     bool forbidden;       /* a former node is used for changes, so it may keep nothing */
 };
@@ -221,6 +222,7 @@ bool gfsi_fuse_dir_nodes_may_cache(struct gfsi_fuse_dir_nodes *t, uint64_t node,
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     const struct gfs_session_known *k = find(t, gfsi_fuse_dir_nodes_id(t, node));
 
+    t->name_ns = name_ns > t->name_ns ? name_ns : t->name_ns;
     if (k == NULL) {
         return (node & OTHER) == 0;
     }
@@ -229,7 +231,6 @@ bool gfsi_fuse_dir_nodes_may_cache(struct gfsi_fuse_dir_nodes *t, uint64_t node,
     }
     if (name_ns > 0) {
         use_of(t, k)->cached.told = gfs_clock_mono();
-        t->name_ns = name_ns > t->name_ns ? name_ns : t->name_ns;
     }
     return true;
 }
@@ -242,10 +243,16 @@ bool gfsi_fuse_dir_nodes_change(struct gfsi_fuse_dir_nodes *t, uint64_t node, in
     }
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-    const struct gfs_session_known *k = find(t, gfsi_fuse_dir_nodes_id(t, node));
+    const uint64_t id = gfsi_fuse_dir_nodes_id(t, node);
+    struct gfs_session_known *k = find(t, id);
 
-    if (k == NULL) {
+    if (k == NULL && (node & OTHER) == 0) {
         return false;
+    }
+    if (k == NULL) { /* its entry gave way, and since then its first node is cached */
+        k = find_room(t, id);
+        put(t, k, id, 0, id);
+        use_of(t, k)->cached.told = gfs_clock_mono();
     }
 
     struct cached *cached = &use_of(t, k)->cached;
@@ -255,6 +262,7 @@ bool gfsi_fuse_dir_nodes_change(struct gfsi_fuse_dir_nodes *t, uint64_t node, in
         cached->forbidden = true;
         outwait_names(t, cached);
     }
+    cached->changed = gfs_clock_mono();
     *out_after = cached->change_after;
     return is_former;
 }
@@ -285,8 +293,9 @@ static struct gfs_session_known *known_at(struct gfsi_fuse_dir_nodes *t, uint64_
 }
 
 uint64_t gfsi_fuse_dir_nodes_found(struct gfsi_fuse_dir_nodes *t, uint64_t parent, const char *name,
-                                   uint64_t id, uint64_t moves)
+                                   uint64_t id, uint64_t moves, uint64_t *out_former)
 {
+    *out_former = 0;
     if (t->kept == NULL) {
         return id;
     }
@@ -298,8 +307,13 @@ uint64_t gfsi_fuse_dir_nodes_found(struct gfsi_fuse_dir_nodes *t, uint64_t paren
     if (k->place == place) {
         touch(t, k);
     } else if (use_of(t, k)->now == 0 && use_of(t, k)->moved <= moves) {
+        struct cached *cached = &use_of(t, k)->cached;
+
+        *out_former = k->node;
         put(t, k, id, place, other_node(t, k));
-        outwait_names(t, &use_of(t, k)->cached);
+        outwait_names(t, cached);
+        /* A change that is under way goes through a former node now. */
+        cached->forbidden |= cached->changed != 0 && gfs_clock_mono() - cached->changed < LATE_NS;
     }
     return k->node;
 }

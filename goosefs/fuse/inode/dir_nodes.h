@@ -57,9 +57,10 @@ bool gfsi_fuse_dir_nodes_change(struct gfsi_fuse_dir_nodes *t, uint64_t node, in
 uint64_t gfsi_fuse_dir_nodes_moves(const struct gfsi_fuse_dir_nodes *t);
 
 /* A name was looked up, and is that of this directory: the node for the kernel. `parent` is the kernel's. `moves`: a rename
- * that came later has moved it here, so the answer says nothing about where it is. */
+ * that came later has moved it here, so the answer says nothing about where it is. *out_former: the node that was the latest
+ * until now, whose attributes the caller drops; else 0. */
 uint64_t gfsi_fuse_dir_nodes_found(struct gfsi_fuse_dir_nodes *t, uint64_t parent, const char *name,
-                                   uint64_t id, uint64_t moves);
+                                   uint64_t id, uint64_t moves, uint64_t *out_former);
 
 /* The same for a listing, which may be old. 0: the kernel has to look the name up. */
 uint64_t gfsi_fuse_dir_nodes_listed(struct gfsi_fuse_dir_nodes *t, uint64_t parent,

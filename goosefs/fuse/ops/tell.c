@@ -120,9 +120,14 @@ void gfsi_fuse_reply_entry(fuse_req_t req, fuse_ino_t parent, const char *name,
 
     gfsi_fuse_entry_from_attr(fuse, attr, &entry);
     if (S_ISDIR(attr->mode) && entry.ino != FUSE_ROOT_ID) {
-        gfsi_fuse_entry_set_node(
-            fuse, &entry,
-            gfsi_fuse_dir_nodes_found(&fuse->dir_nodes, parent, name, attr->node, moves));
+        uint64_t former;
+        const fuse_ino_t node =
+            gfsi_fuse_dir_nodes_found(&fuse->dir_nodes, parent, name, attr->node, moves, &former);
+
+        gfsi_fuse_entry_set_node(fuse, &entry, node);
+        if (former != 0) {
+            gfsi_fuse_notify_drop_attributes(fuse, former);
+        }
     }
     gfsi_fuse_answer_is(0, entry.ino, NULL);
     gfsi_fuse_inode_count_lookups(&fuse->inodes, attr->node, 1);

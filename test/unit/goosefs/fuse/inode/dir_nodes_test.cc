@@ -29,7 +29,8 @@ class DirNodes : public testing::Test
     }
     uint64_t find(uint64_t parent, const char *name, uint64_t id = DIR)
     {
-        return gfsi_fuse_dir_nodes_found(&t_, parent, name, id, gfsi_fuse_dir_nodes_moves(&t_));
+        return gfsi_fuse_dir_nodes_found(&t_, parent, name, id, gfsi_fuse_dir_nodes_moves(&t_),
+                                         &former_);
     }
     void rename(uint64_t parent, const char *name, uint64_t to, const char *to_name)
     {
@@ -39,6 +40,7 @@ class DirNodes : public testing::Test
 
     std::unique_ptr<gfs_session_dir_nodes> kept_ = std::make_unique<gfs_session_dir_nodes>();
     gfsi_fuse_dir_nodes t_ = {};
+    uint64_t former_ = 0;
 };
 
 TEST_F(DirNodes, OnlyTheLatestNodeIsCachedAndOnlyUntilAFormerOneChangesSomething)
@@ -46,6 +48,7 @@ TEST_F(DirNodes, OnlyTheLatestNodeIsCachedAndOnlyUntilAFormerOneChangesSomething
     int64_t after = 0;
     const uint64_t moved = find(THERE, "d");
 
+    EXPECT_EQ(former_, DIR);
     EXPECT_FALSE(gfsi_fuse_dir_nodes_may_cache(&t_, DIR, 0));
     EXPECT_FALSE(gfsi_fuse_dir_nodes_change(&t_, moved, &after));
     EXPECT_EQ(after, 0) << "no name was cached";
@@ -68,6 +71,28 @@ TEST_F(DirNodes, AChangeWaitsForTheNamesThatWereCachedBeforeTheMove)
     EXPECT_EQ(after, 0);
     EXPECT_FALSE(gfsi_fuse_dir_nodes_change(&t_, find(THERE, "d"), &after));
     EXPECT_GE(after, begin + NAME_NS);
+}
+
+TEST_F(DirNodes, ANodeThatIsGivenDuringAChangeIsNotCached)
+{
+    int64_t after = 0;
+
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_change(&t_, DIR, &after));
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_may_cache(&t_, find(THERE, "d"), 0));
+}
+
+TEST_F(DirNodes, AChangeThroughTheSecondNodeOfAForgottenDirectoryEndsTheCachingOfTheFirst)
+{
+    const uint64_t moved = find(THERE, "d");
+    int64_t after = 0;
+
+    for (uint64_t i = 1; i <= GFS_SESSION_KNOWN_MAX; i++) {
+        find(THERE, std::to_string(i).c_str(), DIR + i);
+    }
+    ASSERT_TRUE(gfsi_fuse_dir_nodes_may_cache(&t_, DIR, GFS_NS_PER_S));
+    EXPECT_TRUE(gfsi_fuse_dir_nodes_change(&t_, moved, &after));
+    EXPECT_GT(after, 0);
+    EXPECT_FALSE(gfsi_fuse_dir_nodes_may_cache(&t_, DIR, 0));
 }
 
 TEST_F(DirNodes, OneThatAnotherMachineHasMovedGetsAnotherNode)
@@ -99,7 +124,7 @@ TEST_F(DirNodes, AnswersFromBeforeARenameHereChangeNothing)
     EXPECT_EQ(id, DIR);
     EXPECT_EQ(find(THERE, "d"), DIR) << "the masters have moved it, the kernel has not";
     gfsi_fuse_dir_nodes_arrive(&t_, id, THERE, "d");
-    EXPECT_EQ(gfsi_fuse_dir_nodes_found(&t_, HERE, "d", DIR, before), DIR);
+    EXPECT_EQ(gfsi_fuse_dir_nodes_found(&t_, HERE, "d", DIR, before, &former_), DIR);
     EXPECT_EQ(find(THERE, "d"), DIR);
 }
 
