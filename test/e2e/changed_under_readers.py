@@ -82,9 +82,22 @@ def grown_during_scan(directory, times):
             assert file.read()[9000:9004] == b"mine", "a store into the mapping is lost"
 
 
+def grown_and_removed(path):
+    """The reader has opened the file before it grew, and keeps the length that it has seen last."""
+    with open(os.path.join(FIRST, path), "wb") as file:
+        file.write(b"a" * 4096)
+    with open(os.path.join(SECOND, path), "rb") as reader:
+        with open(os.path.join(FIRST, path), "r+b") as file:
+            os.pwrite(file.fileno(), b"b" * 8192, 4096)
+        assert os.fstat(reader.fileno()).st_size == 12288
+        os.remove(os.path.join(FIRST, path))
+        assert os.fstat(reader.fileno()).st_size == 12288, "the removed file has its first length again"
+
+
 began = time.monotonic()
 for round in range(ROUNDS):
     shorter(f"shorter-{round}", (LARGE, 1000)[round % 2])
 replaced("replaced", 30 * ROUNDS)
 grown_during_scan("scanned", ROUNDS)
+grown_and_removed("removed")
 print(f"{ROUNDS} files that became shorter under their readers, in {time.monotonic() - began:.1f} s")

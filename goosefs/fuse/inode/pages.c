@@ -199,6 +199,16 @@ bool gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
     return later;
 }
 
+void gfsi_fuse_pages_last_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t *inout)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode != NULL && inode->pages_length != UINT64_MAX) {
+        *inout = inode->pages_length;
+    }
+}
+
 static struct gfs_session_told *told_of(struct gfsi_fuse_inodes *t, uint64_t node)
 {
     /* Most nodes keep the place that a predecessor of release c1dc7b61 gave them. */

@@ -51,6 +51,9 @@ bool gfsi_fuse_pages_former(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
 bool gfsi_fuse_pages_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                             uint64_t length);
 
+/* The length that the kernel has, if that is known. An earlier one would cut its pages off. Also on read-only mounts. */
+void gfsi_fuse_pages_last_length(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t *inout);
+
 /* The kernel has got attributes of this version. It appends where it believes the end to be, and does not ask. */
 void gfsi_fuse_pages_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 bool gfsi_fuse_pages_is_told(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);

@@ -7,6 +7,8 @@
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
 
+#include "inode/pages.h"
+
 #define LOOK_EACH 16 /* reads that were copied, before a local file is looked for again */
 
 struct gfsi_fuse_file {
@@ -285,6 +287,9 @@ void gfsi_fuse_file_changed(struct gfsi_fuse_inodes *t, uint64_t node,
         f->attr.atime_ms = attr->atime_ms;
         f->attr.mtime_ns = attr->mtime_ns;
         f->attr.atime_ns = attr->atime_ns;
+        if (t->writing == NULL) {
+            f->inode->pages_length = attr->size;
+        }
     }
     pthread_mutex_unlock(&t->mutex);
 }
@@ -354,6 +359,30 @@ static int why_short(struct gfsi_fuse_inodes *t, const struct gfsi_fuse_file *f,
                : GFS_ECHANGED;
 }
 
+/* On a read-only mount. A file that had a writer when it was opened may be longer by now, and all handles share the kernel's
+ * length and pages: the kernel would take a short answer for the end, or pad it with zeros. May replace *inout. */
+static int catch_up(struct gfsi_fuse_inodes *t, uint64_t node, struct gfsi_fuse_file **inout)
+{
+    struct gfsi_fuse_file *later = NULL;
+    uint64_t told = (*inout)->attr.size;
+    const int rc = begin_read(t, node, 0, &later);
+
+    if (rc == GFS_ESTALE) { /* a former version grows no more */
+        gfsi_fuse_pages_last_length(t, node, &told);
+        return told > (*inout)->attr.size ? rc : 0;
+    }
+    if (rc == 0) {
+        end_read(t, *inout);
+        *inout = later;
+    }
+    return rc;
+}
+
+static uint64_t left_of(const struct gfsi_fuse_file *f, uint64_t offset)
+{
+    return offset < f->attr.size ? f->attr.size - offset : 0;
+}
+
 /* *out_old: there may be a later version, or more of it. */
 static ssize_t read_one(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, void *buf,
                         size_t size, uint64_t offset, bool *out_old)
@@ -364,7 +393,13 @@ static ssize_t read_one(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t vers
     if (n != 0) {
         return n;
     }
-    uint64_t left = offset < f->attr.size ? f->attr.size - offset : 0;
+    if (t->writing == NULL && version != 0 && f->attr.open && size > left_of(f, offset) &&
+        (n = catch_up(t, node, &f)) != 0) {
+        end_read(t, f);
+        return n;
+    }
+
+    const uint64_t left = left_of(f, offset);
     n = t->backend->ops->pread(t->backend->ctx, f->file, buf, size, offset);
     /* The kernel takes a short answer for the end of the file. That is right only while somebody writes it, and has made it
      * shorter, and not for the pages of an earlier version, which the kernel would fill up with zeros. */

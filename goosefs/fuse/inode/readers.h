@@ -26,7 +26,7 @@ void gfsi_fuse_files_close(struct gfsi_fuse_inodes *t);
 /* The handle counts as one user. In out->version the bits of a mode are 0. */
 int gfsi_fuse_file_open(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_fuse_attr *out);
 
-/* Its permissions, owner or date are other ones now. */
+/* Its permissions, owner or date are other ones now. On a read-only mount the kernel gets `attr` next. */
 void gfsi_fuse_file_changed(struct gfsi_fuse_inodes *t, uint64_t node,
                             const struct gfs_fuse_attr *attr);
 

@@ -62,7 +62,10 @@ struct filler {
  * off an open file's mappings and dirty pages. */
 static bool may_know_later(struct gfsi_fuse_inodes *inodes, const struct gfs_fuse_attr *attr)
 {
-    return inodes->writing != NULL && S_ISREG(attr->mode) && attr->node != 0 &&
+    if (inodes->writing == NULL) {
+        return attr->open; /* only then does a node's length change */
+    }
+    return S_ISREG(attr->mode) && attr->node != 0 &&
            (gfsi_fuse_mode_is_open(inodes, attr->node) ||
             gfsi_fuse_pages_is_told_later(inodes, attr->node, attr->version));
 }

@@ -182,15 +182,26 @@ int gfsi_fuse_present_attr(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse
     const int rc =
         !known || out->open || b->ops->writing != NULL ? b->ops->getattr(b->ctx, node, out) : 0;
 
-    return known && rc == GFS_ESTALE ? 0 : rc;
+    if (!known || rc != GFS_ESTALE) {
+        return rc;
+    }
+    gfsi_fuse_pages_last_length(&fuse->inodes, node,
+                                &out->size); /* it may have grown since its open */
+    return 0;
 }
 
 static bool attr_of_removed(struct gfs_fuse *fuse, uint64_t id, struct gfs_fuse_attr *out)
 {
     const struct gfs_fuse_backend *b = &fuse->config.backend;
 
-    return gfsi_fuse_is_in_removed(fuse, id, out) ||
-           (b->ops->last_attr != NULL && b->ops->last_attr(b->ctx, id, out));
+    if (gfsi_fuse_is_in_removed(fuse, id, out)) {
+        return true;
+    }
+    if (b->ops->last_attr == NULL || !b->ops->last_attr(b->ctx, id, out)) {
+        return false;
+    }
+    gfsi_fuse_pages_last_length(&fuse->inodes, id, &out->size);
+    return true;
 }
 
 void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fi)
