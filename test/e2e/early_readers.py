@@ -51,7 +51,10 @@ def scans():
         next(entries)
         os.write(writer, REST)
         os.close(writer)
-        with open(READ_ONLY / "z", "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as mapped:
+        with (
+            open(READ_ONLY / "z", "rb") as file,
+            mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as mapped,
+        ):
             list(entries)
             assert mapped[:] == BEGIN + REST
 
