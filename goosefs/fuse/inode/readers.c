@@ -299,7 +299,12 @@ bool gfsi_fuse_file_attr(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_f
     pthread_mutex_lock(&t->mutex);
     struct gfsi_fuse_file *f = first(t, node);
     if (f != NULL) {
+        const uint64_t told = f->inode->pages_length;
+
         *out = f->attr;
+        if (told != UINT64_MAX && (f->old || (f->attr.open && told > f->attr.size))) {
+            out->size = told;
+        }
     }
     pthread_mutex_unlock(&t->mutex);
     return f != NULL;

@@ -35,7 +35,7 @@ void gfsi_fuse_file_outdated(struct gfsi_fuse_inodes *t, uint64_t node);
 /* The same, if it is older than this version, which the backend has told. */
 void gfsi_fuse_file_seen(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
-/* What was opened as `node`; false when nothing is known of it here. */
+/* What was opened as `node`, with the length that the kernel has got since; false when nothing is known of it here. */
 bool gfsi_fuse_file_attr(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_fuse_attr *out);
 
 /* Reads from the pair. When it is not open here it is opened; GFS_ECHANGED when the node is of

@@ -182,12 +182,7 @@ int gfsi_fuse_present_attr(struct gfs_fuse *fuse, uint64_t node, struct gfs_fuse
     const int rc =
         !known || out->open || b->ops->writing != NULL ? b->ops->getattr(b->ctx, node, out) : 0;
 
-    if (!known || rc != GFS_ESTALE) {
-        return rc;
-    }
-    gfsi_fuse_pages_last_length(&fuse->inodes, node,
-                                &out->size); /* it may have grown since its open */
-    return 0;
+    return known && rc == GFS_ESTALE ? 0 : rc;
 }
 
 static bool attr_of_removed(struct gfs_fuse *fuse, uint64_t id, struct gfs_fuse_attr *out)
