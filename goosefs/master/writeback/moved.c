@@ -16,6 +16,7 @@
 #include "quorum/quorum_priv.h"
 
 #define PREFIX      "moved.%016" PRIx64 "." /* then the first hash of the page */
+#define SINCE       "since" /* ... or this. Older masters find no hash in its short value */
 #define KEY_MAX     48
 #define DIGITS      16
 #define PAGE_HASHES 2048
@@ -87,10 +88,15 @@ int gfsi_master_moved_load(struct gfs_master *m, uint64_t id, struct gfsi_master
     int rc = value != NULL ? 1 : GFS_ENOMEM;
 
     log->id = id;
+    log->since = 0;
     gfs_buf_init(&log->loaded, LOG_MAX);
     gfs_buf_init(&log->added, LOG_MAX);
     while (rc == 1 && (rc = next_page(m, id, key, value, err)) == 1) {
         const size_t n = strlen(value) / DIGITS;
+
+        if (gfs_str_has_suffix(key, SINCE)) {
+            log->since = strtoull(value, NULL, 10);
+        }
 
         for (size_t i = 0; i < n; i++) {
             char digits[DIGITS + 1] = "";
@@ -131,20 +137,14 @@ bool gfsi_master_moved_has(const struct gfsi_master_moved *log, const char *path
                                           sizeof(hash), gfs_array_compare_u64) != NULL;
 }
 
-void gfsi_master_moved_add_index(struct gfsi_master_moved *log, uint64_t index)
+int gfsi_master_moved_begin(struct gfs_master *m, uint64_t id, uint64_t since, struct gfs_err *err)
 {
-    (void)gfs_buf_append(&log->added, &index, sizeof(index));
-}
+    char key[KEY_MAX];
+    char value[24];
 
-uint64_t gfsi_master_moved_since(const struct gfsi_master_moved *log, uint64_t now)
-{
-    uint64_t lowest = 0;
-
-    if (log->loaded.len > 0) {
-        memcpy(&lowest, log->loaded.data, sizeof(lowest));
-    }
-
-    return lowest <= now ? lowest : 0;
+    snprintf(key, sizeof(key), PREFIX SINCE, id);
+    snprintf(value, sizeof(value), "%" PRIu64, since);
+    return gfsi_master_propose_setting(m, key, value, NULL, err);
 }
 
 void gfsi_master_moved_add(struct gfsi_master_moved *log, const char *path, const char *detail)

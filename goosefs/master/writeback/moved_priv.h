@@ -18,6 +18,7 @@ struct gfs_master;
 
 struct gfsi_master_moved {
     uint64_t id;
+    uint64_t since;        /* of targets: the journal index of the first attempt; 0: not known */
     struct gfs_buf loaded; /* of uint64_t, sorted */
     struct gfs_buf added;  /* ... not stored yet */
 };
@@ -28,6 +29,9 @@ uint64_t gfsi_master_moved_sources(uint64_t inode_id, uint64_t mark);
 /* The id of the log of targets below a directory, by its parent's inode and the last name of `path`. A partial copy keeps
  * the id when a directory above it moves at the origin. */
 uint64_t gfsi_master_moved_targets(uint64_t parent_id, const char *path);
+
+/* Stores `since`, before the first targets. */
+int gfsi_master_moved_begin(struct gfs_master *m, uint64_t id, uint64_t since, struct gfs_err *err);
 
 /* A log that the journal lacks is empty. Finish *log also after a failure. */
 int gfsi_master_moved_load(struct gfs_master *m, uint64_t id, struct gfsi_master_moved *log,
@@ -41,10 +45,6 @@ bool gfsi_master_moved_has(const struct gfsi_master_moved *log, const char *path
                            const char *detail);
 /* A lack of memory shows when the log is stored. */
 void gfsi_master_moved_add(struct gfsi_master_moved *log, const char *path, const char *detail);
-/* A log of targets also has the journal index at which its first attempt began: the lowest number in it, since a hash is
- * practically never as low. `_since` returns 0 if it has none up to `now`, as the log of an older master. */
-void gfsi_master_moved_add_index(struct gfsi_master_moved *log, uint64_t index);
-uint64_t gfsi_master_moved_since(const struct gfsi_master_moved *log, uint64_t now);
 int gfsi_master_moved_store(struct gfs_master *m, struct gfsi_master_moved *log,
                             struct gfs_err *err);
 

@@ -119,8 +119,8 @@ static int log_targets(const struct tree *tree, const struct gfs_ufs_listing *li
         }
     }
 
-    if (targets.loaded.len == 0 && tree->from[tree->from_len] == '\0') {
-        gfsi_master_moved_add_index(&targets, job->step->work.mark);
+    if (rc == 0 && targets.loaded.len == 0 && tree->from[tree->from_len] == '\0') {
+        rc = gfsi_master_moved_begin(job->m, targets.id, job->step->work.mark, job->err);
     }
 
     rc = rc != 0 ? rc : gfsi_master_moved_store(job->m, &targets, job->err);
@@ -353,7 +353,7 @@ static bool has_deleted(const struct tree *tree, const char *original)
 
     return gfsi_master_view_open(job->m->ns, &view, NULL) == 0 &&
            gfsi_master_view_has_deleted(view, work->inode_id, original + strlen(work->from) + 1,
-                                        gfsi_master_moved_since(tree->targets, work->mark));
+                                        tree->targets->since);
 }
 
 /* Between two attempts to copy a directory, its entries can be removed or moved at the old place. The first attempt's copies
