@@ -17,27 +17,46 @@ static bool is_discarded(struct gfsi_master_view *view, uint64_t id, bool with_e
            (!with_entries || (mark.flags & GFSI_MARK_TREE) != 0);
 }
 
-/* Whether a file has taken the name over while its predecessor was being deleted. */
-static bool is_taken_over(struct gfsi_master_view *view, uint64_t dir, struct gfsi_master_str name,
-                          uint64_t id)
+/* Whether a file has taken its name over while the predecessor was being deleted. */
+static bool is_successor(struct gfsi_master_view *view, uint64_t id)
 {
     struct gfsi_master_mark mark;
 
-    return gfsi_master_view_hides(view, dir, name.s, name.len) == 0 &&
-           gfsi_master_view_mark(view, id, &mark) == 0 && mark.expected.deleting;
+    return gfsi_master_view_mark(view, id, &mark) == 0 && mark.expected.deleting;
 }
 
-/* Whether a name has an inode of which the origin gets nothing, or no object yet, without a mark that says so. */
-static bool lacks_object(struct gfsi_master_view *view, uint64_t dir, struct gfsi_master_str name)
+/* The origin gets nothing of a special file, and a further name has no object at first. No mark says so. */
+static bool has_object(struct gfsi_master_view *view, const struct gfsi_master_inode *inode)
 {
     struct gfsi_master_link_object object;
+
+    return (inode->flags & (GFSI_ABSENT | GFSI_SPECIAL)) == 0 &&
+           ((inode->flags & GFSI_LINK) == 0 ||
+            gfsi_master_view_link_object(view, inode, &object) != GFS_ENOENT);
+}
+
+/* Whose object the origin has under a name. 1: that object is being deleted; 0: it is not; ENOENT: nobody's. */
+static int find_object(struct gfsi_master_view *view, uint64_t dir, struct gfsi_master_str name,
+                       bool with_entries, uint64_t *out_id)
+{
+    struct gfsi_master_edge_key key;
     struct gfsi_master_inode inode;
 
-    return gfsi_master_view_hides(view, dir, name.s, name.len) == 0 &&
-           gfsi_master_view_child(view, dir, name.s, name.len, &inode) == 0 &&
-           ((inode.flags & GFSI_SPECIAL) != 0 ||
-            ((inode.flags & GFSI_LINK) != 0 &&
-             gfsi_master_view_link_object(view, &inode, &object) == GFS_ENOENT));
+    gfsi_master_edge_key(&key, dir, name.s, name.len);
+
+    int rc = gfsi_master_view_hidden(view, &key, out_id);
+
+    if (rc != GFS_ENOENT) {
+        return rc != 0 ? rc : is_discarded(view, *out_id, with_entries);
+    }
+
+    rc = gfsi_master_view_child(view, dir, name.s, name.len, &inode);
+    if (rc != 0 || !has_object(view, &inode)) {
+        return rc != 0 ? rc : GFS_ENOENT;
+    }
+
+    *out_id = inode.id;
+    return is_successor(view, inode.id);
 }
 
 bool gfsi_master_view_has_deleted(struct gfsi_master_view *view, uint64_t dir, const char *path,
@@ -52,12 +71,9 @@ bool gfsi_master_view_has_deleted(struct gfsi_master_view *view, uint64_t dir, c
             return false;
         }
 
-        const int rc = lacks_object(view, parent, name)
-                           ? GFS_ENOENT
-                           : gfsi_master_view_at_origin(view, parent, path, len, &dir);
+        const int rc = find_object(view, parent, name, path[len] != '\0', &dir);
 
-        if (rc == 0 && (is_discarded(view, dir, path[len] != '\0') ||
-                        is_taken_over(view, parent, name, dir))) {
+        if (rc == 1) {
             return true;
         }
 
