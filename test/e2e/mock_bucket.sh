@@ -38,3 +38,7 @@ has_objects() { # has_objects "KEY...": the bucket has just these, and directory
     [ "$(curl -fs "$MOCK/_mock" | python3 -c \
         'import json, sys; print(*sorted(k for k in json.load(sys.stdin)["objects"] if k[-1] != "/"))')" = "$1" ]
 }
+
+has_failed() { # has_failed PATH: an attempt to write it back has failed
+    grep -qs "is tried again.* path=$1 " "$STATE"/node/mnt/log/*master*.log
+}

@@ -24,7 +24,7 @@ mock '{"faults": [{"operation": "CopyObject", "key": "moved/c/b/2", "applied": f
 mv "$MNT/tree" "$MNT/moved"
 expect "the rename" goosefs fs persist --timeout 5m /
 expect "each object once" has_objects "$(sorted moved/{1..40} moved/{a..f}/{a..c}/{1..3} "moved/$deep")"
-expect "a failed attempt" grep -qs "is tried again.* path=moved " "$STATE"/node/mnt/log/*master*.log
+expect "a failed attempt" has_failed moved
 expect "its own bytes" has_body moved/c/b/2 c/b/2
 
 # An unanswered delete on any thread holds back the next write to the old place.

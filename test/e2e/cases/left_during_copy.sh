@@ -10,8 +10,6 @@ mock '{"objects": {"new": {"body": "n"}, "latest": {"body": "l"}}}'
 start_on_mock --property goosefs.user.file.metadata.sync.interval=-1
 expect "the listing" goosefs fs loadMetadata /
 
-has_failed() { grep -qs "is tried again.* path=$1 " "$STATE"/node/mnt/log/*master*.log; }
-
 slow='"operation": "CopyObject", "blanks": 5, "pause": 1'
 refusal='"times": -1, "applied": false, "status": 400'
 no_deletes="{\"operation\": \"DeleteObject\", $refusal}, {\"operation\": \"DeleteObjects\", $refusal}"

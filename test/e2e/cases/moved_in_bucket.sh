@@ -96,7 +96,7 @@ mock '{"objects": {"zone/a": {"body": "a"}},
        "faults": [{"operation": "CopyObject", "key": "zero/a", "times": -1, "applied": false, "status": 400, "body": "<Error><Code>Nonsense</Code></Error>"}]}'
 expect "another new directory" goosefs fs loadMetadata -R -F /
 mv "$MNT/zone" "$MNT/zero"
-wait_for 20 "a failed attempt" grep -qs "is tried again.* path=zero " "$STATE"/node/mnt/log/*master*.log
+wait_for 20 "a failed attempt" has_failed zero
 mock '{"objects": {"zone/a": null, "zero/a": {"body": "a"}}, "faults": []}'
 expect "the end of the rename" goosefs fs persist --timeout 2m /
 expect "the only copy" has_body zero/a a
@@ -106,7 +106,7 @@ mock '{"objects": {"shards/a": {"body": "mine"}},
        "faults": [{"operation": "CopyObject", "key": "model/a", "times": -1, "applied": false, "status": 400, "body": "<Error><Code>Nonsense</Code></Error>"}]}'
 expect "a third new directory" goosefs fs loadMetadata -R -F /
 mv "$MNT/shards" "$MNT/model"
-wait_for 20 "a failed attempt" grep -qs "is tried again.* path=model " "$STATE"/node/mnt/log/*master*.log
+wait_for 20 "a failed attempt" has_failed model
 mock '{"objects": {"model/a": {"body": "hers"}}, "faults": []}'
 expect "the end of that rename" goosefs fs persist --timeout 2m /
 expect "the other writer's object" has_body model/a hers

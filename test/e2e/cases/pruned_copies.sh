@@ -64,7 +64,7 @@ finish_with "last/kept last/z"
 mock "{\"objects\": {\"bare.old/a\": {\"body\": \"a\"}}, \"faults\": [{\"operation\": \"PutObject\", \"key\": \"bare.old/\", $refusal}]}"
 expect "another tool's directory" goosefs fs loadMetadata -R -F /
 mv "$MNT/bare.old" "$MNT/bare"
-wait_for 60 "a failed attempt" grep -qs "is tried again.* path=bare " "$STATE"/node/mnt/log/*master*.log
+wait_for 60 "a failed attempt" has_failed bare
 expect "no copy before the marker" has_body bare/a None
 finish_with "bare/a"
 
