@@ -414,7 +414,7 @@ void gfsi_fuse_serve_request(struct gfsi_fuse_worker *w, const struct fuse_buf *
     }
     gfs_log_set_request(request_id(fuse, header.unique));
 
-    if (judged[w->op] != NOT && fuse->config.backend.ops->writing != NULL &&
+    if (judged[w->op] != NOT && w->op != OPEN && fuse->config.backend.ops->writing != NULL &&
         !gfsi_fuse_stat_is(fuse, w->node)) {
         gfsi_fuse_before_change(fuse, w->node);
     }
