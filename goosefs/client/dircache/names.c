@@ -4,14 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/dentry.h>
 #include <gfs/base/err.h>
 #include <gfs/base/hash.h>
-#include <gfs/base/clock.h>
 
-#define KERNEL_TICKS_NS (20 * GFS_NS_PER_MS) /* the kernel rounds a timeout up to its ticks */
-#define MALLOC_BYTES    16                   /* that each allocation costs in addition */
-#define FILTER_SHARE    8                    /* of `dir_max` */
-#define EVICTED_SHARE   16                   /* of a full directory's names go at a time */
+#define MALLOC_BYTES  16 /* that each allocation costs in addition */
+#define FILTER_SHARE  8  /* of `dir_max` */
+#define EVICTED_SHARE 16 /* of a full directory's names go at a time */
 
 int gfsi_names_new(const struct gfsi_names_opts *opts, struct gfsi_names **out)
 {
@@ -366,12 +365,11 @@ struct gfsi_names_dir *gfsi_names_dir_use(struct gfsi_names *t, uint64_t id, int
 
 static void dir_free(struct gfsi_names *t, struct gfsi_names_dir *dir)
 {
+    const int64_t expiry = gfs_dentry_expiry(dir->names_told, t->opts.kernel_name_ns, t->now);
+
     gfs_map_remove(&t->dirs, &dir->link);
     TAILQ_REMOVE(&t->by_use, dir, by_use);
-    /* The kernel counts from when the caller goes on, which may be a while after the answer. */
-    if (dir->names_told != 0 && t->now - dir->names_told < GFS_NS_PER_S) {
-        t->kernel_names_until = t->now + t->opts.kernel_name_ns + KERNEL_TICKS_NS;
-    }
+    t->kernel_names_until = expiry != 0 ? expiry : t->kernel_names_until;
 
     for (size_t i = 0; i < dir->n; i++) {
         drop(t, dir->names[i]);

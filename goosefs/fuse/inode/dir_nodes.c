@@ -5,6 +5,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/dentry.h>
 #include <gfs/base/err.h>
 #include <gfs/base/hash.h>
 
@@ -18,9 +19,6 @@
 #define MAX GFS_SESSION_KNOWN_MAX
 #define WAYS                                                                                       \
     8 /* a directory is in one of so many entries: the one that was used least recently gives way */
-
-#define TICKS_NS (20 * GFS_NS_PER_MS) /* the kernel rounds a timeout up to its ticks */
-#define LATE_NS  GFS_NS_PER_S /* ... and counts it from when the caller goes on after the answer */
 
 /* What the kernel may have cached of a directory. Monotonic ns. */
 struct cached {
@@ -205,11 +203,9 @@ static uint64_t other_node(const struct gfsi_fuse_dir_nodes *t, const struct gfs
 /* With the lock. Changes wait until the names that the kernel has now have expired. */
 static void outwait_names(const struct gfsi_fuse_dir_nodes *t, struct cached *cached)
 {
-    const int64_t now = gfs_clock_mono();
+    const int64_t expiry = gfs_dentry_expiry(cached->told, t->name_ns, gfs_clock_mono());
 
-    if (cached->told != 0 && now - cached->told < t->name_ns + LATE_NS) {
-        cached->change_after = now + t->name_ns + TICKS_NS;
-    }
+    cached->change_after = expiry != 0 ? expiry : cached->change_after;
     cached->told = 0;
 }
 
@@ -313,7 +309,8 @@ uint64_t gfsi_fuse_dir_nodes_found(struct gfsi_fuse_dir_nodes *t, uint64_t paren
         put(t, k, id, place, other_node(t, k));
         outwait_names(t, cached);
         /* A change that is under way goes through a former node now. */
-        cached->forbidden |= cached->changed != 0 && gfs_clock_mono() - cached->changed < LATE_NS;
+        cached->forbidden |=
+            cached->changed != 0 && gfs_clock_mono() - cached->changed < GFS_DENTRY_LATE_NS;
     }
     return k->node;
 }
