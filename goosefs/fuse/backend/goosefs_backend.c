@@ -58,7 +58,7 @@ void gfsi_fuse_goosefs_attr(const struct gfsi_fuse_goosefs_backend *b,
                                 : info->length,
         /* A length is a version of its own, as long as there may be another one. */
         .version = by_inode ? gfsi_fuse_goosefs_version(info->node)
-                            : info->version_id ^ (info->open ? info->length * LENGTHS : 0),
+                            : info->version_id ^ (info->open ? (info->length + 1) * LENGTHS : 0),
         .mtime_ms = info->mtime_ms,
         .ctime_ms = changed ? info->ctime_ms : 0,
         .atime_ms = info->atime_ms,
