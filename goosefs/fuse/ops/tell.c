@@ -52,6 +52,11 @@ static int64_t entry_ns(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr)
 {
     const struct gfs_fuse_backend *b = &fuse->config.backend;
 
+    /* The backend keeps this answer for its caller's next OPEN (sent_back.h). If the caller is in stat(2), that OPEN belongs to a
+     * later open(2), which has to look the name up again. */
+    if (b->ops->writing == NULL && S_ISREG(attr->mode) && gfs_fuse_opens_again() != 0) {
+        return 0;
+    }
     if (b->ops->writing == NULL || b->ops->writing->tell_name == NULL) {
         return name_ns(fuse, S_ISREG(attr->mode));
     }
