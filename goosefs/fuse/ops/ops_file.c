@@ -166,7 +166,9 @@ static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
 
     fi->fh = version | (uint64_t)mode;
     gfsi_libfuse_set_backing(fi, id);
-    fi->direct_io = mode == GFSI_IO_DIRECT || mode == GFSI_IO_DIRECT_HELD ? 1 : 0;
+    /* The kernel pads the last page with zeros. If a longer size overtakes that READ's answer, the zeros count as data. */
+    fi->direct_io = mode == GFSI_IO_DIRECT || mode == GFSI_IO_DIRECT_HELD ||
+                    (mode == GFSI_IO_CACHED && attr->open);
     fi->keep_cache =
         mode == GFSI_IO_CACHED && !shared && gfsi_fuse_pages_are_final(&fuse->inodes, attr);
     gfsi_fuse_answer_is(0, version, mode == GFSI_IO_PASSTHROUGH ? "passthrough" : NULL);
