@@ -9,6 +9,7 @@ import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 ROUNDS, FIRST, SECOND = int(sys.argv[1]), *sys.argv[2:4]
 for name in ("from/d", "to", "other", "x", "y"):
@@ -93,6 +94,26 @@ def change_by_both_paths():
             assert os.stat(looks).st_mode & 0o777 == mode, f"{looks} has the old mode"
 
 
+def append_by_both_paths():
+    """The kernel locks each node of a directory by itself, so two calls create one file at once."""
+    os.mkdir(f"{there}/logs")
+    os.chdir(f"{here}/logs")
+    os.rename(f"{there}/logs", f"{there}/logs.moved")
+    files = 100
+    together = threading.Barrier(2, timeout=60)
+
+    def append(path):
+        for number in range(files):
+            together.wait()
+            with open(f"{path}/{number}", "ab", 0) as file:
+                file.write(b"line\n")
+
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(append, (".", f"{here}/logs.moved")))
+    for number in range(files):
+        assert get(f"{there}/logs.moved/{number}") == "line\nline\n", f"file {number} lacks an append"
+
+
 def outcome(call, *args):
     try:
         call(*args)
@@ -131,6 +152,7 @@ rename_unseen()
 use_while_others_rename()
 stay_inside()
 change_by_both_paths()
+append_by_both_paths()
 stay_in_removed()
 use_made_anew()
 print(f"{ROUNDS} rounds of moved directories")

@@ -60,13 +60,16 @@ struct gfsi_fuse_inode {
     uint32_t uid, gid;
     uint32_t gone_to; /* the thread that was told last that ... */
     uint16_t mode;
-    bool gone; /* ... the backend has nothing of this directory any more */
+    bool gone;       /* ... the backend has nothing of this directory any more */
+    bool had_writer; /* in this process */
 };
 
 struct gfsi_fuse_inodes {
     const struct gfs_fuse_backend *backend;   /* borrowed */
     const struct gfs_fuse_write_ops *writing; /* the backend's; NULL: the mount is read-only */
     bool inherited;                           /* the memfd may have a predecessor's entries */
+    bool
+        node_per_version; /* read-only mounts, unless an older client began them: see gfsi_fuse_op_init */
 
     pthread_mutex_t mutex; /* all below, and all records */
     struct gfs_map map;

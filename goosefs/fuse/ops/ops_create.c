@@ -40,18 +40,21 @@ static int open_created(struct gfs_fuse *fuse, const struct gfs_fuse_creation *w
 static int create(struct gfs_fuse *fuse, uint64_t parent, const struct gfs_fuse_creation *what,
                   int flags, struct gfs_fuse_attr *attr, struct gfsi_fuse_writer **out)
 {
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
     void *writer = NULL;
     int rc = gfsi_fuse_writer_reserve(&fuse->inodes);
 
     if (rc != 0) {
         return rc;
     }
-    rc = fuse->config.backend.ops->writing->create(fuse->config.backend.ctx, parent, what, attr,
-                                                   &writer);
-    if (rc == 0 && writer != NULL) {
-        return gfsi_fuse_writer_add(&fuse->inodes, attr, writer, out);
+    rc = b->ops->writing->create(b->ctx, parent, what, attr, &writer);
+    if (rc != 0 || writer == NULL) {
+        gfsi_fuse_writer_unreserve(&fuse->inodes);
+    } else if ((rc = gfsi_fuse_writer_add(&fuse->inodes, attr, writer, out)) == GFS_ECHANGED) {
+        rc = b->ops->getattr(b->ctx, attr->node, attr);
+    } else {
+        return rc;
     }
-    gfsi_fuse_writer_unreserve(&fuse->inodes);
     return rc != 0 ? rc : open_created(fuse, what, flags, attr, out);
 }
 

@@ -167,6 +167,7 @@ void gfsi_fuse_writer_take(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
     w->attr.version = now.version;
     gfsi_fuse_writer_note_acked(w, now.version, now.size);
     w->writer = writer;
+    w->inode->had_writer = true;
     w->wrote_at = w->pages_retry_at = 0;
     w->pattern = (struct gfsi_fuse_write_pattern){.bytes = 0};
     gfsi_fuse_linger_note_begin(w);

@@ -221,10 +221,15 @@ int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr 
     struct gfsi_fuse_writer *w;
     int rc = enter(t, attr->node, &w);
 
-    /* There is an entry if a predecessor made the file, and noted its writer, before it was killed. */
-    const bool taken_over = rc == 0 && w->state == GFSI_WRITER_OPEN;
+    /* The masters also grant a file that this client is writing. Its writer is a predecessor's, or that of a create through another
+     * node of the directory, and may have ended since. */
+    const bool second = rc == 0 && w->inode->had_writer;
 
-    if (rc == 0 && !taken_over) {
+    if (second && w->state != GFSI_WRITER_OPEN) {
+        gfsi_fuse_writer_drop_unused(t, w);
+        rc = GFS_ECHANGED;
+    }
+    if (rc == 0 && !second) {
         gfsi_fuse_pages_created(t, w->inode, attr->version);
         gfsi_fuse_writer_take(t, w, attr, writer);
     }
@@ -234,10 +239,10 @@ int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr 
         *out = w;
     }
     pthread_mutex_unlock(&t->mutex);
-    if (rc != 0) {
-        t->writing->close(t->backend->ctx, writer);
-    } else if (taken_over && t->writing->abandon != NULL) {
+    if (second && t->writing->abandon != NULL) {
         t->writing->abandon(t->backend->ctx, writer);
+    } else if (rc != 0) {
+        t->writing->close(t->backend->ctx, writer);
     }
     return rc;
 }

@@ -104,7 +104,8 @@ int gfsi_fuse_writer_open_for_pages(struct gfsi_fuse_inodes *t, uint64_t node,
 /* A place in the table, before a file is made: a create that fails afterwards would leave its file behind. */
 int gfsi_fuse_writer_reserve(struct gfsi_fuse_inodes *t);
 void gfsi_fuse_writer_unreserve(struct gfsi_fuse_inodes *t);
-/* Takes the writer of a file that was just made, and its reservation. */
+/* Takes the writer of a file that was just made, and its reservation. ECHANGED: another writer here has
+ * written and closed the file since `attr`. */
 int gfsi_fuse_writer_add(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr, void *writer,
                          struct gfsi_fuse_writer **out);
 void gfsi_fuse_writer_put(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w);

@@ -458,6 +458,22 @@ TEST_F(Writers, ARepeatedCreateBehindTheTakeoverOfItsFileLeavesOneWriter)
     EXPECT_EQ(file_.open, 0);
 }
 
+TEST_F(Writers, ASecondCreateWhoseAnswerTheFirstWritersCloseOvertakesGetsNoWriter)
+{
+    gfsi_fuse_writer *w = nullptr;
+    gfs_fuse_attr attr;
+    void *created = nullptr;
+    writing_.abandon = [](void *ctx, void *) { static_cast<Backend *>(ctx)->open--; };
+    OpenHandle(&t_, 7);
+
+    ASSERT_EQ(gfsi_fuse_writer_reserve(&t_), 0);
+    ASSERT_EQ(Open(&file_, 7, 0, &attr, &created), 0);
+    EXPECT_EQ(gfsi_fuse_writer_release(&t_, 7), 0);
+    EXPECT_EQ(gfsi_fuse_writer_add(&t_, &attr, created, &w), GFS_ECHANGED);
+    EXPECT_EQ(file_.open, 0);
+    EXPECT_EQ(t_.n_writers, 0u);
+}
+
 // Without a takeover nobody reports a file's writer, and the leader closes the file after a minute.
 TEST_F(Writers, AFileWhoseWorkersAreAwayDoesNotHoldUpTheTakeoverOfAnother)
 {
