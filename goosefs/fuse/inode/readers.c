@@ -62,7 +62,9 @@ static struct gfsi_fuse_file *find_to_read(struct gfsi_fuse_inodes *t, uint64_t 
     struct gfsi_fuse_file *latest = NULL;
 
     if (t->writing == NULL) {
-        return version != 0 ? find(t, node, version) : find_complete(t, node);
+        struct gfsi_fuse_file *own = version != 0 ? find(t, node, version) : NULL;
+
+        return own == NULL && (version == 0 || t->node_per_version) ? find_complete(t, node) : own;
     }
     for (struct gfsi_fuse_file *f = first(t, node); f != NULL; f = LIST_NEXT(f, link)) {
         if (!f->old && (latest == NULL || f->attr.version > latest->attr.version)) {
@@ -77,12 +79,13 @@ bool gfsi_fuse_file_continues(const struct gfs_fuse_attr *attr, uint64_t version
     return attr->version <= version || (attr->edit_of != 0 && attr->edit_of <= version);
 }
 
-/* 0: any version. */
+/* 0: any version. Where a node is one version, a predecessor's handle may name a length that the file has outgrown. */
 static bool will_do(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_file *f,
                     uint64_t version)
 {
-    return version == 0 || (t->writing != NULL ? gfsi_fuse_file_continues(&f->attr, version)
-                                               : f->attr.version == version);
+    return version == 0 || t->node_per_version ||
+           (t->writing != NULL ? gfsi_fuse_file_continues(&f->attr, version)
+                               : f->attr.version == version);
 }
 
 static void outdate(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)

@@ -74,6 +74,7 @@ void gfsi_fuse_op_init(void *userdata, struct fuse_conn_info *conn)
     /* A successor negotiates what the mount's first client did. Older ones had one node for all
      * versions of a file, the inode's id, and the kernel dropped pages when dates changed. */
     fuse->shared_nodes = inherit(fuse, conn, FUSE_AUTO_INVAL_DATA, FUSE_CAP_AUTO_INVAL_DATA);
+    fuse->inodes.node_per_version = !fuse->shared_nodes && fuse->inodes.writing == NULL;
     /* A process that waits for asynchronous direct I/O cannot be killed. */
     inherit(fuse, conn, FUSE_ASYNC_DIO, FUSE_CAP_ASYNC_DIO);
     if (fuse->config.backend.ops->writing != NULL) {

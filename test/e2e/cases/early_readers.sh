@@ -3,12 +3,9 @@
 
 . script/lib/writable.sh
 
-mkdir -p "$ORIGIN" "$STATE/reader"
+mkdir -p "$ORIGIN"
 start_writable "file://$ORIGIN"
-sed 's/^goosefs.fuse.writable=.*/goosefs.fuse.writable=false/' "$STATE/mount.properties" >"$STATE/reader.properties"
-chmod 644 "$STATE/reader.properties"
-expect "the read-only mount" keeperctl mount --log "$STATE/reader.log" reader "$STATE/reader" -- \
-    "$(command -v goosefs-fuse)" --properties "$STATE/reader.properties" "$STATE/reader"
-refuse touch "$STATE/reader/file"
-expect "whole files" python3 test/e2e/early_readers.py "$STATE/first" "$STATE/reader"
+mount_read_only
+refuse touch "$STATE/read-only/file"
+expect "whole files" python3 test/e2e/early_readers.py "$STATE/first" "$STATE/read-only" "$(client_of read-only)"
 expect "an end" goosefs down --volumes
