@@ -135,6 +135,14 @@ def stay_in_removed():
         assert outcome(*call) == "ENOENT", (call, outcome(*call))
 
 
+def read_removed():
+    """A walk has opened the directory, and another machine removes it."""
+    os.mkdir(f"{here}/walked")
+    with os.scandir(f"{here}/walked") as entries:
+        os.rmdir(f"{there}/walked")
+        assert list(entries) == []
+
+
 def use_made_anew():
     """Another directory has the name of one that was removed."""
     os.mkdir(f"{here}/anew")
@@ -154,5 +162,6 @@ stay_inside()
 change_by_both_paths()
 append_by_both_paths()
 stay_in_removed()
+read_removed()
 use_made_anew()
 print(f"{ROUNDS} rounds of moved directories")

@@ -147,11 +147,20 @@ static int fill(struct filler *f, struct gfsi_fuse_dir *dir, uint64_t position)
     }
 }
 
+/* The kernel repeats no read of a directory, so the first answer has to be final. */
+static bool is_removed(struct gfs_fuse *fuse, uint64_t ino)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+    struct gfs_fuse_attr attr;
+
+    return gfsi_fuse_is_in_removed(fuse, ino, &attr) ||
+           (b->ops->writing != NULL && b->ops->getattr(b->ctx, ino, &attr) == GFS_ESTALE);
+}
+
 static void read_directory(struct filler *f, uint64_t position, uint64_t id)
 {
     const unsigned forgets = atomic_load(&f->fuse->forgets);
     uint64_t ino = gfsi_fuse_backend_node(f->fuse, f->node);
-    struct gfs_fuse_attr gone;
     struct gfsi_fuse_dir *dir;
     int rc = GFS_ENOMEM;
 
@@ -172,7 +181,7 @@ static void read_directory(struct filler *f, uint64_t position, uint64_t id)
         gfsi_fuse_dir_done(&f->fuse->dirs, dir);
     }
     /* A removed directory has nothing in it. readdir(3) takes ENOENT for its end, as on local disks. */
-    if (rc == GFS_ESTALE && gfsi_fuse_is_in_removed(f->fuse, ino, &gone)) {
+    if (rc == GFS_ESTALE && is_removed(f->fuse, ino)) {
         rc = GFS_ENOENT;
     }
     if (rc != 0) {
