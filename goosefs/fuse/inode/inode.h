@@ -68,8 +68,7 @@ struct gfsi_fuse_inodes {
     const struct gfs_fuse_backend *backend;   /* borrowed */
     const struct gfs_fuse_write_ops *writing; /* the backend's; NULL: the mount is read-only */
     bool inherited;                           /* the memfd may have a predecessor's entries */
-    bool
-        node_per_version; /* read-only mounts, unless an older client began them: see gfsi_fuse_op_init */
+    bool node_per_version; /* read-only, and no older client began it: see gfsi_fuse_op_init */
 
     pthread_mutex_t mutex; /* all below, and all records */
     struct gfs_map map;
