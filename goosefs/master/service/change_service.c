@@ -2,6 +2,8 @@
  * from the origin that it has to know, and what it says is answered. */
 #include "service/change_priv.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <gfs/base/name.h>
@@ -145,10 +147,15 @@ static int reply_gone(struct gfsi_master_request *r)
 }
 
 /* A client takes the grant of a Create for that of an empty file, and would cut unreported bytes off. But another node may have
- * given the name to a file that this client writes already; that changes the ctime. */
-static bool is_pristine(const struct gfsi_master_inode *inode)
+ * given the name to a file that this client writes already; that changes the ctime. And the client checks no permissions beside a
+ * grant, though another of its users may have made the file. */
+static bool may_have_made(const struct gfsi_master_inode *inode, uint32_t uid)
 {
-    return inode->length == 0 && inode->ctime_ms == inode->mtime_ms;
+    char owner[16];
+    const size_t len = (size_t)snprintf(owner, sizeof(owner), "%" PRIu32, uid);
+
+    return inode->length == 0 && inode->ctime_ms == inode->mtime_ms && inode->owner.len == len &&
+           memcmp(inode->owner.s, owner, len) == 0;
 }
 
 static int reply_create(struct gfsi_master_request *r, struct gfs_err *err)
@@ -169,7 +176,7 @@ static int reply_create(struct gfsi_master_request *r, struct gfs_err *err)
     if (rc == 0 && q->client != 0 && (inode.flags & GFSI_OPEN) != 0 &&
         gfsi_master_view_holders(r->view, inode.id, &at) == 0 &&
         gfsi_master_write_is_of(&at, q->client, q->proof) &&
-        (q->exclusive || is_pristine(&inode))) {
+        (q->exclusive || may_have_made(&inode, q->uid))) {
         rc = gfsi_master_write_grant(r, &inode, true, &grant, err);
         response.write = &grant;
     }

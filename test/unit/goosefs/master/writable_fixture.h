@@ -26,6 +26,7 @@ class Editor
     uint64_t rights = 0, to_rights = 0; // by which the caller was judged
     uint64_t proof = 0;                 // the client's secret
     bool labels = true;
+    uint32_t creator = 1000;
 
     Reply Create(uint64_t parent, const std::string &name, uint32_t client = 0,
                  bool exclusive = false)
@@ -36,7 +37,7 @@ class Editor
         q.client = client;
         q.exclusive = exclusive;
         q.mode = 0640;
-        q.uid = 1000;
+        q.uid = creator;
         q.gid = 100;
         q.rights = rights;
         q.proof = proof;

@@ -208,6 +208,17 @@ TEST_F(Writers, a_create_gets_no_grant_for_a_file_that_was_open_under_another_na
     EXPECT_EQ(Created(found)->write, nullptr);
 }
 
+TEST_F(Writers, a_create_gets_no_grant_for_the_file_of_another_user_of_its_client)
+{
+    const Reply made = edit.Create(dir, "x", 7);
+    ASSERT_NE(Created(made)->write, nullptr);
+
+    edit.creator = 100;
+    const Reply found = edit.Create(dir, "x", 7);
+    EXPECT_EQ(Created(found)->info->id, Created(made)->info->id);
+    EXPECT_EQ(Created(found)->write, nullptr);
+}
+
 TEST_F(Writers, a_silent_writer_is_replaced_and_what_it_reported_stays)
 {
     const Reply made = edit.Create(dir, "x", 7);
