@@ -69,7 +69,8 @@ def reads_beside_stat():
         growing = pool.submit(grow)
         watching = pool.submit(watch)
         while not growing.done():
-            assert 0 not in (READ_ONLY / "growing").read_bytes(), "zeros in place of an append"
+            found = (READ_ONLY / "growing").read_bytes()
+            assert 0 not in found, "zeros in place of an append"
     growing.result()
     watching.result()
     os.close(writer)
@@ -89,11 +90,17 @@ def polls_and_loads():
 
 def survives_the_client():
     writer = begin("inherited")
-    with open(READ_ONLY / "inherited", "rb", 0) as early:
+    (WRITABLE / "former").write_bytes(REST)
+    with (
+        open(READ_ONLY / "inherited", "rb", 0) as early,
+        open(READ_ONLY / "former", "rb", 0) as former,
+    ):
         os.write(writer, REST)
         os.close(writer)
+        os.remove(WRITABLE / "former")
         os.kill(CLIENT, signal.SIGKILL)
         assert early.read() == BEGIN + REST
+        assert os.fstat(former.fileno()).st_size == len(REST)
 
 
 def scans():

@@ -240,13 +240,14 @@ void gfsi_fuse_before_change(struct gfs_fuse *fuse, fuse_ino_t node)
     }
 }
 
-/* Each path is looked up again, which brings the attributes with it. They matter alone only where a file is open. */
+/* Each path is looked up again, which brings the attributes with it. They matter alone only where a file is open,
+ * and only if they can change: a successor could not answer for a former version. */
 void gfsi_fuse_forget_predecessor(struct gfs_fuse *fuse)
 {
     if (!fuse->inodes.inherited) {
         return;
     }
-    for (size_t i = 0; i < GFS_SESSION_OPENS_MAX; i++) {
+    for (size_t i = 0; !fuse->inodes.node_per_version && i < GFS_SESSION_OPENS_MAX; i++) {
         if (fuse->inodes.opens[i].opens > 0) {
             drop_attributes(fuse, fuse->inodes.opens[i].ino);
         }
