@@ -298,6 +298,12 @@ static int backend_open(void *ctx, uint64_t node, struct gfs_fuse_attr *out, voi
     Goosefs__V1__GetStatusResponse *response = NULL;
     struct gfs_client_file *file = NULL;
     struct gfs_err err = GFS_ERR_INIT;
+
+    /* For a READ, the kernel may have got a greater length since. */
+    if (known != NULL && known->info->open && !gfs_fuse_is_opening()) {
+        goosefs__v1__lookup_response__free_unpacked(GFS_TAKE_PTR(known), NULL);
+    }
+
     int rc = known != NULL ? 0 : get_ticket(b, node, &response, &err);
 
     if (rc == GFS_ESTALE && gfs_fuse_is_opening()) {

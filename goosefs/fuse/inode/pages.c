@@ -344,3 +344,11 @@ bool gfsi_fuse_pages_are_final(struct gfsi_fuse_inodes *t, const struct gfs_fuse
     }
     return !were_stale && !attr->open;
 }
+
+bool gfsi_fuse_pages_are_stale(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    return inode != NULL && inode->pages_stale;
+}

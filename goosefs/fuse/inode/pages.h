@@ -83,5 +83,7 @@ void gfsi_fuse_pages_refused(struct gfsi_fuse_inodes *t, uint64_t node);
 /* For an open on a read-only mount, where a node is one version: whether its pages are current. A version's bytes change until
  * its writer ends, so the first open after that drops them, too. */
 bool gfsi_fuse_pages_are_final(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr);
+/* Whether such an open would drop them. */
+bool gfsi_fuse_pages_are_stale(struct gfsi_fuse_inodes *t, uint64_t node);
 
 #endif

@@ -247,6 +247,8 @@ static int open_and_add(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_fu
         attr.version &= GFSI_VERSION_BITS;
         spare->attr = attr;
         spare->old = t->writing != NULL && outdated != inode->outdated;
+        /* No OPEN may have preceded this read: see gfsi_fuse_pages_are_final(). */
+        inode->pages_stale |= t->writing == NULL && attr.open;
         f = add(t, inode, &spare);
     }
     if (f != NULL) {

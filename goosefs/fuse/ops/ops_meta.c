@@ -140,6 +140,16 @@ void gfsi_fuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
     }
 }
 
+/* Pages that were read beside the file's writer, where no OPEN drops them. Other opens must not pass before they are gone. */
+static void drop_early_pages(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr)
+{
+    if (!attr->open && gfsi_fuse_pages_are_stale(&fuse->inodes, attr->node) &&
+        !gfsi_fuse_notify_is_crowded(fuse)) {
+        gfsi_fuse_notify_drop_pages(fuse, attr->node, 0, 0);
+        gfsi_fuse_pages_are_final(&fuse->inodes, attr);
+    }
+}
+
 /* Where the kernel skips OPEN, this answer decides whether open(2) gets the node: a former version is refused. A
  * request of read(2) has a handle. It is answered without the masters if the file is open here. The kernel must not keep that
  * answer, or the next open(2) would believe it. */
@@ -158,6 +168,7 @@ static void getattr_for_open(struct gfs_fuse *fuse, fuse_req_t req, uint64_t id,
     if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
     } else {
+        drop_early_pages(fuse, &attr);
         gfsi_fuse_reply_attr(req, &attr, false);
     }
 }

@@ -16,11 +16,13 @@
  * unmounts whatever is mounted on directories here, in pods too. So names are forgotten by time alone. */
 #define NAMES_NS (10 * GFS_NS_PER_S)
 
-static double attr_seconds(const struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr,
-                           int64_t attr_ns)
+static double attr_seconds(struct gfs_fuse *fuse, const struct gfs_fuse_attr *attr, int64_t attr_ns)
 {
     if (attr->open) {
         return 0; /* its writer goes on */
+    }
+    if (gfsi_fuse_skips_open(fuse) && gfsi_fuse_pages_are_stale(&fuse->inodes, attr->node)) {
+        return 0; /* the GETATTR of the next open(2) drops them */
     }
     if (S_ISREG(attr->mode) && fuse->config.backend.ops->writing == NULL &&
         !gfsi_fuse_skip_limits(fuse, &attr_ns)) {

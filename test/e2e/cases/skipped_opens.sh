@@ -64,6 +64,8 @@ assert not os.access(reader + name, os.R_OK)
 PY
 expect "what another machine has written" timeout 120 python3 "$STATE/change.py" "$STATE/first" "$STATE/reader"
 
+expect "files that were read beside their writer" python3 test/e2e/skipped_beside_writers.py "$STATE/first" "$STATE/reader"
+
 exec 7<"$STATE/reader/m.gguf"
 kill -KILL "$(pgrep -f "^([^ ]*/)?goosefs-fuse --properties $STATE/reader.properties")"
 expect "a file that was opened before the client was killed" cmp - "$ORIGIN/m.gguf" <&7
