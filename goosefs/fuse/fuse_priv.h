@@ -69,7 +69,6 @@ struct gfs_fuse {
     struct gfsi_fuse_sent_back sent_back;
     struct gfsi_fuse_skip skip;
     bool passthrough;              /* negotiated */
-    bool shared_nodes;             /* an older client began the mount: see gfsi_fuse_op_init */
     struct gfsi_fuse_locks *locks; /* NULL: the kernel keeps them */
     struct gfsi_fuse_lock_owners lock_owners;
     struct gfsi_fuse_removed *removed;

@@ -352,3 +352,13 @@ bool gfsi_fuse_pages_are_stale(struct gfsi_fuse_inodes *t, uint64_t node)
 
     return inode != NULL && inode->pages_stale;
 }
+
+void gfsi_fuse_pages_dropped(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_inode *inode = gfsi_fuse_inode_find(t, node);
+
+    if (inode != NULL) {
+        inode->pages_stale = false;
+    }
+}

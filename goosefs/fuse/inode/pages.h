@@ -85,5 +85,7 @@ void gfsi_fuse_pages_refused(struct gfsi_fuse_inodes *t, uint64_t node);
 bool gfsi_fuse_pages_are_final(struct gfsi_fuse_inodes *t, const struct gfs_fuse_attr *attr);
 /* Whether such an open would drop them. */
 bool gfsi_fuse_pages_are_stale(struct gfsi_fuse_inodes *t, uint64_t node);
+/* The kernel has dropped them after the writer's end. */
+void gfsi_fuse_pages_dropped(struct gfsi_fuse_inodes *t, uint64_t node);
 
 #endif

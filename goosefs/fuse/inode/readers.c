@@ -64,7 +64,9 @@ static struct gfsi_fuse_file *find_to_read(struct gfsi_fuse_inodes *t, uint64_t 
     if (t->writing == NULL) {
         struct gfsi_fuse_file *own = version != 0 ? find(t, node, version) : NULL;
 
-        return own == NULL && (version == 0 || t->node_per_version) ? find_complete(t, node) : own;
+        return own == NULL && (version == 0 || gfsi_fuse_has_node_per_version(t))
+                   ? find_complete(t, node)
+                   : own;
     }
     for (struct gfsi_fuse_file *f = first(t, node); f != NULL; f = LIST_NEXT(f, link)) {
         if (!f->old && (latest == NULL || f->attr.version > latest->attr.version)) {
@@ -83,7 +85,7 @@ bool gfsi_fuse_file_continues(const struct gfs_fuse_attr *attr, uint64_t version
 static bool will_do(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_file *f,
                     uint64_t version)
 {
-    return version == 0 || t->node_per_version ||
+    return version == 0 || gfsi_fuse_has_node_per_version(t) ||
            (t->writing != NULL ? gfsi_fuse_file_continues(&f->attr, version)
                                : f->attr.version == version);
 }

@@ -95,7 +95,7 @@ static enum gfsi_fuse_io_mode choose_mode(struct gfs_fuse *fuse, uint64_t node, 
         return GFSI_IO_CACHED; /* no file is open in passthrough mode: nothing to keep apart */
     }
     if (gfsi_fuse_mode_join(&fuse->inodes, node, &mode, out_id)) {
-        if (mode == GFSI_IO_PASSTHROUGH && fuse->shared_nodes &&
+        if (mode == GFSI_IO_PASSTHROUGH && fuse->inodes.shared_nodes &&
             gfsi_fuse_mode_backs_other(&fuse->inodes, node, version)) {
             mode = GFSI_IO_DIRECT_HELD;
         }
@@ -159,7 +159,7 @@ static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
                         const struct gfs_fuse_attr *attr, struct fuse_file_info *fi)
 {
     /* What the kernel has of such a node may be of another version. */
-    bool shared = fuse->shared_nodes && attr->node == attr->ino;
+    bool shared = fuse->inodes.shared_nodes && attr->node == attr->ino;
     uint64_t version = attr->version;
     uint32_t id = 0;
     enum gfsi_fuse_io_mode mode = choose_mode(fuse, attr->node, version, &id);

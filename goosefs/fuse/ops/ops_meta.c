@@ -73,8 +73,7 @@ void gfsi_fuse_op_init(void *userdata, struct fuse_conn_info *conn)
     fuse->splice = fuse->config.splice && fuse->config.backend.ops->backing != NULL;
     /* A successor negotiates what the mount's first client did. Older ones had one node for all
      * versions of a file, the inode's id, and the kernel dropped pages when dates changed. */
-    fuse->shared_nodes = inherit(fuse, conn, FUSE_AUTO_INVAL_DATA, FUSE_CAP_AUTO_INVAL_DATA);
-    fuse->inodes.node_per_version = !fuse->shared_nodes && fuse->inodes.writing == NULL;
+    fuse->inodes.shared_nodes = inherit(fuse, conn, FUSE_AUTO_INVAL_DATA, FUSE_CAP_AUTO_INVAL_DATA);
     /* A process that waits for asynchronous direct I/O cannot be killed. */
     inherit(fuse, conn, FUSE_ASYNC_DIO, FUSE_CAP_ASYNC_DIO);
     if (fuse->config.backend.ops->writing != NULL) {
@@ -146,7 +145,7 @@ static void drop_early_pages(struct gfs_fuse *fuse, const struct gfs_fuse_attr *
     if (!attr->open && gfsi_fuse_pages_are_stale(&fuse->inodes, attr->node) &&
         !gfsi_fuse_notify_is_crowded(fuse)) {
         gfsi_fuse_notify_drop_pages(fuse, attr->node, 0, 0);
-        gfsi_fuse_pages_are_final(&fuse->inodes, attr);
+        gfsi_fuse_pages_dropped(&fuse->inodes, attr->node);
     }
 }
 

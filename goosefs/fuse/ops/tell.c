@@ -249,9 +249,11 @@ void gfsi_fuse_forget_predecessor(struct gfs_fuse *fuse)
     if (!fuse->inodes.inherited) {
         return;
     }
-    for (size_t i = 0; !fuse->inodes.node_per_version && i < GFS_SESSION_OPENS_MAX; i++) {
-        if (fuse->inodes.opens[i].opens > 0) {
-            drop_attributes(fuse, fuse->inodes.opens[i].ino);
+    if (!gfsi_fuse_has_node_per_version(&fuse->inodes)) {
+        for (size_t i = 0; i < GFS_SESSION_OPENS_MAX; i++) {
+            if (fuse->inodes.opens[i].opens > 0) {
+                drop_attributes(fuse, fuse->inodes.opens[i].ino);
+            }
         }
     }
     drop_attributes(fuse, fuse->config.root_ino);
