@@ -2,8 +2,6 @@
  * origin is up to ns_mark.c. */
 #include "namespace/ns_store_priv.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -120,11 +118,6 @@ int gfsi_master_tx_touch(struct gfsi_master_view *tx, uint64_t dir, int64_t adde
     return rc != 0 ? rc : gfsi_master_tx_note_attributes(tx, &inode, false);
 }
 
-static struct gfsi_master_str number_text(uint32_t number, char text[16])
-{
-    return (struct gfsi_master_str){text, (size_t)snprintf(text, 16, "%" PRIu32, number)};
-}
-
 /* ---- create --------------------------------------------------------------------------------- */
 
 static void set_kind(struct gfsi_master_inode *inode, const Goosefs__V1__CreateEntry *entry)
@@ -172,8 +165,8 @@ static int make(struct gfsi_master_view *tx, const struct gfsi_master_inode *dir
         mark.workers[i] = entry->workers[i];
     }
 
-    inode.owner = number_text(entry->uid, uid);
-    inode.group = number_text(entry->gid, gid);
+    inode.owner = gfsi_master_id_text(entry->uid, uid);
+    inode.group = gfsi_master_id_text(entry->gid, gid);
     if (inherits) { /* the directory's strings are in the database, which changes */
         memcpy(group, dir->group.s, dir->group.len);
         inode.group = (struct gfsi_master_str){group, dir->group.len};
@@ -463,8 +456,8 @@ int64_t gfsi_master_apply_set_attributes(struct gfsi_master_view *tx,
 
     inode->flags |= GFSI_OWN | (access ? GFSI_ACCESS : 0);
     inode->mode = entry->set_mode ? entry->mode & 07777 : inode->mode;
-    inode->owner = entry->set_uid ? number_text(entry->uid, uid) : inode->owner;
-    inode->group = entry->set_gid ? number_text(entry->gid, gid) : inode->group;
+    inode->owner = entry->set_uid ? gfsi_master_id_text(entry->uid, uid) : inode->owner;
+    inode->group = entry->set_gid ? gfsi_master_id_text(entry->gid, gid) : inode->group;
     inode->mtime_ms = entry->set_mtime ? entry->mtime_ms : inode->mtime_ms;
     inode->mtime_ns = entry->set_mtime ? entry->mtime_ns : inode->mtime_ns;
     inode->atime_ms = entry->set_atime ? entry->atime_ms : inode->atime_ms;

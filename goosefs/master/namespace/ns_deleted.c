@@ -35,7 +35,7 @@ static bool has_object(struct gfsi_master_view *view, const struct gfsi_master_i
             gfsi_master_view_link_object(view, inode, &object) != GFS_ENOENT);
 }
 
-/* Whose object the origin has under a name. 1: that object is being deleted; 0: it is not; ENOENT: nobody's. */
+/* The inode of the origin's object at a name. 1: that object is being deleted; 0: it is not; ENOENT: there is no object. */
 static int find_object(struct gfsi_master_view *view, uint64_t dir, struct gfsi_master_str name,
                        bool with_entries, uint64_t *out_id)
 {

@@ -24,9 +24,11 @@
 #ifndef GFSI_NS_PRIV_H
 #define GFSI_NS_PRIV_H
 
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <gfs/base/buf.h>
@@ -62,6 +64,12 @@ struct gfsi_master_str {
     const char *s; /* not NUL-terminated in general */
     size_t len;
 };
+
+/* A uid or gid as an inode stores it, in `text`. */
+static inline struct gfsi_master_str gfsi_master_id_text(uint32_t id, char text[16])
+{
+    return (struct gfsi_master_str){text, (size_t)snprintf(text, 16, "%" PRIu32, id)};
+}
 
 /* ---- what readers see ----------------------------------------------------------------------- */
 

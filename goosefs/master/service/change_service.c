@@ -2,8 +2,6 @@
  * from the origin that it has to know, and what it says is answered. */
 #include "service/change_priv.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include <gfs/base/name.h>
@@ -151,11 +149,11 @@ static int reply_gone(struct gfsi_master_request *r)
  * grant, though another of its users may have made the file. */
 static bool may_have_made(const struct gfsi_master_inode *inode, uint32_t uid)
 {
-    char owner[16];
-    const size_t len = (size_t)snprintf(owner, sizeof(owner), "%" PRIu32, uid);
+    char text[16];
+    const struct gfsi_master_str owner = gfsi_master_id_text(uid, text);
 
-    return inode->length == 0 && inode->ctime_ms == inode->mtime_ms && inode->owner.len == len &&
-           memcmp(inode->owner.s, owner, len) == 0;
+    return inode->length == 0 && inode->ctime_ms == inode->mtime_ms &&
+           inode->owner.len == owner.len && memcmp(inode->owner.s, owner.s, owner.len) == 0;
 }
 
 static int reply_create(struct gfsi_master_request *r, struct gfs_err *err)
