@@ -10,21 +10,16 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from open_writer import begin_file
+
 WRITABLE, READ_ONLY = map(Path, sys.argv[1:3])
 CLIENT = int(sys.argv[3])
 BEGIN, REST = b"a" * 5000, b"b" * 15000
 
 
-def begin(name):
-    writer = os.open(WRITABLE / name, os.O_WRONLY | os.O_CREAT)
-    os.write(writer, BEGIN)
-    os.fsync(writer)
-    return writer
-
-
 def follows():
     """As tail -f does."""
-    writer = begin("log")
+    writer = begin_file(WRITABLE / "log", BEGIN)
     with open(READ_ONLY / "log", "rb", 0) as early:
         assert early.read() == BEGIN
         os.write(writer, REST)
@@ -34,7 +29,7 @@ def follows():
 
 
 def reads_on_beside_a_later_reader():
-    writer = begin("shared")
+    writer = begin_file(WRITABLE / "shared", BEGIN)
     with open(READ_ONLY / "shared", "rb", 0) as early:
         assert early.read() == BEGIN
         os.write(writer, REST)
@@ -54,7 +49,7 @@ def holds_an_empty_file():
 
 
 def reads_beside_stat():
-    writer = begin("growing")
+    writer = begin_file(WRITABLE / "growing", BEGIN)
 
     def grow():
         for _ in range(1000):
@@ -78,7 +73,7 @@ def reads_beside_stat():
 
 def polls_and_loads():
     """The kernel repeats the second stat, because the first one's version is gone."""
-    writer = begin("polled")
+    writer = begin_file(WRITABLE / "polled", BEGIN)
     os.stat(READ_ONLY / "polled")
     os.close(writer)
     (WRITABLE / "polled").write_bytes(b"second")
@@ -89,7 +84,7 @@ def polls_and_loads():
 
 
 def survives_the_client():
-    writer = begin("inherited")
+    writer = begin_file(WRITABLE / "inherited", BEGIN)
     (WRITABLE / "former").write_bytes(REST)
     with (
         open(READ_ONLY / "inherited", "rb", 0) as early,
@@ -107,7 +102,7 @@ def scans():
     """The scan has listed the file while it was written, and reaches it after a reader has mapped all of it."""
     for number in range(250):  # more than the kernel takes at once
         os.mknod(WRITABLE / str(number))
-    writer = begin("z")
+    writer = begin_file(WRITABLE / "z", BEGIN)
     with os.scandir(READ_ONLY) as entries:
         next(entries)
         os.write(writer, REST)

@@ -8,25 +8,20 @@ import os
 import sys
 from pathlib import Path
 
+from open_writer import begin_file
+
 WRITABLE, READ_ONLY = map(Path, sys.argv[1:3])
-
-
-def begin(name, content):
-    writer = os.open(WRITABLE / name, os.O_WRONLY | os.O_CREAT)
-    os.write(writer, content)
-    os.fsync(writer)
-    return writer
 
 
 def grows_after_a_kept_lookup():
     """After an ESTALE, the client keeps this thread's look-ups for its next first read."""
-    writer = begin("other", b"1")
+    writer = begin_file(WRITABLE / "other", b"1")
     os.stat(READ_ONLY / "other")
     os.close(writer)
     (WRITABLE / "other").write_bytes(b"22")
     os.stat(READ_ONLY / "other")
 
-    writer = begin("grown", b"a" * 5000)
+    writer = begin_file(WRITABLE / "grown", b"a" * 5000)
     with open(READ_ONLY / "grown", "rb", 0) as file:
         os.write(writer, b"b" * 3000)
         os.close(writer)
@@ -35,7 +30,7 @@ def grows_after_a_kept_lookup():
 
 
 def shrinks():
-    writer = begin("shrunk", b"a" * 300000)
+    writer = begin_file(WRITABLE / "shrunk", b"a" * 300000)
     with open(READ_ONLY / "shrunk", "rb", 0) as file:
         file.read(100)
         os.ftruncate(writer, 0)
@@ -47,7 +42,7 @@ def shrinks():
 
 
 def is_edited():
-    writer = begin("edited", b"a" * 5000)
+    writer = begin_file(WRITABLE / "edited", b"a" * 5000)
     assert (READ_ONLY / "edited").read_bytes() == b"a" * 5000
     os.pwrite(writer, b"b" * 5000, 0)
     os.close(writer)
