@@ -44,6 +44,16 @@ rm "$MNT/link"
 expect "a removal during the change of a mode" goosefs fs persist --timeout 2m /
 expect "no object of that link" has_objects "e/a written"
 
+# The attempt fails, and only the next one meets the new ETag.
+mock '{"objects": {"foreign": {"body": "f"}}}'
+expect "the new object" goosefs fs loadMetadata -R -F /
+mock '{"faults": [{"operation": "CopyObject", "key": "foreign", "applied": true, "status": 400, "body": "<Error><Code>Nonsense</Code></Error>"}]}'
+chmod 600 "$MNT/foreign"
+expect "a mode whose answer is nonsense" goosefs fs persist --timeout 2m /
+rm "$MNT/foreign"
+expect "the file's removal" goosefs fs persist --timeout 2m /
+expect "no object of that file" has_objects "e/a written"
+
 # The first page of this listing ends among names that sort before "shard/".
 mock '{"set": {"page_keys": 2},
        "objects": {"run/shard-1": {"body": "1"}, "run/shard-2": {"body": "2"}, "run/shard-3": {"body": "3"},
