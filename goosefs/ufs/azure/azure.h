@@ -110,7 +110,8 @@ int gfsi_azure_set_metadata(struct gfsi_blob_mount *mount, const char *key,
 int gfsi_azure_remove(struct gfsi_blob_mount *mount, const char *key, const char *version,
                       struct gfs_err *err);
 int gfsi_azure_rename(struct gfsi_blob_mount *mount, const char *from,
-                      const struct gfsi_blob_object *source, const char *to, struct gfs_err *err);
+                      const struct gfsi_blob_object *source, const char *to, const char *replaces,
+                      struct gfs_err *err);
 
 /* ---- blocks.c ---- */
 

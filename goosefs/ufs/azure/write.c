@@ -108,7 +108,8 @@ static int take_continuation(void *arg, const struct gfsi_http_answer *answer, s
 }
 
 int gfsi_azure_rename(struct gfsi_blob_mount *mount, const char *from,
-                      const struct gfsi_blob_object *source, const char *to, struct gfs_err *err)
+                      const struct gfsi_blob_object *source, const char *to, const char *replaces,
+                      struct gfs_err *err)
 {
     char token[GFSI_BLOB_TOKEN_MAX] = "";
     const struct gfsi_azure_request request = {
@@ -118,7 +119,7 @@ int gfsi_azure_rename(struct gfsi_blob_mount *mount, const char *from,
         .query = (const char *const[]){"continuation", token, "mode", "posix", NULL},
         .headers = (const char *const[]){"x-ms-source-if-match",
                                          source->directory ? "" : source->version, NULL},
-        .replaces = source->directory ? GFS_UFS_NO_OBJECT : NULL,
+        .replaces = replaces,
         .renamed_from = from,
         .work_ns = RENAME_WORK_NS,
         .on_headers = take_continuation,
@@ -134,9 +135,6 @@ int gfsi_azure_rename(struct gfsi_blob_mount *mount, const char *from,
     for (int i = 0; i < RENAME_STEPS_MAX; i++) {
         const int rc = gfsi_azure_perform(gfsi_azure_of(mount), &request, &reply, err);
 
-        if (rc == GFS_ECHANGED && source->directory) {
-            return gfs_err_set(err, GFS_EEXIST, "%.300s exists", to);
-        }
         if (rc == GFS_EUNAUTH || (rc == GFS_EUNAVAIL && reply.status == 0)) {
             return gfs_err_wrap(err, rc,
                                 "a rename needs the DFS endpoint, unless "

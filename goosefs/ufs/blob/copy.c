@@ -216,24 +216,32 @@ int gfsi_blob_copy(void *mount, const char *from, const char *version,
 
 /* ---- renames -------------------------------------------------------------------------------- */
 
+/* The target always has a condition. A request that arrives after its repeat must not replace a later file of that name. */
 static int rename_at_once(struct copying *c, struct gfs_err *err)
 {
     struct gfsi_blob_mount *mount = c->mount;
     const char *to = c->wanted->path;
     const char *slash = strrchr(to, '/');
+    const char *replaces = GFS_UFS_NO_OBJECT;
     char parent[GFS_UFS_PATH_MAX];
-    int rc = mount->service->rename(mount, c->from, &c->source, c->to, err);
+    int rc = mount->service->rename(mount, c->from, &c->source, c->to, replaces, err);
 
     if (rc == GFS_ENOTDIR && slash != NULL) {
         gfs_str_copy(parent, sizeof(parent), to);
         parent[slash - to] = '\0';
         rc = gfsi_blob_make_directory(mount, parent, err);
-    } else if (rc == GFS_EEXIST && c->source.directory) {
+    } else if ((rc == GFS_ECHANGED || rc == GFS_EEXIST) && c->source.directory) {
         rc = gfsi_blob_remove_directory(mount, to, err);
+    } else if (rc == GFS_ECHANGED) {
+        rc = gfsi_blob_look(mount, c->to, &c->there, err);
+        replaces = rc == 1 ? c->there.version : replaces;
     } else {
         return rc;
     }
-    return rc < 0 ? rc : mount->service->rename(mount, c->from, &c->source, c->to, err);
+    rc = rc < 0 ? rc : mount->service->rename(mount, c->from, &c->source, c->to, replaces, err);
+    return rc == GFS_ECHANGED && c->source.directory
+               ? gfs_err_set(err, GFS_EEXIST, "%.300s exists", to)
+               : rc;
 }
 
 int gfsi_blob_rename(void *mount, const char *from, const char *version, const char *to,

@@ -113,10 +113,11 @@ struct gfsi_blob_service {
     /* GFS_ENOTEMPTY: the marker is a real directory, and has entries. */
     int (*remove)(struct gfsi_blob_mount *mount, const char *key, const char *version,
                   struct gfs_err *err);
-    /* May be NULL. Renames in one step: a file over whatever file `to` is, a directory to a free name (else GFS_EEXIST).
+    /* May be NULL. Renames in one step, if `to` has the version `replaces`, or that is GFS_UFS_NO_OBJECT and the name is free.
      * GFS_EUNSUPPORTED: this account can't. GFS_ENOTDIR: the parent of `to` is missing. */
     int (*rename)(struct gfsi_blob_mount *mount, const char *from,
-                  const struct gfsi_blob_object *source, const char *to, struct gfs_err *err);
+                  const struct gfsi_blob_object *source, const char *to, const char *replaces,
+                  struct gfs_err *err);
 
     /* Uploads in parts, as in gfs/ufs/write.h. `upload` is 32 hex digits that blob/ has drawn; no request begins an upload.
      * An upload without parts is an empty list. GFS_EABORTED from `complete`: parts are missing. */

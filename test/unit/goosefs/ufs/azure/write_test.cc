@@ -230,6 +230,20 @@ TEST_F(AzureWrite, ARenameGoesToTheDfsEndpointAndIsNotRepeated)
     EXPECT_EQ(GFS_EPROTO, Rename("from", "to"));
 }
 
+TEST_F(AzureWrite, ARenameThatArrivesLateReplacesNoLaterFile)
+{
+    Mount();
+    Script({Blob("src", 3, FILE_OF_HNS), Refusal(409, "PathAlreadyExists"),
+            Blob("old", 1, FILE_OF_HNS), Ok(201)});
+    EXPECT_EQ(0, Rename("from", "to")) << err_.text;
+    EXPECT_EQ("*", Header(1, "If-None-Match"));
+    EXPECT_EQ("\"old\"", Header(3, "If-Match"));
+
+    const std::string changed = Refusal(412, "SourceConditionNotMet");
+    Script({Blob("src", 3, FILE_OF_HNS), changed, Missing(), changed});
+    EXPECT_EQ(GFS_ECHANGED, Rename("from", "to"));
+}
+
 TEST_F(AzureWrite, AFlatAccountLeavesTheCopyOfARenamedFileToTheCaller)
 {
     Mount();
