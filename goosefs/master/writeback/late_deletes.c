@@ -1,6 +1,8 @@
 /* Deletes that got no answer. Such a request may reach the origin after its repeat has succeeded, and would then destroy the next
  * object of that name. No condition prevents that: many stores ignore it, and a file that is renamed back has the same ETag. So
- * nothing is written to the path for a while. Paths are kept as hashes, and a collision only delays a step. */
+ * nothing is written to the path for a while. Paths are kept as hashes, and a collision only delays a step.
+ *
+ * The source of an unanswered rename is held likewise: a late rename or copy that finds no source replaces no target. */
 #include <string.h>
 
 #include <gfs/base/hash.h>
@@ -23,8 +25,8 @@ void gfsi_master_late_delete_note(const struct gfsi_master_step *step)
     const int64_t now_ms = gfsi_master_now_ms();
 
     if (held->last_ms <= now_ms) {
-        gfs_info(GFSI_LOG, "a delete got no answer; write-back to its path waits", "path=%s ms=%d",
-                 GFS_Q(path), HOLD_MS);
+        gfs_info(GFSI_LOG, "a delete or rename got no answer; write-back to the old path waits",
+                 "path=%s ms=%d", GFS_Q(path), HOLD_MS);
     }
 
     held->last_ms = now_ms + HOLD_MS;

@@ -35,7 +35,7 @@ int gfsi_master_late_clear(struct gfsi_master_job *job, const char *path);
 /* late_dirs.c: after the upload of the step was deleted. Directories that are there for nothing else go, too. */
 void gfsi_master_late_tidy(struct gfsi_master_job *job);
 
-/* late_deletes.c: a request of this delete got no answer. Takes the mutex. */
+/* late_deletes.c: a request of this delete or rename got no answer. Takes the mutex. */
 void gfsi_master_late_delete_note(const struct gfsi_master_step *step);
 /* Under the mutex: whether such a delete may still hit `path`, or something above or below it. */
 bool gfsi_master_late_delete_holds(const struct gfsi_master_follow *f, uint32_t mount_id,

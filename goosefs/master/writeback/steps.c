@@ -212,7 +212,7 @@ static void run_alone(void *arg)
     const uint64_t unanswered = gfs_ufs_unanswered();
 
     gfsi_master_step_run(step->follow->m, step);
-    if (step->work.kind == GFSI_WORK_DELETE &&
+    if ((step->work.kind == GFSI_WORK_DELETE || step->work.kind == GFSI_WORK_COPY) &&
         (step->unanswered || gfs_ufs_unanswered() != unanswered)) {
         gfsi_master_late_delete_note(step);
     }

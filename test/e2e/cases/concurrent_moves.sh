@@ -31,7 +31,7 @@ expect "its own bytes" has_body moved/c/b/2 c/b/2
 mock '{"faults": [{"operation": "DeleteObject", "key": "moved/f/c/", "applied": false, "cut": "before"}]}'
 mv "$MNT/moved/f" "$MNT/f"
 expect "the second rename" goosefs fs persist --timeout 2m /
-expect "the hold" grep -qs "a delete got no answer.* path=moved/f " "$STATE"/node/mnt/log/*master*.log
+expect "the hold" grep -qs "a delete or rename got no answer.* path=moved/f " "$STATE"/node/mnt/log/*master*.log
 
 shards=$(printf '"shards/%s": {"zeros": 8589934592},' {1..6})
 large=$(printf '"large%s": {"zeros": 33554432},' {1..10})

@@ -1,15 +1,15 @@
-# A delete that got no answer may still arrive, so its name is not written again at once. Other names are.
+# A delete or rename that got no answer may still arrive, so its name is not written again at once. Other names are.
 # shellcheck shell=bash
 # shellcheck source=test/e2e/mock_bucket.sh
 . test/e2e/mock_bucket.sh
 
-mock '{"objects": {"cut": {"body": "c"}, "gateway": {"body": "g"}, "answered": {"body": "a"},
+mock '{"objects": {"cut": {"body": "c"}, "gateway": {"body": "g"}, "answered": {"body": "a"}, "renamed": {"body": "r"},
                    "probed/.goosefs-new-0123456789abcdef0123456789abcdef": {"body": "probe"}}}'
 start_on_mock --property goosefs.user.file.metadata.sync.interval=-1
 expect "the listing" goosefs fs loadMetadata /
 
 rmdir "$MNT/probed"
-wait_for 40 "no leftover of a probe in a removed directory" has_objects "answered cut gateway"
+wait_for 40 "no leftover of a probe in a removed directory" has_objects "answered cut gateway renamed"
 
 # remove KEY FAULT
 remove() {
@@ -21,10 +21,14 @@ remove answered '"status": 503'
 remove cut '"cut": "before"'
 remove gateway '"status": 504'
 
-printf new | tee "$MNT"/{cut,gateway,answered} >/dev/null
+mock '{"faults": [{"operation": "CopyObject", "key": "target", "applied": false, "cut": "before"}]}'
+mv "$MNT/renamed" "$MNT/target"
+wait_for 40 "the repeated rename" has_objects target
+
+printf new | tee "$MNT"/{cut,gateway,answered,renamed} >/dev/null
 wait_for 20 "the name whose delete was refused" has_body answered new
 refuse goosefs fs persist --timeout 3s /
-expect "no upload that a late delete could hit" has_objects answered
+expect "no upload that a late request could hit" has_objects "answered target"
 expect "the uploads in the end" goosefs fs persist --timeout 2m /
-expect "all objects" has_objects "answered cut gateway"
+expect "all objects" has_objects "answered cut gateway renamed target"
 expect "an end" goosefs down --volumes
