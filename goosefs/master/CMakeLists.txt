@@ -29,7 +29,7 @@ gfs_component(master
             web/routes.c web/series.c web/totals.c ${CMAKE_CURRENT_BINARY_DIR}/web_page.c
             writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copies.c writeback/copy_tasks.c writeback/deletes.c writeback/follow.c writeback/follow_step.c writeback/late.c
             writeback/late_deletes.c writeback/late_dirs.c registry/lockers.c writeback/quota.c writeback/rest.c writeback/uploaded.c writeback/uploader.c writeback/silent.c writeback/step_fork.c origin/copy_budget.c writeback/step_make.c writeback/step_move.c writeback/step_tree.c
-            writeback/steps.c writeback/uploads.c writeback/write_id.c writeback/writers.c writeback/look.c writeback/shares.c writeback/failing.c writeback/outage.c writeback/pauses.c
+            writeback/steps.c writeback/uploads.c writeback/write_id.c writeback/writer_end.c writeback/writers.c writeback/look.c writeback/shares.c writeback/failing.c writeback/outage.c writeback/pauses.c
             writeback/contention.c writeback/old_links.c writeback/rest_clock.c
             writeback/copied.c writeback/moved.c writeback/waits.c writeback/abandoned.c writeback/decommission.c
             writeback/metadata.c writeback/step_metadata.c writeback/rclone_links.c origin/stored_access.c
@@ -77,7 +77,7 @@ gfs_test(master_test
     SOURCES cluster_test.cc writeback/conflict_test.cc writeback/follow_test.cc
             writeback/late_test.cc writeback/moved_test.cc writeback/long_paths_test.cc writeback/persist_test.cc writeback/worker_test.cc
             writeback/inventory_test.cc
-            writeback/copies_test.cc writeback/rebooted_test.cc writeback/refused_names_test.cc
+            writeback/copies_test.cc writeback/rebooted_test.cc writeback/silent_holders_test.cc writeback/refused_names_test.cc
             writeback/rest_clock_test.cc
             writeback/orphans_test.cc writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
             writeback/inside_follow.c origin/inside_loader.c

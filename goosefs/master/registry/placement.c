@@ -15,7 +15,9 @@
 
 #define LATE_MS   3000 /* heartbeats come each second */
 #define GONE_MS   (INT64_C(24) * 3600 * 1000)
-#define SETTLE_MS 2000 /* after the first heartbeat: each live worker has tried to register */
+#define SETTLE_MS 2000  /* after the first heartbeat: each live worker has tried to register */
+#define NAMING_MS 10000 /* after a worker's return: it has named its written files */
+#define REBOOT_MS (INT64_C(15) * 60 * 1000)
 
 #define ROOM_MIN (UINT64_C(16) << 20) /* with less, a worker is the last choice */
 
@@ -24,6 +26,7 @@ struct place {
     uint64_t host;
     int64_t free; /* see rate_room(); negative after many guesses */
     int64_t beat_ms;
+    int64_t back_ms;   /* since when it is live */
     int64_t failed_ms; /* when a client could not reach it */
     bool leaving;
     bool decommissioned;
@@ -115,6 +118,7 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
     struct place *place = find(p, worker->id);
+    const int64_t back_ms = place != NULL && is_live(p, place, now_ms) ? place->back_ms : now_ms;
 
     p->first_beat_ms = p->n == 0 ? now_ms : p->first_beat_ms;
     place = place != NULL ? place : add(p, now_ms);
@@ -126,6 +130,7 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
                             .host = host,
                             .free = rate_room(worker),
                             .beat_ms = now_ms,
+                            .back_ms = back_ms,
                             .leaving = worker->leaving != 0,
                             .decommissioned = worker->decommissioned != 0,
                             .disk_failed = *worker->disk_error != '\0',
@@ -160,6 +165,20 @@ bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t wor
     const struct place *place = find(p, worker);
 
     return place != NULL && is_live(p, place, now_ms);
+}
+
+enum gfsi_master_presence gfsi_master_placement_presence(struct gfsi_master_placement *p,
+                                                         uint64_t worker, int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+    const struct place *place = find(p, worker);
+    const int64_t heard_ms = place != NULL ? place->beat_ms : p->first_beat_ms;
+
+    if (place != NULL && is_live(p, place, now_ms) && heard_ms - place->back_ms >= NAMING_MS) {
+        return GFSI_PRESENCE_SETTLED;
+    }
+
+    return now_ms - heard_ms <= REBOOT_MS ? GFSI_PRESENCE_AWAITED : GFSI_PRESENCE_GONE;
 }
 
 bool gfsi_master_placement_ends_tasks(struct gfsi_master_placement *p, uint64_t worker,

@@ -129,11 +129,6 @@ int gfsi_master_write_get(struct gfsi_master_request *r, const struct gfsi_maste
     return copied ? gfsi_master_writers_put(r->m->writers, term, out) : 0;
 }
 
-static bool is_silent(const struct gfsi_master_writer *writer)
-{
-    return gfsi_master_now_ms() - writer->heard_ms > gfsi_master_writer_patience(writer);
-}
-
 /* A writer reports each 15 s, and its client asks for leases far more often. */
 static bool is_away(const struct gfsi_master_request *r, const struct gfsi_master_writer *writer)
 {
@@ -463,7 +458,7 @@ static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_ino
 
     const bool reserved =
         gfsi_master_writers_get(r->m->writers, gfsi_master_write_term(r), inode->id, &other) &&
-        other.copies && !is_silent(&other);
+        other.copies && !gfsi_master_writer_is_silent(&other);
 
     if (reserved && !gfsi_master_write_is_of(&other.at, q->client, q->proof)) {
         return refuse_for_now(r, &other, err);
@@ -552,7 +547,7 @@ static int open_again(struct gfsi_master_request *r, const struct gfsi_master_in
         return reply_open(r, inode, NULL, err);
     }
 
-    return q->truncate || writer->n_has > 0 || is_silent(writer)
+    return q->truncate || writer->n_has > 0 || gfsi_master_writer_may_end(r->m, writer)
                ? end_writer(r, inode, writer, err)
                : gfs_err_set(err, GFS_EBUSY, "no worker has reported the file's length yet");
 }
@@ -593,7 +588,9 @@ int gfsi_master_run_open_write(struct gfsi_master_request *r, struct gfs_err *er
         return rc != 0 ? rc : open_again(r, &inode, &writer, err);
     }
 
-    return is_silent(&writer) || (q->truncate && is_away(r, &writer))
-               ? end_writer(r, &inode, &writer, err)
-               : refuse_for_now(r, &writer, err);
+    const bool takes_over = q->truncate
+                                ? gfsi_master_writer_is_silent(&writer) || is_away(r, &writer)
+                                : gfsi_master_writer_may_end(r->m, &writer);
+
+    return takes_over ? end_writer(r, &inode, &writer, err) : refuse_for_now(r, &writer, err);
 }

@@ -9,11 +9,6 @@
 #include "writeback/writers_priv.h"
 #include "quorum/quorum_priv.h"
 
-static bool is_silent(const struct gfsi_master_writer *writer)
-{
-    return gfsi_master_now_ms() - writer->heard_ms > gfsi_master_writer_patience(writer);
-}
-
 /* A writer that only the journal knows: its minute begins with this leader. BUSY: at a later look. */
 static int adopt(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id,
                  uint64_t number)
@@ -45,7 +40,7 @@ void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_vi
         if (adopt(f, view, inode.id, work->writer) == GFS_ECHANGED) {
             f->silent[f->n_silent++] = inode.id; /* end_writer() has a fresh view */
         }
-    } else if (is_silent(&writer)) {
+    } else if (gfsi_master_writer_may_end(f->m, &writer)) {
         f->silent[f->n_silent++] = inode.id;
     }
 }
@@ -134,7 +129,7 @@ static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
             (void)adopt(f, view, inode_id, at.writer);
         }
         rc = GFS_EABORTED;
-    } else if (rc == 0 && !is_silent(&writer)) {
+    } else if (rc == 0 && !gfsi_master_writer_may_end(f->m, &writer)) {
         rc = GFS_EABORTED;
     }
 

@@ -9,14 +9,12 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/hash.h>
-#include <gfs/base/log.h>
 #include <gfs/base/map.h>
 #include <gfs/base/str.h>
 
 #include "master_priv.h"
 #include "namespace/delegation_priv.h"
 #include "quorum/transport_priv.h"
-#include "registry/placement_priv.h"
 
 #define COPIES_OF_MOUNT ".user.file.replication.durable"
 
@@ -386,107 +384,6 @@ bool gfsi_master_is_holder(const struct gfsi_master_holders *at, uint64_t worker
     }
 
     return false;
-}
-
-/* Each sound copy has all that was acknowledged, and may have a part of what was not. So the shortest is right. Without one,
- * the longest copy in doubt has lost least. `live`: only such workers count. UINT64_MAX: none has said anything. */
-static uint64_t find_held(const struct gfs_master *m, const struct gfsi_master_holders *at,
-                          const struct gfsi_master_writer *writer, bool live)
-{
-    struct gfsi_master_written best = {.length = UINT64_MAX};
-
-    for (size_t i = 0; i < writer->n_has; i++) {
-        const struct gfsi_master_written *has = &writer->has[i];
-        const bool has_sound = best.soundness == GFSI_COPY_SOUND;
-        const bool better = has->soundness == GFSI_COPY_SOUND
-                                ? !has_sound || has->length < best.length
-                                : !has_sound && has->length > best.length;
-
-        if ((best.worker == 0 || better) && gfsi_master_is_holder(at, has->worker) &&
-            (!live ||
-             gfsi_master_placement_is_live(m->placement, has->worker, gfsi_master_now_ms()))) {
-            best = *has;
-        }
-    }
-
-    return best.length;
-}
-
-/* Whether a reboot has hit every copy, so that only unsynced bytes are missing. A heartbeat from around the writer's last report
- * proves nothing: a successor may have written and synced more since. */
-static bool have_all_rebooted(const struct gfsi_master_holders *at,
-                              const struct gfsi_master_writer *writer)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < writer->n_has; i++) {
-        const struct gfsi_master_written *has = &writer->has[i];
-
-        n += gfsi_master_is_holder(at, has->worker) && has->soundness == GFSI_COPY_IN_DOUBT &&
-             has->heard_ms - writer->heard_ms > GFSI_WRITER_SILENT / 2;
-    }
-
-    return n > 0 && n == at->n;
-}
-
-/* Whether the origin's object, if there is one, may be replaced by what a power failure has left. Unless the writer has truncated
- * the file, that rest begins with the last closed version, which the workers have synced. */
-static bool may_replace_object(const struct gfsi_master_inode *inode)
-{
-    return (inode->flags & GFSI_ABSENT) != 0 || inode->edit_of != 0;
-}
-
-/* A worker that was lost with the writer did not live to say how much it has. What was reported counts unless a power failure
- * explains the lack: a worker may have lost synced bytes, and a writer reports a truncation before its workers get it. */
-static uint64_t find_length(const struct gfs_master *m, const struct gfsi_master_inode *inode,
-                            const struct gfsi_master_holders *at,
-                            const struct gfsi_master_writer *writer)
-{
-    if (have_all_rebooted(at, writer) && may_replace_object(inode)) {
-        return find_held(m, at, writer, false);
-    }
-
-    uint64_t length = find_held(m, at, writer, true);
-
-    length = length != UINT64_MAX ? length : find_held(m, at, writer, false);
-    return length == UINT64_MAX || length < inode->length ? inode->length : length;
-}
-
-void gfsi_master_writers_end_entry(const struct gfs_master *m, struct gfsi_master_view *view,
-                                   const struct gfsi_master_inode *inode,
-                                   const struct gfsi_master_holders *at,
-                                   const struct gfsi_master_writer *writer,
-                                   Goosefs__V1__WriteEntry *out)
-{
-    uint64_t length = find_length(m, inode, at, writer);
-
-    gfs_warn("master", "a writer is silent, and its file is closed",
-             "inode=%" PRIu64 " writer=%016" PRIx64 " bytes=%" PRIu64, inode->id, at->writer,
-             length);
-    if (length < inode->length) {
-        char path[GFSI_PATH_MAX];
-        const int rc = gfsi_master_view_path(view, inode->id, path, sizeof(path));
-
-        gfs_warn("master", "a reboot has lost the unsynced end of an open file",
-                 "inode=%" PRIu64 " path=%s from=%" PRIu64 " to=%" PRIu64, inode->id,
-                 GFS_Q(rc == 0 ? path : ""), length, inode->length);
-    }
-
-    goosefs__v1__write_entry__init(out);
-    out->inode_id = inode->id;
-    out->writer = at->writer;
-    out->proof = at->proof;
-    out->closes = true;
-    out->length = length;
-    out->mtime_ms = inode->mtime_ms;
-    out->mtime_ns = inode->mtime_ns;
-    out->workers = (uint64_t *)(uintptr_t)at->workers;
-    out->n_workers = at->n;
-    out->keep = gfsi_master_keeps_written(m, view, inode, at);
-    if (gfsi_master_all_apply_batches(m, view)) {
-        out->mark = at->mark;
-        out->keeps_ctime = true;
-    }
 }
 
 bool gfsi_master_all_apply_batches(const struct gfs_master *m, struct gfsi_master_view *view)

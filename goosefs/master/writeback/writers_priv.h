@@ -69,6 +69,13 @@ static inline int64_t gfsi_master_writer_patience(const struct gfsi_master_write
                                                                : GFSI_WRITER_SILENT;
 }
 
+bool gfsi_master_writer_is_silent(const struct gfsi_master_writer *writer);
+
+/* Whether the file may be closed: the writer is silent, and a sound copy has told the length, or no absent holder is awaited any
+ * longer. A close without such a word would cut acknowledged bytes off. */
+bool gfsi_master_writer_may_end(const struct gfs_master *m,
+                                const struct gfsi_master_writer *writer);
+
 /* Who writes the file, for people, and when it is given up. */
 void gfsi_master_writers_describe(struct gfsi_master_writers *w, uint64_t inode_id,
                                   char out[GFS_ERR_TEXT_MAX]);

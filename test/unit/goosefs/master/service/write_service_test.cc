@@ -226,9 +226,11 @@ TEST_F(Writers, a_silent_writer_is_replaced_and_what_it_reported_stays)
     const uint64_t id = Created(made)->info->node;
     ASSERT_EQ(edit.WriteProgress(id, grant->writer, {.length = 100, .workers = {3, 2}}).code, 0);
     ASSERT_EQ(edit.OpenWrite(id, 8).code, GFS_EBUSY);
-    gfs_test_mono_jump_ms = 61000;
-    for (uint64_t worker : {1, 2, 3}) {
-        Beat(worker);
+    for (int64_t ms = 1000; ms <= 61000; ms += 5000) {
+        gfs_test_mono_jump_ms = ms;
+        for (uint64_t worker : {1, 2, 3}) {
+            Beat(worker);
+        }
     }
     const Reply opened = TakeOver(id, false);
     gfs_test_mono_jump_ms = 0;
