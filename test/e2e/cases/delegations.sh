@@ -7,4 +7,5 @@ expect "all that was acknowledged" run_steps synced_directory killed_client froz
     refused_rename removed_listed_tree removed_tree killed_node
 expect "a leader that has read a log" grep -q "applied the log of a delegation" "$STATE"/node/up/log/up-master-*.log
 expect_all_records_applied
+expect "equal namespaces" python3 test/e2e/same_replicas.py "$STATE/node/up"
 expect "an end" goosefs down --volumes

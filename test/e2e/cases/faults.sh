@@ -54,3 +54,4 @@ stop_more() { [ ! -s "$STATE/differences" ] || head "$STATE/differences" >&2; }
 expect "the first mount has what was written" same_as_native "$STATE/first"
 expect "the second mount has it, too" same_as_native "$STATE/second"
 wait_for 120 "the bucket to have it, object by object" same_as_native "$BUCKET"
+expect "equal namespaces" python3 test/e2e/same_replicas.py "$STATE/node/up"
