@@ -167,18 +167,26 @@ bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t wor
     return place != NULL && is_live(p, place, now_ms);
 }
 
-enum gfsi_master_presence gfsi_master_placement_presence(struct gfsi_master_placement *p,
-                                                         uint64_t worker, int64_t now_ms)
+bool gfsi_master_placement_has_stayed(struct gfsi_master_placement *p, uint64_t worker,
+                                      int64_t since_ms, int64_t now_ms)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
     const struct place *place = find(p, worker);
-    const int64_t heard_ms = place != NULL ? place->beat_ms : p->first_beat_ms;
 
-    if (place != NULL && is_live(p, place, now_ms) && heard_ms - place->back_ms >= NAMING_MS) {
-        return GFSI_PRESENCE_SETTLED;
+    return place != NULL && is_live(p, place, now_ms) && place->back_ms - since_ms <= p->timeout_ms;
+}
+
+bool gfsi_master_placement_is_awaited(struct gfsi_master_placement *p, uint64_t worker,
+                                      int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&p->mutex);
+    const struct place *place = find(p, worker);
+
+    if (place != NULL && is_live(p, place, now_ms)) {
+        return place->beat_ms - place->back_ms < NAMING_MS;
     }
 
-    return now_ms - heard_ms <= REBOOT_MS ? GFSI_PRESENCE_AWAITED : GFSI_PRESENCE_GONE;
+    return now_ms - (place != NULL ? place->beat_ms : p->first_beat_ms) <= REBOOT_MS;
 }
 
 bool gfsi_master_placement_ends_tasks(struct gfsi_master_placement *p, uint64_t worker,

@@ -24,15 +24,13 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
 bool gfsi_master_placement_is_live(struct gfsi_master_placement *p, uint64_t worker,
                                    int64_t now_ms);
 
-enum gfsi_master_presence {
-    GFSI_PRESENCE_SETTLED, /* live, and for long enough to have named its written files */
-    GFSI_PRESENCE_AWAITED, /* just back, or away for no longer than a reboot may take */
-    GFSI_PRESENCE_GONE,
-};
-
-/* A worker that this master has never heard is away since the first heartbeat of any. */
-enum gfsi_master_presence gfsi_master_placement_presence(struct gfsi_master_placement *p,
-                                                         uint64_t worker, int64_t now_ms);
+/* Live without a break from about `since_ms` on. */
+bool gfsi_master_placement_has_stayed(struct gfsi_master_placement *p, uint64_t worker,
+                                      int64_t since_ms, int64_t now_ms);
+/* Away for no longer than a reboot may take, or back for too short a time to have named its written files. A worker that this master
+ * has never heard is away since the first heartbeat of any. */
+bool gfsi_master_placement_is_awaited(struct gfsi_master_placement *p, uint64_t worker,
+                                      int64_t now_ms);
 
 /* Live, but with a failed disk. It may still serve its copies, but they do not count. */
 bool gfsi_master_placement_disk_failed(struct gfsi_master_placement *p, uint64_t worker,

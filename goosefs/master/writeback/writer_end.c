@@ -14,41 +14,37 @@ static bool is_final(const struct gfsi_master_writer *writer, const struct gfsi_
     return has->heard_ms - writer->heard_ms > GFSI_WRITER_SILENT / 2;
 }
 
-/* Whether the worker has no later length to report. */
-static bool has_answered(const struct gfs_master *m, const struct gfsi_master_writer *writer,
-                         const struct gfsi_master_written *has)
-{
-    return is_final(writer, has) ||
-           gfsi_master_placement_presence(m->placement, has->worker, gfsi_master_now_ms()) ==
-               GFSI_PRESENCE_SETTLED;
-}
-
-/* A holder that has named no copy counts as having a sound and empty one: the first write creates the file. */
-static struct gfsi_master_written report_of(const struct gfsi_master_writer *writer,
-                                            uint64_t worker)
+static const struct gfsi_master_written *report_of(const struct gfsi_master_writer *writer,
+                                                   uint64_t worker)
 {
     for (size_t i = 0; i < writer->n_has; i++) {
         if (writer->has[i].worker == worker) {
-            return writer->has[i];
+            return &writer->has[i];
         }
     }
 
-    return (struct gfsi_master_written){.worker = worker, .heard_ms = writer->heard_ms};
+    return NULL;
 }
 
+/* A holder that has stayed and names no copy shows that nothing was written: the first write creates the file. One that was away
+ * may have lost the file in a reboot. */
 static bool awaits_holder(const struct gfs_master *m, const struct gfsi_master_writer *writer)
 {
+    const int64_t now_ms = gfsi_master_now_ms();
     bool awaits = false;
 
     for (size_t i = 0; i < writer->at.n; i++) {
-        const struct gfsi_master_written has = report_of(writer, writer->at.workers[i]);
+        const uint64_t worker = writer->at.workers[i];
+        const struct gfsi_master_written *has = report_of(writer, worker);
+        const bool answered =
+            (has != NULL && is_final(writer, has)) ||
+            gfsi_master_placement_has_stayed(m->placement, worker, writer->heard_ms, now_ms);
 
-        if (!has_answered(m, writer, &has)) {
-            awaits |= gfsi_master_placement_presence(m->placement, has.worker,
-                                                     gfsi_master_now_ms()) == GFSI_PRESENCE_AWAITED;
-        } else if (has.soundness == GFSI_COPY_SOUND) {
+        if (answered && (has == NULL || has->soundness == GFSI_COPY_SOUND)) {
             return false;
         }
+
+        awaits |= !answered && gfsi_master_placement_is_awaited(m->placement, worker, now_ms);
     }
 
     return awaits;
@@ -65,10 +61,22 @@ bool gfsi_master_writer_may_end(const struct gfs_master *m, const struct gfsi_ma
            (gfs_sdk_is_proof(writer->at.proof) || !awaits_holder(m, writer));
 }
 
+/* Which reports count, from the best choice to the last. A holder's older report stays if a reboot has lost its copy. */
+enum reports { FINAL, OF_LIVE_WORKERS, ANY };
+
+static bool counts(const struct gfs_master *m, const struct gfsi_master_writer *writer,
+                   const struct gfsi_master_written *has, enum reports which)
+{
+    return which == ANY ||
+           (which == FINAL
+                ? is_final(writer, has)
+                : gfsi_master_placement_is_live(m->placement, has->worker, gfsi_master_now_ms()));
+}
+
 /* Each sound copy has all that was acknowledged, and may have a part of what was not. So the shortest is right. Without one,
- * the longest copy in doubt has lost least. `answered`: only such workers count. UINT64_MAX: none has said anything. */
+ * the longest copy in doubt has lost least. UINT64_MAX: none has said anything. */
 static uint64_t find_held(const struct gfs_master *m, const struct gfsi_master_holders *at,
-                          const struct gfsi_master_writer *writer, bool answered)
+                          const struct gfsi_master_writer *writer, enum reports which)
 {
     struct gfsi_master_written best = {.length = UINT64_MAX};
 
@@ -80,7 +88,7 @@ static uint64_t find_held(const struct gfs_master *m, const struct gfsi_master_h
                                 : !has_sound && has->length > best.length;
 
         if ((best.worker == 0 || better) && gfsi_master_is_holder(at, has->worker) &&
-            (!answered || has_answered(m, writer, has))) {
+            counts(m, writer, has, which)) {
             best = *has;
         }
     }
@@ -118,12 +126,13 @@ static uint64_t find_length(const struct gfs_master *m, const struct gfsi_master
                             const struct gfsi_master_writer *writer)
 {
     if (have_all_rebooted(at, writer) && may_replace_object(inode)) {
-        return find_held(m, at, writer, false);
+        return find_held(m, at, writer, FINAL);
     }
 
-    uint64_t length = find_held(m, at, writer, true);
+    uint64_t length = find_held(m, at, writer, FINAL);
 
-    length = length != UINT64_MAX ? length : find_held(m, at, writer, false);
+    length = length != UINT64_MAX ? length : find_held(m, at, writer, OF_LIVE_WORKERS);
+    length = length != UINT64_MAX ? length : find_held(m, at, writer, ANY);
     return length == UINT64_MAX || length < inode->length ? inode->length : length;
 }
 

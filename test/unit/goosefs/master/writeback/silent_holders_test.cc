@@ -1,4 +1,6 @@
 // An open file whose writer and holders are lost together.
+#include <utility>
+
 #include "unit/goosefs/master/writeback/follow_fixture.h"
 
 using namespace gfs_test;
@@ -6,11 +8,11 @@ using namespace gfs_test;
 namespace
 {
 
-// The file's holders, 1 and 2, have named one byte, and fall silent with its writer. Worker 3 lives on.
+// The file's holders, 1 and 2, have named one byte when its writer falls silent. Worker 3 lives on.
 class SilentHolders : public Follow
 {
   protected:
-    void LoseAll()
+    void Begin()
     {
         Beat(1);
         Beat(2);
@@ -21,9 +23,10 @@ class SilentHolders : public Follow
         written_length = 1;
         Beat(1);
         Beat(2);
-        Elapse(120, {});
     }
-    void Elapse(int seconds, const std::vector<uint64_t> &holders)
+    // `emptied` are live too, but name no copy.
+    void Elapse(int seconds, const std::vector<uint64_t> &holders,
+                const std::vector<uint64_t> &emptied = {})
     {
         for (int at = 0; at < seconds; at += 5) {
             Jump(5000);
@@ -31,6 +34,11 @@ class SilentHolders : public Follow
             for (const uint64_t worker : holders) {
                 Beat(worker);
             }
+            const auto named = std::exchange(written, {});
+            for (const uint64_t worker : emptied) {
+                Beat(worker);
+            }
+            written = named;
         }
     }
     // A takeover for an append closes the file if it may, and tells the length.
@@ -46,7 +54,8 @@ class SilentHolders : public Follow
 
 TEST_F(SilentHolders, the_file_stays_open_until_a_sound_copy_tells_its_length)
 {
-    LoseAll();
+    Begin();
+    Elapse(120, {});
     EXPECT_EQ(ClosedLength(), -1);
 
     written_length = 7;
@@ -60,9 +69,40 @@ TEST_F(SilentHolders, the_file_stays_open_until_a_sound_copy_tells_its_length)
     EXPECT_TRUE(Eventually([&] { return ClosedLength() == 9; }));
 }
 
+TEST_F(SilentHolders, the_report_of_a_copy_that_a_reboot_has_lost_does_not_cut_the_file)
+{
+    Begin();
+    written_length = 9;
+    Elapse(20, {2});
+    Elapse(45, {2}, {1});
+    EXPECT_TRUE(Eventually([&] { return ClosedLength() == 9; }));
+}
+
+TEST_F(SilentHolders, one_that_returns_without_its_copy_does_not_end_the_wait)
+{
+    Begin();
+    Elapse(120, {});
+    Elapse(30, {}, {1});
+    EXPECT_EQ(ClosedLength(), -1);
+
+    written_length = 9;
+    Elapse(5, {2}, {1});
+    EXPECT_TRUE(Eventually([&] { return ClosedLength() == 9; }));
+}
+
+TEST_F(SilentHolders, one_that_has_stayed_without_a_copy_shows_that_the_file_is_empty)
+{
+    Beat(1);
+    Beat(2);
+    id = edit.Create(dir, "x", 7).As<Goosefs__V1__CreateResponse>()->info->id;
+    Elapse(65, {2});
+    EXPECT_TRUE(Eventually([&] { return edit.OpenWrite(id, 8).code == 0; }));
+}
+
 TEST_F(SilentHolders, are_awaited_for_a_quarter_of_an_hour)
 {
-    LoseAll();
+    Begin();
+    Elapse(120, {});
     Elapse(12 * 60, {});
     EXPECT_EQ(ClosedLength(), -1);
     Elapse(2 * 60, {});
@@ -71,7 +111,8 @@ TEST_F(SilentHolders, are_awaited_for_a_quarter_of_an_hour)
 
 TEST_F(SilentHolders, do_not_hold_up_a_rewrite)
 {
-    LoseAll();
+    Begin();
+    Elapse(120, {});
     EXPECT_EQ(edit.OpenWrite(id, 8, true).code, 0);
 }
 
