@@ -23,6 +23,9 @@ is_blocked_on() {
     return 1
 }
 
+# A killed client stays a zombie, except on kernels whose invalidation can be killed, as Linux 7.3.
+is_dead() { [ ! -e "/proc/$1" ] || grep -q '^State:.Z' "/proc/$1/status"; }
+
 # end_while_invalidating MOUNT SIGNAL DIRECTORY
 end_while_invalidating() (
     trap 'kill -CONT "$worker"' EXIT
@@ -44,7 +47,7 @@ end_while_invalidating() (
         expect "an answer" stat "$STATE/$1/.goosefs.stat" >/dev/null
         expect "a client that serves on ($*)" test "$(client_of "$1")" = "$client"
     else
-        (wait_for 60 "a dead client that cannot exit" grep -q '^State:.Z' "/proc/$client/status") ||
+        (wait_for 60 "a dead client" is_dead "$client") ||
             fail "its threads ($*): $(grep -h -e ^Name: -e ^State: "/proc/$client/task/"*/status 2>&1)"
     fi
     kill -CONT "$worker"
