@@ -210,6 +210,7 @@ TEST_F(Tables, APredecessorsHandleIsOpenedOnceAndServed)
 
 TEST_F(Tables, APredecessorsHandleOfAnOldVersionIsChanged)
 {
+    files_.shared_nodes = true;
     tree_.version = 8;
     EXPECT_EQ(ReadByte(7, 4), GFS_ECHANGED);
     EXPECT_EQ(ReadByte(7, 8), 8);

@@ -246,7 +246,7 @@ TEST_F(Follow, an_empty_file_needs_no_worker_and_can_t_be_lost)
         const Reply now = Stat(path);
         const bool open = now.code != 0 || now.As<Goosefs__V1__GetStatusResponse>()->info->open;
         if (open) {
-            Jump(61000);
+            Jump(16 * 60000); // beyond the wait for an absent holder
         }
         return !open;
     };
@@ -262,7 +262,7 @@ TEST_F(Follow, an_empty_file_needs_no_worker_and_can_t_be_lost)
     EXPECT_EQ(Content("x"), "");
 
     edit.Create(dir, "y", 7);
-    Jump(61000); // the only worker is silent, too
+    ASSERT_TRUE(Eventually([&] { return is_given_up("/m/y"); })); // the only worker is silent, too
     EXPECT_TRUE(Eventually([&] { return Content("y").empty(); }));
     const Reply reply = OnLeader("GetUnsaved", &q.base);
     EXPECT_EQ(reply.As<Goosefs__V1__GetUnsavedResponse>()->n_workers, 0u);
