@@ -42,6 +42,16 @@ class WriterTable : public testing::Test
         }
         return n;
     }
+    // Hosts share 4,096 counters by a random hash. One that is refused beside a host with its full share has that host's counter.
+    uint64_t HostWithRoom(uint64_t from)
+    {
+        uint64_t host = from;
+        while (host < from + 3 && Put(1, host) != 0) {
+            host++;
+        }
+        gfsi_master_writers_closed(w, 1, 0);
+        return host;
+    }
     gfsi_master_writers *w = nullptr;
 };
 
@@ -150,8 +160,8 @@ TEST_F(WriterTable, a_host_that_wants_all_places_leaves_half_to_others)
 {
     EXPECT_EQ(Fill(1, 10'000), 500);
     EXPECT_EQ(Put(10'000, 1), 0) << "it has this one";
-    EXPECT_EQ(Fill(2, 20'000), 250);
-    EXPECT_EQ(Put(1, 3), 0);
+    EXPECT_EQ(Fill(HostWithRoom(10), 20'000), 250);
+    EXPECT_EQ(Put(1, HostWithRoom(20)), 0);
     gfsi_master_writers_closed(w, 10'000, 0);
     EXPECT_EQ(Put(2, 1), GFS_EBUSY) << "others have what was free";
 }
@@ -159,9 +169,10 @@ TEST_F(WriterTable, a_host_that_wants_all_places_leaves_half_to_others)
 TEST_F(WriterTable, that_are_gone_make_room_long_before_the_table_is_full)
 {
     ASSERT_EQ(Fill(1, 10'000), 500);
+    const uint64_t other = HostWithRoom(10);
     for (uint64_t i = 0; i < 1024; i++) {
         const int64_t now = 2 * GFSI_WRITER_SILENT + 1;
-        ASSERT_EQ(Put(i % 100, 2, now), 0);
+        ASSERT_EQ(Put(i % 100, other, now), 0);
         gfsi_master_writers_closed(w, i % 100, 0);
     }
     EXPECT_EQ(Fill(1, 20'000), 500);

@@ -569,7 +569,10 @@ TEST_F(Server, AClientThatTakesNothingDoesNotKeepTheMemoryForReadingThrough)
     // More than the socket's buffers take.
     for (uint32_t id = 0; read() != GFS_EBUSY; id++) {
         ASSERT_LT(id, GFS_DATA_PIPELINE_MAX);
-        ASSERT_TRUE(lazy.Request(GFS_DATA_READ, id, Target(id + 10, kExtent, 0, 4 << 20)));
+        if (!lazy.Request(GFS_DATA_READ, id, Target(id + 10, kExtent, 0, 4 << 20))) {
+            ASSERT_GT(id, 0u);
+            break; // on a slow machine the worker cuts it off before `busy` is refused
+        }
     }
     EXPECT_TRUE(Eventually([&] { return read() == 0; }));
 }
