@@ -11,7 +11,7 @@ target_link_libraries(gfs_case_network PRIVATE gfs_flags)
 
 # gfs_component(NAME SOURCES ... DEPS <components> PRIVATE_DEPS <components, gfs_dep_*>)
 # A static library gfs_NAME whose public headers live in ./include. Every public header is compiled
-# on its own as C and as C++17 (target gfs_NAME_headers, part of all).
+# on its own as C and as C++ (target gfs_NAME_headers, part of all).
 function(gfs_component name)
     cmake_parse_arguments(ARG "" "INCLUDE" "SOURCES;DEPS;PRIVATE_DEPS" ${ARGN})
     if(ARG_UNPARSED_ARGUMENTS)
@@ -29,7 +29,7 @@ function(gfs_component name)
     gfs_check_headers(${name} ${ARG_INCLUDE})
 endfunction()
 
-# Compiles each public header alone, as C and as C++17: a header is self-contained and usable from
+# Compiles each public header alone, as C and as C++: a header is self-contained and usable from
 # the tests' language, or the build stops.
 function(gfs_check_headers name include)
     file(GLOB_RECURSE headers RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/${include} CONFIGURE_DEPENDS

@@ -5,10 +5,17 @@ option(GFS_COVERAGE "Instrument for gcov" OFF)
 option(GFS_FUZZ "Build libFuzzer targets (clang)" OFF)
 set(GFS_SANITIZE "" CACHE STRING "Sanitizer: empty, address (with undefined) or thread")
 
-set(CMAKE_C_STANDARD 11)
+# Cross-builds use Debian's compiler: neither Debian 12 and 13 nor conda-forge has a GCC 16 for arm64 on x86-64.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+    message(FATAL_ERROR "GCC 16 is required, not ${CMAKE_C_COMPILER_VERSION}; script/toolchain installs it")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
-set(CMAKE_CXX_STANDARD 17)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 
 # Assertions state bugs and stay on in every variant.

@@ -439,12 +439,12 @@ void gfsi_kube_tell_zones(struct gfsi_kube_round *r);
 /* Labels the nodes of workers. Finds one that has files which nobody else has, and no worker: the next round has one
  * start there. */
 int gfsi_kube_find_homes(struct gfsi_kube_round *r, struct gfs_observation *seen);
-/* Before `pod` is replaced. True: it may be deleted now. The successor of a worker goes to its node, if that is possible. */
-bool gfsi_kube_prepare_return(struct gfsi_kube_round *r, const char *pod);
-/* Whether the worker `pod` has to be replaced although it has sole copies: write-back fails, it lacks a Secret or claim that the
+/* Before `name` is replaced. True: it may be deleted now. The successor of a worker goes to its node, if that is possible. */
+bool gfsi_kube_prepare_return(struct gfsi_kube_round *r, const char *name);
+/* Whether the worker `name` has to be replaced although it has sole copies: write-back fails, it lacks a Secret or claim that the
  * Dataset has got since, and its successor can come to its node. */
 bool gfsi_kube_needs_new_volumes(const struct gfsi_kube_round *r,
-                                 const struct gfs_observation *seen, const char *pod);
+                                 const struct gfs_observation *seen, const char *name);
 /* Notices that the successor has got a node, or has waited for too long. */
 void gfsi_kube_end_return(struct gfsi_kube_round *r);
 

@@ -87,15 +87,17 @@ copy_tree() {
 # build_in_debian VERSION OUTPUT COMMAND: in a copy of this tree, in a bare Debian that has what building needs. The command can
 # use the functions here. What it writes to dist comes to OUTPUT.
 build_in_debian() {
-    local root=$WORK/debian-$1
+    local root=$WORK/debian-$1 toolchain=$TOOLS/toolchain-gcc-16
     [ "$(id -u)" = 0 ] || fail "only root can make a bare Debian"
     script/setup mmdebstrap
     # shellcheck disable=SC2046
     make_debian "$1" "$root" ccache $(sort -u deploy/image/packages-*)
-    mkdir -p "$root/src/dist"
+    install_once "${toolchain##*/}" script/toolchain "$toolchain"
+    mkdir -p "$root/src/dist" "$root$TOOLS"
+    cp -a "$toolchain" "$root$TOOLS" # its path is in its files
     copy_tree "$root/src"
     say "building for Debian $1"
-    in_debian "$root" bash -euc "cd /src; . script/lib/common.sh; . script/lib/debian.sh; $3"
+    in_debian "$root" bash -euc "PATH=${toolchain@Q}/bin:\$PATH; cd /src; . script/lib/common.sh; . script/lib/debian.sh; $3"
     cp "$root"/src/dist/* "$2"
     rm -rf --one-file-system "$root"
 }

@@ -12,33 +12,27 @@
 . test/hdfs/hdfs.sh
 . test/kubernetes/binaries.sh
 
-# need_program PROGRAM PACKAGE...: a toolchain on PATH is used wherever it came from.
-need_program() {
-    command -v "$1" >/dev/null || install_packages "${@:2}"
-}
-
-# Debian 12's Go and Rust are too old for the tools; Go from 1.21 on fetches the toolchain that a module asks for.
-need_newer() {
-    command -v "$1" >/dev/null || install_newer "${@:2}"
-}
+need_go() { need_version Go 1.27 go version; }
+need_rust() { need_version Rust 1.100 cargo --version; }
+need_node() { need_version Node.js 26 node --version; }
 
 # install_go_program NAME MODULE@VERSION: the program in $TOOLS/NAME.
 install_go_program() {
-    [ -e "$TOOLS/$1/.complete" ] || need_newer go golang-go
+    [ -e "$TOOLS/$1/.complete" ] || need_go
     install_once "$1" env GOBIN="$TOOLS/$1" GOTOOLCHAIN=auto CGO_ENABLED=0 go install -trimpath "$2"
 }
 
 # install_crate CRATE VERSION: the program in $TOOLS/CRATE-VERSION/bin. Not optimised, which builds several
 # times faster; these tools spend their time in the kernel.
 install_crate() {
-    [ -e "$TOOLS/$1-$2/.complete" ] || need_newer cargo cargo
+    [ -e "$TOOLS/$1-$2/.complete" ] || need_rust
     install_once "$1-$2" env CARGO_PROFILE_DEV_DEBUG=0 cargo install --quiet --locked --debug \
         --root "$TOOLS/$1-$2" --version "$2" "$1"
 }
 
 # install_npm NAME PACKAGE@VERSION...: modules in $TOOLS/NAME/node_modules.
 install_npm() {
-    need_program npm nodejs npm
+    need_node
     install_once "$1" npm install --silent --no-audit --no-fund --prefix "$TOOLS/$1" "${@:2}"
 }
 
@@ -47,8 +41,8 @@ needs_store() {
 }
 
 needs_hdfs() {
-    need_program java default-jre-headless
-    need_program mvn maven
+    need_version Java 25 java --version
+    need_version Maven 3.10 mvn --batch-mode --version
     install_hdfs
 }
 
@@ -56,7 +50,12 @@ needs_sdk() {
     install_pip "$SDK_PYTHON" "goosefs==$SDK_VERSION"
 }
 
+needs_yaml() {
+    install_pip "$YAML_PYTHON" "PyYAML==$YAML_VERSION"
+}
+
 needs_default() {
+    needs_yaml
     needs_store
 }
 
@@ -65,14 +64,18 @@ need_web_servers() {
 }
 
 needs_lint() {
-    install_packages clang-format clang-tidy shellcheck
+    install_packages clang-format clang-tidy-22 shellcheck
     install_pip "$PYTHON_LINTERS" "ruff==$RUFF_VERSION" "mypy==$MYPY_VERSION"
-    install_npm "eslint-$ESLINT_VERSION" "eslint@$ESLINT_VERSION" "@eslint/js@$ESLINT_VERSION" globals@16
+    install_npm "eslint-$ESLINT_VERSION" "eslint@$ESLINT_VERSION" @eslint/js@10.0.1 globals@17
+}
+
+needs_chart() {
+    needs_yaml
+    install_conda "$HELM_TOOL" "kubernetes-helm=$HELM_VERSION"
 }
 
 needs_format() { install_packages clang-format; }
-needs_tidy() { install_packages clang-tidy; }
-needs_chart() { install_conda "$HELM_TOOL" "kubernetes-helm=$HELM_VERSION"; }
+needs_tidy() { install_packages clang-tidy-22; }
 needs_stores-first() { test/stores/setup; }
 needs_faults() { needs_store; }
 needs_fsx() { install_crate fsx "$FSX_VERSION"; }
@@ -81,7 +84,7 @@ needs_metrics() { install_packages prometheus; }
 # On x86-64 clang's runtime depends on the 32-bit libc, which has to match the libc that came with libfuse.
 needs_fuzz() {
     [ "$(uname -m)" != x86_64 ] || [ -z "$(missing libc6-i386)" ] || install_newer libc6-i386
-    install_packages clang libclang-rt-dev
+    install_packages clang-22 libclang-rt-22-dev
 }
 
 needs_packages() {
@@ -153,7 +156,7 @@ needs_dlio() {
 
 needs_goosefs-clients() {
     install_pip "$LANCE_PYTHON" "goosefs==$SDK_VERSION" "pylance==$LANCE_VERSION"
-    need_newer cargo cargo
+    need_rust
     install_once "${CLIENTS_DIR##*/}" build_crates
 }
 
@@ -197,6 +200,6 @@ needs_kubernetes-features() {
 
 needs_kubernetes-migrate() {
     needs_kubernetes-first
-    need_newer go golang-go
+    need_go
     install_once "$FLUID_TOOL" test/kubernetes/fluid/image --programs "$TOOLS/$FLUID_TOOL"
 }

@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path.cwd()
+TIDY = "clang-tidy-22"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.MULTILINE)
 # The build is gcc's. Its warnings have been heard, and clang can't read its precompiled header.
 KEPT_FLAGS = ("-D", "-I", "-isystem", "-std=", "-include/", "-W")
@@ -65,7 +66,7 @@ def stamp_of(source: Path, flags: list[str], checks: bytes) -> str:
 
 def check(source: Path, flags: list[str], stamp: Path) -> bool:
     run = subprocess.run(
-        ["clang-tidy", "--quiet", str(source), "--", *flags],
+        [TIDY, "--quiet", str(source), "--", *flags],
         capture_output=True,
         text=True,
         check=False,
@@ -86,7 +87,7 @@ def main() -> int:
 
     database = json.loads((args.build / "compile_commands.json").read_text())
     commands = {Path(entry["file"]): entry["command"] for entry in database}
-    version = subprocess.check_output(["clang-tidy", "--version"]).split(b"\n")[0]
+    version = subprocess.check_output([TIDY, "--version"]).split(b"\n")[0]
     checks = version + (ROOT / ".clang-tidy").read_bytes()
     args.stamps.mkdir(parents=True, exist_ok=True)
 

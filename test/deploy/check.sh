@@ -64,9 +64,10 @@ dockerfile() {
 }
 
 rendered() {
-    local helm
+    local helm python
     helm=$(. script/lib/common.sh && installed "$HELM_TOOL" chart)
-    python3 -B test/deploy/chart_test.py "$helm/bin/helm" || bad "the chart as Helm renders it"
+    python=$(. script/lib/common.sh && installed "$YAML_PYTHON" chart)
+    "$python/bin/python" -B test/deploy/chart_test.py "$helm/bin/helm" || bad "the chart as Helm renders it"
 }
 
 # What beside-fluid.yaml changes. Nothing that it installs has the place or name of something that Fluid 1.1 has.

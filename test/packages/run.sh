@@ -37,15 +37,20 @@ engine() {
     buildah --root "$WORK/storage" --runroot "$WORK/storage-run" --storage-driver vfs "$@"
 }
 
-# The image that the Dockerfile names, made of $WORK/bare. It has ccache, which knows what the release was compiled from.
+# The images that the Dockerfile names, made of $WORK/bare. They have ccache, micromamba, and this machine's trust in certificates.
 make_base() {
-    local container root
+    local container root name
     container=$(engine from scratch)
     root=$(engine mount "$container")
     cp -a "$WORK/bare/." "$root"
     quietly in_debian "$root" apt-get update
     quietly in_debian "$root" apt-get install -y --no-install-recommends ccache
-    engine commit --quiet --rm "$container" "localhost/$(awk '$1 == "FROM" { print $2; exit }' Dockerfile)" >/dev/null
+    install "$(command -v micromamba)" "$root/bin/"
+    install -D "${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" "$root/usr/local/share/ca-certificates/machine.crt"
+    engine commit --quiet --rm "$container" localhost/base >/dev/null
+    while read -r name; do
+        engine tag localhost/base "localhost/$name"
+    done < <(awk '$1 == "FROM" && $2 != "scratch" { print $2 }' Dockerfile)
 }
 
 # contents DIR: names, kinds, modes and links.

@@ -262,7 +262,7 @@ void World::do_chunk(Node &n, const raft_effects &out)
     uint64_t life = n.life;
     n.store_free = std::max(n.store_free, now) + rng.between(opt.disk_min, opt.disk_max);
     at(n.store_free, [this, id, life, ev, file] {
-        on_node(id, life, [=](Node &m) {
+        on_node(id, life, [=, this](Node &m) {
             if (file.data) {
                 m.disk.files[file.index] = file;
             }
@@ -289,7 +289,7 @@ int World::take_snapshot(raft_id id)
     n.snapshotting = true;
     uint64_t life = n.life;
     at(now + 5 * rng.between(opt.disk_min, opt.disk_max), [this, id, life, file] {
-        on_node(id, life, [=](Node &m) {
+        on_node(id, life, [=, this](Node &m) {
             m.snapshotting = false;
             raft_status st;
             raft_get_status(m.core, &st);
@@ -321,7 +321,7 @@ void World::arm_timer(Node &n)
     raft_id id = n.id;
     uint64_t life = n.life;
     at(when, [this, id, life, when] {
-        on_node(id, life, [=](Node &m) {
+        on_node(id, life, [=, this](Node &m) {
             if (m.timer_at != when) {
                 return;
             }

@@ -52,7 +52,8 @@ bool World::fill(Node &n, const raft_message &m, Message *out)
             ev.u.gone.index = m.u.snapshot.index;
             raft_id id = n.id;
             uint64_t life = n.life;
-            at(now, [this, id, life, ev] { on_node(id, life, [=](Node &) { step(id, ev); }); });
+            at(now,
+               [this, id, life, ev] { on_node(id, life, [=, this](Node &) { step(id, ev); }); });
             return false;
         }
         out->config = std::make_shared<raft_config>(*m.u.snapshot.config);

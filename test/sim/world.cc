@@ -238,7 +238,7 @@ void World::start(raft_id id)
             raft_id to = other.id;
             uint64_t life = other.life;
             at(now + opt.delay_min,
-               [this, to, life, up] { on_node(to, life, [=](Node &) { step(to, up); }); });
+               [this, to, life, up] { on_node(to, life, [=, this](Node &) { step(to, up); }); });
         }
     }
 }
@@ -288,8 +288,9 @@ void World::crash(raft_id id)
         if (opt.hint && other.alive && !cut[id][other.id]) {
             raft_id to = other.id;
             uint64_t life = other.life;
-            at(now + opt.delay_min,
-               [this, to, life, id] { on_node(to, life, [=](Node &) { link_down(to, id); }); });
+            at(now + opt.delay_min, [this, to, life, id] {
+                on_node(to, life, [=, this](Node &) { link_down(to, id); });
+            });
         }
     }
 }

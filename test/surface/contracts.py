@@ -7,8 +7,26 @@ from collections import defaultdict
 import yaml
 
 # FieldDescriptorProto.Type in google/protobuf/descriptor.proto, from 1.
-TYPES = """double float int64 uint64 int32 fixed64 fixed32 bool string group message bytes
-uint32 enum sfixed32 sfixed64 sint32 sint64""".split()
+TYPES = [
+    "double",
+    "float",
+    "int64",
+    "uint64",
+    "int32",
+    "fixed64",
+    "fixed32",
+    "bool",
+    "string",
+    "group",
+    "message",
+    "bytes",
+    "uint32",
+    "enum",
+    "sfixed32",
+    "sfixed64",
+    "sint32",
+    "sint64",
+]
 
 
 def decode(data):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a tree and its programs offer to users, one entry a line.
 
 surface list TREE BIN_DIR    print the entries
@@ -11,11 +10,11 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
-import contracts  # noqa: E402
-import headers  # noqa: E402
-import programs  # noqa: E402
-import servers  # noqa: E402
-import sources  # noqa: E402
+import contracts
+import headers
+import programs
+import servers
+import sources
 
 HERE = Path(__file__).resolve().parent
 

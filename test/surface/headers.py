@@ -11,7 +11,7 @@ def own_lines(include):
     source = "".join(
         f'#include "{path}"\n' for path in sorted(include.glob("raft/*.h"))
     )
-    argv = ["cc", "-std=gnu11", "-E", "-dD", f"-I{include}", "-xc", "-"]
+    argv = ["cc", "-std=gnu23", "-E", "-dD", f"-I{include}", "-xc", "-"]
     output = subprocess.run(
         argv, input=source, stdout=subprocess.PIPE, text=True, check=True
     )

@@ -12,7 +12,9 @@ WORD = r"(?<![\w.-])[a-z][A-Za-z-]*(?![\w.])"
 
 def help_text(bin_dir, command):
     argv = [bin_dir / command[0], *command[1:], "--help"]
-    done = subprocess.run(argv, env=ENV, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        argv, env=ENV, capture_output=True, text=True, timeout=60, check=False
+    )
     if done.returncode != 0:
         raise RuntimeError(f"{' '.join(command)} --help failed: {done.stderr}")
     return done.stdout

@@ -90,9 +90,9 @@ def running(bin_dir):
 def ask(tree, host):
     for program in PORTS:
         metrics = get(host, program, "/metrics")[1]
-        for name, kind in re.findall(r"^# TYPE (\S+) (\S+)", metrics, re.M):
+        for name, kind in re.findall(r"^# TYPE (\S+) (\S+)", metrics, re.MULTILINE):
             yield f"served {program} {name} {kind}"
-        for name, labels in re.findall(r"^(\w+)\{(.*)\}", metrics, re.M):
+        for name, labels in re.findall(r"^(\w+)\{(.*)\}", metrics, re.MULTILINE):
             for label in re.findall(r'(\w+)="', labels):
                 yield f"served {program} {name} {{{label}}}"
         # Servers do not list their routes: try each path that their sources have.

@@ -5,7 +5,8 @@ import re
 
 PRODUCT = ["controller", "csi", "goosefs", "lib", "mounter"]
 TOKEN = re.compile(
-    r"""/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])'|#include[^\n]*|"((?:\\.|[^"\\])*)\"""", re.S
+    r"""/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])'|#include[^\n]*|"((?:\\.|[^"\\])*)\"""",
+    re.DOTALL,
 )
 PROPERTY = r"(goosefs|fs|dfs|aws|hadoop)(\.[\w-]+)+(?<!\.io)"
 VARIABLE = r"(AWS|AZURE|CSI|FLUID|GOOGLE|GOOSEFS|HADOOP|HF|IMAGE|KUBE[A-Z]*|MOUNT|NODE|NOTIFY|POD)_\w*[A-Z]|KUBECONFIG"

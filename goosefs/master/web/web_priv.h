@@ -73,7 +73,7 @@ struct gfsi_total {
 int gfsi_totals_new(struct gfs_master *m, struct gfsi_totals **out);
 void gfsi_totals_free(struct gfsi_totals *t); /* behind the pools; NULL is fine */
 /* What is known of the files of a mount. Counted anew each minute, while somebody asks. False: not yet. */
-bool gfsi_totals_get(struct gfsi_totals *t, uint32_t mount_id, struct gfsi_total *out);
+bool gfsi_totals_get(struct gfsi_totals *all, uint32_t mount_id, struct gfsi_total *out);
 
 /* ---- events.c ------------------------------------------------------------------------------- */
 

@@ -1,7 +1,7 @@
 /*
  * Raft: the values that cross every border of the library: ids, entries, configurations, errors.
  *
- * Everything under raft/ uses libc only and compiles as C (gnu11) and as C++17.
+ * Everything under raft/ uses libc only and compiles as C and as C++.
  */
 #ifndef RAFT_TYPES_H
 #define RAFT_TYPES_H

@@ -1,8 +1,7 @@
 // The expected values are those that `kubectl label --local -o json` of kubectl 1.34 prints for the same text.
 #include <gfs/yaml/yaml.h>
 
-#include <codecvt>
-#include <locale>
+#include <filesystem>
 #include <random>
 #include <string>
 #include <vector>
@@ -50,9 +49,9 @@ std::string Utf16(const std::string &text, bool little)
 {
     std::string out;
 
-    for (char16_t unit :
-         u"\uFEFF" +
-             std::wstring_convert<std::codecvt_utf8_utf16<char16_t>, char16_t>().from_bytes(text)) {
+    const std::filesystem::path converter(std::u8string(text.begin(), text.end()));
+
+    for (char16_t unit : u"\uFEFF" + converter.u16string()) {
         out += static_cast<char>(little ? unit & 0xff : unit >> 8);
         out += static_cast<char>(little ? unit >> 8 : unit & 0xff);
     }
