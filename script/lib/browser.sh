@@ -1,7 +1,7 @@
 # Chromium, and playwright-core from npm to drive it. Sourced, not run.
 # shellcheck shell=bash
 
-PLAYWRIGHT_VERSION=1.54.2
+PLAYWRIGHT_VERSION=1.66.1
 
 # browse SCRIPT [ARGUMENT...]: it imports "playwright-core", and finds Chromium in $CHROMIUM.
 browse() {

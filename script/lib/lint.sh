@@ -3,9 +3,9 @@
 # shellcheck shell=bash
 
 LINT_BASE=c1dc7b61
-RUFF_VERSION=0.14.3
-MYPY_VERSION=1.18.2
-ESLINT_VERSION=9.39.1
+RUFF_VERSION=0.17.9
+MYPY_VERSION=2.5.0
+ESLINT_VERSION=10.17.0
 PYTHON_LINTERS=linters-$RUFF_VERSION-$MYPY_VERSION
 
 tree_files() {
@@ -54,7 +54,7 @@ lint_ruff() {
     local files bin
     bin=$(installed "$PYTHON_LINTERS" lint)/bin
     files=$(new_scripts py python)
-    xargs -r "$bin/ruff" check --isolated --no-cache --quiet <<<"$files"
+    xargs -r "$bin/ruff" check --isolated --target-version py315 --no-cache --quiet <<<"$files"
     xargs -r "$bin/ruff" format --isolated --no-cache --diff --quiet <<<"$files"
 }
 

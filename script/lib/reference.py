@@ -91,7 +91,16 @@ TIERS = """\
 Tier N, counted from 0, has these properties below `goosefs.worker.tieredstore.levelN`: `alias`,
 `dirs.path`, `dirs.mediumtype`, `dirs.quota`, `watermark.high.ratio` and `watermark.low.ratio`."""
 
-OPTION_FIELDS = "flag property type default_value min max metavar help".split()
+OPTION_FIELDS = [
+    "flag",
+    "property",
+    "type",
+    "default_value",
+    "min",
+    "max",
+    "metavar",
+    "help",
+]
 OPTION_TABLES = [
     ("Master", "master.c", "goosefs-master", ""),
     ("Worker", "worker.c", "goosefs-worker", TIERS),
@@ -128,7 +137,9 @@ def properties(programs: Path) -> list[str]:
                     cell(sentence(c_source.string(option["help"]))),
                 ]
         offered = re.findall(
-            r"^(?:Property: |-D)(goosefs[\w.]*\w)", manual_page(programs, program), re.M
+            r"^(?:Property: |-D)(goosefs[\w.]*\w)",
+            manual_page(programs, program),
+            re.MULTILINE,
         )
         if missing := set(offered) - set(rows) - {"goosefs.log.level"}:
             raise ValueError(f"{program} has {sorted(missing)}, not found in {file}")
@@ -166,7 +177,7 @@ class Item:
 
     tag: str
     lines: list[str] = field(default_factory=list)
-    options: list["Item"] = field(default_factory=list)
+    options: list[Item] = field(default_factory=list)
 
     def text(self) -> str:
         fact = r"^(Default|Property|Environment): (.*)\.$"
@@ -177,7 +188,9 @@ class Item:
 
 
 def items_of(page: str, section: str) -> list[Item]:
-    body = re.search(rf"^\.SH {section}\n(.*?)(?=^\.SH )", page, re.M | re.DOTALL)
+    body = re.search(
+        rf"^\.SH {section}\n(.*?)(?=^\.SH )", page, re.MULTILINE | re.DOTALL
+    )
     lines = iter(body[1].splitlines() if body else [])
     items: list[Item] = []
     level = items

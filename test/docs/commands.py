@@ -48,7 +48,9 @@ def main(arguments):
             script.append(f"echo {shlex.quote(f'{page}: {body.splitlines()[0]}')}")
             for name, value in values.items():
                 assignment = f"{name}={shlex.quote(value)}"
-                body, count = re.subn(rf"(?m)^{name}=.*", lambda _: assignment, body)
+                body, count = re.subn(
+                    rf"(?m)^{name}=.*", lambda _, text=assignment: text, body
+                )
                 unused -= {name} if count else set()
             script.append(f'{{\n{body}}} >"$manual_output" 2>&1')
     if unused:

@@ -31,7 +31,9 @@ def mock(change=None):
 
 
 def goosefs(*words):
-    return subprocess.run(["goosefs", "fs", *words], capture_output=True).returncode
+    return subprocess.run(
+        ["goosefs", "fs", *words], capture_output=True, check=False
+    ).returncode
 
 
 def rename_all(root, objects, cases):

@@ -79,16 +79,19 @@ def renamed_during_walk(name, source, reported):
     tree.mkdir()
     subprocess.run([*PERSIST, f"/{name}"], check=True)
 
-    with (tree / "b").open("wb") as first, (MOUNT / source).open("wb") as last:
-        with repeating(lambda _: os.pwrite(last.fileno(), b"last", 0), 0.05):
-            with repeating(lambda _: os.pwrite(first.fileno(), b"first", 0), 0.05):
-                persist = subprocess.Popen(
-                    [*PERSIST, f"/{name}"], stderr=subprocess.PIPE, text=True
-                )
-                assert any(f"waiting for /{name}/b" in line for line in persist.stderr)
-                (MOUNT / source).rename(tree / "a")
-            first.close()
-            assert any(f"waiting for /{reported}" in line for line in persist.stderr)
+    with (
+        (tree / "b").open("wb") as first,
+        (MOUNT / source).open("wb") as last,
+        repeating(lambda _: os.pwrite(last.fileno(), b"last", 0), 0.05),
+    ):
+        with repeating(lambda _: os.pwrite(first.fileno(), b"first", 0), 0.05):
+            persist = subprocess.Popen(
+                [*PERSIST, f"/{name}"], stderr=subprocess.PIPE, text=True
+            )
+            assert any(f"waiting for /{name}/b" in line for line in persist.stderr)
+            (MOUNT / source).rename(tree / "a")
+        first.close()
+        assert any(f"waiting for /{reported}" in line for line in persist.stderr)
     persist.communicate()
     assert persist.returncode == 0
     assert (ORIGIN / name / "a").read_bytes() == b"last"

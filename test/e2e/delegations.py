@@ -556,7 +556,7 @@ def go_back_to(journal):
     properties = (STATE / "mount.properties").read_text()
     address = re.search(r"journal.addresses=([^,]*)", properties)[1]
     found = ["goosefs", "fsadmin", "journal", "quorum", "found", "-address", address]
-    eventually("a new group", lambda: subprocess.run(found).returncode == 0, 0.5)
+    eventually("a new group", lambda: subprocess.call(found) == 0, 0.5)
 
 
 def old_journal(tree):

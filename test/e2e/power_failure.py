@@ -189,7 +189,7 @@ def run(program, top, record):
         for n in range(sys.maxsize):
             program.step(top, n)
             write(record, b".", "ab", sync=False)
-    except Exception:
+    except Exception:  # noqa: BLE001, a forked child must not return
         traceback.print_exc()
         os._exit(1)
 

@@ -57,7 +57,10 @@ def unnamed_at_masters():
         r"http://\S+/", subprocess.check_output(["goosefs", "ps"], text=True)
     )[0]
     metrics = subprocess.check_output(["curl", "-fsS", f"{page}metrics"], text=True)
-    return int(re.search(r"^goosefs_master_inodes (\d+)", metrics, re.M)[1]) - named
+    return (
+        int(re.search(r"^goosefs_master_inodes (\d+)", metrics, re.MULTILINE)[1])
+        - named
+    )
 
 
 def scratch():

@@ -41,7 +41,7 @@ def attempt(name, action):
     try:
         action()
         verdict, text = "passed", f"{time.monotonic() - began:.1f} s"
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001, any error is the case's verdict
         traceback.print_exc()
         verdict, text = "failed", " ".join(str(error).split()) or repr(error)
     with open(STATE / "results", "a") as results:

@@ -7,6 +7,7 @@ import time
 import uuid
 from dataclasses import dataclass, field, replace
 from email.utils import formatdate
+from itertools import pairwise
 from urllib.parse import parse_qsl, quote, unquote
 from xml.etree import ElementTree
 
@@ -484,7 +485,7 @@ class Bucket:
             named = []
         if not named:
             raise Refusal(400, "MalformedXML", "The body is not a list of parts.")
-        if any(a[0] >= b[0] for a, b in zip(named, named[1:])):
+        if any(a[0] >= b[0] for a, b in pairwise(named)):
             raise Refusal(
                 400, "InvalidPartOrder", "The parts are not in ascending order."
             )

@@ -5,14 +5,13 @@
 
 # With TLS, because Azurite takes bearer tokens only then.
 start_azurite() {
-    local node azurite
-    node=$(installed "$AZURITE_NODE" stores)
+    local azurite
     azurite=$(installed "$AZURITE" stores)
     export CA_FILE=$1/certificate.pem
     ENDPOINT=https://127.0.0.1:$PORT
     quietly openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=azurite \
         -addext subjectAltName=IP:127.0.0.1 -keyout "$1/key.pem" -out "$CA_FILE"
-    AZURITE_ACCOUNTS=$ADMIN_KEY:$ADMIN_SECRET:$TEAM_SECRET "$node/bin/node" \
+    AZURITE_ACCOUNTS=$ADMIN_KEY:$ADMIN_SECRET:$TEAM_SECRET node \
         "$azurite/node_modules/azurite/dist/src/blob/main.js" --blobHost 127.0.0.1 --blobPort "$PORT" \
         --location "$1" --disableTelemetry --skipApiVersionCheck --oauth basic \
         --cert "$CA_FILE" --key "$1/key.pem" >"$1/server.txt" 2>&1 &

@@ -2,9 +2,7 @@
 # shellcheck shell=bash disable=SC2034
 
 AZURITE_VERSION=3.37.0
-AZURITE_NODE_VERSION=22 # Debian's is too old for Azurite
 AZURE_SDK_VERSION=12.31.1
 
 AZURITE=azurite-$AZURITE_VERSION
-AZURITE_NODE=nodejs-$AZURITE_NODE_VERSION
 AZURE_SDK=azure-storage-blob-$AZURE_SDK_VERSION

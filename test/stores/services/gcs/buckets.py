@@ -11,10 +11,16 @@ import google_crc32c
 PAGE = 1000
 COMPOSE_SOURCES = 32
 REWRITE_BYTES = 16 << 20  # of one call
-WRITABLE = (
-    "contentType contentEncoding cacheControl contentDisposition contentLanguage "
-    "customTime storageClass metadata"
-).split()
+WRITABLE = [
+    "contentType",
+    "contentEncoding",
+    "cacheControl",
+    "contentDisposition",
+    "contentLanguage",
+    "customTime",
+    "storageClass",
+    "metadata",
+]
 GENERATIONS = itertools.count(1_700_000_000_000_000)
 
 

@@ -1,8 +1,8 @@
 # The stand-in for the Hugging Face hub. Sourced, not run.
 # shellcheck shell=bash disable=SC2034
 
-HUB_CLIENT_VERSION=2.8.0
-HUB_BOTO_VERSION=1.45.8
+HUB_CLIENT_VERSION=2.10.0
+HUB_BOTO_VERSION=1.45.15
 HUB_CLIENT=hub-client-$HUB_CLIENT_VERSION-$HUB_BOTO_VERSION
 
 # With HF_ENDPOINT in the environment, neither goosefs nor the client names the real hub.
