@@ -33,7 +33,8 @@ target_compile_options(gfs_flags INTERFACE
     # clang does not know the first, and minds protobuf-c's literals in the second.
     $<$<COMPILE_LANG_AND_ID:C,GNU>:-Wformat-truncation=1 -Wcast-qual>
     $<$<BOOL:${GFS_WERROR}>:-Werror>)
-target_link_options(gfs_flags INTERFACE -Wl,-z,relro,-z,now)
+# Only Debian's GCC has the last two by default. A direct dependency on gRPC's own libraries would tie the package to one Debian release.
+target_link_options(gfs_flags INTERFACE -Wl,-z,relro,-z,now -Wl,--as-needed -Wl,--build-id)
 
 if(CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT GFS_SANITIZE)
     target_compile_options(gfs_flags INTERFACE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
