@@ -68,7 +68,12 @@ STORES = {
         "HDFS", "real, 3.5.0", "webhdfs", NOT_IN_HDFS, "new files", rewrites=":"
     ),
     "httpfs": Store(
-        "HttpFS", "real, 3.4.1", "webhdfs", NOT_IN_HDFS, "new files", rewrites=":"
+        "HttpFS",
+        "real, 3.5.0",
+        "webhdfs",
+        NOT_IN_HDFS,
+        "new files",
+        rewrites=":<>&\"'",  # it escapes the target of a rename as HTML
     ),
     "mock-aws": Store("Amazon S3", "mock", lacks={"sts": "not mocked"}),
     "mock-gcs": Store(

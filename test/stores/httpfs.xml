@@ -1,4 +1,4 @@
-<!-- The jars of HttpFS, for test/stores/setup. Its version differs from that of test/hdfs. -->
+<!-- The jars of HttpFS, for test/stores/setup. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>goosefs.test</groupId>
