@@ -72,6 +72,6 @@ done
 
 hub=$(installed "$HUB_PYTHON" e2e-more)
 expect "a model from a hub through its cache" \
-    env HF_HOME="$MNT/hf" HF_HUB_DISABLE_XET=1 HF_HUB_DISABLE_PROGRESS_BARS=1 "$hub/bin/python" test/e2e/hub.py
+    env -u HF_HUB_ETAG_TIMEOUT HF_HOME="$MNT/hf" HF_HUB_DISABLE_XET=1 HF_HUB_DISABLE_PROGRESS_BARS=1 "$hub/bin/python" test/e2e/hub.py
 
 goosefs down --volumes >/dev/null
