@@ -95,7 +95,7 @@ static int64_t apply_record(struct gfsi_master_view *tx, struct gfsi_master_dele
 {
     Goosefs__V1__JournalEntry entry = *record;
     Goosefs__V1__CreateEntry create = {.inode_id = 0};
-    Goosefs__V1__WriteEntry write;
+    Goosefs__V1__WriteEntry write = {.syncs_growth = false};
     struct gfsi_master_mark mark;
     bool allowed = false;
     int rc = 0;
@@ -129,6 +129,10 @@ static int64_t apply_record(struct gfsi_master_view *tx, struct gfsi_master_dele
     rc = gfsi_master_view_entry_dirs(tx, &entry,
                                      &(struct gfsi_master_dirs){check_delegated, &check});
     const int64_t result = rc != 0 ? rc : gfsi_master_apply_operation(tx, &entry);
+    if (result >= 0 && write.syncs_growth) {
+        rc = gfsi_master_tx_note_growing(tx, d, write.inode_id, write.writer);
+        return rc != 0 ? rc : result;
+    }
     if (create.inode_id == 0 || result != (int64_t)create.inode_id) {
         return result;
     }

@@ -540,7 +540,7 @@ int64_t gfsi_master_apply_write(struct gfsi_master_view *tx, const Goosefs__V1__
     inode->mtime_ms = entry->mtime_ms;
     inode->mtime_ns = entry->mtime_ns;
     inode->ctime_ms = entry->keeps_ctime ? inode->ctime_ms : entry->mtime_ms;
-    mark.flags &= ~(uint32_t)GFSI_MARK_KEPT;
+    mark.flags &= ~(uint32_t)(GFSI_MARK_KEPT | GFSI_MARK_LAGS);
     mark.flags |= entry->closes && entry->keep ? GFSI_MARK_KEPT : 0;
     mark.writer = entry->writer;
     mark.proof = entry->proof;

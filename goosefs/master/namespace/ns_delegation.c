@@ -10,6 +10,7 @@
 #define LIVE       "delegation"
 #define BY_DIR     "delegated"
 #define DIRS       "delegates"
+#define GROWING    "growing"
 #define INCOMPLETE "incomplete"
 #define EVER       "delegating"
 
@@ -260,20 +261,43 @@ int gfsi_master_view_delegation_in_way(struct gfsi_master_view *view,
 
 /* ---- changes -------------------------------------------------------------------------------- */
 
-static struct key key_of_dir(uint64_t id, uint64_t dir)
+/* In one of the lists of delegation `id`. */
+static struct key key_in_list(const char *list, uint64_t id, uint64_t inode_id)
 {
-    struct key key = key_of(DIRS, id);
+    struct key key = key_of(list, id);
 
-    gfsi_master_be64(key.bytes + key.len, dir);
+    gfsi_master_be64(key.bytes + key.len, inode_id);
     key.len += 8;
     return key;
+}
+
+/* Removes the first inode of a list. *out_value: that of its record, if it has one. 1, 0 if the list is empty, or IO. */
+static int take_from_list(struct gfsi_master_view *tx, const char *list, uint64_t id,
+                          uint64_t *out_inode_id, uint64_t *out_value)
+{
+    const struct key begin = key_of(list, id);
+    MDB_val key;
+    MDB_val rec;
+    int rc = gfsi_master_view_seek(tx, GFSI_T_META, begin.bytes, begin.len, &key, &rec);
+
+    if (rc != 1 || key.mv_size != begin.len + 8 ||
+        memcmp(key.mv_data, begin.bytes, begin.len) != 0) {
+        return rc < 0 ? rc : 0;
+    }
+
+    *out_inode_id = gfsi_master_from_be64((const uint8_t *)key.mv_data + begin.len);
+    *out_value = rec.mv_size == 8 ? gfsi_master_from_be64(rec.mv_data) : 0;
+
+    const struct key taken = key_in_list(list, id, *out_inode_id);
+    rc = gfsi_master_tx_del(tx, GFSI_T_META, taken.bytes, taken.len);
+    return rc != 0 ? rc : 1;
 }
 
 int gfsi_master_tx_delegate(struct gfsi_master_view *tx, struct gfsi_master_delegation *d,
                             uint64_t dir)
 {
     const struct key by_dir = key_of(BY_DIR, dir);
-    const struct key of_delegation = key_of_dir(d->id, dir);
+    const struct key of_delegation = key_in_list(DIRS, d->id, dir);
     uint8_t id[8];
 
     d->n_dirs++;
@@ -290,29 +314,57 @@ int gfsi_master_tx_put_delegation(struct gfsi_master_view *tx,
     return put(tx, LIVE, d);
 }
 
+int gfsi_master_tx_note_growing(struct gfsi_master_view *tx, const struct gfsi_master_delegation *d,
+                                uint64_t inode_id, uint64_t writer)
+{
+    const struct key key = key_in_list(GROWING, d->id, inode_id);
+    uint8_t rec[8];
+
+    gfsi_master_be64(rec, writer);
+    return gfsi_master_tx_put(tx, GFSI_T_META, key.bytes, key.len, rec, sizeof(rec));
+}
+
+/* The mark gets a new number, which refuses a forced close that the leader has prepared before. */
+static int mark_lagging(struct gfsi_master_view *tx, uint64_t inode_id, uint64_t writer)
+{
+    struct gfsi_master_inode inode;
+    struct gfsi_master_mark mark;
+    int rc = gfsi_master_view_inode(tx, inode_id, &inode);
+
+    if (rc != 0 || (inode.flags & GFSI_OPEN) == 0) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    rc = gfsi_master_view_mark(tx, inode_id, &mark);
+    if (rc != 0 || mark.writer != writer) {
+        return rc;
+    }
+
+    mark.flags |= GFSI_MARK_LAGS;
+    return gfsi_master_tx_mark(tx, inode_id, &mark);
+}
+
 int gfsi_master_tx_end_delegation(struct gfsi_master_view *tx,
                                   const struct gfsi_master_delegation *d, bool incomplete)
 {
-    const struct key begin = key_of(DIRS, d->id);
     const struct key live = key_of(LIVE, d->id);
-    MDB_val key;
-    MDB_val rec;
-    int rc;
+    uint64_t inode_id = 0;
+    uint64_t writer = 0;
+    int rc = 0;
 
-    while ((rc = gfsi_master_view_seek(tx, GFSI_T_META, begin.bytes, begin.len, &key, &rec)) == 1 &&
-           key.mv_size == begin.len + 8 && memcmp(key.mv_data, begin.bytes, begin.len) == 0) {
-        const uint64_t dir = gfsi_master_from_be64((const uint8_t *)key.mv_data + begin.len);
-        const struct key of_delegation = key_of_dir(d->id, dir);
-        const struct key by_dir = key_of(BY_DIR, dir);
+    while (rc == 0 && (rc = take_from_list(tx, DIRS, d->id, &inode_id, &writer)) == 1) {
+        const struct key by_dir = key_of(BY_DIR, inode_id);
 
-        rc = gfsi_master_tx_del(tx, GFSI_T_META, of_delegation.bytes, of_delegation.len);
-        rc = rc != 0 ? rc : gfsi_master_tx_del(tx, GFSI_T_META, by_dir.bytes, by_dir.len);
-        if (rc != 0) {
-            return rc == GFS_ENOENT ? gfsi_master_view_failed(tx, MDB_CORRUPTED) : rc;
-        }
+        rc = gfsi_master_tx_del(tx, GFSI_T_META, by_dir.bytes, by_dir.len);
+    }
+    while (rc == 0 && (rc = take_from_list(tx, GROWING, d->id, &inode_id, &writer)) == 1) {
+        rc = incomplete ? mark_lagging(tx, inode_id, writer) : 0;
+    }
+    if (rc != 0) {
+        return rc == GFS_ENOENT ? gfsi_master_view_failed(tx, MDB_CORRUPTED) : rc;
     }
 
-    rc = rc < 0 ? rc : gfsi_master_tx_del(tx, GFSI_T_META, live.bytes, live.len);
+    rc = gfsi_master_tx_del(tx, GFSI_T_META, live.bytes, live.len);
     return rc != 0 || !incomplete ? rc : put(tx, INCOMPLETE, d);
 }
 

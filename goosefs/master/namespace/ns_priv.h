@@ -414,6 +414,7 @@ static inline bool gfsi_master_proves(uint64_t kept, uint64_t proof)
 /* Who has written a file last, and may have it open; and the workers that have its bytes. */
 struct gfsi_master_holders {
     bool kept;       /* the file stays with them until somebody asks for it at the origin */
+    bool lags;       /* they may have synced bytes behind the length of an open file */
     uint64_t writer; /* 0: nobody */
     uint64_t proof;  /* the writer's; secret */
     uint64_t mark;   /* its number: another one when the file gets another name, or other bytes */

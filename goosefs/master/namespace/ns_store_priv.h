@@ -183,6 +183,8 @@ enum gfsi_master_mark_flags {
     GFSI_MARK_COPYING = 1u << 5,
     /* Written: stays with the workers until a PersistEntry. Such marks have a list of their own in `todo`. */
     GFSI_MARK_KEPT = 1u << 6,
+    /* Open: its workers may have synced bytes behind its length. The next WriteEntry ends that. */
+    GFSI_MARK_LAGS = 1u << 7,
 };
 
 /* A walk up the origin's tree. Entries of earlier releases can break that tree: a directory that was recorded as lost, or the
@@ -342,6 +344,9 @@ int gfsi_master_tx_delegate(struct gfsi_master_view *tx, struct gfsi_master_dele
                             uint64_t dir);
 int gfsi_master_tx_put_delegation(struct gfsi_master_view *tx,
                                   const struct gfsi_master_delegation *d);
+/* After a record with WriteEntry.syncs_growth. An incomplete end gives the file GFSI_MARK_LAGS, if this writer still has it open. */
+int gfsi_master_tx_note_growing(struct gfsi_master_view *tx, const struct gfsi_master_delegation *d,
+                                uint64_t inode_id, uint64_t writer);
 int gfsi_master_tx_end_delegation(struct gfsi_master_view *tx,
                                   const struct gfsi_master_delegation *d, bool incomplete);
 

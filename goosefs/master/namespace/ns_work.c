@@ -274,6 +274,7 @@ int gfsi_master_view_holders(struct gfsi_master_view *view, uint64_t id,
 
     if (rc == 0) {
         out->kept = (mark.flags & GFSI_MARK_KEPT) != 0;
+        out->lags = (mark.flags & GFSI_MARK_LAGS) != 0;
         out->writer = mark.writer;
         out->proof = mark.proof;
         out->mark = mark.number;

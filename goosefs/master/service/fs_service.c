@@ -93,6 +93,12 @@ static int run_get_status(struct gfsi_master_request *r, struct gfs_err *err)
 
     rc = rc != 0 ? rc : gfsi_master_info_ufs_path(r, &inode, &ufs_path);
     rc = rc != 0 ? rc : gfsi_master_info_file(r, &inode, path, ufs_path, &info);
+    if (rc == 0 && q->fresh && info.length_lags) { /* the caller waits for a ticket */
+        return gfs_err_set(
+            err, GFS_EBUSY,
+            "the file's synced length is unknown until a minute after its workers are back");
+    }
+
     rc = rc != 0 ? rc : gfsi_master_info_sign(r, &inode, &info, err);
     if (rc == 0 && inode.mount_id != 0) {
         rc = fill_ufs_uri(r, &info);

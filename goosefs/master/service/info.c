@@ -96,6 +96,7 @@ static int info_written(struct gfsi_master_request *r, const struct gfsi_master_
     }
 
     rc = gfsi_master_view_holders(r->view, inode->id, &at);
+    out->length_lags = rc == 0 && at.lags;
     lost = rc == 0 && is_lost(r->m, r->view, inode, &at);
     if (rc == 0 && (at.kept || lost)) {
         out->persistence =
@@ -295,9 +296,9 @@ int gfsi_master_info_sign(struct gfsi_master_request *r, const struct gfsi_maste
 
     if ((inode->flags & GFSI_WRITTEN) != 0) {
         n = gfsi_master_view_holders(r->view, inode->id, &at);
-        return n != 0 ? n
-                      : gfsi_master_info_sign_written(r, inode, at.writer, 0, false, &info->ticket,
-                                                      err);
+        return n != 0 || at.lags ? n
+                                 : gfsi_master_info_sign_written(r, inode, at.writer, 0, false,
+                                                                 &info->ticket, err);
     }
 
     if (*info->ufs_path == '\0') {

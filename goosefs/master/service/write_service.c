@@ -547,7 +547,8 @@ static int open_again(struct gfsi_master_request *r, const struct gfsi_master_in
         return reply_open(r, inode, NULL, err);
     }
 
-    return q->truncate || writer->n_has > 0 || gfsi_master_writer_may_end(r->m, writer)
+    return (!writer->at.lags && (q->truncate || writer->n_has > 0)) ||
+                   gfsi_master_writer_may_end(r->m, writer)
                ? end_writer(r, inode, writer, err)
                : gfs_err_set(err, GFS_EBUSY, "no worker has reported the file's length yet");
 }
@@ -588,7 +589,8 @@ int gfsi_master_run_open_write(struct gfsi_master_request *r, struct gfs_err *er
         return rc != 0 ? rc : open_again(r, &inode, &writer, err);
     }
 
-    const bool takes_over = q->truncate
+    /* The truncation is an entry of its own, and may fail after a close that has cut synced bytes off. */
+    const bool takes_over = q->truncate && !writer.at.lags
                                 ? gfsi_master_writer_is_silent(&writer) || is_away(r, &writer)
                                 : gfsi_master_writer_may_end(r->m, &writer);
 

@@ -9,6 +9,15 @@
 #include "writeback/writers_priv.h"
 #include "quorum/quorum_priv.h"
 
+/* The table of writers does not follow what the end of a delegation changes in the journal. */
+static bool may_end(const struct gfs_master *m, struct gfsi_master_view *view,
+                    struct gfsi_master_writer *writer)
+{
+    return gfsi_master_writer_is_silent(writer) &&
+           gfsi_master_view_holders(view, writer->inode_id, &writer->at) == 0 &&
+           gfsi_master_writer_may_end(m, writer);
+}
+
 /* A writer that only the journal knows: its minute begins with this leader. BUSY: at a later look. */
 static int adopt(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id,
                  uint64_t number)
@@ -40,7 +49,7 @@ void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_vi
         if (adopt(f, view, inode.id, work->writer) == GFS_ECHANGED) {
             f->silent[f->n_silent++] = inode.id; /* end_writer() has a fresh view */
         }
-    } else if (gfsi_master_writer_may_end(f->m, &writer)) {
+    } else if (may_end(f->m, view, &writer)) {
         f->silent[f->n_silent++] = inode.id;
     }
 }
@@ -129,7 +138,7 @@ static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
             (void)adopt(f, view, inode_id, at.writer);
         }
         rc = GFS_EABORTED;
-    } else if (rc == 0 && !gfsi_master_writer_may_end(f->m, &writer)) {
+    } else if (rc == 0 && !may_end(f->m, view, &writer)) {
         rc = GFS_EABORTED;
     }
 

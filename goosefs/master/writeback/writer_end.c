@@ -50,6 +50,20 @@ static bool awaits_holder(const struct gfs_master *m, const struct gfsi_master_w
     return awaits;
 }
 
+/* Any copy that has not failed has all synced bytes, also after a reboot. */
+static bool knows_synced_length(const struct gfsi_master_writer *writer)
+{
+    for (size_t i = 0; i < writer->at.n; i++) {
+        const struct gfsi_master_written *has = report_of(writer, writer->at.workers[i]);
+
+        if (has != NULL && is_final(writer, has) && has->soundness != GFSI_COPY_FAILED) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
 bool gfsi_master_writer_is_silent(const struct gfsi_master_writer *writer)
 {
     return gfsi_master_now_ms() - writer->heard_ms > gfsi_master_writer_patience(writer);
@@ -58,6 +72,7 @@ bool gfsi_master_writer_is_silent(const struct gfsi_master_writer *writer)
 bool gfsi_master_writer_may_end(const struct gfs_master *m, const struct gfsi_master_writer *writer)
 {
     return gfsi_master_writer_is_silent(writer) &&
+           (!writer->at.lags || knows_synced_length(writer)) &&
            (gfs_sdk_is_proof(writer->at.proof) || !awaits_holder(m, writer));
 }
 

@@ -221,7 +221,8 @@ void gfsi_master_writers_describe(struct gfsi_master_writers *w, uint64_t inode_
              " s of silence the file is %s",
              sdk ? "one of GooseFS's own clients" : "a mount",
              (gfsi_master_now_ms() - row->writer.heard_ms) / 1000,
-             gfsi_master_writer_patience(&row->writer) / 1000, sdk ? "removed" : "closed");
+             gfsi_master_writer_patience(&row->writer) / 1000,
+             sdk ? "removed" : "closed, once a worker has told its length");
 }
 
 bool gfsi_master_writers_is_new(struct gfsi_master_writers *w, uint64_t term)

@@ -72,7 +72,8 @@ static inline int64_t gfsi_master_writer_patience(const struct gfsi_master_write
 bool gfsi_master_writer_is_silent(const struct gfsi_master_writer *writer);
 
 /* Whether the file may be closed: the writer is silent, and a sound copy has told the length, or no absent holder is awaited any
- * longer. A close without such a word would cut acknowledged bytes off. */
+ * longer. A close without such a word would cut acknowledged bytes off. If these may be synced, no absence is too long.
+ * writer->at has to be the journal's present one. */
 bool gfsi_master_writer_may_end(const struct gfs_master *m,
                                 const struct gfsi_master_writer *writer);
 

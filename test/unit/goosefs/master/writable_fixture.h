@@ -110,6 +110,7 @@ class Editor
         int64_t mtime_ms = 0;
         bool opened = false;
         bool left = false;
+        bool changed = false;
     };
     Reply WriteProgress(uint64_t id, uint64_t writer, Progress p)
     {
@@ -128,6 +129,7 @@ class Editor
         q.mtime_ms = p.mtime_ms;
         q.opened = p.opened;
         q.left = p.left;
+        q.changed = p.changed;
         q.proof = proof;
         q.labels = labels;
         return Call("WriteProgress", q);

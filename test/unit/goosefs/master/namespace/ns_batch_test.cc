@@ -104,6 +104,21 @@ class Batch : public testing::Test
         gfsi_master_view_close(view);
         return pending;
     }
+    // The length of the delegation's file `n`.
+    std::string Grow(uint64_t n, uint64_t length, bool syncs_growth = true) const
+    {
+        return With(Write(first + n, length, false, false, FIRST_WRITER + n),
+                    [&](Goosefs__V1__JournalEntry *e) { e->write->syncs_growth = syncs_growth; });
+    }
+    gfsi_master_holders Holders(uint64_t n)
+    {
+        gfsi_master_view *view = nullptr;
+        gfsi_master_holders at{};
+        EXPECT_EQ(gfsi_master_view_open(ns.ns, &view, nullptr), 0);
+        EXPECT_EQ(gfsi_master_view_holders(view, first + n, &at), 0);
+        gfsi_master_view_close(view);
+        return at;
+    }
 
     TempDir tmp;
     Namespace ns{tmp.path()};
@@ -214,6 +229,53 @@ TEST_F(Batch, accounts_for_no_file_that_an_unread_log_may_have)
     EXPECT_EQ(Pending(first), GFSI_NOT_PENDING);
     EXPECT_EQ(Pending(first + 1), GFSI_PENDING_LOST);
     EXPECT_EQ(Pending(id + 1), GFSI_NOT_PENDING);
+}
+
+TEST_F(Batch, a_whole_log_leaves_no_length_in_doubt)
+{
+    EXPECT_EQ(Send(Log({Make(d, "wal", 0), Grow(0, 10), Grow(0, 20)}), 0, true), 0);
+
+    EXPECT_FALSE(Holders(0).lags);
+    EXPECT_EQ(ns.Path("/m/d/wal").length, 20u);
+}
+
+TEST_F(Batch, a_lost_log_marks_the_files_that_are_still_open_and_sync_their_growth)
+{
+    const std::string log =
+        Log({Make(d, "wal", 0), Grow(0, 10), Make(d, "plain", 1), Grow(1, 10, false),
+             Make(d, "closed", 2), Grow(2, 10), Write(first + 2, 10, false, true, FIRST_WRITER + 2),
+             Make(d, "removed", 3), Grow(3, 10), Remove(d, "removed"), Make(d, "reopened", 4),
+             Grow(4, 10), Write(first + 4, 10, false, true, FIRST_WRITER + 4)});
+    ASSERT_EQ(Send(log), 0);
+    ASSERT_GT(ns.Apply(With(Write(first + 4, 0, true, false, FIRST_WRITER + 99),
+                            [](Goosefs__V1__JournalEntry *e) { e->session_id = SESSION; })),
+              0);
+    EXPECT_FALSE(Holders(0).lags);
+
+    ASSERT_EQ(Send("", log.size(), true, true), 0);
+
+    EXPECT_TRUE(Holders(0).lags);
+    EXPECT_FALSE(Holders(1).lags);
+    EXPECT_FALSE(Holders(2).lags);
+    EXPECT_FALSE(Holders(4).lags);
+}
+
+TEST_F(Batch, a_length_lags_until_an_entry_that_knows_of_the_lost_log)
+{
+    const std::string log = Log({Make(d, "wal", 0), Grow(0, 10)});
+    ASSERT_EQ(Send(log), 0);
+    const uint64_t seen = Holders(0).mark;
+    ASSERT_EQ(Send("", log.size(), true, true), 0);
+
+    EXPECT_EQ(ns.Apply(With(Write(first, 10, false, true, FIRST_WRITER),
+                            [&](Goosefs__V1__JournalEntry *e) { e->write->mark = seen; })),
+              GFS_EPRECONDITION);
+    ASSERT_GT(ns.Apply(Rename(d, "wal", other, "moved")), 0);
+    ASSERT_GT(ns.Apply(SetAttributes(first, 0600, 1)), 0);
+    EXPECT_TRUE(Holders(0).lags);
+
+    ASSERT_GT(ns.Apply(Write(first, 30, false, false, FIRST_WRITER)), 0);
+    EXPECT_FALSE(Holders(0).lags);
 }
 
 } // namespace

@@ -1,7 +1,14 @@
 // An open file whose writer and holders are lost together.
 #include <utility>
 
+#include <gfs/ticket/change_log.h>
+
+#include "goosefs_journal.pb-c.h"
 #include "unit/goosefs/master/writeback/follow_fixture.h"
+
+extern "C" {
+#include "namespace/ns_priv.h"
+}
 
 using namespace gfs_test;
 
@@ -114,6 +121,141 @@ TEST_F(SilentHolders, do_not_hold_up_a_rewrite)
     Begin();
     Elapse(120, {});
     EXPECT_EQ(edit.OpenWrite(id, 8, true).code, 0);
+}
+
+std::string Packed(const Goosefs__V1__JournalEntry &entry)
+{
+    std::string bytes(protobuf_c_message_get_packed_size(&entry.base), '\0');
+    protobuf_c_message_pack(&entry.base, reinterpret_cast<uint8_t *>(bytes.data()));
+    return bytes;
+}
+
+// The writer has synced one byte under a delegation, whose log is lost with all later lengths.
+class LaggingLength : public SilentHolders
+{
+  protected:
+    void SetUp() override
+    {
+        SilentHolders::SetUp();
+        Begin();
+        writer = written[0].second;
+
+        Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+        Goosefs__V1__BatchEntry batch = GOOSEFS__V1__BATCH_ENTRY__INIT;
+        const std::string log = SyncRecord();
+        batch.delegation = Delegate();
+        batch.records = Bytes(log);
+        batch.ends = batch.incomplete = true;
+        entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_BATCH;
+        entry.batch = &batch;
+        ASSERT_EQ(Propose(entry), 0);
+    }
+    int64_t Propose(const Goosefs__V1__JournalEntry &entry)
+    {
+        const std::string bytes = Packed(entry);
+        return gfs_test_propose(cluster.Master(1), bytes.data(), bytes.size());
+    }
+    uint64_t Delegate()
+    {
+        Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+        Goosefs__V1__DelegateEntry delegate = GOOSEFS__V1__DELEGATE_ENTRY__INIT;
+        uint64_t workers[] = {1, 2};
+        delegate.directory_id = dir;
+        delegate.first_writer = writer + 1;
+        delegate.count = 16;
+        delegate.proof = gfsi_master_proof(edit.proof);
+        delegate.workers = workers;
+        delegate.n_workers = 2;
+        entry.session_id = 42;
+        entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_DELEGATE;
+        entry.delegate = &delegate;
+        return static_cast<uint64_t>(Propose(entry));
+    }
+    std::string SyncRecord() const
+    {
+        Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+        Goosefs__V1__WriteEntry write = GOOSEFS__V1__WRITE_ENTRY__INIT;
+        write.inode_id = id;
+        write.writer = writer;
+        write.length = 1;
+        write.syncs_growth = true;
+        entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
+        entry.write = &write;
+
+        const std::string body = Packed(entry);
+        std::string record = std::string(GFS_CHANGE_LOG_HEAD, '\0') + body;
+        gfs_change_log_seal(reinterpret_cast<uint8_t *>(record.data()), body.size());
+        return record;
+    }
+    // What a client asks that finds no ticket when it opens the file.
+    int AskForTicket()
+    {
+        Goosefs__V1__GetStatusRequest q = GOOSEFS__V1__GET_STATUS_REQUEST__INIT;
+        Goosefs__V1__PathOrId target = GOOSEFS__V1__PATH_OR_ID__INIT;
+        target.id = id;
+        q.target = &target;
+        q.fresh = true;
+        const Reply reply = cluster.At(1).Fs("GetStatus", &q.base);
+        EXPECT_TRUE(reply.code != 0 ||
+                    reply.As<Goosefs__V1__GetStatusResponse>()->info->ticket.len > 0);
+        return reply.code;
+    }
+    uint64_t writer = 0;
+};
+
+TEST_F(LaggingLength, keeps_readers_out_but_not_the_name_from_them)
+{
+    const Reply found = cluster.At(1).Lookup(dir, "x");
+    ASSERT_EQ(found.code, 0) << found.text;
+    const auto *info = found.As<Goosefs__V1__LookupResponse>()->info;
+
+    EXPECT_TRUE(info->length_lags);
+    EXPECT_EQ(info->ticket.len, 0u);
+    EXPECT_EQ(AskForTicket(), GFS_EBUSY);
+    EXPECT_EQ(edit.Remove(dir, "x").code, 0);
+}
+
+TEST_F(LaggingLength, waits_for_a_holder_however_long_that_takes)
+{
+    Elapse(40 * 60, {});
+    EXPECT_EQ(ClosedLength(), -1);
+
+    written_length = 9;
+    written_in_doubt = true;
+    Elapse(5, {2});
+    EXPECT_TRUE(Eventually([&] { return AskForTicket() == 0; }));
+    EXPECT_EQ(ClosedLength(), 9);
+}
+
+TEST_F(LaggingLength, is_not_ended_by_a_holder_without_a_copy)
+{
+    Elapse(20 * 60, {}, {1});
+    EXPECT_EQ(ClosedLength(), -1);
+}
+
+TEST_F(LaggingLength, is_not_ended_by_failed_copies)
+{
+    written_length = 5;
+    written_failed = true;
+    Elapse(20 * 60, {1, 2});
+    EXPECT_EQ(ClosedLength(), -1);
+}
+
+TEST_F(LaggingLength, is_ended_by_a_change_and_not_by_a_successor_that_repeats_the_journal)
+{
+    ASSERT_EQ(edit.WriteProgress(id, writer, {.length = 1, .opened = true}).code, 0);
+    EXPECT_EQ(AskForTicket(), GFS_EBUSY);
+
+    ASSERT_EQ(edit.WriteProgress(id, writer, {.length = 1, .opened = true, .changed = true}).code,
+              0);
+    EXPECT_EQ(AskForTicket(), 0);
+}
+
+TEST_F(LaggingLength, is_not_ended_for_a_truncation_that_may_fail)
+{
+    Elapse(120, {});
+    EXPECT_EQ(edit.OpenWrite(id, 8, true).code, GFS_EBUSY);
+    EXPECT_EQ(ClosedLength(), -1);
 }
 
 } // namespace
