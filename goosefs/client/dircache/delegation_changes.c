@@ -467,6 +467,16 @@ static bool closes_many(struct gfsi_delegation *d, uint64_t dir)
     return d->n_closing >= CLOSES_MIN;
 }
 
+/* After a record with `syncs_growth`. An fsync waits only for a file's first one: with that in the journal, the masters keep the file
+ * from readers if the rest of the log is lost. */
+static void note_growing(struct gfsi_delegation *d, uint64_t node, uint64_t awaited_before)
+{
+    uint64_t *place = &d->growing[node % GFSI_DELEGATION_GROWING];
+
+    d->awaited = *place == node ? awaited_before : d->awaited;
+    *place = node;
+}
+
 /* The names cache has the attributes of an open file only while this client writes it. */
 static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressRequest *q)
 {
@@ -481,10 +491,12 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
 
     /* As keeps_date() of goosefs/master/service/progress_service.c. */
     const bool keeps_date = !q->changed && q->length == info->length;
+    const uint64_t awaited = c->d->awaited;
 
     entry.inode_id = q->id;
     entry.writer = q->writer;
     entry.closes = q->closes;
+    entry.syncs_growth = q->syncs_growth;
     entry.length = q->length;
     entry.mtime_ms = keeps_date ? info->mtime_ms : q->mtime_ms;
     entry.mtime_ns = keeps_date ? info->mtime_ns : q->mtime_ns;
@@ -497,6 +509,9 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
         return false;
     }
 
+    if (q->syncs_growth) {
+        note_growing(c->d, q->node, awaited);
+    }
     note_changed(c, info);
     info->open = !q->closes;
     info->length = q->length;

@@ -28,6 +28,7 @@ bool gfsi_delegation_append(struct gfsi_delegation *d, const ProtobufCMessage *r
     protobuf_c_message_pack(record, d->tail + used + GFS_CHANGE_LOG_HEAD);
     gfs_change_log_seal(d->tail + used, len);
     d->length += GFS_CHANGE_LOG_HEAD + len;
+    d->awaited = d->length;
     d->used = gfs_clock_mono();
     if (used == 0) {
         d->send_at = d->used + GATHER_NS;
@@ -47,7 +48,8 @@ void gfsi_delegation_reset(struct gfsi_delegation *d)
     d->grant.id = 0;
     d->n_dirs = d->n_unleased = 0;
     d->n_created = d->n_emptied = 0;
-    d->applied = d->logged = d->length = 0;
+    d->applied = d->logged = d->awaited = d->length = 0;
+    memset(d->growing, 0, sizeof(d->growing));
     memset(d->changed_to, 0, sizeof(d->changed_to));
     gfs_buf_clear(&d->closes);
     d->closes_doubted = d->closes_queued;
@@ -286,6 +288,7 @@ static int take_answer(struct gfsi_delegation *d, const Goosefs__V1__BatchReques
 
     if (response->failed > 0 || response->refused_create || (response->ended && !as_asked)) {
         gfsi_names_recall(d->lease->names, 0, gfs_clock_mono()); /* predictions may be wrong */
+        memset(d->growing, 0, sizeof(d->growing));
     }
     if (response->incomplete && response->applied < d->logged) {
         note_loss(d);
@@ -423,15 +426,17 @@ static int send_batch(struct gfsi_delegation *d, bool ends, int64_t deadline, st
     return rc;
 }
 
-int gfsi_delegation_flush(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err)
+/* `end`: a field of `d`. */
+static int flush_to(struct gfsi_delegation *d, const uint64_t *end, int64_t deadline,
+                    struct gfs_err *err)
 {
     pthread_mutex_t *mutex = &d->lease->mutex;
     int rc = 0;
 
     pthread_mutex_lock(mutex);
     const uint64_t id = d->grant.id;
-    const uint64_t length = d->length;
-    bool pending = gfsi_delegation_is_pending(d);
+    const uint64_t length = *end;
+    bool pending = d->inherited || d->applied < length;
     pthread_mutex_unlock(mutex);
 
     deadline = gfsi_client_deadline(d->lease->client, deadline);
@@ -444,6 +449,16 @@ int gfsi_delegation_flush(struct gfsi_delegation *d, int64_t deadline, struct gf
         rc = pending ? send_batch(d, false, deadline, err) : 0;
     }
     return rc;
+}
+
+int gfsi_delegation_flush(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err)
+{
+    return flush_to(d, &d->length, deadline, err);
+}
+
+int gfsi_delegation_sync(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err)
+{
+    return flush_to(d, &d->awaited, deadline, err);
 }
 
 int gfsi_delegation_end(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err)

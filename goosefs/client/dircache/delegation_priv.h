@@ -24,6 +24,7 @@
 #define GFSI_DELEGATION_PLACES  (2 * (size_t)GFS_DELEGATION_DIRS_MAX)
 #define GFSI_DELEGATION_LISTED  20000 /* names that a change waits for; beyond, each is looked up */
 #define GFSI_DELEGATION_TRIED   251
+#define GFSI_DELEGATION_GROWING 61
 #define GFSI_DELEGATION_CHANGED 16381 /* a prime: the ids of delegations are a power of two apart */
 
 struct gfsi_delegated_dir {
@@ -75,7 +76,10 @@ struct gfsi_delegation {
     uint8_t *tail;    /* the log from `applied` to `length`; GFS_CHANGE_LOG_TAIL_MAX bytes */
     uint64_t applied; /* bytes of the log that the journal has */
     uint64_t logged;  /* ... that the journal or all workers have */
+    uint64_t awaited; /* ... that an fsync needs in the journal */
     uint64_t length;
+    /* Versions of open files that have a record with `syncs_growth` before `awaited`. A later one takes the place. */
+    uint64_t growing[GFSI_DELEGATION_GROWING];
     /* `length` after the last record that changes an inode or a name. By id or gfsi_names_hash; some share a place. */
     uint64_t changed_to[GFSI_DELEGATION_CHANGED];
 
@@ -171,7 +175,9 @@ int gfsi_delegation_commit_deferred(struct gfsi_delegation *d, int64_t deadline,
                                     struct gfs_err *err);
 /* Returns when the journal has all records that there are now. */
 int gfsi_delegation_flush(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err);
-/* The same for one that is ending, and ends it. */
+/* The same up to `awaited`. */
+int gfsi_delegation_sync(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err);
+/* As gfsi_delegation_flush for one that is ending, and ends it. */
 int gfsi_delegation_end(struct gfsi_delegation *d, int64_t deadline, struct gfs_err *err);
 
 /* ---- delegation_changes.c ---- */

@@ -499,7 +499,7 @@ int gfsi_lease_call(struct gfsi_lease *lease, enum gfs_client_method method,
 int gfs_client_flush(struct gfs_client *client, int64_t deadline, struct gfs_err *err)
 {
     struct gfsi_lease *lease = client->lease;
-    const int rc = lease != NULL ? gfsi_delegation_flush(lease->delegation, deadline, err) : 0;
+    const int rc = lease != NULL ? gfsi_delegation_sync(lease->delegation, deadline, err) : 0;
 
     if (lease == NULL || rc != 0) {
         return rc;

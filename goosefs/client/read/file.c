@@ -28,6 +28,11 @@ int gfs_client_file_open(struct gfs_client *client, const Goosefs__V1__FileInfo 
     if (info->directory) {
         return gfs_err_set(err, GFS_EISDIR, "%s is a directory", info->path);
     }
+    if (info->length_lags) {
+        return gfs_err_set(
+            err, GFS_EBUSY,
+            "the file's synced length is unknown until a minute after its workers are back");
+    }
     if (info->ticket.len == 0 || info->ticket.len > GFS_DATA_TICKET_MAX) {
         return gfs_err_set(err, GFS_EPROTO, "the masters gave no ticket for the file%s",
                            info->ticket.len == 0 ? ": if they are too old for tickets, upgrade them"

@@ -27,6 +27,7 @@ static struct gfs_writer *make(struct gfs_client *client, const Goosefs__V1__Fil
         w->inode_id = info->id;
         w->refs = 1;
         w->told_length = info->length;
+        w->lags = info->length_lags;
         w->told = gfs_clock_mono();
         w->state = (struct gfs_writer_state){.node = info->node,
                                              .length = info->length,
@@ -74,7 +75,7 @@ static int find_present(struct gfs_writer *w, const struct gfsi_write_lane *lane
         failed += lanes[i].rc == GFS_EIO || lanes[i].rc == GFS_ECORRUPT ? 1 : 0;
         length = whole && lanes[i].written.length > length ? lanes[i].written.length : length;
     }
-    if (present == 0 && (absent == 0 || w->state.length > 0)) {
+    if (present == 0 && (absent == 0 || w->state.length > 0 || w->lags)) {
         return absent + failed < n ? GFS_EUNAVAIL : GFS_EIO;
     }
     if (present == 0) { /* nothing was written yet: the workers that have answered lack no byte */
@@ -121,11 +122,12 @@ static bool lacks_sound(const struct gfsi_write_lane *lanes, size_t n, size_t ho
 }
 
 /* The predecessor's report of one more copy may have been committed after the grant. That copy gets no changes from this writer,
- * so a later entry has to remove it. A refusal is left to the next report: the predecessor may have closed the file. */
+ * so a later entry has to remove it. The entry also ends FileInfo.length_lags. A refusal is left to the next report: the
+ * predecessor may have closed the file. */
 static int confirm_holders(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
     pthread_mutex_lock(&w->mutex);
-    const bool reports = w->n_copies < w->wanted;
+    const bool reports = w->n_copies < w->wanted || w->lags;
     w->changes += reports ? 1 : 0;
     pthread_mutex_unlock(&w->mutex);
 

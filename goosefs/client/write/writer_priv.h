@@ -124,6 +124,7 @@ struct gfs_writer {
     uint64_t length_max; /* by the quota of the namespace; 0: there is none */
     bool through;        /* the origin has the file when it is closed */
     bool may_linger;     /* as of the last grant */
+    bool lags;           /* FileInfo.length_lags, as of the grant */
     bool opened;         /* the masters know it as the writer: it brings no bytes any more */
     bool fills;          /* between open and close: the background thread may add copies */
     struct gfsi_write_copy copies[GFSI_COPIES_MAX];
@@ -131,7 +132,7 @@ struct gfs_writer {
     struct gfsi_write_candidate candidates[GFSI_COPIES_MAX];
     size_t n_candidates;
     size_t wanted;                 /* copies */
-    bool completed;                /* one more has all bytes: the masters are to know it soon */
+    bool completed;                /* a copy is whole, or the length lags: a report is due */
     unsigned failed_fills;         /* since a copy was last completed */
     int64_t adds_none_until;       /* no further worker, after many of those; monotonic ns */
     uint64_t completions;          /* counts the copies that were filled */
@@ -242,6 +243,7 @@ bool gfsi_writer_lacks(struct gfs_writer *w, uint64_t completions);
 enum gfsi_report {
     GFSI_REPORT_STATE,
     GFSI_REPORT_LENGTH, /* the same, but the masters need not hear at once that the writer is alive */
+    GFSI_REPORT_SYNCED, /* as LENGTH, with WriteEntry.syncs_growth */
     GFSI_REPORT_OPENS,
     GFSI_REPORT_REPLACE,
     GFSI_REPORT_CLOSES,

@@ -49,6 +49,7 @@ static uint64_t fill(const struct gfs_writer *w, enum gfsi_report what,
     request->opens = what == GFSI_REPORT_OPENS;
     request->closes = what == GFSI_REPORT_CLOSES;
     request->replace = what == GFSI_REPORT_REPLACE;
+    request->syncs_growth = what == GFSI_REPORT_SYNCED;
     request->left = what == GFSI_REPORT_LEFT;
     request->opened = w->opened;
     request->changed = w->reported != w->changes;
@@ -86,8 +87,10 @@ static void add_holes(struct gfs_writer *w, Goosefs__V1__WriteProgressRequest *r
 static bool fits_log(const struct gfs_writer *w, enum gfsi_report what,
                      const Goosefs__V1__WriteProgressRequest *request)
 {
-    return (what == GFSI_REPORT_LENGTH || what == GFSI_REPORT_CLOSES) && w->client->lease != NULL &&
-           w->opened && !w->through && w->length_max == 0 && request->n_holes == 0 &&
+    return (what == GFSI_REPORT_LENGTH || what == GFSI_REPORT_SYNCED ||
+            what == GFSI_REPORT_CLOSES) &&
+           w->client->lease != NULL && w->opened && !w->through && w->length_max == 0 &&
+           request->n_holes == 0 &&
            gfsi_sum_of_workers(request->workers, request->n_workers) == w->holders;
 }
 
@@ -108,6 +111,11 @@ static int take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressReq
     }
 
     w->told = sent;
+    /* Only a report with a change ends that. A writer that is still opening the file has the masters' length. */
+    if (response->info != NULL && response->info->length_lags && w->fills) {
+        w->changes++;
+        w->completed = true;
+    }
     w->holders = request->n_workers > 0 ? gfsi_sum_of_workers(request->workers, request->n_workers)
                                         : w->holders;
     /* While the file is copied, the node says of which version. */
@@ -246,13 +254,19 @@ int gfsi_writer_renew(struct gfs_writer *w, int64_t deadline, struct gfs_err *er
     return rc < 0 ? gfs_err_set(err, rc, "the masters gave no new ticket for the writer") : 0;
 }
 
-int gfs_writer_report(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+static int report_if_changed(struct gfs_writer *w, enum gfsi_report what, int64_t deadline,
+                             struct gfs_err *err)
 {
     deadline = gfsi_client_deadline(w->client, deadline);
     pthread_mutex_lock(&w->mutex);
     const bool known = w->reported == w->changes;
     pthread_mutex_unlock(&w->mutex);
-    return known ? 0 : gfsi_writer_report(w, GFSI_REPORT_LENGTH, deadline, err);
+    return known ? 0 : gfsi_writer_report(w, what, deadline, err);
+}
+
+int gfs_writer_report(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
+{
+    return report_if_changed(w, GFSI_REPORT_LENGTH, deadline, err);
 }
 
 int gfs_writer_set_attributes(struct gfs_writer *w,
@@ -330,15 +344,27 @@ static bool wants_another_worker(struct gfs_writer *w, bool reports)
     return wants && (due || gfsi_writer_has_spare_worker(w));
 }
 
+/* A file that is synced once, as a checkpoint is, gains nothing from that, and would make its readers wait after a power failure. */
+static bool syncs_growth(struct gfs_writer *w)
+{
+    const struct gfsi_lease *lease = w->client->lease;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return w->synced != 0 && lease != NULL && lease->opts.delegates && lease->opts.syncs_growth;
+}
+
 /* The end of a sync: 1 if the date is reported later. */
 static int report_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
     const bool later = may_tell_later(w);
-    if (wants_another_worker(w, !later)) {
+    const bool logs = syncs_growth(w);
+    if (wants_another_worker(w, !later && !logs)) {
         gfsi_writer_look_for_former(w);
         return gfsi_writer_report(w, GFSI_REPORT_REPLACE, deadline, err);
     }
-    return later ? 1 : gfs_writer_report(w, deadline, err);
+    return later ? 1
+                 : report_if_changed(w, logs ? GFSI_REPORT_SYNCED : GFSI_REPORT_LENGTH, deadline,
+                                     err);
 }
 
 static int sync_all(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)

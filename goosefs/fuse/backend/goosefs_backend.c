@@ -1,5 +1,6 @@
 #include "backend/goosefs_backend.h"
 
+#include <inttypes.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -75,6 +76,7 @@ void gfsi_fuse_goosefs_attr(const struct gfsi_fuse_goosefs_backend *b,
         .edit_of = by_inode ? gfsi_fuse_goosefs_version(info->edit_of) : 0,
         .hole_bytes = info->hole_bytes,
         .no_xattrs = info->no_xattrs,
+        .size_lags = info->length_lags,
     };
 }
 
@@ -220,13 +222,13 @@ static bool backend_last_attr(void *ctx, uint64_t node, struct gfs_fuse_attr *ou
     return true;
 }
 
-static int backend_getattr(void *ctx, uint64_t node, struct gfs_fuse_attr *out)
+static int get_attr(const struct gfsi_fuse_goosefs_backend *b, uint64_t node, bool fresh,
+                    struct gfs_fuse_attr *out)
 {
-    const struct gfsi_fuse_goosefs_backend *b = ctx;
     Goosefs__V1__GetStatusResponse *response = NULL;
     struct gfs_err err = GFS_ERR_INIT;
 
-    int rc = get_status(b->client, "", node, b->number != 0, false, 0, &response, &err);
+    int rc = get_status(b->client, "", node, b->number != 0, fresh, 0, &response, &err);
     if (rc == GFS_ESTALE && recall(b, node, out)) {
         return 0;
     }
@@ -237,6 +239,18 @@ static int backend_getattr(void *ctx, uint64_t node, struct gfs_fuse_attr *out)
     out->index = response->index;
     goosefs__v1__get_status_response__free_unpacked(response, NULL);
     return 0;
+}
+
+static int backend_getattr(void *ctx, uint64_t node, struct gfs_fuse_attr *out)
+{
+    return get_attr(ctx, node, false, out);
+}
+
+static int backend_await_size(void *ctx, uint64_t node, struct gfs_fuse_attr *inout)
+{
+    gfs_warn("fuse", "waiting for a file's synced length, which only its workers have",
+             "inode=%" PRIu64, inout->ino);
+    return get_attr(ctx, node, true, inout);
 }
 
 struct listing {
@@ -475,7 +489,7 @@ static void backend_tell(void *ctx, const struct gfs_fuse_attr *attr, int64_t *a
     .lookup = backend_lookup, .getattr = backend_getattr, .list = backend_list,                    \
     .open = backend_open, .pread = backend_pread, .close = backend_close,                          \
     .backing = backend_backing, .statfs = backend_statfs, .readlink = backend_readlink,            \
-    .tell = backend_tell, .next_hole = backend_next_hole
+    .tell = backend_tell, .next_hole = backend_next_hole, .await_size = backend_await_size
 
 const struct gfs_fuse_backend_ops gfsi_fuse_goosefs_backend_ops = {READING};
 const struct gfs_fuse_backend_ops gfsi_fuse_goosefs_writable_ops = {

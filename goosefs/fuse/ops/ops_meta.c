@@ -149,6 +149,15 @@ static void drop_early_pages(struct gfs_fuse *fuse, const struct gfs_fuse_attr *
     }
 }
 
+/* The kernel caches no attributes of a file that a writer has open. So stat(2), open(2) and lseek(2) all wait here, and no
+ * program takes a size that lacks synced bytes. */
+static int await_size(struct gfs_fuse *fuse, uint64_t id, struct gfs_fuse_attr *inout)
+{
+    const struct gfs_fuse_backend *b = &fuse->config.backend;
+
+    return inout->size_lags ? b->ops->await_size(b->ctx, id, inout) : 0;
+}
+
 /* Where the kernel skips OPEN, this answer decides whether open(2) gets the node: a former version is refused. A
  * request of read(2) has a handle. It is answered without the masters if the file is open here. The kernel must not keep that
  * answer, or the next open(2) would believe it. */
@@ -164,6 +173,7 @@ static void getattr_for_open(struct gfs_fuse *fuse, fuse_req_t req, uint64_t id,
         return;
     }
     int rc = b->ops->getattr(b->ctx, id, &attr);
+    rc = rc != 0 ? rc : await_size(fuse, id, &attr);
     if (rc != 0) {
         gfsi_fuse_reply_error(req, rc);
     } else {
@@ -229,6 +239,7 @@ void gfsi_fuse_op_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info
      * is written here. */
     if (!gfsi_fuse_writer_attr(&fuse->inodes, node, &attr)) {
         rc = gfsi_fuse_present_attr(fuse, id, &attr);
+        rc = rc != 0 ? rc : await_size(fuse, id, &attr);
         if (rc == 0 && !gfsi_fuse_reads_former(fuse, fi, &attr)) {
             gfsi_fuse_writer_told(&fuse->inodes, &attr);
         }

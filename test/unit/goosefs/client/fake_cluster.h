@@ -78,10 +78,11 @@ struct FakeCluster {
     std::vector<Progress> progress;
     uint64_t held_below = 0; // reports of lower inodes get no answer
     std::vector<gfs_rpc_call *> held;
-    bool has_other_writer = false; // each report is refused
-    int failed_reports = 0;        // so many of the next ones meet an internal error
-    int refused_closes = 0;        // so many of the next ones find that the file is not open
-    int64_t mtime_ms = 0;          // as last reported or set
+    std::atomic<bool> length_lags = false; // until a report with a change
+    bool has_other_writer = false;         // each report is refused
+    int failed_reports = 0;                // so many of the next ones meet an internal error
+    int refused_closes = 0; // so many of the next ones find that the file is not open
+    int64_t mtime_ms = 0;   // as last reported or set
     std::function<void()> on_set_attributes;         // before the answer
     std::function<std::string(int n)> on_open_write; // before the answer: the n-th grant's ticket
     std::string replace_ticket = "write";            // of the session that `replace` begins

@@ -43,6 +43,10 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
         self->cluster_->progress.push_back({r->opens != 0, r->closes != 0, r->replace != 0,
                                             r->length, workers, r->left != 0, r->changed != 0,
                                             r->node});
+        if (r->changed) {
+            self->cluster_->length_lags = false;
+        }
+        info.length_lags = self->cluster_->length_lags;
         info.node = self->cluster_->later_node != 0 ? self->cluster_->later_node : r->id;
         if (r->replace) {
             for (uint64_t more : self->cluster_->replacements) {

@@ -40,6 +40,7 @@ class WriteTest : public MasterTest
         info.id = inode_;
         info.node = inode_;
         info.length = length;
+        info.length_lags = cluster_.length_lags;
         info.ticket = {read.size(), reinterpret_cast<uint8_t *>(read.data())};
         grant.writer = UINT64_C(5) << 32;
         grant.ticket = {write.size(), reinterpret_cast<uint8_t *>(write.data())};

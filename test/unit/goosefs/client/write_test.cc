@@ -568,6 +568,31 @@ TEST_F(WriteTest, ASuccessorGoesOnWithWhatTheWorkersHave)
     EXPECT_EQ(workers_[1]->Written(), "written before!");
 }
 
+TEST_F(WriteTest, ASuccessorEndsALagAtOnceAlsoIfTheLengthWasRight)
+{
+    workers_[0]->SetWritten("bytes");
+    workers_[1]->SetWritten("bytes");
+    cluster_.length_lags = true;
+    ASSERT_EQ(Open(GFS_WRITER_OPENED, 5), 0) << err_.text;
+    EXPECT_FALSE(cluster_.length_lags);
+}
+
+TEST_F(WriteTest, ASuccessorDoesNotTakeALaggingFileForEmpty)
+{
+    workers_[0]->SetWritten("synced");
+    workers_[0]->Stop();
+    cluster_.length_lags = true;
+    EXPECT_EQ(Open(GFS_WRITER_OPENED, 0, false, 2 * kSecond), GFS_EUNAVAIL);
+    EXPECT_TRUE(cluster_.length_lags);
+}
+
+TEST_F(WriteTest, AWriterEndsALagThatAnAnswerTellsOf)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    cluster_.length_lags = true;
+    EXPECT_TRUE(Eventually([&] { return !cluster_.length_lags; }));
+}
+
 TEST_F(WriteTest, ASuccessorGoesOnWithAFileThatNothingWasWrittenTo)
 {
     ASSERT_EQ(Open(GFS_WRITER_OPENED, 0), 0) << err_.text;

@@ -48,6 +48,7 @@ struct gfs_fuse_attr {
         edit_of; /* the oldest version that became this one by appends and writes in place, or 0 */
     uint64_t hole_bytes; /* of `size`, those known to lie in holes; 0 without `next_hole` */
     bool no_xattrs;      /* it is known to have no extended attributes */
+    bool size_lags;      /* with `open`: synced bytes may lie behind `size` */
 };
 
 struct gfs_fuse_hole {
@@ -207,6 +208,9 @@ struct gfs_fuse_backend_ops {
 
     /* May be NULL. What a look-up said a moment ago of a file or link that is gone now. False: not known. */
     bool (*last_attr)(void *ctx, uint64_t node, struct gfs_fuse_attr *out);
+
+    /* Replaces attributes with `size_lags`, once the size is known. NULL if no size ever lags. */
+    int (*await_size)(void *ctx, uint64_t node, struct gfs_fuse_attr *inout);
 };
 
 struct gfs_fuse_backend {
