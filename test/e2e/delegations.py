@@ -499,24 +499,25 @@ def expect_reported_loss(tree):
     os.fsync(tree.fd)
 
 
-def lose_power(tree, damaged, others_later=False):
-    """So many workers return with zeros in place of their logs. Returns the workers that stay frozen."""
+def lose_power(tree, damaged, others_later=False, spared=(), text=b"draft"):
+    """So many workers return with zeros in place of the logs that have `text`. Returns the workers that stay frozen, as `spared` do."""
+    # First, since a child process flushes the files that it inherits.
+    boot_id = STATE / f"{tree.name}.boot_id"
+    boot_id.write_text(f"{uuid.uuid4()}\n")
+    subprocess.run(["mount", "--bind", boot_id, BOOT_ID], check=True)
     victims = [*client(), *pids("goosefs-worker"), *masters()]
-    send(signal.SIGSTOP, victims)
+    send(signal.SIGSTOP, {*victims, *spared})
     directories = sorted((STATE / "node").glob("**/goosefsworker/written"))
     assert len(directories) == 2
     for directory in directories[:damaged]:
-        logs = list(logs_in(directory))
+        logs = list(logs_in(directory, text))
         assert logs
         for log in logs:
             size = log.stat().st_size
             os.truncate(log, HEADER)
             os.truncate(log, size + 100)
-    boot_id = STATE / f"{tree.name}.boot_id"
-    boot_id.write_text(f"{uuid.uuid4()}\n")
-    subprocess.run(["mount", "--bind", boot_id, BOOT_ID], check=True)
     frozen = [p for d in directories[damaged:] if others_later for p in worker_of(d)]
-    send(signal.SIGKILL, set(victims) - set(frozen))
+    send(signal.SIGKILL, set(victims) - {*frozen, *spared})
     return frozen
 
 
@@ -540,6 +541,97 @@ def zeroed_logs(tree):
     lose_power(tree, 2)
     assert f"d{tree.rounds}" not in os.listdir(SECOND / tree.name)
     expect_reported_loss(tree)
+
+
+class SyncedLog:
+    """An open file whose last synced lines no master has heard of. The masters stay frozen."""
+
+    def __init__(self, tree):
+        send(signal.SIGCONT, masters())
+        self.name = f"{tree.name}.log"
+        self.fd = os.open(FIRST / self.name, os.O_WRONLY | os.O_CREAT)
+        self.data = b""
+        for _ in range(ATTEMPTS):
+            for _ in range(3):
+                self.append()
+            if returns_without_masters(self.append):
+                return
+        sys.exit("each fsync waits for the masters")
+
+    def append(self):
+        line = b"%d\n" % len(self.data)
+        os.write(self.fd, line)
+        os.fsync(self.fd)
+        self.data += line
+
+
+def synced_growth(tree):
+    """The workers' log has the synced length."""
+    log = SyncedLog(tree)
+    with delegation_taken_away():
+        assert (SECOND / log.name).read_bytes() == log.data
+    log.append()
+    os.close(log.fd)
+
+
+def synced_growth_after_rename(tree):
+    """fsync still puts the names that were changed before it into the journal."""
+    log = SyncedLog(tree)
+    send(signal.SIGCONT, masters())
+
+    def rename_and_append():
+        os.rename(FIRST / log.name, FIRST / f"{log.name}.old")
+        log.append()
+
+    assert not returns_without_masters(rename_and_append)
+    os.close(log.fd)
+
+
+def read_to_stat_size(path):
+    """As tar does."""
+    size = path.stat().st_size
+    with path.open("rb") as file:
+        return file.read(size)
+
+
+def read_to_end(path):
+    """As a database does."""
+    with path.open("r+b") as file:
+        return os.pread(file.fileno(), file.seek(0, os.SEEK_END), 0)
+
+
+def synced_growth_in_lost_logs(tree):
+    """Only the workers' files have the synced length, and the writer's node stays away."""
+    log = SyncedLog(tree)
+    writer = [*client(), *pids("fuse-keeper")]
+    lose_power(tree, 2, spared=writer, text=log.name.encode())
+    other = SECOND / log.name
+    try:
+        assert log.name in os.listdir(SECOND)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            readers = (Path.read_bytes, read_to_stat_size, read_to_end)
+            found = [pool.submit(reader, other) for reader in readers]
+            assert [each.result() for each in found] == [log.data] * len(readers)
+        assert (
+            "waiting for a file's synced length" in (STATE / "second.log").read_text()
+        )
+    finally:
+        send(signal.SIGCONT, writer)
+    with contextlib.suppress(OSError):
+        os.close(log.fd)
+    eventually("the file is at the origin", (ORIGIN / log.name).exists)
+    assert (ORIGIN / log.name).read_bytes() == log.data
+
+
+def synced_growth_of_successor(tree):
+    """The same, but the writer's node lives, and its next client goes on with the file."""
+    log = SyncedLog(tree)
+    lose_power(tree, 2, text=log.name.encode())
+    with contextlib.suppress(OSError):  # tells of the lost log, once
+        os.fsync(tree.fd)
+    log.append()
+    assert read_to_stat_size(SECOND / log.name) == log.data
+    os.close(log.fd)
 
 
 def go_back_to(journal):
