@@ -62,6 +62,8 @@ static const struct {
     [GFSI_CAN_RENAME_OVER] =
         {"rename over a file", GFSI_UFS_HDFS,
          "the old file is moved aside first; the name is missing for a moment"},
+    [GFSI_CAN_RENAME_TO_MARKUP] = {"rename to a path with <>&\"'", GFSI_UFS_HDFS,
+                                   "such paths are not written back"},
     [GFSI_CAN_RENAME_IF_ABSENT] = {"rename without replacing", GFSI_UFS_LOCAL, COMPARED_BEFORE},
     [GFSI_CAN_KEEP_WRITE_IDS] =
         {"extended attributes", GFSI_UFS_HDFS | GFSI_UFS_LOCAL,

@@ -284,12 +284,28 @@ def file_in_place_of_directory(t):
     expect(t, {"out": b"now a file", "out2": b"o"})
 
 
+def expect_refused_rename(t, old, new):
+    """The object keeps its name, and `fs stat` says why."""
+    before = t.origin.names()
+
+    def check_cause():
+        path = f"/{(t.dir / new).relative_to(t.data_set.mount)}"
+        assert "the server changes paths" in t.data_set.run("fs", "stat", path)
+
+    (t.dir / old).rename(t.dir / new)
+    eventually(check_cause)
+    (t.dir / new).rename(t.dir / old)
+    eventually(lambda: same(t.origin.names(), before, "files after a refused rename"))
+
+
 @case()
 def odd_keys(t):
     names = [name for name in ODD_NAMES if not set(name) & set(t.store.rewrites)]
+    refused = [name for name in names if set(name) & set(t.store.refuses)]
 
     def below(directory):
-        return {f"{directory}/{name}": name.encode() for name in names}
+        kept = [name for name in names if directory != "out" or name not in refused]
+        return {f"{directory}/{name}": name.encode() for name in kept}
 
     t.origin.put_all(below("in +%"))
     yield
@@ -299,6 +315,8 @@ def odd_keys(t):
         (t.dir / name).write_bytes(data)
     (t.dir / "in +%").rename(t.dir / "moved #?")
     expect(t, below("out") | below("moved #?"))
+    for name in refused:
+        expect_refused_rename(t, "out/a b", f"out/{name}")
     shutil.rmtree(t.dir / "out")
     expect(t, below("moved #?"))
 

@@ -31,6 +31,7 @@ class Store:
         "all"  # the uploads that it can make conditional: all, new files, none
     )
     rewrites: str = ""  # characters that the store itself does not keep in names
+    refuses: str = ""  # those that can be read in names, but not written
     service: str = ""  # the directory in services/ with its client and its own cases
     read_only: bool = False
 
@@ -73,7 +74,8 @@ STORES = {
         "webhdfs",
         NOT_IN_HDFS,
         "new files",
-        rewrites=":<>&\"'",  # it escapes the target of a rename as HTML
+        rewrites=":",
+        refuses="<>&\"'",  # it would escape the target of a rename as HTML
     ),
     "mock-aws": Store("Amazon S3", "mock", lacks={"sts": "not mocked"}),
     "mock-gcs": Store(

@@ -104,6 +104,9 @@ int gfsi_hdfs_tell(struct gfsi_hdfs *hdfs, struct gfsi_hdfs_question *question, 
 int gfsi_hdfs_delete(struct gfsi_hdfs *hdfs, const char *path, bool idempotent,
                      struct gfs_err *err);
 
+/* Before anything is renamed to `to`. GFS_EINVAL: the server would give it another name. */
+int gfsi_hdfs_check_target(struct gfsi_hdfs *hdfs, const char *to, struct gfs_err *err);
+
 /* Renames `from`, which is `was`. `replaced` is the file at `to`; NULL: there must be nothing, else
  * GFS_EEXIST. 0 only if `to` was then seen to be `was`. */
 int gfsi_hdfs_move(struct gfsi_hdfs *hdfs, const char *from, const struct gfs_ufs_stat *was,

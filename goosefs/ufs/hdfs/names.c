@@ -98,11 +98,21 @@ int gfsi_hdfs_delete(struct gfsi_hdfs *hdfs, const char *path, bool idempotent, 
 
 /* ---- renames -------------------------------------------------------------------------------- */
 
+/* HttpFS 3.5.0 escapes these as HTML in a rename's target, though not in a request's path. */
+#define MARKUP "<>&\"'"
+
+/* The mount's path in HDFS, for curl_free. NULL: out of memory. */
+static char *decode_mount(const struct gfsi_hdfs *hdfs)
+{
+    const char *mount = strstr(hdfs->nodes.at[0].url, "/webhdfs/v1") + strlen("/webhdfs/v1");
+
+    return curl_easy_unescape(NULL, mount, 0, NULL);
+}
+
 /* Appends the path in HDFS, which the mount's is a part of, as the value of a parameter. */
 static int append_destination(const struct gfsi_hdfs *hdfs, const char *path, struct gfs_buf *query)
 {
-    const char *mount = strstr(hdfs->nodes.at[0].url, "/webhdfs/v1") + strlen("/webhdfs/v1");
-    char *decoded = curl_easy_unescape(NULL, mount, 0, NULL);
+    char *decoded = decode_mount(hdfs);
 
     if (decoded == NULL) {
         return GFS_ENOMEM;
@@ -194,6 +204,68 @@ int gfsi_hdfs_beside(const char *path, const char *name, char out[GFS_UFS_PATH_M
                : gfs_err_set(err, GFS_ENAMETOOLONG, "%s: the path is too long", path);
 }
 
+/* Renames an empty, hidden directory beside `to`. A server that escapes the target confirms that with another name, or
+ * refuses it because the escaped parent is missing. */
+static int probe_markup(struct gfsi_hdfs *hdfs, const char *to, struct gfs_err *err)
+{
+    enum { PLAIN, MARKED, ESCAPED, N_PATHS };
+    static const char *const ends[N_PATHS] = {"", "&", "&amp;"};
+    char paths[N_PATHS][GFS_UFS_PATH_MAX];
+    char temp[GFSI_UFS_TEMP_MAX];
+    struct gfs_ufs_stat now;
+
+    gfsi_ufs_temp_name(temp);
+    for (size_t i = 0; i < N_PATHS; i++) {
+        char name[GFSI_UFS_TEMP_MAX + sizeof("&amp;")];
+
+        snprintf(name, sizeof(name), "%s%s", temp, ends[i]);
+        if (gfsi_hdfs_beside(to, name, paths[i], err) < 0) {
+            return GFS_ENAMETOOLONG;
+        }
+    }
+
+    int rc = gfsi_hdfs_make_directory(hdfs, paths[PLAIN], err);
+    const int said = rc < 0 ? rc : send_rename(hdfs, paths[PLAIN], paths[MARKED], false, err);
+
+    rc = said < 0 ? said : gfsi_hdfs_stat(hdfs, paths[MARKED], &now, err);
+    if (rc == 0 || (rc == GFS_ENOENT && (said == SAID_TRUE || said == SAID_FALSE))) {
+        gfsi_ufs_learn(&hdfs->abilities, GFSI_CAN_RENAME_TO_MARKUP,
+                       rc == 0 ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
+        rc = 0;
+    }
+    for (size_t i = 0; i < N_PATHS; i++) {
+        gfsi_hdfs_delete(hdfs, paths[i], true, NULL);
+    }
+    return rc == GFS_ENOENT ? not_confirmed(hdfs, "rename", paths[PLAIN], err) : rc;
+}
+
+/* After a "no" the server is asked again: one bad answer must not keep these names from the origin for good. */
+int gfsi_hdfs_check_target(struct gfsi_hdfs *hdfs, const char *to, struct gfs_err *err)
+{
+    char *mount = decode_mount(hdfs);
+
+    if (mount == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+
+    const bool plain = strpbrk(mount, MARKUP) == NULL && strpbrk(to, MARKUP) == NULL;
+
+    curl_free(mount);
+    if (plain ||
+        gfsi_ufs_ability(&hdfs->abilities, GFSI_CAN_RENAME_TO_MARKUP) == GFS_UFS_ABILITY_YES) {
+        return 0;
+    }
+
+    const int rc = probe_markup(hdfs, to, err);
+
+    return rc < 0 || !gfsi_ufs_lacks(&hdfs->abilities, GFSI_CAN_RENAME_TO_MARKUP)
+               ? rc
+               : gfs_err_set(err, GFS_EINVAL,
+                             "%s%s: the server changes paths with any of %s, as HttpFS 3.5.0 "
+                             "does. Rename it, or mount a name node",
+                             hdfs->nodes.at[0].url, to, MARKUP);
+}
+
 /* Where this version of a file waits while it is replaced. Every process finds the same name. */
 static int aside_of(const char *path, const char *version, char out[GFS_UFS_PATH_MAX],
                     struct gfs_err *err)
@@ -279,6 +351,7 @@ int gfsi_hdfs_rename(void *mount, const char *from, const char *version, const c
     int rc = gfsi_hdfs_stat(hdfs, from, &was, err);
 
     rc = rc < 0 ? rc : gfsi_ufs_check_replaces(from, version, was.version, err);
+    rc = rc < 0 ? rc : gfsi_hdfs_check_target(hdfs, to, err);
     if (rc < 0) {
         return rc;
     }

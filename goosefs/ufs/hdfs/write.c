@@ -255,6 +255,7 @@ static int hdfs_put(void *mount, const struct gfs_ufs_target *target,
     int rc = name_temp(target, temp, err);
 
     rc = rc < 0 ? rc : check(hdfs, target, &before, version, err);
+    rc = rc != 0 ? rc : gfsi_hdfs_check_target(hdfs, target->path, err);
     if (rc != 0) {
         return rc < 0 ? rc : 0;
     }

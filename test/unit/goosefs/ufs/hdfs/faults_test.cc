@@ -55,7 +55,19 @@ struct Node {
     int id = 0;
 };
 
-// HttpFS ignores the options of a rename, moves into a directory, and tells no file ids.
+std::string Escaped(const std::string &text)
+{
+    static const std::map<char, std::string> kEntities = {
+        {'<', "&lt;"}, {'>', "&gt;"}, {'&', "&amp;"}, {'"', "&quot;"}, {'\'', "&apos;"}};
+    std::string out;
+
+    for (const char c : text) {
+        out += kEntities.contains(c) ? kEntities.at(c) : std::string(1, c);
+    }
+    return out;
+}
+
+// HttpFS ignores the options of a rename, escapes its target, moves into a directory, and tells no file ids.
 struct Model {
     bool httpfs = false;
     std::map<std::string, Node> nodes; // "" is the root, "/a" is in it
@@ -93,6 +105,7 @@ struct Model {
 
     std::string Rename(const std::string &from, std::string to, bool overwrite)
     {
+        to = httpfs ? Escaped(to) : to;
         if (httpfs && nodes.count(to) > 0 && nodes[to].directory) {
             to += from.substr(from.rfind('/'));
         }
@@ -129,7 +142,11 @@ struct Model {
     std::string Answer(const FakeRequest &request, const std::string &url)
     {
         std::string op = Parameter(request, "op");
-        std::string path = request.path.substr(0, request.path.find('?')).substr(11);
+        FakeRequest decoder = request;
+
+        decoder.path = "path=" + request.path.substr(0, request.path.find('?')).substr(11);
+
+        std::string path = Parameter(decoder, "path");
 
         path = path == "/" ? "" : path;
         if ((op == "CREATE" || op == "OPEN") && Parameter(request, "&data").empty()) {
@@ -345,6 +362,44 @@ TEST_F(HdfsModel, HttpFsTakesAnOverwriteAndARenameOverAFile)
     EXPECT_EQ("no", Ability("rename over a file"));
     ASSERT_EQ(0, Rename("f", "g")) << err_.text;
     EXPECT_EQ("/g=new ", Now().Contents(true));
+}
+
+TEST_F(HdfsModel, NothingGetsTheNameThatHttpFsWouldMakeOfOneWithMarkup)
+{
+    const std::string before = "/R&D/ /f=x /it's=old ";
+
+    Begin(true, before);
+    for (const char *path : {"a<b", "R&D/new", "it's"}) {
+        EXPECT_EQ(GFS_EINVAL, Rename("f", path)) << path;
+        EXPECT_NE(nullptr, strstr(err_.text, "HttpFS")) << err_.text;
+    }
+    EXPECT_EQ(GFS_EINVAL, Put("a\"b", "new", ""));
+    EXPECT_EQ(GFS_EINVAL, Put("it's", "new", Version("it's").c_str()));
+    EXPECT_EQ(before, Now().Contents(true));
+    EXPECT_TRUE(Created().empty());
+
+    ASSERT_EQ(0, Rename("it's", "plain")) << err_.text;
+}
+
+TEST_F(HdfsModel, ANameNodeTakesMarkupAfterOneProbe)
+{
+    Begin(false, "/f=x");
+    ASSERT_EQ(0, Rename("f", "R&D/it's")) << err_.text;
+    EXPECT_EQ("/R&D/ /R&D/it's=x ", Now().Contents(true));
+
+    const size_t probing = Methods().size();
+
+    ASSERT_EQ(0, Rename("R&D/it's", "R&D/a<b")) << err_.text;
+    EXPECT_LT(Methods().size() - probing, probing);
+}
+
+TEST_F(HdfsModel, OneBadAnswerToTheProbeRefusesMarkupOnlyOnce)
+{
+    Begin(false, "/f=x");
+    Spoil(2, Boolean(false), false); // after the look at the source, and the probe's MKDIRS
+    EXPECT_EQ(GFS_EINVAL, Rename("f", "it's"));
+    ASSERT_EQ(0, Rename("f", "it's")) << err_.text;
+    EXPECT_EQ("/it's=x ", Now().Contents(true));
 }
 
 // As the upload of a spilled file does.
