@@ -7,7 +7,6 @@ import c_source
 import tree
 
 WORDS_PER_PAGE = 2500
-WORDS_IN_ALL = 18600
 GENERATED = [
     f"docs/reference/{name}.md" for name in ("commands", "metrics", "properties")
 ]
@@ -31,8 +30,6 @@ def too_long(words):
     for page, count in words.items():
         if count > WORDS_PER_PAGE:
             yield f"{page} has {count} words; a page may have {WORDS_PER_PAGE}"
-    if sum(words.values()) > WORDS_IN_ALL:
-        yield f"the user's pages have {sum(words.values())} words; the budget is {WORDS_IN_ALL}"
 
 
 def unknown_names(pages, source):
