@@ -1,6 +1,6 @@
 # The FUSE server over any backend: libfuse3, no network.
 gfs_component(fuse
-    SOURCES device/server.c device/worker.c device/serial.c device/request.c device/channel.c device/control.c device/drain.c device/shutdown.c device/page_notify.c ops/ops_table.c ops/ops_common.c ops/ops_meta.c ops/ops_file.c
+    SOURCES device/server.c device/worker.c device/serial.c device/request.c device/channel.c device/set_aside.c device/control.c device/drain.c device/shutdown.c device/page_notify.c ops/ops_table.c ops/ops_common.c ops/ops_meta.c ops/ops_file.c
             ops/ops_dir.c ops/ops_sync.c ops/ops_write.c ops/ops_create.c ops/ops_change.c ops/ops_remove.c ops/ops_seek.c write/writer.c write/closer.c write/linger.c write/refused.c write/open_log.c write/write_attr.c write/write_buffer.c write/write_notes.c write/write_order.c write/write_steps.c
             inode/inode.c inode/readers.c inode/dir_table.c inode/dir_nodes.c inode/judged.c inode/tombstone.c ops/release_order.c ops/sent_back.c ops/skip_open.c
             inode/opens.c inode/pages.c device/backing.c ops/clear_rights.c device/interrupt.c locks/locks.c locks/lock_owners.c locks/lock_waits.c inode/removed.c ops/ops_lock.c ops/stat_file.c device/reply_bufs.c device/file_reply.c device/confine.c ops/counted.c ops/append.c ops/tell.c
@@ -58,6 +58,6 @@ endif()
 
 gfs_test(fuse_test
     SOURCES inode/dir_nodes_test.cc inode/judged_test.cc inode/tombstone_test.cc locks/lock_owners_test.cc backend/looked_up_test.cc ops/sent_back_test.cc inode/tables_test.cc write/write_table_test.cc backend/looked_up.c
-            device/serial_test.cc inode/removed_test.cc write/write_buffer_test.cc write/open_log_test.cc
+            device/serial_test.cc device/set_aside_test.cc inode/removed_test.cc write/write_buffer_test.cc write/open_log_test.cc
             backend/goosefs_space_test.cc backend/goosefs_space.c
     DEPS gfs_client gfs_fuse gfs_proto_goosefs)

@@ -17,6 +17,7 @@
 #include "device/libfuse.h"
 #include "device/reply_bufs.h"
 #include "device/serial.h"
+#include "device/set_aside.h"
 #include "inode/dir_nodes.h"
 #include "inode/dir_table.h"
 #include "inode/judged.h"
@@ -71,6 +72,8 @@ struct gfs_fuse {
     bool passthrough;              /* negotiated */
     struct gfsi_fuse_locks *locks; /* NULL: the kernel keeps them */
     struct gfsi_fuse_lock_owners lock_owners;
+    struct gfsi_fuse_set_aside set_aside;
+    struct gfs_session_gathered *gathered; /* in the memfd; NULL: each change goes out at once */
     struct gfsi_fuse_removed *removed;
     atomic_uint notifying;           /* page_notify.c */
     atomic_bool shutting_down;       /* new requests get ENOTCONN */
@@ -229,6 +232,8 @@ int gfsi_fuse_channel_handshake(struct gfs_fuse *fuse, struct gfs_err *err);
 bool gfsi_fuse_channel_negotiated(const struct gfs_fuse *fuse, uint64_t flag, bool fallback);
 /* Executes again what a predecessor left in the slots that fall to this worker. */
 void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w);
+/* The same for those that waited for a lock. By one thread, after its slots. */
+void gfsi_fuse_channel_recover_set_aside(struct gfsi_fuse_worker *w);
 /* Between two requests: frees the pages of the calling thread's request buffer. */
 void gfsi_fuse_channel_release_buffer(struct gfsi_fuse_worker *w);
 /* Sends a whole reply from a pipe, past the library. */

@@ -184,11 +184,6 @@ static void tell_figures(void *arg, struct gfs_lease_figures *out)
     };
 }
 
-static bool has_cluster_locks(const struct app *app)
-{
-    return strcmp(gfs_cfg_str(app->cfg, "goosefs.fuse.locks"), "cluster") == 0;
-}
-
 /* A name can't be taken from the kernel (tell.c), so another node's change waits for so long at most. */
 #define KERNEL_NAME_NS (40 * GFS_NS_PER_MS)
 
@@ -207,8 +202,6 @@ static void begin_leases(void *arg)
         .arg = app,
         .client = app->backend.number,
         .delegates = writable && gfs_cfg_bool(app->cfg, "goosefs.fuse.delegation.enabled"),
-        /* The next holder of a lock takes the size from a descriptor that is open already. */
-        .syncs_growth = !has_cluster_locks(app),
         .succeeds = gfs_fuse_generation() > 1,
         .is_repeated = gfs_fuse_is_repeated,
         .deferred = deferred,
@@ -252,7 +245,7 @@ static int set_up(struct app *app, const char *path, struct gfs_err *err)
         .entry_timeout_ns = gfs_cfg_duration(app->cfg, "goosefs.fuse.entry.timeout"),
         .negative_timeout_ns = gfs_cfg_duration(app->cfg, "goosefs.fuse.negative.timeout"),
         .passthrough = gfs_cfg_bool(app->cfg, "goosefs.fuse.passthrough.enabled"),
-        .cluster_locks = has_cluster_locks(app),
+        .cluster_locks = strcmp(gfs_cfg_str(app->cfg, "goosefs.fuse.locks"), "cluster") == 0,
         .removed_timeout_ns = gfs_cfg_duration(app->cfg, "goosefs.user.file.removed.timeout"),
         .splice = gfs_cfg_bool(app->cfg, "goosefs.fuse.splice.enabled"),
         .skip_open = skip_open(app),

@@ -26,7 +26,6 @@ mount_twice() {
     : >"$STATE/kills.txt"
     mkdir -p "$STATE/first" "$STATE/second"
     sed '/^goosefs.fuse.mount.point=/d' "$STATE"/node/up/run/up-fuse-*.properties >"$STATE/mount.properties"
-    echo "goosefs.fuse.locks=${LOCKS:-node}" >>"$STATE/mount.properties"
     [ -z "${GFS_WRITES_LOG:-}" ] || echo "goosefs.log.level=$GFS_WRITES_LOG" >>"$STATE/mount.properties"
     chmod 644 "$STATE/mount.properties"
     # They end with the keeper, and that with the data set.

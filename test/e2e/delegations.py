@@ -7,6 +7,7 @@ killed, and with them whatever the client had sent.
 import concurrent.futures
 import contextlib
 import errno
+import fcntl
 import os
 import re
 import shutil
@@ -546,10 +547,11 @@ def zeroed_logs(tree):
 class SyncedLog:
     """An open file whose last synced lines no master has heard of. The masters stay frozen."""
 
-    def __init__(self, tree):
+    def __init__(self, tree, held_open=False):
         send(signal.SIGCONT, masters())
         self.name = f"{tree.name}.log"
         self.fd = os.open(FIRST / self.name, os.O_WRONLY | os.O_CREAT)
+        self.reader = (SECOND / self.name).open("rb") if held_open else None
         self.data = b""
         for _ in range(ATTEMPTS):
             for _ in range(3):
@@ -600,9 +602,16 @@ def read_to_end(path):
         return os.pread(file.fileno(), file.seek(0, os.SEEK_END), 0)
 
 
+def read_under_lock(file):
+    """As the next holder of a lock does, which has had the file open all along."""
+    with file:
+        fcntl.flock(file, fcntl.LOCK_SH)
+        return os.pread(file.fileno(), os.fstat(file.fileno()).st_size, 0)
+
+
 def synced_growth_in_lost_logs(tree):
     """Only the workers' files have the synced length, and the writer's node stays away."""
-    log = SyncedLog(tree)
+    log = SyncedLog(tree, held_open=True)
     writer = [*client(), *pids("fuse-keeper")]
     lose_power(tree, 2, spared=writer, text=log.name.encode())
     other = SECOND / log.name
@@ -611,7 +620,8 @@ def synced_growth_in_lost_logs(tree):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             readers = (Path.read_bytes, read_to_stat_size, read_to_end)
             found = [pool.submit(reader, other) for reader in readers]
-            assert [each.result() for each in found] == [log.data] * len(readers)
+            found.append(pool.submit(read_under_lock, log.reader))
+            assert [each.result() for each in found] == [log.data] * len(found)
         assert (
             "waiting for a file's synced length" in (STATE / "second.log").read_text()
         )

@@ -46,5 +46,4 @@ with open(FILE, "r+") as here, open(f"{second}/{FILE}") as there:
     refused(errno.EFBIG, os.ftruncate, here.fileno(), (1 << 63) - 1)
     refused(errno.ENXIO, os.lseek, here.fileno(), 99, os.SEEK_DATA)
     fcntl.flock(here, fcntl.LOCK_EX)
-    if os.environ["LOCKS"] == "cluster":
-        refused(errno.EAGAIN, fcntl.flock, there, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    refused(errno.EAGAIN, fcntl.flock, there, fcntl.LOCK_EX | fcntl.LOCK_NB)

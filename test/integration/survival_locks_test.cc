@@ -252,16 +252,16 @@ class ClusterLocks : public Writing
   protected:
     void SetUp() override
     {
-        Writing::SetUp(); // only a mount tells what the kernel offers
+        Survival::SetUp();
         if (dir_.empty() || HasFailure()) {
             return;
         }
-        if (!KernelResends()) {
-            GTEST_SKIP() << "this kernel has no FUSE_NOTIFY_RESEND";
-        }
-        ASSERT_EQ(Unmount(), 0);
-        ASSERT_NO_FATAL_FAILURE(MountWritable(0, {"--cluster-locks"}));
+        ASSERT_NO_FATAL_FAILURE(MountWritable(0, Arguments()));
         Put("file", "old");
+    }
+    virtual std::vector<std::string> Arguments()
+    {
+        return {"--cluster-locks"};
     }
     // The gates are in writable_locks.h.
     void CloseGate(const std::string &name)
@@ -282,6 +282,29 @@ class ClusterLocks : public Writing
     {
         return std::async(std::launch::async,
                           [fd] { return TryLock(fd, FLOCK, F_WRLCK) == 0 ? 0 : errno; });
+    }
+};
+
+// The parameter: whether the client does without FUSE_NOTIFY_RESEND, as before Linux 6.9.
+class ClusterLockWaits : public ClusterLocks, public ::testing::WithParamInterface<bool>
+{
+  protected:
+    std::vector<std::string> Arguments() override
+    {
+        std::vector<std::string> arguments = ClusterLocks::Arguments();
+        if (GetParam()) {
+            arguments.emplace_back("--no-resend");
+        }
+        return arguments;
+    }
+    // Returns once the request has left its thread: the third question is at least the list's second.
+    void AwaitWaiting()
+    {
+        for (int i = 0; i < 3; i++) {
+            CloseGate("flock-refused");
+            AwaitGate("flock-refused");
+            OpenGate("flock-refused");
+        }
     }
 };
 
@@ -494,3 +517,52 @@ TEST_F(ClusterLocks, AGrantLeavesTheLastByteThatAnotherProcessWritesMeanwhile)
     close(reader);
     close(writer);
 }
+
+TEST_P(ClusterLockWaits, AWaitOutlivesClientsThatAreKilledOrReplaced)
+{
+    const int holder = Open("file", O_RDONLY);
+    const int waiter = Open("file", O_RDONLY);
+    ASSERT_EQ(TryLock(holder, FLOCK, F_WRLCK), 0) << strerror(errno);
+    std::future<int> wait =
+        std::async(std::launch::async, [&] { return flock(waiter, LOCK_EX) == 0 ? 0 : errno; });
+
+    for (const int signal : {SIGKILL, SIGTERM, SIGKILL}) {
+        AwaitWaiting();
+        const uint32_t pid = Stat().pid;
+        KillOne((pid_t)pid, signal);
+        SuccessorOf(pid);
+    }
+    EXPECT_EQ(wait.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
+    EXPECT_EQ(TryLock(holder, FLOCK, F_UNLCK), 0) << strerror(errno);
+    EXPECT_EQ(wait.get(), 0);
+
+    // No successor serves the answered request again, which would end the lock.
+    Kill();
+    EXPECT_EQ(StartFlock(holder).get(), EAGAIN);
+    close(waiter);
+    close(holder);
+}
+
+TEST_P(ClusterLockWaits, ASignalEndsAWaitThatASuccessorHasTakenOver)
+{
+    const int holder = Open("file", O_RDONLY);
+    const int waiter = Open("file", O_RDONLY);
+    ASSERT_EQ(TryLock(holder, FLOCK, F_WRLCK), 0) << strerror(errno);
+    const pid_t child = fork();
+    if (child == 0) {
+        _exit(flock(waiter, LOCK_EX));
+    }
+
+    AwaitWaiting();
+    Kill();
+    AwaitWaiting();
+    ASSERT_EQ(kill(child, SIGKILL), 0);
+    int status = 0;
+    ASSERT_EQ(waitpid(child, &status, 0), child);
+    EXPECT_TRUE(WIFSIGNALED(status));
+    close(waiter);
+    close(holder);
+}
+
+INSTANTIATE_TEST_SUITE_P(All, ClusterLockWaits, ::testing::Bool(),
+                         [](const auto &param) { return param.param ? "no_resend" : "resend"; });

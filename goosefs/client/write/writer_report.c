@@ -350,7 +350,7 @@ static bool syncs_growth(struct gfs_writer *w)
     const struct gfsi_lease *lease = w->client->lease;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
-    return w->synced != 0 && lease != NULL && lease->opts.delegates && lease->opts.syncs_growth;
+    return w->synced != 0 && lease != NULL && lease->opts.delegates;
 }
 
 /* The end of a sync: 1 if the date is reported later. */

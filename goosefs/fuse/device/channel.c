@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include <gfs/base/clock.h>
-#include <gfs/base/kernel.h>
 #include <gfs/base/log.h>
 
 #define REQUEST_MAX 4096 /* bytes of any request but those that write */
@@ -271,12 +270,12 @@ bool gfs_fuse_kill_fails_writes(const struct gfs_fuse *fuse)
 
 void *gfs_fuse_kept_memory(const struct gfs_fuse *fuse, size_t *out_size)
 {
-    if (fuse->inodes.buffers == NULL) { /* the table of lock owners may have that place */
+    if (fuse->gathered == NULL) {
         return NULL;
     }
 
-    *out_size = sizeof(fuse->state->deferred);
-    return fuse->state->deferred;
+    *out_size = sizeof(fuse->gathered->deferred);
+    return fuse->gathered->deferred;
 }
 
 int gfsi_fuse_channel_open(struct gfs_fuse *fuse, struct gfs_err *err)
@@ -323,10 +322,7 @@ static int ask_for_resend(struct gfs_err *err)
 
 static int explain_start_error(int error, struct gfs_err *err)
 {
-    const struct gfs_kernel kernel = gfs_kernel_running();
-
     switch (error) {
-    case ENOTSUP: return gfs_kernel_lacks(kernel.release, GFS_KERNEL_CLUSTER_LOCKS, err);
     case EPROTO:
         return gfs_err_set(err, GFS_EPRECONDITION,
                            "this client negotiates other FUSE features than the mount has");
@@ -354,6 +350,9 @@ int gfsi_fuse_channel_handshake(struct gfs_fuse *fuse, struct gfs_err *err)
         return gfs_err_set(err, GFS_EIO, "the FUSE INIT exchange failed");
     }
     gfsi_fuse_counted_recall(fuse);
+    if (fuse->use_slots && fuse->locks != NULL) {
+        gfsi_fuse_set_aside_adopt(&fuse->set_aside, fuse->state);
+    }
     return successor && !fuse->use_slots ? ask_for_resend(err) : 0;
 }
 
@@ -375,31 +374,38 @@ static bool is_unanswered(const struct fuse_in_header *h)
            (write(GFS_SESSION_FUSE_FD, &out, sizeof(out)) >= 0 || errno != ENOENT);
 }
 
-static void recover_slots(struct gfsi_fuse_worker *w, bool only_reads)
+static void recover_slot(struct gfsi_fuse_worker *w, struct gfs_session_slot *slot)
 {
     struct gfs_fuse *fuse = w->fuse;
     unsigned char copy[GFS_SESSION_SLOT_SIZE];
 
+    memcpy(copy, slot->data, sizeof(copy));
+
+    const struct fuse_in_header h = load_header(copy);
+
+    if (h.len >= sizeof(h) && h.len <= sizeof(copy) && is_unanswered(&h)) {
+        struct fuse_buf buf = {.mem = copy, .size = h.len};
+
+        __atomic_add_fetch(&fuse->state->resent, 1, __ATOMIC_RELAXED);
+        gfs_metric_add(fuse->resent, 1);
+        note_request(slot, true);
+        gfsi_fuse_serve_request(w, &buf);
+    } else if (h.len > sizeof(copy)) {
+        refuse(h.unique);
+    }
+    memset(slot->data, 0, sizeof(uint32_t));
+}
+
+static void recover_slots(struct gfsi_fuse_worker *w, bool only_reads)
+{
+    struct gfs_fuse *fuse = w->fuse;
+
     for (unsigned i = w->index; i < GFS_SESSION_SLOTS; i += fuse->config.threads) {
         struct gfs_session_slot *slot = &fuse->state->slots[i];
-        struct fuse_buf buf = {.mem = copy};
-        struct fuse_in_header h;
 
-        memcpy(copy, slot->data, sizeof(copy));
-        h = load_header(copy);
-        if (only_reads && h.opcode != FUSE_READ) {
-            continue;
+        if (!only_reads || load_header(slot->data).opcode == FUSE_READ) {
+            recover_slot(w, slot);
         }
-        if (h.len >= sizeof(h) && h.len <= sizeof(copy) && is_unanswered(&h)) {
-            __atomic_add_fetch(&fuse->state->resent, 1, __ATOMIC_RELAXED);
-            gfs_metric_add(fuse->resent, 1);
-            buf.size = h.len;
-            note_request(slot, true);
-            gfsi_fuse_serve_request(w, &buf);
-        } else if (h.len > sizeof(copy)) {
-            refuse(h.unique);
-        }
-        memset(slot->data, 0, sizeof(uint32_t));
     }
 }
 
@@ -409,6 +415,18 @@ void gfsi_fuse_channel_recover_slots(struct gfsi_fuse_worker *w)
     if (w->fuse->use_slots) {
         recover_slots(w, true);
         recover_slots(w, false);
+    }
+}
+
+void gfsi_fuse_channel_recover_set_aside(struct gfsi_fuse_worker *w)
+{
+    struct gfs_session_slot *slot = own_slot(w->fuse);
+    uint64_t unique;
+
+    while ((unique = gfsi_fuse_set_aside_take_inherited(&w->fuse->set_aside, slot)) != 0) {
+        recover_slot(w, slot);
+        /* The predecessor may have taken its interrupt along. The kernel repeats one that it has sent. */
+        gfsi_fuse_channel_refuse(w->fuse, unique | FUSE_INT_REQ_BIT, EAGAIN);
     }
 }
 

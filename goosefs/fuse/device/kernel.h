@@ -47,8 +47,8 @@ struct fuse_out_header {
     uint64_t unique;
 };
 
-_Static_assert(sizeof(struct fuse_in_header) == 40, "struct fuse_in_header");
-_Static_assert(sizeof(struct fuse_out_header) == 16, "struct fuse_out_header");
+static_assert(sizeof(struct fuse_in_header) == 40, "struct fuse_in_header");
+static_assert(sizeof(struct fuse_out_header) == 16, "struct fuse_out_header");
 
 struct fuse_init_in {
     struct fuse_in_header header;
@@ -73,7 +73,7 @@ struct fuse_direntplus {
     uint64_t ino, off;
     uint32_t namelen, type;
 };
-_Static_assert(sizeof(struct fuse_direntplus) == 152, "struct fuse_direntplus");
+static_assert(sizeof(struct fuse_direntplus) == 152, "struct fuse_direntplus");
 
 /* READ, READDIR, READDIRPLUS: up to the size. */
 struct fuse_read_in {

@@ -405,6 +405,16 @@ static bool wait_for_end(struct gfs_fuse *fuse, int signal_fd)
     }
 }
 
+static struct gfs_session_gathered *find_gathered(const struct gfs_fuse *fuse)
+{
+    struct gfs_session *state = fuse->state;
+
+    if (gfsi_fuse_channel_negotiated(fuse, FUSE_POSIX_LOCKS, fuse->config.cluster_locks)) {
+        return GFS_SESSION_HAS(state, gathered_with_locks) ? &state->gathered_with_locks : NULL;
+    }
+    return GFS_SESSION_HAS(state, gathered_without_locks) ? &state->gathered_without_locks : NULL;
+}
+
 /* Goes on with the tables of a predecessor, as far as the keeper has room for them. */
 static int adopt(struct gfs_fuse *fuse)
 {
@@ -426,11 +436,11 @@ static int adopt(struct gfs_fuse *fuse)
     const int rc = GFS_SESSION_HAS(state, writers)
                        ? gfsi_fuse_writers_adopt(&fuse->inodes, state->writers)
                        : 0;
-    const bool buffers =
-        fuse->config.backend.ops->writing != NULL && GFS_SESSION_HAS(state, buffers) &&
-        !gfsi_fuse_channel_negotiated(fuse, FUSE_POSIX_LOCKS, fuse->config.cluster_locks);
 
-    return rc == 0 && buffers ? gfsi_fuse_buffers_start(&fuse->inodes, state->buffers) : rc;
+    fuse->gathered = fuse->config.backend.ops->writing != NULL ? find_gathered(fuse) : NULL;
+    return rc == 0 && fuse->gathered != NULL
+               ? gfsi_fuse_buffers_start(&fuse->inodes, fuse->gathered->buffers)
+               : rc;
 }
 
 static int start(struct gfs_fuse *fuse, struct gfs_err *err)

@@ -234,6 +234,9 @@ static void *run(void *arg)
         }
         atomic_fetch_sub(&fuse->recovering, 1);
     }
+    if (w->index == 0) {
+        gfsi_fuse_channel_recover_set_aside(w);
+    }
     serve(w);
     self = NULL; /* or what follows would get its last request's operation ids */
     gfsi_fuse_shutdown_if_disconnected(fuse);

@@ -99,11 +99,6 @@ static void forget(struct gfsi_fuse_lock_owners *t, uint64_t handle, uint64_t no
     }
 }
 
-void gfsi_fuse_lock_owners_remove(struct gfsi_fuse_lock_owners *t, uint64_t node, uint64_t owner)
-{
-    forget(t, 0, node, owner);
-}
-
 void gfsi_fuse_lock_owners_flock(struct gfsi_fuse_lock_owners *t, uint64_t handle, uint64_t node,
                                  uint64_t owner)
 {
@@ -131,6 +126,22 @@ static bool is_noted_for_another(struct gfsi_fuse_lock_owners *t, uint64_t handl
         }
     }
     return false;
+}
+
+void gfsi_fuse_lock_owners_close(struct gfsi_fuse_lock_owners *t, uint64_t node, uint64_t owner,
+                                 void (*unlock)(void *arg, uint64_t node, uint64_t owner,
+                                                bool whole),
+                                 void *arg)
+{
+    /* The close of a file without locks waits neither for a turn nor for the masters, which may be away. */
+    if (!is_noted_for_another(t, 0, node, owner)) {
+        return;
+    }
+
+    pthread_mutex_t *turn gfs_auto_mutex = gfs_lock(&turn_of(t, node, owner)->mutex);
+
+    unlock(arg, node, owner, false);
+    forget(t, 0, node, owner);
 }
 
 void gfsi_fuse_lock_owners_release(

@@ -50,6 +50,9 @@ void gfsi_fuse_lock_owners_flock(struct gfsi_fuse_lock_owners *t, uint64_t handl
 void gfsi_fuse_lock_owners_release(
     struct gfsi_fuse_lock_owners *t, uint64_t handle, uint64_t node, uint64_t owner, bool whole,
     void (*unlock)(void *arg, uint64_t node, uint64_t owner, bool whole), void *arg);
-/* The owner has no locks of the file any more. */
-void gfsi_fuse_lock_owners_remove(struct gfsi_fuse_lock_owners *t, uint64_t node, uint64_t owner);
+/* For a close(2) by the owner: calls `unlock` if it has taken locks of the file through any handle, and forgets these notes. */
+void gfsi_fuse_lock_owners_close(struct gfsi_fuse_lock_owners *t, uint64_t node, uint64_t owner,
+                                 void (*unlock)(void *arg, uint64_t node, uint64_t owner,
+                                                bool whole),
+                                 void *arg);
 #endif

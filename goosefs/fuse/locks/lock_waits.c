@@ -34,6 +34,7 @@ struct asker {
 
 struct gfsi_fuse_lock_waits {
     struct gfsi_fuse_locks *locks;
+    struct gfsi_fuse_set_aside *set_aside;
     struct gfs_pool *pool;
     struct gfs_ticker *ticker;
     pthread_mutex_t mutex; /* all below */
@@ -142,6 +143,7 @@ static void answer(struct gfsi_fuse_lock_waits *all, struct waiting *w, int rc)
     } else {
         fuse_reply_err(w->req, rc == 1 ? EINTR : rc == GFS_ERANGE ? ENOLCK : gfs_err_to_errno(rc));
     }
+    gfsi_fuse_set_aside_remove(all->set_aside, w->unique);
     free(w);
 }
 
@@ -202,7 +204,8 @@ static int64_t serve_waiting(void *arg)
     return 0;
 }
 
-struct gfsi_fuse_lock_waits *gfsi_fuse_lock_waits_new(struct gfsi_fuse_locks *locks)
+struct gfsi_fuse_lock_waits *gfsi_fuse_lock_waits_new(struct gfsi_fuse_locks *locks,
+                                                      struct gfsi_fuse_set_aside *set_aside)
 {
     const struct gfs_pool_opts askers = {
         .name = "lock-ask", .threads = ASKERS, .max_queue = ASKERS, .on_demand = true};
@@ -212,6 +215,7 @@ struct gfsi_fuse_lock_waits *gfsi_fuse_lock_waits_new(struct gfsi_fuse_locks *lo
         return NULL;
     }
     all->locks = locks;
+    all->set_aside = set_aside;
     TAILQ_INIT(&all->list);
     pthread_mutex_init(&all->mutex, NULL);
     if (gfs_pool_new(&askers, &all->pool) != 0 ||

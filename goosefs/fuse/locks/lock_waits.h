@@ -1,5 +1,6 @@
 /* Requests that wait for a cluster lock. They take no thread that serves the kernel: they are in a list, and a few threads ask
- * the backend for each again and again, with growing pauses. A successor gets these requests again from the kernel.
+ * the backend for each again and again, with growing pauses. A successor gets these requests again from the kernel, or from
+ * device/set_aside.h.
  *
  * Thread: any. */
 #ifndef GFSI_FUSE_LOCK_WAITS_H
@@ -13,11 +14,13 @@
 struct fuse_req;
 struct gfsi_fuse_lock_waits;
 struct gfsi_fuse_locks;
+struct gfsi_fuse_set_aside;
 
 #define GFSI_LOCKS_WAITING_MAX 4096 /* beyond: ENOLCK */
 
-/* `locks` is borrowed. NULL: out of memory. */
-struct gfsi_fuse_lock_waits *gfsi_fuse_lock_waits_new(struct gfsi_fuse_locks *locks);
+/* Both are borrowed. NULL: out of memory. */
+struct gfsi_fuse_lock_waits *gfsi_fuse_lock_waits_new(struct gfsi_fuse_locks *locks,
+                                                      struct gfsi_fuse_set_aside *set_aside);
 /* No request comes any more; those that wait get ENODEV. NULL is fine. */
 void gfsi_fuse_lock_waits_free(struct gfsi_fuse_lock_waits *all);
 

@@ -12,7 +12,6 @@
 #define TRIES  8 /* of a non-blocking request, while other processes close the file */
 #define KEEP_NS                                                                                    \
     (15 * GFS_NS_PER_S)  /* the backend takes locks away from who is silent for a minute */
-#define FILES      65536 /* places of `maybe`, shared by many files */
 #define OWNERS     65536 /* places of `shares`, shared by many owners */
 #define RELEASES   1024  /* places of `releases`, the same */
 #define RELEASE_NS (5 * GFS_NS_PER_S)
@@ -34,7 +33,6 @@ struct gfsi_fuse_locks {
     size_t asking;              /* requests that are at the backend */
     uint64_t asked;             /* so many were */
     bool any;                   /* the mount may have locks */
-    uint8_t maybe[FILES / 8];   /* ... of these files */
     uint8_t shares[OWNERS / 8]; /* who may have a shared lock by flock(2) */
     struct releases {
         uint32_t present, past;
@@ -56,18 +54,15 @@ static bool tell_length(struct gfs_fuse *fuse, uint64_t node, uint64_t length)
 }
 
 /* What the kernel and this process have of the file may be older than the lock. The kernel holds nothing for a
- * request of a lock that this could wait for. Only a `granted` lock spares later refreshes: an open may see a delegated close that
- * is not journaled yet, or reply with older attributes. */
-static void refresh(struct gfs_fuse *fuse, uint64_t node, bool granted)
+ * request of a lock that this could wait for. */
+static void refresh(struct gfs_fuse *fuse, uint64_t node)
 {
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
 
     if (w != NULL) {
         gfsi_fuse_writer_put(&fuse->inodes, w);
         /* Nobody else writes the file now, but the lock's former holder may have done so until a moment ago. */
-        if (granted) {
-            gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
-        }
+        gfsi_fuse_notify_drop_pages(fuse, node, 0, 0);
         return;
     }
 
@@ -87,24 +82,16 @@ static void refresh(struct gfs_fuse *fuse, uint64_t node, bool granted)
     const bool dropped = gfsi_fuse_notify_drop_pages(fuse, node, 0, 0) == 0;
     const bool told = known && tell_length(fuse, node, attr.size);
 
-    gfsi_fuse_pages_refreshed(&fuse->inodes, node, epoch, granted && dropped && told ? closed : 0);
+    gfsi_fuse_pages_refreshed(&fuse->inodes, node, epoch, dropped && told ? closed : 0);
 }
 
-void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node)
-{
-    refresh(fuse, node, false);
-}
-
-static void begin(struct gfsi_fuse_locks *l, uint64_t node, bool takes)
+static void begin(struct gfsi_fuse_locks *l, bool takes)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
 
     l->asking++;
     l->asked++;
-    if (takes) {
-        l->any = true;
-        l->maybe[node % FILES / 8] |= (uint8_t)(1u << node % 8);
-    }
+    l->any |= takes;
 }
 
 /* Who waits here for what was given back need not wait for the end of its pause. */
@@ -183,13 +170,13 @@ int gfsi_fuse_locks_ask(struct gfsi_fuse_locks *l, uint64_t node, const struct g
     if (rc != 0) {
         return rc;
     }
-    begin(l, node, takes);
+    begin(l, takes);
     rc = l->fuse->inodes.writing->lock(fuse->config.backend.ctx, gfsi_fuse_backend_node(fuse, node),
                                        want, out_by);
     end(l, !takes && rc == 0);
     if (takes && rc == 0) {
         note_shared(l, want);
-        refresh(fuse, node, true);
+        refresh(fuse, node);
     }
     return rc;
 }
@@ -286,13 +273,6 @@ int gfsi_fuse_locks_try(struct gfsi_fuse_locks *l, uint64_t node, const struct g
     }
 }
 
-bool gfsi_fuse_locks_maybe(struct gfsi_fuse_locks *l, uint64_t node)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
-
-    return (l->maybe[node % FILES / 8] & 1u << node % 8) != 0;
-}
-
 struct gfsi_fuse_lock_waits *gfsi_fuse_locks_waits(struct gfsi_fuse_locks *l)
 {
     return l->waits;
@@ -316,7 +296,6 @@ static int64_t keep(void *arg)
         pthread_mutex_lock(&l->mutex);
         if (rc == 0 && quiet && asked == l->asked) {
             l->any = false;
-            memset(l->maybe, 0, sizeof(l->maybe));
         }
     }
     return KEEP_NS;
@@ -331,12 +310,11 @@ struct gfsi_fuse_locks *gfsi_fuse_locks_new(struct gfs_fuse *fuse, bool inherite
     }
     l->fuse = fuse;
     l->any = inherited;
-    memset(l->maybe, inherited ? 0xff : 0, sizeof(l->maybe));
     memset(l->shares, inherited ? 0xff : 0, sizeof(l->shares));
     pthread_mutex_init(&l->mutex, NULL);
     pthread_mutex_init(&l->retrying, NULL);
     gfs_cond_init(&l->released);
-    l->waits = gfsi_fuse_lock_waits_new(l);
+    l->waits = gfsi_fuse_lock_waits_new(l, &fuse->set_aside);
     if (l->waits == NULL || gfs_ticker_start("lock-renewal", keep, l, &l->keeper, NULL) != 0) {
         gfsi_fuse_locks_free(l);
         return NULL;

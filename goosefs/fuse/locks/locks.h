@@ -1,4 +1,4 @@
-/* Locks that the backend keeps, for all machines (`goosefs.fuse.locks=cluster`). Else the kernel keeps them by itself,
+/* Locks that the backend keeps, for all machines. With `goosefs.fuse.locks=node` the kernel keeps them by itself,
  * and none of this is used. Requests that have to wait are in lock_waits.h. */
 #ifndef GFSI_FUSE_LOCKS_H
 #define GFSI_FUSE_LOCKS_H
@@ -35,11 +35,6 @@ int gfsi_fuse_locks_try(struct gfsi_fuse_locks *l, uint64_t node, const struct g
 /* A RELEASE is served. */
 void gfsi_fuse_locks_release_begin(struct gfsi_fuse_locks *l, uint64_t node);
 void gfsi_fuse_locks_release_end(struct gfsi_fuse_locks *l, uint64_t node);
-/* Whether somebody here may have locks of the file. */
-bool gfsi_fuse_locks_maybe(struct gfsi_fuse_locks *l, uint64_t node);
-
-/* Drops what the kernel and this process have of a file that others may have written. */
-void gfsi_fuse_locks_refresh(struct gfs_fuse *fuse, uint64_t node);
 
 /* Borrowed. */
 struct gfsi_fuse_lock_waits *gfsi_fuse_locks_waits(struct gfsi_fuse_locks *l);

@@ -31,9 +31,6 @@ static int open_created(struct gfs_fuse *fuse, const struct gfs_fuse_creation *w
         }
         return GFS_ESTALE;
     }
-    if (fuse->locks != NULL) {
-        gfsi_fuse_locks_refresh(fuse, attr->node);
-    }
     return 0;
 }
 

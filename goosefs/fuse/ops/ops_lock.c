@@ -55,8 +55,10 @@ static void lock(fuse_req_t req, fuse_ino_t node, uint64_t handle, struct gfs_fu
     want->again = true;
     struct gfsi_fuse_lock_waits *all = gfsi_fuse_locks_waits(fuse->locks);
 
-    if (!gfsi_fuse_lock_waits_add(all, req, unique, node, handle, want)) {
+    if (!gfsi_fuse_set_aside_add(&fuse->set_aside, self->slot) ||
+        !gfsi_fuse_lock_waits_add(all, req, unique, node, handle, want)) {
         gfsi_fuse_reply_errno(req, ENOLCK);
+        gfsi_fuse_set_aside_remove(&fuse->set_aside, unique);
     } else if (atomic_load(&self->interrupted) == unique) {
         gfsi_fuse_lock_waits_interrupt(all, unique); /* the signal came before the request waited */
     }
@@ -131,12 +133,8 @@ static void unlock_all(void *arg, uint64_t node, uint64_t owner, bool whole)
 void gfsi_fuse_unlock_closed(struct gfs_fuse *fuse, fuse_ino_t node,
                              const struct fuse_file_info *fi)
 {
-    if (fuse->locks != NULL && gfsi_fuse_locks_maybe(fuse->locks, node)) {
-        unlock_all(fuse, node, fi->lock_owner, false);
-    }
-    /* Also without a lock: this handle's RELEASE would end the locks that the owner takes through another one. */
     if (fuse->locks != NULL) {
-        gfsi_fuse_lock_owners_remove(&fuse->lock_owners, node, fi->lock_owner);
+        gfsi_fuse_lock_owners_close(&fuse->lock_owners, node, fi->lock_owner, unlock_all, fuse);
     }
 }
 

@@ -7,6 +7,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <gfs/base/log.h>
 #include <gfs/base/name.h>
 
 #define STATFS_BLOCK 4096
@@ -33,12 +34,15 @@ static void choose_locks(struct gfs_fuse *fuse, struct fuse_conn_info *conn)
     fuse_unset_feature_flag(conn, FUSE_CAP_POSIX_LOCKS);
     fuse_unset_feature_flag(conn, FUSE_CAP_FLOCK_LOCKS);
     if (!gfsi_fuse_channel_negotiated(fuse, FUSE_POSIX_LOCKS, wanted)) {
+        if (wanted) {
+            gfs_warn("fuse", "locks hold on this node only, until the dataset is mounted anew",
+                     "reason=%s", GFS_Q("the mount began without cluster locks"));
+        }
         return;
     }
-    /* A request that waits would be lost with its client. */
-    fuse->locks = fuse->use_slots ? NULL : gfsi_fuse_locks_new(fuse, fuse->inodes.inherited);
+    fuse->locks = gfsi_fuse_locks_new(fuse, fuse->inodes.inherited);
     if (fuse->locks == NULL) {
-        fuse->start_error = fuse->use_slots ? ENOTSUP : ENOMEM;
+        fuse->start_error = ENOMEM;
         return;
     }
     fuse_set_feature_flag(conn, FUSE_CAP_POSIX_LOCKS);

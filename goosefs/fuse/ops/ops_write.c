@@ -86,9 +86,9 @@ static bool has_hidden_end(struct gfs_fuse *fuse, uint64_t node)
     return gfsi_fuse_pinned_size(fuse, node, &pinned) && pinned < size;
 }
 
-/* Whether a handle can do without a writer until it changes something, so that an open alone makes no new version. While
- * another machine writes the file, that holds only for O_RDWR: two machines can have one lock file or database open, but a
- * program that opens a file only to write, or to append, waits at once. */
+/* Whether a handle can do without a writer until it changes something, so that an open alone makes no new version. Programs that
+ * take turns by cluster locks open a file while another machine writes it, so there the first write waits instead. Without such locks
+ * that holds only for O_RDWR: a program that opens a file only to write, or to append, waits at once. */
 static bool can_wait(struct gfs_fuse *fuse, uint64_t node, int flags, struct gfs_fuse_attr *out)
 {
     const struct gfs_fuse_backend *b = &fuse->config.backend;
@@ -101,13 +101,15 @@ static bool can_wait(struct gfs_fuse *fuse, uint64_t node, int flags, struct gfs
     if (!out->open) {
         return out->writable && (flags & O_TRUNC) == 0;
     }
+    if (fuse->locks != NULL && (flags & O_TRUNC) == 0) {
+        return true;
+    }
     return (flags & O_ACCMODE) == O_RDWR && (flags & O_APPEND) == 0 &&
            ((flags & O_TRUNC) == 0 || out->size == 0);
 }
 
 /* The writer for a new handle; *out NULL: it needs none yet. *out_version: that the kernel may keep pages of; 0: they would
- * get old. Machines that share files by locks have them open at the same time: there a write waits for the other one's, not the
- * open. */
+ * get old. */
 static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
                        struct gfsi_fuse_writer **out, uint64_t *out_version)
 {
@@ -117,10 +119,6 @@ static int find_writer(struct gfs_fuse *fuse, uint64_t node, int flags,
     *out_version = 0;
     if ((flags & (O_APPEND | O_TRUNC)) != O_APPEND) {
         gfsi_fuse_linger_stop(&fuse->inodes, node);
-    }
-    if (fuse->locks != NULL && (flags & O_TRUNC) == 0) {
-        gfsi_fuse_locks_refresh(fuse, node);
-        return 0;
     }
     if (can_wait(fuse, node, flags, &attr)) {
         gfsi_fuse_file_seen(&fuse->inodes, node, attr.version);
@@ -290,8 +288,8 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }
     gfsi_fuse_write_ends();
-    /* Before Linux 6.6 such a write leaves the old bytes in the pages of other handles. Cluster locks need a later kernel. */
-    if (rc == 0 && uncached && fuse->locks == NULL && size > 0) {
+    /* Before Linux 6.6 such a write leaves the old bytes in the pages of other handles. */
+    if (rc == 0 && uncached && size > 0) {
         gfsi_fuse_notify_drop_pages(fuse, node, offset, size);
     }
     /* The kernel sends FSYNC after a write with O_SYNC or O_DSYNC only for a handle that has the page cache. */

@@ -4,6 +4,6 @@
 . script/lib/writable.sh
 
 mkdir -p "$ORIGIN"
-LOCKS=cluster start_writable --property goosefs.user.rpc.retry.max.duration=10s "file://$ORIGIN"
+start_writable --property goosefs.user.rpc.retry.max.duration=10s "file://$ORIGIN"
 expect "a free lock" python3 -B test/e2e/long_outage.py "$STATE" closed_lock
 expect "an end" goosefs down --volumes

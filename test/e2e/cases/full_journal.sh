@@ -55,7 +55,7 @@ for file in locked, log:
 PYTHON
 }
 
-LOCKS=cluster start_writable "file://$ORIGIN"
+start_writable "file://$ORIGIN"
 : >"$STATE/expected"
 append &
 writer=$!

@@ -1,17 +1,10 @@
-# A kernel before 6.9 is named by the doctor, and by the error of a mount with cluster locks. A later one gives no cause for either.
+# The doctor names a kernel before 6.9, and no later one. Locks hold between nodes on both.
 # shellcheck shell=bash
 
 . script/lib/writable.sh
 
-mkdir -p "$ORIGIN" "$STATE/locked"
+mkdir -p "$ORIGIN"
 start_writable "file://$ORIGIN"
-sed 's/^goosefs.fuse.locks=.*/goosefs.fuse.locks=cluster/' "$STATE/mount.properties" >"$STATE/locked.properties"
-chmod 644 "$STATE/locked.properties"
-
-mount_with_locks() {
-    fuse-keeperctl --socket "$STATE/node/up/keeper.sock" mount --writable locked "$STATE/locked" -- \
-        "$(command -v goosefs-fuse)" --properties "$STATE/locked.properties" "$STATE/locked"
-}
 
 doctor_warns() {
     goosefs fsadmin doctor >"$STATE/doctor.txt" && grep -q "can fail writes in flight" "$STATE/doctor.txt"
@@ -23,14 +16,15 @@ knows_clients() {
     [[ $(curl -sf "http://$address:26001/api/v1/overview") == *"$STATE/first"* ]]
 }
 
+touch "$STATE/up/lock"
+expect "a lock that another node sees" flock "$STATE/up/lock" \
+    sh -c "flock --nonblock --conflict-exit-code 75 '$STATE/second/lock' true; [ \$? = 75 ]"
+
 if printf '6.9\n%s\n' "$(uname -r)" | sort --check=quiet --version-sort; then
-    expect "a mount with cluster locks" mount_with_locks
     wait_for 60 "the leader to hear from the clients" knows_clients
     expect "a content doctor" goosefs fsadmin doctor >"$STATE/doctor.txt"
     ! grep "in flight" "$STATE/doctor.txt" || fail "the doctor warns of Linux $(uname -r)"
 else
-    refuse mount_with_locks
-    expect_text "$STATE/output" "goosefs.fuse.locks=cluster needs Linux 6.9; the node runs $(uname -r)"
     wait_for 120 "the doctor's warning" doctor_warns
     expect_text "$STATE/doctor.txt" "needs Linux 6.9; the node runs $(uname -r)"
 fi

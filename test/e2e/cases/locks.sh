@@ -5,7 +5,7 @@
 . script/lib/writable.sh
 
 mkdir -p "$ORIGIN"
-LOCKS=cluster start_writable "file://$ORIGIN"
+start_writable "file://$ORIGIN"
 
 # ---- the same steps on a native file system, where the kernel keeps the locks, and where the masters do -------
 

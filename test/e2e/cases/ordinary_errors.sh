@@ -3,9 +3,6 @@
 
 . script/lib/writable.sh
 
-export LOCKS=cluster
-printf '6.9\n%s\n' "$(uname -r)" | sort -CV || LOCKS=node
-
 mkdir -p "$ORIGIN"/{a,b,c} "$STATE/up"
 head -c 8M /dev/urandom >"$ORIGIN/a/large"
 cat >"$STATE/dataset.yaml" <<YAML

@@ -61,7 +61,7 @@ for file in 1 2 3 4 5 6; do
     mkdir "$ORIGIN/$file"
     head -c 100K /dev/urandom >"$ORIGIN/$file/data"
 done
-LOCKS=cluster start_writable --workers 1 "file://$ORIGIN"
+start_writable --workers 1 "file://$ORIGIN"
 worker=$(victims_of worker)
 mkdir "$STATE/launched" "$STATE/pod"
 goosefs-fuse launcher --directory "$STATE/pod" 2>"$STATE/launched.log" &

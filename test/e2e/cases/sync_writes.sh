@@ -5,30 +5,35 @@
 . test/e2e/edits.sh
 
 mkdir "$ORIGIN"
-# With cluster locks, a handle of an existing file bypasses the page cache. The mount "up" has no such locks.
-LOCKS=cluster start_writable "file://$ORIGIN"
+start_writable "file://$ORIGIN"
 
 syncs() { worker_total 'goosefs_worker_requests_total{type="sync"}'; }
 
-write_five() { # write_five FILE FLAG
+# A handle bypasses the page cache if another node was writing the file when it was opened.
+write_five() { # write_five NAME FLAG cached|uncached
     python3 -c '
 import os, sys
-flag = getattr(os, sys.argv[2])
-for_each = sys.argv[2].startswith("RWF")
-fd = os.open(sys.argv[1], os.O_WRONLY | (0 if for_each else flag))
+state, name, flag_name, mode = sys.argv[1:]
+flag = getattr(os, flag_name)
+for_each = flag_name.startswith("RWF")
+other = os.open(f"{state}/second/{name}", os.O_WRONLY | os.O_CREAT)
+if mode == "cached":
+    os.close(other)
+fd = os.open(f"{state}/first/{name}", os.O_WRONLY | (0 if for_each else flag))
+if mode == "uncached":
+    os.close(other)
 for i in range(5):
     assert os.pwritev(fd, [b"record\n"], 7 * i, flag if for_each else 0) == 7
-' "$@"
+' "$STATE" "$@"
 }
 
-for mount in up first; do
+for mode in cached uncached; do
     for wanted in O_SYNC:5 O_DSYNC:5 RWF_DSYNC:5 O_CLOEXEC:0; do
-        file=$STATE/$mount/$mount-${wanted%:*}
-        : >"$file"
+        name=$mode-${wanted%:*}
         before=$(syncs)
-        expect "five writes" write_five "$file" "${wanted%:*}"
+        expect "five writes" write_five "$name" "${wanted%:*}" $mode
         got=$(($(syncs) - before))
-        expect "${wanted#*:} syncs for ${file##*/}, not $got" [ $got = "${wanted#*:}" ]
+        expect "${wanted#*:} syncs for $name, not $got" [ $got = "${wanted#*:}" ]
     done
 done
 expect "an end" goosefs down --volumes

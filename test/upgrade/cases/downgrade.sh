@@ -1,5 +1,5 @@
 # A cluster that today's programs began goes back to the previous release, in the reverse order and
-# under readers and writers. Then it is upgraded again.
+# under readers and writers, but for the keeper, which holds today's mounts. Then it is upgraded again.
 # shellcheck shell=bash
 
 . test/upgrade/load.sh
@@ -21,7 +21,6 @@ replace_client_between_records() {
 install_programs "$OLD"
 roll_plugin
 each_client replace_client_between_records
-step replace_keeper
 # Old masters cannot apply the entries of delegations. `fs count` ends those that are left.
 goosefs fs count / >/dev/null
 for n in "${MASTERS[@]}"; do

@@ -38,6 +38,10 @@ TEST(Formats, KeeperState)
     (#type "." #member " " + std::to_string(offsetof(type, member)) + " " +                        \
      std::to_string(sizeof(static_cast<type *>(nullptr)->member)) + "\n")
 #define SESSION(member) PLACE(gfs_session, member)
+#define GATHERED(member)                                                                           \
+    ("gfs_session." #member " " +                                                                  \
+     std::to_string(offsetof(gfs_session, gathered_without_locks.member)) + " " +                  \
+     std::to_string(sizeof(static_cast<gfs_session_gathered *>(nullptr)->member)) + "\n")
 
 // Tables may be appended under the same GFS_SESSION_VERSION, so the size is part of the version.
 // The table `acked` is marked by a flag in each writer's entry.
@@ -60,24 +64,25 @@ TEST(Formats, Session)
         SESSION(dirs[1].at[1].position) + SESSION(dirs[1].at[1].name) + SESSION(owners) +
         SESSION(owners[1].handle) + SESSION(owners[1].node) + SESSION(owners[1].owner) +
         SESSION(dir_nodes.base) + SESSION(dir_nodes.given) + SESSION(dir_nodes.known[1].id) +
-        SESSION(dir_nodes.known[1].place) + SESSION(dir_nodes.known[1].node);
+        SESSION(dir_nodes.known[1].place) + SESSION(dir_nodes.known[1].node) +
+        SESSION(gathered_with_locks) + SESSION(set_aside) + SESSION(set_aside[1].unique) +
+        SESSION(set_aside[1].request);
     const std::string messages = PLACE(gfs_control_msg, type) + PLACE(gfs_control_msg, status) +
                                  PLACE(gfs_control_msg, extra) + PLACE(gfs_control_msg, value) +
                                  PLACE(gfs_control_msg, text);
 
     ExpectKnown("session",
-                std::to_string(GFS_SESSION_VERSION) + "/" + std::to_string(sizeof(gfs_session)) +
-                    "+acked",
+                std::to_string(GFS_SESSION_VERSION) + "/" + std::to_string(sizeof(gfs_session)),
                 head + tables + messages + std::to_string(gfs_session_bucket(123456789)));
 }
 
 TEST(Formats, SessionBuffers)
 {
     ExpectKnown("session-buffers", "1",
-                SESSION(buffers) + SESSION(buffers[1].node) + SESSION(buffers[1].version) +
-                    SESSION(buffers[1].offset) + SESSION(buffers[1].mtime_ms) +
-                    SESSION(buffers[1].mtime_ns) + SESSION(buffers[1].length) +
-                    SESSION(buffers[1].bytes));
+                GATHERED(buffers) + GATHERED(buffers[1].node) + GATHERED(buffers[1].version) +
+                    GATHERED(buffers[1].offset) + GATHERED(buffers[1].mtime_ms) +
+                    GATHERED(buffers[1].mtime_ns) + GATHERED(buffers[1].length) +
+                    GATHERED(buffers[1].bytes));
 }
 
 TEST(Formats, SessionNotes)
@@ -97,7 +102,7 @@ TEST(Formats, SessionDeferred)
     gfsi_deferred_init(&deferred, memory, sizeof(memory), 0);
     ASSERT_TRUE(gfsi_deferred_add(&deferred, &request, 1, 2));
     ExpectKnown("session-deferred", "1",
-                SESSION(deferred) + std::string(reinterpret_cast<char *>(memory), sizeof(memory)));
+                GATHERED(deferred) + std::string(reinterpret_cast<char *>(memory), sizeof(memory)));
 }
 
 TEST(Formats, PluginVolume)

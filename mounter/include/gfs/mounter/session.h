@@ -63,16 +63,17 @@ enum gfs_session_init_state {
 #define GFS_SESSION_INIT_MAX 512 /* bytes of an INIT request or reply; the protocol's are < 128 */
 #define GFS_SESSION_SLOTS    128 /* requests in progress: the most threads a client may have */
 /* Bytes kept of a request: those of a read-only mount are no longer. */
-#define GFS_SESSION_SLOT_SIZE    1024
-#define GFS_SESSION_OPENS_MAX    8192 /* nodes whose I/O mode is known; then direct I/O */
-#define GFS_SESSION_OPENS_BUCKET 8    /* a read-only node's entry is within its bucket of so many */
-#define GFS_SESSION_WRITERS_MAX  4096 /* files that are written at the same time */
-#define GFS_SESSION_TOLD_MAX     61440 /* places, each shared by many files */
-#define GFS_SESSION_DIRS_MAX     1024  /* places, each shared by many open directories */
-#define GFS_SESSION_OWNERS_MAX   8192  /* lock owners, once for each file; beyond: ENOLCK */
-#define GFS_SESSION_KNOWN_MAX    16384 /* directories; the latest are known */
-#define GFS_SESSION_BUFFERS_MAX  7     /* files whose small writes are gathered at the same time */
-#define GFS_SESSION_BUFFER_SIZE  24576
+#define GFS_SESSION_SLOT_SIZE     1024
+#define GFS_SESSION_OPENS_MAX     8192 /* nodes whose I/O mode is known; then direct I/O */
+#define GFS_SESSION_OPENS_BUCKET  8 /* a read-only node's entry is within its bucket of so many */
+#define GFS_SESSION_WRITERS_MAX   4096  /* files that are written at the same time */
+#define GFS_SESSION_TOLD_MAX      61440 /* places, each shared by many files */
+#define GFS_SESSION_DIRS_MAX      1024  /* places, each shared by many open directories */
+#define GFS_SESSION_OWNERS_MAX    8192  /* lock owners, once for each file; beyond: ENOLCK */
+#define GFS_SESSION_KNOWN_MAX     16384 /* directories; the latest are known */
+#define GFS_SESSION_BUFFERS_MAX   7     /* files whose small writes are gathered at the same time */
+#define GFS_SESSION_BUFFER_SIZE   24576
+#define GFS_SESSION_SET_ASIDE_MAX 4096 /* requests that wait for a lock */
 
 #define GFS_SESSION_DEFERRED_SIZE 8192 /* bytes; goosefs/client/dircache/deferred_priv.h */
 
@@ -169,6 +170,18 @@ struct gfs_session_buffer {
     unsigned char bytes[GFS_SESSION_BUFFER_SIZE];
 };
 
+/* Changes that only the client has yet. */
+struct gfs_session_gathered {
+    struct gfs_session_buffer buffers[GFS_SESSION_BUFFERS_MAX];
+    uint64_t deferred[GFS_SESSION_DEFERRED_SIZE / sizeof(uint64_t)];
+};
+
+/* A request that waits for a lock, on a kernel without FUSE_NOTIFY_RESEND (goosefs/fuse/device/set_aside.h). */
+struct gfs_session_set_aside {
+    uint64_t unique;           /* 0: free */
+    unsigned char request[88]; /* fuse_in_header and fuse_lk_in */
+};
+
 /* Whether the kernel sends OPEN (goosefs/fuse/ops/skip_open.c). */
 enum gfs_session_skip_state {
     GFS_SESSION_OPEN_SENT = 0,    /* as long as the mount is there */
@@ -227,16 +240,14 @@ struct gfs_session {
     /* By the index in `writers`. For clients of release c1dc7b61, this is the end of `told`. */
     struct gfs_session_acked acked[GFS_SESSION_WRITERS_MAX];
     struct gfs_session_dir dirs[GFS_SESSION_DIRS_MAX];
-    /* A mount has locks between nodes for its whole life, or never. Write buffers take the place of that table, because a
-     * keeper of release c1dc7b61 does not take over a larger memfd. */
+    /* A mount has locks between nodes for its whole life, or never. */
     union {
         struct gfs_session_owner owners[GFS_SESSION_OWNERS_MAX];
-        struct {
-            struct gfs_session_buffer buffers[GFS_SESSION_BUFFERS_MAX];
-            uint64_t deferred[GFS_SESSION_DEFERRED_SIZE / sizeof(uint64_t)];
-        };
+        struct gfs_session_gathered gathered_without_locks;
     };
     struct gfs_session_dir_nodes dir_nodes;
+    struct gfs_session_gathered gathered_with_locks;
+    struct gfs_session_set_aside set_aside[GFS_SESSION_SET_ASIDE_MAX];
 };
 
 #define GFS_SESSION_SIZE_MIN offsetof(struct gfs_session, writers)

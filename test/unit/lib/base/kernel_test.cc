@@ -29,8 +29,8 @@ TEST(Kernel, TheErrorNamesFeatureAndBothVersions)
 {
     gfs_err err = GFS_ERR_INIT;
 
-    EXPECT_EQ(gfs_kernel_lacks("6.1.0", GFS_KERNEL_CLUSTER_LOCKS, &err), GFS_EUNSUPPORTED);
-    EXPECT_STREQ(err.text, "goosefs.fuse.locks=cluster needs Linux 6.9; the node runs 6.1.0");
+    EXPECT_EQ(gfs_kernel_lacks("6.1.0", GFS_KERNEL_PASSTHROUGH, &err), GFS_EUNSUPPORTED);
+    EXPECT_STREQ(err.text, "Passthrough mode needs Linux 6.9; the node runs 6.1.0");
 }
 
 TEST(Kernel, TheRunningReleaseIsThatOfProc)

@@ -46,9 +46,7 @@ struct gfs_lease_opts {
      * asking the masters. */
     uint32_t client; /* its number in requests to write; 0: it writes nothing */
     bool delegates;  /* it asks for them */
-    /* gfs_client_flush need not wait for the length of a file that is synced again and again. */
-    bool syncs_growth;
-    bool succeeds; /* a process with the same number and proof may have died with one */
+    bool succeeds;   /* a process with the same number and proof may have died with one */
     /* NULL, or memory that outlives the process, for gfs_writer_set_attributes: aligned for a uint64_t, and zeros or as the
      * predecessor has left it. It is used until gfs_client_close returns. */
     void *deferred;
@@ -91,7 +89,8 @@ int64_t gfs_client_tell_name(struct gfs_client *client, uint64_t node, uint64_t 
  * has to ask: a change under a delegation has no index, so the two functions above take the answer for current. */
 bool gfs_client_changed_since(struct gfs_client *client, uint64_t inode_id, int64_t since);
 
-/* Returns when the masters' journal has all changes that were made under a delegation, but see `syncs_growth`. `deadline` as for calls.
+/* Returns when the masters' journal has all changes that were made under a delegation, but for the length of a file that is
+ * synced again and again (docs/decisions/074-synced-growth.md). `deadline` as for calls.
  * GFS_EIO, once: some of them are lost. */
 int gfs_client_flush(struct gfs_client *client, int64_t deadline, struct gfs_err *err);
 

@@ -18,7 +18,6 @@ extern "C" {
     X(TMPFILE, 6, 1, "O_TMPFILE")                                                                  \
     X(MAP_UNCACHED, 6, 6, "A shared mapping of a file that another node is writing")               \
     X(RESEND, 6, 9, "Resending a killed client's writes")                                          \
-    X(CLUSTER_LOCKS, 6, 9, "goosefs.fuse.locks=cluster")                                           \
     X(PASSTHROUGH, 6, 9, "Passthrough mode")                                                       \
     X(MAPPED_HOLES, 6, 16, "Finding holes in a file that the node has open with O_RDWR")           \
     X(SKIP_OPEN, 6, 19, "goosefs.fuse.open.skip=auto")

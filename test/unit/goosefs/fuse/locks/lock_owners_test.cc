@@ -9,6 +9,19 @@ extern "C" {
 namespace
 {
 
+void Count(void *n, uint64_t, uint64_t, bool)
+{
+    ++*static_cast<int *>(n);
+}
+
+// The number of unlocks that the owner's close(2) causes.
+int Close(gfsi_fuse_lock_owners *t, uint64_t node, uint64_t owner)
+{
+    int unlocks = 0;
+    gfsi_fuse_lock_owners_close(t, node, owner, Count, &unlocks);
+    return unlocks;
+}
+
 class LockOwners : public testing::Test
 {
   protected:
@@ -34,7 +47,9 @@ TEST_F(LockOwners, AreFoundByTheHandleAlsoByASuccessor)
     ASSERT_EQ(gfsi_fuse_lock_owners_init(&successor, notes_.data()), 0);
     EXPECT_TRUE(gfsi_fuse_lock_owners_find(&successor, 104, &owner_));
     EXPECT_EQ(owner_, 2u);
-    gfsi_fuse_lock_owners_remove(&successor, 7, 2);
+    EXPECT_EQ(Close(&successor, 8, 2), 0) << "another file";
+    EXPECT_EQ(Close(&successor, 7, 3), 0) << "another process";
+    EXPECT_EQ(Close(&successor, 7, 2), 1);
     EXPECT_FALSE(gfsi_fuse_lock_owners_find(&successor, 104, &owner_));
     EXPECT_TRUE(gfsi_fuse_lock_owners_find(&successor, 100, &owner_));
     gfsi_fuse_lock_owners_fini(&successor);
@@ -45,7 +60,6 @@ TEST_F(LockOwners, ALateReleaseLeavesTheLocksToTheOwnersNextHandle)
 {
     for (const bool whole : {false, true}) {
         int unlocks = 0;
-        const auto count = [](void *n, uint64_t, uint64_t, bool) { ++*static_cast<int *>(n); };
 
         for (const uint64_t handle : {100, 104}) {
             if (whole) {
@@ -54,11 +68,11 @@ TEST_F(LockOwners, ALateReleaseLeavesTheLocksToTheOwnersNextHandle)
                 EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, handle, 7, 1));
             }
         }
-        gfsi_fuse_lock_owners_release(&t_, 100, 7, 1, whole, count, &unlocks);
+        gfsi_fuse_lock_owners_release(&t_, 100, 7, 1, whole, Count, &unlocks);
         EXPECT_EQ(unlocks, 0);
         EXPECT_FALSE(gfsi_fuse_lock_owners_find(&t_, 100, &owner_));
         EXPECT_EQ(gfsi_fuse_lock_owners_find(&t_, 104, &owner_), !whole);
-        gfsi_fuse_lock_owners_release(&t_, 104, 7, 1, whole, count, &unlocks);
+        gfsi_fuse_lock_owners_release(&t_, 104, 7, 1, whole, Count, &unlocks);
         EXPECT_EQ(unlocks, 1);
     }
 }
@@ -69,7 +83,7 @@ TEST_F(LockOwners, AreForgottenForTheWholeFile)
     EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 100, 7, 1));
     EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 104, 7, 1));
     EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 108, 8, 1));
-    gfsi_fuse_lock_owners_remove(&t_, 7, 1);
+    EXPECT_EQ(Close(&t_, 7, 1), 1);
     EXPECT_FALSE(gfsi_fuse_lock_owners_find(&t_, 100, &owner_));
     EXPECT_FALSE(gfsi_fuse_lock_owners_find(&t_, 104, &owner_));
     EXPECT_TRUE(gfsi_fuse_lock_owners_find(&t_, 108, &owner_));
@@ -82,7 +96,7 @@ TEST_F(LockOwners, AreBounded)
     }
     EXPECT_FALSE(gfsi_fuse_lock_owners_add(&t_, 100000, 7, 1));
     EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 5, 7, 5)) << "it is known already";
-    gfsi_fuse_lock_owners_remove(&t_, 7, 5);
+    EXPECT_EQ(Close(&t_, 7, 5), 1);
     EXPECT_TRUE(gfsi_fuse_lock_owners_add(&t_, 100000, 7, 1));
 }
 

@@ -23,7 +23,7 @@ namespace
 {
 
 constexpr uint64_t kNode = 7;
-static_assert(sizeof(gfs_session::buffers) <= sizeof(gfs_session::owners));
+static_assert(sizeof(gfs_session_gathered) <= sizeof(gfs_session::owners));
 
 struct File {
     std::mutex mutex;
