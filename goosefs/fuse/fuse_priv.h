@@ -199,6 +199,8 @@ void gfsi_fuse_op_fsyncdir(fuse_req_t req, fuse_ino_t node, int datasync,
 void gfsi_fuse_op_fsync(fuse_req_t req, fuse_ino_t node, int datasync, struct fuse_file_info *fi);
 int gfsi_fuse_sync(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t handle); /* as fsync(2) */
 int gfsi_fuse_wait_for_origin(struct gfs_fuse *fuse, fuse_ino_t node);
+/* Makes a file durable that no worker has on a disk: returns when the origin has it. One without a name is saved by its link(2). */
+int gfsi_fuse_save(struct gfs_fuse *fuse, fuse_ino_t node);
 
 /* stat_file.c: each answers and returns true when it is the file of statistics that is meant. */
 #define GFSI_STAT_NAME ".goosefs.stat"

@@ -53,10 +53,18 @@ static int sync_copies(struct gfs_client *client, const struct gfsi_client_worke
         in_doubt += gfsi_write_lane_has_rebooted(&lanes[i]);
     }
 
+    if (rc != 0) {
+        return rc;
+    }
+
     /* On this error the caller opens a writer, which refills the copy in doubt. An open file has a writer already. */
-    return rc == 0 && !info->open && in_doubt > 0 && in_doubt < ticket->n_workers
-               ? gfs_err_set(err, GFS_ESTALE, "a reboot may have lost unsynced bytes of one copy")
-               : rc;
+    if (!info->open && in_doubt > 0 && in_doubt < ticket->n_workers) {
+        return gfs_err_set(err, GFS_ESTALE, "a reboot may have lost unsynced bytes of one copy");
+    }
+
+    const bool has_no_bytes = info->open && info->length == 0;
+
+    return has_no_bytes || gfsi_write_lanes_have_disk(lanes, ticket->n_workers) ? 0 : 1;
 }
 
 int gfs_client_sync_version(struct gfs_client *client, const Goosefs__V1__FileInfo *info,

@@ -303,6 +303,9 @@ int gfsi_writer_settle(struct gfs_writer *w, const struct gfsi_write_request *re
         lower_from(w, request);
         return worst_of(w, lanes, n, err);
     }
+    if (request->type == GFS_DATA_SYNC && !request->fills) {
+        w->in_memory = !gfsi_write_lanes_have_disk(lanes, n);
+    }
     for (size_t i = 0; i < n; i++) {
         if (lanes[i].rc == 0) {
             w->copies[kept++] = w->copies[i];

@@ -48,6 +48,18 @@ static inline bool gfsi_write_lane_has_rebooted(const struct gfsi_write_lane *la
     return lane->rc == 0 && (lane->written.flags & GFS_DATA_REBOOTED) != 0;
 }
 
+/* After a SYNC: whether a disk has all bytes. */
+static inline bool gfsi_write_lanes_have_disk(const struct gfsi_write_lane *lanes, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (lanes[i].rc == 0 && lanes[i].complete &&
+            (lanes[i].written.flags & GFS_DATA_IN_MEMORY) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The same request to all lanes. WRITE: `data`, in pieces; else one frame. */
 struct gfsi_write_request {
     struct gfs_client *client;
@@ -103,6 +115,7 @@ struct gfs_writer {
     atomic_bool renewed;      /* the copies have tickets of a session that no worker has begun */
     atomic_bool begun;        /* a copy was sound, so a copy in doubt means a later reboot */
     atomic_bool awaits_close; /* the program that has created the file has yet to close it */
+    atomic_bool in_memory;    /* the last sync has reached no disk */
     atomic_bool defers;       /* a change of attributes may have been deferred */
     int64_t full_until;       /* under `turn`: room was waited for in vain, and is not before */
     int64_t acked_at;         /* the same: when the copies last acknowledged a change */

@@ -392,6 +392,11 @@ int gfs_writer_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
     return rc;
 }
 
+bool gfs_writer_is_in_memory(struct gfs_writer *w)
+{
+    return w->in_memory;
+}
+
 bool gfs_writer_is_through(struct gfs_writer *w)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);

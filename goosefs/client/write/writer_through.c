@@ -1,4 +1,4 @@
-/* Files that are at their origin when they are closed (CACHE_THROUGH, THROUGH). */
+/* Files that are at their origin when they are closed (CACHE_THROUGH, THROUGH), or synced without a disk. */
 #include "client_priv.h"
 
 #include <gfs/base/clock.h>
@@ -10,6 +10,8 @@
     (5 * GFS_NS_PER_S) /* a conflict may be solved meanwhile, or another worker have the bytes */
 
 struct wait {
+    bool outlasts_writers; /* it goes on when the file is opened again */
+    uint64_t index;        /* of the journal at the first look */
     int64_t since;   /* monotonic ns: nothing has succeeded since then; 0: nothing has failed */
     int64_t tried;   /* when a failure was seen last: since then another try runs */
     int64_t refused; /* since then all failures were refusals; 0: the last one was none */
@@ -47,7 +49,7 @@ static bool is_over(const struct gfs_client *client, struct wait *wait, int erro
 
     if (error == 0) {
         if (now - wait->tried > client->retry_ns) {
-            *wait = (struct wait){.since = 0};
+            wait->since = wait->tried = wait->refused = 0;
         }
         return false;
     }
@@ -68,6 +70,8 @@ static int look(struct gfs_client *client, uint64_t inode_id, struct wait *wait,
 
     gfs_client_operation_id(id);
     request.id = inode_id;
+    request.index_to = wait->index;
+    request.ids_below = inode_id + 1;
     request.operation_id = (ProtobufCBinaryData){.data = id, .len = sizeof(id)};
 
     int rc = gfs_client_persist(client, &request, &response, 0, err);
@@ -75,19 +79,23 @@ static int look(struct gfs_client *client, uint64_t inode_id, struct wait *wait,
     if (rc < 0) {
         return rc == GFS_ESTALE || rc == GFS_ENOENT ? 1 : rc;
     }
-    if (!response->info->written || response->info->open) {
-        rc = 1; /* somebody else may write it by now: then it is up to them */
-    } else if (is_over(client, wait, response->error)) {
+
+    const Goosefs__V1__FileInfo *info = response->info;
+
+    wait->index = wait->index != 0 ? wait->index : response->index;
+    if (!info->written || response->uploaded || (info->open && !wait->outlasts_writers)) {
+        rc = 1;
+    } else if (is_over(client, wait, info->open ? GFS_EBUSY : response->error)) {
         rc = gfs_err_set(err, GFS_EIO, "the origin does not have the file yet: %s",
-                         response->info->origin_error);
+                         info->open ? "it is being written" : info->origin_error);
     }
     goosefs__v1__persist_response__free_unpacked(response, NULL);
     return rc;
 }
 
-int gfs_client_wait_for_origin(struct gfs_client *client, uint64_t inode_id, struct gfs_err *err)
+static int await_upload(struct gfs_client *client, uint64_t inode_id, struct wait wait,
+                        struct gfs_err *err)
 {
-    struct wait wait = {.since = 0};
     int64_t pause = POLL_MIN;
     int rc;
 
@@ -98,4 +106,15 @@ int gfs_client_wait_for_origin(struct gfs_client *client, uint64_t inode_id, str
         pause = pause * 3 / 2 < POLL_MAX ? pause * 3 / 2 : POLL_MAX;
     }
     return rc < 0 ? rc : 0;
+}
+
+/* If another writer has the file by now, its own close(2) waits. */
+int gfs_client_wait_for_origin(struct gfs_client *client, uint64_t inode_id, struct gfs_err *err)
+{
+    return await_upload(client, inode_id, (struct wait){.outlasts_writers = false}, err);
+}
+
+int gfs_client_save_to_origin(struct gfs_client *client, uint64_t inode_id, struct gfs_err *err)
+{
+    return await_upload(client, inode_id, (struct wait){.outlasts_writers = true}, err);
 }

@@ -364,8 +364,11 @@ int gfsi_fuse_goosefs_sync_file(void *ctx, uint64_t node)
 
         rc = has_none ? 0 : gfs_client_sync_version(b->client, info, 0, &err);
         goosefs__v1__get_status_response__free_unpacked(response, NULL);
-        if (rc == 0 || fresh) {
-            return rc == 0 ? 0 : fail("sync", rc, &err);
+        if (rc >= 0) {
+            return rc > 0 ? GFS_FUSE_SYNC_IN_MEMORY : 0;
+        }
+        if (fresh) {
+            return fail("sync", rc, &err);
         }
     }
 }

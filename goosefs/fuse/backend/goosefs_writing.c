@@ -212,7 +212,11 @@ static int backend_sync(void *ctx, void *writer)
     int rc = gfs_writer_sync(writer, 0, &err);
 
     (void)ctx;
-    return rc >= 0 ? rc : fail_report("sync", rc, &err);
+    if (rc < 0) {
+        return fail_report("sync", rc, &err);
+    }
+    return (rc > 0 ? GFS_FUSE_SYNC_DATE_LATER : 0) |
+           (gfs_writer_is_in_memory(writer) ? GFS_FUSE_SYNC_IN_MEMORY : 0);
 }
 
 static void backend_stat(void *ctx, void *writer, struct gfs_fuse_attr *inout)
@@ -279,6 +283,19 @@ static int backend_wait_for_origin(void *ctx, uint64_t ino)
     int rc = gfs_client_wait_for_origin(b->client, ino, &err);
 
     return rc == 0 ? 0 : fail("wait for the origin", rc, &err);
+}
+
+static int backend_save(void *ctx, uint64_t node)
+{
+    const struct gfsi_fuse_goosefs_backend *b = ctx;
+    struct gfs_err err = GFS_ERR_INIT;
+    const int rc = gfs_client_save_to_origin(b->client, node, &err);
+
+    if (rc != 0) {
+        gfs_warn("fuse", "fsync failed: the file is in memory only", "inode=%llu error=%s",
+                 (unsigned long long)node, GFS_Q(gfs_err_text(&err, rc)));
+    }
+    return rc;
 }
 
 /* ---- names ---------------------------------------------------------------------------------- */
@@ -518,6 +535,7 @@ const struct gfs_fuse_write_ops gfsi_fuse_goosefs_write_ops = {
     .lock = gfsi_fuse_goosefs_lock,
     .keep_locks = gfsi_fuse_goosefs_keep_locks,
     .sync_file = gfsi_fuse_goosefs_sync_file,
+    .save = backend_save,
     .sync_names = backend_sync_names,
     .flush_attributes = backend_flush_attributes,
     .changed_since = backend_changed_since,

@@ -134,6 +134,11 @@ void gfsi_fuse_op_link(fuse_req_t req, fuse_ino_t node, fuse_ino_t parent, const
     }
     gfsi_fuse_attr_changed(fuse, &attr);
     gfsi_fuse_writer_overlay(&fuse->inodes, &attr);
+    rc = gfsi_fuse_writer_is_saved_at_link(&fuse->inodes, node) ? gfsi_fuse_save(fuse, node) : 0;
+    if (rc != 0) {
+        gfsi_fuse_reply_error(req, rc);
+        return;
+    }
     gfsi_fuse_reply_entry(req, parent, name, &attr, 0);
 }
 

@@ -3,16 +3,17 @@
 
 #include "write/write_buffer.h"
 
+/* Returns the result of `how`, which may be positive. */
 static int report(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, int (*how)(void *, void *))
 {
     const uint64_t changes = gfsi_fuse_writer_done_changes(&fuse->inodes, w);
     int rc = gfsi_fuse_writer_drain(&fuse->inodes, w);
 
     rc = rc != 0 ? rc : how(fuse->config.backend.ctx, w->writer);
-    if (rc == 0) {
+    if (rc >= 0 && (rc & GFS_FUSE_SYNC_DATE_LATER) == 0) {
         gfsi_fuse_writer_reported(&fuse->inodes, w, changes);
     }
-    return rc > 0 ? 0 : rc;
+    return rc;
 }
 
 /* The origin never gets a file without a name. */
@@ -62,8 +63,13 @@ static int sync_content(struct gfs_fuse *fuse, fuse_ino_t node, bool writes)
     int (*sync_file)(void *, uint64_t) = fuse->inodes.writing->sync_file;
     struct gfsi_fuse_writer *w = gfsi_fuse_writer_get(&fuse->inodes, node);
 
-    if (w == NULL &&
-        (sync_file != NULL ? sync_file(fuse->config.backend.ctx, node) == 0 : !writes)) {
+    if (w == NULL && sync_file != NULL) {
+        const int synced = sync_file(fuse->config.backend.ctx, node);
+
+        if (synced >= 0) {
+            return synced;
+        }
+    } else if (w == NULL && !writes) {
         return 0;
     }
 
@@ -83,18 +89,35 @@ static int sync_names(struct gfs_fuse *fuse)
                : 0;
 }
 
+/* Only a closed file is uploaded. The kernel holds the inode's lock, so no write(2) of this node opens it again meanwhile. */
+int gfsi_fuse_save(struct gfs_fuse *fuse, fuse_ino_t node)
+{
+    if (gfsi_fuse_mode_is_hidden(&fuse->inodes, node)) {
+        gfsi_fuse_writer_save_at_link(&fuse->inodes, node);
+        return 0;
+    }
+
+    int rc = gfsi_fuse_writer_yield(&fuse->inodes, node);
+
+    rc = rc != 0 ? rc : sync_names(fuse);
+    return rc != 0 ? rc : fuse->inodes.writing->save(fuse->config.backend.ctx, node);
+}
+
 int gfsi_fuse_sync(struct gfs_fuse *fuse, fuse_ino_t node, uint64_t handle)
 {
     const bool writes = gfsi_fuse_handle_writes(handle);
-    int rc = gfsi_fuse_stat_is(fuse, node) ? 0 : sync_content(fuse, node, writes);
+    const uint64_t serial = gfsi_fuse_handle_serial(handle);
+    const int synced = gfsi_fuse_stat_is(fuse, node) ? 0 : sync_content(fuse, node, writes);
 
-    if (rc == 0) {
-        const uint64_t serial = gfsi_fuse_handle_serial(handle);
-
-        rc = writes ? gfsi_fuse_writer_take_lost(&fuse->inodes, node, serial)
-                    : gfsi_fuse_writer_peek_lost(&fuse->inodes, node, serial);
+    if (synced < 0) {
+        return synced;
     }
-    return rc == 0 ? sync_names(fuse) : rc;
+
+    const int lost = writes ? gfsi_fuse_writer_take_lost(&fuse->inodes, node, serial)
+                            : gfsi_fuse_writer_peek_lost(&fuse->inodes, node, serial);
+    const int rc = lost != 0 ? lost : sync_names(fuse);
+
+    return rc == 0 && (synced & GFS_FUSE_SYNC_IN_MEMORY) != 0 ? gfsi_fuse_save(fuse, node) : rc;
 }
 
 void gfsi_fuse_op_fsync(fuse_req_t req, fuse_ino_t node, int datasync, struct fuse_file_info *fi)

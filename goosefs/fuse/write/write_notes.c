@@ -36,7 +36,8 @@ void gfsi_fuse_writer_note(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *
             (w->through ? GFS_SESSION_WRITER_THROUGH : 0) |
             (w->changed ? GFS_SESSION_WRITER_CHANGED : 0) |
             (w->dated ? GFS_SESSION_WRITER_DATED : 0) | (w->lost ? GFS_SESSION_WRITER_LOST : 0) |
-            (w->closing ? GFS_SESSION_WRITER_CLOSING : 0) | GFS_SESSION_WRITER_ACKED;
+            (w->closing ? GFS_SESSION_WRITER_CLOSING : 0) |
+            (w->save_at_link ? GFS_SESSION_WRITER_SAVE_AT_LINK : 0) | GFS_SESSION_WRITER_ACKED;
         w->note->handles = (uint32_t)w->handles;
         __atomic_store_n(&w->note->node, w->node, __ATOMIC_RELEASE);
     }
@@ -79,6 +80,25 @@ void gfsi_fuse_writer_reported(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writ
     }
 }
 
+void gfsi_fuse_writer_save_at_link(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    if (w != NULL) {
+        w->save_at_link = true;
+        gfsi_fuse_writer_note(t, w);
+    }
+}
+
+bool gfsi_fuse_writer_is_saved_at_link(struct gfsi_fuse_inodes *t, uint64_t node)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_writer *w = gfsi_fuse_writer_find(t, node);
+
+    return w != NULL && w->save_at_link;
+}
+
 void gfsi_fuse_writer_forget(struct gfsi_fuse_writer *w)
 {
     if (w->note != NULL) {
@@ -95,6 +115,7 @@ void gfsi_fuse_writer_recall(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer
     w->dated = (note->open & GFS_SESSION_WRITER_DATED) != 0;
     w->lost = w->in_doubt = (note->open & GFS_SESSION_WRITER_LOST) != 0;
     w->closing = (note->open & GFS_SESSION_WRITER_CLOSING) != 0;
+    w->save_at_link = (note->open & GFS_SESSION_WRITER_SAVE_AT_LINK) != 0;
     w->handles = note->handles;
     w->newest_handle = w->last_harmed = UINT64_MAX;
     w->mappable = w->overwrites = w->handles > 0;

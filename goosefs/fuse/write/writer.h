@@ -40,14 +40,15 @@ struct gfsi_fuse_writer {
     enum gfsi_fuse_writer_state state;
     struct gfs_fuse_attr attr; /* as it was opened; valid while it is open */
     void *writer;              /* the backend's, while it is open */
-    bool inherited; /* a predecessor had it open: NONE, but there is something to go on with */
-    bool timed_out; /* ... or this process had; `attr` is as of the failed end */
-    bool closing;   /* an end is in flight, or was when a predecessor was killed */
-    bool has_task;  /* in the closer's queue */
-    bool through;   /* close(2) waits until the origin has what the last writer wrote */
-    bool changed;   /* something was written, and perhaps the masters have not heard of it */
-    bool dated;     /* ... and then the file's date was set */
-    bool in_doubt;  /* a writer's end has failed, perhaps without a loss */
+    bool inherited;    /* a predecessor had it open: NONE, but there is something to go on with */
+    bool timed_out;    /* ... or this process had; `attr` is as of the failed end */
+    bool closing;      /* an end is in flight, or was when a predecessor was killed */
+    bool has_task;     /* in the closer's queue */
+    bool through;      /* close(2) waits until the origin has what the last writer wrote */
+    bool save_at_link; /* it was synced into memory while it had no name */
+    bool changed;      /* something was written, and perhaps the masters have not heard of it */
+    bool dated;        /* ... and then the file's date was set */
+    bool in_doubt;     /* a writer's end has failed, perhaps without a loss */
     bool lost; /* each fsync(2) and close(2) fails, since the first close may be a child's ... */
     uint64_t last_harmed;   /* ... for handles up to this serial */
     uint64_t newest_handle; /* UINT64_MAX: a predecessor's, whose serial is unknown */
@@ -155,6 +156,10 @@ uint64_t gfsi_fuse_writer_done_changes(struct gfsi_fuse_inodes *t,
 /* The masters know of all changes up to this number. */
 void gfsi_fuse_writer_reported(struct gfsi_fuse_inodes *t, struct gfsi_fuse_writer *w,
                                uint64_t changes);
+
+/* The origin takes no file without a name, so what fsync(2) owes to one is left to its link(2). */
+void gfsi_fuse_writer_save_at_link(struct gfsi_fuse_inodes *t, uint64_t node);
+bool gfsi_fuse_writer_is_saved_at_link(struct gfsi_fuse_inodes *t, uint64_t node);
 
 /* ---- write_attr.c --------------------------------------------------------------------------- */
 

@@ -261,13 +261,17 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
     if (rc != 0 || r->edited || (!at.kept && !q->replace)) {
         rc = rc != 0 ? rc : gfsi_master_info_entry(r, &inode, &info, err);
         if (rc == 0) {
+            struct gfsi_master_state state;
+
             if ((inode.flags & GFSI_MARKS) != 0) {
                 response.error = gfsi_master_follow_await(r->m->follow, r->view, &inode, trouble);
             } else {
                 gfsi_master_follow_trouble(r->m->follow, inode.id, trouble);
             }
 
+            gfsi_master_view_state(r->view, &state);
             info.origin_error = trouble;
+            response.index = state.applied_index;
             response.uploaded = is_uploaded(r, &inode, q);
             response.info = &info;
             gfs_rpc_reply(r->call, &response.base);

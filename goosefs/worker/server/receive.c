@@ -164,12 +164,14 @@ static void finish(struct gfsi_worker_response *r)
         return;
     }
 
+    const bool unsynced = state.in_memory && r->header.type == GFS_DATA_SYNC;
     const struct gfs_data_written body = {
         .length = htole64(state.length),
         .session = htole64(state.session),
         .crc = htole32(state.crc),
         .flags =
-            htole32((state.ended ? GFS_DATA_ENDED : 0) | (state.in_doubt ? GFS_DATA_REBOOTED : 0)),
+            htole32((state.ended ? GFS_DATA_ENDED : 0) | (state.in_doubt ? GFS_DATA_REBOOTED : 0) |
+                    (unsynced ? GFS_DATA_IN_MEMORY : 0)),
     };
 
     memcpy(r->head + sizeof(r->header), &body, sizeof(body));

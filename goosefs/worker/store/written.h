@@ -168,6 +168,7 @@ struct gfsi_worker_written_state {
     bool has_crc;
     bool ended;
     bool in_doubt;
+    bool in_memory; /* its directory does not survive a reboot */
 };
 
 /* Whether a reboot may have lost unsynced bytes (docs/decisions/015-written-files-on-workers.md). Waits for nothing. */

@@ -494,6 +494,7 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
             .crc = has_crc ? file->record.crc : 0,
             .has_crc = has_crc,
             .in_doubt = file->in_doubt,
+            .in_memory = file->object.dir->in_memory,
             .ended = file->record.ended || file->record.boot != file->all->boot,
         };
     }

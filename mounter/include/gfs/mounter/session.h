@@ -112,10 +112,11 @@ struct gfs_session_writer {
 #define GFS_SESSION_WRITER_THROUGH 2 /* close(2) waits for the origin */
 #define GFS_SESSION_WRITER_CHANGED                                                                 \
     4 /* something was written, and perhaps the masters have not heard of it */
-#define GFS_SESSION_WRITER_DATED   8  /* ... and then the file's date was set */
-#define GFS_SESSION_WRITER_LOST    16 /* acknowledged writes are lost */
-#define GFS_SESSION_WRITER_ACKED   32 /* its entry in `acked` is valid */
-#define GFS_SESSION_WRITER_CLOSING 64 /* the masters may have committed the writer's own close */
+#define GFS_SESSION_WRITER_DATED        8  /* ... and then the file's date was set */
+#define GFS_SESSION_WRITER_LOST         16 /* acknowledged writes are lost */
+#define GFS_SESSION_WRITER_ACKED        32 /* its entry in `acked` is valid */
+#define GFS_SESSION_WRITER_CLOSING      64 /* the masters may have committed the writer's own close */
+#define GFS_SESSION_WRITER_SAVE_AT_LINK 128 /* link(2) waits for the origin */
 
 /* What the workers have acknowledged of a written file. A successor that finds less reports the loss. */
 struct gfs_session_acked {

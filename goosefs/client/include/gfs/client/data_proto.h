@@ -158,7 +158,7 @@ struct gfs_data_target {
 struct gfs_data_written {
     uint64_t length;
     uint64_t session; /* the highest that the worker has seen */
-    uint32_t flags;   /* GFS_DATA_ENDED, GFS_DATA_REBOOTED */
+    uint32_t flags;   /* GFS_DATA_ENDED, GFS_DATA_REBOOTED, GFS_DATA_IN_MEMORY */
     uint32_t crc;     /* CRC-32C of a closed file, as it was written; 0: not known. From 0.3.0 on */
 } __attribute__((packed));
 
@@ -168,6 +168,9 @@ struct gfs_data_written {
 /* The copy is in doubt: the machine was booted since the last session began, and that session may have left unsynced bytes.
  * Also of a file that has just inherited such a copy. From 0.3.0 on. */
 #define GFS_DATA_REBOOTED 2u
+
+/* In the answer to a SYNC: the copy is on a file system that a reboot empties. */
+#define GFS_DATA_IN_MEMORY 4u
 
 #define GFS_DATA_SOURCES_MAX 3
 

@@ -80,6 +80,9 @@ int gfs_writer_flush(struct gfs_writer *writer, int64_t deadline, struct gfs_err
  * masters know the length, and hear of the date within two seconds. */
 int gfs_writer_sync(struct gfs_writer *writer, int64_t deadline, struct gfs_err *err);
 
+/* Whether the last sync has found all copies in memory. Then only gfs_client_save_to_origin() makes the file durable. */
+bool gfs_writer_is_in_memory(struct gfs_writer *writer);
+
 void gfs_writer_stat(struct gfs_writer *writer, struct gfs_writer_state *out);
 
 /* The first hole that ends behind `offset`. The outputs stay untouched if there is none. Does not wait. */
@@ -115,7 +118,8 @@ int gfs_writer_leave(struct gfs_writer *writer, bool broken, int64_t deadline, s
 void gfs_writer_abandon(struct gfs_writer *writer);
 
 /* Syncs the version that `info` describes to the disks of all its workers, with its ticket for reading, so the file gets no
- * new version. 0 also if the origin has the version. One try: after an error, open a writer and sync that, which replaces
+ * new version. 0 also if the origin has the version; 1: all copies are in memory.
+ * One try: after an error, open a writer and sync that, which replaces
  * missing copies and works with workers before 0.3.0. Thread: any. */
 int gfs_client_sync_version(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
                             int64_t deadline, struct gfs_err *err);
@@ -123,6 +127,10 @@ int gfs_client_sync_version(struct gfs_client *client, const Goosefs__V1__FileIn
 /* Returns when the origin has a file that was closed. GFS_EIO: it refuses the file, or nothing has succeeded for the time
  * that other calls have. The workers keep the file, and go on trying. A large one takes as long as it takes. */
 int gfs_client_wait_for_origin(struct gfs_client *client, uint64_t inode_id, struct gfs_err *err);
+
+/* The same for fsync(2), after gfs_client_flush(): returns only when the origin has the file as it is now, or a later version. A writer
+ * that has opened the file again is waited for, as an origin that is away is. */
+int gfs_client_save_to_origin(struct gfs_client *client, uint64_t inode_id, struct gfs_err *err);
 
 /* gfs_client_open_write(), which waits while another client writes the file. The calling thread polls `stop` meanwhile. Once that
  * returns true, the result is GFS_EBUSY, and the request has no effect, now or later. */

@@ -102,6 +102,10 @@ struct gfs_fuse_lock {
 
 #define GFS_FUSE_KEEP_ALL UINT64_MAX
 
+/* In a positive result of `sync` and `sync_file`. */
+#define GFS_FUSE_SYNC_DATE_LATER 1 /* readers see the date later */
+#define GFS_FUSE_SYNC_IN_MEMORY  2 /* no disk has the bytes, so the file needs `save` */
+
 /* Changes. One that a predecessor may have made already is made again with the same
  * gfs_fuse_operation_id() (server.h), which lets the backend do it once. */
 struct gfs_fuse_write_ops {
@@ -118,7 +122,7 @@ struct gfs_fuse_write_ops {
     ssize_t (*pread)(void *ctx, void *writer, void *buf, size_t size, uint64_t offset);
     int (*truncate)(void *ctx, void *writer, uint64_t size);
     int (*flush)(void *ctx, void *writer); /* readers elsewhere see all that was written */
-    int (*sync)(void *ctx, void *writer); /* ... and it is on disk; 1: readers see the date later */
+    int (*sync)(void *ctx, void *writer);  /* ... and it is on disk, but see GFS_FUSE_SYNC_... */
     void (*stat)(void *ctx, void *writer,
                  struct gfs_fuse_attr *inout); /* size, hole_bytes, date and version; no waiting */
     void (*set_mtime)(void *ctx, void *writer, int64_t mtime_ms, uint32_t mtime_ns);
@@ -161,6 +165,8 @@ struct gfs_fuse_write_ops {
     void (*next_hole)(void *ctx, void *writer, uint64_t offset, struct gfs_fuse_hole *out);
     /* NULL, or: syncs a file that has no writer here. After an error the server opens a writer, and syncs that. */
     int (*sync_file)(void *ctx, uint64_t node);
+    /* After GFS_FUSE_SYNC_IN_MEMORY, the writer's end and `sync_names`: returns when the origin has the file. */
+    int (*save)(void *ctx, uint64_t node);
     /* NULL, or: whether this mount may have changed the node or its name since then, in monotonic ns. Must not wait. */
     bool (*changed_since)(void *ctx, uint64_t node, int64_t since);
     /* NULL, or: whether the writer may stay open after close(2), since no other machine wants the file. Must not wait. */
