@@ -18,6 +18,7 @@ kills a client. Processes are a to d, files are descriptors of one file:
     a wait posix x w 0 0  the same, but it waits: the answer comes with "a answer"
     a answer
 """
+import ctypes
 import errno
 import fcntl
 import os
@@ -117,8 +118,9 @@ class Processes:
         return self.links[name][0].recv(200).decode()
 
     def kill(self, name):
-        pidfd = os.pidfd_open(self.pids.pop(name))
-        signal.pidfd_send_signal(pidfd, signal.SIGKILL)
+        pid = self.pids.pop(name)
+        pidfd = ctypes.CDLL(None).pidfd_open(pid, 0)  # some builds of Python lack os.pidfd_open
+        os.kill(pid, signal.SIGKILL)
         select.select([pidfd], [], [], LIMIT)
         os.close(pidfd)
         return "0"

@@ -12,10 +12,13 @@ syncs() { worker_total 'goosefs_worker_requests_total{type="sync"}'; }
 # A handle bypasses the page cache if another node was writing the file when it was opened.
 write_five() { # write_five NAME FLAG cached|uncached
     python3 -c '
-import os, sys
+import ctypes, os, sys
 state, name, flag_name, mode = sys.argv[1:]
-flag = getattr(os, flag_name)
-for_each = flag_name.startswith("RWF")
+# Some builds of Python lack pwritev2 and its flags.
+for_each = flag_name == "RWF_DSYNC"
+flag = 2 if for_each else getattr(os, flag_name)
+record = ctypes.create_string_buffer(b"record\n", 7)
+vector = (ctypes.c_size_t * 2)(ctypes.addressof(record), 7)
 other = os.open(f"{state}/second/{name}", os.O_WRONLY | os.O_CREAT)
 if mode == "cached":
     os.close(other)
@@ -23,7 +26,7 @@ fd = os.open(f"{state}/first/{name}", os.O_WRONLY | (0 if for_each else flag))
 if mode == "uncached":
     os.close(other)
 for i in range(5):
-    assert os.pwritev(fd, [b"record\n"], 7 * i, flag if for_each else 0) == 7
+    assert ctypes.CDLL(None).pwritev2(fd, vector, 1, ctypes.c_long(7 * i), flag if for_each else 0) == 7
 ' "$STATE" "$@"
 }
 
