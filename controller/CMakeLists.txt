@@ -43,7 +43,7 @@ gfs_component(controller_kubernetes
     INCLUDE kubernetes/include
     SOURCES kubernetes/alone.c kubernetes/applied.c kubernetes/apply.c kubernetes/beside.c kubernetes/bind.c
             kubernetes/cleanup.c kubernetes/databackup.c kubernetes/dataload.c kubernetes/dataprocess.c kubernetes/dataset.c
-            kubernetes/delete.c kubernetes/evicted.c kubernetes/homes.c kubernetes/zones.c kubernetes/job_pods.c kubernetes/jobs.c kubernetes/journals.c kubernetes/last_word.c kubernetes/load.c
+            kubernetes/defaults.c kubernetes/delete.c kubernetes/evicted.c kubernetes/homes.c kubernetes/zones.c kubernetes/job_pods.c kubernetes/jobs.c kubernetes/journals.c kubernetes/last_word.c kubernetes/load.c
             kubernetes/journal_move.c kubernetes/masters.c kubernetes/mount_failures.c kubernetes/names.c kubernetes/node_loss.c kubernetes/nodes.c
             kubernetes/observe.c kubernetes/once.c
             kubernetes/operation_status.c kubernetes/operations.c kubernetes/pack.c kubernetes/plugin.c

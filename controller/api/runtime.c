@@ -200,7 +200,8 @@ struct gfs_runtime *gfsi_plan_read_runtime(const struct gfsi_plan_node *spec)
         gfsi_plan_read_fields(spec, SPEC, runtime);
         runtime->fuse_global_said = gfsi_plan_member(&fuse, "global").json != NULL;
     }
-    if (runtime->n_tiers == 0) {
+    runtime->tiers_said = runtime->n_tiers > 0;
+    if (!runtime->tiers_said) {
         gfsi_plan_default_tier(runtime);
     }
     if (runtime->data_replicas == 0) {

@@ -15,8 +15,9 @@
 #define DEFAULT_HIGH "0.95"
 #define DEFAULT_LOW  "0.7"
 
-#define DEFAULT_MEM_QUOTA (UINT64_C(1) << 30)
-#define SUSPECT_QUOTA     (UINT64_C(1) << 20)
+#define DEFAULT_MEM_QUOTA  (UINT64_C(1) << 30)
+#define DEFAULT_DISK_QUOTA (UINT64_C(10) << 30)
+#define SUSPECT_QUOTA      (UINT64_C(1) << 20)
 
 struct level {
     struct gfs_tier tier;
@@ -307,17 +308,32 @@ const struct gfsi_plan_field gfsi_plan_tieredstore[] = {
     {.name = NULL},
 };
 
-void gfsi_plan_default_tier(struct gfs_runtime *out)
+static void add_default(struct gfs_runtime *out, enum gfs_medium medium, const char *path,
+                        uint64_t quota)
 {
-    out->tiers[0] = (struct gfs_tier){
-        .medium = GFS_MEDIUM_MEM,
-        .paths = {"/dev/shm"},
-        .quotas = {DEFAULT_MEM_QUOTA},
+    out->tiers[out->n_tiers++] = (struct gfs_tier){
+        .medium = medium,
+        .paths = {path},
+        .quotas = {quota},
         .n_paths = 1,
         .high = 0.95,
         .low = 0.7,
         .high_text = DEFAULT_HIGH,
         .low_text = DEFAULT_LOW,
     };
-    out->n_tiers = 1;
+}
+
+void gfsi_plan_default_tier(struct gfs_runtime *out)
+{
+    add_default(out, GFS_MEDIUM_MEM, GFS_DEFAULT_MEM_PATH, DEFAULT_MEM_QUOTA);
+}
+
+bool gfs_runtime_add_default_disk(struct gfs_runtime *runtime, const char *path)
+{
+    if (runtime->tiers_said || runtime->n_tiers > 1) {
+        return false;
+    }
+
+    add_default(runtime, GFS_MEDIUM_HDD, path, DEFAULT_DISK_QUOTA);
+    return true;
 }

@@ -44,9 +44,9 @@ void gfsi_kube_applied_note(struct gfsi_kube_round *r, bool reached_workers)
     json_t *spec = json_object_get(r->runtime, "spec");
     json_t *journal = gfs_kube_at(spec, "master", "journal", NULL);
     char *addresses gfs_auto_free = gfsi_kube_master_addresses(r->plan);
-    json_auto_t *all =
-        json_pack("{s:s*, s:{s:{s:O*}, s:O*}}", "masters", addresses, "spec", "master", "journal",
-                  journal, "tieredstore", json_object_get(spec, "tieredstore"));
+    json_auto_t *all = json_pack("{s:s*, s:O*, s:{s:{s:O*}, s:O*}}", "masters", addresses, "disk",
+                                 r->disk, "spec", "master", "journal", journal, "tieredstore",
+                                 json_object_get(spec, "tieredstore"));
 
     if (gfsi_kube_takes_writes(r)) { /* an edit that the API server refuses can be undone */
         json_auto_t *before = reached_workers ? NULL : former(r);
@@ -83,6 +83,14 @@ void gfsi_kube_applied_recall(struct gfsi_kube_round *r)
     if (r->fresh) {
         r->kept->has_writable_mount = json_is_true(json_object_get(all, "writableMount"));
     }
+}
+
+json_t *gfsi_kube_applied_disk(const struct gfsi_kube_round *r)
+{
+    json_auto_t *all = former(r);
+    json_t *disk = json_object_get(all, "disk");
+
+    return json_is_string(disk) ? json_incref(disk) : NULL;
 }
 
 bool gfsi_kube_applied_drops_cache(const struct gfsi_kube_round *r, char out[GFSI_KUBE_CACHE_SHOWN])

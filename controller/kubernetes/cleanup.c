@@ -11,6 +11,7 @@
 
 #include "kubernetes/journals.h"
 #include "kubernetes/applied.h"
+#include "kubernetes/defaults.h"
 #include "kubernetes/objects/journal.h"
 #include "kubernetes/restricted.h"
 
@@ -413,6 +414,9 @@ int64_t gfsi_kube_cleanup(struct gfsi_kube_round *r)
 
     const struct gfsi_kube_place place = gfsi_kube_place_of(r->k);
 
+    if (rc == 0) {
+        gfsi_kube_add_default_disk(r, false);
+    }
     if (rc == 0 && gfsi_kube_check_paths(r->runtime, r->runtime_object, &place, r->err) < 0) {
         report_left(r, "its directories are not allowed", r->nodes);
         return 0;

@@ -201,6 +201,7 @@ struct gfsi_kube_round {
     struct gfs_object *dataset_object, *runtime_object;
     struct gfs_plan *plan;
     json_t *bounds;                     /* gfsi_kube_place.bounds */
+    json_t *disk;                       /* the path of the default disk; NULL: the plan has none */
     json_t *directories;                /* gfsi_kube_objects.directories */
     char *applied;                      /* applied.c; NULL: nothing in this round */
     char workers[17];                   /* revision of the workers' template */

@@ -5,6 +5,7 @@
 #include <gfs/base/auto.h>
 
 #include "kubernetes/applied.h"
+#include "kubernetes/defaults.h"
 #include "kubernetes/kube_priv.h"
 #include "kubernetes/quotas.h"
 #include "kubernetes/restricted.h"
@@ -185,6 +186,7 @@ void gfsi_kube_round_close(struct gfsi_kube_round *r)
     gfs_plan_free(r->plan);
     free(r->applied);
     json_decref(r->bounds);
+    json_decref(r->disk);
     json_decref(r->directories);
     json_decref(r->nodes);
     json_decref(r->operations);
@@ -346,6 +348,7 @@ int gfsi_kube_plan(struct gfsi_kube_round *r)
 
         gfsi_kube_note_ignored(r->runtime_object, &place);
         gfsi_kube_fit_cache(r->runtime_object, r->bounds);
+        gfsi_kube_add_default_disk(r, r->dataset_object->dataset->writable);
         keep_masters(r);
         rc = gfs_desired(r->dataset_object, r->runtime_object, &facts, &r->plan, r->err);
     }

@@ -144,7 +144,7 @@ spec:
                   {type: object, additionalProperties: {type: string}, description: "Properties of masters, workers and clients, as in goosefs-site.properties."}
                 tieredstore:
                   type: object
-                  description: "Where each worker caches; default: 1 GiB of memory."
+                  description: "Where each worker caches; default: 1 GiB of memory, and for a writable Dataset 10 GiB of the node's disk."
                   properties:
                     levels:
                       type: array

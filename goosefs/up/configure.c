@@ -88,6 +88,22 @@ static int keep_workers(struct gfsi_up *up, size_t *out_leavers, struct gfs_err 
     return rc;
 }
 
+/* Once the disk exists it stays in the plan: a data set that has become read-only may still have dirty files there. */
+static int add_default_disk(struct gfsi_up *up, struct gfs_err *err)
+{
+    struct gfs_object *runtime = up->objects.runtime;
+    const char *path = gfs_arena_printf(runtime->arena, "%s/disks/cache", up->dir);
+
+    if (path == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    if (up->objects.dataset->dataset->writable || access(path, F_OK) == 0) {
+        gfs_runtime_add_default_disk(runtime->runtime, path);
+    }
+
+    return 0;
+}
+
 static int make_plan(struct gfsi_up *up, struct gfs_err *err)
 {
     gfsi_up_path(up->hosts_file, "%s/hosts", up->dir);
@@ -104,6 +120,7 @@ static int make_plan(struct gfsi_up *up, struct gfs_err *err)
 
     rc = rc < 0 ? rc : gfsi_up_certify(up, err);
     rc = rc < 0 ? rc : gfsi_up_stand_in(up->objects.runtime, up->dir, up->opts->out);
+    rc = rc < 0 ? rc : add_default_disk(up, err);
     return rc < 0 ? rc
                   : gfs_desired(up->objects.dataset, up->objects.runtime, &facts, &up->plan, err);
 }

@@ -88,6 +88,8 @@ class KubeCluster
     bool WaitQuiet();
     // Whether an event of that reason has `part` in its text.
     bool Told(const std::string &reason, const std::string &part);
+    // Whether an object of a collection that ends in `collection` has ever had `part` in its text.
+    bool Had(const std::string &collection, const std::string &part);
     size_t Requests(); // watches aside
     size_t Writes();
     size_t Watches();

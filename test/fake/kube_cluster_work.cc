@@ -97,6 +97,17 @@ bool KubeCluster::Told(const std::string &reason, const std::string &part)
     return false;
 }
 
+bool KubeCluster::Had(const std::string &collection, const std::string &part)
+{
+    std::lock_guard<std::recursive_mutex> lock(mutex_);
+    for (const auto &event : log_) {
+        if (event.collection.ends_with(collection) && event.text.find(part) != std::string::npos) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- watches ---- */
 
 static const char GONE[] = "{\"type\":\"ERROR\",\"object\":{\"kind\":\"Status\",\"code\":410,"

@@ -17,6 +17,7 @@ target_link_options(kube_controller PRIVATE
 gfs_test(controller_kubernetes_test
     SOURCES ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/added_mount_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/beside_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/defaults_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/evicted_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/fuzz_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/journal_move_test.cc

@@ -68,6 +68,35 @@ int gfsi_kube_check_paths(const json_t *runtime, const struct gfs_object *parsed
     return rc;
 }
 
+static json_t *allowed_disk(const char *path, const struct gfsi_kube_place *place)
+{
+    char normal[PATH_MAX] = "";
+    const bool fits = gfs_path_normalize(path, normal, sizeof(normal)) == 0 &&
+                      strpbrk(normal, "*?[\\") == NULL &&
+                      !gfs_str_has_prefix(normal, GFS_DEFAULT_MEM_PATH) &&
+                      gfsi_kube_check_path(normal, place, NULL) == 0;
+
+    return fits ? json_string(normal) : NULL;
+}
+
+json_t *gfsi_kube_default_disk(const json_t *runtime, const struct gfsi_kube_place *place)
+{
+    json_t *disk =
+        allowed_disk(gfsi_kube_journal_root(json_object_get(runtime, "spec"), place), place);
+    const char *list = place->allowed_paths;
+
+    while (disk == NULL && list != NULL && *list != '\0') {
+        const size_t len = strcspn(list, ",");
+        char path[PATH_MAX];
+
+        snprintf(path, sizeof(path), "%.*s", (int)len, list);
+        disk = allowed_disk(path, place);
+        list += len + (list[len] == ',');
+    }
+
+    return disk;
+}
+
 static bool keeps_files(const struct gfs_runtime *runtime)
 {
     for (size_t i = 0; i < runtime->n_tiers; i++) {

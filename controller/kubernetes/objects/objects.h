@@ -128,6 +128,9 @@ int gfsi_kube_check_paths(const json_t *runtime, const struct gfs_object *parsed
 /* The same for one directory, of which a data set NS/NAME uses NS/NAME only. */
 int gfsi_kube_check_path(const char *path, const struct gfsi_kube_place *place,
                          struct gfs_err *err);
+/* An allowed directory of nodes for the dirty files of a runtime that names no tiers: that of its journals, or else the first
+ * that is allowed by name. A new reference; NULL: there is none. */
+json_t *gfsi_kube_default_disk(const json_t *runtime, const struct gfsi_kube_place *place);
 /* Whether pods of runtimes may run this image. */
 bool gfsi_kube_may_use(const char *image, const struct gfsi_kube_place *place);
 /* Adds to gfs_object.ignored what has no effect in this very cluster. */

@@ -32,6 +32,7 @@ extern "C" {
 #define GFS_TIER_MAX_LEVELS    3 /* MEM, SSD, HDD: one level each */
 #define GFS_MASTERS_MAX        7 /* voters of one Raft group */
 #define GFS_WORKERS_MAX        1000
+#define GFS_DEFAULT_MEM_PATH   "/dev/shm"
 #define GFS_OBJECT_NAME_MAX    50 /* "NAME-worker-xxxxx" has to fit into a DNS label of 63 */
 
 struct gfs_kv {
@@ -155,10 +156,15 @@ struct gfs_runtime {
     enum gfs_clean_policy clean_policy;
     struct gfs_tier tiers[GFS_TIER_MAX_LEVELS]; /* fastest first */
     size_t n_tiers;
+    bool tiers_said;           /* false: they are the default */
     struct gfs_kvs properties; /* spec.properties, all components */
     int data_replicas;         /* spec.data.replicas, >= 1 */
     struct gfs_user run_as;
 };
+
+/* Gives a runtime that names no tiers a disk at `path` (borrowed), where workers put dirty files. The tier in memory stays, with
+ * any dirty files in it. False: the runtime names its tiers or has its disk, and stays as it is. */
+bool gfs_runtime_add_default_disk(struct gfs_runtime *runtime, const char *path);
 
 /* A part of the data set, and on how many workers it is wanted. */
 struct gfs_load_target {

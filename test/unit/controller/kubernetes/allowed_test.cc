@@ -34,6 +34,36 @@ std::string tier(const std::string &path)
     return "  tieredstore: {levels: [{mediumtype: SSD, quota: 2G, path: '" + path + "'}]}\n";
 }
 
+// "": there is none.
+std::string default_disk(const char *spec, const char *paths)
+{
+    json_t *runtime = json_pack("{s:o}", "spec", json_loads(spec, 0, nullptr));
+    gfsi_kube_place place = {};
+
+    place.journal_root = "/var/lib/goosefs";
+    place.allowed_paths = paths;
+
+    json_t *disk = gfsi_kube_default_disk(runtime, &place);
+    std::string out = disk != nullptr ? json_string_value(disk) : "";
+
+    json_decref(disk);
+    json_decref(runtime);
+    return out;
+}
+
+TEST(Allowed, TheDefaultDiskIsAnAllowedDirectoryThatIsNotMemory)
+{
+    const char *const on_mnt = R"({"master":{"journal":{"path":"/mnt/j/"}}})";
+    const char *const in_memory = R"({"master":{"journal":{"path":"/dev/shm"}}})";
+
+    EXPECT_EQ("/var/lib/goosefs", default_disk("{}", GFS_KUBERNETES_PATHS));
+    EXPECT_EQ("/mnt/j", default_disk(on_mnt, GFS_KUBERNETES_PATHS));
+    EXPECT_EQ("/var/lib/goosefs", default_disk(in_memory, GFS_KUBERNETES_PATHS));
+    EXPECT_EQ("/ssd", default_disk("{}", "/mnt/*,/dev/shm,/mnt/a/b,/ssd,/hdd"));
+    EXPECT_EQ("", default_disk("{}", "/mnt/*,/dev/shm"));
+    EXPECT_EQ("", default_disk("{}", ""));
+}
+
 TEST(Allowed, DirectoriesOfTheDocuments)
 {
     EXPECT_EQ("", refusal(""));
