@@ -53,7 +53,7 @@ gfs_component(controller_kubernetes
             kubernetes/webhook.c kubernetes/worker_drain.c kubernetes/objects/allowed.c kubernetes/objects/backup.c kubernetes/objects/cleanup.c kubernetes/objects/journal.c
             kubernetes/objects/bounds.c kubernetes/objects/metadata.c kubernetes/objects/nodes.c kubernetes/objects/objects.c
             kubernetes/objects/own.c kubernetes/objects/pods.c kubernetes/objects/process.c
-            kubernetes/objects/resources.c kubernetes/objects/rollout.c kubernetes/objects/template.c
+            kubernetes/objects/resources.c kubernetes/objects/rollout.c kubernetes/objects/room.c kubernetes/objects/template.c
             kubernetes/objects/dataset_volumes.c kubernetes/objects/helpers.c kubernetes/objects/restricted.c kubernetes/objects/volume.c
             ${CMAKE_CURRENT_BINARY_DIR}/objects_yaml.c
     DEPS gfs_controller gfs_kube gfs_client gfs_dep_json
@@ -83,7 +83,7 @@ gfs_test(controller_test
             kubernetes/golden_test.cc kubernetes/guides_test.cc kubernetes/journal_test.cc kubernetes/nodes_test.cc
             kubernetes/objects_test.cc kubernetes/operation_status_test.cc kubernetes/pack_test.cc
             kubernetes/pods_test.cc kubernetes/process_test.cc kubernetes/rollout_test.cc kubernetes/unsaved_test.cc
-            kubernetes/resources_test.cc kubernetes/validate_test.cc migrate/plan_test.cc
+            kubernetes/resources_test.cc kubernetes/room_test.cc kubernetes/validate_test.cc migrate/plan_test.cc
     DEPS gfs_controller gfs_controller_kubernetes gfs_controller_migrate)
 gfs_test(controller_webhook_test
     SOURCES webhook/review_test.cc webhook/server_test.cc

@@ -196,9 +196,12 @@ struct gfs_runtime *gfsi_plan_read_runtime(const struct gfsi_plan_node *spec)
     runtime->data_replicas = 1;
     if (spec->json != NULL) {
         const struct gfsi_plan_node fuse = gfsi_plan_member(spec, "fuse");
+        const struct gfsi_plan_node master = gfsi_plan_member(spec, "master");
 
         gfsi_plan_read_fields(spec, SPEC, runtime);
         runtime->fuse_global_said = gfsi_plan_member(&fuse, "global").json != NULL;
+        runtime->master.replicas_said = gfsi_plan_member(&master, "replicas").json != NULL;
+        runtime->worker.replicas_said = gfsi_plan_member(spec, "replicas").json != NULL;
     }
     runtime->tiers_said = runtime->n_tiers > 0;
     if (!runtime->tiers_said) {

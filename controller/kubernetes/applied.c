@@ -55,6 +55,9 @@ void gfsi_kube_applied_note(struct gfsi_kube_round *r, bool reached_workers)
                             reached_workers ? caches_of(r->plan->runtime)
                                             : json_incref(json_object_get(before, "caches")));
     }
+    if (r->kept->default_replicas[0] != '\0') {
+        json_object_set_new(all, "replicas", json_string(r->kept->default_replicas));
+    }
     if (r->kept->restricted) {
         json_object_set_new(all, "restricted", json_true());
     }
@@ -85,12 +88,12 @@ void gfsi_kube_applied_recall(struct gfsi_kube_round *r)
     }
 }
 
-json_t *gfsi_kube_applied_disk(const struct gfsi_kube_round *r)
+json_t *gfsi_kube_applied_text(const struct gfsi_kube_round *r, const char *member)
 {
     json_auto_t *all = former(r);
-    json_t *disk = json_object_get(all, "disk");
+    json_t *text = json_object_get(all, member);
 
-    return json_is_string(disk) ? json_incref(disk) : NULL;
+    return json_is_string(text) ? json_incref(text) : NULL;
 }
 
 bool gfsi_kube_applied_drops_cache(const struct gfsi_kube_round *r, char out[GFSI_KUBE_CACHE_SHOWN])

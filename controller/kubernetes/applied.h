@@ -9,8 +9,8 @@ void gfsi_kube_applied_note(struct gfsi_kube_round *r, bool reached_workers);
 void gfsi_kube_applied_status(const struct gfsi_kube_round *r, json_t *status);
 /* Takes what an earlier controller has recorded into `r->kept`. */
 void gfsi_kube_applied_recall(struct gfsi_kube_round *r);
-/* The path of the default disk that the workers have got, a new reference; NULL: none. */
-json_t *gfsi_kube_applied_disk(const struct gfsi_kube_round *r);
+/* A default that was applied, "disk" or "replicas" (defaults.h), as a new reference; NULL: there is none. */
+json_t *gfsi_kube_applied_text(const struct gfsi_kube_round *r, const char *member);
 /* Whether the plan lacks a cache directory of the former one; `out` is its path, perhaps cut. */
 #define GFSI_KUBE_CACHE_SHOWN 200
 bool gfsi_kube_applied_drops_cache(const struct gfsi_kube_round *r,

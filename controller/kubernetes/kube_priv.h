@@ -143,6 +143,8 @@ struct gfsi_kube_kept {
 
     bool restricted, level_read; /* restricted.h */
 
+    char default_replicas[4]; /* defaults.c: "MASTERS,WORKERS"; "": none were chosen */
+
     char *bounds;       /* quotas.c; as JSON, NULL: not read yet */
     int64_t bounds_due; /* when to read them again, monotonic ns */
 

@@ -262,6 +262,7 @@ struct gfsi_kube_place gfsi_kube_place_in(const struct gfsi_kube_round *r)
 
     place.bounds = r->bounds;
     place.restricted = r->kept->restricted;
+    place.default_replicas = r->kept->default_replicas;
     return place;
 }
 
@@ -349,6 +350,9 @@ int gfsi_kube_plan(struct gfsi_kube_round *r)
         gfsi_kube_note_ignored(r->runtime_object, &place);
         gfsi_kube_fit_cache(r->runtime_object, r->bounds);
         gfsi_kube_add_default_disk(r, r->dataset_object->dataset->writable);
+        rc = gfsi_kube_add_default_replicas(r, &facts);
+    }
+    if (rc == 0) {
         keep_masters(r);
         rc = gfs_desired(r->dataset_object, r->runtime_object, &facts, &r->plan, r->err);
     }

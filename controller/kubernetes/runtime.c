@@ -120,17 +120,6 @@ static int own_runtime(struct gfsi_kube_round *r)
                            r->err);
 }
 
-static const struct gfsi_kube_object *workers_of(const struct gfsi_kube_objects *objects)
-{
-    size_t i = 0;
-
-    while (objects->items[i].resource != &gfs_kube_replicasets) {
-        i++;
-    }
-
-    return &objects->items[i];
-}
-
 static int apply_objects(struct gfsi_kube_round *r)
 {
     const struct gfsi_kube_place place = gfsi_kube_place_in(r);
@@ -145,7 +134,8 @@ static int apply_objects(struct gfsi_kube_round *r)
     int rc = gfsi_kube_objects_build(r->plan, r->dataset, r->runtime, &place, &objects, r->err);
 
     if (rc == 0) {
-        const struct gfsi_kube_object *workers = workers_of(&objects);
+        const struct gfsi_kube_object *workers =
+            gfsi_kube_object_of(&objects, &gfs_kube_replicasets);
         const json_t *pods = gfs_kube_at(workers->json, "spec", "template", NULL);
 
         snprintf(r->workers, sizeof(r->workers), "%s",

@@ -47,7 +47,7 @@ spec:
               description: What is wanted. Fields without effect are named by the condition FieldsIgnored.
               properties:
                 replicas:
-                  {type: integer, format: int32, minimum: 0, maximum: 1000, description: "How many workers cache data, each on a node of its own. kubectl scale changes it."}
+                  {type: integer, format: int32, minimum: 0, maximum: 1000, description: "How many workers cache data, each on a node of its own. kubectl scale changes it. Default: 1, and 2 for a writable Dataset if the cluster has room."}
                 goosefsVersion:
                   type: object
                   description: >-
@@ -66,7 +66,7 @@ spec:
                       message: master.replicas must be a positive odd number
                   properties:
                     replicas:
-                      {type: integer, format: int32, minimum: 1, maximum: 7, description: "How many there are: 1, or 3 and more, of which a minority may fail. It can't change later."}
+                      {type: integer, format: int32, minimum: 1, maximum: 7, description: "How many there are: 1, or 3 and more, of which a minority may fail. It can't change later. Default: 1, and 3 for a writable Dataset if the cluster has room."}
                     properties:
                       {type: object, additionalProperties: {type: string}, description: "Properties of masters (goosefs-master --help). They win over spec.properties."}
                     env: {type: object, additionalProperties: {type: string}, description: Variables of their environment.}

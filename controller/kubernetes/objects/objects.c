@@ -298,3 +298,15 @@ void gfsi_kube_objects_fini(struct gfsi_kube_objects *objects)
     json_decref(objects->directories);
     *objects = (struct gfsi_kube_objects){.n = 0};
 }
+
+const struct gfsi_kube_object *gfsi_kube_object_of(const struct gfsi_kube_objects *objects,
+                                                   const struct gfs_kube_resource *resource)
+{
+    size_t i = 0;
+
+    while (objects->items[i].resource != resource) {
+        i++;
+    }
+
+    return &objects->items[i];
+}

@@ -29,6 +29,8 @@
 #define GFSI_KUBE_HOME        "goosefs.data.fluid.io/home"     /* ... of workers: gfs_plan.home */
 /* Annotation of masters' set and of masters and workers: gfs_plan.tls_dir; none: plain text. */
 #define GFSI_KUBE_TLS "goosefs.data.fluid.io/tls"
+/* Annotation of the masters' set: "MASTERS,WORKERS", as chosen for a runtime that does not name both numbers. */
+#define GFSI_KUBE_DEFAULT_REPLICAS "goosefs.data.fluid.io/default-replicas"
 /* Label of a runtime's objects in the controller's namespace: the runtime's namespace. */
 #define GFSI_KUBE_TENANT "goosefs.data.fluid.io/namespace"
 
@@ -64,11 +66,12 @@ struct gfsi_kube_place {
     const char *journal_root;  /* on the nodes; "/var/lib/goosefs" */
     const char *allowed_paths; /* see gfs_kubernetes_opts */
     const char *allowed_images;
-    const char *selinux_type;   /* NULL or "": the container runtime's default */
-    const char *priority_class; /* of masters and workers; NULL or "": none */
-    const char *pull_secrets;   /* names, separated by commas; NULL or "": none */
-    bool launch_pod;            /* clients run in their own pods; false: in the keeper's */
-    bool restricted;            /* the runtime's namespace enforces Pod Security: restricted.h */
+    const char *selinux_type;     /* NULL or "": the container runtime's default */
+    const char *priority_class;   /* of masters and workers; NULL or "": none */
+    const char *pull_secrets;     /* names, separated by commas; NULL or "": none */
+    const char *default_replicas; /* GFSI_KUBE_DEFAULT_REPLICAS; NULL or "": none */
+    bool launch_pod;              /* clients run in their own pods; false: in the keeper's */
+    bool restricted;              /* the runtime's namespace enforces Pod Security: restricted.h */
     const json_t
         *bounds; /* of the runtime's namespace, bounds.h; NULL: pods get no default resources */
 };
@@ -93,6 +96,9 @@ int gfsi_kube_objects_build(const struct gfs_plan *plan, const json_t *dataset,
                             const json_t *runtime, const struct gfsi_kube_place *place,
                             struct gfsi_kube_objects *out, struct gfs_err *err);
 void gfsi_kube_objects_fini(struct gfsi_kube_objects *objects);
+/* The first of a kind that is among them. */
+const struct gfsi_kube_object *gfsi_kube_object_of(const struct gfsi_kube_objects *objects,
+                                                   const struct gfs_kube_resource *resource);
 
 /* A node selector: `terms` of the data set, each with what `selector` asks for; NULL when neither asks. The terms are
  * alternatives, so each has to carry the selector. volume.c */

@@ -166,6 +166,16 @@ static void add_journal(const struct gfsi_kube_build *b, json_t *values)
     }
 }
 
+static void add_master(const struct gfsi_kube_build *b, json_t *values)
+{
+    const char *replicas = b->place->default_replicas;
+
+    if (replicas != NULL && replicas[0] != '\0') {
+        json_object_set_new(values, "default_replicas", json_string(replicas));
+    }
+    add_journal(b, values);
+}
+
 /* ---- workers ---- */
 
 /* In the pod's own memory or on its disk, or in a directory of the node of the same name and the uid of the runtime:
@@ -343,7 +353,7 @@ json_t *gfsi_kube_pods(const struct gfsi_kube_build *b, enum gfs_role role)
     json_t *values = values_of(b, role);
 
     switch (role) {
-    case GFS_ROLE_MASTER: add_journal(b, values); break;
+    case GFS_ROLE_MASTER: add_master(b, values); break;
     case GFS_ROLE_WORKER: add_worker(b, values); break;
     default: add_fuse(b, values); break;
     }

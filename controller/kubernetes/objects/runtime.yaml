@@ -195,7 +195,10 @@ master:
     name: <masters>
     namespace: <namespace>
     labels: {"<<": <labels>, role: goosefs-master}
-    annotations: {goosefs.data.fluid.io/tls: <tls_dir>, goosefs.data.fluid.io/bounds: <bounds>}
+    annotations:
+      goosefs.data.fluid.io/tls: <tls_dir>
+      goosefs.data.fluid.io/bounds: <bounds>
+      goosefs.data.fluid.io/default-replicas: <default_replicas>
     ownerReferences: <owners>
   spec:
     replicas: <replicas>

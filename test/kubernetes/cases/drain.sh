@@ -53,7 +53,7 @@ case_drain() {
 single_master_dataset() {
     bucket_dataset s3://drained/ >/dev/null
     k patch dataset hbase --type merge -p '{"spec":{"accessModes":["ReadWriteMany"]}}'
-    runtime hbase 2 SSD /mnt/disk1 1Gi
+    runtime hbase 2 SSD /mnt/disk1 1Gi '  master: {replicas: 1}'
 }
 
 # A pod on that node which saves a checkpoint well after SIGTERM, when an unprotected master would be gone.

@@ -10,7 +10,7 @@ only_worker_dataset() {
     bucket_dataset s3://steady/
     k patch dataset hbase --type merge -p '{"spec":{"accessModes":["ReadWriteMany"]}}'
     k label node node2 hbase-cache=true
-    runtime hbase 1 SSD /mnt/foreign 1Gi '  master: {nodeSelector: {kubernetes.io/hostname: node1}}
+    runtime hbase 1 SSD /mnt/foreign 1Gi '  master: {replicas: 1, nodeSelector: {kubernetes.io/hostname: node1}}
   worker: {nodeSelector: {hbase-cache: "true"}}'
     eventually 180 phase_of hbase Bound
 }

@@ -134,6 +134,7 @@ struct gfs_tier {
 
 struct gfs_component {
     int replicas;
+    bool replicas_said;        /* false: it is the default */
     struct gfs_kvs properties; /* spec.X.properties */
     struct gfs_kvs options;    /* properties, from spec.X.env */
     struct gfs_kvs env;        /* the rest of it that may reach the program */

@@ -49,6 +49,39 @@ class KubernetesDefaults : public KubernetesRun
         return out;
     }
 
+    // "MASTERS WORKERS" of the sets.
+    std::string Numbers(const std::string &name = "hbase")
+    {
+        const auto of = [&](const std::string &set) {
+            return std::to_string(
+                json_integer_value(cluster_->Get(path(APPS, set)).at("spec", "replicas")));
+        };
+
+        return of("statefulsets/" + name + "-master") + " " + of("replicasets/" + name + "-worker");
+    }
+
+    void Taint(int node, bool tainted = true)
+    {
+        cluster_->Edit("/api/v1/nodes/node" + std::to_string(node),
+                       tainted ? R"({"spec":{"taints":[{"key":"gpu","effect":"NoSchedule"}]}})"
+                               : R"({"spec":{"taints":null}})");
+    }
+
+    // The running controller has ended, and the next one has written the workers' set, once this returns.
+    void Restart(const std::function<void()> &meanwhile)
+    {
+        const std::string mark = "mark-" + std::to_string(++restarts_);
+
+        end(SIGKILL);
+        meanwhile();
+        cluster_->Edit(path(RUNTIMES, "hbase"),
+                       R"({"spec":{"worker":{"annotations":{"a":")" + mark + R"("}}}})");
+        start();
+        ASSERT_TRUE(cluster_->WaitFor([&] { return cluster_->Had("replicasets", mark); }))
+            << picture();
+    }
+
+    int restarts_ = 0;
     const std::vector<std::string> both_ = {MEMORY, DISK};
 };
 
@@ -59,11 +92,12 @@ TEST_F(KubernetesDefaults, AWritableDataSetGetsADiskBesideItsMemory)
     EXPECT_EQ(Tiers(), both_);
 }
 
-TEST_F(KubernetesDefaults, AReadOnlyDataSetGetsNoDisk)
+TEST_F(KubernetesDefaults, AReadOnlyDataSetGetsNoDiskAndOnePodOfEach)
 {
     Create("", "ReadOnlyMany");
     Begin();
     EXPECT_EQ(Tiers(), std::vector<std::string>{MEMORY});
+    EXPECT_EQ(Numbers(), "1 1");
 }
 
 TEST_F(KubernetesDefaults, TheDiskOfARestrictedNamespaceIsAClaim)
@@ -113,6 +147,129 @@ TEST_F(KubernetesDefaults, TheDiskStaysAfterAnEditToReadOnlyAndIsCleanedWithTheR
     ASSERT_TRUE(wait_gone()) << picture();
     EXPECT_TRUE(cluster_->Had("pods", std::string(DISK) + '"' + R"(,"type")"))
         << "a cleaner's volume";
+}
+
+TEST_F(KubernetesDefaults, ANewWritableDataSetGetsAsManyPodsAsNodesTakeApart)
+{
+    const char *const expected[] = {"3 2", "1 2", "1 1", "1 1"};
+
+    for (int tainted = 0; tainted <= 3; tainted++) {
+        fresh();
+        for (int node = 1; node <= tainted; node++) {
+            Taint(node);
+        }
+        Create();
+        Begin();
+        EXPECT_EQ(Numbers(), expected[tainted]) << tainted << " tainted nodes";
+        EXPECT_TRUE(cluster_->WaitFor([&] {
+            return cluster_->Told("DefaultReplicas", tainted == 0 ? "3 master(s)" : "no room");
+        }));
+        end(SIGKILL);
+    }
+}
+
+TEST_F(KubernetesDefaults, ANumberThatIsNamedStays)
+{
+    Create(R"("replicas":1)");
+    Create(R"("master":{"replicas":1})", "ReadWriteOnce", "", "spark");
+    for (const char *name : {"hbase", "spark"}) {
+        cluster_->Edit(path(DATASETS, name), R"({"spec":{"placement":"Shared"}})");
+    }
+    Begin();
+    ASSERT_TRUE(wait_ready("spark"));
+    EXPECT_EQ(Numbers(), "3 1");
+    EXPECT_EQ(Numbers("spark"), "1 2");
+}
+
+TEST_F(KubernetesDefaults, TolerationsAndSelectorsDecideWhichNodesCount)
+{
+    Taint(1);
+    Create(R"("worker":{"nodeSelector":{"kubernetes.io/hostname":"host-node1"}})", "ReadWriteMany",
+           R"(,"tolerations":[{"key":"gpu","operator":"Exists"}])");
+    Begin();
+    EXPECT_EQ(Numbers(), "3 1");
+}
+
+TEST_F(KubernetesDefaults, NodesOfAnExclusiveDataSetTakeNoWorker)
+{
+    create("hbase", 2);
+    Begin();
+    Create("", "ReadWriteMany", R"(,"placement":"Shared")", "spark");
+    ASSERT_TRUE(wait_ready("spark"));
+    EXPECT_EQ(Numbers("spark"), "3 1");
+}
+
+TEST_F(KubernetesDefaults, AnOriginOnAClaimForOneNodeLeavesOnePodOfEach)
+{
+    for (const std::string mode : {"ReadWriteOnce", "ReadWriteMany"}) {
+        fresh();
+        cluster_->Create(path(CORE, "persistentvolumeclaims"),
+                         R"({"metadata":{"name":"nfs"},"spec":{"accessModes":[")" + mode +
+                             R"("]}})");
+        Create();
+        cluster_->Edit(path(DATASETS, "hbase"),
+                       R"({"spec":{"mounts":[{"mountPoint":"pvc://nfs/","name":"b"}]}})");
+        start();
+        ASSERT_TRUE(cluster_->WaitFor([&] { return !cluster_->Paths("/replicasets/").empty(); }));
+        EXPECT_EQ(Numbers(), mode == "ReadWriteOnce" ? "1 1" : "3 2");
+        end(SIGKILL);
+    }
+}
+
+// Each also needs a client and a pod that uses the claim.
+TEST_F(KubernetesDefaults, UnderAQuotaMastersYieldBeforeTheSecondWorker)
+{
+    for (const auto &[pods, expected] : {std::pair{"7", "3 2"}, {"6", "1 2"}, {"4", "1 1"}}) {
+        fresh();
+        cluster_->Create(path(CORE, "resourcequotas"),
+                         std::string(R"({"metadata":{"name":"q"},"spec":{"hard":{"pods":")") +
+                             pods + R"("}}})");
+        Create();
+        Begin();
+        EXPECT_EQ(Numbers(), expected) << pods << " pods";
+        end(SIGKILL);
+    }
+}
+
+TEST_F(KubernetesDefaults, TheNumbersOutliveTheControllerTheNodesAndEitherRecord)
+{
+    Create();
+    Begin();
+    Restart([&] {
+        Taint(1);
+        Taint(2);
+        cluster_->Edit(path(RUNTIMES, "hbase"), R"({"status":null})");
+    });
+    EXPECT_EQ(Numbers(), "3 2");
+    ASSERT_TRUE(wait_ready("hbase"));
+    Restart([&] { cluster_->Delete(path(APPS, "statefulsets/hbase-master")); });
+    EXPECT_EQ(Numbers(), "3 2");
+    EXPECT_FALSE(cluster_->Told("ErrorValidateSpecFields", ""));
+}
+
+TEST_F(KubernetesDefaults, NewNodesAddNoPods)
+{
+    Taint(1);
+    Taint(2);
+    Create();
+    Begin();
+    Restart([&] {
+        Taint(1, false);
+        Taint(2, false);
+    });
+    EXPECT_EQ(Numbers(), "1 1");
+}
+
+// Runtimes of 0.3.0 had the numbers that this one names, and no record of a choice.
+TEST_F(KubernetesDefaults, AnExistingRuntimeKeepsOnePodOfEach)
+{
+    Create(R"("replicas":1,"master":{"replicas":1})");
+    Begin();
+    Restart([&] {
+        cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"replicas":null,"master":null}})");
+    });
+    EXPECT_EQ(Numbers(), "1 1");
+    EXPECT_FALSE(cluster_->Told("ErrorValidateSpecFields", ""));
 }
 
 } // namespace
