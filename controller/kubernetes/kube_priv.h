@@ -384,6 +384,8 @@ bool gfsi_kube_is_saved(const json_t *dataset);
 void gfsi_kube_keep_workers(struct gfsi_kube_round *r);
 /* For a round that is refused: pods go on writing, and the controller does not sample dirty files. */
 int gfsi_kube_close_budget(struct gfsi_kube_round *r);
+/* Sets the label GFSI_KUBE_UNSAVED, by which an admission policy refuses the deletion of the namespace. At the end of any round. */
+int gfsi_kube_label_unsaved(struct gfsi_kube_round *r);
 /* GFS_EPERM while the plan would take a cache directory away from under dirty files. */
 int gfsi_kube_check_caches(struct gfsi_kube_round *r);
 /* How many workers the set gets that was `asked` for so many and has `there`. Pure. */
@@ -426,6 +428,8 @@ bool gfsi_kube_is_in_use(const struct gfsi_kube_round *r);
 /* Keeps what the masters have said; `had_clients`: gfsi_kube_may_have_clients, before they were asked. */
 void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved,
                          bool had_clients);
+/* Whether the masters have said that the origins have everything, and no client could write since. */
+bool gfsi_kube_is_unused(struct gfsi_kube_round *r);
 /* The labels of a node have changed, or a pod with a sidecar. Either object may be NULL. */
 void gfsi_kube_note_mounts(struct gfsi_kube *k, enum gfsi_kube_kind kind, const json_t *before,
                            const json_t *now);

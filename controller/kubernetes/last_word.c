@@ -92,6 +92,13 @@ static void set_unused(struct gfsi_kube_round *r, bool unused)
     r->kept->unused = unused;
 }
 
+bool gfsi_kube_is_unused(struct gfsi_kube_round *r)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->k->mutex);
+
+    return r->kept->unused;
+}
+
 void gfsi_kube_note_word(struct gfsi_kube_round *r, const struct gfs_unsaved *unsaved,
                          bool had_clients)
 {

@@ -458,8 +458,9 @@ int64_t gfsi_kube_reconcile_runtime(struct gfsi_kube *k, const char *key, struct
     snprintf(r->ns, sizeof(r->ns), "%.*s", (int)(slash - key), key);
     snprintf(r->name, sizeof(r->name), "%s", slash + 1);
 
-    int64_t next = reconcile(r);
+    const int64_t next = reconcile(r);
+    const int rc = r->kept != NULL ? gfsi_kube_label_unsaved(r) : 0;
 
     gfsi_kube_round_close(r);
-    return next;
+    return rc < 0 ? rc : next;
 }

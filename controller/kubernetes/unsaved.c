@@ -1,7 +1,10 @@
 /* What was written and is with workers only: no deletion, scaling or update may lose it without a word.
  *
  * A Dataset that is deleted keeps dataset-controller's finalizer until goosefsruntime-controller says in its
- * condition that the origins have everything. Masters and workers go on meanwhile. */
+ * condition that the origins have everything. Masters and workers go on meanwhile.
+ *
+ * No finalizer keeps them running in a namespace that is deleted, so that deletion has to be refused:
+ * docs/decisions/081-deleting-a-namespace.md. */
 #include <stdio.h>
 #include <string.h>
 
@@ -217,6 +220,27 @@ int64_t gfsi_kube_await_saved(struct gfsi_kube_round *r)
     int rc = gfsi_kube_masters_gone(r) ? 0 : gfsi_kube_plan(r);
 
     return rc < 0 && rc != GFS_EINVAL ? rc : ask_and_tell(r);
+}
+
+/* ---- the namespace ---- */
+
+int gfsi_kube_label_unsaved(struct gfsi_kube_round *r)
+{
+    json_auto_t *volume = gfsi_kube_own_volume(r);
+    const char *now = gfsi_kube_label(volume, GFSI_KUBE_UNSAVED);
+    const bool writes = has_write_mode(volume) || r->kept->has_writable_mount;
+    const bool given_up = r->kept->given_up || gfsi_kube_is_given_up(r->runtime);
+    const char *wanted = writes && !given_up && !gfsi_kube_is_unused(r) ? "true" : "false";
+
+    if (volume == NULL || (!writes && now[0] == '\0') || strcmp(now, wanted) == 0) {
+        return 0;
+    }
+
+    const int rc = gfsi_kube_patch(
+        r->k, &gfs_kube_persistentvolumes, volume,
+        json_pack("{s:{s:{s:s}}}", "metadata", "labels", GFSI_KUBE_UNSAVED, wanted), r->err);
+
+    return rc == GFS_ENOENT ? 0 : rc;
 }
 
 /* ---- workers ---- */

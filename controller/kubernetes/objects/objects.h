@@ -31,6 +31,9 @@
 #define GFSI_KUBE_TLS "goosefs.data.fluid.io/tls"
 /* Annotation of the masters' set: "MASTERS,WORKERS", as chosen for a runtime that does not name both numbers. */
 #define GFSI_KUBE_DEFAULT_REPLICAS "goosefs.data.fluid.io/default-replicas"
+/* Label of a data set's volume: "true" while it may have or get dirty files, else "false". None: it never took writes, or
+ * an earlier release serves it. */
+#define GFSI_KUBE_UNSAVED "goosefs.data.fluid.io/unsaved"
 /* Label of a runtime's objects in the controller's namespace: the runtime's namespace. */
 #define GFSI_KUBE_TENANT "goosefs.data.fluid.io/namespace"
 

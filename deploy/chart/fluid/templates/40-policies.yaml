@@ -1,5 +1,5 @@
 {{- if include "fluid.policies" . -}}
-# Needs Kubernetes 1.30. Without these policies all works, and rights are wider.
+# Needs Kubernetes 1.30. Without these policies rights are wider, and nothing refuses the deletion of a namespace with dirty data.
 #
 # Masters and workers read the Secrets that a Dataset names, and send them to the origin that it names. So
 # whoever writes the Dataset must be allowed to read them himself. They also read the claims that it names, as any
@@ -189,6 +189,39 @@ metadata:
   name: fluid-node-labels
 spec:
   policyName: fluid-node-labels
+  validationActions: [Deny]
+---
+# The deletion of a namespace ends its masters and workers at once, and they cannot start again. So it is refused while
+# goosefsruntime-controller says, by a label of a data set's volume, that the origin may lack something.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: fluid-unsaved-data
+spec:
+  failurePolicy: Fail
+  paramKind: {apiVersion: v1, kind: PersistentVolume}
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [""], apiVersions: ["*"], operations: [DELETE], resources: [namespaces]}
+  validations:
+    - expression: >-
+        has(oldObject.metadata.deletionTimestamp) ||
+        params.spec.?claimRef.namespace.orValue('') != oldObject.metadata.name
+      reason: Forbidden
+      messageExpression: >-
+        'Dataset ' + params.spec.claimRef.name + ' (volume ' + params.metadata.name + ') is in use or has data that its origin ' +
+        'lacks. End its pods and try again after write-back, or delete the Dataset first, which waits for write-back'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: fluid-unsaved-data
+spec:
+  policyName: fluid-unsaved-data
+  paramRef:
+    selector:
+      matchLabels: {goosefs.data.fluid.io/unsaved: "true"}
+    parameterNotFoundAction: Allow
   validationActions: [Deny]
 {{- end }}
 {{- if include "fluid.serviceAccount" . }}

@@ -56,6 +56,22 @@ class KubernetesNamespace : public KubernetesRun
         return "/api/v1/namespaces/" + ns + "/pods/trainer";
     }
 
+    // Waits for the label by which the admission policy refuses the namespace's deletion.
+    bool IsLabelled(const std::string &value)
+    {
+        return cluster_->WaitFor([&] {
+            return cluster_->Get("/api/v1/persistentvolumes/default-hbase")
+                       .text("metadata", "labels", "goosefs.data.fluid.io/unsaved") == value;
+        });
+    }
+
+    void Mount(bool mounted)
+    {
+        cluster_->Edit("/api/v1/nodes/node1",
+                       std::string(R"({"metadata":{"labels":{"fluid.io/f-default-hbase":)") +
+                           (mounted ? R"("true")" : "null") + "}}}");
+    }
+
     // Why the deletion waits.
     std::string Why(const std::string &reason = "MastersGone")
     {
@@ -77,6 +93,61 @@ class KubernetesNamespace : public KubernetesRun
         return "";
     }
 };
+
+TEST_F(KubernetesNamespace, IsHeldFromTheFirstMountUntilTheOriginHasEverything)
+{
+    Begin("0");
+    ASSERT_TRUE(IsLabelled("false"));
+    Mount(true);
+    ASSERT_TRUE(IsLabelled("true"));
+    Say("3");
+    Mount(false);
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    ASSERT_TRUE(IsLabelled("true"));
+    Say("0");
+    EXPECT_TRUE(IsLabelled("false"));
+    StartSidecar();
+    EXPECT_TRUE(IsLabelled("true"));
+}
+
+TEST_F(KubernetesNamespace, IsHeldWhenADataSetIsMountedWhoseRuntimeIsRefused)
+{
+    Begin("0");
+    ASSERT_TRUE(IsLabelled("false"));
+    cluster_->Edit(path(RUNTIMES, "hbase"), R"({"spec":{"master":{"replicas":2}}})");
+    ASSERT_TRUE(wait_condition("hbase", "Accepted", "odd"));
+    Mount(true);
+    EXPECT_TRUE(IsLabelled("true"));
+}
+
+TEST_F(KubernetesNamespace, IsHeldByANewControllerThatNoMasterAnswersUntilTheDataIsGivenUp)
+{
+    Begin("0");
+    ASSERT_TRUE(IsLabelled("false"));
+    end(SIGKILL);
+    setenv("GFS_NO_MASTERS", "1", 1);
+    start();
+    unsetenv("GFS_NO_MASTERS");
+    ASSERT_TRUE(IsLabelled("true"));
+    cluster_->Edit(path(DATASETS, "hbase"), R"({"metadata":{"annotations":{
+        "goosefs.data.fluid.io/discard-unsaved":"yes"}}})");
+    EXPECT_TRUE(IsLabelled("false"));
+}
+
+TEST_F(KubernetesNamespace, IsHeldByAReadOnlyDataSetOnlyWhileItHasAWritableMount)
+{
+    const std::string writable = dir_ + "/writable";
+
+    setenv("GFS_WRITABLE_MOUNT", writable.c_str(), 1);
+    Begin("3", "ReadOnlyMany");
+    unsetenv("GFS_WRITABLE_MOUNT");
+    ASSERT_TRUE(cluster_->WaitQuiet());
+    ASSERT_TRUE(IsLabelled(""));
+    std::ofstream(writable) << "";
+    ASSERT_TRUE(IsLabelled("true"));
+    std::filesystem::remove(writable);
+    EXPECT_TRUE(IsLabelled("false"));
+}
 
 TEST_F(KubernetesNamespace, EndsByItselfWhenTheOriginHadAllAndNobodyCouldWriteSince)
 {
