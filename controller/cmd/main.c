@@ -157,6 +157,11 @@ static const struct gfs_cfg_option migrate_options[] = {
      .default_value = "",
      .metavar = "NS/NAME",
      .help = "only this GooseFSRuntime, the others later"},
+    {.flag = "persisted",
+     .default_value = "",
+     .metavar = "NS/NAME,...",
+     .help = "writable data sets for which 'goosefs fs persist /' has succeeded since their last "
+             "write"},
     {.flag = "-n|namespace",
      .default_value = "fluid-system",
      .metavar = "NS",
@@ -479,6 +484,7 @@ static int migrate(struct gfs_command *cmd)
     const struct gfs_migrate_opts opts = {
         .ns = gfs_cfg_str(cfg, "namespace"),
         .runtime = gfs_cfg_str(cfg, "runtime"),
+        .persisted = gfs_cfg_str(cfg, "persisted"),
         .dry_run = gfs_cfg_bool(cfg, "dry-run"),
         .undo = gfs_cfg_bool(cfg, "undo"),
         .timeout_ns = gfs_cfg_duration(cfg, "timeout"),

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/list.h>
 #include <gfs/controller/desired.h>
 
 #include "kubernetes/objects/objects.h"
@@ -118,14 +119,17 @@ static int count_fluid(struct gfsi_migrate *m)
 
 /* ---- runtimes ---- */
 
-static bool has_claim(const json_t *pod, const char *claim)
+static bool has_claim(const json_t *pod, const char *claim, bool to_write)
 {
     json_t *volume = NULL;
     size_t i = 0;
 
     json_array_foreach(gfs_kube_at(pod, "spec", "volumes", NULL), i, volume)
     {
-        if (strcmp(gfs_kube_text(volume, "persistentVolumeClaim", "claimName", NULL), claim) == 0) {
+        const json_t *source = json_object_get(volume, "persistentVolumeClaim");
+
+        if (strcmp(gfs_kube_text(source, "claimName", NULL), claim) == 0 &&
+            !(to_write && json_is_true(json_object_get(source, "readOnly")))) {
             return !gfsi_kube_ended(pod);
         }
     }
@@ -142,10 +146,16 @@ static int look_for_pods(struct gfsi_migrate *m, struct gfsi_migrate_runtime *r)
     int rc = gfsi_migrate_list(m, &gfs_kube_pods, ns, NULL, &pods);
 
     r->pods = json_array();
+    r->writers = json_array();
     json_array_foreach(pods, i, pod)
     {
-        if (has_claim(pod, gfs_kube_name(r->runtime))) {
-            json_array_append_new(r->pods, json_sprintf("%s/%s", ns, gfs_kube_name(pod)));
+        json_auto_t *name = json_sprintf("%s/%s", ns, gfs_kube_name(pod));
+
+        if (has_claim(pod, gfs_kube_name(r->runtime), false)) {
+            json_array_append(r->pods, name);
+        }
+        if (has_claim(pod, gfs_kube_name(r->runtime), true)) {
+            json_array_append(r->writers, name);
         }
     }
 
@@ -210,6 +220,19 @@ static void judge(const struct gfsi_migrate *m, struct gfsi_migrate_runtime *r)
     gfs_object_free(dataset);
 }
 
+static bool is_listed(const char *list, const char *wanted)
+{
+    char item[2 * GFS_KUBE_NAME_MAX + 2];
+
+    for (size_t i = 0; gfs_list_item(list, i, item, sizeof(item)) == 0; i++) {
+        if (strcmp(item, wanted) == 0) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
 static int look_at(struct gfsi_migrate *m, json_t *runtime, struct gfsi_migrate_runtime *r)
 {
     const char *ns = gfs_kube_namespace(runtime);
@@ -220,6 +243,7 @@ static int look_at(struct gfsi_migrate *m, json_t *runtime, struct gfsi_migrate_
     snprintf(of, sizeof(of), "%s/%s", ns, gfs_kube_name(runtime));
     r->runtime = json_incref(runtime);
     r->kept = gfsi_migrate_count(m, of);
+    r->persisted = is_listed(m->opts->persisted, of);
 
     int rc = gfsi_migrate_get(m, &gfs_kube_datasets, ns, gfs_kube_name(runtime), &r->dataset);
 
@@ -290,6 +314,7 @@ void gfsi_migrate_forget(struct gfsi_migrate *m)
         json_decref(r->claim);
         json_decref(r->volume);
         json_decref(r->pods);
+        json_decref(r->writers);
     }
 
     json_decref(m->seen.others);

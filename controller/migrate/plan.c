@@ -7,6 +7,8 @@
 
 #include <gfs/kube/client.h>
 
+#include "kubernetes/objects/objects.h"
+
 #define PODS_SHOWN 20
 
 bool gfsi_migrate_is_handed(const json_t *object)
@@ -101,13 +103,13 @@ static void find_problems(const struct gfsi_migrate_seen *seen, struct gfsi_migr
     }
 }
 
-/* An empty list of access modes means ReadOnlyMany. */
-static bool is_writable(const struct gfsi_migrate_runtime *r)
+/* Of a Dataset or a volume. An empty list of access modes means ReadOnlyMany. */
+static bool is_writable(const json_t *object)
 {
     json_t *mode = NULL;
     size_t i = 0;
 
-    json_array_foreach(gfs_kube_at(r->dataset, "spec", "accessModes", NULL), i, mode)
+    json_array_foreach(gfs_kube_at(object, "spec", "accessModes", NULL), i, mode)
     {
         if (strcmp(gfs_kube_text(mode, NULL), "ReadOnlyMany") != 0) {
             return true;
@@ -117,17 +119,32 @@ static bool is_writable(const struct gfsi_migrate_runtime *r)
     return false;
 }
 
-/* The first call ends before the runtime's step, and so would not show what that step loses. */
-static void warn_of_writes(const struct gfsi_migrate_runtime *r, bool undo,
-                           struct gfsi_migrate_plan *plan)
+/* The runtime's step deletes masters and workers, with all that the origin lacks. Only this project's controller says whether
+ * there is any; of Fluid's masters the user has to say it. */
+static void find_unsaved(const struct gfsi_migrate_runtime *r, bool undo,
+                         struct gfsi_migrate_plan *plan)
 {
-    if (is_writable(r) && (undo ? r->own > 0 : to_take(r))) {
-        json_array_append_new(
-            plan->warnings,
-            json_sprintf("%s/%s is writable, and loses the files that its origin lacks%s. Stop its "
-                         "writers, and run 'goosefs fs persist /' in its master first",
-                         gfs_kube_namespace(r->runtime), gfs_kube_name(r->runtime),
-                         undo ? "" : ": by default, Fluid uploads none"));
+    const char *ns = gfs_kube_namespace(r->runtime);
+    const char *name = gfs_kube_name(r->runtime);
+    const char *unsaved = undo ? gfsi_kube_label(r->volume, GFSI_KUBE_UNSAVED) : "";
+    const bool writable = is_writable(r->dataset) || is_writable(r->volume);
+    char pods[GFSI_MIGRATE_TEXT_MAX];
+
+    if ((undo ? r->own : r->old) == 0 || (!writable && strcmp(unsaved, "true") != 0)) {
+        return;
+    }
+
+    if (writable && json_array_size(r->writers) > 0) {
+        join(r->writers, PODS_SHOWN, pods, sizeof(pods));
+        problem(plan, "%s/%s is writable, and would lose what these pods write. End them first: %s",
+                ns, name, pods);
+    }
+    if (!r->persisted && strcmp(unsaved, "false") != 0) {
+        problem(plan,
+                "%s/%s would lose the files that its origin lacks%s. Stop its writers, run "
+                "'goosefs fs persist /' in its master, and when that has succeeded add "
+                "--persisted=%s/%s",
+                ns, name, undo ? "" : ", and by default Fluid uploads none", ns, name);
     }
 }
 
@@ -184,9 +201,8 @@ static void say_lost(const struct gfsi_migrate_runtime *r, char out[GFSI_MIGRATE
 
     snprintf(out, GFSI_MIGRATE_TEXT_MAX,
              "the cache (%.40s), and the journal of the Java masters: names are read from the "
-             "origin again%s",
-             cached[0] != '\0' ? cached : "its size is not known",
-             is_writable(r) ? "; and what pods have written and no origin has" : "");
+             "origin again",
+             cached[0] != '\0' ? cached : "its size is not known");
 }
 
 static void say_pauses(const struct gfsi_migrate_runtime *r, char out[GFSI_MIGRATE_TEXT_MAX])
@@ -245,7 +261,7 @@ static void return_runtime(const struct gfsi_migrate_runtime *r, struct gfsi_mig
         "back what was there (%zu objects)",
         gfs_kube_namespace(r->runtime), gfs_kube_name(r->runtime), r->own, r->kept);
     say_pauses(r, s->pauses);
-    SAY(s->lost, "the cache, and what pods have written and no origin has");
+    SAY(s->lost, "the cache, and the journal");
     SAY(s->undone, "migrate again");
 }
 
@@ -274,11 +290,10 @@ int gfsi_migrate_make_plan(const struct gfsi_migrate_seen *seen, const char *onl
                            struct gfsi_migrate_plan *out, struct gfs_err *err)
 {
     struct gfsi_migrate_plan plan = {.problems = json_array(),
-                                     .warnings = json_array(),
                                      .steps = calloc(seen->n + 2, sizeof(*plan.steps))};
     size_t meant = 0;
 
-    if (plan.problems == NULL || plan.warnings == NULL || plan.steps == NULL) {
+    if (plan.problems == NULL || plan.steps == NULL) {
         gfsi_migrate_plan_fini(&plan);
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
@@ -297,7 +312,7 @@ int gfsi_migrate_make_plan(const struct gfsi_migrate_seen *seen, const char *onl
     for (size_t i = 0; i < seen->n; i++) {
         if (is_meant(&seen->runtimes[i], only)) {
             (undo ? return_runtime : take_runtime)(&seen->runtimes[i], &plan);
-            warn_of_writes(&seen->runtimes[i], undo, &plan);
+            find_unsaved(&seen->runtimes[i], undo, &plan);
             meant++;
         }
     }
@@ -315,7 +330,6 @@ int gfsi_migrate_make_plan(const struct gfsi_migrate_seen *seen, const char *onl
 void gfsi_migrate_plan_fini(struct gfsi_migrate_plan *plan)
 {
     json_decref(plan->problems);
-    json_decref(plan->warnings);
     free(plan->steps);
     *plan = (struct gfsi_migrate_plan){0};
 }

@@ -18,11 +18,13 @@ extern "C" {
 /* A GooseFSRuntime and what goes with it. References are its own; NULL: there is none. */
 struct gfsi_migrate_runtime {
     json_t *runtime, *dataset, *claim, *volume;
-    json_t *pods;  /* names of pods that have the claim */
-    size_t old;    /* objects of Fluid's that are there */
-    size_t kept;   /* copies of what was deleted */
-    size_t own;    /* objects of this project; looked for before an undo only */
-    char why[512]; /* this project's controller would refuse it; "": it would not */
+    json_t *pods;    /* names of pods that have the claim */
+    json_t *writers; /* those of them that do not have it read-only */
+    bool persisted;  /* the user says that its origins have everything */
+    size_t old;      /* objects of Fluid's that are there */
+    size_t kept;     /* copies of what was deleted */
+    size_t own;      /* objects of this project; looked for before an undo only */
+    char why[512];   /* this project's controller would refuse it; "": it would not */
 };
 
 struct gfsi_migrate_seen {
@@ -58,7 +60,6 @@ struct gfsi_migrate_step {
 
 struct gfsi_migrate_plan {
     json_t *problems; /* texts: none of the steps may begin */
-    json_t *warnings; /* texts: what to save before a later step */
     struct gfsi_migrate_step *steps;
     size_t n;
 };

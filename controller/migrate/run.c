@@ -34,10 +34,6 @@ static int say_problems(const struct gfs_migrate_opts *opts, const struct gfsi_m
     json_t *text = NULL;
     size_t i = 0;
 
-    json_array_foreach(plan->warnings, i, text)
-    {
-        fprintf(opts->out, "Warning: %s\n", json_string_value(text));
-    }
     json_array_foreach(plan->problems, i, text)
     {
         fprintf(opts->out, "In the way: %s\n", json_string_value(text));

@@ -10,6 +10,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
 
+#include "kubernetes/objects/objects.h"
 #include "migrate/cluster.h"
 
 #define IMAGES                                                                                     \
@@ -107,9 +108,10 @@ static int hand(struct gfsi_migrate *m, const struct gfs_kube_resource *resource
         return 0;
     }
 
+    /* What one controller has said of dirty files does not hold for the other's masters. */
     return patch(m, resource, object, NULL,
-                 json_pack("{s:{s:{s:o}}}", "metadata", "labels", "fluid.io/managed-by",
-                           over ? json_string("fluid") : json_null()));
+                 json_pack("{s:{s:{s:o, s:n}}}", "metadata", "labels", "fluid.io/managed-by",
+                           over ? json_string("fluid") : json_null(), GFSI_KUBE_UNSAVED));
 }
 
 /* ---- both directions ---- */

@@ -306,19 +306,26 @@ TEST_F(Migrate, GetsAlongWithAnApiServerThatFailsOften)
     EXPECT_EQ(cluster_->Get(CLAIM).text("metadata", "labels", "fluid.io/managed-by"), "fluid");
 }
 
-TEST_F(Migrate, WarnsOfAWritableDatasetBeforeItsRuntimeIsTouched)
+TEST_F(Migrate, RefusesAWritableDatasetUntilItIsPersistedAndHasNoWriters)
 {
     make_fluid();
     make_runtime();
-    EXPECT_EQ(migrate({"--dry-run"}), 0) << said();
-    EXPECT_FALSE(says("Warning:")) << said();
-
     cluster_->Edit(path(DATASETS, "hbase"), R"({"spec":{"accessModes":["ReadWriteMany"],
         "mounts":[{"mountPoint":"s3://bucket/x/","name":"hbase"}]}})");
-    EXPECT_EQ(migrate({}), 3) << said();
-    EXPECT_TRUE(says("Warning: default/hbase is writable")) << said();
-    EXPECT_EQ(migrate({"--dry-run"}), 0) << said();
-    EXPECT_TRUE(says("what pods have written")) << said();
+    EXPECT_EQ(migrate({"--persisted=default/hbase"}), 1) << said();
+    EXPECT_TRUE(says("End them first: default/train-0")) << said();
+
+    cluster_->Edit(path(CORE, "pods/train-0"), R"({"spec":{"volumes":[
+        {"persistentVolumeClaim":{"claimName":"hbase","readOnly":true}}]}})");
+    EXPECT_EQ(migrate({}), 1) << said();
+    EXPECT_TRUE(says("add --persisted=default/hbase")) << said();
+    EXPECT_EQ(migrate({"--persisted=default/hbase2,other/hbase"}), 1) << said();
+    EXPECT_EQ(cluster_->Writes(), 0u);
+
+    EXPECT_EQ(migrate({"--persisted=other/hbase,default/hbase"}), 3) << said();
+    install();
+    EXPECT_EQ(migrate({}), 1) << said();
+    EXPECT_NE(cluster_->Get(path(APPS, "statefulsets/hbase-worker")).get(), nullptr);
 }
 
 TEST_F(Migrate, UndoesNothingWhileTheControllersAreInAnotherNamespace)

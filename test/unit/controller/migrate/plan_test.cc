@@ -180,6 +180,43 @@ TEST_F(MigratePlan, RefusesBeforeAnythingWhatWouldNotWorkAfterwards)
     EXPECT_EQ(problem(), "");
 }
 
+TEST_F(MigratePlan, RefusesToDeleteFluidsPodsOfAVolumeThatCanBeWritten)
+{
+    set(runtime_.volume, R"({"spec":{"accessModes":["ReadWriteOnce"]},
+        "metadata":{"labels":{"goosefs.data.fluid.io/unsaved":"false"}}})");
+    left();
+    EXPECT_TRUE(has(problem(), "--persisted=default/hbase"));
+    runtime_.persisted = true;
+    left();
+    EXPECT_EQ(problem(), "");
+    runtime_.persisted = false;
+    runtime_.old = 0; // an interrupted call has deleted them
+    left();
+    EXPECT_EQ(problem(), "");
+}
+
+TEST_F(MigratePlan, GivesBackOnlyWhatTheControllerOrTheUserKnowsToBeSaved)
+{
+    const auto refuses = [&](const std::string &mode, const std::string &label) {
+        set(runtime_.volume,
+            (R"({"spec":{"accessModes":[")" + mode +
+             R"("]},"metadata":{"labels":{"goosefs.data.fluid.io/unsaved":)" + label + "}}}")
+                .c_str());
+        left(true);
+        return has(problem(), "would lose the files");
+    };
+
+    take_over();
+    runtime_.own = 12;
+    EXPECT_TRUE(refuses("ReadWriteMany", "null"));
+    EXPECT_TRUE(refuses("ReadWriteMany", R"("true")"));
+    EXPECT_FALSE(refuses("ReadWriteMany", R"("false")"));
+    EXPECT_FALSE(refuses("ReadOnlyMany", "null"));
+    EXPECT_TRUE(refuses("ReadOnlyMany", R"("true")")) << "it has an added mount";
+    runtime_.persisted = true;
+    EXPECT_FALSE(refuses("ReadWriteMany", R"("true")"));
+}
+
 TEST_F(MigratePlan, WorksOnOneRuntimeWhenAsked)
 {
     EXPECT_EQ(left(false, "default/hbase"), "fluid chart runtime");

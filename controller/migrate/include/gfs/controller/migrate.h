@@ -15,9 +15,10 @@ extern "C" {
 
 /* Borrowed for the call. */
 struct gfs_migrate_opts {
-    const char *ns;      /* of Fluid's controllers, and of this project's */
-    const char *runtime; /* "NS/NAME": only this one; "": all */
-    bool dry_run;        /* says what it would do, and writes nothing */
+    const char *ns;        /* of Fluid's controllers, and of this project's */
+    const char *runtime;   /* "NS/NAME": only this one; "": all */
+    const char *persisted; /* "NS/NAME,...": writable data sets whose origins have everything */
+    bool dry_run;          /* says what it would do, and writes nothing */
     bool undo;
     int64_t timeout_ns; /* of waiting for pods, for each step */
     /* kubeconfig, and what runtimes may name, as the controllers will be told */
