@@ -52,10 +52,11 @@ void gfsi_launcher_clients_fini(struct gfsi_launcher *l)
     }
 }
 
-static struct gfsi_launcher_client *find(struct gfsi_launcher *l, const char *id)
+static struct gfsi_launcher_client *find(struct gfsi_launcher *l,
+                                         const struct gfsi_launcher_link *link, const char *id)
 {
     for (size_t i = 0; i < GFS_LAUNCH_MOUNTS_MAX; i++) {
-        if (strcmp(l->clients[i].id, id) == 0) {
+        if (l->clients[i].link == link && strcmp(l->clients[i].id, id) == 0) {
             return &l->clients[i];
         }
     }
@@ -72,13 +73,14 @@ bool gfsi_launcher_clients_any(const struct gfsi_launcher *l)
     return false;
 }
 
-bool gfsi_launcher_clients_hold_mount(const struct gfsi_launcher *l)
+bool gfsi_launcher_clients_hold_mount(const struct gfsi_launcher *l,
+                                      const struct gfsi_launcher_link *link)
 {
     for (size_t i = 0; i < GFS_LAUNCH_MOUNTS_MAX; i++) {
         /* The device reports POLLERR once its connection has ended. */
         struct pollfd device = {.fd = l->clients[i].fuse_fd};
 
-        if (device.fd >= 0 && poll(&device, 1, 0) <= 0) {
+        if (l->clients[i].link == link && device.fd >= 0 && poll(&device, 1, 0) <= 0) {
             return true;
         }
     }
@@ -111,10 +113,10 @@ void gfsi_launcher_clients_signal_all(struct gfsi_launcher *l, int signal)
 
 /* ---- what the keeper is told ---- */
 
-static void tell_exited(struct gfsi_launcher *l, const char *id, uint32_t seq, pid_t pid,
-                        int status, const char *text)
+static void tell_exited(struct gfsi_launcher *l, struct gfsi_launcher_link *link, const char *id,
+                        uint32_t seq, pid_t pid, int status, const char *text)
 {
-    gfsi_launcher_send(l,
+    gfsi_launcher_send(l, link,
                        &(struct gfs_keeper_msg){.type = GFS_LAUNCH_EXITED,
                                                 .seq = seq,
                                                 .spec.id = id,
@@ -124,7 +126,7 @@ static void tell_exited(struct gfsi_launcher *l, const char *id, uint32_t seq, p
                        NULL, 0);
 }
 
-void gfsi_launcher_clients_tell(struct gfsi_launcher *l)
+void gfsi_launcher_clients_tell(struct gfsi_launcher *l, struct gfsi_launcher_link *link)
 {
     for (size_t i = 0; i < GFS_LAUNCH_MOUNTS_MAX; i++) {
         const struct gfsi_launcher_client *c = &l->clients[i];
@@ -132,11 +134,11 @@ void gfsi_launcher_clients_tell(struct gfsi_launcher *l)
         const struct gfs_keeper_msg held = {
             .type = GFS_LAUNCH_HELD, .spec.id = c->id, .pid = (uint32_t)c->pid};
 
-        if (c->fuse_fd >= 0) {
-            gfsi_launcher_send(l, &held, fds, c->pid != 0 ? 4 : 3);
+        if (c->link == link && c->fuse_fd >= 0) {
+            gfsi_launcher_send(l, link, &held, fds, c->pid != 0 ? 4 : 3);
         }
     }
-    gfsi_launcher_send(l, &(struct gfs_keeper_msg){.type = GFS_LAUNCH_READY}, NULL, 0);
+    gfsi_launcher_send(l, link, &(struct gfs_keeper_msg){.type = GFS_LAUNCH_READY}, NULL, 0);
 }
 
 /* ---- starting ---- */
@@ -162,28 +164,30 @@ static int start(struct gfsi_launcher *l, struct gfsi_launcher_client *c, int cl
         &c->pid, &c->pidfd);
 }
 
-void gfsi_launcher_clients_spawn(struct gfsi_launcher *l, int *fds, size_t n_fds)
+void gfsi_launcher_clients_spawn(struct gfsi_launcher *l, struct gfsi_launcher_link *link, int *fds,
+                                 size_t n_fds)
 {
     const struct gfs_keeper_msg *msg = l->msg;
 
     if (n_fds != 4 || !gfs_keeper_id_valid(msg->spec.id) || !gfs_keeper_env_valid(msg->spec.env)) {
-        tell_exited(l, msg->spec.id, msg->seq, 0, GFS_EINVAL, "the launcher refuses this");
+        tell_exited(l, link, msg->spec.id, msg->seq, 0, GFS_EINVAL, "the launcher refuses this");
         return;
     }
     /* The keeper may have seen the last client's end first. */
     gfsi_launcher_clients_reap(l);
 
-    struct gfsi_launcher_client *c = find(l, msg->spec.id);
+    struct gfsi_launcher_client *c = find(l, link, msg->spec.id);
 
-    c = c != NULL ? c : find(l, "");
+    c = c != NULL ? c : find(l, NULL, "");
     if (c == NULL || c->pid != 0) {
-        tell_exited(l, msg->spec.id, msg->seq, 0, GFS_EBUSY,
+        tell_exited(l, link, msg->spec.id, msg->seq, 0, GFS_EBUSY,
                     c == NULL ? "the launcher has too many mounts" : "its last client still runs");
         return;
     }
     close_kept(c);
     clear(c);
     gfs_str_copy(c->id, sizeof(c->id), msg->spec.id);
+    c->link = link;
     c->seq = msg->seq;
     c->fuse_fd = GFS_TAKE_FD(fds[FD_DEVICE]);
     c->session_fd = GFS_TAKE_FD(fds[FD_SESSION]);
@@ -192,21 +196,21 @@ void gfsi_launcher_clients_spawn(struct gfsi_launcher *l, int *fds, size_t n_fds
     int rc = start(l, c, fds[FD_CLIENT]);
 
     if (rc != 0) {
-        tell_exited(l, c->id, c->seq, 0, rc, gfs_err_string(rc));
+        tell_exited(l, link, c->id, c->seq, 0, rc, gfs_err_string(rc));
         return;
     }
     c->started_at = gfs_clock_mono();
     gfs_info("launcher", "client started", "id=%s pid=%d", c->id, c->pid);
     gfsi_launcher_send(
-        l,
+        l, link,
         &(struct gfs_keeper_msg){
             .type = GFS_LAUNCH_STARTED, .seq = c->seq, .spec.id = c->id, .pid = (uint32_t)c->pid},
         &c->pidfd, 1);
 }
 
-void gfsi_launcher_clients_kill(struct gfsi_launcher *l)
+void gfsi_launcher_clients_kill(struct gfsi_launcher *l, const struct gfsi_launcher_link *link)
 {
-    const struct gfsi_launcher_client *c = find(l, l->msg->spec.id);
+    const struct gfsi_launcher_client *c = find(l, link, l->msg->spec.id);
 
     if (c != NULL && c->pid != 0 && l->msg->signal >= 1 && l->msg->signal < NSIG) {
         kill(c->pid, (int)l->msg->signal);
@@ -214,10 +218,10 @@ void gfsi_launcher_clients_kill(struct gfsi_launcher *l)
 }
 
 /* A client that still serves open files of a detached mount goes on; its end frees the entry. */
-void gfsi_launcher_clients_drop(struct gfsi_launcher *l)
+void gfsi_launcher_clients_drop(struct gfsi_launcher *l, const struct gfsi_launcher_link *link)
 {
     struct gfsi_launcher_client *c =
-        gfs_keeper_id_valid(l->msg->spec.id) ? find(l, l->msg->spec.id) : NULL;
+        gfs_keeper_id_valid(l->msg->spec.id) ? find(l, link, l->msg->spec.id) : NULL;
 
     if (c == NULL) {
         return;
@@ -238,7 +242,7 @@ static void ended(struct gfsi_launcher *l, struct gfsi_launcher_client *c, int s
              WIFEXITED(status) ? WEXITSTATUS(status) : 0);
     close_fd(&c->pidfd);
     c->pid = 0;
-    tell_exited(l, c->id, c->seq, pid, status, NULL);
+    tell_exited(l, c->link, c->id, c->seq, pid, status, NULL);
     if (c->fuse_fd < 0) {
         clear(c);
     }

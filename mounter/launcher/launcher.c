@@ -28,27 +28,28 @@
 
 /* ---- the keeper ---- */
 
-static void disconnect(struct gfsi_launcher *l, const char *why)
+static void disconnect(struct gfsi_launcher_link *link, const char *why)
 {
-    if (l->fd < 0) {
+    if (link->fd < 0) {
         return;
     }
-    gfs_info("launcher", "keeper gone, serving on", "reason=%s", why);
-    close(l->fd);
-    l->fd = -1;
-    l->greeted = false;
-    l->asked_to_leave = false;
-    l->connect_at = gfs_clock_mono();
+    gfs_info("launcher", "keeper gone, serving on", "reason=%s directory=%s", why,
+             GFS_Q(link->directory));
+    close(link->fd);
+    link->fd = -1;
+    link->greeted = false;
+    link->asked_to_leave = false;
+    link->connect_at = gfs_clock_mono();
 }
 
-void gfsi_launcher_send(struct gfsi_launcher *l, const struct gfs_keeper_msg *msg, const int *fds,
-                        size_t n_fds)
+void gfsi_launcher_send(struct gfsi_launcher *l, struct gfsi_launcher_link *link,
+                        const struct gfs_keeper_msg *msg, const int *fds, size_t n_fds)
 {
     int rc = gfs_keeper_msg_encode(msg, &l->out);
 
-    if (l->fd >= 0 && l->greeted && rc == 0 &&
-        gfs_packet_send(l->fd, l->out.data, l->out.len, fds, n_fds) == GFS_EUNAVAIL) {
-        disconnect(l, "it does not read");
+    if (link->fd >= 0 && link->greeted && rc == 0 &&
+        gfs_packet_send(link->fd, l->out.data, l->out.len, fds, n_fds) == GFS_EUNAVAIL) {
+        disconnect(link, "it does not read");
     }
 }
 
@@ -68,47 +69,51 @@ static int connect_to(const char *directory)
 }
 
 /* Before each try, so that no change is missed: directories may come and go. */
-static void watch(const struct gfsi_launcher *l)
+static void watch(const struct gfsi_launcher *l, const char *directory)
 {
     char sub[PATH_MAX];
 
-    inotify_add_watch(l->inotify_fd, l->config.directory, WATCHED);
-    if (snprintf(sub, sizeof(sub), "%s/%s", l->config.directory, GFS_LAUNCH_SUBDIR) <
-        (int)sizeof(sub)) {
+    inotify_add_watch(l->inotify_fd, directory, WATCHED);
+    if (snprintf(sub, sizeof(sub), "%s/%s", directory, GFS_LAUNCH_SUBDIR) < (int)sizeof(sub)) {
         inotify_add_watch(l->inotify_fd, sub, WATCHED);
     }
 }
 
-static void try_connect(struct gfsi_launcher *l)
+static bool wants_keeper(const struct gfsi_launcher *l, const struct gfsi_launcher_link *link)
+{
+    return !l->stopping && link->fd < 0 && !link->released;
+}
+
+static void try_connect(struct gfsi_launcher *l, struct gfsi_launcher_link *link)
 {
     const struct gfs_keeper_msg hello = {
         .type = GFS_KEEPER_HELLO, .seq = 1, .version = GFS_KEEPER_VERSION};
 
-    watch(l);
-    l->fd = connect_to(l->config.directory);
-    if (l->fd >= 0 && (gfs_keeper_msg_encode(&hello, &l->out) != 0 ||
-                       gfs_packet_send(l->fd, l->out.data, l->out.len, NULL, 0) != 0)) {
-        close(l->fd);
-        l->fd = -1;
+    watch(l, link->directory);
+    link->fd = connect_to(link->directory);
+    if (link->fd >= 0 && (gfs_keeper_msg_encode(&hello, &l->out) != 0 ||
+                          gfs_packet_send(link->fd, l->out.data, l->out.len, NULL, 0) != 0)) {
+        close(link->fd);
+        link->fd = -1;
     }
-    if (l->fd < 0) {
-        l->connect_at = gfs_clock_mono() + gfs_backoff_next(&l->backoff);
+    if (link->fd < 0) {
+        link->connect_at = gfs_clock_mono() + gfs_backoff_next(&link->backoff);
     }
 }
 
-static void serve_hello_reply(struct gfsi_launcher *l)
+static void serve_hello_reply(struct gfsi_launcher *l, struct gfsi_launcher_link *link)
 {
     if (l->msg->status != 0) {
         gfs_error("launcher", "the keeper refuses this launcher", "error=%s", GFS_Q(l->msg->text));
-        disconnect(l, "refused");
-        l->connect_at = gfs_clock_mono() + RETRY_MAX_NS;
+        disconnect(link, "refused");
+        link->connect_at = gfs_clock_mono() + RETRY_MAX_NS;
         return;
     }
-    gfs_info("launcher", "keeper found", "directory=%s", GFS_Q(l->config.directory));
-    l->greeted = true;
-    l->keeper_knows_leave = (l->msg->flags & GFS_LAUNCH_KNOWS_LEAVE) != 0;
-    gfs_backoff_reset(&l->backoff);
-    gfsi_launcher_clients_tell(l);
+    gfs_info("launcher", "keeper found", "directory=%s", GFS_Q(link->directory));
+    link->greeted = true;
+    link->keeper_knows_leave = (l->msg->flags & GFS_LAUNCH_KNOWS_LEAVE) != 0;
+    gfs_backoff_reset(&link->backoff);
+    gfsi_launcher_clients_tell(l, link);
 }
 
 static void stop(struct gfsi_launcher *l, const char *why)
@@ -117,64 +122,90 @@ static void stop(struct gfsi_launcher *l, const char *why)
     l->stopping = true;
     l->kill_at = gfs_clock_mono() + LEAVE_NS;
     /* First, so that the keeper waits for the next launcher instead of asking us. */
-    disconnect(l, "stopping");
+    for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+        disconnect(&l->links[i], "stopping");
+    }
     gfsi_launcher_clients_signal_all(l, SIGTERM);
 }
 
 /* After SIGTERM. A mount ends with the last descriptor of its device, so a keeper must have one. */
 static void try_leave(struct gfsi_launcher *l)
 {
-    if (!gfsi_launcher_clients_hold_mount(l)) {
-        stop(l, "it has no mount");
-    } else if (gfs_clock_mono() >= l->leave_until) {
+    size_t n_held = 0, n_taken = 0, n_alone = 0;
+
+    for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+        const struct gfsi_launcher_link *link = &l->links[i];
+
+        if (gfsi_launcher_clients_hold_mount(l, link)) {
+            n_held++;
+            n_taken += link->released || (link->greeted && !link->keeper_knows_leave);
+            n_alone += !link->released && !link->greeted;
+        }
+    }
+    if (n_taken == n_held) {
+        stop(l, n_held == 0 ? "it has no mount" : "the keeper has the mounts");
+        return;
+    }
+    if (gfs_clock_mono() >= l->leave_until) {
         gfs_error("launcher", "no keeper took the mounts over", "seconds=%d",
                   GFS_LAUNCH_HANDOVER_S);
         stop(l, "out of time");
-    } else if (l->greeted && !l->keeper_knows_leave) {
-        stop(l, "a keeper of an earlier version has the mounts");
-    } else if (l->greeted && !l->asked_to_leave) {
-        l->asked_to_leave = true;
-        gfsi_launcher_send(l, &(struct gfs_keeper_msg){.type = GFS_LAUNCH_LEAVE}, NULL, 0);
+        return;
+    }
+    for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+        struct gfsi_launcher_link *link = &l->links[i];
+
+        if (n_alone > 0) {
+            /* A holder that waits for the next launcher would keep the next keeper from starting. */
+            link->released = false;
+        } else if (link->greeted && link->keeper_knows_leave && !link->asked_to_leave) {
+            link->asked_to_leave = true;
+            gfsi_launcher_send(l, link, &(struct gfs_keeper_msg){.type = GFS_LAUNCH_LEAVE}, NULL,
+                               0);
+        }
     }
 }
 
-static void serve(struct gfsi_launcher *l, int *fds, size_t n_fds)
+static void serve(struct gfsi_launcher *l, struct gfsi_launcher_link *link, int *fds, size_t n_fds)
 {
     switch (l->msg->type) {
-    case GFS_KEEPER_HELLO | GFS_KEEPER_REPLY: serve_hello_reply(l); break;
-    case GFS_LAUNCH_SPAWN: gfsi_launcher_clients_spawn(l, fds, n_fds); break;
-    case GFS_LAUNCH_KILL: gfsi_launcher_clients_kill(l); break;
-    case GFS_LAUNCH_DROP: gfsi_launcher_clients_drop(l); break;
-    case GFS_LAUNCH_LEAVE | GFS_KEEPER_REPLY: stop(l, "the keeper has the mounts"); break;
+    case GFS_KEEPER_HELLO | GFS_KEEPER_REPLY: serve_hello_reply(l, link); break;
+    case GFS_LAUNCH_SPAWN: gfsi_launcher_clients_spawn(l, link, fds, n_fds); break;
+    case GFS_LAUNCH_KILL: gfsi_launcher_clients_kill(l, link); break;
+    case GFS_LAUNCH_DROP: gfsi_launcher_clients_drop(l, link); break;
+    case GFS_LAUNCH_LEAVE | GFS_KEEPER_REPLY:
+        link->released = link->asked_to_leave;
+        disconnect(link, "it has the mount");
+        break;
     default: break;
     }
 }
 
-static void keeper_ready(struct gfsi_launcher *l)
+static void keeper_ready(struct gfsi_launcher *l, struct gfsi_launcher_link *link)
 {
     int fds[GFS_LAUNCH_FDS_MAX];
     size_t n_fds = GFS_LAUNCH_FDS_MAX;
-    ssize_t n = gfs_packet_recv(l->fd, l->in, GFS_KEEPER_MSG_MAX, fds, &n_fds);
+    ssize_t n = gfs_packet_recv(link->fd, l->in, GFS_KEEPER_MSG_MAX, fds, &n_fds);
 
     if (n == GFS_ETIMEOUT) {
         return;
     }
     if (n == 0) {
-        bool refused = !l->greeted;
+        bool refused = !link->greeted;
 
-        disconnect(l, "it closed the connection");
+        disconnect(link, "it closed the connection");
         if (refused) {
             /* Another launcher is connected, or this one is not allowed. */
-            l->connect_at = gfs_clock_mono() + gfs_backoff_next(&l->backoff);
+            link->connect_at = gfs_clock_mono() + gfs_backoff_next(&link->backoff);
         }
         return;
     }
     if (n < 0 || gfs_keeper_msg_decode(l->in, (size_t)n, l->msg, NULL) != 0) {
-        disconnect(l, "it does not speak the protocol");
+        disconnect(link, "it does not speak the protocol");
     } else {
         uint32_t before = gfs_log_set_request(l->msg->request);
 
-        serve(l, fds, n_fds);
+        serve(l, link, fds, n_fds);
         gfs_log_set_request(before);
     }
     gfs_packet_close_fds(fds, n_fds);
@@ -202,7 +233,9 @@ static void changes_ready(struct gfsi_launcher *l)
 
     while (read(l->inotify_fd, events, sizeof(events)) > 0) {
     }
-    l->connect_at = gfs_clock_mono();
+    for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+        l->links[i].connect_at = gfs_clock_mono();
+    }
 }
 
 /* The pod is ready only while its clients work: an update of all nodes must stop at the first whose client
@@ -236,10 +269,13 @@ static int wait_ms(const struct gfsi_launcher *l, int64_t check_at)
     if (l->leave_until != 0 && l->leave_until < at) {
         at = l->leave_until;
     }
+    for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+        if (wants_keeper(l, &l->links[i]) && l->links[i].connect_at < at) {
+            at = l->links[i].connect_at;
+        }
+    }
     if (l->stopping) {
         at = l->kill_at;
-    } else if (l->fd < 0 && l->connect_at < at) {
-        at = l->connect_at;
     }
     if (at == INT64_MAX) {
         return -1;
@@ -256,18 +292,22 @@ static int loop(struct gfsi_launcher *l, struct gfs_err *err)
         /* A launcher that leaves starts no successor. The keeper then aborts the connection of a stuck client. */
         const int64_t check_at =
             l->leave_until == 0 ? gfsi_launcher_clients_end_stuck(l, gfs_clock_mono()) : INT64_MAX;
-        struct pollfd fds[] = {
+        struct pollfd fds[2 + GFSI_LAUNCHER_LINKS] = {
             {.fd = l->signal_fd, .events = POLLIN},
-            {.fd = l->fd < 0 && !l->stopping ? l->inotify_fd : -1, .events = POLLIN},
-            {.fd = l->fd, .events = POLLIN},
+            {.fd = l->inotify_fd, .events = POLLIN},
         };
 
+        for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+            fds[2 + i] = (struct pollfd){.fd = l->links[i].fd, .events = POLLIN};
+        }
         tell_settled(l);
         if (poll(fds, sizeof(fds) / sizeof(fds[0]), wait_ms(l, check_at)) < 0 && errno != EINTR) {
             return gfs_err_set_errno(err, errno, "poll");
         }
-        if (fds[2].revents != 0) {
-            keeper_ready(l);
+        for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+            if (fds[2 + i].revents != 0 && l->links[i].fd >= 0) {
+                keeper_ready(l, &l->links[i]);
+            }
         }
         if (fds[0].revents != 0) {
             signals_ready(l);
@@ -282,11 +322,31 @@ static int loop(struct gfsi_launcher *l, struct gfs_err *err)
             gfsi_launcher_clients_signal_all(l, SIGKILL);
             l->kill_at += LEAVE_NS;
         }
-        if (!l->stopping && l->fd < 0 && gfs_clock_mono() >= l->connect_at) {
-            try_connect(l);
+        for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+            if (wants_keeper(l, &l->links[i]) && gfs_clock_mono() >= l->links[i].connect_at) {
+                try_connect(l, &l->links[i]);
+            }
         }
     }
     return 0;
+}
+
+static int init_links(struct gfsi_launcher *l, struct gfs_err *err)
+{
+    static const char *const below[GFSI_LAUNCHER_LINKS] = {"", "/" GFS_LAUNCH_SECOND};
+    int rc = 0;
+
+    for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+        struct gfsi_launcher_link *link = &l->links[i];
+
+        link->fd = -1;
+        gfs_backoff_init(&link->backoff, RETRY_MIN_NS, RETRY_MAX_NS, (uint64_t)getpid());
+        if (snprintf(link->directory, sizeof(link->directory), "%s%s", l->config.directory,
+                     below[i]) >= (int)sizeof(link->directory)) {
+            rc = gfs_err_set(err, GFS_ENAMETOOLONG, "the launcher's directory is too long");
+        }
+    }
+    return rc;
 }
 
 static int set_up(struct gfsi_launcher *l, struct gfs_err *err)
@@ -321,18 +381,23 @@ int gfs_launcher_run(const struct gfs_launcher_config *config, struct gfs_err *e
     if (l == NULL) {
         return gfs_err_set(err, GFS_ENOMEM, "launcher");
     }
-    *l = (struct gfsi_launcher){.config = *config, .signal_fd = -1, .inotify_fd = -1, .fd = -1};
+    *l = (struct gfsi_launcher){.config = *config, .signal_fd = -1, .inotify_fd = -1};
     l->started_at = gfs_clock_mono();
     l->settled = true;
     gfsi_launcher_clients_init(l);
     gfs_buf_init(&l->out, GFS_KEEPER_MSG_MAX);
-    gfs_backoff_init(&l->backoff, RETRY_MIN_NS, RETRY_MAX_NS, (uint64_t)getpid());
-    rc = set_up(l, err);
+    rc = init_links(l, err);
+    if (rc == 0) {
+        rc = set_up(l, err);
+    }
     if (rc == 0) {
         rc = loop(l, err);
     }
     gfsi_launcher_clients_fini(l);
-    gfs_packet_close_fds((const int[]){l->fd, l->signal_fd, l->inotify_fd}, 3);
+    for (size_t i = 0; i < GFSI_LAUNCHER_LINKS; i++) {
+        gfs_packet_close_fds(&l->links[i].fd, 1);
+    }
+    gfs_packet_close_fds((const int[]){l->signal_fd, l->inotify_fd}, 2);
     gfs_buf_fini(&l->out);
     free(l->msg);
     free(l->in);

@@ -5,6 +5,7 @@
 
 #include <gfs/mounter/launch_proto.h>
 
+#include "support/children.h"
 #include "support/paths.h"
 
 namespace
@@ -460,6 +461,77 @@ TEST_F(HandOver, OfKeeperAndLauncherThatGetSigtermTogetherOneStays)
         }
         ExpectNoReaderNoticed();
     }
+}
+
+// The launcher also serves the dataset's second mount, which has a holder of its own.
+class HandOverOfTwo : public HandOver
+{
+  protected:
+    void SetUp() override
+    {
+        HandOver::SetUp();
+        if (IsSkipped() || HasFatalFailure()) {
+            return;
+        }
+        Client c = Launched();
+        c.id = "second";
+        c.mountpoint = mountpoint_ + ".second";
+        c.launch = runtime_ + "/" GFS_LAUNCH_SECOND;
+        ASSERT_EQ(Mount(c), 0);
+        second_readers_ = std::make_unique<Readers>(c.mountpoint, kSize, 4);
+        ASSERT_TRUE(second_readers_->Progress());
+    }
+
+    void TearDown() override
+    {
+        StopLauncher(SIGKILL);
+        if (keeper_ > 0) {
+            StopKeeper(SIGKILL);
+        }
+        second_readers_.reset();
+        umount2((mountpoint_ + ".second").c_str(), MNT_DETACH);
+        HandOver::TearDown();
+    }
+
+    void ExpectNoReaderOfEitherNoticed()
+    {
+        ExpectNoReaderNoticed();
+        ASSERT_TRUE(eventually([&] { return Stat("second").state == GFS_KEEPER_SERVING; }));
+        ASSERT_TRUE(second_readers_->Progress());
+        EXPECT_EQ(second_readers_->errors_ + second_readers_->wrong_, 0u);
+        EXPECT_EQ(Stat("second").remounts, 0u);
+    }
+
+    std::unique_ptr<Readers> second_readers_;
+};
+
+TEST_F(HandOverOfTwo, BothMountsOutliveTheLauncherAndTheKeeper)
+{
+    for (int signal : {SIGTERM, SIGKILL}) {
+        StopLauncher(signal);
+        StartLauncher();
+        ExpectNoReaderOfEitherNoticed();
+        StopKeeper(signal);
+        StartKeeper();
+        ExpectNoReaderOfEitherNoticed();
+    }
+}
+
+TEST_F(HandOverOfTwo, IfOneHolderAnswersAndTheOtherOneEndsTheLauncherStays)
+{
+    // The stopped holder ends without reading LEAVE, after the other one has answered.
+    const std::vector<pid_t> holders = ChildrenOf(keeper_);
+    ASSERT_EQ(holders.size(), 2u);
+    ASSERT_EQ(KillOne(holders[0], SIGSTOP), 0);
+    ASSERT_EQ(KillOne(launcher_, SIGTERM), 0);
+    ASSERT_TRUE(Logged("it has the mount"));
+    ASSERT_EQ(KillOne(keeper_, SIGTERM), 0);
+    ASSERT_TRUE(Logged("staying until a launcher has the mount"));
+    ASSERT_EQ(KillOne(holders[0], SIGKILL), 0);
+
+    ASSERT_NO_FATAL_FAILURE(ReplaceKeeperWhenItEnds());
+    ASSERT_NO_FATAL_FAILURE(ReplaceLauncherWhenItEnds());
+    ExpectNoReaderOfEitherNoticed();
 }
 
 TEST_F(HandOver, ALauncherWhoseMountHasEndedWaitsForNoKeeper)

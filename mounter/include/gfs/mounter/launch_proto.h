@@ -7,6 +7,9 @@
  * DIR, so the path authenticates, and SO_PEERCRED must be the client's uid or root. One launcher
  * per DIR at a time: the second is closed and tries again.
  *
+ * A launch directory has one mount. The launcher of DIR is also that of DIR/GFS_LAUNCH_SECOND, for
+ * the dataset's second mount on the node. Each of the two has a connection of its own.
+ *
  * Transport and framing are those of <gfs/mounter/keeper_proto.h>; only HELLO and LEAVE have replies.
  *
  *   launcher: HELLO    VERSION           first; answered with STATUS, VERSION, FLAGS
@@ -40,7 +43,9 @@
  * GFS_LAUNCH_HANDOVER_S. A launcher serves on, and connects to the next keeper if need be, until
  * its LEAVE is answered. A keeper (with --leave) that has answered LEAVE, or has no launcher, stays
  * until the next launcher has started a client. If both get SIGTERM, the keeper's one thread
- * decides: it either answers and stays, or ends without an answer, and the launcher stays. */
+ * decides: it either answers and stays, or ends without an answer, and the launcher stays.
+ * A launcher with two mounts ends when both LEAVEs are answered. If the holder of one has ended, the
+ * launcher connects to the other one again, which then ends, too. */
 #ifndef GFS_MOUNTER_LAUNCH_PROTO_H
 #define GFS_MOUNTER_LAUNCH_PROTO_H
 
@@ -52,6 +57,7 @@ extern "C" {
 
 #define GFS_LAUNCH_SUBDIR     "launch"
 #define GFS_LAUNCH_SOCKET     "keeper.sock"
+#define GFS_LAUNCH_SECOND     GFS_LAUNCH_SUBDIR "/second"
 #define GFS_LAUNCH_ID         64532 /* uid and gid of clients without privileges, unless said */
 #define GFS_LAUNCH_MOUNTS_MAX 16    /* of one launcher; then EXITED with BUSY */
 #define GFS_LAUNCH_FDS_MAX    4     /* of one message */
