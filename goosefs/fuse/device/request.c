@@ -4,6 +4,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -389,6 +390,23 @@ static uint32_t request_id(const struct gfs_fuse *fuse, uint64_t unique)
     return id != 0 ? id : 1;
 }
 
+/* The client of a mount that the keeper made read-only changes nothing, also after a remount. It keeps
+ * the rest of a writable dataset's behavior, so readers see other nodes' changes as soon as writers do. */
+static bool is_forbidden(const struct gfs_fuse *fuse, uint32_t op, const struct fuse_buf *buf)
+{
+    uint32_t flags = O_RDONLY; /* the first field of an OPEN */
+
+    if (fuse->config.backend.ops->writing == NULL || fuse->state == NULL ||
+        (fuse->state->flags & GFS_SESSION_CHECKED_READ_ONLY) == 0) {
+        return false;
+    }
+    if (op == OPEN && buf->size >= sizeof(struct fuse_in_header) + sizeof(flags)) {
+        memcpy(&flags, (const char *)buf->mem + sizeof(struct fuse_in_header), sizeof(flags));
+    }
+    return (flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY ||
+           (ops[op].label != NULL && strcmp(ops[op].label, "denied") == 0);
+}
+
 void gfsi_fuse_serve_request(struct gfsi_fuse_worker *w, const struct fuse_buf *buf)
 {
     struct gfs_fuse *fuse = w->fuse;
@@ -399,6 +417,10 @@ void gfsi_fuse_serve_request(struct gfsi_fuse_worker *w, const struct fuse_buf *
         memcpy(&header, buf->mem, sizeof(header));
     }
     w->op = header.opcode < FUSE_OPS_MAX ? header.opcode : 0;
+    if (is_forbidden(fuse, w->op, buf)) {
+        gfsi_fuse_channel_refuse(fuse, header.unique, EROFS);
+        return;
+    }
     w->node = header.nodeid;
     w->changes = 0;
     w->caller = header.pid;
