@@ -2,11 +2,11 @@ gfs_component(csi
     SOURCES plugin.c service_identity.c service_node.c updatedb.c
             mount/clone.c mount/engine.c mount/fuse_mount.c mount/generation.c mount/journal.c
             mount/journal_record.c mount/keeper.c mount/lock.c mount/mounts.c mount/path.c
-            mount/publish.c mount/stage.c
+            mount/publish.c mount/source.c mount/stage.c
             probe/prober.c probe/prober_child.c probe/stats.c
             request/digest.c request/request.c request/volume.c
-            watch/cleanup.c watch/keeper_metrics.c watch/labeler.c watch/relabel.c watch/repair.c
-            watch/thread.c
+            watch/cleanup.c watch/keeper_metrics.c watch/labeler.c watch/receivers.c watch/relabel.c
+            watch/repair.c watch/thread.c
     DEPS gfs_base gfs_rpc_plain gfs_proto_csi gfs_mounttable gfs_keeper_client
     PRIVATE_DEPS gfs_dep_json)
 
@@ -26,8 +26,9 @@ gfs_program(csictl
 
 gfs_test(csi_test
     SOURCES mount/engine_test.cc mount/generation_test.cc mount/journal_test.cc
-            mount/node_faults_test.cc mount/node_test.cc mount/path_test.cc probe/prober_test.cc
-            request/request_test.cc updatedb_test.cc watch/relabel_test.cc
+            mount/node_faults_test.cc mount/node_test.cc mount/path_test.cc mount/source_test.cc
+            probe/prober_test.cc request/request_test.cc updatedb_test.cc watch/receivers_test.cc
+            watch/relabel_test.cc
     DEPS gfs_csi gfs_proto_csi)
 
 if(TARGET gfs_kube)

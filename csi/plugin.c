@@ -97,6 +97,7 @@ static void fill_node(struct gfs_csi_plugin *p)
         .symlink = c->symlink_method,
     };
     node->state_dir = c->state_dir;
+    node->proc_root = c->proc_root != NULL ? c->proc_root : "/proc";
     node->fuse_program = c->fuse_program;
     node->fuse_log_dir = c->fuse_log_dir;
     node->launch_mode = c->launch_mode;

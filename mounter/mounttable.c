@@ -41,6 +41,14 @@ static bool has_ro(const char *options)
     return mnt_optstr_get_option(options, "ro", &value, &len) == 0;
 }
 
+/* The number of an optional field, such as "shared:7"; 0 if there is none. */
+static int group_of(struct libmnt_fs *fs, const char *tag)
+{
+    const char *field = strstr(or_empty(mnt_fs_get_optional_fields(fs)), tag);
+
+    return field != NULL ? (int)strtol(field + strlen(tag), NULL, 10) : 0;
+}
+
 static void fill_entry(struct gfs_mount_entry *e, struct libmnt_fs *fs)
 {
     dev_t dev = mnt_fs_get_devno(fs);
@@ -56,8 +64,11 @@ static void fill_entry(struct gfs_mount_entry *e, struct libmnt_fs *fs)
         .source = or_empty(mnt_fs_get_source(fs)),
         .options = or_empty(mnt_fs_get_vfs_options(fs)),
         .fs_options = or_empty(mnt_fs_get_fs_options(fs)),
+        .peer_group = group_of(fs, "shared:"),
+        .master_group = group_of(fs, "master:"),
     };
-    e->read_only = has_ro(e->options) || has_ro(e->fs_options);
+    e->fs_read_only = has_ro(e->fs_options);
+    e->read_only = has_ro(e->options) || e->fs_read_only;
 }
 
 static int fill(struct gfs_mounttable *t, const char *path, struct gfs_err *err)

@@ -12,8 +12,10 @@
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 #include <gfs/mounter/keeper_client.h>
+#include <gfs/mounter/launch_proto.h>
 
 #include "mount/generation_priv.h"
+#include "mount/source_priv.h"
 
 #define STAGE_WAIT_NS GFS_NS_PER_S /* of a stage for a pod; publishing waits for longer */
 
@@ -30,6 +32,7 @@ void gfsi_csi_fuse_keeper_id(const char *mount_root, const char *fluid_path,
     char text[GFSI_PATH_MAX + 1] = "";
     char *rest = text;
     const char *parts[4];
+    const bool second = gfs_str_has_suffix(fluid_path, GFSI_SECOND_SUFFIX);
 
     gfs_str_copy(text, sizeof(text), below != NULL ? below : "");
     for (size_t i = 0; i < 4; i++) {
@@ -37,8 +40,10 @@ void gfsi_csi_fuse_keeper_id(const char *mount_root, const char *fluid_path,
     }
     /* {mount root}/goosefs/NS/NAME/goosefs-fuse */
     if (parts[3] == NULL || rest != NULL || strcmp(parts[0], "goosefs") != 0 ||
-        !is_plain(parts[1]) || !is_plain(parts[2]) || strcmp(parts[3], "goosefs-fuse") != 0 ||
-        snprintf(out, GFS_KEEPER_ID_MAX + 1, "%s.%s", parts[1], parts[2]) > GFS_KEEPER_ID_MAX) {
+        !is_plain(parts[1]) || !is_plain(parts[2]) ||
+        strcmp(parts[3], second ? "goosefs-fuse" GFSI_SECOND_SUFFIX : "goosefs-fuse") != 0 ||
+        snprintf(out, GFS_KEEPER_ID_MAX + 1, "%s.%s%s", parts[1], parts[2],
+                 second ? GFSI_SECOND_SUFFIX : "") > GFS_KEEPER_ID_MAX) {
         gfsi_csi_digest_of(fluid_path, out);
     }
 }
@@ -127,20 +132,41 @@ static bool is_served(uint32_t state)
            state == GFS_KEEPER_WAITING;
 }
 
+/* A first mount that is made anew beside a second one stays of the other kind. */
+static int choose_kind(struct gfsi_csi_node *node, const struct gfsi_csi_volume *volume,
+                       struct gfs_keeper_spec *spec, struct gfs_err *err)
+{
+    struct gfs_mounttable *table gfs_auto_mounttable = NULL;
+    int rc = node->mounts.read(node->mounts.self, &table, err);
+    const struct gfs_mount_entry *second =
+        rc == 0 ? gfsi_csi_source_find_second(table, volume) : NULL;
+
+    if (second != NULL ? second->fs_read_only : volume->writable) {
+        spec->options &= ~(uint32_t)GFS_KEEPER_READ_ONLY;
+    }
+    return rc;
+}
+
 static int keeper_mount(struct gfsi_csi_node *node, const struct gfsi_csi_volume *volume,
                         const char *id, bool has_config, int64_t deadline, struct gfs_err *err)
 {
     char runtime[GFSI_RUNTIME_PATH_SIZE];
     char config[GFSI_RUNTIME_PATH_SIZE];
     char log[GFSI_PATH_MAX + GFS_KEEPER_ID_MAX + 8] = "";
-    const char *argv[] = {node->fuse_program, "--properties", config, volume->fluid_path, NULL};
+    const bool second = gfs_str_has_suffix(volume->fluid_path, GFSI_SECOND_SUFFIX);
+    /* The configuration's web port is the first client's. */
+    const char *argv[] = {node->fuse_program,
+                          "--properties",
+                          config,
+                          volume->fluid_path,
+                          second ? "--web-address=" : NULL,
+                          NULL};
     struct gfs_keeper_spec spec =
         gfs_keeper_goosefs_spec(id, volume->fluid_path, volume->mount_type, argv);
 
     spec.log_path = log;
-    spec.options &= volume->writable ? ~(uint32_t)GFS_KEEPER_READ_ONLY : UINT32_MAX;
 
-    gfsi_csi_runtime_path(volume->fluid_path, "", runtime);
+    gfsi_csi_runtime_path(volume->fluid_path, second ? "/" GFS_LAUNCH_SECOND : "", runtime);
     gfsi_csi_runtime_path(volume->fluid_path, GFSI_CLIENT_CONFIG, config);
     if (node->launch_mode == GFS_CSI_LAUNCH_POD) {
         spec.launch = runtime; /* the client's files are of its pod, which may come later */
@@ -153,8 +179,11 @@ static int keeper_mount(struct gfsi_csi_node *node, const struct gfsi_csi_volume
         snprintf(log, sizeof(log), "%s/%s.log", node->fuse_log_dir, id);
     }
 
-    int rc = node->keeper.mount(node->keeper.self, &spec, deadline, err);
+    int rc = choose_kind(node, volume, &spec, err);
 
+    if (rc == 0) {
+        rc = node->keeper.mount(node->keeper.self, &spec, deadline, err);
+    }
     if (rc == GFS_EEXIST) {
         uint32_t state;
 
@@ -436,6 +465,23 @@ static int unmount_by_keeper(struct gfsi_csi_node *node, const struct gfsi_csi_v
                                       : 0;
 }
 
+static int take_down(struct gfsi_csi_node *node, const struct gfsi_csi_volume *volume,
+                     int64_t deadline, struct gfs_err *err)
+{
+    struct gfsi_csi_volume second;
+    int rc = check_unused(node, volume, err);
+
+    if (rc < 0 || !is_keepers(node, volume)) {
+        return rc;
+    }
+    if (gfsi_csi_source_second(volume, &second) &&
+        ((rc = check_unused(node, &second, err)) < 0 ||
+         (rc = unmount_by_keeper(node, &second, deadline, err)) < 0)) {
+        return rc;
+    }
+    return unmount_by_keeper(node, volume, deadline, err);
+}
+
 int gfsi_csi_fuse_cleanup(struct gfsi_csi_node *node, const struct gfsi_csi_volume *volume,
                           int64_t deadline, struct gfs_err *err)
 {
@@ -446,10 +492,7 @@ int gfsi_csi_fuse_cleanup(struct gfsi_csi_node *node, const struct gfsi_csi_volu
         return rc;
     }
     if (!gfsi_csi_journal_shares_mount(node->journal, volume->id, volume->fluid_path)) {
-        rc = check_unused(node, volume, err);
-        if (rc == 0 && is_keepers(node, volume)) {
-            rc = unmount_by_keeper(node, volume, deadline, err);
-        }
+        rc = take_down(node, volume, deadline, err);
         if (rc == 0 && node->labeler != NULL && volume->label_key[0] != '\0') {
             rc = node->labeler->remove(node->labeler->self, volume->label_key, deadline, err);
         }

@@ -19,6 +19,7 @@
 struct gfsi_csi_node {
     struct gfsi_csi_request_rules rules;
     const char *state_dir;
+    const char *proc_root; /* shows the processes of all containers */
     const char *fuse_program;
     const char *fuse_log_dir; /* "" */
     enum gfs_csi_launch_mode launch_mode;
@@ -66,7 +67,7 @@ int gfsi_csi_node_unmount_top(struct gfsi_csi_node *node, const struct gfsi_csi_
 int gfsi_csi_fuse_ensure(struct gfsi_csi_node *node, const struct gfsi_csi_volume *volume,
                          bool wait, int64_t deadline, bool *out_made, struct gfs_err *err);
 
-/* Unmounts what the keeper mounted, and takes the node's label away. Does nothing when another
+/* Unmounts what the keeper mounted, also the second mount, and takes the node's label away. Does nothing when another
  * volume uses the mount; GFS_EPRECONDITION when another mount does. */
 int gfsi_csi_fuse_cleanup(struct gfsi_csi_node *node, const struct gfsi_csi_volume *volume,
                           int64_t deadline, struct gfs_err *err);

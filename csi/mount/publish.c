@@ -9,7 +9,7 @@
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
-#include "mount/node_priv.h"
+#include "mount/source_priv.h"
 
 /* One publish under way. */
 struct publish {
@@ -17,6 +17,7 @@ struct publish {
     const struct gfsi_csi_request *request;
     const struct gfsi_csi_volume *volume; /* the request's */
     const char *path;                     /* ... and target */
+    struct gfsi_csi_volume source;        /* the volume at the mount that the target is to show */
     struct gfsi_csi_place target;
     bool created; /* the target directory is ours */
     bool mounted;
@@ -113,9 +114,15 @@ static int check_target(struct publish *p, const struct gfs_mounttable *table, s
     if (at == NULL) {
         return 0;
     }
+    if (!shows_volume(p, fuse, at)) {
+        fuse = gfsi_csi_source_find_second(table, p->volume);
+    }
     if (!p->request->use.symlink && shows_volume(p, fuse, at)) {
-        /* A copy of a read-only mount is read-only whatever was asked for. */
-        if (is_read_only_mount(at) == (p->request->use.read_only || is_read_only_mount(fuse))) {
+        /* A copy of a read-only mount is read-only whatever was asked for, and a repair may be. */
+        const bool repaired = gfs_mounttable_depth(table, p->path) > 1;
+
+        if (is_read_only_mount(at) == (p->request->use.read_only || is_read_only_mount(fuse)) ||
+            (repaired && is_read_only_mount(at))) {
             gfs_debug("csi", "published here already", "volume=%s path=%s", GFS_Q(p->volume->id),
                       GFS_Q(p->path));
             return 1;
@@ -183,7 +190,11 @@ static int verify(struct publish *p, struct gfs_err *err)
      * volume. */
     if (!p->request->skip_ready_check && strcmp(at->fstype, p->volume->mount_type) != 0) {
         return gfs_err_set(err, GFS_EUNAVAIL, "no %s is mounted at %s any more",
-                           p->volume->mount_type, p->volume->fluid_path);
+                           p->volume->mount_type, p->source.fluid_path);
+    }
+    if (strcmp(at->fstype, p->volume->mount_type) == 0 && at->fs_read_only == p->source.writable) {
+        return gfs_err_set(err, GFS_EUNAVAIL, "the file system at %s is %s", p->source.fluid_path,
+                           at->fs_read_only ? "read-only" : "writable");
     }
     return 0;
 }
@@ -205,8 +216,8 @@ static int bind_target(struct publish *p, int64_t deadline, struct gfs_err *err)
     int source gfs_auto_fd = -1;
     int target gfs_auto_fd = -1;
     struct gfsi_csi_bind bind = {
-        .source_path = p->volume->fluid_path, .target_path = p->path, .flags = p->request->flags};
-    int rc = gfsi_csi_fuse_open(p->node, p->volume, deadline, &source, err);
+        .source_path = p->source.fluid_path, .target_path = p->path, .flags = p->request->flags};
+    int rc = gfsi_csi_fuse_open(p->node, &p->source, deadline, &source, err);
 
     if (rc < 0 || (rc = check_group(p, source, deadline, err)) < 0 ||
         (rc = remove_link(p, err)) < 0 ||
@@ -223,18 +234,25 @@ static int bind_target(struct publish *p, int64_t deadline, struct gfs_err *err)
     }
     p->mounted = true;
     gfs_debug("csi", "bound", "volume=%s source=%s sub_path=%s path=%s read_only=%d",
-              GFS_Q(p->volume->id), GFS_Q(p->volume->fluid_path), GFS_Q(p->volume->sub_path),
+              GFS_Q(p->volume->id), GFS_Q(p->source.fluid_path), GFS_Q(p->volume->sub_path),
               GFS_Q(p->path), bind.flags.read_only);
     return verify(p, err);
 }
 
 /* Fluid's other method: a link to the mount itself, for nodes where binds do not propagate. Never to what is in the
  * mount (request/request.c). */
-static int link_target(struct publish *p, const struct gfs_mounttable *table, struct gfs_err *err)
+static int link_target(struct publish *p, struct gfs_err *err)
 {
-    const struct gfs_mount_entry *fuse = gfs_mounttable_find(table, p->volume->fluid_path);
-    const char *source = p->volume->fluid_path;
+    struct gfs_mounttable *table gfs_auto_mounttable = NULL;
+    const char *source = p->source.fluid_path;
     char now[GFSI_PATH_MAX + 2];
+    int rc = p->node->mounts.read(p->node->mounts.self, &table, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    const struct gfs_mount_entry *fuse = gfs_mounttable_find(table, source);
 
     if (p->volume->sub_path[0] != '\0') {
         return gfs_err_set(err, GFS_EPERM, "no symbolic link leads into a data set");
@@ -250,8 +268,7 @@ static int link_target(struct publish *p, const struct gfs_mounttable *table, st
         return 0;
     }
 
-    int rc = gfsi_csi_place_remove(&p->target, err);
-
+    rc = gfsi_csi_place_remove(&p->target, err);
     if (rc < 0) {
         return rc;
     }
@@ -293,7 +310,10 @@ static int mount_target(struct publish *p, int64_t deadline, struct gfs_err *err
 
     rc = check_target(p, table, err);
     if (rc == 0) {
-        rc = p->request->use.symlink ? link_target(p, table, err) : bind_target(p, deadline, err);
+        rc = gfsi_csi_source_ensure(node, p->request, deadline, &p->source, err);
+    }
+    if (rc == 0) {
+        rc = p->request->use.symlink ? link_target(p, err) : bind_target(p, deadline, err);
     }
     if (rc >= 0) {
         rc = remember_staging(p, err);

@@ -12,6 +12,8 @@
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
+#include "mount/source_priv.h"
+
 #define LOOK_PAUSE_NS    (100 * GFS_NS_PER_MS) /* between looks, at least */
 #define LOOK_SHARE       10                    /* ... and so many times what the last one took */
 #define RETRY_NS         (500 * GFS_NS_PER_MS) /* a bind stayed dead; doubled up to the maximum */
@@ -111,21 +113,66 @@ static bool has_option(const char *options, const char *option)
     return at != NULL;
 }
 
-/* As the dead one was mounted. */
-static struct gfsi_csi_mount_flags flags_of(const struct gfs_mount_entry *entry)
+/* The mount of the dead one's kind. Without one the first, which choose_flags may refuse. */
+static void choose_source(struct gfsi_csi_repair *r, const struct gfs_mount_entry *dead)
 {
-    return (struct gfsi_csi_mount_flags){
-        .read_only = has_option(entry->options, "ro"),
-        .noexec = has_option(entry->options, "noexec"),
-        .noatime = has_option(entry->options, "noatime"),
-        .nodiratime = has_option(entry->options, "nodiratime"),
+    const struct gfs_mount_entry *second = gfsi_csi_source_find_second(r->table, &r->volume);
+
+    if (second == NULL || second->fs_read_only != dead->fs_read_only ||
+        !gfsi_csi_source_second(&r->volume, &r->source)) {
+        r->source = r->volume;
+    }
+}
+
+/* The bind that was published, below those of repairs. */
+static const struct gfs_mount_entry *published_of(const struct gfsi_csi_repair *r,
+                                                  const struct gfs_mount_entry *top)
+{
+    const struct gfs_mount_entry *entry = top;
+
+    for (size_t i = gfs_mounttable_count(r->table); i > 0; i--) {
+        const struct gfs_mount_entry *e = gfs_mounttable_at(r->table, i - 1);
+
+        entry = strcmp(e->target, top->target) == 0 ? e : entry;
+    }
+    return entry;
+}
+
+/* Those of the published bind, and read-only if a container has that one so. */
+static int choose_flags(struct gfsi_csi_repair *r, const struct gfs_mount_entry *dead,
+                        struct gfsi_csi_mount_flags *out, struct gfs_err *err)
+{
+    const struct gfs_mount_entry *published = published_of(r, dead);
+    bool read_only = published->read_only || r->use.read_only;
+
+    if (dead->fs_read_only && !gfsi_csi_mounts_find(r->table, &r->source)->fs_read_only) {
+        return gfs_err_set(err, GFS_EUNAVAIL, "the dataset has no read-only mount");
+    }
+    if (!read_only && r->receivers == NULL) {
+        int rc = gfsi_csi_receivers_read(r->node->proc_root, &r->receivers, err);
+
+        if (rc < 0) {
+            return gfs_err_wrap(err, rc, "mounts of containers");
+        }
+    }
+    if (!read_only && gfsi_csi_receivers_any_read_only(r->receivers, published)) {
+        gfs_warn("csi", "a container has the volume read-only, so all of its pod get it read-only",
+                 "volume=%s path=%s", GFS_Q(r->volume.id), GFS_Q(r->use.path));
+        read_only = true;
+    }
+    *out = (struct gfsi_csi_mount_flags){
+        .read_only = read_only,
+        .noexec = has_option(published->options, "noexec"),
+        .noatime = has_option(published->options, "noatime"),
+        .nodiratime = has_option(published->options, "nodiratime"),
     };
+    return 0;
 }
 
 /* The directory at which nothing is mounted would answer too. */
 static int check_alive(struct gfsi_csi_repair *r, int source, struct gfs_err *err)
 {
-    const struct gfs_mount_entry *mount = gfsi_csi_mounts_find(r->table, &r->volume);
+    const struct gfs_mount_entry *mount = gfsi_csi_mounts_find(r->table, &r->source);
     unsigned minor = 0;
     int rc = minor_of(source, &minor);
 
@@ -133,7 +180,7 @@ static int check_alive(struct gfsi_csi_repair *r, int source, struct gfs_err *er
         rc = mount != NULL && mount->dev_minor == minor ? ask_connection(r, minor, source)
                                                         : GFS_ENOENT;
     }
-    return rc == 0 ? 0 : gfs_err_set(err, rc, "no living mount at %s", r->volume.fluid_path);
+    return rc == 0 ? 0 : gfs_err_set(err, rc, "no living mount at %s", r->source.fluid_path);
 }
 
 static int bind_over(struct gfsi_csi_repair *r, const struct gfs_mount_entry *entry,
@@ -142,10 +189,17 @@ static int bind_over(struct gfsi_csi_repair *r, const struct gfs_mount_entry *en
     struct gfsi_csi_mounts *mounts = &r->node->mounts;
     int source gfs_auto_fd = -1;
     int target gfs_auto_fd = -1;
-    int rc = gfsi_csi_fuse_open(r->node, &r->volume, gfs_clock_mono() + REPAIR_NS, &source, err);
+    struct gfsi_csi_mount_flags flags;
+
+    choose_source(r, entry);
+
+    int rc = gfsi_csi_fuse_open(r->node, &r->source, gfs_clock_mono() + REPAIR_NS, &source, err);
 
     if (rc == 0) {
         rc = check_alive(r, source, err);
+    }
+    if (rc == 0) {
+        rc = choose_flags(r, entry, &flags, err);
     }
     /* Binds of earlier repairs go; the first one stays, containers have a copy of it. */
     for (size_t n = gfs_mounttable_depth(r->table, r->use.path); n > 1 && rc == 0; n--) {
@@ -159,10 +213,10 @@ static int bind_over(struct gfsi_csi_repair *r, const struct gfs_mount_entry *en
     }
     return mounts->bind(mounts->self,
                         &(struct gfsi_csi_bind){.source = source,
-                                                .source_path = r->volume.fluid_path,
+                                                .source_path = r->source.fluid_path,
                                                 .target = target,
                                                 .target_path = r->use.path,
-                                                .flags = flags_of(entry)},
+                                                .flags = flags},
                         err);
 }
 
@@ -279,6 +333,7 @@ static void *run(void *arg)
         int64_t started = gfs_clock_mono();
 
         look(r);
+        r->receivers = gfsi_csi_receivers_free(r->receivers);
 
         int64_t now = gfs_clock_mono();
         int64_t pause = smaller((now - started) * LOOK_SHARE, RETRY_MAX_NS);

@@ -7,6 +7,9 @@
  * reaches it. A mount beneath would mend the node's path and no running pod. Binds of earlier
  * repairs in between go first, so no target is ever more than two mounts deep.
  *
+ * The new bind arrives in all of these containers with the same flags. So it is read-only if one of
+ * them has the dead one read-only.
+ *
  * Mounts that no record knows are cleaned up (cleanup.c).
  *
  * One thread, woken by changes of the mount table. It asks nothing of a file system itself (the
@@ -17,6 +20,7 @@
 #include <gfs/base/metrics.h>
 
 #include "mount/node_priv.h"
+#include "watch/receivers_priv.h"
 #include "watch/thread_priv.h"
 
 #define GFSI_REPAIR_LOCK_NS (200 * GFS_NS_PER_MS) /* for an operation at the path; then next time */
@@ -33,13 +37,14 @@ struct gfsi_csi_repair {
 
     /* Of one look. */
     const struct gfs_mounttable *table;
+    struct gfsi_csi_receivers *receivers; /* read for the first repair that needs them */
     struct {
         unsigned minor;
         int state; /* 0: answers; GFS_EUNAVAIL: has ended; another error: not to be known now */
     } connections[GFSI_REPAIR_CONNECTIONS_MAX];
     size_t n_connections;
     size_t n_repaired, n_left;
-    struct gfsi_csi_volume volume;
+    struct gfsi_csi_volume volume, source;
     struct gfsi_csi_use use;
 };
 

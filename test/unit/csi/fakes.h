@@ -48,6 +48,7 @@ struct Faults {
 struct FakeMount {
     std::string root, target, fstype, options;
     unsigned minor;
+    bool fs_read_only;
 };
 
 class FakeMounts
@@ -63,9 +64,10 @@ class FakeMounts
     int lazy = 0; // lazy unmounts seen
     unsigned next_minor = 100;
 
-    void add(const std::string &target, const std::string &fstype)
+    void add(const std::string &target, const std::string &fstype, bool read_only = false)
     {
-        mounts.push_back({"/", target, fstype, "rw,nosuid,nodev", next_minor++});
+        mounts.push_back({"/", target, fstype, read_only ? "ro,nosuid,nodev" : "rw,nosuid,nodev",
+                          next_minor++, read_only});
     }
     void remove(const std::string &target)
     {
@@ -120,8 +122,9 @@ class FakeMounts
         fprintf(f, "1 0 8:1 / / rw - ext4 /dev/sda rw\n");
         int id = 10;
         for (const auto &m : mounts) {
-            fprintf(f, "%d 1 0:%u %s %s %s - %s src rw\n", id++, m.minor, m.root.c_str(),
-                    m.target.c_str(), m.options.c_str(), m.fstype.c_str());
+            fprintf(f, "%d 1 0:%u %s %s %s - %s src %s\n", id++, m.minor, m.root.c_str(),
+                    m.target.c_str(), m.options.c_str(), m.fstype.c_str(),
+                    m.fs_read_only ? "ro" : "rw");
         }
         fclose(f);
         return gfs_mounttable_read(file_.c_str(), out, err);
@@ -137,9 +140,14 @@ class FakeMounts
         EXPECT_GT(n, 0);
         std::string source(real, static_cast<size_t>(n));
         const FakeMount *fuse = find(bind->source_path);
-        FakeMount m = {"/", bind->target_path, fuse ? fuse->fstype : "ext4",
-                       bind->flags.read_only ? "ro,nosuid,nodev" : "rw,nosuid,nodev",
-                       fuse ? fuse->minor : 1};
+        const bool fs_read_only = fuse != nullptr && fuse->fs_read_only;
+        FakeMount m = {"/",
+                       bind->target_path,
+                       fuse ? fuse->fstype : "ext4",
+                       bind->flags.read_only || fs_read_only ? "ro,nosuid,nodev"
+                                                             : "rw,nosuid,nodev",
+                       fuse ? fuse->minor : 1,
+                       fs_read_only};
         if (source != bind->source_path) {
             m.root = source.substr(strlen(bind->source_path));
         }
@@ -219,7 +227,9 @@ class FakeKeeper
         options = spec->options;
         launch = spec->launch != nullptr ? spec->launch : "";
         if (states.count(spec->id) == 0) {
-            mounts_->add(spec->mountpoint, spec->fstype);
+            mkdir(spec->mountpoint, 0755);
+            mounts_->add(spec->mountpoint, spec->fstype,
+                         (spec->options & GFS_KEEPER_READ_ONLY) != 0);
             mounted++;
         }
         states[spec->id] = no_launcher ? GFS_KEEPER_STARTING : GFS_KEEPER_SERVING;

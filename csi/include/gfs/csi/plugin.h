@@ -51,6 +51,7 @@ struct gfs_csi_config {
     const char *kubelet_root;     /* staging and target paths lie below it */
     const char *mount_root;       /* fluid_path lies below it */
     const char *state_dir;        /* holds the journal; created 0700 */
+    const char *proc_root;        /* the node's /proc, with all containers; NULL: "/proc" */
     const char *keeper_socket;    /* of fuse-keeper; may be "" with GFS_CSI_LAUNCH_POD */
     const char *fuse_program;     /* absolute path of goosefs-fuse (a launcher runs its own) */
     const char *fuse_log_dir;     /* "": the client writes to the keeper's log */

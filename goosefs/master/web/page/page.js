@@ -182,7 +182,7 @@ function workersPart() {
 }
 
 function claim(mountpoint) {
-  const found = /\/goosefs\/([^/]+)\/([^/]+)\/goosefs-fuse$/.exec(mountpoint);
+  const found = /\/goosefs\/([^/]+)\/([^/]+)\/goosefs-fuse(\.second)?$/.exec(mountpoint);
   return found ? found[1] + "/" + found[2] : mountpoint;
 }
 

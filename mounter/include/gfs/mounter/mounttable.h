@@ -32,6 +32,9 @@ struct gfs_mount_entry {
     const char *options; /* of this mount: "ro,nosuid,..." */
     const char *fs_options; /* of the file system */
     bool read_only;         /* this mount or the file system */
+    bool fs_read_only;      /* the file system: no flag of a mount lifts that */
+    int peer_group;         /* to which mounts on this one propagate ("shared:N"); 0: none */
+    int master_group;       /* from which they propagate to this one ("master:N"); 0: none */
 };
 
 /* A snapshot of /proc/self/mountinfo, or of `file` when not NULL (tests). */

@@ -387,8 +387,9 @@ TEST_F(NodeTest, UnstageWhileALinkIsThereIsFailedPrecondition)
 
 TEST_F(NodeTest, PublishReadOnlyAsLinkToAWritableMountIsFailedPrecondition)
 {
-    ASSERT_EQ(stage(), 0);
+    mounts.add(fluid_path, "fuse.juicefs");
     struct gfsi_csi_request r = request(GFSI_PUBLISH, target("p1"));
+    snprintf(r.volume.mount_type, sizeof(r.volume.mount_type), "fuse.juicefs");
     r.use.symlink = true;
     r.use.read_only = true;
     EXPECT_EQ(run(r), GFS_EPRECONDITION);
