@@ -124,7 +124,7 @@ static bool contradicts(struct raft *r, const struct raft_message *m)
 }
 
 /* Messages built by a faulty or hostile peer must not break the log's own rules. */
-static bool append_valid(const struct raft *r, const struct raft_message *m)
+static bool append_valid(const struct raft_message *m)
 {
     const struct raft_msg_append *a = &m->u.append;
     raft_term term = a->prev_term;
@@ -149,8 +149,7 @@ static bool append_valid(const struct raft *r, const struct raft_message *m)
         }
     }
 
-    return a->prev_index + a->n_entries - r->log.first < r->opt.max_log_entries ||
-           a->prev_index + a->n_entries < r->log.first;
+    return true;
 }
 
 /* Number of leading entries that are in the log already. */
@@ -185,7 +184,8 @@ static uint32_t count_configs(const struct raft_entry *e, uint32_t n)
 /*
  * Takes the entries that are not here yet. Only a real conflict cuts the log: an old message that
  * holds a prefix of it must not. False: nothing was changed, because
- * there is no memory or the terms do not fit (prev_term is not looked at below the commit index).
+ * there is no memory, the log is full, or the terms do not fit (prev_term is not looked at below the
+ * commit index).
  */
 static bool take_entries(struct raft *r, const struct raft_msg_append *a)
 {
@@ -198,7 +198,8 @@ static bool take_entries(struct raft *r, const struct raft_msg_append *a)
         return true;
     }
 
-    if (e[0].term < raft_term_at(r, first - 1)) {
+    if (e[0].term < raft_term_at(r, first - 1) ||
+        first + n - 1 - r->log.first >= r->opt.max_log_entries) {
         return false;
     }
 
@@ -247,7 +248,7 @@ void raft_on_append(struct raft *r, const struct raft_message *m)
     raft_index end = a->prev_index + a->n_entries;
     struct raft_message *reply;
 
-    if (r->role == RAFT_LEADER || !append_valid(r, m)) {
+    if (r->role == RAFT_LEADER || !append_valid(m)) {
         r->dropped++;
         return;
     }

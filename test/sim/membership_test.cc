@@ -295,6 +295,29 @@ TEST_F(Membership, AWipedServerIsReadmittedInOneStep)
     EXPECT_EQ(w.node(3).applied, w.node(w.leader()).applied);
 }
 
+TEST_F(Membership, AWipedServerCatchesUpInAQuietGroupThatIsOlderThanALogCanBeLong)
+{
+    opt.max_log_entries = 16;
+    opt.trailing = 3;
+    World &w = start();
+    elect(1);
+    settle();
+    w.crash(3);
+    for (int i = 0; i < 8; i++) {
+        write(5);
+        w.run_for(100 * kMs);
+        ASSERT_EQ(w.take_snapshot(1), 0);
+        ASSERT_EQ(w.take_snapshot(2), 0);
+        w.run_for(100 * kMs);
+    }
+    w.wipe(3);
+    w.start(3);
+    ASSERT_EQ(change(RAFT_READMIT, 3), 0);
+    ASSERT_TRUE(w.run_until([&] { return w.node(3).applied == w.node(1).applied; }, kSec));
+    EXPECT_EQ(change(RAFT_PROMOTE, 3), 0);
+    finish();
+}
+
 // The target may hold what no majority has on disk yet: who proposed it would get no answer.
 TEST_F(Membership, ATransferWaitsUntilAllThatWasAcceptedIsCommitted)
 {

@@ -174,6 +174,7 @@ struct Options {
     uint32_t max_inflight_messages = 8;
     uint64_t max_inflight_bytes = 16384;
     uint64_t max_uncommitted_entries = 256;
+    uint64_t max_log_entries = 4u << 20;
     uint64_t trailing = 20;
     uint64_t snapshot_threshold = 0; // 0: never
     uint32_t chunk_bytes = 48;

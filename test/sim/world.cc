@@ -162,6 +162,7 @@ static raft_options core_options(const Options &o, const Node &n, uint64_t seed)
     r.max_inflight_messages = o.max_inflight_messages;
     r.max_inflight_bytes = o.max_inflight_bytes;
     r.max_uncommitted_entries = o.max_uncommitted_entries;
+    r.max_log_entries = o.max_log_entries;
     r.max_pending_reads = 64;
     r.trailing_entries = o.trailing;
     r.snapshot_threshold = o.snapshot_threshold ? o.snapshot_threshold : UINT64_MAX / 8;

@@ -138,6 +138,46 @@ TEST(Append, WithoutMemoryIsLikeALostMessage)
     EXPECT_EQ(s.status().last_index, 200u);
 }
 
+TEST(Append, FarBeyondAnEmptyLogIsRejectedAndNotDropped)
+{
+    const raft_entry entry = {1, nullptr, 0, RAFT_ENTRY_COMMAND};
+
+    for (const raft_index prev : {UINT64_C(3) << 20, UINT64_C(5) << 20, UINT64_C(1) << 50}) {
+        for (const uint32_t n : {0u, 1u}) {
+            Server s;
+            raft_event_start e = {};
+            e.term = 1;
+            ASSERT_EQ(s.start(e), 0);
+            raft_message m = s.from(2, 1, RAFT_MSG_APPEND);
+            m.u.append.prev_index = prev;
+            m.u.append.prev_term = 1;
+            m.u.append.n_entries = n;
+            m.u.append.entries = &entry;
+            s.message(m);
+            const raft_message *reply = s.sent(RAFT_MSG_APPEND_REPLY);
+            ASSERT_NE(reply, nullptr) << prev;
+            EXPECT_TRUE(reply->u.append_reply.rejected);
+            EXPECT_EQ(reply->u.append_reply.hint_index, 0u);
+        }
+    }
+}
+
+TEST(Append, DoesNotGrowTheLogBeyondItsMaximum)
+{
+    const std::vector<raft_entry> entries(9, {1, nullptr, 0, RAFT_ENTRY_COMMAND});
+    Server s;
+    s.opt.max_log_entries = 8;
+    ASSERT_EQ(s.start(), 0);
+    raft_message m = s.from(2, 1, RAFT_MSG_APPEND);
+    m.u.append.entries = entries.data();
+    m.u.append.n_entries = 9;
+    s.message(m);
+    EXPECT_EQ(s.status().last_index, 0u);
+    m.u.append.n_entries = 8;
+    s.message(m);
+    EXPECT_EQ(s.status().last_index, 8u);
+}
+
 TEST(Propose, IsRefusedAtTheCapsAndTakenAgainWhenDrained)
 {
     Server s;
