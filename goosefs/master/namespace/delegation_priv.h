@@ -14,7 +14,7 @@
 #include "namespace/ns_priv.h"
 
 #define GFSI_DELEGATION_IDS 65536 /* the most inode ids and writer numbers of one delegation */
-/* How many it gets. Many tables place an inode by the low bits of its id, so ranges must not begin a power of two apart: this is
+/* How many it gets at most. Many tables place an inode by the low bits of its id, so ranges must not begin a power of two apart: this is
  * close to the golden ratio of both 65,536 and 2,048. */
 #define GFSI_DELEGATION_GRANT 40177
 

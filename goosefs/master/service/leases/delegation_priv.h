@@ -41,6 +41,13 @@ void gfsi_master_delegations_wait(struct gfsi_master_delegations *all,
 /* Before a directory is delegated. False: it was recalled too recently (holdoff_priv.h). */
 bool gfsi_master_delegations_admit(struct gfsi_master_delegations *all, uint64_t dir);
 
+/* How many inode ids the client's new delegation gets. Unused ids never return, so the number follows what the client has used. */
+uint32_t gfsi_master_delegations_take_count(struct gfsi_master_delegations *all, uint32_t client);
+/* The holder ends its delegation with these records. */
+void gfsi_master_delegations_note_use(struct gfsi_master_delegations *all,
+                                      const struct gfsi_master_delegation *d,
+                                      const ProtobufCBinaryData *records);
+
 /* The holder is alive. Returns whether the delegation is recalled. */
 bool gfsi_master_delegations_heard(struct gfsi_master_delegations *all,
                                    const struct gfsi_master_delegation *d);

@@ -193,6 +193,53 @@ void gfsi_master_delegations_applied(struct gfsi_master_delegations *all,
     }
 }
 
+/* ---- inode ids ------------------------------------------------------------------------------ */
+
+#define IDS_FIRST  4093
+#define IDS_MIN    61
+#define IDS_GROWTH 16 /* a burst of creates reaches the maximum with its fourth delegation */
+
+uint32_t gfsi_master_delegations_take_count(struct gfsi_master_delegations *all, uint32_t client)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    uint32_t *demand = &all->demands[client % GFSI_DEMAND_PLACES];
+    const uint32_t count = *demand != 0 ? *demand : IDS_FIRST;
+
+    *demand = count / 2 > IDS_MIN ? count / 2 : IDS_MIN;
+    return count | 1; /* odd for the reason that GFSI_DELEGATION_GRANT has */
+}
+
+static uint64_t count_creates(const ProtobufCBinaryData *records)
+{
+    const uint8_t *body = NULL;
+    uint64_t n = 0;
+    size_t len = 0;
+
+    for (size_t at = 0; gfs_change_log_next(records->data, records->len, &at, &body, &len);) {
+        Goosefs__V1__JournalEntry *record = NULL;
+
+        n += gfsi_master_journal_decode(body, len, &record, NULL) == 0 &&
+             record->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_CREATE;
+        gfsi_master_journal_free(record);
+    }
+    return n;
+}
+
+void gfsi_master_delegations_note_use(struct gfsi_master_delegations *all,
+                                      const struct gfsi_master_delegation *d,
+                                      const ProtobufCBinaryData *records)
+{
+    const uint64_t used = d->next_id - (d->id - d->count + 1) + count_creates(records);
+    const uint32_t wanted = used * IDS_GROWTH < GFSI_DELEGATION_GRANT ? (uint32_t)used * IDS_GROWTH
+                                                                      : GFSI_DELEGATION_GRANT;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
+    uint32_t *demand = &all->demands[(d->first_writer >> 32) % GFSI_DEMAND_PLACES];
+
+    if (wanted > *demand) {
+        *demand = wanted > IDS_MIN ? wanted : IDS_MIN;
+    }
+}
+
 /* ---- waiting -------------------------------------------------------------------------------- */
 
 /* Under the mutex. */

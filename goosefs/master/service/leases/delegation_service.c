@@ -205,7 +205,7 @@ static int propose_delegate(struct gfsi_master_request *r, const struct gfsi_mas
                !gfsi_master_delegations_can_log(r->m->delegations, at.workers, at.n)) {
         return refuse(r, "there is no worker, or one is of an earlier release");
     } else {
-        delegate.count = GFSI_DELEGATION_GRANT;
+        delegate.count = gfsi_master_delegations_take_count(r->m->delegations, q->client);
         delegate.first_writer = (uint64_t)q->client << 32 |
                                 gfsi_master_writers_number(r->m->writers, GFSI_DELEGATION_IDS);
         delegate.proof = at.proof;
@@ -370,6 +370,10 @@ int gfsi_master_run_batch(struct gfsi_master_request *r, struct gfs_err *err)
     }
     if (r->edited) {
         return reply_batch(r, &d);
+    }
+
+    if (q->ends) {
+        gfsi_master_delegations_note_use(r->m->delegations, &d, &q->records);
     }
 
     batch.delegation = d.id;

@@ -13,6 +13,7 @@
 #include "service/leases/holdoff_priv.h"
 
 #define GFSI_GIVEN_UP_PLACES 4096
+#define GFSI_DEMAND_PLACES   4096
 
 /* What the leader knows of one delegation. Times are monotonic ms. */
 struct gfsi_master_watch {
@@ -47,6 +48,8 @@ struct gfsi_master_delegations {
     struct gfs_map watches;
     struct gfsi_master_requests waiting;
     struct gfsi_master_holdoffs holdoffs;
+    /* By client number: the inode ids of its next delegation; 0: it has had none. Clients may share a place. */
+    uint32_t demands[GFSI_DEMAND_PLACES];
     uint64_t log_keepers[GFSI_WORKERS_MAX]; /* a ring of workers */
     size_t n_log_keepers;
 };

@@ -3,6 +3,7 @@
 #include <mutex>
 #include <random>
 #include <set>
+#include <utility>
 
 #include <gfs/ticket/change_log.h>
 
@@ -175,10 +176,11 @@ class LeaseService : public WritableMount
         uint64_t delegation = 0;
 
         keeps_logs = true;
+        n_delegations++;
         EXPECT_EQ(cluster.At(1).List("/m/d").code, 0);
         EXPECT_TRUE(Eventually([&] {
             Goosefs__V1__DelegateRequest q = GOOSEFS__V1__DELEGATE_REQUEST__INIT;
-            const std::string id(16, 'd');
+            const std::string id = std::string(12, 'd') + std::to_string(1000 + n_delegations);
             Beat(1);
             client.Ask({d}, 0);
             q.operation_id = Bytes(id);
@@ -193,6 +195,7 @@ class LeaseService : public WritableMount
         return delegation;
     }
     uint64_t d = 0, e = 0;
+    unsigned n_delegations = 0;
 };
 
 // A record of a delegation's log.
@@ -254,6 +257,38 @@ TEST_F(LeaseService, the_holder_of_a_delegation_is_told_of_a_refused_create)
     const Reply reply = OnLeader("Batch", &batch.base);
     ASSERT_EQ(reply.code, 0) << reply.text;
     EXPECT_TRUE(reply.As<Goosefs__V1__BatchResponse>()->refused_create);
+}
+
+TEST_F(LeaseService, delegations_use_up_inode_ids_in_proportion_to_their_files)
+{
+    LeaseClient client(cluster);
+    uint64_t last = 0; // a delegation's id is the last of its range
+    const auto ids_of_next = [&](unsigned files) {
+        Goosefs__V1__BatchRequest batch = GOOSEFS__V1__BATCH_REQUEST__INIT;
+        std::string records;
+
+        batch.client = 7;
+        batch.delegation = Delegate(client, batch.client);
+        for (unsigned i = 0; i < files; i++) {
+            records += CreateRecord(d, std::to_string(n_delegations) + "-" + std::to_string(i),
+                                    last + 1 + i);
+        }
+        batch.records = Bytes(records);
+        batch.ends = true;
+        const Reply reply = OnLeader("Batch", &batch.base);
+        EXPECT_TRUE(reply.code == 0 && reply.As<Goosefs__V1__BatchResponse>()->failed == 0);
+        return batch.delegation - std::exchange(last, batch.delegation);
+    };
+
+    ids_of_next(0);
+    uint64_t used = 0;
+    for (int i = 0; i < 50; i++) {
+        used += ids_of_next(2);
+    }
+    EXPECT_LT(used, 8000u);
+    EXPECT_EQ(ids_of_next(60), 61u);
+    EXPECT_EQ(ids_of_next(960), 961u) << "a client that runs out gets more";
+    EXPECT_GT(ids_of_next(0), 15000u);
 }
 
 TEST_F(LeaseService, a_writer_is_heard_while_its_report_waits_for_a_delegation)
