@@ -14,7 +14,13 @@
 #define OTHER      (UINT64_C(1) << 63)
 #define ID_BITS    40
 #define ID_MASK    ((UINT64_C(1) << ID_BITS) - 1)
-#define GIVEN_MASK ((UINT64_C(1) << (63 - ID_BITS)) - 1)
+#define GIVEN_MASK ((UINT64_C(1) << (62 - ID_BITS)) - 1)
+
+/* A number beyond that range has this bit too, and more room, for which it counts only its own nodes. `base` is in the middle. */
+#define FAR       (UINT64_C(1) << 62)
+#define FAR_BITS  57
+#define FAR_MASK  ((UINT64_C(1) << FAR_BITS) - 1)
+#define FAR_GIVEN ((UINT64_C(1) << (62 - FAR_BITS)) - 1)
 
 #define MAX GFS_SESSION_KNOWN_MAX
 #define WAYS                                                                                       \
@@ -162,9 +168,13 @@ void gfsi_fuse_dir_nodes_adopt(struct gfsi_fuse_dir_nodes *t, struct gfs_session
 
 uint64_t gfsi_fuse_dir_nodes_id(const struct gfsi_fuse_dir_nodes *t, uint64_t node)
 {
-    return (node & OTHER) != 0 && t->kept != NULL
-               ? __atomic_load_n(&t->kept->base, __ATOMIC_ACQUIRE) + (node & ID_MASK)
-               : node;
+    if ((node & OTHER) == 0 || t->kept == NULL) {
+        return node;
+    }
+
+    const uint64_t base = __atomic_load_n(&t->kept->base, __ATOMIC_ACQUIRE);
+
+    return (node & FAR) != 0 ? base + (node & FAR_MASK) - FAR_MASK / 2 : base + (node & ID_MASK);
 }
 
 uint64_t gfsi_fuse_dir_nodes_of(struct gfsi_fuse_dir_nodes *t, uint64_t id)
@@ -188,14 +198,21 @@ static uint64_t other_node(const struct gfsi_fuse_dir_nodes *t, const struct gfs
 
         __atomic_store_n(&kept->base, k->id > half ? k->id - half : 1, __ATOMIC_RELEASE);
     }
-    if (k->id < kept->base || k->id - kept->base > ID_MASK) {
-        return k
-            ->node; /* masters that were founded anew: the kernel moves what it has, if it can */
-    }
-    /* The highest number is left out: GFSI_STAT_INO is among those. */
-    const uint64_t given = __atomic_add_fetch(&kept->given, 1, __ATOMIC_SEQ_CST) % GIVEN_MASK;
 
-    return OTHER | given << ID_BITS | (k->id - kept->base);
+    const uint64_t given = __atomic_add_fetch(&kept->given, 1, __ATOMIC_SEQ_CST);
+    const uint64_t near = k->id - kept->base, far = near + FAR_MASK / 2;
+
+    if (near <= ID_MASK) {
+        return OTHER | (given & GIVEN_MASK) << ID_BITS | near;
+    }
+    if (far > FAR_MASK) { /* masters that were founded years apart */
+        return k->node;   /* the kernel moves what it has, if it can */
+    }
+
+    /* The highest count is left out: GFSI_STAT_INO is among those nodes. */
+    const uint64_t count = (k->node & OTHER) != 0 ? (k->node >> FAR_BITS & FAR_GIVEN) + 1 : given;
+
+    return OTHER | FAR | (count % FAR_GIVEN) << FAR_BITS | far;
 }
 
 /* ---- what the kernel caches ----------------------------------------------------------------- */

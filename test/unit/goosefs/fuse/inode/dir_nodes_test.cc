@@ -5,6 +5,7 @@ extern "C" {
 }
 
 #include <memory>
+#include <set>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -166,10 +167,29 @@ TEST_F(DirNodes, AMountOfAnOlderKeeperHasOneNodeForEach)
     EXPECT_EQ(gfsi_fuse_dir_nodes_id(&t_, DIR), DIR);
 }
 
-TEST_F(DirNodes, NumbersThatAreFarFromTheFirstOnesStay)
+TEST_F(DirNodes, AMovedDirectoryGetsANewNodeAlsoFarFromTheFirstOne)
+{
+    const uint64_t first = find(THERE, "d");
+
+    for (const int bits : {39, 40, 45, 55}) {
+        for (const uint64_t id : {DIR + (UINT64_C(3) << bits) / 2, DIR - (UINT64_C(1) << bits)}) {
+            std::set<uint64_t> nodes = {find(HERE, "far", id)};
+
+            for (int move = 0; move < 20; move++) {
+                const uint64_t node = find(move % 2 == 0 ? THERE : HERE, "far", id);
+
+                ASSERT_TRUE(nodes.insert(node).second) << bits;
+                ASSERT_EQ(gfsi_fuse_dir_nodes_id(&t_, node), id);
+            }
+        }
+    }
+    EXPECT_EQ(gfsi_fuse_dir_nodes_id(&t_, first), DIR);
+}
+
+TEST_F(DirNodes, NumbersThatNoNodeHasRoomForStay)
 {
     EXPECT_NE(find(THERE, "d"), DIR);
-    uint64_t far = DIR + (UINT64_C(1) << 45);
+    uint64_t far = DIR + (UINT64_C(1) << 58);
     EXPECT_EQ(find(HERE, "far", far), far);
     EXPECT_EQ(find(THERE, "far", far), far);
 }
