@@ -38,7 +38,7 @@ static int64_t count_bytes(struct gfs_sdk_worker *worker, int64_t block_id, bool
 {
     struct gfsi_sdk_file *file = NULL;
 
-    if (gfsi_sdk_files_get(worker->files, block_id, 0, &file, NULL) < 0) {
+    if (gfsi_sdk_files_get(worker->files, block_id, 0, 0, &file, NULL) < 0) {
         return 0;
     }
 

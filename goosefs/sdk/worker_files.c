@@ -103,13 +103,14 @@ uint64_t gfsi_sdk_block_bytes(const struct gfsi_sdk_file *file, int64_t block_id
     return rest < file->block_size ? rest : file->block_size;
 }
 
-static int ask(struct gfsi_sdk_files *files, int64_t block_id, struct gfsi_sdk_file *out,
-               struct gfs_err *err)
+static int ask(struct gfsi_sdk_files *files, int64_t block_id, int64_t version,
+               struct gfsi_sdk_file *out, struct gfs_err *err)
 {
     Goosefs__V1__FindBlockRequest request = GOOSEFS__V1__FIND_BLOCK_REQUEST__INIT;
     Goosefs__V1__FindBlockResponse *response = NULL;
 
     request.block_id = block_id;
+    request.version = version;
     int rc = gfs_client_find_block(files->client, &request, &response, 0, err);
 
     if (rc < 0) {
@@ -148,8 +149,8 @@ static void enter(struct gfsi_sdk_files *files, struct gfsi_sdk_file *file)
     LIST_INSERT_HEAD(&files->buckets[file->number % BUCKETS], file, in_bucket);
 }
 
-int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t since,
-                       struct gfsi_sdk_file **out, struct gfs_err *err)
+int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t version,
+                       int64_t since, struct gfsi_sdk_file **out, struct gfs_err *err)
 {
     const int64_t number = block_id >> GFS_SDK_INDEX_BITS, now = gfs_clock_mono();
 
@@ -180,7 +181,7 @@ int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t s
     }
     *file = (struct gfsi_sdk_file){.number = number, .found = now, .refs = 1, .extent.fd = -1};
 
-    const int rc = ask(files, block_id, file, err);
+    const int rc = ask(files, block_id, version, file, err);
 
     if (rc < 0) {
         free(file);

@@ -75,9 +75,10 @@ struct gfsi_sdk_files;
 
 struct gfsi_sdk_files *gfsi_sdk_files_new(struct gfs_client *client, struct gfsi_sdk_pool *pool);
 void gfsi_sdk_files_free(struct gfsi_sdk_files *files);
-/* Asks the masters if nothing is known since `since`. GFS_EPRECONDITION: there is no such file. Blocks. */
-int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t since,
-                       struct gfsi_sdk_file **out, struct gfs_err *err);
+/* Asks the masters if nothing is known since `since`. GFS_EPRECONDITION: there is no such file. Blocks.
+ * `version`: as the reader has it, or 0. */
+int gfsi_sdk_files_get(struct gfsi_sdk_files *files, int64_t block_id, int64_t version,
+                       int64_t since, struct gfsi_sdk_file **out, struct gfs_err *err);
 /* How long the block is; 0: the file has none with this id. */
 uint64_t gfsi_sdk_block_bytes(const struct gfsi_sdk_file *file, int64_t block_id);
 /* The file is not what was known of it: the next one who wants it asks the masters. */

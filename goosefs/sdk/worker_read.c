@@ -98,12 +98,12 @@ static int open_file(struct reading *r, struct gfs_err *err)
 {
     const int64_t now = gfs_clock_mono();
     struct gfsi_sdk_file *file = NULL;
-    int rc = gfsi_sdk_files_get(r->worker->files, r->block_id, 0, &file, err);
+    int rc = gfsi_sdk_files_get(r->worker->files, r->block_id, r->version, 0, &file, err);
 
     if (rc == 0 && check(r, file, NULL) < 0) {
         gfsi_sdk_files_put(r->worker->files, file);
         file = NULL;
-        rc = gfsi_sdk_files_get(r->worker->files, r->block_id, now, &file, err);
+        rc = gfsi_sdk_files_get(r->worker->files, r->block_id, r->version, now, &file, err);
     }
     rc = rc < 0 ? rc : check_trust(r, file, err); /* first: what is wrong says how long it is */
     rc = rc < 0 ? rc : check(r, file, err);

@@ -21,35 +21,43 @@ ProtobufCBinaryData gfsi_master_sdk_note(struct gfsi_master_view *view,
                : (ProtobufCBinaryData){0, NULL};
 }
 
-/* A block id has only the lower bits of its inode id, and `quorum found` leaves a gap in the ids that is wider. */
-static int find_inode(struct gfsi_master_view *view, int64_t block_id,
+/* A block id has only the lower bits of its inode id, so a dataset whose ids lie further apart may have several files for it. This
+ * finds the one with the reader's version, and otherwise the newest. */
+static int find_inode(struct gfsi_master_view *view, const Goosefs__V1__FindBlockRequest *q,
                       struct gfsi_master_inode *out)
 {
     struct gfsi_master_state state;
+    struct gfsi_master_inode inode;
+    bool found = false;
+    int rc = 0;
 
     gfsi_master_view_state(view, &state);
-    for (uint64_t last = state.next_id - 1;;) {
-        const uint64_t id = gfs_sdk_inode_id(block_id, last + 1);
-        int rc = id == 0 ? GFS_ENOENT : gfsi_master_view_inode(view, id, out);
+    for (uint64_t last = state.next_id - 1; rc == 0;) {
+        const uint64_t id = gfs_sdk_inode_id(q->block_id, last + 1);
 
-        if (rc != GFS_ENOENT) {
-            return rc == 0 && out->id != id ? GFS_ENOENT : rc;
+        rc = id == 0 ? GFS_ENOENT : gfsi_master_view_inode(view, id, &inode);
+        if (rc == 0 && inode.id == id && (inode.flags & GFSI_DIRECTORY) == 0) {
+            if (q->version == 0 || q->version == (int64_t)(inode.version_id & INT64_MAX)) {
+                *out = inode;
+                return 0;
+            }
+            *out = found ? *out : inode;
+            found = true;
         }
 
-        rc = gfsi_master_view_id_before(view, id, &last);
-        if (rc != 0) {
-            return rc;
-        }
+        rc = rc == 0 || rc == GFS_ENOENT ? gfsi_master_view_id_before(view, id, &last) : rc;
     }
+
+    return rc == GFS_ENOENT && found ? 0 : rc;
 }
 
 static int find_file(struct gfsi_master_request *r, struct gfsi_master_inode *out,
                      struct gfs_err *err)
 {
     const Goosefs__V1__FindBlockRequest *q = (const Goosefs__V1__FindBlockRequest *)r->message;
-    const int rc = find_inode(r->view, q->block_id, out);
+    const int rc = find_inode(r->view, q, out);
 
-    if (rc == GFS_ENOENT || (rc == 0 && (out->flags & GFSI_DIRECTORY) != 0)) {
+    if (rc == GFS_ENOENT) {
         return gfs_err_set(err, GFS_EPRECONDITION,
                            "the file of block %" PRId64 " is not there any more", q->block_id);
     }

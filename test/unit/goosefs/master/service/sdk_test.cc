@@ -163,6 +163,47 @@ TEST_F(SdkMaster, aFileFromBeforeAFoundingIsFoundByItsBlock)
     EXPECT_EQ(FindBlock(block + (INT64_C(1000) << GFS_SDK_INDEX_BITS)).code, GFS_EPRECONDITION);
 }
 
+TEST_F(SdkMaster, filesWithTheSameBlockIdsAreToldApartByTheirVersions)
+{
+    const Reply old = Status("/m/old");
+    const uint64_t old_id = Found(FindBlock(Info(old)->file_id))->info->id;
+    const uint64_t next_id = Found(FindBlock(Created(Create("/m/next"))->file_id, true))->info->id;
+    Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
+    Goosefs__V1__SettingEntry setting = GOOSEFS__V1__SETTING_ENTRY__INIT;
+    char key[] = "a";
+
+    // A founding continues at its time, shifted by 20 bits: that is the first mount's id modulo 2^39 - 1.
+    setting.key = key;
+    entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING;
+    entry.setting = &setting;
+    entry.group = 99;
+    entry.time_ms = static_cast<int64_t>((old_id >> 20) + GFS_SDK_FILES);
+    std::vector<uint8_t> bytes(goosefs__v1__journal_entry__get_packed_size(&entry));
+    goosefs__v1__journal_entry__pack(&entry, bytes.data());
+    ASSERT_GE(gfs_test_propose(cluster.Master(1), bytes.data(), bytes.size()), 0);
+
+    std::string twin;
+    for (uint64_t i = 0; twin.empty() && i < next_id % (1U << 20); i++) {
+        const std::string path = "/m/later" + std::to_string(i);
+
+        twin = Created(Create(path))->file_id == Info(old)->file_id ? path : "";
+    }
+    ASSERT_NE(twin, "");
+
+    const auto path_for = [&](int64_t version) {
+        Goosefs__V1__FindBlockRequest q = GOOSEFS__V1__FIND_BLOCK_REQUEST__INIT;
+        q.block_id = Info(old)->blocks[0]->block->block_id;
+        q.version = version;
+        const Reply found =
+            worker.Call(goosefs__v1__worker_master__descriptor, "FindBlock", &q.base);
+        return found.code == 0 ? std::string("/m/") + Found(found)->info->ufs_path : found.text;
+    };
+    EXPECT_EQ(path_for(Info(old)->mount_id), "/m/old");
+    EXPECT_EQ(path_for(Info(Status(twin))->mount_id), twin);
+    EXPECT_EQ(path_for(0), twin);
+    EXPECT_EQ(path_for(1), twin) << "the worker finds that the file has changed";
+}
+
 TEST_F(SdkMaster, whoProvesNothingReadsWhatEverybodyMayReadAndChangesNothing)
 {
     EXPECT_EQ(Status("/", &anybody).code, 0);

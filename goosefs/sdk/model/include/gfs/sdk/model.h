@@ -14,8 +14,8 @@ extern "C" {
 /* ---- numbers ----
  *
  * Clients make the id of a block from that of its file: 39 bits of the file, 24 of the block's index. No id is 0 or
- * negative: they would read nothing, and say nothing. Inodes are numbered one after the other, so what is left of their
- * ids is unique among 2^39 - 1 files. */
+ * negative: they would read nothing, and say nothing. Inodes whose ids are a multiple of 2^39 - 1 apart share
+ * these numbers, and are told apart by their versions. */
 #define GFS_SDK_INDEX_BITS 24
 #define GFS_SDK_INDEX_MAX  ((INT64_C(1) << GFS_SDK_INDEX_BITS) - 1) /* of a file itself */
 #define GFS_SDK_FILES      ((UINT64_C(1) << 39) - 1)
