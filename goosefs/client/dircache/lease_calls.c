@@ -207,42 +207,49 @@ static bool begin_recheck(struct gfsi_lease *lease, const Goosefs__V1__LookupReq
            gfsi_recheck_begin(&lease->recheck, gfs_clock_mono(), q->parent_id, q->again);
 }
 
-/* `is_absent`: the lease says so. That answer stands unless the masters find the name in time. */
+/* `is_absent`: the lease says so. That answer stands unless the masters find the name in time, or say that its origin has not
+ * confirmed the absence. */
 static int ask_for_name(struct gfsi_lease *lease, Goosefs__V1__LookupRequest q, bool is_absent,
                         ProtobufCMessage **out, int64_t deadline, struct gfs_err *err)
 {
     const int64_t now = gfs_clock_mono();
 
     q.may_be_absent = true; /* only an answer says of when it is */
+    q.read_only = !lease->opts.by_inode;
     pthread_mutex_lock(&lease->mutex);
+    is_absent = is_absent && (now >= lease->recheck.away_until ||
+                              gfsi_delegation_may_have(lease->delegation, q.parent_id));
     q.again = gfsi_recheck_take_again(&lease->recheck, now, q.parent_id, q.name);
     const bool rechecks = is_absent && begin_recheck(lease, &q);
     pthread_mutex_unlock(&lease->mutex);
 
-    if (!is_absent || rechecks) {
-        const int rc = ask_and_learn(lease, GFS_CLIENT_METHOD_lookup, &q.base, out,
-                                     rechecks ? now + RECHECK_NS : deadline, err);
+    int rc = is_absent ? GFS_ENOENT : 0;
 
-        if (rc != 0 && !rechecks) {
-            return rc;
-        }
-
-        is_absent =
-            rc != 0 || ((const Goosefs__V1__LookupResponse *)(const void *)*out)->info == NULL;
-        if (rc == 0 && is_absent) {
-            protobuf_c_message_free_unpacked(*out, NULL);
-            *out = NULL;
-        }
+    if (rechecks) {
+        rc = ask_and_learn(lease, GFS_CLIENT_METHOD_lookup, &q.base, out, now + RECHECK_NS, err);
+        rc = rc == 0 || rc == GFS_EIO || rc == GFS_EABORTED ? rc : GFS_ENOENT;
+    }
+    if (!is_absent || rc == GFS_EABORTED) {
+        rc = ask_and_learn(lease, GFS_CLIENT_METHOD_lookup, &q.base, out, deadline, err);
+    }
+    if (rc == 0 && ((const Goosefs__V1__LookupResponse *)(const void *)*out)->info == NULL) {
+        protobuf_c_message_free_unpacked(*out, NULL);
+        *out = NULL;
+        rc = GFS_ENOENT;
     }
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&lease->mutex);
     if (rechecks) {
         gfsi_recheck_end(&lease->recheck, q.parent_id);
     }
-    if (is_absent) {
-        gfsi_recheck_missed(&lease->recheck, now, q.parent_id, q.name);
+    if (rc == GFS_EIO) {
+        gfsi_recheck_origin_failed(&lease->recheck, gfs_clock_mono());
     }
-    return is_absent ? gfs_err_set(err, GFS_ENOENT, "there is no such name") : 0;
+    if (rc != GFS_ENOENT) {
+        return rc;
+    }
+    gfsi_recheck_missed(&lease->recheck, now, q.parent_id, q.name);
+    return gfs_err_set(err, GFS_ENOENT, "there is no such name");
 }
 
 static int read_call(struct gfsi_lease *lease, enum gfs_client_method method,

@@ -9,6 +9,14 @@
 #define ASK_NS (250 * GFS_NS_PER_MS) /* the same for all asks of one kind, ... */
 #define BURST  20                    /* ... after so many at once */
 
+/* Long enough for the bounds below to have recovered: the next absent name is asked for in any case. */
+#define AWAY_NS (BURST * ASK_NS)
+
+void gfsi_recheck_origin_failed(struct gfsi_recheck *t, int64_t now)
+{
+    t->away_until = now + AWAY_NS;
+}
+
 void gfsi_recheck_missed(struct gfsi_recheck *t, int64_t now, uint64_t dir, const char *name)
 {
     const uint64_t hash = gfsi_names_hash(dir, name);

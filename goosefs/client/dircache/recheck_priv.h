@@ -16,6 +16,7 @@ extern "C" {
 
 struct gfsi_recheck {
     bool enabled;       /* a lease has said that the masters look for missing names */
+    int64_t away_until; /* till then an origin counts as away, and no lease proves an absence */
     int64_t budgets[2]; /* of first and of repeated misses: when all asks are paid off */
     struct gfsi_recheck_name {
         uint64_t hash;
@@ -30,6 +31,9 @@ struct gfsi_recheck {
 
 /* The name was absent. */
 void gfsi_recheck_missed(struct gfsi_recheck *t, int64_t now, uint64_t dir, const char *name);
+
+/* The masters have failed a lookup because its origin is away. */
+void gfsi_recheck_origin_failed(struct gfsi_recheck *t, int64_t now);
 
 /* Whether the name was missed a while ago, so a program may be waiting for it. True at most once a second for each name. */
 bool gfsi_recheck_take_again(struct gfsi_recheck *t, int64_t now, uint64_t dir, const char *name);

@@ -366,6 +366,13 @@ int gfsi_master_probe(struct gfs_master *m, uint64_t dir, const char *name, bool
              ? gfsi_master_find_at_origin(gfsi_master_origin_ufs(target->origin), target->path,
                                           &found, err)
              : GFS_ENOENT;
+
+    /* Some stores and servers refuse what they lack. One that refuses the mount's root too has said nothing of the name. */
+    if (rc == GFS_EPERM) {
+        rc = gfs_ufs_stat_path(gfsi_master_origin_ufs(target->origin), "", &found.stat, err);
+        rc = rc == 0 ? GFS_ENOENT : rc;
+    }
+
     gfsi_master_origin_put(m->origins, target->origin);
     return rc != 0 || !records
                ? rc

@@ -21,6 +21,8 @@
 #define WAIT_SHARE        20 /* lookups spend 1/20 of the time waiting for the origin */
 #define MISS_JOBS_MAX     2  /* of one mount and kind */
 
+#define ANSWER_MS 4000 /* then an origin counts as away for the names that it was asked for */
+
 #define REQUEST_MS     1000 /* a mount's comparisons of one kind send a request so often */
 #define REQUEST_BURST  20
 #define SMALL_REQUESTS 20
@@ -129,17 +131,22 @@ static struct gfsi_refresh_dir *use_dir(struct gfsi_master_refresh *refresh,
     return dir;
 }
 
-/* Since the last listing in the journal, or the last comparison by this process. `dir` may be NULL. */
-static int64_t age_of(const struct gfsi_master_inode *inode, const struct gfsi_refresh_dir *dir)
+/* Since the last listing in the journal, or since `asked_ms` (0: never) if that is later. */
+static int64_t age_since(const struct gfsi_master_inode *inode, int64_t asked_ms)
 {
     const int64_t wall_ms = gfs_clock_wall_ms();
     const int64_t listed_ms = inode->synced_ms >= 0 && inode->synced_ms <= wall_ms
                                   ? wall_ms - inode->synced_ms
                                   : INT64_MAX;
-    const int64_t compared_ms =
-        dir != NULL && dir->compared_ms != 0 ? gfsi_master_now_ms() - dir->compared_ms : INT64_MAX;
+    const int64_t other_ms = asked_ms != 0 ? gfsi_master_now_ms() - asked_ms : INT64_MAX;
 
-    return listed_ms < compared_ms ? listed_ms : compared_ms;
+    return listed_ms < other_ms ? listed_ms : other_ms;
+}
+
+/* Since the last listing in the journal, or the last comparison by this process. `dir` may be NULL. */
+static int64_t age_of(const struct gfsi_master_inode *inode, const struct gfsi_refresh_dir *dir)
+{
+    return age_since(inode, dir != NULL ? dir->compared_ms : 0);
 }
 
 static bool is_idle(const struct gfsi_refresh_mount *mount)
@@ -259,6 +266,17 @@ static int64_t tick(void *arg)
 
 /* ---- missing names -------------------------------------------------------------------------- */
 
+static bool has_failed_within(int64_t failed_ms, int64_t ms)
+{
+    return failed_ms != 0 && gfsi_master_now_ms() - failed_ms <= ms;
+}
+
+static bool is_listed_for(const struct gfsi_refresh_mount *mount,
+                          const struct gfsi_master_inode *dir, const char *name)
+{
+    return *name == '\0' || (!mount->is_web && dir->child_count < PAGE_NAMES);
+}
+
 /* Under the mutex: a lookup's job that will find this name if the origin has it. */
 static const struct gfsi_refresh_job *find_job(const struct gfsi_master_refresh *refresh,
                                                uint64_t dir, const char *name, bool is_small)
@@ -283,8 +301,7 @@ static const struct gfsi_refresh_job *start_miss(struct gfsi_master_refresh *ref
                                                  const struct gfsi_master_inode *inode,
                                                  const char *name, enum gfsi_refresh_kind kind)
 {
-    if (age_of(inode, find_dir(refresh, inode->id)) < RECENT_MS ||
-        mount->jobs[kind] >= MISS_JOBS_MAX ||
+    if (mount->jobs[kind] >= MISS_JOBS_MAX ||
         !has_budget(mount->budgets[kind], (MISS_BURST - 1) * MISS_MS + 1)) {
         return NULL;
     }
@@ -314,15 +331,84 @@ uint64_t gfsi_master_refresh_missed(struct gfsi_master_refresh *refresh,
         return 0;
     }
 
-    const bool is_small = !m->is_web && dir->child_count < PAGE_NAMES;
+    const bool is_small = is_listed_for(m, dir, name);
     const struct gfsi_refresh_job *job = find_job(refresh, dir->id, name, is_small);
+    const struct gfsi_refresh_dir *known = find_dir(refresh, dir->id);
+    const int64_t age_ms = age_of(dir, known);
+    const bool is_in_doubt =
+        has_failed_within(m->failed_ms, age_ms) || (known != NULL && known->failed_ms != 0);
 
-    if (job == NULL) {
+    if (job == NULL &&
+        (is_in_doubt || age_ms >= (*name != '\0' ? RECENT_MS : refresh->m->opts.refresh_ms))) {
         job = start_miss(refresh, m, dir, is_small ? "" : name,
                          again ? GFSI_REFRESH_MISS_AGAIN : GFSI_REFRESH_MISS);
     }
 
     return job == NULL || m->is_slow ? 0 : job->number;
+}
+
+/* Under the mutex: for how long the mount's oldest lookup has been waiting for the origin; 0: none is. */
+static int64_t longest_wait(const struct gfsi_master_refresh *refresh,
+                            const struct gfsi_refresh_mount *mount)
+{
+    const struct gfsi_refresh_job *job;
+    int64_t longest_ms = 0;
+
+    LIST_FOREACH(job, &refresh->jobs, link)
+    {
+        const int64_t waited_ms = gfsi_master_now_ms() - job->begin_ms;
+
+        if (job->mount == mount && gfsi_refresh_is_miss(job->kind) && waited_ms > longest_ms) {
+            longest_ms = waited_ms;
+        }
+    }
+
+    return longest_ms;
+}
+
+int gfsi_master_refresh_absence(struct gfsi_master_refresh *refresh,
+                                const struct gfsi_master_inode *dir, const char *name)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&refresh->mutex);
+    const struct gfsi_refresh_mount *mount =
+        GFS_MAP_FIND(&refresh->mounts, dir->mount_id, struct gfsi_refresh_mount, link);
+
+    if (mount == NULL) {
+        return 0;
+    }
+
+    const int64_t now_ms = gfsi_master_now_ms();
+    const struct gfsi_refresh_dir *known = find_dir(refresh, dir->id);
+    const struct gfsi_refresh_job *job =
+        find_job(refresh, dir->id, name, is_listed_for(mount, dir, name));
+    const int64_t answered_ms = known != NULL ? known->answered_ms : 0;
+    const int64_t age_ms = age_since(dir, answered_ms);
+    const bool is_failing = has_failed_within(mount->failed_ms, age_ms);
+
+    /* A further try gets only a short wait, or most lookups of an outage would stall. */
+    if (known != NULL && has_failed_within(known->failed_ms, age_ms)) {
+        return job != NULL && now_ms - job->begin_ms < GFSI_REFRESH_WAIT_MS ? GFS_EABORTED
+                                                                            : GFS_EIO;
+    }
+
+    /* A caller that comes back for an answer may have started the next job already. */
+    if (job != NULL && (is_failing || age_ms >= GFSI_REFRESH_WAIT_MS)) {
+        return now_ms - job->begin_ms < ANSWER_MS ? GFS_EABORTED : GFS_EIO;
+    }
+
+    /* Its own budget may keep it from being asked again, and one broken directory must not fail the others. */
+    if (age_ms < RECENT_MS || (answered_ms != 0 && now_ms - answered_ms < MISS_OF_DIR_MS)) {
+        return 0;
+    }
+
+    /* An outage uses up the mount's budget, so the other directories have to tell for this one. */
+    const int64_t waited_ms = longest_wait(refresh, mount);
+
+    if (is_failing || waited_ms >= ANSWER_MS) {
+        return GFS_EIO;
+    }
+
+    return waited_ms >= GFSI_REFRESH_WAIT_MS ? GFS_EABORTED : 0;
 }
 
 /* ---- life ----------------------------------------------------------------------------------- */

@@ -1,5 +1,5 @@
-/* Comparisons and lookups at the origin, on threads of their own, and the requests that wait for them. A failure reaches no
- * request: the namespace answers as it would have without the job. */
+/* Comparisons and lookups at the origin, on threads of their own, and the requests that wait for them. A failure ends no
+ * request: it is recorded for gfsi_master_refresh_absence. */
 #include "origin/refresh_state_priv.h"
 
 #include <inttypes.h>
@@ -47,7 +47,7 @@ static int ask_origin(struct gfsi_refresh_job *job, struct gfs_err *err)
         return admit_index(job) ? gfsi_master_compare(m, dir, err) : 0;
     }
 
-    return rc == GFS_EPERM ? GFS_ENOENT : rc; /* as stores and servers refuse what they lack */
+    return rc;
 }
 
 static void warn(struct gfs_master *m, uint32_t mount_id, const char *why)
@@ -63,7 +63,7 @@ static void warn(struct gfs_master *m, uint32_t mount_id, const char *why)
 }
 
 /* Returns whether to warn. */
-static bool end_job(struct gfsi_refresh_job *job, bool failed)
+static bool end_job(struct gfsi_refresh_job *job, int rc, bool failed)
 {
     struct gfsi_refresh_mount *mount = job->mount;
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&job->refresh->mutex);
@@ -72,6 +72,13 @@ static bool end_job(struct gfsi_refresh_job *job, bool failed)
     if (gfsi_refresh_is_miss(job->kind)) {
         mount->is_slow = failed || now_ms - job->begin_ms >= GFSI_REFRESH_WAIT_MS;
         gfsi_refresh_charge_wait(job);
+    }
+
+    if (failed || rc == GFS_ECANCELLED) {
+        job->dir->failed_ms = mount->failed_ms = now_ms;
+    } else {
+        job->dir->answered_ms = now_ms;
+        job->dir->failed_ms = mount->failed_ms = 0;
     }
 
     LIST_REMOVE(job, link);
@@ -98,7 +105,7 @@ static void run_job(void *arg)
 
     gfs_debug(GFSI_LOG, "looked for changes at the origin", "inode=%" PRIu64 " name=%s result=%s",
               job->dir->link.key, GFS_Q(job->name), gfs_err_name(rc));
-    if (end_job(job, failed)) {
+    if (end_job(job, rc, failed)) {
         warn(m, mount_id, gfs_err_text(&err, rc));
     }
 

@@ -18,11 +18,16 @@ int64_t gfsi_master_refresh_used(struct gfsi_master_refresh *refresh,
                                  const struct gfsi_master_inode *dir);
 
 /* The directory lacks this name: the origin is asked if the budgets allow it. `again`: the client has missed the same name before.
- * Returns a job to wait for, or 0. */
+ * The name "" stands for any, and is asked for only when a comparison is due. Returns a job to wait for, or 0. */
 uint64_t gfsi_master_refresh_missed(struct gfsi_master_refresh *refresh,
                                     const struct gfsi_master_mount *mount,
                                     const struct gfsi_master_inode *dir, const char *name,
                                     bool again);
+
+/* Whether the origin confirms that the directory lacks this name. Asks nothing. 0: it does, or the budgets have kept a working
+ * origin from being asked. ABORTED: its answer is awaited, for 4 s at most. IO: it has failed, or is overdue. */
+int gfsi_master_refresh_absence(struct gfsi_master_refresh *refresh,
+                                const struct gfsi_master_inode *dir, const char *name);
 
 /* Calls `done` without an error when the job has ended or has run for half a second; perhaps at once. */
 void gfsi_master_refresh_wait(struct gfsi_master_refresh *refresh, uint64_t job,

@@ -32,13 +32,16 @@ struct gfsi_refresh_dir {
     int64_t period_ms;
     int64_t used_ms;
     int64_t compared_ms; /* when the last comparison began; 0: there was none */
+    int64_t answered_ms; /* when the origin last answered a job for it; 0: never */
+    int64_t failed_ms;   /* when such a job last failed; 0: none has */
     int64_t budgets[2];  /* of the two kinds of misses */
 };
 
 struct gfsi_refresh_mount {
     struct gfs_map_node link; /* by mount id */
     bool is_web;
-    bool is_slow; /* its last lookup failed or took too long: nobody waits for the next one */
+    bool is_slow;      /* its last lookup failed or took too long: nobody waits for the next one */
+    int64_t failed_ms; /* when its last job failed; 0: it did not */
     int64_t used_ms;
     int64_t warned_ms;
     int64_t budgets[GFSI_REFRESH_KINDS];

@@ -1,4 +1,4 @@
-/* Which requests make the leader look for changes at the origin. */
+/* Which requests make the leader look for changes at the origin, and which fail while it is away. */
 #include "service/appear_priv.h"
 
 #include <gfs/base/name.h>
@@ -58,16 +58,60 @@ bool gfsi_master_appear_needs_leader(struct gfsi_master_request *r,
            gfsi_master_appear_is_on(r, dir->mount_id) && !raft_node_is_leader(r->m->node);
 }
 
+/* ---- absent names --------------------------------------------------------------------------- */
+
+static int refuse(struct gfsi_master_request *r, const struct gfsi_master_mount *mount, int rc,
+                  struct gfs_err *err)
+{
+    r->unconfirmed = true;
+    return gfs_err_set(err, rc, "the origin of %s %s, and may have names that are not known here",
+                       mount->path, rc == GFS_EABORTED ? "has not answered yet" : "is unavailable");
+}
+
+/* `name` "": any. */
+static int confirm_absence(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
+                           const char *name, unsigned how, struct gfs_err *err)
+{
+    struct gfsi_master_mount mount;
+
+    if (gfsi_master_view_mount(r->view, dir->mount_id, &mount) != 0) {
+        return 0;
+    }
+
+    /* Linux sends the same LOOKUP for stat(2) as before it creates the name, and an error would fail the create. */
+    const bool needs_proof = (how & GFSI_MISSED_BY_READER) != 0 || !mount.writable;
+
+    if (!gfsi_master_appear_is_on(r, mount.id)) {
+        return needs_proof && r->uncompared == dir->id && gfsi_master_mount_commit(&mount) == NULL
+                   ? refuse(r, &mount, GFS_EIO, err)
+                   : 0;
+    }
+
+    if (!raft_node_is_leader(r->m->node)) {
+        return r->loads == 0 ? GFS_ENOTLEADER : 0;
+    }
+
+    if (r->loads == 0) {
+        r->waiter.refresh_job = gfsi_master_refresh_missed(r->m->refresh, &mount, dir, name,
+                                                           (how & GFSI_MISSED_AGAIN) != 0);
+        if (r->waiter.refresh_job != 0) {
+            return GFSI_RUN_LOAD;
+        }
+    }
+
+    const int rc = needs_proof ? gfsi_master_refresh_absence(r->m->refresh, dir, name) : 0;
+
+    return rc != 0 ? refuse(r, &mount, rc, err) : 0;
+}
+
 int gfsi_master_appear_missed(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
-                              struct gfsi_master_str name, bool again)
+                              struct gfsi_master_str name, unsigned how, struct gfs_err *err)
 {
     struct gfsi_master_delegation delegation;
-    struct gfsi_master_mount mount;
     char text[GFSI_NAME_MAX + 1];
 
     /* Loads resolve paths without a call, and an edit runs again behind the barrier. */
-    if (r->call == NULL || !r->sure || r->loads > 0 || name.len > GFSI_NAME_MAX ||
-        !can_be_compared(dir) || !find_mount(r, dir->mount_id, &mount)) {
+    if (r->call == NULL || !r->sure || name.len > GFSI_NAME_MAX || !can_be_compared(dir)) {
         return 0;
     }
 
@@ -75,15 +119,36 @@ int gfsi_master_appear_missed(struct gfsi_master_request *r, const struct gfsi_m
     text[name.len] = '\0';
     /* The holder of a delegation misses each name that it creates. A hidden name is about to be deleted at the origin. */
     if (gfs_name_check(text, NULL) != 0 ||
-        (!again && gfsi_master_view_delegated(r->view, dir->id, &delegation) == 0) ||
+        ((how & GFSI_MISSED_AGAIN) == 0 &&
+         gfsi_master_view_delegated(r->view, dir->id, &delegation) == 0) ||
         gfsi_master_view_hides(r->view, dir->id, name.s, name.len) != 0) {
         return 0;
     }
 
-    if (!raft_node_is_leader(r->m->node)) {
-        return GFS_ENOTLEADER;
-    }
+    return confirm_absence(r, dir, text, how, err);
+}
 
-    r->waiter.refresh_job = gfsi_master_refresh_missed(r->m->refresh, &mount, dir, text, again);
-    return r->waiter.refresh_job != 0 ? GFSI_RUN_LOAD : 0;
+/* A listing with names is served during an outage, because programs find cached files by it. An empty one leads to none, and
+ * tells a job that it has no checkpoint. Directories that clients have made or are changing are theirs to fill. */
+static bool is_empty_by_origin(struct gfsi_master_request *r, const struct gfsi_master_inode *dir)
+{
+    struct gfsi_master_delegation delegation;
+
+    return dir->child_count == 0 && can_be_compared(dir) && (dir->flags & GFSI_OWN) == 0 &&
+           gfsi_master_view_delegated(r->view, dir->id, &delegation) != 0;
+}
+
+int gfsi_master_appear_listed(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
+                              struct gfs_err *err)
+{
+    return is_empty_by_origin(r, dir) ? confirm_absence(r, dir, "", GFSI_MISSED_BY_READER, err) : 0;
+}
+
+bool gfsi_master_appear_refuses_listing(struct gfsi_master_request *r,
+                                        const struct gfsi_master_inode *dir)
+{
+    return is_empty_by_origin(r, dir) &&
+           (gfsi_master_appear_is_on(r, dir->mount_id)
+                ? gfsi_master_refresh_absence(r->m->refresh, dir, "") == GFS_EIO
+                : gfsi_master_away_spares(r->m->away, dir));
 }

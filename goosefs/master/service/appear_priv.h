@@ -20,8 +20,22 @@ void gfsi_master_appear_used_file(struct gfsi_master_request *r,
 bool gfsi_master_appear_needs_leader(struct gfsi_master_request *r,
                                      const struct gfsi_master_inode *dir);
 
-/* The directory lacks the name. 0: the request answers so. GFSI_RUN_LOAD: it waits for the origin, once. NOTLEADER. */
+enum {
+    GFSI_MISSED_AGAIN = 1u << 0,     /* the client has missed the same name before */
+    GFSI_MISSED_BY_READER = 1u << 1, /* no create can follow, even if the mount is writable */
+};
+
+/* After gfsi_master_need: the directory lacks the name. 0: the request answers so. GFSI_RUN_LOAD: it waits for the origin, once.
+ * NOTLEADER. Where no create can follow, also ABORTED while the origin's answer is awaited, and IO if the origin is away. */
 int gfsi_master_appear_missed(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
-                              struct gfsi_master_str name, bool again);
+                              struct gfsi_master_str name, unsigned how, struct gfs_err *err);
+
+/* The same before a listing, which is such an answer for all names if the directory is empty. */
+int gfsi_master_appear_listed(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
+                              struct gfs_err *err);
+
+/* Whether such a listing would fail now. A client must not answer it from a lease then. */
+bool gfsi_master_appear_refuses_listing(struct gfsi_master_request *r,
+                                        const struct gfsi_master_inode *dir);
 
 #endif

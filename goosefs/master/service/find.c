@@ -109,6 +109,7 @@ static int need_inode(struct gfsi_master_request *r, const struct gfsi_master_in
     } else if (is_outdated(r, inode, needs) && can_be_asked(r, inode)) {
         known = r->own_interval ? 0 : inode->mount_id;
         if (known != 0 && gfsi_master_away_spares(r->m->away, inode)) {
+            r->uncompared = inode->id;
             return 0;
         }
 
@@ -227,7 +228,7 @@ int gfsi_master_find_path(struct gfsi_master_request *r, const char *text, bool 
     if (rc == GFS_ENOENT) {
         int next = gfsi_master_need(r, out, GFSI_NEED_CHILDREN | GFSI_NEED_FRESH);
 
-        next = next != 0 ? next : gfsi_master_appear_missed(r, out, missing, false);
+        next = next != 0 ? next : gfsi_master_appear_missed(r, out, missing, 0, err);
         if (next != 0) {
             return next;
         }

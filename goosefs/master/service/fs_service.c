@@ -52,13 +52,13 @@ static void set_interval(struct gfsi_master_request *r, const Goosefs__V1__GetSt
 }
 
 /* Whether a name exists is for those who may enter the directory. `at` is as much of the path as there is. */
-static int hide(struct gfsi_master_request *r, const struct gfsi_master_inode *at,
+static int hide(struct gfsi_master_request *r, const struct gfsi_master_inode *at, int rc,
                 struct gfs_err *err)
 {
     uint32_t needs = (at->flags & GFSI_DIRECTORY) != 0 ? 01 : GFSI_REACHABLE;
 
     return (gfsi_master_permits_all(r->view, at) & needs) != 0
-               ? GFS_ENOENT
+               ? rc
                : gfs_err_set(err, GFS_EPERM, "not everybody may enter the directory");
 }
 
@@ -76,7 +76,7 @@ static int run_get_status(struct gfsi_master_request *r, struct gfs_err *err)
     set_interval(r, q);
     /* GooseFS's own clients know no links. */
     rc = gfsi_master_find(r, q->target, q->sdk, path, &inode, err);
-    rc = rc == GFS_ENOENT && q->anybody ? hide(r, &inode, err) : rc;
+    rc = (rc == GFS_ENOENT || r->unconfirmed) && q->anybody ? hide(r, &inode, rc, err) : rc;
     rc = rc != 0 ? rc : gfsi_master_need(r, &inode, GFSI_NEED_FRESH);
     if (rc == 0 && *path == '\0') {
         rc = gfsi_master_view_path(r->view, inode.id, path, sizeof(path));
@@ -181,10 +181,11 @@ static int run_lookup(struct gfsi_master_request *r, struct gfs_err *err)
 
     rc = gfsi_master_view_child(r->view, dir.id, q->name, strlen(q->name), &inode);
     if (rc == GFS_ENOENT) {
+        const unsigned how =
+            (q->again ? GFSI_MISSED_AGAIN : 0) | (q->read_only ? GFSI_MISSED_BY_READER : 0);
+
         rc = gfsi_master_need(r, &dir, GFSI_NEED_CHILDREN | GFSI_NEED_FRESH);
-        rc = rc != 0 ? rc
-                     : gfsi_master_appear_missed(
-                           r, &dir, (struct gfsi_master_str){q->name, strlen(q->name)}, q->again);
+        rc = rc != 0 ? rc : gfsi_master_appear_missed(r, &dir, gfsi_master_text(q->name), how, err);
         return rc != 0 ? rc : reply_absent(r, err);
     }
 

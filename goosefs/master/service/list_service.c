@@ -288,6 +288,7 @@ int gfsi_master_run_list_status(struct gfsi_master_request *r, struct gfs_err *e
     rc = page.only_written
              ? 0
              : gfsi_master_need(r, &inode, GFSI_NEED_CHILDREN | (refreshes ? GFSI_NEED_FRESH : 0));
+    rc = rc != 0 || !refreshes ? rc : gfsi_master_appear_listed(r, &inode, err);
     if (rc == 0 && q->recursive && *path == '\0') {
         rc = gfsi_master_view_path(r->view, inode.id, path, sizeof(path));
     }

@@ -137,6 +137,7 @@ static void on_loaded(void *arg, int rc, const struct gfs_err *err)
         r->known != 0 && (gfsi_master_away_excuses(rc) || (rc == GFS_ENOENT && r->known_root));
 
     r->known = 0;
+    r->uncompared = will_do ? r->load : r->uncompared;
     gfsi_master_request_resume(r, will_do ? 0 : rc, err);
 }
 

@@ -80,7 +80,9 @@ struct gfsi_master_request {
         known; /* not 0: only to compare it, and what is known of this mount will do if that fails */
     uint32_t
         mount_id; /* not 0: only to compare it. If this mount's origin is silent, nobody waits longer */
-    bool known_root; /* ... and it is the mount's root, which does not go by itself */
+    uint64_t uncompared; /* an inode that was due for a comparison, which its origin has failed */
+    bool unconfirmed;    /* the request fails because the origin has not confirmed an absence */
+    bool known_root;     /* ... and it is the mount's root, which does not go by itself */
     bool tree_loaded;
     bool tree_force;
     bool estimate; /* of a subtree: paths that are too long to list are passed over */

@@ -44,6 +44,9 @@ port=$WEB_PORT
 stop_web
 read_all "refuses"
 read_all "still refuses"
+is_unknown() { [[ $(cat "$TARGET/hbase/$1" 2>&1) == *"Input/output error" ]]; }
+wait_for 30 "an error for a name that the origin may have" is_unknown d1/none
+expect "the same in another directory" is_unknown d2/none
 unmount_volume
 mount_volume
 read_all "refuses a new client"

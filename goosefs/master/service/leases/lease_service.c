@@ -163,20 +163,28 @@ int64_t gfsi_master_lease_fresh_ms(struct gfsi_master_request *r, uint64_t id)
 static int64_t use_directory(struct gfsi_master_request *r, uint64_t id, int64_t fresh_ms)
 {
     struct gfsi_master_inode dir;
-    int64_t due_ms = gfsi_master_view_inode(r->view, id, &dir) == 0
-                         ? gfsi_master_appear_used(r, &dir)
-                         : INT64_MAX;
+
+    if (gfsi_master_view_inode(r->view, id, &dir) != 0) {
+        return 0;
+    }
+
+    int64_t due_ms = gfsi_master_appear_used(r, &dir);
+
+    if (gfsi_master_appear_refuses_listing(r, &dir)) {
+        return 0;
+    }
 
     due_ms = due_ms > DUE_MIN ? due_ms : DUE_MIN;
     return fresh_ms < due_ms ? fresh_ms : due_ms;
 }
 
+/* With a sync interval it does only while the origin is away: a lookup may fail then. */
 static bool looks_for_missing_names(struct gfsi_master_request *r, uint64_t id)
 {
     struct gfsi_master_inode dir;
 
     return gfsi_master_view_inode(r->view, id, &dir) == 0 &&
-           gfsi_master_appear_is_on(r, dir.mount_id);
+           (gfsi_master_appear_is_on(r, dir.mount_id) || gfsi_master_away_spares(r->m->away, &dir));
 }
 
 /* The wanted directories that can be leased, with how long. */

@@ -184,8 +184,21 @@ TEST_F(Away, WhoAsksForFreshNamesOrForWhatWasNeverListedGetsTheError)
     EXPECT_EQ(master().List("/x", false, "", 0, 0).code, GFS_EUNAVAIL);
     EXPECT_EQ(master().List("/x", true, "", 0, 0).code, GFS_EUNAVAIL);
     EXPECT_EQ(master().Stat("/y/d3/f").code, GFS_EUNAVAIL);
-    // The whole listing is known, so it is also known what is not in it.
-    EXPECT_EQ(master().Stat("/x/none").code, GFS_ENOENT);
+}
+
+TEST_F(Away, ANameThatTheLastListingLacksIsNotCalledAbsent)
+{
+    const uint64_t dir = master().Stat("/x").As<Goosefs__V1__GetStatusResponse>()->info->id;
+
+    for (const std::string &trouble :
+         {FakeServer::Answer("403 Forbidden", "", ""), std::string("close"), std::string()}) {
+        origin.Trouble(trouble);
+        EXPECT_EQ(master().Stat("/x/none").code, GFS_EIO) << trouble;
+        EXPECT_EQ(master().Lookup(dir, "none").code, GFS_EIO) << trouble;
+        EXPECT_EQ(master().Stat("/x/none", -1).code, GFS_ENOENT) << "it asks for what is known";
+        origin.Trouble("-");
+        ASSERT_TRUE(Eventually([&] { return master().Stat("/x/none").code == GFS_ENOENT; }));
+    }
 }
 
 TEST_F(Away, WhoAsksForFreshNamesHearsThatTheOriginIsSilent)

@@ -34,6 +34,14 @@ class MissingName : public Refreshed
         q.again = again;
         return master().Fs("Lookup", &q.base).code;
     }
+    // Repeats the call while the origin's answer is awaited, as clients do.
+    template <typename Call> static int Answered(Call call)
+    {
+        int rc = 0;
+
+        EXPECT_TRUE(Eventually([&] { return (rc = call()) != GFS_EABORTED; }));
+        return rc;
+    }
     // The most that a rate allows since the start of the test.
     int Refills(int64_t each_ms) const
     {
@@ -85,7 +93,7 @@ TEST_F(MissingName, CostsADirectoryFewRequests)
     const int before = Jobs();
 
     for (int i = 0; i < 300; i++) {
-        ASSERT_EQ(Miss(dir, "none" + std::to_string(i)), GFS_ENOENT);
+        ASSERT_EQ(Answered([&] { return Miss(dir, "none" + std::to_string(i)); }), GFS_ENOENT);
     }
     ASSERT_TRUE(Eventually([&] { return Jobs() > before; }));
     EXPECT_LE(Jobs() - before, 3 + Refills(5000));
@@ -106,37 +114,92 @@ TEST_F(MissingName, CostsAMountFewRequests)
     const int before = bucket.reads;
 
     for (int i = 0; i < 100; i++) {
-        ASSERT_EQ(Walk("d" + std::to_string(i) + "/__init__.so").code, GFS_ENOENT);
+        const std::string name = "d" + std::to_string(i) + "/__init__.so";
+
+        ASSERT_EQ(Answered([&] { return Walk(name).code; }), GFS_ENOENT);
     }
     ASSERT_TRUE(Eventually([&] { return bucket.reads > before; }));
     EXPECT_LE(bucket.reads - before, 20 + Refills(500));
 }
 
-TEST_F(MissingName, IsAnsweredWhileTheOriginHangs)
+TEST_F(MissingName, IsAwaitedAndThenAnErrorWhileTheOriginHangs)
 {
     bucket.Put("known");
     Start();
     Pass(kPeriodMs);
     bucket.Hold(true);
     bucket.Put("late");
-    EXPECT_EQ(Walk("late").code, GFS_ENOENT);
+    EXPECT_EQ(Answered([&] { return Walk("late").code; }), GFS_EIO);
     EXPECT_EQ(Walk("known").code, 0);
     EXPECT_EQ(master().Names("/b"), Names{"known"});
     EXPECT_EQ(Jobs(), 0);
 
     bucket.Hold(false);
     EXPECT_TRUE(Eventually([&] { return Walk("late").code == 0; }));
+    EXPECT_EQ(Answered([&] { return Walk("none").code; }), GFS_ENOENT);
 }
 
-TEST_F(MissingName, IsAnsweredWhileTheOriginRefuses)
+// There are more directories and names than the budgets admit.
+TEST_F(MissingName, IsAnErrorInEveryDirectoryWhileTheOriginRefuses)
+{
+    PutMany("large/", 1000);
+    for (int i = 0; i < 40; i++) {
+        bucket.Put("d" + std::to_string(i) + "/f");
+    }
+    Start();
+    ASSERT_EQ(master().Names("/b", true).size(), 1081U);
+    Pass(10000);
+    bucket.refuses = true;
+    EXPECT_EQ(Answered([&] { return Walk("large/none").code; }), GFS_EIO);
+    for (int i = 0; i < 200; i++) {
+        const std::string name = "d" + std::to_string(i % 40) + "/none" + std::to_string(i);
+
+        ASSERT_EQ(Answered([&] { return Walk(name).code; }), GFS_EIO) << name;
+    }
+    EXPECT_EQ(Answered([&] { return master().Stat("/b/d0/none/below").code; }), GFS_EIO);
+    EXPECT_EQ(Walk("d0/f").code, 0);
+    EXPECT_EQ(master().Names("/b/d0"), Names{"f"});
+
+    bucket.refuses = false;
+    Pass(30000);
+    EXPECT_EQ(Answered([&] { return Walk("d0/none").code; }), GFS_ENOENT);
+    EXPECT_EQ(Answered([&] { return Walk("large/none").code; }), GFS_ENOENT);
+}
+
+TEST_F(MissingName, CanBeCreatedWhileTheOriginRefuses)
 {
     bucket.Put("known");
-    Start();
+    Start({}, kWritable);
     Pass(1000);
     bucket.refuses = true;
-    EXPECT_EQ(Walk("none").code, GFS_ENOENT);
-    EXPECT_TRUE(Eventually([&] { return Counter("ufs_load_failures_total") == 1; }));
-    EXPECT_EQ(master().Names("/b"), Names{"known"});
+    EXPECT_EQ(Walk("new").code, GFS_ENOENT);
+    ASSERT_TRUE(Eventually([&] { return Counter("ufs_load_failures_total") == 1; }));
+    EXPECT_EQ(Walk("new").code, GFS_ENOENT);
+
+    Goosefs__V1__LookupRequest q = GOOSEFS__V1__LOOKUP_REQUEST__INIT;
+    char name[] = "new";
+
+    q.parent_id = Node("/b");
+    q.name = name;
+    q.read_only = true;
+    EXPECT_EQ(Answered([&] { return master().Fs("Lookup", &q.base).code; }), GFS_EIO);
+    EXPECT_EQ(edit.Create(q.parent_id, name).code, 0);
+}
+
+TEST_F(MissingName, FailsAnEmptyListingThatIsDueWhileTheOriginRefuses)
+{
+    Start({}, kWritable);
+    ASSERT_EQ(master().List("/b").code, 0);
+    bucket.Put("checkpoint");
+    bucket.refuses = true;
+    Pass(kPeriodMs);
+    EXPECT_EQ(Answered([&] { return master().List("/b").code; }), GFS_EIO);
+    EXPECT_EQ(Answered([&] { return master().List("/b").code; }), GFS_EIO);
+
+    bucket.refuses = false;
+    Pass(30000);
+    ASSERT_EQ(Answered([&] { return master().List("/b").code; }), 0);
+    EXPECT_EQ(Known("/b"), Names{"checkpoint"});
 }
 
 TEST_F(MissingName, IsNotAskedForIfItIsNoName)
@@ -229,7 +292,7 @@ TEST_F(MissingName, NeedsARowInTheIndexOfAWebServer)
     uri = web.Url("/");
     Start();
     Pass(1000);
-    EXPECT_EQ(Walk("phantom").code, GFS_ENOENT);
+    EXPECT_EQ(Answered([&] { return Walk("phantom").code; }), GFS_ENOENT);
     ASSERT_TRUE(Eventually([&] { return Jobs() == 1; }));
     EXPECT_EQ(Known("/b"), Names{});
 
