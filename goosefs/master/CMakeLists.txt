@@ -78,7 +78,7 @@ gfs_test(master_test
             writeback/late_test.cc writeback/moved_test.cc writeback/long_paths_test.cc writeback/persist_test.cc writeback/worker_test.cc
             writeback/inventory_test.cc
             writeback/copies_test.cc writeback/rebooted_test.cc writeback/silent_holders_test.cc writeback/refused_names_test.cc
-            writeback/rest_clock_test.cc
+            writeback/rest_clock_test.cc writeback/rollback_test.cc
             writeback/orphans_test.cc writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
             writeback/inside_follow.c origin/inside_loader.c
             writeback/abandoned_test.cc writeback/overdue_test.cc writeback/retention_test.cc

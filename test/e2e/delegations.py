@@ -644,8 +644,8 @@ def synced_growth_of_successor(tree):
     os.close(log.fd)
 
 
-def go_back_to(journal):
-    """The procedure of docs/recovery.md, with this journal for the first master."""
+def go_back_to(journals):
+    """The masters start with the journals below `journals`. A single one founds a new group."""
     supervisor = {parent_of(pid) for pid in masters()}
     freeze(supervisor)
     send(signal.SIGKILL, masters())
@@ -653,21 +653,24 @@ def go_back_to(journal):
     for directory in PODS.glob("up-master-*/*"):
         if directory.name in ("journal", "metastore"):
             shutil.rmtree(directory)
-    journal.rename(PODS / "up-master-0/journal")
+    restored = [j.rename(PODS / j.name / "journal") for j in list(journals.iterdir())]
     send(signal.SIGCONT, supervisor)
+    if len(restored) > 1:
+        return
     properties = (STATE / "mount.properties").read_text()
     address = re.search(r"journal.addresses=([^,]*)", properties)[1]
     found = ["goosefs", "fsadmin", "journal", "quorum", "found", "-address", address]
     eventually("a new group", lambda: subprocess.call(found) == 0, 0.5)
 
 
-def old_journal(tree):
+def old_journal(tree, pods="up-master-0"):
     send(signal.SIGCONT, masters())
     with open(FIRST / "checkpoint", "wb", buffering=0) as file:
         file.write(b"first.")
         os.fsync(file.fileno())
         tree.change_without_masters()
-        shutil.copytree(PODS / "up-master-0/journal", STATE / "old")
+        for pod in PODS.glob(pods):
+            shutil.copytree(pod / "journal", STATE / "old" / pod.name)
         send(signal.SIGCONT, masters())
     subprocess.run(["goosefs", "fs", "persist", "/"], check=True)
     assert (SECOND / "checkpoint").read_bytes() == b"first."
@@ -683,6 +686,10 @@ def old_journal(tree):
     )
 
 
+def all_old_journals(tree):
+    old_journal(tree, "up-master-*")
+
+
 def killed_node(tree):
     """No successor comes, and nobody asks for the directory."""
     victims = [*client(), *pids("fuse-keeper"), *pids("goosefs-worker"), *masters()]
@@ -696,5 +703,5 @@ for case in [globals()[name] for name in sys.argv[3:]]:
     changed.change_without_masters()
     case(changed)
     os.close(changed.fd)
-    if case not in (cut_off_node, zeroed_logs, old_journal):
+    if case not in (cut_off_node, zeroed_logs, old_journal, all_old_journals):
         eventually("the origin has all changes", lambda t=changed: t.is_at(ORIGIN))

@@ -216,6 +216,7 @@ static int load_applied(struct gfsi_master_ns *ns, struct gfs_err *err)
     }
 
     gfsi_master_view_state(view, &st);
+    atomic_store(&ns->applied_term, st.applied_term);
     atomic_store(&ns->applied, st.applied_index);
     return 0;
 }

@@ -338,6 +338,7 @@ int gfsi_master_ns_apply(struct gfsi_master_ns *ns, const struct gfsi_master_ns_
         int rc = apply_once(&tx, entries, n, results, err);
 
         if (rc == 0) {
+            atomic_store(&ns->applied_term, entries[n - 1].term);
             atomic_store(&ns->applied, entries[n - 1].index);
             gfsi_master_env_hold(ns->env); /* one that fails shows in gfsi_master_ns_hold */
             return 0;

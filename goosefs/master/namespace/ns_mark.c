@@ -129,7 +129,12 @@ static size_t encode(const struct gfsi_master_mark *mark, uint8_t rec[])
         gfsi_master_be64(rec + at, mark->workers[i]);
     }
 
-    return at + encode_expected(&mark->expected, mark->proof, rec + at);
+    /* What was moved or removed has no writer, so its time takes the place of the proof. */
+    const bool has_time = mark->at.len != 0 && mark->expected.since_ms > 0;
+
+    return at + encode_expected(&mark->expected,
+                                has_time ? (uint64_t)mark->expected.since_ms : mark->proof,
+                                rec + at);
 }
 
 int gfsi_master_view_mark(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_mark *out)
@@ -162,6 +167,7 @@ int gfsi_master_view_mark(struct gfsi_master_view *view, uint64_t id, struct gfs
     out->mount_id = (uint32_t)(gfsi_master_from_be64(r + 16) >> 32);
     out->flags = (uint32_t)gfsi_master_from_be64(r + 16);
     out->n_workers = n;
+    out->expected.since_ms = at_len != 0 ? (int64_t)out->proof : 0;
     out->at.len = at_len;
     memcpy(out->at.bytes, r + MARK_FIXED, at_len);
     for (size_t i = 0; i < n; i++) {
@@ -270,6 +276,7 @@ int gfsi_master_tx_hide(struct gfsi_master_view *tx, uint64_t id, struct gfsi_ma
     uint8_t value[8];
     int rc;
 
+    mark->expected.since_ms = mark->expected.since_ms != 0 ? mark->expected.since_ms : tx->time_ms;
     gfsi_master_be64(value, id);
     rc = gfsi_master_tx_put(tx, GFSI_T_HIDDEN, mark->at.bytes, mark->at.len, value, sizeof(value));
     return rc != 0 ? rc : gfsi_master_tx_mark(tx, id, mark);
@@ -320,11 +327,15 @@ static bool is_unknown_to_origin(const struct gfsi_master_inode *inode)
 static void expect_after(const struct gfsi_master_inode *inode, bool removed, bool was_written,
                          struct gfsi_master_expected *out)
 {
+    const int64_t since_ms = out->since_ms;
+
     if (!removed) {
         *out = (struct gfsi_master_expected){.known = true}; /* nothing under the new name */
     } else if (!was_written) {
         gfsi_master_expect_inode(inode, out);
     }
+
+    out->since_ms = since_ms;
 }
 
 int gfsi_master_tx_leave(struct gfsi_master_view *tx, struct gfsi_master_inode *inode, bool removed)

@@ -2,8 +2,7 @@
  *
  *   meta     "state"                  -> counters, applied index, epoch (struct gfsi_master_state)
  *            "ticket-keys"            -> the keys that sign read tickets, newest first
- *            "group"                  -> the Raft group whose numbers are given out
- *            others                   -> delegations (delegation_priv.h), metadata_priv.h
+ *            others                   -> era_priv.h, delegation_priv.h, metadata_priv.h
  *   edge     parent id be64, name     -> inode record: a listing is one cursor walk. Of a further
  *                                        name: the file's id be64
  *   inode    id be64                  -> key of its edge; also for the node of a changed file
@@ -354,6 +353,8 @@ struct gfsi_master_expected {
      * name or group of masters has the same one. 0: none has begun. */
     uint64_t series;
     char upload[GFSI_UPLOAD_MAX + 1]; /* in parts, begun and not completed; "": none */
+    /* When the inode was moved or removed, by the leader's clock. Of other work: a time in the era of its bytes; not stored. */
+    int64_t since_ms;
 };
 
 enum gfsi_master_work_kind {
@@ -375,6 +376,8 @@ struct gfsi_master_work {
     bool aside; /* COPY: `to` is not its place, which others can't leave before it has moved */
     bool renaming; /* COPY: has begun as a rename; if `from` is not there, `to` is it */
     bool copying;  /* COPY: has begun as a copy, which `to` may be already */
+    bool
+        inherited; /* from an earlier era (era_priv.h): a lost history may have done it, and more */
     struct gfsi_master_expected expected; /* UPLOAD, COPY: at `to`; DELETE: at `from` */
     uint64_t writer;                      /* who has written it last, and may have it open */
     uint64_t length;                      /* of the file */

@@ -68,10 +68,12 @@ static void take_version(struct gfsi_master_inode *inode,
 
 /* What is at the former place of an inode that has moved. Of a directory, the leader tells how it has moved. */
 static void expect_former(const struct gfsi_master_inode *inode,
+                          const struct gfsi_master_mark *mark,
                           const Goosefs__V1__OriginStepsEntry__Step *step,
                           struct gfsi_master_expected *out)
 {
     gfsi_master_expect_inode(inode, out);
+    out->since_ms = mark->expected.since_ms;
     if ((inode->flags & GFSI_DIRECTORY) != 0) {
         gfs_str_copy(out->version, sizeof(out->version), step->version);
     }
@@ -102,7 +104,7 @@ static int finish_aside(struct gfsi_master_view *tx,
     mark->flags &= ~(uint32_t)(GFSI_MARK_RENAMING | GFSI_MARK_ASIDE);
     rc = gfsi_master_tx_unmark(tx, id);
     rc = rc != 0 ? rc : gfsi_master_tx_hide(tx, inode->id, mark);
-    expect_former(inode, step, &expected);
+    expect_former(inode, mark, step, &expected);
     take_version(inode, step);
     rc = rc != 0 ? rc : gfsi_master_tx_put_inode(tx, inode);
     rc = rc != 0 ? rc : gfsi_master_tx_discard(tx, &former, mark->mount_id, &expected, directory);
@@ -173,7 +175,7 @@ static int finish(struct gfsi_master_view *tx, const Goosefs__V1__OriginStepsEnt
     rc = gfsi_master_tx_unmark(tx, inode->id);
     rc = rc != 0 ? rc : gfsi_master_tx_settle(tx, &name);
     if (rc == 0 && (inode->flags & GFSI_MOVED) != 0) {
-        expect_former(inode, step, &expected);
+        expect_former(inode, mark, step, &expected);
         rc = gfsi_master_tx_discard(tx, &mark->at, mark->mount_id, &expected, directory);
     }
 

@@ -57,6 +57,10 @@ struct gfsi_master_ns {
     pthread_mutex_t mutex; /* guards `env` */
     struct gfsi_master_env *env;
     atomic_ullong applied;
+    atomic_ullong applied_term; /* stored before `applied` */
+    /* The Raft group and the first of its terms in which this process has seen a live leader; term 0: none. */
+    atomic_ullong live_group;
+    atomic_ullong live_term;
     char *dir;
     char *identity;
     char *boot_id;

@@ -22,6 +22,8 @@
 #include <gfs/base/hash.h>
 #include <gfs/base/str.h>
 
+#include "namespace/era_priv.h"
+
 #define ASIDE     ".goosefs-moved-"
 #define CHAIN_MAX 64 /* a longer one counts as a circle: moving aside is never wrong */
 
@@ -321,6 +323,7 @@ static int plan(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_w
     work->tree = false;
     work->aside = false;
     work->too_long = false;
+    work->inherited = false;
     work->length = 0;
     work->share = 0;
     *work->from = '\0';
@@ -337,6 +340,14 @@ static int plan(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_w
     }
 
     rc = gfsi_master_view_inode(view, work->inode_id, &inode);
+    if (rc == 0 && mark.at.len == 0) {
+        work->expected.since_ms = gfsi_master_era_time_of(inode.node);
+    }
+
+    const int inherited = gfsi_master_era_has_begun_since(view, work->expected.since_ms);
+
+    work->inherited = inherited == 1;
+    rc = inherited < 0 ? inherited : rc;
     if (rc != 0) {
         return rc == GFS_ENOENT ? plan_removed(view, &mark, work) : rc;
     }

@@ -6,7 +6,7 @@
 
 #include <gfs/base/auto.h>
 
-#include "namespace/ns_priv.h"
+#include "namespace/era_priv.h"
 
 #define ELECTION_WINDOW (60 * GFS_NS_PER_S)
 #define ELECTION_LINES  10 /* changes of the leader that are logged one by one within it */
@@ -165,6 +165,10 @@ void gfsi_master_on_raft_change(void *arg, enum raft_node_role role, uint64_t te
 
     m->role = role;
     m->leader_id = leader_id;
+    if (leader_id != 0) {
+        gfsi_master_era_note_leader(m->ns, raft_node_group(m->node), term);
+    }
+
     gfsi_master_leases_role(m->leases, role == RAFT_NODE_LEADER ? term : 0);
     if (role == RAFT_NODE_LEADER && role_before != RAFT_NODE_LEADER) {
         gfs_metric_add(m->count.leader_changes, 1);

@@ -6,6 +6,7 @@
 
 #include <gfs/base/auto.h>
 
+#include "namespace/era_priv.h"
 #include "namespace/journal_priv.h"
 #include "quorum/transport_priv.h"
 #include "writeback/writers_priv.h"
@@ -108,7 +109,8 @@ int gfsi_master_entry_encode(struct gfs_master *m, const Goosefs__V1__JournalEnt
         return refuse_as_full(m, NULL);
     }
 
-    stamped.group = raft_node_group(m->node);
+    stamped.group =
+        gfsi_master_era_stamp(m->ns, raft_node_group(m->node), m->start_ms, m->restarted);
     stamped.time_ms = gfs_clock_wall_ms();
     stamped.tracks_metadata = true;
     /* Hard links have no objects, and so nothing to split, before all masters were seen to be new. */

@@ -17,6 +17,7 @@
 #include <gfs/sdk/model.h>
 #include <gfs/ticket/change_log.h>
 
+#include "namespace/era_priv.h"
 #include "namespace/holes_priv.h"
 #include "quorum/transport_priv.h"
 #include "writeback/decommission_priv.h"
@@ -535,15 +536,49 @@ static int begin_open(struct gfsi_master_request *r, struct gfs_err *err)
                : rc;
 }
 
-/* For the client whose writer has the file. If entries that `quorum found` has lost have closed it, its version is cached,
- * and must not get other bytes. So such a writer is ended, once a worker has said how much it has. */
+struct closed_orphan {
+    uint64_t key;
+    bool found;
+};
+
+static void match_closed_orphan(void *arg, const struct gfsi_master_orphan *orphan)
+{
+    struct closed_orphan *wanted = arg;
+    const ProtobufCBinaryData *label = &orphan->file->label;
+
+    wanted->found |= gfsi_master_file_key(orphan->file) == wanted->key &&
+                     (gfs_label_decode(label->data, label->len).flags & GFS_LABEL_CLOSED) != 0;
+}
+
+/* Whether entries that the journal has lost may have closed an open file. A writer may outlast a restart of all masters, and has to go
+ * on then. So within one group it ends only if its bytes are not needed, or if a worker has the file as closed. */
+static bool may_have_closed(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                            const struct gfsi_master_writer *writer, bool truncates)
+{
+    const bool is_unheard = writer->host == 0;
+    struct closed_orphan orphan = {.key = gfs_label_file_key(inode->id, writer->at.writer)};
+
+    if (is_unheard && gfsi_master_timeline_predates_group(r->m, r->view, inode->node)) {
+        return true;
+    }
+
+    if (!gfsi_master_era_predates(r->m->ns, raft_node_group(r->m->node), r->view, inode->node)) {
+        return false;
+    }
+
+    gfsi_master_orphans_each(r->m->orphans, gfsi_master_write_term(r), match_closed_orphan,
+                             &orphan);
+    return orphan.found || (is_unheard && truncates && !writer->at.lags);
+}
+
+/* For the client whose writer has the file. If lost entries have closed it, its version is cached, and must not get other bytes.
+ * So such a writer is ended, once a worker has said how much it has. */
 static int open_again(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                       const struct gfsi_master_writer *writer, struct gfs_err *err)
 {
     const Goosefs__V1__OpenWriteRequest *q = (const Goosefs__V1__OpenWriteRequest *)r->message;
 
-    if (writer->host != 0 || r->edited ||
-        !gfsi_master_timeline_predates_group(r->m, r->view, inode->node)) {
+    if (r->edited || !may_have_closed(r, inode, writer, q->truncate)) {
         return reply_open(r, inode, NULL, err);
     }
 

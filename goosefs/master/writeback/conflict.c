@@ -16,11 +16,16 @@
 #include <gfs/base/name.h>
 #include <gfs/base/str.h>
 
+#include "namespace/era_priv.h"
 #include "origin/loader_priv.h"
 #include "quorum/quorum_priv.h"
 
 #define POLICY_OF_MOUNT ".user.file.persistence.conflict"
 #define SUFFIX_MAX      64
+/* How far into a gap the dates of objects may lie that the last leader before it has ordered. */
+#define LATE_UPLOAD_MS 2000
+#define LATE_COPY_MS                                                                               \
+    60000 /* a directory's copy goes on between entries, and its objects have no write id */
 
 enum gfsi_master_policy gfsi_master_policy_of(const struct gfsi_master_mount *mount)
 {
@@ -280,6 +285,35 @@ void gfsi_master_conflict_lost(struct gfsi_master_job *job)
     if (*step->version != '\0') {
         step->other_dirs[step->n_other_dirs++] = step->work.to_dir;
     }
+}
+
+int gfsi_master_conflict_is_newer(struct gfsi_master_job *job, const char *path,
+                                  const struct gfs_ufs_stat *now)
+{
+    const struct gfsi_master_step *step = job->step;
+    struct gfsi_master_view *view = NULL;
+    char id[GFS_UFS_WRITE_ID_MAX + 1];
+
+    if (!step->work.inherited) {
+        return 0;
+    }
+
+    int rc = gfsi_master_view_open(job->m->ns, &view, job->err);
+    const int64_t ms =
+        rc != 0 ? rc
+                : gfsi_master_era_time_in_gap(view, step->work.expected.since_ms, now->mtime_ms);
+
+    gfsi_master_view_close(view); /* the journal waits for views */
+    if (ms <= LATE_UPLOAD_MS) {
+        return ms < 0 ? (int)ms : 0;
+    }
+
+    if (ms > LATE_COPY_MS || now->type == GFS_UFS_DIRECTORY) {
+        return 1;
+    }
+
+    rc = gfs_ufs_maker(job->ufs, path, id, NULL, job->err);
+    return rc == 0 ? 1 : rc == GFS_ENOENT ? 0 : rc;
 }
 
 void gfsi_master_conflict_end(struct gfs_master *m, const struct gfsi_master_step *step)

@@ -35,8 +35,9 @@ bool gfsi_master_deletes_take(const struct gfsi_master_step *step)
     const struct gfsi_master_work *work = &step->work;
 
     return step->at_bucket && work->kind == GFSI_WORK_DELETE && !work->directory &&
-           step->failures == 0 && work->expected.known && *work->expected.version != '\0' &&
-           *work->expected.upload == '\0' && !gfs_ufs_is_rclone_link(work->expected.version);
+           !work->inherited && step->failures == 0 && work->expected.known &&
+           *work->expected.version != '\0' && *work->expected.upload == '\0' &&
+           !gfs_ufs_is_rclone_link(work->expected.version);
 }
 
 static bool may_delete(void *arg)
@@ -176,7 +177,8 @@ void gfsi_master_deletes_copied(struct gfsi_master_job *job, const char *dir, si
         const bool copied =
             entry->stat.type == GFS_UFS_FILE &&
             (size_t)snprintf(path, sizeof(path), "%s/%s", dir, entry->name) < sizeof(path) &&
-            gfsi_master_moved_has(sources, path + root_len, entry->stat.version);
+            gfsi_master_moved_has(sources, path + root_len, entry->stat.version) &&
+            gfsi_master_conflict_is_newer(job, path, &entry->stat) == 0;
         const char *kept = copied ? gfs_arena_strdup(&arena, path) : NULL;
 
         if (kept != NULL) {

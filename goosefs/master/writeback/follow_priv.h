@@ -273,7 +273,7 @@ void gfsi_master_copied_forget(struct gfsi_master_step *step);
 /* gfsi_master_step_run for an upload that needs no look at the origin, right after this leader has committed the step's begin.
  * False: it is another kind of step. */
 bool gfsi_master_step_run_at_once(struct gfsi_master_step *step);
-/* Carries a step out, and fills its end. Of an upload by a worker only step->expected. Blocks. */
+/* Carries a step out, and fills its end. Of an upload that a worker has to make only step->expected. Blocks. */
 void gfsi_master_step_run(struct gfs_master *m, struct gfsi_master_step *step);
 
 #endif

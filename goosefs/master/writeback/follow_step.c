@@ -39,7 +39,14 @@ static int is_own(struct gfsi_master_job *job, const char *path)
         return rc == GFS_ENOENT ? 0 : rc;
     }
 
-    return gfsi_master_write_is_own(expected, id) || gfsi_master_late_made(job, path, id, &kept);
+    /* A lost history may have continued the series with newer bytes. Only a full list may lack writes of this journal. */
+    struct gfsi_master_expected ordered = *expected;
+
+    if (job->step->work.inherited && expected->n_writes < GFSI_WRITES_MAX) {
+        ordered.series = 0;
+    }
+
+    return gfsi_master_write_is_own(&ordered, id) || gfsi_master_late_made(job, path, id, &kept);
 }
 
 bool gfsi_master_has_version(const struct gfsi_master_expected *e, const char *version)
@@ -50,7 +57,11 @@ bool gfsi_master_has_version(const struct gfsi_master_expected *e, const char *v
 int gfsi_master_is_expected(struct gfsi_master_job *job, const char *path,
                             const struct gfs_ufs_stat *now)
 {
-    return gfsi_master_has_version(&job->step->work.expected, now->version) ? 1 : is_own(job, path);
+    const int other = gfsi_master_has_version(&job->step->work.expected, now->version)
+                          ? gfsi_master_conflict_is_newer(job, path, now)
+                          : 1;
+
+    return other == 1 ? is_own(job, path) : other == 0 ? 1 : other;
 }
 
 size_t gfsi_master_path_max_of(const struct gfs_ufs_write_limits *limits)
@@ -124,7 +135,33 @@ static int delete (struct gfsi_master_job *job)
 /* Former writes of this name may have come since, or come now: what is there is theirs then, and no conflict. */
 static bool knows_what_is_there(const struct gfsi_master_step *step)
 {
-    return step->work.expected.known && step->work.expected.n_writes <= 1 && !step->looks;
+    return step->work.expected.known && step->work.expected.n_writes <= 1 && !step->looks &&
+           !step->work.inherited;
+}
+
+/* A lost history may have uploaded the file, and the workers have dropped it since. 1: step->version is that of its object. */
+static int has_arrived(struct gfsi_master_job *job, const struct gfs_ufs_stat *now)
+{
+    struct gfsi_master_step *step = job->step;
+    const struct gfsi_master_expected this_write = {
+        .n_writes = 1, .writes = {gfsi_master_write_of(&step->work).number}};
+    char id[GFS_UFS_WRITE_ID_MAX + 1];
+    char version[GFS_UFS_VERSION_MAX + 1];
+
+    if (!step->work.inherited || step->failures == 0 || !gfsi_master_step_is_upload(step) ||
+        now->size != step->length) {
+        return 0;
+    }
+
+    const int rc = gfs_ufs_maker(job->ufs, step->work.to, id, version, &step->err);
+
+    if (rc != 0 || strcmp(version, now->version) != 0 ||
+        !gfsi_master_write_is_own(&this_write, id)) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    gfs_str_copy(step->version, sizeof(step->version), version);
+    return 1;
 }
 
 /* What an upload replaces. */
@@ -151,7 +188,13 @@ static int expect(struct gfsi_master_job *job)
     }
 
     gfs_str_copy(step->expected, sizeof(step->expected), now.version);
-    rc = gfsi_master_has_version(e, now.version) ? 1 : rc == 1 ? is_own(job, step->work.to) : 0;
+    if (rc == 1) {
+        rc = has_arrived(job, &now);
+        rc = rc != 0 ? rc : gfsi_master_is_expected(job, step->work.to, &now);
+    } else {
+        rc = gfsi_master_has_version(e, "");
+    }
+
     return rc != 0 ? (rc < 0 ? rc : 0) : gfsi_master_conflict(job, now.version);
 }
 

@@ -19,11 +19,13 @@
 #include "writeback/orphans_priv.h"
 #include "writeback/inventory_priv.h"
 #include "namespace/delegation_priv.h"
+#include "namespace/era_priv.h"
 #include "registry/placement_priv.h"
 
 #define KEPT_MS     (INT64_C(60) * 1000)   /* readers who have just looked a file up go on */
 #define PASS_MAX_MS (INT64_C(3600) * 1000) /* a worker names its million files in that time */
 #define SURE_MS     (INT64_C(10) * 1000)
+#define FOLLOW_MS   1000         /* between two labels that differ only in their position */
 #define LABELS_MAX  (512u << 10) /* bytes of the paths in one response; the other labels follow */
 
 /* One heartbeat. */
@@ -83,12 +85,20 @@ static bool is_accounted_for(const struct check *c, const struct report *r)
     }
 
     return r->current || ((label->flags & GFS_LABEL_ORPHAN) == 0 && c->state.written &&
-                          r->file->inode_id >= gfs_label_first_inode(c->state.mounts_epoch) &&
+                          r->file->inode_id >= gfsi_master_era_first_id_of_group(c->view) &&
                           r->file->inode_id < c->state.next_id &&
                           (session == UINT64_MAX || session >> 16 <= c->state.applied_index));
 }
 
-/* The label of an open file keeps its position while the file grows. So a journal that an earlier group left may include the
+/* Whether an open file's label needs the position of its writer's last entry. A journal that is rolled back to before that entry
+ * could close the file without synced bytes, and must not account for it. */
+static bool is_behind(const struct report *r)
+{
+    return (r->inode.flags & GFSI_OPEN) != 0 && r->at.mark > r->label.index &&
+           llabs(gfs_clock_wall_ms() - r->label.time_ms) >= FOLLOW_MS;
+}
+
+/* The label of an open file lags while the file grows. So a journal that an earlier group left may include the
  * label and still lack synced bytes. Such an orphan stays one when the shorter file is uploaded, replaced or removed. */
 static bool may_have_lost_writes(const struct check *c, const struct report *r)
 {
@@ -306,7 +316,7 @@ static int decide(struct check *c, const struct report *r)
     }
 
     if (r->current) {
-        int rc = relabel(c, r, false);
+        int rc = relabel(c, r, is_behind(r));
 
         if (is_spare(c, r)) {
             drop_later(c, r, false);

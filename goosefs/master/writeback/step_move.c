@@ -1,14 +1,20 @@
 /* Brings a renamed file or directory to its new name at the origin. A later step deletes what is left under the old name. */
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/str.h>
 #include <gfs/ufs/bulk.h>
 #include <gfs/ufs/write.h>
 
+#include "namespace/era_priv.h"
 #include "namespace/metadata_priv.h"
 #include "writeback/step_priv.h"
 
-#define LOOKS_MAX 1000000 /* entries below a directory that moves */
+#define LOOKS_MAX    1000000 /* entries below a directory that moves */
+#define SAMPLE_FILES 8       /* by which an inherited rename recognizes its directory ... */
+#define SAMPLE_LOOKS 1000    /* ... among this many entries */
 
 /* The source is missing: a leader has renamed it and died before recording that, or another tool has deleted it. Then an empty
  * directory arrives instead. To record it as lost would leave the changes below it without a path at the origin. */
@@ -32,10 +38,9 @@ static int file_is_gone(struct gfsi_master_job *job)
     struct gfsi_master_step *step = job->step;
     const struct gfsi_master_expected *expected = &step->work.expected;
     struct gfs_ufs_stat now = {.size = 0};
-    const int rc = gfs_ufs_confirm_gone(job->ufs, step->work.from, &step->err);
-    const int found = rc < 0 ? rc : gfsi_master_step_look(job, &now);
+    const int found = gfsi_master_step_look(job, &now);
 
-    if (found < 0 && (rc < 0 || !gfsi_master_is_gone(found))) {
+    if (found < 0 && !gfsi_master_is_gone(found)) {
         return found;
     }
 
@@ -54,6 +59,30 @@ static int file_is_gone(struct gfsi_master_job *job)
     }
 
     return 0;
+}
+
+/* Whether another file has taken the place of the one with `version`, while a lost history may have carried the work out. In a bucket,
+ * copies whose versions were not recorded differ too, but are older than the gap. 1 or 0. */
+static int is_successor(struct gfsi_master_job *job, const char *version,
+                        const struct gfs_ufs_stat *now)
+{
+    const struct gfsi_master_step *step = job->step;
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+
+    if (!step->work.inherited || *version == '\0' || strcmp(version, now->version) == 0) {
+        return 0;
+    }
+
+    if (!step->at_bucket) {
+        return 1;
+    }
+
+    const int rc = gfsi_master_view_open(job->m->ns, &view, job->err);
+    const int64_t ms =
+        rc != 0 ? rc
+                : gfsi_master_era_time_in_gap(view, step->work.expected.since_ms, now->mtime_ms);
+
+    return ms < 0 ? (int)ms : ms > 0;
 }
 
 /* Whether a file may get its name at the origin. *to: what it replaces; its type is 0 if nothing is there. 1: an unknown object
@@ -103,8 +132,8 @@ static int copy_as_expected(struct gfsi_master_job *job)
     struct gfs_ufs_stat from = {.version_exact = true};
     struct gfs_ufs_stat to = {.size = 0};
 
-    if (step->renames || step->looks || step->again || step->work.aside || !expected->known ||
-        *job->known == '\0') {
+    if (step->renames || step->looks || step->again || step->work.aside || step->work.inherited ||
+        !expected->known || *job->known == '\0') {
         return 0;
     }
 
@@ -175,7 +204,15 @@ static int move_file(struct gfsi_master_job *job)
 
     rc = gfs_ufs_stat_path(job->ufs, step->work.from, &from, &step->err);
     if (rc != 0 || from.type == GFS_UFS_DIRECTORY) { /* another tool's */
-        return rc == 0 || gfsi_master_is_gone(rc) ? file_is_gone(job) : rc;
+        rc = rc == 0 || gfsi_master_is_gone(rc)
+                 ? gfs_ufs_confirm_gone(job->ufs, step->work.from, &step->err)
+                 : rc;
+        return rc < 0 ? rc : file_is_gone(job);
+    }
+
+    rc = is_successor(job, job->known, &from);
+    if (rc != 0) {
+        return rc < 0 ? rc : file_is_gone(job);
     }
 
     rc = check_place(job, &from, &to);
@@ -266,6 +303,80 @@ static int look_beside_file(struct gfsi_master_job *job)
     return rc == GFS_EEXIST ? 0 : rc;
 }
 
+struct sample {
+    char path[GFSI_PATH_MAX];
+    char version[GFSI_VERSION_MAX + 1];
+};
+
+/* Files that the origin should have below the directory's old name. Returns their number. */
+static int take_sample(struct gfsi_master_job *job, struct sample out[SAMPLE_FILES])
+{
+    const struct gfsi_master_work *work = &job->step->work;
+    const uint32_t elsewhere = GFSI_MARKS | GFSI_LINK | GFSI_SPECIAL;
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_walk *walk = NULL;
+    struct gfsi_master_inode at;
+    const char *path = NULL;
+    int n = 0;
+    int rc = gfsi_master_view_open(job->m->ns, &view, job->err);
+
+    rc = rc != 0 ? rc : gfsi_master_walk_open(view, work->inode_id, &walk);
+    for (int i = 0; rc == 0 && i < SAMPLE_LOOKS && n < SAMPLE_FILES; i++) {
+        rc = gfsi_master_walk_next(walk, &at, &path);
+        if (rc != 1) {
+            break;
+        }
+
+        rc = 0;
+        if ((at.flags & elsewhere) != 0) {
+            gfsi_master_walk_prune(walk);
+        } else if ((at.flags & (GFSI_DIRECTORY | GFSI_VERSION_EXACT)) == GFSI_VERSION_EXACT &&
+                   snprintf(out[n].path, GFSI_PATH_MAX, "%s/%s", work->from, path) <
+                       GFSI_PATH_MAX) {
+            snprintf(out[n].version, sizeof(out[n].version), "%.*s", (int)at.version.len,
+                     at.version.s);
+            n++;
+        }
+    }
+
+    gfsi_master_walk_close(walk);
+    return rc == 0 || rc == GFS_ENOENT || rc == GFS_ENAMETOOLONG ? n : rc;
+}
+
+/* Whether a lost history has moved the directory, and made another one under its old name: most of its files are missing there, or
+ * newer. 1 or 0. */
+static int is_other_directory(struct gfsi_master_job *job)
+{
+    if (!job->step->work.inherited) {
+        return 0;
+    }
+
+    struct sample *files gfs_auto_free = calloc(SAMPLE_FILES, sizeof(*files));
+    const int n = files == NULL ? GFS_ENOMEM : take_sample(job, files);
+    int others = 0;
+
+    for (int i = 0; i < n; i++) {
+        struct gfs_ufs_stat now;
+        int rc = gfs_ufs_stat_path(job->ufs, files[i].path, &now, job->err);
+
+        if (gfsi_master_is_gone(rc)) {
+            rc = gfs_ufs_confirm_gone(job->ufs, files[i].path, job->err);
+            rc = rc == 0 || gfsi_master_is_gone(rc) ? 1 : rc;
+        }
+
+        rc = rc != 0 ? rc : is_successor(job, files[i].version, &now);
+        rc = rc != 0 ? rc : gfsi_master_conflict_is_newer(job, files[i].path, &now);
+        /* The copy of the directory deals with an object that can't be read. */
+        if (rc < 0 && gfs_err_retryable(rc)) {
+            return rc;
+        }
+
+        others += rc == 1;
+    }
+
+    return n < 0 ? n : 2 * others > n;
+}
+
 static int move_directory(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
@@ -278,13 +389,25 @@ static int move_directory(struct gfsi_master_job *job)
         return gfsi_master_is_gone(rc) ? directory_is_gone(job) : rc;
     }
 
+    rc = is_other_directory(job);
+    if (rc != 0) {
+        return rc < 0 ? rc : directory_is_gone(job);
+    }
+
     if (step->looks) {
         rc = gfsi_master_step_make_way(job);
         step->looked_in_vain = rc == 0;
         return rc != 0 ? rc : GFS_EABORTED;
     }
 
-    if (step->renames && now.type == GFS_UFS_DIRECTORY) {
+    /* A rename would take newer files along. After a copy, they stay. */
+    const int has_newer = gfsi_master_conflict_is_newer(job, step->work.from, &now);
+
+    if (has_newer < 0) {
+        return has_newer;
+    }
+
+    if (step->renames && now.type == GFS_UFS_DIRECTORY && !has_newer) {
         step->unmoved = false;
         rc = gfs_ufs_rename(job->ufs, step->work.from, NULL, step->work.to, &step->err);
         if (rc != GFS_EUNSUPPORTED && rc != GFS_ENOTEMPTY && rc != GFS_EEXIST &&

@@ -57,6 +57,11 @@ int gfsi_master_conflict_directory(struct gfsi_master_job *job);
 /* An object of a directory that moves can't be copied, for the error `rc`, and stays. Tells the operator. */
 void gfsi_master_conflict_uncopied(struct gfsi_master_job *job, const char *path, int rc);
 
+/* Whether the object at `path` was made in a gap (namespace/era_priv.h) that the step's work is older than. Its version may be
+ * the expected one all the same: a bucket gives equal bytes the same ETag. 1 or 0. */
+int gfsi_master_conflict_is_newer(struct gfsi_master_job *job, const char *path,
+                                  const struct gfs_ufs_stat *now);
+
 /* `version` is "" when nothing is there. */
 bool gfsi_master_has_version(const struct gfsi_master_expected *e, const char *version);
 /* Whether the masters know what is at `path`, so that it may go. 1 or 0. */

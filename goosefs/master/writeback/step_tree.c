@@ -298,7 +298,9 @@ static int may_go(const struct tree *tree, const char *path, const struct gfs_uf
     if (gfsi_master_moved_has(tree->sources, path + tree->from_len, stat->version) ||
         gfsi_master_moved_has(tree->targets, path + tree->from_len, size_text(stat, size)) ||
         (stat->mtime_ms != 0 && stat->mtime_ms < tree->since_ms)) {
-        return 1;
+        const int newer = gfsi_master_conflict_is_newer(tree->job, path, stat);
+
+        return newer < 0 ? newer : !newer;
     }
 
     const int rc = gfs_ufs_maker(tree->job->ufs, path, id, NULL, tree->job->err);

@@ -217,7 +217,8 @@ static void run_alone(void *arg)
         gfsi_master_late_delete_note(step);
     }
 
-    gfsi_master_steps_move(step, step->rc == 0 && gfsi_master_step_is_upload(step)
+    gfsi_master_steps_move(step, step->rc == 0 && gfsi_master_step_is_upload(step) &&
+                                         *step->version == '\0'
                                      ? GFSI_STEP_UPLOADS
                                      : GFSI_STEP_ENDED);
 }

@@ -22,8 +22,8 @@ uint64_t gfsi_master_timeline_current(struct gfsi_master_view *view);
 bool gfsi_master_timeline_includes(struct gfsi_master_view *view, uint64_t timeline,
                                    uint64_t index);
 
-/* Whether an inode id or node may be from before `quorum found`. Entries that are lost may then have ended the writer or
- * delegation that has this number. Also true for numbers that the new group gave out before its first timeline. */
+/* Whether an inode id or node may be from before `quorum found`. Entries that are lost may then have ended the writer
+ * that has this number. Also true for numbers that the new group gave out before its first timeline. */
 bool gfsi_master_timeline_predates_group(const struct gfs_master *m, struct gfsi_master_view *view,
                                          uint64_t number);
 

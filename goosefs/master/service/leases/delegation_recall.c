@@ -11,7 +11,7 @@
 #include "namespace/journal_priv.h"
 #include "quorum/quorum_priv.h"
 #include "service/leases/lease_priv.h"
-#include "writeback/timeline_priv.h"
+#include "namespace/era_priv.h"
 #include "writeback/writers_priv.h"
 
 #define TICK_MS      50
@@ -48,7 +48,7 @@ bool gfsi_master_delegation_is_own(const struct gfsi_master_request *r,
                                    const struct gfsi_master_delegation *d)
 {
     return d->session == gfsi_master_lease_session_of(r->message) &&
-           !gfsi_master_timeline_predates_group(r->m, r->view, d->id);
+           !gfsi_master_era_predates(r->m->ns, raft_node_group(r->m->node), r->view, d->id);
 }
 
 int gfsi_master_delegation_guard(struct gfsi_master_request *r,

@@ -6,6 +6,7 @@
 #include <gfs/ticket/label.h>
 
 #include "unit/goosefs/master/writeback/follow_fixture.h"
+#include "unit/goosefs/master/writeback/old_journal.h"
 
 using namespace gfs_test;
 
@@ -490,6 +491,47 @@ TEST_F(Retention, a_longer_file_that_was_open_in_an_earlier_group_is_an_orphan)
     Settle();
     EXPECT_EQ(Orphans(), std::vector<uint64_t>{writer});
     EXPECT_EQ(held.at(writer).length, 9u);
+}
+
+TEST_F(Retention, what_an_open_file_has_gained_in_a_lost_history_is_not_cut)
+{
+    OldJournal journal(cluster, state);
+    const uint64_t writer = WriteAhead("x", false);
+    journal.Keep();
+    ASSERT_EQ(edit.WriteProgress(held[writer].inode, writer, {.length = 9}).code, 0);
+    held[writer].label.time_ms -= 1000;
+    Settle();
+    journal.RollBack();
+    Close(writer); // as the leader does while this worker is away
+    EXPECT_EQ(Orphans(), std::vector<uint64_t>{writer});
+    EXPECT_EQ(held.at(writer).length, 9u);
+}
+
+TEST_F(Retention, a_file_that_a_lost_history_has_closed_is_not_continued_by_its_writer)
+{
+    OldJournal journal(cluster, state);
+    const uint64_t writer = WriteAhead("x", false);
+    journal.Keep();
+    Close(writer);
+    journal.RollBack();
+    Jump(60000); // the master no longer waits for a second worker
+    Settle();
+    Reply opened;
+    ASSERT_TRUE(Eventually([&] {
+        Exchange(); // the writer ends with the length that a worker reports
+        return (opened = edit.OpenWrite(held[writer].inode, 7)).code == 0;
+    })) << opened.text;
+    EXPECT_NE(opened.As<Goosefs__V1__OpenWriteResponse>()->write->writer, writer);
+}
+
+TEST_F(Retention, a_removed_file_without_a_label_is_no_orphan_after_a_restart)
+{
+    labels = false;
+    const uint64_t writer = Write(dir, "x", "/m/x");
+    ASSERT_EQ(edit.Remove(dir, "x").code, 0);
+    Restart();
+    Settle();
+    EXPECT_EQ(held.count(writer), 0u);
 }
 
 TEST_F(Retention, a_copy_that_is_longer_than_the_restored_one_is_not_discarded)
