@@ -34,6 +34,12 @@ has_body() { # has_body KEY BODY; None: there is no such object
         'import json, sys; print(json.load(sys.stdin)["objects"].get(sys.argv[1], {}).get("body"))' "$1")" = "$2" ]
 }
 
+has_mode() { # has_mode KEY MODE
+    curl -fs "$MOCK/_mock" | python3 -c 'import json, sys
+headers = json.load(sys.stdin)["objects"][sys.argv[1]]["headers"]
+sys.exit(int(headers.get("x-amz-meta-mode", 0)) & 0o777 != int(sys.argv[2], 8))' "$@"
+}
+
 has_objects() { # has_objects "KEY...": the bucket has just these, and directory markers
     [ "$(curl -fs "$MOCK/_mock" | python3 -c \
         'import json, sys; print(*sorted(k for k in json.load(sys.stdin)["objects"] if k[-1] != "/"))')" = "$1" ]

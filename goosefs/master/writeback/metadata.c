@@ -92,7 +92,10 @@ void gfsi_master_metadata_ended(struct gfsi_master_step *step)
 
     if (step->rc == 0) {
         *pause = (struct gfsi_master_metadata_pause){.failed_index = pause->failed_index};
-        *f->metadata.why = '\0';
+        if (f->metadata.failed.inode_id == 0) {
+            *f->metadata.why = '\0';
+        }
+
         gfsi_master_late_step_done(f, step);
         return;
     }
@@ -115,6 +118,18 @@ void gfsi_master_metadata_ended(struct gfsi_master_step *step)
 
     gfs_metric_add(f->m->count.step_failures, 1);
     gfs_str_copy(f->metadata.why, sizeof(f->metadata.why), gfs_err_text(&step->err, step->rc));
+    f->metadata.failed = step->metadata;
+}
+
+static void forget_past_failure(struct gfsi_master_follow *f, struct gfsi_master_view *view)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+    if (f->metadata.failed.inode_id != 0 &&
+        gfsi_master_view_metadata(view, &f->metadata.failed) == GFS_ENOENT) {
+        f->metadata.failed.inode_id = 0;
+        *f->metadata.why = '\0';
+    }
 }
 
 void gfsi_master_metadata_trouble(struct gfsi_master_follow *f, char out[GFS_ERR_TEXT_MAX])
@@ -373,6 +388,7 @@ void gfsi_master_metadata_turn(struct gfsi_master_follow *f)
         return;
     }
 
+    forget_past_failure(f, view);
     GFS_MAP_EACH (c, &f->cursors, struct gfsi_master_cursors, link) {
         go_on_for_mount(f, view, c);
         any_waits |= c->metadata_waits;

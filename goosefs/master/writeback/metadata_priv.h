@@ -8,7 +8,7 @@
 
 /* Somebody waits for the origin: what has changed so far is due, and what has failed is tried again soon. */
 void gfsi_master_metadata_wanted(struct gfsi_master_follow *f);
-/* The last failure; "" if a step has succeeded since. */
+/* The last failure; "" if the origin no longer lacks that change. */
 void gfsi_master_metadata_trouble(struct gfsi_master_follow *f, char out[GFS_ERR_TEXT_MAX]);
 
 /* Before an unmount: waits up to 10 s for the metadata of the mount at `path`, unless its origin lacks more than these.

@@ -1,10 +1,10 @@
 /* Brings the attributes of one name to the origin, and the object of a further name. No other step has its paths meanwhile.
- * What the origin refuses for good is given up with a warning: the bytes are there under the file's first name. */
+ * A mode or owner that the origin refuses stays unsaved. A time or a link that it refuses for good is given up with a warning: the
+ * bytes are there under the file's first name. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 #include <gfs/ufs/bulk.h>
@@ -15,15 +15,12 @@
 #include "writeback/metadata_priv.h"
 
 #define TOUCH_MS 2000 /* between mtime and ctime after touch(1) */
-#define DENIED_MS                                                                                  \
-    120000 /* for which a denied chmod or chown is retried: a policy takes time to spread */
 
 struct save {
     struct gfsi_master_job job;
     struct gfsi_master_origin *origin;
     bool at_bucket;
     bool touched;    /* the only change is a time of now */
-    bool insists;    /* a denial is taken for temporary */
     bool has_object; /* a further name has `object` */
     bool in_place;   /* ... which the step changes, and does not replace with a copy */
     struct gfsi_master_link_object object;
@@ -52,8 +49,6 @@ static int prepare(struct save *s)
     gfsi_master_job_know(&s->job, view, &inode);
     s->touched = !step->access.has_mode && ((inode.flags & GFSI_OWN) == 0 ||
                                             llabs(inode.mtime_ms - inode.ctime_ms) < TOUCH_MS);
-    s->insists =
-        step->metadata.access && llabs(gfs_clock_wall_ms() - step->metadata.first_ms) < DENIED_MS;
     s->has_object = (inode.flags & GFSI_LINK) != 0 &&
                     gfsi_master_view_link_object(view, &inode, &s->object) == 0;
     s->version_id = inode.version_id;
@@ -105,11 +100,17 @@ static int record(struct save *s, enum stage stage, int64_t *out)
     return gfsi_master_propose(s->job.m, &entry, out, &step->err);
 }
 
+/* Whether another tool has removed or replaced the object. */
+static bool is_superseded(int rc)
+{
+    return rc == GFS_ECHANGED || rc == GFS_ENOENT || rc == GFS_ENOTDIR || rc == GFS_EEXIST ||
+           rc == GFS_EISDIR;
+}
+
 /* Whether another attempt may succeed. Expired credentials are refreshed. */
 static bool may_pass(int rc)
 {
-    return rc != GFS_ECHANGED && rc != GFS_ENOENT && rc != GFS_ENOTDIR && rc != GFS_EEXIST &&
-           rc != GFS_EISDIR && rc != GFS_EPRECONDITION && rc != GFS_ERANGE && rc != GFS_EINVAL &&
+    return !is_superseded(rc) && rc != GFS_EPRECONDITION && rc != GFS_ERANGE && rc != GFS_EINVAL &&
            rc != GFS_ENAMETOOLONG && rc != GFS_EUNSUPPORTED;
 }
 
@@ -152,6 +153,15 @@ static int stems_from(const struct save *s, const char *path, const char *versio
     }
 
     return strcmp(seen, now->version) == 0 && gfsi_master_write_is_attributes(version, id);
+}
+
+/* A file system refuses even the mode that another user's file has already. Nothing is unsaved then. */
+static bool has_mode_anyway(const struct save *s, const char *path)
+{
+    struct gfs_ufs_access now = {.has_mode = false};
+
+    return !s->at_bucket && gfs_ufs_directory_access(s->job.ufs, path, &now, NULL) == 0 &&
+           now.has_mode && now.mode == s->job.step->access.mode;
 }
 
 /* Of the object with this version. A new one goes to step->version. */
@@ -206,7 +216,7 @@ static int save_attributes(struct save *s, const char *path, const char *version
         gfs_str_copy(step->version, sizeof(step->version), now_version);
     }
 
-    return rc == GFS_EUNSUPPORTED ? 0 : rc;
+    return rc == GFS_EUNSUPPORTED || (rc == GFS_EPERM && has_mode_anyway(s, path)) ? 0 : rc;
 }
 
 /* ---- the object of a further name ----------------------------------------------------------- */
@@ -342,8 +352,13 @@ static int save(struct save *s)
         rc = check_source_gone(s);
     }
 
+    if (rc != 0 && !link && step->metadata.access && !is_superseded(rc)) {
+        return gfs_err_wrap(&step->err, rc, "the origin lacks the mode or owner of /%.200s",
+                            step->work.from);
+    }
+
     /* The key may be a read-only one. A hard link is worth any wait for a better key. */
-    if (rc == 0 || (may_pass(rc) && (rc != GFS_EPERM || s->insists || link))) {
+    if (rc == 0 || (may_pass(rc) && (rc != GFS_EPERM || link))) {
         return rc;
     }
 

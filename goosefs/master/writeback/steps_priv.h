@@ -105,7 +105,8 @@ struct gfsi_master_metadata_steps {
     struct gfsi_master_metadata at; /* where the thread's next look at the list goes on */
     uint64_t wanted;                /* changes up to this entry are due */
     uint64_t inherited;         /* ... and up to this one, a former leader may have tried them */
-    char why[GFS_ERR_TEXT_MAX]; /* the last failure */
+    char why[GFS_ERR_TEXT_MAX]; /* the last failure ... */
+    struct gfsi_master_metadata failed; /* ... and the change that it is about, if any */
     struct gfsi_master_metadata_pause {
         int64_t next_ms;
         int64_t ms;

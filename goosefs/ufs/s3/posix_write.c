@@ -116,7 +116,7 @@ static int copy_probe(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
         return 0;
     }
     if (copied < 0) {
-        return may_pass(copied) || rc == GFS_EPERM ? copied : 0;
+        return may_pass(copied) || copied == GFS_EPERM || rc == GFS_EPERM ? copied : 0;
     }
     return rc < 0 ? rc : after.stored.has_mtime && after.stored.mtime_ms == access.mtime_ms;
 }

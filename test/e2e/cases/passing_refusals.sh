@@ -10,12 +10,6 @@ refusal() { # refusal OPERATION CODE [KEY]: a fault that lasts
 
 has_tried() { [ "$(requests "$1")" -ge "$2" ]; } # has_tried OPERATION TIMES
 
-has_mode() { # has_mode KEY MODE
-    curl -fs "$MOCK/_mock" | python3 -c 'import json, sys
-headers = json.load(sys.stdin)["objects"][sys.argv[1]]["headers"]
-sys.exit(int(headers.get("x-amz-meta-mode", 0)) & 0o777 != int(sys.argv[2], 8))' "$@"
-}
-
 chmod_while_refused() { # chmod_while_refused MODE OPERATION FAULTS
     mock "{\"faults\": [$3]}"
     chmod "$1" "$MNT/file"
