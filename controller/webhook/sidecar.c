@@ -24,6 +24,9 @@ static const char *obstacle(const struct gfsi_webhook_pod *pod, const struct gfs
     if (strcmp(v->cache.ns, pod->ns) != 0) {
         return "the certificate of its clients is in another namespace";
     }
+    if (strcmp(v->cache.name, v->claim) != 0) {
+        return "a sidecar can't restrict the data set to a dataset:// view";
+    }
     if (v->cache.client == NULL) {
         return "its clients are not known yet";
     }
@@ -132,6 +135,25 @@ static void lead(json_t *mount, const char *key)
     }
 }
 
+static bool is_written(const json_t *containers, const char *volume)
+{
+    json_t *container = NULL, *mount = NULL;
+    size_t c = 0, m = 0;
+
+    json_array_foreach(containers, c, container)
+    {
+        json_array_foreach(json_object_get(container, "volumeMounts"), m, mount)
+        {
+            if (strcmp(gfs_kube_text(mount, "name", NULL), volume) == 0 &&
+                !json_is_true(json_object_get(mount, "readOnly"))) {
+                return true;
+            }
+        }
+    }
+
+    return false;
+}
+
 /* From the claim to the sidecar's volume. */
 static void redirect(json_t *containers, const char *volume, const char *name, bool read_only)
 {
@@ -154,6 +176,9 @@ static void redirect(json_t *containers, const char *volume, const char *name, b
             }
             if (read_only) {
                 json_object_set_new(mount, "readOnly", json_true());
+            } else if (json_is_true(json_object_get(mount, "readOnly"))) {
+                /* The mount of a restarted sidecar would arrive writable. */
+                json_object_set_new(mount, "mountPropagation", json_string("None"));
             }
             gfsi_webhook_propagate(mount);
         }
@@ -165,8 +190,10 @@ static void serve(const struct gfsi_webhook_pod *pod, const struct gfsi_webhook_
     json_t *spec = json_object_get(pod->json, "spec");
     json_t *volumes = json_object_get(spec, "volumes");
     json_t *first = gfsi_webhook_member(spec, "initContainers", json_array);
-    bool read_only = json_is_true(
-        gfs_kube_at(gfs_kube_named(volumes, v->name), "persistentVolumeClaim", "readOnly", NULL));
+    bool read_only =
+        json_is_true(gfs_kube_at(gfs_kube_named(volumes, v->name), "persistentVolumeClaim",
+                                 "readOnly", NULL)) ||
+        (!is_written(first, v->name) && !is_written(json_object_get(spec, "containers"), v->name));
     char name[32], label[GFS_LABEL_KEY_MAX];
 
     snprintf(name, sizeof(name), "fluid-fuse-%d", n);

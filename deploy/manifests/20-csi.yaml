@@ -64,6 +64,7 @@ spec:
             - --keeper-socket=/run/fluid/fuse-keeper.sock
             - --launch-mode=pod
             - --clean-policy=OnDemand
+            - --proc-root=/host/proc
             - --kubelet-root=/var/lib/kubelet
             - --service-account
             - --metrics-addr=[::]:9808
@@ -88,6 +89,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/fluid}
             - {name: state, mountPath: /var/lib/fluid/csi}
+            - {name: proc, mountPath: /host/proc, readOnly: true} # a repair keeps readOnly of volumeMounts
             - {name: kubelet, mountPath: "/var/lib/kubelet", mountPropagation: Bidirectional}
             - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
             - {name: mount-root, mountPath: "/runtime-mnt", mountPropagation: HostToContainer}
@@ -101,5 +103,6 @@ spec:
               - serviceAccountToken: {path: token, expirationSeconds: 3600}
               - configMap: {name: kube-root-ca.crt}
               - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
+        - {name: proc, hostPath: {path: /proc, type: Directory}}
         - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
         - {name: mount-root, hostPath: {path: "/runtime-mnt", type: DirectoryOrCreate}}

@@ -77,7 +77,7 @@ class Chart(unittest.TestCase):
 
     def test_defaults_need_only_what_managed_nodes_have(self):
         for path in host_paths(template()).values():
-            self.assertRegex(path, "^/(var/lib|run|sys)/")
+            self.assertRegex(path, "^/(var/lib|run|sys)/|^/proc$")
 
     def test_the_plugin_gets_rights_only_with_the_policy_that_bounds_them(self):
         for version, bounded in (

@@ -63,6 +63,7 @@ spec:
             - --keeper-socket=/run/fluid/fuse-keeper.sock
             - --launch-mode={{ .Values.launchMode }}
             - --clean-policy=OnDemand
+            - --proc-root=/host/proc
             - --kubelet-root={{ .Values.csi.kubelet.rootDir }}
 {{- if include "fluid.serviceAccount" . }}
             - --service-account
@@ -91,6 +92,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/fluid}
             - {name: state, mountPath: /var/lib/fluid/csi}
+            - {name: proc, mountPath: /host/proc, readOnly: true} # a repair keeps readOnly of volumeMounts
             - {name: kubelet, mountPath: "{{ .Values.csi.kubelet.rootDir }}", mountPropagation: Bidirectional}
 {{- if include "fluid.serviceAccount" . }}
             - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
@@ -112,5 +114,6 @@ spec:
 {{- else }}
         - {name: kubelet-conf, hostPath: {path: "{{ or .Values.csi.kubelet.kubeConfigFile (print .Values.csi.kubelet.confDir `/kubelet.conf`) }}", type: File}}
 {{- end }}
+        - {name: proc, hostPath: {path: /proc, type: Directory}}
         - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
         - {name: mount-root, hostPath: {path: "{{ include "fluid.mountRoot" . }}", type: DirectoryOrCreate}}

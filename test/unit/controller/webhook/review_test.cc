@@ -50,7 +50,7 @@ json_t *Client()
 }
 
 // "refers" uses the cache of team/models, "spark" has one in two zones, "new" one without clients. Namespace "plugged" has the
-// node plugin on each node.
+// node plugin on each node. "view" refers to "hbase" of its own namespace.
 bool Find(void *, const char *ns, const char *claim, gfs_webhook_cache *out)
 {
     if (std::string(claim) == "spark") {
@@ -65,10 +65,10 @@ bool Find(void *, const char *ns, const char *claim, gfs_webhook_cache *out)
     out->plugin_everywhere = std::string(ns) == "plugged";
     out->client = std::string(claim) != "new" ? Client() : nullptr;
     bool refers = std::string(claim) == "refers";
-    std::string name = refers ? "models" : claim;
+    std::string name = refers ? "models" : std::string(claim) == "view" ? "hbase" : claim;
     snprintf(out->ns, sizeof(out->ns), "%s", refers ? "team" : ns);
     snprintf(out->name, sizeof(out->name), "%s", name.c_str());
-    if (refers || out->plugin_everywhere || DATASETS.count(std::string(ns) + "/" + claim) > 0) {
+    if (refers || out->plugin_everywhere || DATASETS.count(std::string(ns) + "/" + name) > 0) {
         return true;
     }
     json_decref(out->affinity);
@@ -207,6 +207,7 @@ TEST(WebhookReview, WhereAPodCanNotMountItselfTheClaimStaysAndAWarningSaysWhy)
         const char *claim, *more, *why;
     } cases[] = {
         {"refers", "", "another namespace"},
+        {"view", "", "dataset://"},
         {"new", "", "not known yet"},
         {"hbase", R"(,"hostUsers":false)", "hostUsers"},
         {"hbase", R"(,"hostNetwork":true,"dnsPolicy":"ClusterFirst")", "ClusterFirstWithHostNet"},
@@ -223,6 +224,27 @@ TEST(WebhookReview, WhereAPodCanNotMountItselfTheClaimStaysAndAWarningSaysWhy)
         PodWithSidecar("hbase", R"(,"hostNetwork":true,"dnsPolicy":"ClusterFirstWithHostNet")");
     EXPECT_GT(json_array_size(Patch(Question(pod.get()), &warnings).get()), 0u);
     EXPECT_EQ(warnings, "");
+}
+
+TEST(WebhookReview, ARestartedSidecarMakesNoReadOnlyVolumeMountWritable)
+{
+    Json pod = PodWithSidecar("hbase", "");
+    json_t *mounts = json_object_get(
+        json_array_get(json_object_get(json_object_get(pod.get(), "spec"), "containers"), 0),
+        "volumeMounts");
+
+    json_array_append_new(mounts, json_pack("{s:s, s:s, s:b, s:s}", "name", "a", "mountPath", "/ro",
+                                            "readOnly", 1, "mountPropagation", "HostToContainer"));
+    std::string patch = Text(Patch(Question(pod.get())).get(), 0);
+    EXPECT_EQ(patch.find("GOOSEFS_SIDECAR_READ_ONLY"), std::string::npos) << patch;
+    EXPECT_NE(patch.find(R"(/volumeMounts/1/mountPropagation", "value": "None")"),
+              std::string::npos)
+        << patch;
+
+    json_array_remove(mounts, 0);
+    patch = Text(Patch(Question(pod.get())).get(), 0);
+    EXPECT_NE(patch.find("GOOSEFS_SIDECAR_READ_ONLY"), std::string::npos) << patch;
+    EXPECT_EQ(patch.find(R"("None")"), std::string::npos) << patch;
 }
 
 TEST(WebhookReview, NobodyGetsAPrivilegedContainerWhereEachNodeHasTheNodePlugin)
