@@ -1,4 +1,4 @@
-/* Eras. docs/decisions/080-eras.md
+/* Eras. docs/decisions/082-eras.md
  *
  * Masters that have all been down cannot know whether their journals were rolled back meanwhile. So their first entry begins an era,
  * as that of a new group does. The time between an era's first entry and the entry before it is a gap: a history that the journal has
