@@ -58,6 +58,7 @@ int gfsi_cli_run_up(struct gfs_command *cmd)
         .mount = mount[0] != '\0' ? mount : NULL,
         .writable = gfs_cfg_bool(cmd->cfg, "writable"),
         .workers = (int)gfs_cfg_int(cmd->cfg, "workers"),
+        .allow_other = gfs_cfg_bool(cmd->cfg, "allow-other"),
         .detach = gfs_cfg_bool(cmd->cfg, "detach"),
         .log_level =
             gfs_cfg_is_set(cmd->cfg, "log-level") ? gfs_cfg_str(cmd->cfg, "log-level") : NULL,

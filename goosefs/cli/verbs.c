@@ -237,6 +237,7 @@ static const struct gfs_cfg_option up_options[] = {
      .max = GFS_UP_WORKERS_MAX,
      .metavar = "N",
      .help = "for ORIGIN: with two, each file that is written is on both until ORIGIN has it"},
+    SWITCH("allow-other", "open buckets and other origins without modes to all local users"),
     SWITCH("-d|detach", "return once it can be read, and go on in the background"),
     STATE_DIR,
     END,

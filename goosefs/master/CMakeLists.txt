@@ -2,7 +2,7 @@
 gfs_component(master_ns
     SOURCES namespace/backup_file.c namespace/backup_make.c namespace/journal_codec.c namespace/locks.c namespace/ns.c namespace/ns_apply.c namespace/ns_attr.c
             namespace/ns_change.c namespace/ns_env.c namespace/ns_link.c namespace/ns_lock.c namespace/ns_locker.c namespace/ns_mark.c
-            namespace/ns_mount.c namespace/ns_numbers.c namespace/ns_persist.c namespace/ns_quota.c
+            namespace/ns_mount.c namespace/ns_numbers.c namespace/ns_owner.c namespace/ns_persist.c namespace/ns_quota.c
             namespace/ns_record.c namespace/ns_settled.c namespace/ns_step.c namespace/ns_sync.c
             namespace/ns_timeline_end.c namespace/ns_tx.c
             namespace/ns_version.c namespace/ns_view.c namespace/ns_walk.c namespace/ns_work.c namespace/unsaved_dirs.c
@@ -36,7 +36,7 @@ gfs_component(master
             writeback/retention.c writeback/step_copy.c writeback/timeline.c writeback/inventory.c writeback/orphans.c service/orphans_service.c
             service/decommission_service.c service/mount_amend.c service/mount_pin.c service/mount_users.c
             origin/ahead.c origin/away.c origin/default_access.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
-            origin/comparison.c origin/refresh.c origin/refresh_jobs.c service/appear.c
+            origin/comparison.c origin/owner.c origin/refresh.c origin/refresh_jobs.c service/appear.c
             quorum/callbacks.c quorum/founding.c quorum/identity.c quorum/journal.c quorum/link.c
             quorum/members.c quorum/propose.c quorum/rejoin.c quorum/space.c quorum/step_down.c quorum/ticket_key.c
             quorum/transport.c
@@ -82,7 +82,7 @@ gfs_test(master_test
             writeback/orphans_test.cc writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
             writeback/inside_follow.c origin/inside_loader.c
             writeback/abandoned_test.cc writeback/overdue_test.cc writeback/retention_test.cc
-            origin/away_test.cc origin/default_access_test.cc origin/comparison_test.cc origin/refresh_test.cc origin/web_origin_test.cc quorum/apply_test.cc
+            origin/away_test.cc origin/default_access_test.cc origin/comparison_test.cc origin/owner_test.cc origin/refresh_test.cc origin/web_origin_test.cc quorum/apply_test.cc
             quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
             registry/cachemap_test.cc registry/extra_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc registry/zones_test.cc
             service/change_service_test.cc service/cpu_budget_test.cc service/fs_service_test.cc service/permit_test.cc

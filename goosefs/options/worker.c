@@ -16,6 +16,8 @@ static const struct gfs_cfg_option OPTIONS[] = {
      "port of metrics and health; 0 takes a free one, -1 none"},
     {"web-bind-host", "goosefs.worker.web.bind.host", GFS_CFG_STR, "", 0, 0, "ADDRESS",
      "address to bind the web port; default: as the data port"},
+    {"owner-uid", "goosefs.security.owner.uid", GFS_CFG_INT, "-1", -1, UINT32_MAX - 1, "UID",
+     "user who owns the dataset's buckets and sees its status pages; set by goosefs up; -1: none"},
     {"local-socket", "goosefs.worker.data.server.domain.socket.address", GFS_CFG_STR, "", 0, 0,
      "PATH",
      "unix socket for clients on this node; default: data.sock in the first tier directory"},

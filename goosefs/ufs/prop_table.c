@@ -30,11 +30,12 @@ static const struct gfsi_ufs_prop rows[] = {
     /* Masters check and apply these: goosefs/master/origin/default_access.c. */
     {"", "goosefs.underfs.s3.default.mode goosefs.underfs.default.mode", GFSI_PROP_TEXT,
      .help = "octal mode of files whose origin stores none; default: 0444, on a writable dataset "
-             "0666, or 0644 with a default uid"},
+             "0666, or 0644 with a default uid or under `goosefs up` without `--allow-other`"},
     {"", "goosefs.underfs.default.directory.mode", GFSI_PROP_TEXT,
      .help = "the same for directories; default: the mode of files, with x wherever it has r"},
     {"", "goosefs.underfs.default.uid", GFSI_PROP_NUMBER, NULL, 0, UINT32_MAX - 1,
-     .help = "owner of files whose origin stores none; default: `goosefs.fuse.uid`"},
+     .help = "owner of files whose origin stores none; default: `goosefs.fuse.uid`, or the caller "
+             "of sudo"},
     {"", "goosefs.underfs.default.gid", GFSI_PROP_NUMBER, NULL, 0, UINT32_MAX - 1,
      .help = "their group; default: `goosefs.fuse.gid`"},
 

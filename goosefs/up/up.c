@@ -13,6 +13,7 @@
 #include <gfs/base/file.h>
 #include <gfs/base/str.h>
 
+#include "owner.h"
 #include "shell.h"
 #include "up_priv.h"
 
@@ -24,6 +25,7 @@ static int prepare(struct gfsi_up *up, struct gfs_err *err)
     rc = rc < 0 ? rc : gfsi_up_own_bin(up->bin, err);
     rc = rc < 0 ? rc : gfsi_up_check_machine(up->bin, err);
     rc = rc < 0 ? rc : gfsi_up_check_secrets(up->objects.dataset, err);
+    rc = rc < 0 ? rc : gfsi_up_set_owner(&up->objects, up->opts->allow_other, err);
     rc = rc < 0 ? rc : gfsi_up_take_shell(&up->objects, up->opts->out, err);
     rc = rc < 0 ? rc : gfsi_up_absolute(up->opts->state_dir, root, err);
     if (rc < 0) {

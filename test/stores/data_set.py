@@ -31,6 +31,8 @@ class DataSet:
         self.state = STATE / "node" / self.name
         self.environment = {
             **os.environ,
+            "SUDO_UID": "0",
+            "SUDO_GID": "0",
             **(environment or {}),
             "GOOSEFS_STATE_DIR": str(STATE / "node"),
         }

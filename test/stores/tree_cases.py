@@ -193,4 +193,4 @@ def trees_of_other_mounts(t):
     same(os.readlink(t.dir / "geesefs/link"), "50%/x", "an empty object")
     same((t.dir / "geesefs/link").lstat().st_size, 5, "its size")
     same(os.readlink(t.dir / "gcs/link"), "x", "a marked object")
-    same(describe(t.dir / "plain/file"), ("-rw-rw-rw-", 0, 0, b"x"), "no metadata")
+    same(describe(t.dir / "plain/file"), ("-rw-r--r--", 0, 0, b"x"), "no metadata")

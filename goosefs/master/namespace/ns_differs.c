@@ -2,6 +2,7 @@
 #include "namespace/differs_priv.h"
 
 #include "namespace/ns_store_priv.h"
+#include "namespace/owner_priv.h"
 
 static bool equals(struct gfsi_master_str stored, const char *listed)
 {
@@ -21,11 +22,12 @@ static bool has_other_target(struct gfsi_master_view *view, const struct gfsi_ma
             stored.len != target->len || memcmp(stored.s, target->data, stored.len) != 0);
 }
 
-static bool differs(const struct gfsi_master_inode *known, const Goosefs__V1__InodeEntry *child)
+static bool differs(struct gfsi_master_view *view, const struct gfsi_master_inode *known,
+                    const Goosefs__V1__InodeEntry *child)
 {
-    if ((known->flags & GFSI_OWN) == 0 &&
-        (known->mode != (child->mode & 07777) || !equals(known->owner, child->owner) ||
-         !equals(known->group, child->group))) {
+    struct gfsi_master_inode after = *known;
+
+    if (gfsi_master_view_take_access(view, &after, child)) {
         return true;
     }
 
@@ -49,7 +51,8 @@ int gfsi_master_view_listing_changes(struct gfsi_master_view *view, uint64_t dir
         return gfsi_master_view_listing_removes(view, since, known);
     }
 
-    return known != NULL && !differs(known, child) && !has_other_target(view, known, &child->link)
+    return known != NULL && !differs(view, known, child) &&
+                   !has_other_target(view, known, &child->link)
                ? 0
                : gfsi_master_tx_believes(view, dir, name, since);
 }

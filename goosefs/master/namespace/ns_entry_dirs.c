@@ -3,6 +3,8 @@
  * with delegations are applied (ns_apply.c). */
 #include "namespace/delegation_priv.h"
 
+#include "namespace/owner_priv.h"
+
 static int add(const struct gfsi_master_dirs *out, uint64_t dir)
 {
     return dir == 0 ? 0 : out->add(out->arg, dir); /* the root has no parent */
@@ -70,6 +72,16 @@ static int dirs_of_steps(struct gfsi_master_view *view, const Goosefs__V1__Origi
     return rc;
 }
 
+/* Logs from before a dataset had an owner were applied with a comparison of the mode alone. */
+static bool gets_other_access(struct gfsi_master_view *view, struct gfsi_master_inode inode,
+                              const Goosefs__V1__InodeEntry *listed)
+{
+    const uint32_t before = inode.mode;
+
+    return gfsi_master_view_take_access(view, &inode, listed) &&
+           (inode.mode != before || gfsi_master_view_owner(view, NULL));
+}
+
 /* A directory that was listed, and those in it that get another mode. */
 static int dirs_of_listing(struct gfsi_master_view *view, uint64_t dir,
                            Goosefs__V1__InodeEntry *const *children, size_t n,
@@ -83,7 +95,7 @@ static int dirs_of_listing(struct gfsi_master_view *view, uint64_t dir,
 
         if (children[i]->directory &&
             gfsi_master_view_child(view, dir, (const char *)name->data, name->len, &inode) == 0 &&
-            (inode.flags & GFSI_OWN) == 0 && inode.mode != (children[i]->mode & 07777)) {
+            gets_other_access(view, inode, children[i])) {
             rc = add(out, inode.id);
         }
     }

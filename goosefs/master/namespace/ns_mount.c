@@ -7,6 +7,8 @@
 
 #include <gfs/base/str.h>
 
+#include "namespace/owner_priv.h"
+
 /* How far a path exists: its deepest known directory and the first missing name. */
 struct place {
     struct gfsi_master_inode dir;
@@ -166,7 +168,10 @@ int64_t gfsi_master_apply_remount(struct gfsi_master_view *tx, const Goosefs__V1
     }
 
     tx->state.mounts_epoch++; /* workers ask for the table again */
-    open_root(entry, &place.dir);
+    if (place.dir.owner.len == 0 || !gfsi_master_view_owner(tx, NULL)) {
+        open_root(entry, &place.dir); /* else the origin has told the mode */
+    }
+
     rc = gfsi_master_tx_put_inode(tx, &place.dir);
     rc = rc != 0 ? rc : put_mount(tx, entry, place.dir.id, place.dir.mount_id);
     return rc != 0 ? rc : (int64_t)place.dir.mount_id;
@@ -201,6 +206,11 @@ static int unmount_root(struct gfsi_master_view *tx)
     }
 
     child.flags = GFSI_DIRECTORY | GFSI_LOADED | GFSI_LOCAL | (child.flags & GFSI_COUNTED);
+    if (gfsi_master_view_owner(tx, NULL)) { /* the origin's mode must not hide the other mounts */
+        child.mode = 0755;
+        child.owner.len = child.group.len = 0;
+    }
+
     child.mount_id = 0;
     child.listing_id = 0;
     child.child_count -= (uint64_t)removed;

@@ -15,6 +15,7 @@
 #include <gfs/base/array.h>
 
 #include "namespace/dates_priv.h"
+#include "namespace/owner_priv.h"
 
 struct sync {
     struct gfsi_master_view *tx;
@@ -40,14 +41,7 @@ static void take(struct gfsi_master_inode *inode, struct sync *s,
                  const Goosefs__V1__InodeEntry *child)
 {
     inode->seen_id = s->mark;
-    if ((inode->flags & GFSI_OWN) == 0) {
-        s->changed += inode->id != 0 && inode->mode != (child->mode & 07777) ? 1 : 0;
-        inode->mode = child->mode & 07777;
-        inode->owner = text(child->owner);
-        inode->group = text(child->group);
-        inode->flags = (inode->flags & ~(uint32_t)GFSI_STORED) | (child->stored ? GFSI_STORED : 0);
-    }
-
+    s->changed += gfsi_master_view_take_access(s->tx, inode, child) && inode->id != 0 ? 1 : 0;
     inode->listed_min = child->listed_min != 0 ? child->listed_min : inode->listed_min;
     inode->synced_ms = child->directory ? inode->synced_ms : s->time_ms;
 }
@@ -174,6 +168,10 @@ static int update_file(struct sync *s, struct gfsi_master_inode *inode,
     bool relinks = changed && inode->links > 0 && s->tx->splits_links;
     uint64_t id = inode->id;
     int rc = 0;
+
+    if (changed && !same) {
+        gfsi_master_view_yield_access(s->tx, inode);
+    }
 
     /* The object's own answer does not tell what its row shows; of another object that is not known. */
     inode->listed_min = same ? inode->listed_min : 0;
@@ -387,6 +385,16 @@ static void take_marker(struct gfsi_master_inode *dir, const Goosefs__V1__InodeE
     }
 }
 
+static void take_itself(struct sync *s, const Goosefs__V1__InodeEntry *itself)
+{
+    if (itself != NULL && itself->name.len == strlen(GFSI_LISTED_ROOT) &&
+        memcmp(itself->name.data, GFSI_LISTED_ROOT, itself->name.len) == 0) {
+        s->changed += gfsi_master_view_take_access(s->tx, &s->dir, itself) ? 1 : 0;
+    } else {
+        take_marker(&s->dir, itself);
+    }
+}
+
 int64_t gfsi_master_apply_sync_directory(struct gfsi_master_view *tx,
                                          const Goosefs__V1__SyncDirectoryEntry *entry)
 {
@@ -422,7 +430,7 @@ int64_t gfsi_master_apply_sync_directory(struct gfsi_master_view *tx,
         return rc;
     }
 
-    take_marker(&s.dir, entry->itself);
+    take_itself(&s, entry->itself);
     s.dir.child_count = (uint64_t)((int64_t)s.dir.child_count + s.added - s.removed);
     s.dir.links += (s.dir.flags & GFSI_COUNTED) != 0 ? (uint32_t)s.directories : 0;
     s.dir.listing_id = entry->last ? 0 : entry->listing_id;

@@ -14,6 +14,7 @@
 #include <gfs/base/str.h>
 #include <gfs/ufs/hub.h>
 
+#include "namespace/owner_priv.h"
 #include "origin/loader_priv.h"
 #include "origin/origin_priv.h"
 #include "quorum/quorum_priv.h"
@@ -75,13 +76,43 @@ static int take_property(struct options *options, const char *key, const char *v
     return 0;
 }
 
-static void derive(const struct options *o, struct gfsi_master_default_access *out)
+/* An origin without modes belongs to the dataset's owner. Stored modes may be wide, so its root keeps other users out. A group
+ * that the mount names gets in. Root's ids stay empty, as clients show them anyway and objects need not store them. */
+static void give_to(const struct gfsi_master_owner *owner, const struct options *o,
+                    struct gfsi_master_default_access *out)
+{
+    if (!o->has[UID] && owner->uid != 0) {
+        snprintf(out->owner, sizeof(out->owner), "%" PRIu32, owner->uid);
+    }
+
+    if (!o->has[GID] && owner->gid != 0) {
+        snprintf(out->group, sizeof(out->group), "%" PRIu32, owner->gid);
+    }
+
+    if (!owner->allows_other) {
+        out->write_bits &= 0200;
+        out->for_owner = true;
+        out->gate = o->has[GID] ? 07770 : 07700;
+    }
+}
+
+static void derive(struct gfsi_master_view *view, const struct options *o,
+                   struct gfsi_master_default_access *out)
 {
     const enum property file = o->has[MODE] ? MODE : S3_MODE;
     const bool stores_modes = gfsi_master_origin_is_local(o->uri);
+    struct gfsi_master_owner owner;
+    const bool has_owner = gfsi_master_view_owner(view, &owner);
 
     *out = (struct gfsi_master_default_access){.file_mode = GFSI_NO_MODE,
-                                               .directory_mode = GFSI_NO_MODE};
+                                               .directory_mode = GFSI_NO_MODE,
+                                               .stores_modes = stores_modes,
+                                               .lists_owners = stores_modes && has_owner,
+                                               .gate = GFSI_NO_MODE};
+    if (out->lists_owners) {
+        return;
+    }
+
     if (!stores_modes && o->has[file]) {
         out->file_mode = o->values[file];
         out->directory_mode = out->file_mode | (out->file_mode & 0444) >> 2;
@@ -91,17 +122,22 @@ static void derive(const struct options *o, struct gfsi_master_default_access *o
         out->directory_mode = o->values[DIRECTORY_MODE];
     }
 
-    /* Write access is for all users only as long as the files have no owner. */
+    /* Write access is for all users only as long as the mount names no owner. */
     if (o->for_all) {
         out->write_bits = !o->has[UID] ? 0222 : stores_modes ? 0 : 0200;
     }
 
     if (o->has[UID]) {
         snprintf(out->owner, sizeof(out->owner), "%" PRIu32, o->values[UID]);
+        out->for_owner = true;
     }
 
     if (o->has[GID]) {
         snprintf(out->group, sizeof(out->group), "%" PRIu32, o->values[GID]);
+    }
+
+    if (has_owner) {
+        give_to(&owner, o, out);
     }
 }
 
@@ -125,7 +161,7 @@ void gfsi_master_default_access_of(struct gfsi_master_view *view, uint32_t mount
         }
     }
 
-    derive(&options, out);
+    derive(view, &options, out);
 }
 
 void gfsi_master_default_access_apply(const struct gfsi_master_default_access *access,
@@ -146,8 +182,19 @@ void gfsi_master_default_access_root(struct gfsi_master_view *view, struct gfsi_
     if ((root->flags & (GFSI_ACCESS | GFSI_STORED)) == 0 &&
         storage->directory_mode != GFSI_NO_MODE) {
         root->mode = storage->directory_mode;
-    } else if ((root->flags & (GFSI_ACCESS | GFSI_STORED)) == 0 && storage->owner[0] != '\0') {
+    } else if ((root->flags & (GFSI_ACCESS | GFSI_STORED)) == 0 && storage->for_owner) {
         root->mode &= 0755;
+    }
+
+    /* Neither chmod nor chown opens a private mount: `cp -a` and tar do both to the directory that they fill. */
+    if (storage->gate != GFSI_NO_MODE) {
+        root->mode &= storage->gate;
+        root->owner.len = root->group.len = 0;
+    }
+
+    /* The root of a directory origin stays closed until the origin has told its mode. */
+    if (storage->lists_owners && root->owner.len == 0) {
+        root->mode = 0700;
     }
 
     if (root->owner.len == 0) {
@@ -175,7 +222,8 @@ int64_t gfsi_master_default_access_since(struct gfsi_master_view *view, uint32_t
                : 0;
 }
 
-static int record_change(struct gfs_master *m, uint32_t mount_id, struct gfs_err *err)
+int gfsi_master_default_access_record_change(struct gfs_master *m, uint32_t mount_id,
+                                             struct gfs_err *err)
 {
     char key[KEY_SIZE];
     char value[24];
@@ -200,7 +248,7 @@ static uint32_t find_changed(struct gfs_master *m, const char *path, const struc
     }
 
     gfsi_master_default_access_of(view, root.mount_id, &before);
-    derive(options, &after);
+    derive(view, options, &after);
 
     const bool same =
         before.file_mode == after.file_mode && before.directory_mode == after.directory_mode &&
@@ -286,9 +334,9 @@ int gfsi_master_propose_mount(struct gfs_master *m, const Goosefs__V1__JournalEn
     const uint64_t moved = rc == 0 && remounts ? find_moved(m, mount, &changed) : 0;
 
     /* The first record survives a crash right after the entry. The second covers listings between the two. */
-    rc = changed != 0 ? record_change(m, changed, err) : rc;
+    rc = changed != 0 ? gfsi_master_default_access_record_change(m, changed, err) : rc;
     rc = rc != 0 ? rc : gfsi_master_propose(m, entry, out_result, err);
-    rc = rc != 0 || changed == 0 ? rc : record_change(m, changed, err);
+    rc = rc != 0 || changed == 0 ? rc : gfsi_master_default_access_record_change(m, changed, err);
     if (rc == 0 && moved != 0) {
         list_new_commit(m, moved);
     }

@@ -16,6 +16,7 @@
 #include "namespace/dates_priv.h"
 #include "namespace/journal_priv.h"
 #include "namespace/ns_priv.h"
+#include "namespace/owner_priv.h"
 #include "origin/comparison_priv.h"
 #include "origin/default_access_priv.h"
 #include "origin/stored_access_priv.h"
@@ -49,6 +50,7 @@ struct gfsi_master_record {
     Goosefs__V1__SyncDirectoryEntry sync;
     Goosefs__V1__InodeEntry itself;
     struct gfsi_master_owners owners; /* of `itself` */
+    bool root_differs; /* `itself` is the root of a directory origin, with another mode or owner */
     struct batch batch;
     size_t link_bytes; /* of the batch */
     struct gfsi_master_default_access defaults;
@@ -138,6 +140,14 @@ static void find_defaults(struct gfsi_master_view *view, uint64_t dir,
     gfsi_master_default_access_of(view, inode.mount_id, out);
 }
 
+/* Unlike an object's metadata, these are not written back: the file at the origin keeps them by itself. */
+static void take_owners(const struct gfs_ufs_access *listed, struct gfsi_master_owners *texts,
+                        Goosefs__V1__InodeEntry *out)
+{
+    gfsi_master_stored_apply(listed, texts, out);
+    out->stored = false;
+}
+
 /* What the origin says of one child, for a journal entry, compared with what is known of it. `out` borrows the name, the
  * defaults, and a version from `now` or `kept`. True when it is a file, and a directory has its name so far. */
 static bool compare_child(struct gfsi_master_view *view, uint64_t dir, const char *name,
@@ -171,7 +181,9 @@ static bool compare_child(struct gfsi_master_view *view, uint64_t dir, const cha
 
     child_entry(name, now, time_ms, out);
     gfsi_master_default_access_apply(defaults, out);
-    if (listed->metadata_read) {
+    if (defaults->lists_owners) {
+        take_owners(&listed->stored, &storage->owners, out);
+    } else if (listed->metadata_read) {
         gfsi_master_stored_apply(&listed->stored, &storage->owners, out);
     } else if (same || (found && out->directory && (inode.flags & GFSI_DIRECTORY) != 0)) {
         gfsi_master_stored_keep(&inode, &storage->owners, out);
@@ -265,11 +277,26 @@ static void take_marker(struct gfsi_master_record *r, const struct gfs_ufs_acces
     }
 }
 
+static void take_root(struct gfsi_master_record *r, struct gfsi_master_view *view,
+                      const struct gfs_ufs_access *root)
+{
+    static const struct gfs_ufs_stat directory = {.type = GFS_UFS_DIRECTORY};
+    struct gfsi_master_inode known;
+
+    child_entry(GFSI_LISTED_ROOT, &directory, r->sync.synced_ms, &r->itself);
+    take_owners(root, &r->owners, &r->itself);
+    r->root_differs = r->defaults.lists_owners &&
+                      gfsi_master_view_inode(view, r->sync.directory_id, &known) == 0 &&
+                      gfsi_master_view_take_access(view, &known, &r->itself);
+    r->sync.itself = r->root_differs ? &r->itself : NULL;
+}
+
 /* Takes entries from *at on until the batch is full. */
 static int fill_batch(struct gfsi_master_record *r, const struct gfs_ufs_listing *part, bool last,
                       size_t *at, struct gfs_err *err)
 {
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    const struct gfs_ufs_access *itself = gfs_ufs_listing_access(part);
     size_t count = gfs_ufs_listing_count(part);
     int rc = gfsi_master_view_open(r->m->ns, &view, err);
 
@@ -278,7 +305,12 @@ static int fill_batch(struct gfsi_master_record *r, const struct gfs_ufs_listing
     }
 
     find_defaults(view, r->sync.directory_id, &r->defaults);
-    take_marker(r, gfs_ufs_listing_access(part));
+    if (!r->defaults.stores_modes) {
+        take_marker(r, itself);
+    } else if (itself->has_mode) {
+        take_root(r, view, itself);
+    }
+
     r->sync.n_children = 0;
     r->link_bytes = 0;
     for (; *at < count && has_room(r); ++*at) {
@@ -369,14 +401,14 @@ int gfsi_master_record_part(struct gfsi_master_record *r, const struct gfs_ufs_l
 
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_SYNC_DIRECTORY;
     entry.sync_directory = &r->sync;
-    while (at < count || (last && !r->sync.last)) {
+    do {
         int rc = fill_batch(r, part, last, &at, err);
 
         if (rc != 0) {
             return rc;
         }
 
-        if (r->sync.n_children == 0 && !last) {
+        if (r->sync.n_children == 0 && !last && !r->root_differs) {
             break; /* all of them wait for the end, or are unchanged */
         }
 
@@ -391,7 +423,7 @@ int gfsi_master_record_part(struct gfsi_master_record *r, const struct gfs_ufs_l
         }
 
         r->sync.first = false;
-    }
+    } while (at < count || (last && !r->sync.last));
 
     return 0;
 }

@@ -8,6 +8,7 @@
 #include <gfs/base/str.h>
 #include <gfs/ufs/ufs.h>
 
+#include "namespace/owner_priv.h"
 #include "origin/default_access_priv.h"
 #include "service/appear_priv.h"
 #include "service/leases/delegation_priv.h"
@@ -76,7 +77,7 @@ static bool is_outdated(const struct gfsi_master_request *r, const struct gfsi_m
     /* A directory's own listing has the modes of its children. */
     const bool has_listed_modes = (inode->flags & GFSI_DIRECTORY) != 0
                                       ? (needs & GFSI_NEED_CHILDREN) != 0
-                                      : (inode->flags & GFSI_OWN) == 0;
+                                      : gfsi_master_view_follows_listings(r->view, inode);
     const int64_t since_ms = has_listed_modes && (needs & (GFSI_NEED_FRESH | NEED_MODES)) != 0
                                  ? gfsi_master_default_access_since(r->view, inode->mount_id)
                                  : 0;
@@ -139,8 +140,9 @@ int gfsi_master_need(struct gfsi_master_request *r, const struct gfsi_master_ino
 
     /* A directory gets its mode from the listing of its parent. Only a request's first load may be that one: two
      * listings that fail must not take turns. */
-    if ((inode->flags & (GFSI_DIRECTORY | GFSI_OWN | GFSI_MOUNT_POINT)) == GFSI_DIRECTORY &&
-        r->loads == 0 && gfsi_master_default_access_since(r->view, inode->mount_id) != 0 &&
+    if ((inode->flags & (GFSI_DIRECTORY | GFSI_MOUNT_POINT)) == GFSI_DIRECTORY && r->loads == 0 &&
+        gfsi_master_default_access_since(r->view, inode->mount_id) != 0 &&
+        gfsi_master_view_follows_listings(r->view, inode) &&
         gfsi_master_view_inode(r->view, inode->parent_id, &parent) == 0 &&
         need_inode(r, &parent, GFSI_NEED_CHILDREN | NEED_MODES) != 0) {
         return GFSI_RUN_LOAD;

@@ -140,10 +140,7 @@ int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_maste
     struct gfsi_master_inode shown = *inode;
     int rc;
 
-    if ((inode->flags & GFSI_MOUNT_POINT) != 0) {
-        gfsi_master_default_access_root(r->view, &shown, &defaults);
-    }
-
+    gfsi_master_access_show(r->m, r->view, &shown, &defaults);
     goosefs__v1__file_info__init(out);
     out->id = inode->id;
     out->node = (inode->flags & GFSI_LENGTH_UNKNOWN) != 0 ? 0 : inode->node;

@@ -327,6 +327,7 @@ static int mount_origin(struct gfsi_master_request *r, Goosefs__V1__JournalEntry
     }
 
     gfsi_master_request_end_view(r);
+    rc = rc != 0 ? rc : gfsi_master_owner_record(r->m, err);
     if (rc != 0) {
         return rc;
     }

@@ -6,6 +6,7 @@
 
 #include <gfs/base/name.h>
 
+#include "origin/default_access_priv.h"
 #include "writeback/follow_priv.h"
 
 #include <gfs/ticket/change_log.h>
@@ -23,18 +24,42 @@ uint64_t gfsi_master_rights_of(const struct gfsi_master_inode *inode)
                              inode->mode);
 }
 
-uint32_t gfsi_master_permits_all(struct gfsi_master_view *view,
-                                 const struct gfsi_master_inode *inode)
+static uint32_t shown_mode(struct gfsi_master_view *view, struct gfsi_master_inode inode)
+{
+    struct gfsi_master_default_access defaults;
+
+    if ((inode.flags & GFSI_MOUNT_POINT) != 0) {
+        gfsi_master_default_access_root(view, &inode, &defaults);
+    }
+
+    return inode.mode;
+}
+
+static uint32_t permits(struct gfsi_master_view *view, const struct gfsi_master_inode *inode,
+                        bool gated)
 {
     struct gfsi_master_inode at = *inode;
 
     while (at.id != GFSI_ROOT_ID) {
-        if (gfsi_master_view_inode(view, at.parent_id, &at) != 0 || (at.mode & 01) == 0) {
+        if (gfsi_master_view_inode(view, at.parent_id, &at) != 0 ||
+            ((gated ? shown_mode(view, at) : at.mode) & 01) == 0) {
             return 0;
         }
     }
 
-    return GFSI_REACHABLE | (inode->mode & 07);
+    return GFSI_REACHABLE | ((gated ? shown_mode(view, *inode) : inode->mode) & 07);
+}
+
+uint32_t gfsi_master_permits_all(struct gfsi_master_view *view,
+                                 const struct gfsi_master_inode *inode)
+{
+    return permits(view, inode, true);
+}
+
+uint32_t gfsi_master_permits_admitted(struct gfsi_master_view *view,
+                                      const struct gfsi_master_inode *inode)
+{
+    return permits(view, inode, false);
 }
 
 static int changed(struct gfs_err *err)

@@ -35,9 +35,10 @@ int gfsi_master_files_print(struct gfs_master *m, const char *path, const char *
 
     rc = rc != 0 ? rc : gfsi_master_view_open(m->ns, &view, NULL);
     rc = rc != 0 ? rc : gfsi_master_view_resolve(view, normal, &inode, &rest);
-    /* Each user of this host can ask, so a directory that is closed to others is as one that is not there. */
-    if (rc == GFS_ENOTDIR || (rc == 0 && ((inode.flags & GFSI_DIRECTORY) == 0 ||
-                                          (gfsi_master_permits_all(view, &inode) & 05) != 05))) {
+    /* The caller need not be the directory's owner, so a directory that is closed to others is as one that is not there. */
+    if (rc == GFS_ENOTDIR ||
+        (rc == 0 && ((inode.flags & GFSI_DIRECTORY) == 0 ||
+                     (gfsi_master_permits_admitted(view, &inode) & 05) != 05))) {
         rc = GFS_ENOENT;
     }
     rc = rc != 0 ? rc : gfsi_master_cursor_open(view, inode.id, after, strlen(after), &cursor);

@@ -9,6 +9,7 @@
 #include <gfs/base/str.h>
 #include <gfs/base/thread.h>
 
+#include "origin/default_access_priv.h"
 #include "writeback/copies_priv.h"
 #include "writeback/late_priv.h"
 #include "writeback/metadata_priv.h"
@@ -189,6 +190,7 @@ static int take_over(struct gfsi_master_follow *f, struct gfsi_master_step *step
     step->next_id = state.next_id;
     step->removed = gfsi_master_is_removed(&inode);
     gfsi_master_access_of(&inode, &step->access);
+    gfsi_master_access_keep_owner(view, &inode, &step->access);
     if (inode.id != 0 && !work.directory) {
         gfsi_master_rest_begun(f, step, &inode);
     }

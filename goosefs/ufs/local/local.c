@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
@@ -63,6 +64,19 @@ int gfsi_local_open(const struct gfsi_local *local, const char *path, int flags,
     return gfsi_local_open_how(local, path, flags, RESOLVE_NO_SYMLINKS, err);
 }
 
+/* With an ACL, the group's bits of a mode are the ACL's mask, which may allow more than the group has. fgetxattr(2) takes no
+ * descriptor of O_PATH. */
+static bool overstates_group(int fd, mode_t mode)
+{
+    char path[32];
+
+    if ((mode >> 3 & ~mode & S_IRWXO) == 0) {
+        return false;
+    }
+    snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    return getxattr(path, GFSI_LOCAL_ACL, NULL, 0) > 0;
+}
+
 int gfsi_local_stat_fd(const struct gfsi_local *local, const char *path, int fd,
                        struct gfs_ufs_stat *out, struct gfs_err *err)
 {
@@ -88,6 +102,12 @@ int gfsi_local_stat_fd(const struct gfsi_local *local, const char *path, int fd,
         .mtime_ms = gfs_clock_ms_of(&st.st_mtim),
         .mtime_ns = (uint32_t)(st.st_mtim.tv_nsec % 1000000),
         .mtime_granularity_ms = 1,
+        .stored = {.has_mode = true,
+                   .has_uid = true,
+                   .has_gid = !overstates_group(fd, st.st_mode),
+                   .mode = st.st_mode & 07777,
+                   .uid = st.st_uid,
+                   .gid = st.st_gid},
     };
     if (!directory) {
         /* Nanoseconds: a file replaced within one millisecond differs. Not the inode: masters and
@@ -271,6 +291,20 @@ static int list_names(const struct gfsi_local *local, const char *path, const st
     return 0;
 }
 
+/* The root is in no other listing. */
+static int stat_root(const struct gfsi_local *local, struct gfs_ufs_access *out,
+                     struct gfs_err *err)
+{
+    int fd gfs_auto_fd = open_directory(local, "", O_PATH, err);
+    struct gfs_ufs_stat st;
+    const int rc = fd < 0 ? fd : gfsi_local_stat_fd(local, "", fd, &st, err);
+
+    if (rc == 0) {
+        *out = st.stored;
+    }
+    return rc;
+}
+
 static int local_list(void *mount, const char *path, struct gfs_ufs_listing *out,
                       struct gfs_err *err)
 {
@@ -281,6 +315,7 @@ static int local_list(void *mount, const char *path, struct gfs_ufs_listing *out
 
     int rc = read_names(local, path, &names, err);
 
+    rc = rc == 0 && path[0] == '\0' ? stat_root(local, &out->access, err) : rc;
     if (rc == 0 && names.n > 0) {
         qsort(names.at, names.n, sizeof(*names.at), compare_names);
         rc = list_names(local, path, &names, out, err);

@@ -7,6 +7,8 @@
 
 #include "driver.h"
 
+#define GFSI_LOCAL_ACL "system.posix_acl_access"
+
 struct gfsi_local {
     char *uri;
     char *root;    /* its path */

@@ -23,7 +23,6 @@
 
 #define CHUNK ((size_t)1 << 20)
 #define HOLE  ((size_t)64 << 10) /* the smallest one that is made of zeros */
-#define ACL   "system.posix_acl_access"
 
 static int open_present(const struct gfsi_local *local, const char *path, struct gfs_err *err)
 {
@@ -280,11 +279,21 @@ static int keep_access(int dir, const char *name, int fd, const struct gfs_ufs_a
     if (has_mode(access)) {
         return set_access(fd, false, access);
     }
-    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode)) {
+
+    const bool replaces = fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(st.st_mode);
+    const bool has_uid = access != NULL && access->has_uid;
+
+    if (!replaces && !has_uid) {
         return 0;
     }
-    if (fchown(fd, st.st_uid, st.st_gid) != 0 && errno != EPERM) {
+
+    const gid_t gid = has_owner(access) ? access->gid : replaces ? st.st_gid : (gid_t)-1;
+
+    if (fchown(fd, has_uid ? access->uid : st.st_uid, gid) != 0 && errno != EPERM) {
         return -1;
+    }
+    if (!replaces) {
+        return fchmod(fd, access->mode & 0777);
     }
     return fchmod(fd, st.st_mode & (has_listed_mode(access) ? access->mode | 0700 : 07777));
 }
@@ -314,10 +323,10 @@ static int keep_attributes(int dir, const char *name, int fd)
     }
 
     /* Last, since it may take the right to write. INVAL: it names a user that this user namespace lacks. */
-    const ssize_t size = fgetxattr(old, ACL, value, XATTR_SIZE_MAX);
+    const ssize_t size = fgetxattr(old, GFSI_LOCAL_ACL, value, XATTR_SIZE_MAX);
 
-    return size <= 0 || fsetxattr(fd, ACL, value, (size_t)size, 0) == 0 || errno == EINVAL ||
-                   errno == EPERM
+    return size <= 0 || fsetxattr(fd, GFSI_LOCAL_ACL, value, (size_t)size, 0) == 0 ||
+                   errno == EINVAL || errno == EPERM
                ? 0
                : -1;
 }

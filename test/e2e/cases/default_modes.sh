@@ -12,12 +12,12 @@ restart() { # restart [OPTION...]
 }
 
 mock '{"objects": {"results/deep/old.txt": {"body": "old"}, "tools/say": {"body": "#!/bin/sh\necho hello\n"}}}'
-start_on_mock --option goosefs.underfs.default.uid=0
+start_on_mock --allow-other --option goosefs.underfs.default.uid=0
 expect "root's modes" test "$(stat -c %a "$MNT"/{.,results/deep,results/deep/old.txt} | xargs)" = "755 755 644"
 refuse append results/deep/old.txt
 refuse as_user cp /dev/null "$MNT/new.txt"
 
-restart
+restart --allow-other
 for name in new.txt results/deep/new.txt results/deep/old.txt; do
     expect "any user to write $name" append "$name"
 done
@@ -32,7 +32,7 @@ mock '{"objects": {"private": {"body": "p", "headers": {"x-amz-meta-mode": "3315
 start_read_only() {
     expect "a read-only data set" up_on_mock --option goosefs.underfs.s3.read.attributes=always "$@"
 }
-start_read_only
+start_read_only --allow-other
 expect "the stored owner" test "$(stat -c '%a %u:%g' "$MNT/private")" = "600 1000:50"
 expect "a read by the owner" as_user cat "$MNT/private"
 expect "an end" goosefs down --volumes

@@ -80,6 +80,13 @@ struct gfs_master_opts {
     /* A week: removed files go when the client that has them open was silent for so long. -1: never. */
     int64_t removed_timeout_ms;
 
+    /* On one machine: the user who has started the dataset. Directory origins then show their own owners, and other origins
+     * belong to this user. */
+    bool has_owner;
+    uint32_t owner_uid;
+    uint32_t owner_gid;
+    bool allow_other; /* other users get into those origins, too */
+
     bool sdk;                   /* answers GooseFS's own clients, too (gfs/sdk/master.h) */
     const char *sdk_token_file; /* with whose content they may write; NULL or "": they only read */
 

@@ -81,8 +81,8 @@ struct gfs_ufs_stat {
     /* Its storage class is one that may need a restore before a read or a copy. A hint: the object
      * may have been restored, and not every store names the class. */
     bool archived;
-    bool metadata_read;           /* of an object in a bucket; else the next field says nothing */
-    struct gfs_ufs_access stored; /* what its metadata say */
+    bool metadata_read;           /* of an object in a bucket, for the next field */
+    struct gfs_ufs_access stored; /* what its metadata say; of a local file, its mode and owner */
 };
 
 struct gfs_ufs_entry {

@@ -30,6 +30,7 @@ struct gfs_up_opts {
     const char *mount;     /* where the data set appears; NULL: in its state directory */
     bool writable;         /* the data set that is made for ORIGIN can be changed */
     int workers;           /* ... and has so many; 0: one */
+    bool allow_other;      /* origins without modes of their own are open to all local users */
     bool detach;           /* return once it can be read; a process in the background goes on */
     const char *log_level; /* of all processes that are started; NULL: what they take by default */
     FILE *out, *err;
