@@ -88,7 +88,7 @@ gfs_test(master_test
             service/change_service_test.cc service/cpu_budget_test.cc service/fs_service_test.cc service/permit_test.cc
             service/loads/load_service_test.cc service/loads/load_pinned_test.cc service/ttl_test.cc
             service/decommission_service_test.cc service/mount_amend_test.cc service/obsolete_test.cc
-            service/worker_service_test.cc service/write_service_test.cc rights_test.cc
+            service/worker_service_test.cc service/write_service_test.cc service/write_type_test.cc rights_test.cc
     DEPS gfs_master gfs_master_ns gfs_worker gfs_data_proto gfs_sdk_model gfs_ticket gfs_raft_node gfs_rpc_tls gfs_pki gfs_http
          gfs_proto_goosefs gfs_proto_sdk gfs_ufs
     TIMEOUT 300)

@@ -339,6 +339,7 @@ static int backend_rename(void *ctx, uint64_t parent, const char *name, uint64_t
     request.keep_as = text(keep_as != NULL ? keep_as : "");
     request.rights = gfs_fuse_judged_by(parent);
     request.to_rights = gfs_fuse_judged_by(to_parent);
+    request.uid = gfs_fuse_caller_uid();
     request.operation_id = new_operation(&op);
     int rc = gfs_client_rename(b->client, &request, &response, 0, &err);
     if (rc != 0) {
@@ -462,6 +463,8 @@ static int backend_set_xattr(void *ctx, uint64_t node, const char *name, const v
     request.remove = value == NULL;
     request.no_replace = (flags & XATTR_CREATE) != 0;
     request.must_exist = (flags & XATTR_REPLACE) != 0;
+    request.uid = gfs_fuse_caller_uid();
+    request.default_uid = b->uid;
     request.rights = gfs_fuse_judged_by(node);
     request.operation_id = new_operation(&op);
     int rc = gfs_client_set_xattr(b->client, &request, &response, 0, &err);

@@ -237,6 +237,13 @@ uint64_t gfs_fuse_opens_again(void)
     return w != NULL && w->back ? UINT64_C(1) + w->caller : 0;
 }
 
+uint32_t gfs_fuse_caller_uid(void)
+{
+    const struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
+
+    return w != NULL ? w->uid : 0;
+}
+
 bool gfs_fuse_is_opening(void)
 {
     const struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();

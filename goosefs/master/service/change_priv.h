@@ -58,7 +58,8 @@ int gfsi_master_permit_rename(struct gfsi_master_request *r, const Goosefs__V1__
 /* NAMETOOLONG where the origin can't have a new name because of its path: it would never get what is written there. */
 int gfsi_master_permit_path(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
                             const char *name, struct gfs_err *err);
-/* The same for a rename from one directory to another, and for all below what is renamed, as far as that is quickly seen. */
+/* The same for a rename from one directory to another, and for all below what is renamed, as far as that is quickly seen.
+ * PERM if a user other than root would weaken the write type of another user's files. */
 int gfsi_master_permit_move(struct gfsi_master_request *r, const struct gfsi_master_inode *from,
                             const struct gfsi_master_inode *to, const Goosefs__V1__RenameRequest *q,
                             struct gfs_err *err);

@@ -7,6 +7,7 @@
 #include <gfs/base/name.h>
 
 #include "namespace/journal_priv.h"
+#include "namespace/write_type_priv.h"
 #include "quorum/transport_priv.h"
 #include "writeback/follow_priv.h"
 #include "writeback/writers_priv.h"
@@ -205,6 +206,16 @@ static int check_new_name(const struct gfs_master *m, const Goosefs__V1__CreateR
                : gfs_err_set(err, GFS_EINVAL, "an unnamed file is exclusive, and has a writer");
 }
 
+static bool keeps_new(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
+                      uint32_t uid)
+{
+    char owner[16];
+
+    return gfsi_master_view_write_type_in(r->view, dir, gfsi_master_id_text(uid, owner),
+                                          (enum gfsi_master_write_type)r->m->write_type) ==
+           GFSI_MUST_CACHE;
+}
+
 int gfsi_master_run_create(struct gfsi_master_request *r, struct gfs_err *err)
 {
     const Goosefs__V1__CreateRequest *q = (const Goosefs__V1__CreateRequest *)r->message;
@@ -244,8 +255,7 @@ int gfsi_master_run_create(struct gfsi_master_request *r, struct gfs_err *err)
     create.uid = q->uid;
     create.gid = q->gid;
     create.time_ms = gfs_clock_wall_ms();
-    create.keep = !q->directory && *q->link == '\0' && q->client == 0 &&
-                  gfsi_master_keeps(r->m, r->view, &dir);
+    create.keep = !q->directory && *q->link == '\0' && q->client == 0 && keeps_new(r, &dir, q->uid);
     create.writer = at.writer;
     create.proof = at.proof;
     create.workers = at.workers;

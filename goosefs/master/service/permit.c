@@ -6,6 +6,7 @@
 
 #include <gfs/base/name.h>
 
+#include "namespace/write_type_priv.h"
 #include "origin/default_access_priv.h"
 #include "writeback/follow_priv.h"
 
@@ -207,6 +208,28 @@ static int permit_tree(struct gfsi_master_request *r, const struct gfsi_master_i
                : 0;
 }
 
+static int permit_write_type(struct gfsi_master_request *r, const struct gfsi_master_inode *from,
+                             const char *name, const struct gfsi_master_inode *to, uint32_t uid,
+                             struct gfs_err *err)
+{
+    struct gfsi_master_inode inode;
+    char mover[16];
+
+    if (uid == 0 || from->id == to->id ||
+        gfsi_master_view_child(r->view, from->id, name, strlen(name), &inode) != 0) {
+        return 0;
+    }
+
+    const int rc =
+        gfsi_master_view_move_weakens(r->view, &inode, from, to, gfsi_master_id_text(uid, mover),
+                                      (enum gfsi_master_write_type)r->m->write_type);
+
+    return rc != 1 ? rc
+                   : gfs_err_set(err, GFS_EPERM,
+                                 "moving '%s' would weaken the write type of another user's files",
+                                 name);
+}
+
 int gfsi_master_permit_move(struct gfsi_master_request *r, const struct gfsi_master_inode *from,
                             const struct gfsi_master_inode *to, const Goosefs__V1__RenameRequest *q,
                             struct gfs_err *err)
@@ -215,5 +238,11 @@ int gfsi_master_permit_move(struct gfsi_master_request *r, const struct gfsi_mas
     int rc = gfs_name_is_hidden(q->to_name) ? 0 : gfsi_master_permit_path(r, to, q->to_name, err);
 
     rc = rc != 0 ? rc : permit_tree(r, from, q->name, to, q->to_name, err);
-    return rc != 0 || !q->exchange ? rc : permit_tree(r, to, q->to_name, from, q->name, err);
+    rc = rc != 0 ? rc : permit_write_type(r, from, q->name, to, q->uid, err);
+    if (rc != 0 || !q->exchange) {
+        return rc;
+    }
+
+    rc = permit_tree(r, to, q->to_name, from, q->name, err);
+    return rc != 0 ? rc : permit_write_type(r, to, q->to_name, from, q->uid, err);
 }

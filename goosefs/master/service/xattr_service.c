@@ -1,7 +1,42 @@
 /* SetXattr, GetXattr: extended attributes. */
 #include "service/change_priv.h"
 
+#include <string.h>
+
 #include <gfs/base/name.h>
+
+#include "origin/default_access_priv.h"
+
+static bool is_owner(struct gfsi_master_request *r, struct gfsi_master_inode inode,
+                     const Goosefs__V1__SetXattrRequest *q)
+{
+    struct gfsi_master_default_access defaults;
+    char text[16];
+    const struct gfsi_master_str caller = gfsi_master_id_text(q->uid, text);
+
+    gfsi_master_access_show(r->m, r->view, &inode, &defaults);
+    return inode.owner.len == 0
+               ? q->uid == q->default_uid
+               : inode.owner.len == caller.len && memcmp(inode.owner.s, caller.s, caller.len) == 0;
+}
+
+/* The kernel lets every user who may write to an inode change its attributes. Only the strongest types can weaken nothing,
+ * now or after a change further up. */
+static int check_write_type(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
+                            const Goosefs__V1__SetXattrRequest *q, struct gfs_err *err)
+{
+    const int type = gfsi_master_write_type_parse((const char *)q->value.data, q->value.len);
+
+    if (!q->remove && type < 0) {
+        return gfs_err_set(err, GFS_EINVAL,
+                           "a write type is ASYNC_THROUGH, CACHE_THROUGH, THROUGH or MUST_CACHE");
+    }
+
+    return (!q->remove && gfsi_master_waits_for_origin((enum gfsi_master_write_type)type)) ||
+                   q->uid == 0 || is_owner(r, *inode, q)
+               ? 0
+               : gfs_err_set(err, GFS_EPERM, "only the owner or root weakens a write type");
+}
 
 int gfsi_master_run_set_xattr(struct gfsi_master_request *r, struct gfs_err *err)
 {
@@ -28,14 +63,12 @@ int gfsi_master_run_set_xattr(struct gfsi_master_request *r, struct gfs_err *err
     rc = rc != 0 ? rc : gfsi_master_find_id(r, q->id, &inode, err);
     rc = rc != 0 ? rc : gfsi_master_edit_check(r, &inode, err);
     rc = rc != 0 ? rc : gfsi_master_permit_owner(&inode, q->rights, err);
-    if (rc != 0) {
-        return rc;
+    if (rc == 0 && gfsi_master_is_write_type(gfsi_master_text(q->name))) {
+        rc = check_write_type(r, &inode, q, err);
     }
 
-    if (!q->remove && gfsi_master_is_write_type(gfsi_master_text(q->name)) &&
-        gfsi_master_write_type_parse((const char *)q->value.data, q->value.len) < 0) {
-        return gfs_err_set(err, GFS_EINVAL,
-                           "a write type is ASYNC_THROUGH, CACHE_THROUGH, THROUGH or MUST_CACHE");
+    if (rc != 0) {
+        return rc;
     }
 
     set.inode_id = inode.id;

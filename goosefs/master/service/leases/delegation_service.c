@@ -8,6 +8,7 @@
 #include <gfs/ticket/range.h>
 
 #include "namespace/journal_priv.h"
+#include "namespace/write_type_priv.h"
 #include "writeback/follow_priv.h"
 #include "writeback/timeline_priv.h"
 #include "writeback/writers_priv.h"
@@ -66,7 +67,9 @@ static const char *find_objection(struct gfsi_master_request *r,
     if (state.quota != 0) {
         return "the namespace has a quota";
     }
-    if (gfsi_master_view_write_type(r->view, dir, otherwise) != GFSI_ASYNC_THROUGH) {
+    if (gfsi_master_view_write_type(r->view, dir, otherwise) != GFSI_ASYNC_THROUGH ||
+        gfsi_master_view_write_type_in(r->view, dir, GFSI_STRANGER, otherwise) !=
+            GFSI_ASYNC_THROUGH) {
         return "its write type is not ASYNC_THROUGH";
     }
     if (!gfsi_master_lease_is_uncontended(r->m->leases, q->session, dir->id,
