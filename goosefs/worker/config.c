@@ -278,7 +278,8 @@ int gfs_worker_config_load(const struct gfs_cfg *cfg, struct gfs_worker_config *
     static int (*const loads[])(const struct gfs_cfg *, struct gfs_worker_config *,
                                 struct gfs_err *) = {load_texts, load_masters, load_folder,
                                                      load_sizes, load_tiers};
-    struct gfs_worker_config c = {.n_tiers = 0};
+    const int64_t owner = gfs_cfg_int(cfg, "goosefs.security.owner.uid");
+    struct gfs_worker_config c = {.owner_uid = owner > 0 ? (uint32_t)owner : 0};
     int rc = 0;
 
     c.local_group = (uint32_t)gfs_cfg_int(cfg, "goosefs.worker.data.server.domain.socket.group");

@@ -357,6 +357,7 @@ static int start_web(struct gfs_worker *w, struct gfs_err *err)
         gfs_http_route_health(w->http, "/healthz", healthy, w) < 0) {
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
+    gfs_http_admit(w->http, w->config.owner_uid);
     return gfs_http_start(
         w->http, address(w->config.web_bind_host, (unsigned)w->config.web_port, bind, sizeof(bind)),
         err);

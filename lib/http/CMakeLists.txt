@@ -1,5 +1,5 @@
 gfs_component(http
-    SOURCES http.c pages.c request.c serve.c
+    SOURCES caller.c http.c pages.c request.c serve.c
     DEPS gfs_base)
 
 gfs_test(http_test

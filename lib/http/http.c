@@ -22,6 +22,7 @@
 struct gfs_http {
     struct gfsi_http_route routes[GFS_HTTP_ROUTES_MAX];
     size_t n_routes;
+    uint32_t admitted;
     bool running;
     struct gfsi_http_loop loop;
     pthread_t thread;
@@ -40,6 +41,11 @@ struct gfs_http *gfs_http_free(struct gfs_http *http)
         free(http);
     }
     return NULL;
+}
+
+void gfs_http_admit(struct gfs_http *http, uint32_t uid)
+{
+    http->admitted = uid;
 }
 
 static int add_route(struct gfs_http *http, struct gfsi_http_route route)
@@ -144,7 +150,7 @@ int gfs_http_start(struct gfs_http *http, const char *address, struct gfs_err *e
     }
 
     GFS_ASSERT(!http->running);
-    if (gfsi_http_loop_init(&http->loop, fd, http->routes, http->n_routes) < 0) {
+    if (gfsi_http_loop_init(&http->loop, fd, http->routes, http->n_routes, http->admitted) < 0) {
         return gfs_err_set(err, GFS_EINTERNAL, "can't start the HTTP server on %s", address);
     }
 

@@ -18,7 +18,7 @@ struct gfsi_http_route {
     gfs_http_handler handler;
     gfs_http_check check; /* in place of a handler */
     void *user;
-    bool local;  /* only for callers on this host */
+    bool local;  /* only for trusted callers */
     bool shared; /* what the handler makes is for all who ask meanwhile */
 };
 
@@ -37,7 +37,7 @@ void gfsi_http_answer_text(struct gfsi_http_answer *answer, int status, const ch
 /* Behind a handler: one that is too large becomes an error, never a cut-off page. */
 void gfsi_http_answer_check(struct gfsi_http_answer *answer);
 
-/* pages.c: the newest answer of a shared route, one for callers on this host and one for others. */
+/* pages.c: the newest answer of a shared route, one for trusted callers and one for others. */
 struct gfsi_http_page {
     const struct gfsi_http_route *route;
     bool local;
@@ -68,6 +68,9 @@ struct gfsi_http_answer *gfsi_http_page_ask(struct gfsi_http_pages *pages, size_
 struct gfsi_http_answer *gfsi_http_page_take(struct gfsi_http_pages *pages, size_t number,
                                              bool local);
 
+/* caller.c: the user at the other end of a connection from this host. False: not known. Does not block. */
+bool gfsi_http_caller_uid(int fd, uint32_t *out);
+
 /* serve.c */
 struct gfsi_http_conn;
 
@@ -79,6 +82,7 @@ struct gfsi_http_host {
 struct gfsi_http_loop {
     const struct gfsi_http_route *routes;
     size_t n_routes;
+    uint32_t admitted; /* besides root and this process's user */
     int epoll;
     int listener;
     int wake; /* an eventfd: a page was made, or `stopping` */
@@ -93,7 +97,7 @@ struct gfsi_http_loop {
 
 /* Takes the listener, also when it fails. */
 int gfsi_http_loop_init(struct gfsi_http_loop *loop, int listener,
-                        const struct gfsi_http_route *routes, size_t n_routes);
+                        const struct gfsi_http_route *routes, size_t n_routes, uint32_t admitted);
 void gfsi_http_loop_fini(struct gfsi_http_loop *loop); /* behind the thread */
 void *gfsi_http_loop_main(void *arg);                  /* the loop */
 void gfsi_http_loop_stop(struct gfsi_http_loop *loop); /* any thread; the loop's thread ends */

@@ -260,8 +260,8 @@ static void fill(const struct gfsi_http_loop *loop, const struct gfsi_http_conn 
         gfsi_http_answer_text(answer, 404, "not found\n");
     } else if (route->local && !may_see(conn, head)) {
         gfsi_http_answer_text(answer, 403,
-                              "only for callers on this host, as http://localhost:PORT/: kubectl "
-                              "port-forward\n");
+                              "only for root and the dataset's owner on this host, as "
+                              "http://localhost:PORT/: kubectl port-forward\n");
     } else if (route->check == NULL) {
         route->handler(&(struct gfs_http_request){.path = head->path,
                                                   .connection = head,
@@ -379,6 +379,14 @@ static void listen_for(struct gfsi_http_loop *loop, uint32_t events)
     epoll_ctl(loop->epoll, EPOLL_CTL_MOD, loop->listener, &event);
 }
 
+static bool is_trusted(const struct gfsi_http_loop *loop, int fd)
+{
+    uint32_t uid = 0;
+
+    return gfs_peer_is_local(fd) && gfsi_http_caller_uid(fd, &uid) &&
+           (uid == 0 || uid == geteuid() || uid == loop->admitted);
+}
+
 static void on_listener(struct gfsi_http_loop *loop)
 {
     for (int i = 0; i < ACCEPTS_MAX; i++) {
@@ -401,7 +409,7 @@ static void on_listener(struct gfsi_http_loop *loop)
         memset(conn, 0, offsetof(struct gfsi_http_conn, in));
         conn->fd = fd;
         conn->since = conn->moved = gfs_clock_mono();
-        conn->local = gfs_peer_is_local(fd);
+        conn->local = is_trusted(loop, fd);
         if (loop->n_conns == GFS_HTTP_CONNECTIONS_MAX) {
             end_one_of_the_greediest(loop);
         }
@@ -469,12 +477,13 @@ void *gfsi_http_loop_main(void *arg)
 /* ---- life ---- */
 
 int gfsi_http_loop_init(struct gfsi_http_loop *loop, int listener,
-                        const struct gfsi_http_route *routes, size_t n_routes)
+                        const struct gfsi_http_route *routes, size_t n_routes, uint32_t admitted)
 {
     struct epoll_event listening = {.events = EPOLLIN, .data.ptr = &loop->listener};
     struct epoll_event waking = {.events = EPOLLIN, .data.ptr = &loop->wake};
 
-    *loop = (struct gfsi_http_loop){.routes = routes, .n_routes = n_routes, .listener = listener};
+    *loop = (struct gfsi_http_loop){
+        .routes = routes, .n_routes = n_routes, .admitted = admitted, .listener = listener};
     TAILQ_INIT(&loop->conns);
     TAILQ_INIT(&loop->ended);
     loop->epoll = epoll_create1(EPOLL_CLOEXEC);

@@ -206,6 +206,7 @@ int gfsi_master_web_start(struct gfsi_master_web *web, struct gfs_err *err)
         return gfs_err_set(err, rc, "web port: %s", gfs_err_string(rc));
     }
 
+    gfs_http_admit(web->http, opts->has_owner ? opts->owner_uid : 0);
     rc = gfs_http_start(web->http, listen, err);
     return rc == 0 ? 0 : gfs_err_wrap(err, rc, "goosefs.master.web.port");
 }

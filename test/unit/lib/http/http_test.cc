@@ -197,6 +197,23 @@ TEST_F(Http, OtherHostsGetNoLocalPageAndNoReason)
     gfs_http_stop(http);
 }
 
+TEST_F(Http, ACallerOfTheServersUserGetsLocalPagesAfterItHasShutItsSideDown)
+{
+    char a[] = "names";
+    ASSERT_EQ(GFS_OK, gfs_http_route_local(http, "/", Echo, a));
+    Start();
+
+    const std::string request = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    const int fd = Connect();
+    char answer[16] = "";
+    ASSERT_EQ(write(fd, request.data(), request.size()), static_cast<ssize_t>(request.size()));
+    ASSERT_EQ(shutdown(fd, SHUT_WR), 0);
+    EXPECT_EQ(recv(fd, answer, 12, MSG_WAITALL), 12);
+    EXPECT_STREQ(answer, "HTTP/1.1 200");
+    close(fd);
+    gfs_http_stop(http);
+}
+
 TEST_F(Http, AnAnswerOverItsLimitIsAnErrorNotACutPage)
 {
     ASSERT_EQ(GFS_OK, gfs_http_route(http, "/flood", Flood, nullptr));
@@ -297,13 +314,15 @@ TEST_F(Http, AClientThatLeavesBeforeTheAnswerHarmsNobody)
 struct Slow {
     std::mutex mutex; // who holds it keeps the page from being made
     std::atomic<int> made{0};
+    std::atomic<int> made_for_local{0};
     std::atomic<int> begun{0};
     int64_t cost = 0;
 
-    static void Make(const struct gfs_http_request *, struct gfs_http_response *response,
+    static void Make(const struct gfs_http_request *request, struct gfs_http_response *response,
                      void *user)
     {
         Slow *slow = static_cast<Slow *>(user);
+        slow->made_for_local += request->local ? 1 : 0;
         slow->begun++;
         std::lock_guard<std::mutex> guard(slow->mutex);
         gfs_clock_sleep_until(gfs_clock_mono() + slow->cost);
@@ -381,7 +400,10 @@ TEST_F(Http, AProbeIsAnsweredWhileManyAskForMetrics)
     stop = true;
     flood.join();
     gfs_http_stop(http);
-    EXPECT_LE(slow.made * slow.cost, took / 8 + 2 * GFS_NS_PER_S / 8) << asked << " requests";
+    // A caller that has closed its socket has no user any more, and gets the page for strangers.
+    for (const int made : {slow.made_for_local.load(), slow.made - slow.made_for_local}) {
+        EXPECT_LE(made * slow.cost, took / 8 + 2 * GFS_NS_PER_S / 8) << asked << " requests";
+    }
 }
 
 // Connections that say nothing take all places, or send a byte now and then.

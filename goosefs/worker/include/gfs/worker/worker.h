@@ -38,6 +38,7 @@ struct gfs_worker_config {
     char zone[GFS_WORKER_ZONE_MAX + 1]; /* "": the masters may know it */
     uint16_t data_port;                 /* 0: a free one */
     int web_port;                       /* 0: a free one, -1: none */
+    uint32_t owner_uid;                 /* sees the status page, as root does */
     char local_socket[108];             /* "" = data.sock in the first directory */
     uint32_t local_group; /* that may connect to it, as far as we may say so; 0: our own */
     char masters[GFS_WORKER_MASTERS_MAX][GFS_HOST_NAME_MAX + 8]; /* "host:port" */

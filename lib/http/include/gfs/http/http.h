@@ -3,8 +3,9 @@
  * GET and HEAD only, no request bodies, bounded connections, one request each. Meant for operators
  * and scrapers, not for data.
  *
- * There is no login. So what names anything (mounts, addresses, paths, files) is only for callers on this
- * host: by gfs_http_route_local, or by a handler that looks at `local`.
+ * There is no login. So what names anything (mounts, addresses, paths, files) is only for trusted callers: by
+ * gfs_http_route_local, or by a handler that looks at `local`. They are on this host, and run as root, as the server's own
+ * user, or as the user of gfs_http_admit.
  *
  * Threads: one thread serves the connections. It runs health checks and the handlers of gfs_http_route, one
  * at a time, and these must not block. A second one makes pages, and a page may take its time. Routes are
@@ -32,7 +33,7 @@ struct gfs_http;
 struct gfs_http_request {
     const char *path;       /* decoded, without query */
     const void *connection; /* opaque, for gfs_http_query */
-    bool local;             /* gfs_peer_is_local */
+    bool local;             /* the caller is trusted */
 };
 
 struct gfs_http_response {
@@ -49,6 +50,9 @@ struct gfs_http *gfs_http_new(void);
 /* Stops when it runs. Accepts NULL. */
 struct gfs_http *gfs_http_free(struct gfs_http *http);
 
+/* Trusts one more user of this host. Before gfs_http_start. */
+void gfs_http_admit(struct gfs_http *http, uint32_t uid);
+
 /* Answers `path` exactly; a path ending in "/" answers everything below as well (longest match
  * wins). GFS_ERANGE when the table is full. `path` and `user` outlive the server. */
 int gfs_http_route(struct gfs_http *http, const char *path, gfs_http_handler handler, void *user);
@@ -58,7 +62,7 @@ int gfs_http_route(struct gfs_http *http, const char *path, gfs_http_handler han
 int gfs_http_route_page(struct gfs_http *http, const char *path, gfs_http_handler handler,
                         void *user);
 
-/* A page for callers on this host. Others get 403. */
+/* A page for trusted callers. Others get 403. */
 int gfs_http_route_local(struct gfs_http *http, const char *path, gfs_http_handler handler,
                          void *user);
 
@@ -66,7 +70,7 @@ int gfs_http_route_local(struct gfs_http *http, const char *path, gfs_http_handl
 int gfs_http_route_metrics(struct gfs_http *http, struct gfs_metrics *metrics);
 
 /* GET /healthz (or another path): 200 "ok" while check returns true, else 503. What it wrote to
- * `reason` is for callers on this host. */
+ * `reason` is for trusted callers. */
 typedef bool (*gfs_http_check)(struct gfs_buf *reason, void *user);
 int gfs_http_route_health(struct gfs_http *http, const char *path, gfs_http_check check,
                           void *user);
