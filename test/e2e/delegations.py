@@ -645,7 +645,7 @@ def synced_growth_of_successor(tree):
 
 
 def go_back_to(journals):
-    """The masters start with the journals below `journals`. A single one founds a new group."""
+    """Restarts the masters on these journals. A single one founds a new group."""
     supervisor = {parent_of(pid) for pid in masters()}
     freeze(supervisor)
     send(signal.SIGKILL, masters())
