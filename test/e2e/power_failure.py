@@ -162,7 +162,8 @@ class Database:
 
     def check(self, top, steps):
         discard(f"{top}/db-shm")
-        connection = sqlite3.connect(f"{top}/db")
+        # The former mount's locks last until it has been silent for a minute.
+        connection = sqlite3.connect(f"{top}/db", timeout=120)
         assert connection.execute("pragma integrity_check").fetchall() == [("ok",)]
         rows = connection.execute(
             "select * from t where n < ? order by n", (steps,)

@@ -7,6 +7,7 @@
 #include <gfs/base/auto.h>
 
 #include "namespace/era_priv.h"
+#include "registry/lockers_priv.h"
 
 #define ELECTION_WINDOW (60 * GFS_NS_PER_S)
 #define ELECTION_LINES  10 /* changes of the leader that are logged one by one within it */
@@ -172,6 +173,7 @@ void gfsi_master_on_raft_change(void *arg, enum raft_node_role role, uint64_t te
     gfsi_master_leases_role(m->leases, role == RAFT_NODE_LEADER ? term : 0);
     if (role == RAFT_NODE_LEADER && role_before != RAFT_NODE_LEADER) {
         gfs_metric_add(m->count.leader_changes, 1);
+        (void)gfsi_master_lockers_leading_since(m->lockers, term, gfsi_master_now_ms());
     }
 
     if (leader_id == 0 && leader_before != 0) {

@@ -19,7 +19,9 @@ struct row {
 
 struct gfsi_master_lockers {
     pthread_mutex_t mutex;
-    uint64_t term;
+    uint64_t term; /* of the rows */
+    uint64_t led_term;
+    int64_t leading_since_ms;
     size_t max;
     struct gfs_hash_secret secret;
     uint64_t of_host[HOSTS]; /* locks; by hash: some share a place */
@@ -73,6 +75,19 @@ void gfsi_master_lockers_free(struct gfsi_master_lockers *l)
         pthread_mutex_destroy(&l->mutex);
         free(l);
     }
+}
+
+int64_t gfsi_master_lockers_leading_since(struct gfsi_master_lockers *l, uint64_t term,
+                                          int64_t now_ms)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&l->mutex);
+
+    if (l->led_term < term) {
+        l->led_term = term;
+        l->leading_since_ms = now_ms;
+    }
+
+    return l->leading_since_ms;
 }
 
 bool gfsi_master_lockers_begin(struct gfsi_master_lockers *l, uint64_t term)

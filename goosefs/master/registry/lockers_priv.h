@@ -1,5 +1,5 @@
 /* What a leader knows of the clients that have locks, beside the journal: when each was heard of last, and from which host.
- * A new leader begins with nothing, and gives each its minute again. Any thread. */
+ * A new leader begins with nothing, and gives each a minute from its election. Any thread. */
 #ifndef GFSI_LOCKERS_PRIV_H
 #define GFSI_LOCKERS_PRIV_H
 
@@ -29,6 +29,9 @@ enum gfsi_master_locker_room {
 int gfsi_master_lockers_new(size_t max, struct gfsi_master_lockers **out);
 void gfsi_master_lockers_free(struct gfsi_master_lockers *l); /* NULL is fine */
 
+/* Since when this master leads in `term`, in monotonic ms. The first call for a term says so, by `now_ms`. */
+int64_t gfsi_master_lockers_leading_since(struct gfsi_master_lockers *l, uint64_t term,
+                                          int64_t now_ms);
 /* True with the first call in a term: then the caller puts all that the journal has. */
 bool gfsi_master_lockers_begin(struct gfsi_master_lockers *l, uint64_t term);
 /* In place of what was known of the client. One without locks is forgotten. NOMEM. */

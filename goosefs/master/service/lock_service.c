@@ -11,19 +11,19 @@
 #include "writeback/writers_priv.h"
 
 static void note_heard(struct gfsi_master_request *r, uint32_t client, uint64_t proof,
-                       uint64_t host)
+                       uint64_t host, int64_t heard_ms)
 {
     int64_t n = gfsi_master_view_client_locks(r->view, client, proof);
     const struct gfsi_master_locker heard = {.client = client,
                                              .proof = proof,
                                              .host = host,
-                                             .heard_ms = gfsi_master_now_ms(),
+                                             .heard_ms = heard_ms,
                                              .n = n > 0 ? (uint64_t)n : 0};
 
     (void)gfsi_master_lockers_put(r->m->lockers, &heard); /* NOMEM: its minute begins later */
 }
 
-/* What another leader knew is lost: each client that has locks gets its minute again. */
+/* What another leader knew is lost: each client that has locks gets a minute from the election on. */
 static int begin_term(struct gfsi_master_request *r)
 {
     struct gfsi_master_locked at = {.client = 0};
@@ -32,8 +32,11 @@ static int begin_term(struct gfsi_master_request *r)
 
     raft_node_status(r->m->node, &info);
     if (gfsi_master_lockers_begin(r->m->lockers, info.term)) {
+        const int64_t since_ms =
+            gfsi_master_lockers_leading_since(r->m->lockers, info.term, gfsi_master_now_ms());
+
         while ((rc = gfsi_master_view_next_locked(r->view, &at)) == 1) {
-            note_heard(r, at.client, at.proof, 0);
+            note_heard(r, at.client, at.proof, 0, since_ms);
             at.inode_id = UINT64_MAX; /* the next client */
         }
     }
@@ -47,11 +50,11 @@ static int hear(struct gfsi_master_request *r, uint32_t client, uint64_t proof)
     int rc = begin_term(r);
 
     for (uint64_t p = 0; p <= GFSI_PROOF_NONE; p++) {
-        note_heard(r, client, p, gfs_rpc_call_host(r->call));
+        note_heard(r, client, p, gfs_rpc_call_host(r->call), gfsi_master_now_ms());
     }
 
     if (proof > GFSI_PROOF_NONE) {
-        note_heard(r, client, proof, gfs_rpc_call_host(r->call));
+        note_heard(r, client, proof, gfs_rpc_call_host(r->call), gfsi_master_now_ms());
     }
 
     return rc;
@@ -74,7 +77,7 @@ static bool is_silent(struct gfsi_master_request *r, const struct gfsi_master_lo
         return was_silent(r, &heard);
     }
 
-    note_heard(r, lock->client, lock->proof, 0);
+    note_heard(r, lock->client, lock->proof, 0, gfsi_master_now_ms());
     return false;
 }
 

@@ -294,4 +294,14 @@ TEST_F(LocksOfThree, a_lock_outlives_the_leader)
     EXPECT_EQ(Blocked(2, SHARED), 0u);
 }
 
+// Otherwise the first program that wants a dead node's lock would be refused, however late it comes.
+TEST_F(LocksOfThree, a_silent_clients_minute_begins_with_the_election)
+{
+    ASSERT_EQ(Blocked(1, EXCLUSIVE), 0u);
+    cluster.Stop(cluster.Leader(), 0);
+    ASSERT_NO_FATAL_FAILURE(MakeFiles(1)); // the next leader has begun
+    gfs_test_mono_jump_ms = 61'000;
+    EXPECT_EQ(Blocked(2, EXCLUSIVE), 0u);
+}
+
 } // namespace
