@@ -553,7 +553,9 @@ class SyncedLog:
         self.fd = os.open(FIRST / self.name, os.O_WRONLY | os.O_CREAT)
         self.reader = (SECOND / self.name).open("rb") if held_open else None
         self.data = b""
-        for _ in range(ATTEMPTS):
+        for attempt in range(ATTEMPTS):
+            # lose_power() finds the present delegation's log by this name.
+            (FIRST / f"{self.name}.{attempt}").touch()
             for _ in range(3):
                 self.append()
             if returns_without_masters(self.append):

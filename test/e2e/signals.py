@@ -85,6 +85,16 @@ def cancelled_overwrite(name):
     return (result, (SECOND / name).stat().st_size), ("EINTR", size + 1)
 
 
+def cancelled_append(name):
+    """Without O_TRUNC the first write waits, and not the open."""
+    size = 65 << 20
+    with (SECOND / name).open("wb", buffering=0) as file:
+        file.truncate(size)
+        with (FIRST / name).open("ab") as log, signalled():
+            result = call("write", log.fileno(), b"x", ctypes.c_long(1))
+    return (result, (SECOND / name).stat().st_size), ("EINTR", size)
+
+
 def cancelled_behind_another(name):
     """The same for opens that queue behind another one of their node."""
     size = 65 << 20
@@ -97,7 +107,7 @@ def cancelled_behind_another(name):
         with signalled():
             results = {
                 call("open", bytes(FIRST / name), flags)
-                for flags in (os.O_WRONLY, os.O_WRONLY | os.O_TRUNC)
+                for flags in (os.O_RDWR | os.O_TRUNC, os.O_WRONLY | os.O_TRUNC)
             }
     found = (results, ahead.wait(), (SECOND / name).stat().st_size)
     return found, ({"EINTR"}, 0, size + 1)
@@ -109,6 +119,12 @@ def passes(case):
     return found == expected
 
 
-CASES = [by_path, by_descriptor, cancelled_overwrite, cancelled_behind_another]
+CASES = [
+    by_path,
+    by_descriptor,
+    cancelled_overwrite,
+    cancelled_append,
+    cancelled_behind_another,
+]
 failed = [case for case in CASES if not passes(case)]
 sys.exit(1 if failed else 0)

@@ -60,5 +60,6 @@ for type in ext4 xfs; do
     expect "the synced bytes on $type" python3 test/e2e/power_failure.py check "$MNT/$type" "$RECORDS"
     expect "write-back" goosefs fs persist --timeout 3m /
     expect "the same files at the origin" diff -r -x '.goosefs-new-*' "$MNT/$type" "$ORIGIN/$type"
-    expect "an end" goosefs down --volumes
+    # A file whose create was only in the delegation's lost log is an orphan. No fsync of it had returned.
+    expect "an end" goosefs down --volumes --discard-unsaved
 done

@@ -5,6 +5,7 @@
 
 as() { setpriv --reuid "$1" --regid "$1" --clear-groups "${@:2}"; }
 restart() { # restart [OPTION...]
+    expect "write-back, since a dirty file keeps its mode" goosefs fs persist /
     expect "a stop" goosefs down
     rmdir "$MNT"
     start_on_mock "$@"
