@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 # Git revisions, oldest first.
-RELEASES=(119fcce4 c1dc7b61)
+RELEASES=(119fcce4 c1dc7b61 2589b2b0)
 # shellcheck disable=SC2034 # for the scripts that source this
 PREVIOUS_RELEASE=${RELEASES[-1]}
 

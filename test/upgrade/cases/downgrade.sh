@@ -1,10 +1,10 @@
-# A cluster that today's programs began goes back to the previous release, in the reverse order and
+# A cluster that today's programs began goes back to c1dc7b61, in the reverse order and
 # under readers and writers, but for the keeper, which holds today's mounts. Then it is upgraded again.
 # shellcheck shell=bash
 
 . test/upgrade/load.sh
 
-OLD=$(release_programs "$PREVIOUS_RELEASE")
+OLD=$(release_programs c1dc7b61)
 start_release "$BIN"
 start_writing
 step true
