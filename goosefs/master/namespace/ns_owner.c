@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <gfs/base/scheme.h>
 
@@ -41,18 +42,38 @@ bool gfsi_master_view_follows_listings(struct gfsi_master_view *view,
            ((inode->flags & GFSI_ACCESS) == 0 && gfsi_master_view_owner(view, NULL));
 }
 
+static bool is_other(struct gfsi_master_str known, const char *listed)
+{
+    return known.len != strlen(listed) ||
+           (known.len > 0 && memcmp(known.s, listed, known.len) != 0);
+}
+
 static bool take_text(struct gfsi_master_str *known, const char *listed)
 {
-    const size_t len = strlen(listed);
-    const bool differs = known->len != len || (len > 0 && memcmp(known->s, listed, len) != 0);
+    const bool differs = is_other(*known, listed);
 
-    *known = (struct gfsi_master_str){listed, len};
+    *known = (struct gfsi_master_str){listed, strlen(listed)};
     return differs;
+}
+
+/* Whether the inode may admit a user that the origin refuses. The set-ID bits, which a directory origin drops, admit none. */
+static bool admits_more(const struct gfsi_master_inode *inode,
+                        const Goosefs__V1__InodeEntry *listed)
+{
+    return (inode->flags & (GFSI_SYMLINK | GFSI_SPECIAL | GFSI_MARKS)) == 0 &&
+           ((inode->mode & ~listed->mode & 0777) != 0 ||
+            (listed->mode & ~inode->mode & S_ISVTX) != 0 ||
+            (inode->owner.len > 0 && is_other(inode->owner, listed->owner)) ||
+            (inode->group.len > 0 && is_other(inode->group, listed->group)));
 }
 
 bool gfsi_master_view_take_access(struct gfsi_master_view *view, struct gfsi_master_inode *inode,
                                   const Goosefs__V1__InodeEntry *listed)
 {
+    if (admits_more(inode, listed)) {
+        gfsi_master_view_yield_access(view, inode);
+    }
+
     const bool follows = gfsi_master_view_follows_listings(view, inode);
     /* chmod sets no owner, and an inode may lack one from the time when the dataset had no owner. */
     const bool completes = !follows && (inode->owner.len == 0 || inode->group.len == 0) &&

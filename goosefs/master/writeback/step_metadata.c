@@ -70,6 +70,9 @@ static int record(struct save *s, enum stage stage, int64_t *out)
 {
     struct gfsi_master_step *step = s->job.step;
     const bool link = step->metadata.parent_id != 0;
+    /* A listing from before the step would pass for a chmod at the origin (namespace/ns_owner.c). */
+    const bool sets_listed_access =
+        step->metadata.access && !s->at_bucket && s->job.m->opts.has_owner;
     Goosefs__V1__PinVersionsEntry__Pin pin = GOOSEFS__V1__PIN_VERSIONS_ENTRY__PIN__INIT;
     Goosefs__V1__PinVersionsEntry__Pin *pins[] = {&pin};
     Goosefs__V1__MetadataSaved saved = GOOSEFS__V1__METADATA_SAVED__INIT;
@@ -85,7 +88,7 @@ static int record(struct save *s, enum stage stage, int64_t *out)
     saved.begins = stage == BEGUN;
     saved.version = step->version;
     saved.version_id = s->version_id;
-    saved.settles = stage != REFUSED && *step->version != '\0' &&
+    saved.settles = stage != REFUSED && (*step->version != '\0' || sets_listed_access) &&
                     gfsi_master_transport_all_keep_metadata(s->job.m->transport);
     pin.copied = true;
     pin.directory_id = saved.directory_id;

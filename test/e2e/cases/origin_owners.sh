@@ -48,6 +48,20 @@ is_replaced() { [ "$(cat "$MNT/home/report")" = private ]; }
 wait_for 60 "another program's file under that name" is_replaced
 refuse as 1000 cat "$MNT/home/report"
 
+# What was made through the mount follows a chmod or chown at the origin, and keeps what the origin does not store.
+mkdir "$MNT/made"
+echo text | tee "$MNT"/{made/file,given} >"$MNT/set-id"
+chown 1000 "$MNT/given"
+chmod 600 "$MNT/given"
+chmod 4755 "$MNT/set-id"
+expect "write-back" goosefs fs persist /
+chmod 700 "$ORIGIN/made"
+chown 1001 "$ORIGIN/given"
+expect "a new listing" goosefs fs loadMetadata -R -F /
+refuse as 1000 cat "$MNT/made/file"
+refuse as 1000 cat "$MNT/given"
+expect "the set-user-ID bit" test "$(stat -c %a "$MNT/set-id")" = 4755
+
 is_closed() { ! as 1000 ls "$MNT" >/dev/null 2>&1; }
 chmod 700 "$ORIGIN"
 wait_for 60 "the root to follow its origin" is_closed
