@@ -132,11 +132,15 @@ needs_web() {
     install_npm "playwright-$PLAYWRIGHT_VERSION" "playwright-core@$PLAYWRIGHT_VERSION"
 }
 
-needs_e2e-more() {
+needs_e2e-data() {
     install_packages sqlite3
+    install_pip "$HUB_PYTHON" "huggingface_hub==$HUB_VERSION"
+}
+
+needs_e2e-more() {
+    needs_e2e-data
     needs_hdfs
     needs_sdk
-    install_pip "$HUB_PYTHON" "huggingface_hub==$HUB_VERSION"
 }
 
 # DLIO's own list of dependencies brings gigabytes of CUDA libraries, and a version of its tracer that has no wheel.

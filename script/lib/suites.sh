@@ -8,6 +8,9 @@ DEFAULT_E2E=(up manual bucket written_bucket links kill_each killed_writer deleg
 # End-to-end cases that are suites of their own, because they need a large tool or take minutes.
 SEPARATE_E2E=(faults fsx pjdfstest web_page metrics)
 
+# End-to-end cases that need HDFS or GooseFS's own clients, or keep all processors busy. Suites other than e2e-data have them.
+HEAVY_E2E=(hdfs writes goosefs_clients hostile soak)
+
 # Test programs whose code runs on several threads.
 THREADED=(base_test rpc_test http_test kube_test raft_node_test ufs_test client_test worker_test master_test
     master_lease_test master_lock_test fuse_test)
@@ -107,6 +110,14 @@ suite_integration() {
 suite_e2e-more() {
     build "$PRESET"
     run_ctest -L '^e2e$' -E "$(any_of "${DEFAULT_E2E[@]/#/e2e.}" "${SEPARATE_E2E[@]/#/e2e.}")"
+}
+
+# the same with the release programs and many at a time, but for the heavy ones
+suite_e2e-data() {
+    local PRESET=release
+    build release programs writers clock
+    run_ctest -L '^e2e$' -j $((JOBS * 4)) \
+        -E "$(any_of "${DEFAULT_E2E[@]/#/e2e.}" "${SEPARATE_E2E[@]/#/e2e.}" "${HEAVY_E2E[@]/#/e2e.}")"
 }
 
 # the threaded unit suites under ThreadSanitizer
