@@ -19,6 +19,13 @@ namespace
 class SilentHolders : public Follow
 {
   protected:
+    // The leader heeds what holders name only once it writes back, which a directory shows.
+    void SetUp() override
+    {
+        ASSERT_NO_FATAL_FAILURE(Follow::SetUp());
+        ASSERT_EQ(edit.MakeDirectory(dir, "first").code, 0);
+        ASSERT_TRUE(Eventually([&] { return std::filesystem::exists(origin.Sub("first")); }));
+    }
     void Begin()
     {
         Beat(1);
