@@ -25,7 +25,9 @@ def eventually(check):
 
 
 class DataSet:
-    def __init__(self, uri, options, environment=None, writable=True, cache=""):
+    def __init__(
+        self, uri, options, environment=None, writable=True, cache="", allow_other=False
+    ):
         self.name = f"set{next(NUMBERS)}"
         self.mount = STATE / self.name
         self.state = STATE / "node" / self.name
@@ -40,6 +42,7 @@ class DataSet:
         flags.append("--property=goosefs.user.file.persistence.initial.wait.time=50ms")
         flags.append("--log-level=info,ufs=debug")  # each request to the store
         flags += ["--writable"] if writable else []
+        flags += ["--allow-other"] if allow_other else []
         flags += [f"--property={QUOTA}={cache}"] if cache else []
         self.final_checks = {}  # by directory: what the store must have in the end
         self.output = self.run("up", "--detach", *flags, uri, self.mount)

@@ -107,10 +107,11 @@ def change_tree(root):
 
 @case("tree", shared=False)
 def tree_outlives_the_data_set(t):
+    """Open to all users, since the top of a private bucket hides its stored mode."""
     t.origin = t.new_origin("tree")
     source = STATE / "source"
     make_tree(source)
-    with t.mounted(DataSet(t.origin.uri, t.origin.options)):
+    with t.mounted(DataSet(t.origin.uri, t.origin.options, allow_other=True)):
         # By default rsync leaves the time of a new directory or link if its second is right.
         run("rsync", "-aH", "--modify-window=-1", f"{source}/", f"{t.dir}/")
         t.data_set.persist()
@@ -121,7 +122,7 @@ def tree_outlives_the_data_set(t):
         for root in (source, t.dir):
             (root / "parts").write_bytes(b"rewritten")
             set_time(root / "parts")
-    with t.mounted(DataSet(t.origin.uri, t.origin.options)):
+    with t.mounted(DataSet(t.origin.uri, t.origin.options, allow_other=True)):
         expect_no_difference(source, t.dir)
         t.data_set.run("fs", "loadMetadata", "-R", "-F", "/")
         expect_no_difference(source, t.dir)
@@ -132,7 +133,7 @@ def tree_outlives_the_data_set(t):
             (root / "private/key").rename(root / "private/rotated")
             set_time(root / "private/rotated")
             set_time(root / "private")
-    with t.mounted(DataSet(t.origin.uri, t.origin.options)):
+    with t.mounted(DataSet(t.origin.uri, t.origin.options, allow_other=True)):
         expect_no_difference(source, t.dir)
 
 
