@@ -37,10 +37,10 @@ int gfsi_master_permit(const struct gfsi_master_inode *inode, uint64_t judged_by
 /* What modes let everybody do with it, as `rwx`, and GFSI_REACHABLE; 0 if a directory above keeps them out. */
 uint32_t gfsi_master_permits_all(struct gfsi_master_view *view,
                                  const struct gfsi_master_inode *inode);
-/* The same for users whom the root of a private mount admits. */
+/* As gfsi_master_permits_all, but with the stored mode of each mount's root. */
 uint32_t gfsi_master_permits_admitted(struct gfsi_master_view *view,
                                       const struct gfsi_master_inode *inode);
-/* As gfsi_master_permit, for a caller who has to be the owner. */
+/* As gfsi_master_permit, for a change that only the inode's owner or root may make. */
 int gfsi_master_permit_owner(const struct gfsi_master_inode *inode, uint64_t judged_by,
                              struct gfs_err *err);
 

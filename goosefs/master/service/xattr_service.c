@@ -20,8 +20,8 @@ static bool is_owner(struct gfsi_master_request *r, struct gfsi_master_inode ino
                : inode.owner.len == caller.len && memcmp(inode.owner.s, caller.s, caller.len) == 0;
 }
 
-/* The kernel lets every user who may write to an inode change its attributes. Only the strongest types can weaken nothing,
- * now or after a change further up. */
+/* The kernel lets every user with write permission set an inode's user xattrs. Only the strongest write types
+ * cannot weaken the inherited one, now or after a change to an ancestor. */
 static int check_write_type(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                             const Goosefs__V1__SetXattrRequest *q, struct gfs_err *err)
 {

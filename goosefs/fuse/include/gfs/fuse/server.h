@@ -102,7 +102,7 @@ bool gfs_fuse_is_repeated(void);
  * nothing and answers GFS_ESTALE: then the kernel judges again. 0: nothing is to be compared. */
 uint64_t gfs_fuse_judged_by(uint64_t node);
 
-/* Within an operation: the user who has called it. 0 for the server's own work. */
+/* The uid of the current FUSE request, or 0 for the server's own work. */
 uint32_t gfs_fuse_caller_uid(void);
 
 /* Within a look-up: not 0 if the kernel looks a path up once more, because an open(2) has failed with GFS_ESTALE. The open that
