@@ -1,5 +1,5 @@
 gfs_component(csi
-    SOURCES plugin.c service_identity.c service_node.c updatedb.c
+    SOURCES plugin.c service_identity.c service_node.c
             mount/clone.c mount/engine.c mount/fuse_mount.c mount/generation.c mount/journal.c
             mount/journal_record.c mount/keeper.c mount/lock.c mount/mounts.c mount/path.c
             mount/publish.c mount/source.c mount/stage.c
@@ -27,7 +27,7 @@ gfs_program(csictl
 gfs_test(csi_test
     SOURCES mount/engine_test.cc mount/generation_test.cc mount/journal_test.cc
             mount/node_faults_test.cc mount/node_test.cc mount/path_test.cc mount/source_test.cc
-            probe/prober_test.cc request/request_test.cc updatedb_test.cc watch/receivers_test.cc
+            probe/prober_test.cc request/request_test.cc watch/receivers_test.cc
             watch/relabel_test.cc
     DEPS gfs_csi gfs_proto_csi)
 

@@ -18,7 +18,6 @@
 #include <gfs/rpc/rpc.h>
 
 #include "request/volume_priv.h"
-#include "updatedb_priv.h"
 #include "watch/keeper_metrics_priv.h"
 
 #define DRAIN_NS (25 * GFS_NS_PER_S) /* below the 30 s a supervisor gives */
@@ -142,21 +141,6 @@ static const struct gfs_cfg_option options[] = {
      .type = GFS_CFG_BOOL,
      .help =
          "/metrics tells callers of other hosts, too, the figures of each mount, with its name"},
-    {.flag = "updatedb-conf",
-     .type = GFS_CFG_STR,
-     .default_value = "",
-     .metavar = "FILE",
-     .help = "keep locate(1) out of the mounts by editing this updatedb.conf; default: off"},
-    {.flag = "prune-fs",
-     .type = GFS_CFG_STR,
-     .default_value = "fuse.alluxio-fuse fuse.jindofs-fuse fuse.juicefs fuse.goosefs-fuse ossfs",
-     .metavar = "LIST",
-     .help = "file system types added to PRUNEFS, separated by blanks or commas"},
-    {.flag = "prune-path",
-     .type = GFS_CFG_STR,
-     .default_value = "/runtime-mnt",
-     .metavar = "LIST",
-     .help = "paths added to PRUNEPATHS"},
 };
 
 static const struct gfs_cfg_program program = {
@@ -328,24 +312,6 @@ static int start_http(struct daemon *d, struct gfs_err *err)
     return rc < 0 ? rc : gfs_http_start(d->http, address, err);
 }
 
-/* A failure is only a warning: volumes work without it. */
-static void prune_updatedb(const struct gfs_cfg *cfg)
-{
-    const char *file = gfs_cfg_str(cfg, "updatedb-conf");
-    struct gfs_err err = GFS_ERR_INIT;
-
-    if (file[0] == '\0') {
-        return;
-    }
-
-    int rc = gfsi_csi_updatedb_prune(file, gfs_cfg_str(cfg, "prune-fs"),
-                                     gfs_cfg_str(cfg, "prune-path"), &err);
-
-    if (rc < 0) {
-        gfs_warn("csi", "updatedb.conf not changed", "error=%s", GFS_Q(gfs_err_text(&err, rc)));
-    }
-}
-
 static int run(struct daemon *d, struct gfs_err *err)
 {
     sigset_t signals;
@@ -360,7 +326,6 @@ static int run(struct daemon *d, struct gfs_err *err)
     sigaddset(&signals, SIGINT);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
 
-    prune_updatedb(d->cfg);
     gfs_rpc_init();
     if ((rc = gfs_csi_plugin_new(&d->config, &d->plugin, err)) < 0 ||
         (rc = gfs_csi_plugin_start(d->plugin, err)) < 0 || (rc = start_http(d, err)) < 0) {

@@ -1,4 +1,4 @@
-/* Requests, journal records, updatedb.conf, mountinfo and kubelet's registration from arbitrary
+/* Requests, journal records, mountinfo and kubelet's registration from arbitrary
  * bytes: no crash, and what is accepted keeps its promises. The first byte says which. */
 #include <stddef.h>
 #include <stdint.h>
@@ -18,7 +18,6 @@
 #include "mount/journal_record_priv.h"
 #include "mount/path_priv.h"
 #include "request/request_priv.h"
-#include "updatedb_priv.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -109,24 +108,6 @@ static void try_record(const uint8_t *data, size_t size)
     free(text);
 }
 
-/* Editing twice adds nothing the second time. */
-static void try_updatedb(const uint8_t *data, size_t size)
-{
-    char *text = strndup((const char *)data, size);
-    struct gfs_buf once;
-    struct gfs_buf twice;
-
-    gfs_buf_init(&once, 4u << 20);
-    gfs_buf_init(&twice, 4u << 20);
-    if (text != NULL && gfsi_csi_updatedb_edit(text, "fuse.a fuse.b", "/runtime-mnt", &once) >= 0) {
-        require(gfsi_csi_updatedb_edit(gfs_buf_str(&once), "fuse.a fuse.b", "/runtime-mnt",
-                                       &twice) == 0);
-    }
-    gfs_buf_fini(&once);
-    gfs_buf_fini(&twice);
-    free(text);
-}
-
 /* What the table says of a path agrees with its entries, and no entry is half there. */
 static void try_mountinfo(const uint8_t *data, size_t size)
 {
@@ -175,8 +156,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     switch (data[0] % 8) {
-    case 4: try_record(data + 1, size - 1); break;
-    case 5: try_updatedb(data + 1, size - 1); break;
+    case 4:
+    case 5: try_record(data + 1, size - 1); break;
     case 6: try_mountinfo(data + 1, size - 1); break;
     case 7: try_registration(data + 1, size - 1); break;
     default: try_request(data[0] % 8, data + 1, size - 1); break;
