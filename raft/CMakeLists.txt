@@ -7,7 +7,7 @@ set(RAFT_CORE_SOURCES
 gfs_component(raft_core SOURCES ${RAFT_CORE_SOURCES})
 
 gfs_test(raft_core_test
-    SOURCES core_message_test.cc core_names_test.cc core_peer_test.cc core_step_test.cc core_trail_test.cc
+    SOURCES core_message_test.cc core_peer_test.cc core_step_test.cc core_trail_test.cc
     DEPS gfs_raft_core)
 target_include_directories(raft_core_test PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/core)
 

@@ -93,12 +93,6 @@ static void wire_index(struct wire *w, raft_index *index)
     w->failed = w->failed || *index > RAFT_MAX_INDEX;
 }
 
-/* What came later at the end of a fixed part: older peers do not send it. */
-static bool has_more(const struct wire *w)
-{
-    return w->writes || wire_left(w) > 0;
-}
-
 static void wire_header(struct wire *w, struct raft_message *m, uint16_t *fixed_len)
 {
     wire_u64(w, &m->cluster);
@@ -120,9 +114,7 @@ static void wire_append_reply(struct wire *w, struct raft_msg_append_reply *a)
     wire_term(w, &a->hint_term);
     wire_u64(w, &a->round);
     wire_bool(w, &a->recovering);
-    if (has_more(w)) {
-        wire_bool(w, &a->full);
-    }
+    wire_bool(w, &a->full);
 }
 
 static void wire_fixed(struct wire *w, struct raft_message *m, uint16_t *config_len)
@@ -134,9 +126,7 @@ static void wire_fixed(struct wire *w, struct raft_message *m, uint16_t *config_
         wire_term(w, &m->u.vote.last_term);
         wire_bool(w, &m->u.vote.pre);
         wire_bool(w, &m->u.vote.transfer);
-        if (has_more(w)) {
-            wire_bytes(w, m->u.vote.disk.bytes, sizeof(m->u.vote.disk.bytes));
-        }
+        wire_bytes(w, m->u.vote.disk.bytes, sizeof(m->u.vote.disk.bytes));
         break;
     case RAFT_MSG_VOTE_REPLY:
         wire_term(w, &m->u.vote_reply.campaign_term);
@@ -150,9 +140,7 @@ static void wire_fixed(struct wire *w, struct raft_message *m, uint16_t *config_
         wire_u64(w, &m->u.append.round);
         wire_bool(w, &m->u.append.quiet);
         wire_u32(w, &m->u.append.n_entries);
-        if (has_more(w)) {
-            wire_index(w, &m->u.append.acked);
-        }
+        wire_index(w, &m->u.append.acked);
         break;
     case RAFT_MSG_APPEND_REPLY: wire_append_reply(w, &m->u.append_reply); break;
     case RAFT_MSG_SNAPSHOT:

@@ -19,19 +19,6 @@ const char *raft_strerror(int err)
     }
 }
 
-const char *raft_role_name(enum raft_role role)
-{
-    static const char *const names[] = {
-        [RAFT_STOPPED] = "stopped",
-        [RAFT_FOLLOWER] = "follower",
-        [RAFT_PRECANDIDATE] = "precandidate",
-        [RAFT_CANDIDATE] = "candidate",
-        [RAFT_LEADER] = "leader",
-    };
-
-    return (unsigned)role <= RAFT_LEADER ? names[role] : "unknown";
-}
-
 bool raft_uuid_is_zero(const struct raft_uuid *u)
 {
     static const struct raft_uuid zero;

@@ -34,14 +34,6 @@ int raft_wal_peek(struct raft_wal *wal, uint64_t index, struct raft_wal_entry *o
     return err;
 }
 
-void raft_wal_get_stats(struct raft_wal *wal, struct raft_wal_stats *out)
-{
-    pthread_mutex_lock(&wal->lock);
-    *out = wal->stats;
-    out->segments = wal->n_segments;
-    pthread_mutex_unlock(&wal->lock);
-}
-
 static int read_record(struct raft_wal *wal, int fd, const struct rafti_wal_pos *pos,
                        uint64_t index, uint8_t *buf)
 {

@@ -86,7 +86,6 @@ struct raft_wal {
     struct rafti_wal_index index;
     struct rafti_wal_segment **segments; /* in order; the last one is current */
     size_t n_segments;
-    struct raft_wal_stats stats; /* but for `segments` */
 };
 
 /* One line for the host. */

@@ -1,7 +1,6 @@
 /* Gathering records and making them durable: one batch, one write, one flush. */
 #include <errno.h>
 #include <string.h>
-#include <time.h>
 
 #include "wal/crc32c.h"
 #include "wal/wal_priv.h"
@@ -176,26 +175,6 @@ static int write_batch(struct raft_wal *wal, size_t total)
     return RAFT_WAL_OK;
 }
 
-static uint64_t now_ns(void)
-{
-    struct timespec ts;
-
-    clock_gettime(CLOCK_MONOTONIC, &ts);
-    return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
-}
-
-/* Called with the lock held. */
-static void count_flush(struct raft_wal *wal, size_t bytes, uint64_t took_ns)
-{
-    wal->stats.flushes++;
-    wal->stats.bytes += bytes;
-    wal->stats.entries += wal->staged_entries;
-    wal->stats.last_flush_ns = took_ns;
-    if (took_ns > wal->stats.max_flush_ns) {
-        wal->stats.max_flush_ns = took_ns;
-    }
-}
-
 int raft_wal_flush(struct raft_wal *wal)
 {
     if (wal->dead != RAFT_WAL_OK) {
@@ -221,7 +200,6 @@ int raft_wal_flush(struct raft_wal *wal)
 
     uint32_t chain;
     size_t total = seal(wal, &chain);
-    uint64_t began_ns = now_ns();
     err = write_batch(wal, total);
     if (err != RAFT_WAL_OK) {
         wal->dead = err;
@@ -229,7 +207,6 @@ int raft_wal_flush(struct raft_wal *wal)
     }
 
     pthread_mutex_lock(&wal->lock);
-    count_flush(wal, total, now_ns() - began_ns);
     publish(wal);
     pthread_mutex_unlock(&wal->lock);
     wal->end = wal->pos + wal->batch_len;

@@ -6,8 +6,7 @@
 
 #include <raft/message.h>
 
-#define ROOM  64
-#define LATER 16
+#define ROOM 64
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -36,9 +35,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             abort();
         }
 
-        /* What was understood can be said again; older peers leave out the end of a fixed part. */
-        again = malloc((size_t)n + LATER);
-        if (again && raft_message_encode(&m, again, (size_t)n + LATER) <= 0) {
+        /* What was understood can be said again. */
+        again = malloc((size_t)n);
+        if (again && raft_message_encode(&m, again, (size_t)n) <= 0) {
             abort();
         }
         free(again);

@@ -346,16 +346,13 @@ struct raft_node_info {
     uint64_t applied_index;
     uint64_t snapshot_index;
     uint64_t frames_dropped; /* malformed, foreign, or inbox full */
-    union {
-        bool full;     /* no room for the next log segment, or in the state machine: proposals
-                      answer FULL */
-        bool log_full; /* another name for `full` */
-    };
-    bool recovering; /* the log was damaged: no vote until what was lost is back */
-    bool estranged;  /* its committed entries are not those of the leader: an operator has to
+    bool full;               /* no room for the next log segment, or in the state machine: proposals
+                                answer FULL */
+    bool recovering;         /* the log was damaged: no vote until what was lost is back */
+    bool estranged; /* its committed entries are not those of the leader: an operator has to
                                 choose between two histories */
-    int fatal;       /* 0, or the status the node died of */
-    size_t n_peers;  /* members incl. this node */
+    int fatal;      /* 0, or the status the node died of */
+    size_t n_peers; /* members incl. this node */
     struct raft_node_peer_status peers[RAFT_NODE_MAX_PEERS];
 };
 

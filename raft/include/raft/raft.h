@@ -106,9 +106,6 @@ enum raft_role {
     RAFT_LEADER,
 };
 
-/* "follower", "leader", ...; "unknown" for a value that is no role. Static text. */
-const char *raft_role_name(enum raft_role role);
-
 /* ---- events ---------------------------------------------------------------------------------- */
 
 enum raft_event_type {

@@ -192,18 +192,6 @@ bool raft_wal_is_full(struct raft_wal *wal);
 /* The largest payload one entry can have, given the segment and batch sizes. */
 size_t raft_wal_max_entry(const struct raft_wal *wal);
 
-/* Counted since raft_wal_open(). */
-struct raft_wal_stats {
-    uint64_t flushes;
-    uint64_t bytes; /* written, padding included, zero-writing excluded */
-    uint64_t entries;
-    uint64_t last_flush_ns;
-    uint64_t max_flush_ns;
-    uint64_t segments; /* in the directory now, without the spare */
-};
-
-void raft_wal_get_stats(struct raft_wal *wal, struct raft_wal_stats *out);
-
 /* ---- offline (journal dump, journal verify) ---- */
 
 enum raft_wal_record_type {

@@ -202,24 +202,17 @@ TEST(Message, WithALongerFixedPartOfALaterVersionIsUnderstood)
     EXPECT_EQ(d.m.u.read.seq, 3u);
 }
 
-TEST(Message, OfAnOlderPeerHasAShorterFixedPart)
+TEST(Message, WithAShorterFixedPartIsMalformed)
 {
-    for (auto [type, shorter] : {std::pair{RAFT_MSG_VOTE, 16}, std::pair{RAFT_MSG_APPEND, 8}}) {
-        Sample s;
-        Decoder d;
-        fill(&s, static_cast<uint8_t>(type));
-        if (type == RAFT_MSG_APPEND) {
-            s.m.u.append.n_entries = 0;
-        }
-        std::vector<uint8_t> b = encode(s.m);
-        b.resize(b.size() - static_cast<size_t>(shorter));
-        uint16_t fixed = static_cast<uint16_t>(b.size() - 66);
-        uint32_t total = static_cast<uint32_t>(b.size());
-        memcpy(&b[64], &fixed, 2);
-        memcpy(&b[4], &total, 4);
-        ASSERT_EQ(d.run(b), static_cast<int64_t>(b.size())) << type;
-        EXPECT_EQ(type == RAFT_MSG_VOTE ? d.m.u.vote.last_index : d.m.u.append.prev_index, 17u);
-    }
+    Sample s;
+    fill(&s, RAFT_MSG_VOTE);
+    std::vector<uint8_t> b = encode(s.m);
+    b.resize(b.size() - 16);
+    uint16_t fixed = static_cast<uint16_t>(b.size() - 66);
+    uint32_t total = static_cast<uint32_t>(b.size());
+    memcpy(&b[64], &fixed, 2);
+    memcpy(&b[4], &total, 4);
+    EXPECT_LT(Decoder().run(b), 0);
 }
 
 TEST(Message, WithATermOrIndexThatNoLogReachesIsMalformed)

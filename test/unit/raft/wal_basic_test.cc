@@ -386,18 +386,10 @@ TEST(Wal, BackgroundSpareKeepsUpWithRolls)
         ASSERT_EQ(0, raft_wal_add_entry(wal, &entry));
         ASSERT_EQ(0, raft_wal_flush(wal));
     }
-    raft_wal_stats stats;
-    raft_wal_get_stats(wal, &stats);
     raft_wal_close(wal);
     raft_wal_report report;
     ASSERT_EQ(0, raft_wal_scan(opts.dir, nullptr, nullptr, &report));
     EXPECT_EQ(200u, report.batches);
-    EXPECT_EQ(200u, stats.flushes);
-    EXPECT_EQ(200u, stats.entries);
-    EXPECT_EQ(report.segments, stats.segments);
-    EXPECT_GE(stats.bytes, 200u * 4096);
-    EXPECT_GT(stats.last_flush_ns, 0u);
-    EXPECT_GE(stats.max_flush_ns, stats.last_flush_ns);
     EXPECT_GE(report.segments, 10u);
     ASSERT_EQ(0, raft_wal_open(&opts, &wal, &state));
     EXPECT_EQ(200u, state.last_index);
