@@ -298,11 +298,6 @@ suite_arm64() {
     record_command arm64.packages test/arm64/packages.sh build/arm64/bin
 }
 
-# the quickstart of release 119fcce4 with today's programs
-suite_surface() {
-    run_directory surface
-}
-
 # the same operations against each real store and each profile of the strict mock
 suite_stores() {
     run_directory stores

@@ -8,7 +8,7 @@ from pathlib import Path
 import tree
 
 # Data of other programs and earlier releases; their paths are not ours.
-FOREIGN = ("test/fuzz/corpus/", "test/upgrade/fixtures/", "test/surface/releases/")
+FOREIGN = ("test/fuzz/corpus/", "test/upgrade/fixtures/")
 # A page, optionally with an anchor or a quoted heading.
 MENTION = re.compile(
     r'(?<![\w/.-])(docs/[\w/-]+\.md)(?:#([\w-]+)|`?, \\?"([A-Z][^"\\%\n]*)\\?")?'
