@@ -66,10 +66,9 @@ gfs_component(controller_migrate
 
 gfs_component(controller_local
     INCLUDE local/include
-    SOURCES local/children.c local/client.c local/migrate.c local/observe.c local/resources.c local/run.c local/service.c
-            local/state.c
+    SOURCES local/import.c local/version1.c
     DEPS gfs_base
-    PRIVATE_DEPS gfs_controller_kubernetes gfs_controller_masters gfs_mounttable gfs_proto_local gfs_rpc_tls)
+    PRIVATE_DEPS gfs_controller)
 
 gfs_program(fluid-controller
     SOURCES cmd/journal.c cmd/main.c

@@ -1,4 +1,4 @@
-/* fluid-controller: runs the controllers of a cluster or of one machine, checks manifests, and takes over from Fluid. */
+/* fluid-controller: runs the controllers of a cluster, checks manifests, and takes over from Fluid. */
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,22 +45,7 @@ static const struct gfs_cfg_option run_options[] = {
      .type = GFS_CFG_STR,
      .default_value = "kubernetes",
      .metavar = "NAME",
-     .help = "kubernetes, or local: this machine, which --state-dir, --kubelet-root, --bin-dir and "
-             "-f imply"},
-    {.flag = "state-dir",
-     .default_value = GFS_LOCAL_STATE_DIR,
-     .metavar = "DIR",
-     .help = "one machine: objects, journals and the control socket"},
-    {.flag = "kubelet-root",
-     .default_value = "/var/lib/kubelet",
-     .metavar = "DIR",
-     .help = "one machine: kubelet's directory, for the node plugin"},
-    {.flag = "bin-dir",
-     .metavar = "DIR",
-     .help = "one machine: where the programs are; unset: beside this one"},
-    {.flag = "-f|filename",
-     .metavar = "FILE",
-     .help = "one machine: manifest to apply at the start; may be repeated"},
+     .help = "kubernetes; one machine has 'goosefs up'"},
     {.flag = "controllers",
      .type = GFS_CFG_STR,
      .default_value = "all",
@@ -180,70 +165,15 @@ static const struct gfs_cfg_option migrate_options[] = {
     {0},
 };
 
-/* How the commands for one machine find `run --platform=local`. */
-#define INSTANCE                                                                                   \
-    {.flag = "state-dir",                                                                          \
-     .default_value = GFS_LOCAL_STATE_DIR,                                                         \
-     .metavar = "DIR",                                                                             \
-     .help = "state directory of the running instance"},                                           \
-        {.flag = "socket",                                                                         \
-         .property = "fluid.controller.socket",                                                    \
-         .metavar = "PATH",                                                                        \
-         .help = "its control socket; unset: control.sock in its directory"},                      \
-    {                                                                                              \
-        .flag = "-n|namespace", .default_value = "default", .metavar = "NS",                       \
-        .help = "namespace of the objects"                                                         \
-    }
-#define MANIFEST                                                                                   \
-    {                                                                                              \
-        .flag = "-f|filename", .metavar = "FILE",                                                  \
-        .help = "manifest, - for standard input; may be repeated"                                  \
-    }
-#define TIMEOUT                                                                                    \
-    {                                                                                              \
-        .flag = "timeout", .type = GFS_CFG_DURATION, .default_value = "30s", .metavar = "TIME",    \
-        .help = "give up after so long"                                                            \
-    }
-#define CONTAINER                                                                                  \
-    {                                                                                              \
-        .flag = "-c|container", .metavar = "NAME",                                                 \
-        .help = "container of the pod; unset: its first"                                           \
-    }
-
-static const struct gfs_cfg_option apply_options[] = {INSTANCE, MANIFEST, {0}};
-static const struct gfs_cfg_option delete_options[] = {INSTANCE, MANIFEST, TIMEOUT, {0}};
-
-static const struct gfs_cfg_option get_options[] = {
-    INSTANCE,
-    {.flag = "-A|all-namespaces", .type = GFS_CFG_BOOL, .help = "objects of every namespace"},
-    {.flag = "-o|output",
-     .type = GFS_CFG_CHOICE,
-     .metavar = "wide|json",
-     .help = "more columns, or whole objects"},
-    {0},
-};
-
-static const struct gfs_cfg_option wait_options[] = {
-    INSTANCE,
-    {.flag = "for",
-     .metavar = "CONDITION",
-     .help = "condition=Ready, phase=Bound, phase=NotBound or delete"},
-    TIMEOUT,
-    {0},
-};
-
-static const struct gfs_cfg_option exec_options[] = {
-    INSTANCE,
-    CONTAINER,
-    {.flag = "-t|tty", .type = GFS_CFG_BOOL, .help = "accepted, without effect"},
-    {.flag = "-i|stdin", .type = GFS_CFG_BOOL, .help = "accepted, without effect"},
-    {0},
-};
-
-static const struct gfs_cfg_option logs_options[] = {
-    INSTANCE,
-    CONTAINER,
-    {.flag = "follow", .type = GFS_CFG_BOOL, .help = "go on as the log grows"},
+static const struct gfs_cfg_option import_options[] = {
+    {.flag = "state-dir",
+     .default_value = "/var/lib/fluid-local",
+     .metavar = "DIR",
+     .help = "as 'run --platform=local' had it"},
+    {.flag = "mount-root",
+     .default_value = "/runtime-mnt",
+     .metavar = "DIR",
+     .help = "below which the data sets are to be mounted"},
     {0},
 };
 
@@ -282,20 +212,10 @@ static int one_of(const struct gfs_cfg *cfg, const char *flag, const char *const
     return -1;
 }
 
-static bool is_local(const struct gfs_cfg *cfg)
-{
-    if (gfs_cfg_is_set(cfg, "platform")) {
-        return strcmp(gfs_cfg_str(cfg, "platform"), "local") == 0;
-    }
-
-    return gfs_cfg_is_set(cfg, "state-dir") || gfs_cfg_is_set(cfg, "kubelet-root") ||
-           gfs_cfg_is_set(cfg, "bin-dir") || gfs_cfg_is_set(cfg, "filename");
-}
-
 static int run(struct gfs_command *cmd)
 {
     const struct gfs_cfg *cfg = cmd->cfg;
-    static const char *const platforms[] = {"kubernetes", "local", NULL};
+    static const char *const platforms[] = {"kubernetes", NULL};
     static const char *const controllers[] = {"dataset", "goosefsruntime", "dataprocess", "all",
                                               NULL};
     static const char *const modes[] = {"process", "pod", NULL};
@@ -307,12 +227,12 @@ static int run(struct gfs_command *cmd)
     int which = one_of(cfg, "controllers", controllers);
     int mode = one_of(cfg, "launch-mode", modes);
 
+    if (strcmp(gfs_cfg_str(cfg, "platform"), "local") == 0) {
+        return gfs_cfg_misuse(cmd, "--platform=local has been removed: 'fluid-controller "
+                                   "import-local' hands its data sets over to 'goosefs up'");
+    }
     if (one_of(cfg, "platform", platforms) < 0 || which < 0 || mode < 0) {
         return EXIT_USAGE;
-    }
-
-    if (is_local(cfg)) {
-        return gfs_local_run(cmd);
     }
 
     gethostname(host, sizeof(host) - 1);
@@ -502,6 +422,14 @@ static int migrate(struct gfs_command *cmd)
     return rc == 0 ? 0 : EXIT_TURN;
 }
 
+/* ---- import-local ---- */
+
+static int import_local(struct gfs_command *cmd)
+{
+    return gfs_local_import(gfs_cfg_str(cmd->cfg, "state-dir"), gfs_cfg_str(cmd->cfg, "mount-root"),
+                            stdout, stderr, &cmd->error);
+}
+
 int main(int argc, char **argv)
 {
     static const struct gfs_cfg_verb verbs[] = {
@@ -515,23 +443,9 @@ int main(int argc, char **argv)
          gfsi_journal_options, gfsi_journal_send_command},
         {NULL, "receive-journal", NULL, "in the controller's pods: store that journal",
          gfsi_journal_options, gfsi_journal_receive_command},
-        {NULL, "apply", NULL, "one machine: create or change the objects of manifests",
-         apply_options, gfs_local_apply},
-        {NULL, "create", NULL, "one machine: create the objects of manifests, which must not exist",
-         apply_options, gfs_local_apply},
-        {NULL, "get", "TYPE [NAME]",
-         "one machine: show nodes, pods, datasets, goosefsruntimes, pv, pvc or events", get_options,
-         gfs_local_get},
-        {NULL, "delete", "[TYPE] [NAME]",
-         "one machine: delete a dataset or goosefsruntime, and wait for its end", delete_options,
-         gfs_local_delete},
-        {NULL, "wait", "TYPE [NAME]", "one machine: wait until an object is as --for says",
-         wait_options, gfs_local_wait},
-        {NULL, "exec", "POD COMMAND...",
-         "one machine: run a command, after --, with a pod's configuration", exec_options,
-         gfs_local_exec},
-        {NULL, "logs", "POD", "one machine: show what a pod's process printed", logs_options,
-         gfs_local_logs},
+        {NULL, "import-local", NULL,
+         "print the 'goosefs up' command for each data set that 'run --platform=local' has stored",
+         import_options, import_local},
     };
     static const struct gfs_cfg_program program = {
         .name = "fluid-controller",

@@ -1,30 +1,24 @@
-/* The commands of fluid-controller for one machine: a front end to `goosefs up`. */
+/* The one-time import of what `fluid-controller run --platform=local` stored up to release 0.3.0. */
 #ifndef GFS_CONTROLLER_LOCAL_H
 #define GFS_CONTROLLER_LOCAL_H
 
-#include <gfs/base/cfg.h>
+#include <stdio.h>
+
+#include <gfs/base/err.h>
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-#define GFS_LOCAL_STATE_DIR "/var/lib/fluid-local"
-
-/* Each takes the options and operands of its row in cmd/main.c, and returns the exit status or a
- * negative error with cmd->error set. Thread: the main one, before any other is started. */
-
-/* `run --platform=local`: serves the control socket until SIGTERM or SIGINT. */
-int gfs_local_run(struct gfs_command *cmd);
-
-/* Clients of the control socket. */
-int gfs_local_apply(struct gfs_command *cmd); /* `apply` and `create` */
-int gfs_local_get(struct gfs_command *cmd);
-int gfs_local_delete(struct gfs_command *cmd);
-int gfs_local_wait(struct gfs_command *cmd);
-int gfs_local_exec(struct gfs_command *cmd);
-int gfs_local_logs(struct gfs_command *cmd);
+/* Puts the journals and caches of `state_dir` where `goosefs up` finds them, and prints to `out` the command that starts each
+ * data set below `mount_root`. It deletes nothing, and may be killed and repeated. It changes the working directory.
+ * GFS_EBUSY: the former controller or its processes still run. A data set that fails is reported on `findings`, and the
+ * others are imported. */
+int gfs_local_import(const char *state_dir, const char *mount_root, FILE *out, FILE *findings,
+                     struct gfs_err *err);
 
 #ifdef __cplusplus
 }
 #endif
+
 #endif

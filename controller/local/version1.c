@@ -6,9 +6,7 @@
  *
  * Workers get other names. Extents are placed by the id in a worker's cache, so any pairing of old
  * and new names keeps every hit. Each step is one rename(2), and nothing is deleted. The pairing
- * follows from the workers' directories in pods/, which are renamed last.
- *
- * Relative paths are below the state directory, which is the working directory. */
+ * follows from the workers' directories in pods/, which are renamed last. */
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -18,7 +16,7 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/file.h>
-#include <gfs/base/log.h>
+#include <gfs/controller/object.h>
 
 #include "local/local_priv.h"
 
@@ -64,7 +62,7 @@ int gfsi_local_check_stopped(const char *state, struct gfs_err *err)
     return pids.len == 0 ? 0
                          : gfs_err_set(err, GFS_EBUSY,
                                        "processes of the former version still use %s: stop them "
-                                       "with 'kill%s', and start again",
+                                       "with 'kill%s', and run this again",
                                        state, gfs_buf_str(&pids));
 }
 
@@ -86,8 +84,8 @@ static int move(const char *from, const char *to, struct gfs_err *err)
     return rc;
 }
 
-static int move_caches(const struct gfsi_local_pair *pair, const struct gfs_pod *worker,
-                       const char *former_name, struct gfs_err *err)
+static int move_caches(const char *key, const struct gfs_pod *worker, const char *former_name,
+                       struct gfs_err *err)
 {
     int rc = 0;
 
@@ -96,49 +94,36 @@ static int move_caches(const struct gfsi_local_pair *pair, const struct gfs_pod 
         const char *from = GFSI_PATH("%.*s/%s", (int)(strrchr(to, '/') - to), to, former_name);
 
         rc = move(from, to, err);
-        rc = rc < 0
-                 ? rc
-                 : move(GFSI_PATH("disks%s", from), GFSI_PATH("up/%s/disks%s", pair->key, to), err);
+        rc = rc < 0 ? rc
+                    : move(GFSI_PATH("disks%s", from), GFSI_PATH("up/%s/disks%s", key, to), err);
     }
     return rc;
 }
 
-static int move_pair(const struct gfsi_local_pair *pair, struct gfs_err *err)
+int gfsi_local_move_dataset(const struct gfs_object *dataset, const char *key,
+                            const struct gfs_plan *plan, struct gfs_err *err)
 {
     glob_t workers = {0};
     int rc = 0;
 
-    glob(GFSI_PATH("pods/%s/%s-worker-?????", pair->ns, pair->name), 0, NULL, &workers);
-    for (size_t i = 0; rc == 0 && i < pair->plan->n_pods; i++) {
-        const struct gfs_pod *pod = &pair->plan->pods[i];
+    glob(GFSI_PATH("pods/%s/%s-worker-?????", dataset->ns, dataset->name), 0, NULL, &workers);
+    for (size_t i = 0; rc == 0 && i < plan->n_pods; i++) {
+        const struct gfs_pod *pod = &plan->pods[i];
 
         if (pod->role == GFS_ROLE_MASTER) {
             rc = move(GFSI_PATH("pods/%s/%s", pod->ns, pod->name),
-                      GFSI_PATH("up/%s/pods/%s/%s", pair->key, pod->ns, pod->name), err);
+                      GFSI_PATH("up/%s/pods/%s/%s", key, pod->ns, pod->name), err);
         } else if (pod->role == GFS_ROLE_WORKER && (size_t)pod->index < workers.gl_pathc) {
-            rc = move_caches(pair, pod, strrchr(workers.gl_pathv[pod->index], '/') + 1, err);
+            rc = move_caches(key, pod, strrchr(workers.gl_pathv[pod->index], '/') + 1, err);
         }
     }
     globfree(&workers);
     return rc;
 }
 
-int gfsi_local_migrate(struct gfsi_local *local, struct gfs_err *err)
+int gfsi_local_move_rest(struct gfs_err *err)
 {
-    int rc = 0;
+    const int rc = move("disks", "version-1/disks", err);
 
-    if (access("pods", F_OK) < 0) {
-        return 0;
-    }
-    for (size_t i = 0; rc == 0 && i < GFSI_LOCAL_PAIRS_MAX; i++) {
-        if (local->pairs[i] != NULL && local->pairs[i]->plan != NULL) {
-            rc = move_pair(local->pairs[i], err);
-        }
-    }
-    rc = rc < 0 ? rc : move("disks", "version-1/disks", err);
-    rc = rc < 0 ? rc : move("pods", "version-1/pods", err);
-    if (rc == 0) {
-        gfs_info("local", "migrated the state directory", "former_logs=%s/version-1", local->state);
-    }
-    return rc;
+    return rc < 0 ? rc : move("pods", "version-1/pods", err);
 }
