@@ -1,8 +1,9 @@
-/* Servers and clients of several versions read one generated file during an upgrade, and version 0.1.0 takes escapes for
- * text. So values are written as they are wherever a line can hold them, behind a comment that tells later versions. */
+/* Writes properties in Java's syntax. docs/decisions/066-java-properties.md */
 #include "props_priv.h"
 
 #include <string.h>
+
+#include <gfs/base/str.h>
 
 static bool has_control(const char *text)
 {
@@ -27,15 +28,19 @@ int gfs_props_print(struct gfs_buf *out, const char *key, const char *value)
 {
     static const char special_in_key[] = "\\=: #!";
 
-    if (has_control(key) || has_control(value) || strpbrk(key, special_in_key) != NULL) {
-        gfs_buf_puts(out, "# escaped\n"); /* a file with a comment is not taken for one of 0.1.0 */
-        put_escaped(out, key, special_in_key);
-        gfs_buf_puts(out, "=");
-        put_escaped(out, value, "\\$");
-        return gfs_buf_puts(out, "\n");
+    const bool fits_line =
+        !has_control(key) && !has_control(value) && strpbrk(key, special_in_key) == NULL;
+
+    if (fits_line && !gfsi_props_needs_literal(value, strlen(value))) {
+        return gfs_buf_printf(out, "%s=%s\n", key, value);
     }
-    if (gfsi_props_needs_literal(value, strlen(value))) {
-        gfs_buf_puts(out, GFSI_PROPS_LITERAL "\n");
+    if (fits_line && !gfs_utf8_valid(value, strlen(value))) { /* a path may be any bytes */
+        return gfs_buf_printf(out, GFSI_PROPS_LITERAL "\n%s=%s\n", key, value);
     }
-    return gfs_buf_printf(out, "%s=%s\n", key, value);
+
+    gfs_buf_puts(out, "# escaped\n"); /* a file with a comment is not taken for one of 0.1.0 */
+    put_escaped(out, key, special_in_key);
+    gfs_buf_puts(out, "=");
+    put_escaped(out, value, "\\$");
+    return gfs_buf_puts(out, "\n");
 }

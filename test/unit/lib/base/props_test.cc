@@ -175,6 +175,11 @@ TEST(Props, FilesThatVersion01GeneratedKeepTheirMeaning)
     EXPECT_EQ(Read(servers + "x=a\\:${goosefs.master.rpc.port}\n")["x"], "a:26000");
 }
 
+TEST(Props, ArePrintedWithJavasEscapes)
+{
+    EXPECT_EQ(Print({{"a", "x$y"}, {"b", "c:\\${d}"}}), "a=x$y\n# escaped\nb=c:\\\\\\${d}\n");
+}
+
 class SeededProps : public testing::TestWithParam<unsigned>
 {
   protected:
@@ -230,7 +235,7 @@ TEST_P(SeededProps, EverySpellingGivesTheSameProperties)
     EXPECT_EQ(Read(text), map);
 }
 
-TEST_P(SeededProps, PrintedValuesComeBackInEveryVersion)
+TEST_P(SeededProps, PrintedValuesComeBack)
 {
     std::vector<const char *> pieces = {"\\", "\\u", "=", ":", " ", "#", "${k1}", "é", "\"", ","};
     Map lines;
@@ -239,7 +244,6 @@ TEST_P(SeededProps, PrintedValuesComeBackInEveryVersion)
         lines["k" + std::to_string(i)] = Text(pieces) + Pick({"", "\\", "\xff"});
     }
     EXPECT_EQ(Read(Print(lines)), lines);
-    EXPECT_EQ(ReadAsVersion01(Print(lines)), lines);
 
     pieces.insert(pieces.end(), {"\n", "\r", "\t", "\nother=1"});
     for (int i = 0; i < 200; i++) {

@@ -11,8 +11,7 @@
 extern "C" {
 #endif
 
-/* Appends one property, so that every release reads `value` as it is, but for blanks at its ends. Version 0.1.0 cannot
- * read control characters; it sees their escapes. */
+/* Appends one property, so that `value` is read as it is, but for blanks at its ends. */
 int gfs_props_print(struct gfs_buf *out, const char *key, const char *value);
 
 /* Reads a file as --properties does: ${name} also finds -D, the environment and defaults, and warnings go to the
