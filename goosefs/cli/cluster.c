@@ -29,7 +29,7 @@ static void ask_master(void *arg, size_t i)
         return;
     }
     m->info = (Goosefs__V1__GetMasterInfoResponse *)(void *)answer;
-    m->ahead_ms = m->info->time_ms != 0 ? m->info->time_ms - (begin + gfs_clock_wall_ms()) / 2 : 0;
+    m->ahead_ms = m->info->time_ms - (begin + gfs_clock_wall_ms()) / 2;
 }
 
 /* A first connection can fail although its master is well: when several start together, gRPC may begin a handshake before it

@@ -272,7 +272,7 @@ static void check_workers(struct doctor *d, const struct gfsi_cli_cluster *c)
         if (w->live && *w->disk_error != '\0' && !w->decommissioned) {
             found(d, WORKER, 0, "worker %s has a failed disk (%s)", w->host, w->disk_error);
         }
-        if (w->live && w->has_room && w->room < ROOM_MIN) {
+        if (w->live && w->room < ROOM_MIN) {
             found(d, FULL, 0, "worker %s has room for %" PRIu64 " KiB of writes", w->host,
                   w->room >> 10);
         }
@@ -328,8 +328,6 @@ static void check_agreement(struct doctor *d, const struct gfsi_cli_cluster *c)
 
         if (w->live) {
             check_version(d, "worker", w->host, w->version, leader->info->version);
-        }
-        if (w->live && w->time_ms != 0) {
             check_clock(d, "worker ", w->host,
                         w->time_ms + w->heartbeat_age_ms - c->workers_ms - leader->ahead_ms);
         }

@@ -298,44 +298,6 @@ int gfsi_cli_wait_for_load(struct gfs_command *cmd, const char *id, const char *
     }
 }
 
-/* `fs load PATH` without options for jobs: scripts for it read a line for each file, and a total. */
-static bool is_plain_load(const struct gfs_command *cmd)
-{
-    static const char *const options[] = {"replicas", "replication", "rate", "refresh", "format"};
-    bool plain = cmd->n_operands == 1 && strcmp(cmd->verb->name, "load") == 0;
-
-    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-        plain = plain && !gfs_cfg_is_set(cmd->cfg, options[i]);
-    }
-    return plain;
-}
-
-static int print_file(void *out, const Goosefs__V1__FileInfo *info, const char *path)
-{
-    if (!info->directory) {
-        fprintf(out, "%s loading\n", GFS_LINE(path));
-    }
-    return 0;
-}
-
-/* Follows the job's own line, which stays the first. A terminal has shown the progress instead of
- * the files. The load is complete, so a listing that fails does not fail the command. */
-static void print_files_and_total(struct gfs_command *cmd, const Goosefs__V1__LoadInfo *load)
-{
-    char path[GFSI_CLI_PATH_MAX];
-    char size[32];
-
-    if (gfsi_cli_path(cmd, 0, path) < 0) {
-        return;
-    }
-    if (!gfsi_cli_is_terminal(gfsi_cli_raw_out(cmd)) &&
-        gfsi_cli_walk(cmd, path, GFSI_CLI_RECURSIVE, print_file, cmd->out) < 0) {
-        fprintf(cmd->err, "goosefs: the list of loaded files is incomplete: %s\n", cmd->error.text);
-    }
-    fprintf(cmd->out, "%s loaded: %" PRIu64 " files, %s\n", path, load->files,
-            gfs_format_size(load->bytes, size, sizeof(size)));
-}
-
 static int wait_and_print(struct gfs_command *cmd, const char *id)
 {
     Goosefs__V1__GetLoadsResponse *answer gfsi_auto_answer = NULL;
@@ -348,9 +310,6 @@ static int wait_and_print(struct gfs_command *cmd, const char *id)
     const Goosefs__V1__LoadInfo *load = answer->loads[0];
 
     print_load(cmd, load);
-    if (load->state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE && is_plain_load(cmd)) {
-        print_files_and_total(cmd, load);
-    }
     return load->state == GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE
                ? 0
                : gfs_err_set(&cmd->error, GFS_EIO, "load %s has %s: %s", id,

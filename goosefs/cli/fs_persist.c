@@ -81,7 +81,7 @@ static int ask_gathered(struct persist *p)
     return rc;
 }
 
-/* Asks how far all below a directory is. Older masters answer for the directory alone. */
+/* Asks how far all below a directory is. */
 static int ask_below(const struct persist *p, uint64_t id, uint64_t ids_below, uint64_t index_to,
                      Goosefs__V1__PersistResponse **out)
 {

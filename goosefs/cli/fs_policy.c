@@ -36,7 +36,7 @@ int gfsi_cli_policies_of(struct gfs_command *cmd, const char *path, struct gfsi_
             out->deletes = policy->deletes;
         }
     }
-    return rc == GFS_EUNSUPPORTED ? 0 : rc; /* masters of an earlier version have none */
+    return rc;
 }
 
 /* ---- --list --------------------------------------------------------------------------------- */

@@ -169,10 +169,7 @@ static int list_once(struct gfs_command *cmd, struct listing *l)
         rc = gfs_client_orphans(gfsi_cli_client(cmd), &request, &p, 0, &cmd->error);
         rc = rc < 0 ? rc : add_page(cmd, l, p, &request.after);
     }
-    return rc == GFS_EUNSUPPORTED
-               ? gfs_err_set(&cmd->error, rc,
-                             "the leading master does not track orphans: upgrade the masters")
-               : rc;
+    return rc;
 }
 
 /* Waits until the leader has seen the files of all live workers. Finish *l also after a failure. */

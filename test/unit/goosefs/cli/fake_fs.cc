@@ -505,6 +505,9 @@ void ListWorkers(gfs_rpc_call *call, const ProtobufCMessage *, void *user)
     lost.live = Fs(user)->two_copies;
     lost.host = Text("hbase-worker-b");
     lost.heartbeat_age_ms = 301000;
+    live.room = lost.room = tier.capacity;
+    live.time_ms = gfs_clock_wall_ms();
+    lost.time_ms = live.time_ms - lost.heartbeat_age_ms;
     Goosefs__V1__WorkerInfo *workers[] = {&live, &lost};
     Goosefs__V1__ListWorkersResponse response = GOOSEFS__V1__LIST_WORKERS_RESPONSE__INIT;
     response.n_workers = 2;
@@ -625,6 +628,13 @@ void StopLoad(gfs_rpc_call *call, const ProtobufCMessage *message, void *user)
     gfs_rpc_reply(call, &response.base);
 }
 
+void GetPolicies(gfs_rpc_call *call, const ProtobufCMessage *, void *)
+{
+    Goosefs__V1__GetPoliciesResponse response = GOOSEFS__V1__GET_POLICIES_RESPONSE__INIT;
+
+    gfs_rpc_reply(call, &response.base);
+}
+
 } // namespace
 
 FakeFs::FakeFs(FakeWorker *the_worker) : worker(the_worker)
@@ -652,6 +662,7 @@ FakeFs::FakeFs(FakeWorker *the_worker) : worker(the_worker)
     const gfs_rpc_method loads[] = {{"StartLoad", StartLoad},
                                     {"GetLoads", GetLoads},
                                     {"StopLoad", StopLoad},
+                                    {"GetPolicies", GetPolicies},
                                     {nullptr, nullptr}};
     const gfs_rpc_method workers[] = {{"ListWorkers", ListWorkers},
                                       {"Free", Free},
