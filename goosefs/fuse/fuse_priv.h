@@ -58,7 +58,6 @@ struct gfs_fuse {
     bool replaying;            /* the next read by the library is the recorded INIT */
     bool swallow;              /* ... whose reply the kernel has already */
     bool use_slots;            /* no FUSE_NOTIFY_RESEND: requests are kept in the memfd */
-    bool lacks_notes;          /* a client that notes no appends has served the mount (counted.c) */
     int start_error;           /* of the replay, errno */
     char *mountpoint;          /* our own mount */
     int wake_fd;               /* eventfd: the last worker has ended */
@@ -386,15 +385,13 @@ void gfsi_fuse_counted_recall(struct gfs_fuse *fuse); /* before the first reques
 bool gfsi_fuse_was_counted(const struct gfs_fuse *fuse);
 void gfsi_fuse_note_counted(struct gfs_fuse *fuse);
 /* Where this thread's append keeps its offset until the reply: in the session, or in *spare without a keeper. It begins with a
- * predecessor's offset, or with one of these. */
+ * predecessor's offset, or with GFSI_APPEND_UNPLACED. */
 uint64_t *gfsi_fuse_note_append(struct gfs_fuse *fuse, uint64_t *spare);
-#define GFSI_APPEND_UNPLACED UINT64_MAX       /* no byte has been written */
-#define GFSI_APPEND_UNKNOWN  (UINT64_MAX - 1) /* a client of c1dc7b61 may have begun it */
+#define GFSI_APPEND_UNPLACED UINT64_MAX /* no byte has been written */
 
-/* append.c. `noted`: from gfsi_fuse_note_append(). *inout_offset: where the kernel believes the end to be, and then where the
- * bytes are. */
+/* append.c. `noted`: from gfsi_fuse_note_append(). Afterwards it says where the bytes are. */
 int gfsi_fuse_append(struct gfs_fuse *fuse, struct gfsi_fuse_writer *w, const char *buf,
-                     size_t size, uint64_t *noted, uint64_t *inout_offset);
+                     size_t size, uint64_t *noted);
 
 /* The backend's number of a node: the kernel's for the root is always 1, and it may have others for directories. */
 uint64_t gfsi_fuse_backend_node(const struct gfs_fuse *fuse, fuse_ino_t node);

@@ -406,7 +406,6 @@ static int send_batch(struct gfsi_delegation *d, bool ends, int64_t deadline, st
         if (rc == 0 && response->incomplete) {
             note_loss(d);
         }
-        rc = rc == GFS_EUNSUPPORTED ? 0 : rc; /* such masters have delegated nothing */
     } else if (rc == 0) {
         rc = take_answer(d, &request, response);
     }

@@ -14,19 +14,18 @@
 
 #include "dircache/delegation_priv.h"
 
-#define WAIT_MS     700
-#define CALL_NS     (2 * GFS_NS_PER_S) /* an answer that is later prolongs nothing */
-#define REST_MS     20000
-#define REST_AFTER  60000               /* ms without a call */
-#define GATHER_NS   (2 * GFS_NS_PER_MS) /* between questions for directories */
-#define AGAIN_NS    GFS_NS_PER_S        /* ... for the same one */
-#define PAUSE_NS    (20 * GFS_NS_PER_MS)
-#define NO_LEASE_NS (10 * GFS_NS_PER_S) /* masters that know no leases are asked again after that */
-#define LIST_NS     (30 * GFS_NS_PER_S)
-#define END_NS      (300 * GFS_NS_PER_MS)
-#define FIGURES_NS  (10 * GFS_NS_PER_S) /* between two reports of what the mount does */
-#define CALLS_MAX   3
-#define PAGE        1000
+#define WAIT_MS    700
+#define CALL_NS    (2 * GFS_NS_PER_S) /* an answer that is later prolongs nothing */
+#define REST_MS    20000
+#define REST_AFTER 60000               /* ms without a call */
+#define GATHER_NS  (2 * GFS_NS_PER_MS) /* between questions for directories */
+#define AGAIN_NS   GFS_NS_PER_S        /* ... for the same one */
+#define PAUSE_NS   (20 * GFS_NS_PER_MS)
+#define LIST_NS    (30 * GFS_NS_PER_S)
+#define END_NS     (300 * GFS_NS_PER_MS)
+#define FIGURES_NS (10 * GFS_NS_PER_S) /* between two reports of what the mount does */
+#define CALLS_MAX  3
+#define PAGE       1000
 
 /* A question on its way, or its answer. */
 struct gfsi_lease_call {
@@ -282,9 +281,6 @@ static void lost_leader(struct session *s, const struct gfsi_lease_call *call)
         s->not_before = gfs_clock_mono() + PAUSE_NS;
     }
     lease->master = next >= 0 ? (unsigned)next : lease->master;
-    if (call->rc == GFS_EUNSUPPORTED) {
-        s->not_before = now + NO_LEASE_NS;
-    }
 }
 
 /* With the lock. Whether something was recalled. */

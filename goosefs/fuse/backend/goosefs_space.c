@@ -1,22 +1,17 @@
 /* statfs(2). An origin does not tell its size, so the mount has that of the cache, or of the namespace's quota. */
 #include "backend/goosefs_backend.h"
 
-#define DEFAULT_COPIES 2 /* for masters that do not tell theirs */
-
-/* Dirty and pinned bytes take room; the rest of the cache is evicted for a writer. Older workers do not tell them apart. */
+/* Dirty and pinned bytes take room; the rest of the cache is evicted for a writer. */
 static void add_worker(const Goosefs__V1__WorkerInfo *worker, struct gfs_fuse_statfs *fs)
 {
-    uint64_t capacity = 0, used = 0;
+    uint64_t capacity = 0;
 
     for (size_t i = 0; i < worker->n_tiers; i++) {
         capacity += worker->tiers[i]->capacity;
-        used += worker->tiers[i]->used;
     }
 
-    const uint64_t room = worker->has_room ? worker->room : capacity > used ? capacity - used : 0;
-
     fs->total_bytes += capacity;
-    fs->free_bytes += room < capacity ? room : capacity;
+    fs->free_bytes += worker->room < capacity ? worker->room : capacity;
 }
 
 struct gfs_fuse_statfs gfsi_fuse_goosefs_space(const Goosefs__V1__ListWorkersResponse *workers,
@@ -25,9 +20,7 @@ struct gfs_fuse_statfs gfsi_fuse_goosefs_space(const Goosefs__V1__ListWorkersRes
 {
     const uint64_t quota = master->quota;
     struct gfs_fuse_statfs fs = {.total_bytes = 0};
-    uint64_t copies = !writable                  ? 1
-                      : master->write_copies > 0 ? master->write_copies
-                                                 : DEFAULT_COPIES;
+    uint64_t copies = writable && master->write_copies > 1 ? master->write_copies : 1;
     uint64_t n = 0;
 
     if (quota != 0) {

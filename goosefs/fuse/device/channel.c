@@ -166,7 +166,6 @@ static ssize_t channel_read(int fd, void *buf, size_t size, void *userdata)
     ssize_t n = slot != NULL && size > sizeof(slot->data) ? read_recorded(fd, slot, buf, size)
                                                           : read(fd, buf, size);
     if (n >= (ssize_t)sizeof(struct fuse_in_header)) {
-        __atomic_add_fetch(&state->taken_with_notes, 1, __ATOMIC_RELAXED);
         __atomic_add_fetch(&state->taken, 1, __ATOMIC_RELEASE);
         note_request(slot, (load_header(buf).unique & FUSE_UNIQUE_RESENT) != 0);
         if ((load_header(buf).unique & FUSE_UNIQUE_RESENT) != 0) {

@@ -24,13 +24,10 @@ enum {
 #define FUSE_INT_REQ_BIT UINT64_C(1) /* in `unique`: the interrupt of that request */
 
 /* Flags of INIT; those from bit 32 on are in flags2, which FUSE_INIT_EXT announces. */
-#define FUSE_POSIX_LOCKS      (UINT64_C(1) << 1)
-#define FUSE_AUTO_INVAL_DATA  (UINT64_C(1) << 12)
-#define FUSE_READDIRPLUS_AUTO (UINT64_C(1) << 14)
-#define FUSE_ASYNC_DIO        (UINT64_C(1) << 15)
-#define FUSE_INIT_EXT         (UINT64_C(1) << 30)
-#define FUSE_PASSTHROUGH      (UINT64_C(1) << 37) /* kernel 6.9 */
-#define FUSE_HAS_RESEND       (UINT64_C(1) << 39) /* kernel 6.9 */
+#define FUSE_POSIX_LOCKS (UINT64_C(1) << 1)
+#define FUSE_INIT_EXT    (UINT64_C(1) << 30)
+#define FUSE_PASSTHROUGH (UINT64_C(1) << 37) /* kernel 6.9 */
+#define FUSE_HAS_RESEND  (UINT64_C(1) << 39) /* kernel 6.9 */
 
 struct fuse_in_header {
     uint32_t len;

@@ -68,7 +68,6 @@ struct gfsi_fuse_inodes {
     const struct gfs_fuse_backend *backend;   /* borrowed */
     const struct gfs_fuse_write_ops *writing; /* the backend's; NULL: the mount is read-only */
     bool inherited;                           /* the memfd may have a predecessor's entries */
-    bool shared_nodes; /* an older client began the mount: see gfsi_fuse_op_init */
 
     pthread_mutex_t mutex; /* all below, and all records */
     struct gfs_map map;
@@ -114,12 +113,6 @@ struct gfsi_fuse_inodes {
 int gfsi_fuse_inodes_init(struct gfsi_fuse_inodes *t, const struct gfs_fuse_backend *backend);
 /* After gfsi_fuse_writers_end() and gfsi_fuse_files_close(). A zeroed table is fine. */
 void gfsi_fuse_inodes_fini(struct gfsi_fuse_inodes *t);
-
-/* Whether each version of a file has a node of its own. */
-static inline bool gfsi_fuse_has_node_per_version(const struct gfsi_fuse_inodes *t)
-{
-    return t->writing == NULL && !t->shared_nodes;
-}
 
 /* On a writable mount: adds to the node's `lookups`, or subtracts. False: none is left. */
 bool gfsi_fuse_inode_count_lookups(struct gfsi_fuse_inodes *t, uint64_t node, int64_t n);

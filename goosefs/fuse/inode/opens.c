@@ -25,11 +25,6 @@ static struct gfs_session_open *find(const struct gfsi_fuse_inodes *t, uint64_t 
     return NULL;
 }
 
-static uint64_t hidden_of(const struct gfsi_fuse_inodes *t, const struct gfs_session_open *e)
-{
-    return t->writing == NULL ? 0 : e->hidden;
-}
-
 /* With the lock. False when the node has no mode yet: *out_free is the entry it may have. */
 static bool join(const struct gfsi_fuse_inodes *t, uint64_t node, enum gfsi_fuse_io_mode *out_mode,
                  uint32_t *out_backing_id, struct gfs_session_open **out_free)
@@ -103,20 +98,9 @@ uint64_t gfsi_fuse_mode_hidden_in(struct gfsi_fuse_inodes *t, uint64_t node)
 
     pthread_mutex_lock(&t->mutex);
     const struct gfs_session_open *e = find(t, node, &room);
-    uint64_t hidden = e != NULL ? hidden_of(t, e) : 0;
+    uint64_t hidden = e != NULL ? e->hidden : 0;
     pthread_mutex_unlock(&t->mutex);
     return hidden;
-}
-
-bool gfsi_fuse_mode_backs_other(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)
-{
-    struct gfs_session_open *room;
-
-    pthread_mutex_lock(&t->mutex);
-    const struct gfs_session_open *e = find(t, node, &room);
-    bool other = t->writing == NULL && e != NULL && e->hidden != 0 && e->hidden != version;
-    pthread_mutex_unlock(&t->mutex);
-    return other;
 }
 
 bool gfsi_fuse_mode_hide(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t dir)
@@ -140,7 +124,7 @@ uint64_t gfsi_fuse_mode_next_hidden(struct gfsi_fuse_inodes *t, size_t *at)
     while (node == 0 && *at < GFS_SESSION_OPENS_MAX) {
         const struct gfs_session_open *e = &t->opens[(*at)++];
 
-        node = hidden_of(t, e) != 0 ? e->ino : 0;
+        node = e->hidden != 0 ? e->ino : 0;
     }
     pthread_mutex_unlock(&t->mutex);
     return node;
@@ -152,7 +136,7 @@ uint64_t gfsi_fuse_mode_last_hidden(struct gfsi_fuse_inodes *t, uint64_t node)
 
     pthread_mutex_lock(&t->mutex);
     const struct gfs_session_open *e = find(t, node, &room);
-    uint64_t hidden = e != NULL && e->opens <= 1 ? hidden_of(t, e) : 0;
+    uint64_t hidden = e != NULL && e->opens <= 1 ? e->hidden : 0;
     pthread_mutex_unlock(&t->mutex);
     return hidden;
 }
@@ -170,7 +154,7 @@ void gfsi_fuse_mode_leave(struct gfsi_fuse_inodes *t, uint64_t node, uint32_t *o
         e->opens--;
     } else if (e != NULL) {
         *out_backing_id = e->backing_id;
-        *out_hidden = hidden_of(t, e);
+        *out_hidden = e->hidden;
         __atomic_store_n(&e->ino, (uint64_t)0, __ATOMIC_RELEASE);
     }
     pthread_mutex_unlock(&t->mutex);

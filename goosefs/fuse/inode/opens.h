@@ -19,9 +19,6 @@ enum gfsi_fuse_io_mode {
     GFSI_IO_PASSTHROUGH = 1,
     GFSI_IO_DIRECT = 2,
     GFSI_IO_WRITTEN = 3, /* of handles that write: cached */
-    /* On a read-only mount: direct, while the node's backing file holds another version. The kernel
-     * demands that the open names that backing file all the same. Counted. */
-    GFSI_IO_DIRECT_HELD = 3,
 };
 
 /* Counts one more open in the mode the node has. False, and nothing counted,
@@ -56,10 +53,6 @@ static inline bool gfsi_fuse_mode_is_hidden(struct gfsi_fuse_inodes *t, uint64_t
 {
     return gfsi_fuse_mode_hidden_in(t, node) != 0;
 }
-
-/* Whether a client of release 119fcce4, which had one node for all versions of a file, gave the
- * node a backing file of another version. */
-bool gfsi_fuse_mode_backs_other(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 
 /* The next node with a hidden name; begin with *at = 0. 0: there are no more. */
 uint64_t gfsi_fuse_mode_next_hidden(struct gfsi_fuse_inodes *t, size_t *at);

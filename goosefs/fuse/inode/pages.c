@@ -211,7 +211,7 @@ void gfsi_fuse_pages_last_length(struct gfsi_fuse_inodes *t, uint64_t node, uint
 
 static struct gfs_session_told *told_of(struct gfsi_fuse_inodes *t, uint64_t node)
 {
-    /* Most nodes keep the place that a predecessor of release c1dc7b61 gave them. */
+    /* The place is part of the session's format. */
     return &t->told[(uint16_t)node % GFS_SESSION_TOLD_MAX];
 }
 

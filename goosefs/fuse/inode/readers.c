@@ -64,9 +64,7 @@ static struct gfsi_fuse_file *find_to_read(struct gfsi_fuse_inodes *t, uint64_t 
     if (t->writing == NULL) {
         struct gfsi_fuse_file *own = version != 0 ? find(t, node, version) : NULL;
 
-        return own == NULL && (version == 0 || gfsi_fuse_has_node_per_version(t))
-                   ? find_complete(t, node)
-                   : own;
+        return own != NULL ? own : find_complete(t, node);
     }
     for (struct gfsi_fuse_file *f = first(t, node); f != NULL; f = LIST_NEXT(f, link)) {
         if (!f->old && (latest == NULL || f->attr.version > latest->attr.version)) {
@@ -81,13 +79,11 @@ bool gfsi_fuse_file_continues(const struct gfs_fuse_attr *attr, uint64_t version
     return attr->version <= version || (attr->edit_of != 0 && attr->edit_of <= version);
 }
 
-/* 0: any version. Where a node is one version, a predecessor's handle may name a length that the file has outgrown. */
+/* 0: any version. On a read-only mount a node is one version, and a predecessor's handle may name a length that the file has outgrown. */
 static bool will_do(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_file *f,
                     uint64_t version)
 {
-    return version == 0 || gfsi_fuse_has_node_per_version(t) ||
-           (t->writing != NULL ? gfsi_fuse_file_continues(&f->attr, version)
-                               : f->attr.version == version);
+    return version == 0 || t->writing == NULL || gfsi_fuse_file_continues(&f->attr, version);
 }
 
 static void outdate(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version)

@@ -1,7 +1,6 @@
 /* Backend files by (node, version), shared by all handles that name the pair, opened on demand: a
  * handle is no more than that pair, so a successor process serves handles it never opened. On read-only
- * mounts a node has one version only; the handles of older clients, which had one node for all, name
- * another one. On mounts that can be written all handles read the latest one that is known here.
+ * mounts a node has one version only. On mounts that can be written all handles read the latest one that is known here.
  *
  * A file without users stays for a while, up to GFSI_FILES_IDLE_MAX, so that reads through a
  * predecessor's handle, which has no user here, do not open it each time. Bounded: with

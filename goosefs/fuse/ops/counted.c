@@ -52,13 +52,6 @@ static uint64_t present_request(void)
 
 void gfsi_fuse_counted_recall(struct gfs_fuse *fuse)
 {
-    struct gfs_session *state = fuse->state;
-
-    fuse->lacks_notes = state->taken_with_notes < state->taken;
-    if (!fuse->lacks_notes) { /* a kill may have come between the two counts */
-        state->taken_with_notes = state->taken;
-    }
-
     for (unsigned i = 0; has_notes(fuse) && i < GFS_SESSION_SLOTS; i++) {
         struct note *notes = notes_of(fuse, i);
 
@@ -112,7 +105,7 @@ uint64_t *gfsi_fuse_note_append(struct gfs_fuse *fuse, uint64_t *spare)
 {
     const struct gfsi_fuse_worker *w = gfsi_fuse_worker_self();
 
-    *spare = w->again && fuse->lacks_notes ? GFSI_APPEND_UNKNOWN : GFSI_APPEND_UNPLACED;
+    *spare = GFSI_APPEND_UNPLACED;
     if (has_notes(fuse)) {
         const struct note *former = w->again ? find_note(fuse) : NULL;
         struct note *own = notes_of(fuse, w->index);

@@ -95,10 +95,6 @@ static enum gfsi_fuse_io_mode choose_mode(struct gfs_fuse *fuse, uint64_t node, 
         return GFSI_IO_CACHED; /* no file is open in passthrough mode: nothing to keep apart */
     }
     if (gfsi_fuse_mode_join(&fuse->inodes, node, &mode, out_id)) {
-        if (mode == GFSI_IO_PASSTHROUGH && fuse->inodes.shared_nodes &&
-            gfsi_fuse_mode_backs_other(&fuse->inodes, node, version)) {
-            mode = GFSI_IO_DIRECT_HELD;
-        }
         if (mode != GFSI_IO_PASSTHROUGH) {
             find_splice_source(fuse, node, version);
         }
@@ -155,11 +151,9 @@ bool gfsi_fuse_keeps_pages(struct gfs_fuse *fuse, uint64_t node, uint64_t versio
     return same || elsewhere;
 }
 
-static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
-                        const struct gfs_fuse_attr *attr, struct fuse_file_info *fi)
+static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, const struct gfs_fuse_attr *attr,
+                        struct fuse_file_info *fi)
 {
-    /* What the kernel has of such a node may be of another version. */
-    bool shared = fuse->inodes.shared_nodes && attr->node == attr->ino;
     uint64_t version = attr->version;
     uint32_t id = 0;
     enum gfsi_fuse_io_mode mode = choose_mode(fuse, attr->node, version, &id);
@@ -167,14 +161,9 @@ static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, fuse_ino_t node,
     fi->fh = version | (uint64_t)mode;
     gfsi_libfuse_set_backing(fi, id);
     /* The kernel pads the last page with zeros. If a longer size overtakes that READ's answer, the zeros count as data. */
-    fi->direct_io = mode == GFSI_IO_DIRECT || mode == GFSI_IO_DIRECT_HELD ||
-                    (mode == GFSI_IO_CACHED && attr->open);
-    fi->keep_cache =
-        mode == GFSI_IO_CACHED && !shared && gfsi_fuse_pages_are_final(&fuse->inodes, attr);
+    fi->direct_io = mode == GFSI_IO_DIRECT || (mode == GFSI_IO_CACHED && attr->open);
+    fi->keep_cache = mode == GFSI_IO_CACHED && gfsi_fuse_pages_are_final(&fuse->inodes, attr);
     gfsi_fuse_answer_is(0, version, mode == GFSI_IO_PASSTHROUGH ? "passthrough" : NULL);
-    if (shared) {
-        gfsi_fuse_notify_drop_attributes(fuse, node);
-    }
     if (mode == GFSI_IO_PASSTHROUGH) {
         gfs_metric_add(fuse->passthrough_opens, 1);
         gfs_metric_add(fuse->passthrough_bytes, (int64_t)attr->size);
@@ -249,7 +238,7 @@ static void see_use(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
 static void close_handle(struct gfs_fuse *fuse, uint64_t node, uint64_t handle)
 {
     see_use(fuse, node, handle);
-    if (fuse->config.backend.ops->writing != NULL && gfsi_fuse_handle_writes(handle)) {
+    if (gfsi_fuse_handle_writes(handle)) {
         gfsi_fuse_release_writer(fuse, node);
     } else {
         release(fuse, node, handle);
@@ -317,7 +306,7 @@ void gfsi_fuse_op_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
         gfsi_fuse_reply_error(req, rc);
     } else {
         gfsi_fuse_skip_saw(fuse, &attr);
-        finish_open(fuse, req, node, &attr, fi);
+        finish_open(fuse, req, &attr, fi);
     }
 }
 

@@ -14,17 +14,6 @@
 #define NAME_BYTES   255
 #define BACKGROUND   64 /* readahead requests in flight */
 
-/* Negotiates a feature only if the mount has it, from an older client. */
-static bool inherit(const struct gfs_fuse *fuse, struct fuse_conn_info *conn, uint64_t flag,
-                    uint64_t capability)
-{
-    if (gfsi_fuse_channel_negotiated(fuse, flag, false)) {
-        return fuse_set_feature_flag(conn, capability);
-    }
-    fuse_unset_feature_flag(conn, capability);
-    return false;
-}
-
 /* A successor does what the mount's first client did, whatever it was told. */
 static void choose_locks(struct gfs_fuse *fuse, struct fuse_conn_info *conn)
 {
@@ -66,20 +55,18 @@ void gfsi_fuse_op_init(void *userdata, struct fuse_conn_info *conn)
     fuse_set_feature_flag(conn, FUSE_CAP_PARALLEL_DIROPS);
     fuse_set_feature_flag(conn, FUSE_CAP_READDIRPLUS);
     /* `ls -l` reads a directory to its end before it asks for attributes, which the kernel can't foresee. Where clients
-     * write, it keeps no names, so they would be asked for again all the same. Release 119fcce4 always asked for it. */
-    if (gfsi_fuse_channel_negotiated(fuse, FUSE_READDIRPLUS_AUTO,
-                                     fuse->config.backend.ops->writing != NULL)) {
+     * write, it keeps no names, so they would be asked for again all the same. */
+    if (fuse->config.backend.ops->writing != NULL) {
         fuse_set_feature_flag(conn, FUSE_CAP_READDIRPLUS_AUTO);
     } else {
         fuse_unset_feature_flag(conn, FUSE_CAP_READDIRPLUS_AUTO);
     }
     fuse_set_feature_flag(conn, FUSE_CAP_DIRECT_IO_ALLOW_MMAP);
     fuse->splice = fuse->config.splice && fuse->config.backend.ops->backing != NULL;
-    /* A successor negotiates what the mount's first client did. Older ones had one node for all
-     * versions of a file, the inode's id, and the kernel dropped pages when dates changed. */
-    fuse->inodes.shared_nodes = inherit(fuse, conn, FUSE_AUTO_INVAL_DATA, FUSE_CAP_AUTO_INVAL_DATA);
+    /* This client says when pages are outdated; a new date does not. */
+    fuse_unset_feature_flag(conn, FUSE_CAP_AUTO_INVAL_DATA);
     /* A process that waits for asynchronous direct I/O cannot be killed. */
-    inherit(fuse, conn, FUSE_ASYNC_DIO, FUSE_CAP_ASYNC_DIO);
+    fuse_unset_feature_flag(conn, FUSE_CAP_ASYNC_DIO);
     if (fuse->config.backend.ops->writing != NULL) {
         fuse_set_feature_flag(conn,
                               FUSE_CAP_ATOMIC_O_TRUNC); /* what is cut at once need not be copied */

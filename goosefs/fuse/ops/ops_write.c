@@ -281,9 +281,10 @@ void gfsi_fuse_op_write(fuse_req_t req, fuse_ino_t node, const char *buf, size_t
         }
         gfsi_fuse_clear_rights(fuse, node, w);
         gfsi_fuse_writer_changes(&fuse->inodes, w, false);
-        rc = appends         ? gfsi_fuse_append(fuse, w, buf, size, noted, &offset)
+        rc = appends         ? gfsi_fuse_append(fuse, w, buf, size, noted)
              : fi->writepage ? gfsi_fuse_writer_write_pages(&fuse->inodes, w, buf, size, offset)
                              : gfsi_fuse_writer_pwrite(&fuse->inodes, w, buf, size, offset);
+        offset = appends ? *noted : offset;
         gfsi_fuse_pages_written(&fuse->inodes, node, offset, uncached ? 0 : size);
         gfsi_fuse_writer_put(&fuse->inodes, w);
     }

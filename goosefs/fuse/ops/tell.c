@@ -249,7 +249,7 @@ void gfsi_fuse_forget_predecessor(struct gfs_fuse *fuse)
     if (!fuse->inodes.inherited) {
         return;
     }
-    if (!gfsi_fuse_has_node_per_version(&fuse->inodes)) {
+    if (fuse->inodes.writing != NULL) {
         for (size_t i = 0; i < GFS_SESSION_OPENS_MAX; i++) {
             if (fuse->inodes.opens[i].opens > 0) {
                 drop_attributes(fuse, fuse->inodes.opens[i].ino);

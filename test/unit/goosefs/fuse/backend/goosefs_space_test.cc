@@ -25,7 +25,7 @@ class Space : public testing::Test
         tier.used = 450;
         worker.tiers = tiers;
         worker.n_tiers = 2;
-        worker.live = worker.has_room = 1;
+        worker.live = 1;
         worker.room = room;
         return worker;
     }
@@ -67,13 +67,6 @@ TEST_F(Space, AWrittenByteTakesRoomOnEachOfItsWorkers)
     EXPECT_EQ(Df(false), SizeAndFree(3000, 2400));
     master.write_copies = 8;
     EXPECT_EQ(Df(), SizeAndFree(1000, 800));
-}
-
-TEST_F(Space, OlderMastersHaveTwoCopiesAndOlderWorkersNothingEvictable)
-{
-    AddWorker(700);
-    AddWorker(0).has_room = 0;
-    EXPECT_EQ(Df(), SizeAndFree(1000, 400));
 }
 
 TEST_F(Space, WorkersThatTakeNoWritesDoNotCount)

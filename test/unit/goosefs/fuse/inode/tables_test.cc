@@ -208,14 +208,6 @@ TEST_F(Tables, APredecessorsHandleIsOpenedOnceAndServed)
     EXPECT_EQ(ReadByte(7, 4), 4);
 }
 
-TEST_F(Tables, APredecessorsHandleOfAnOldVersionIsChanged)
-{
-    files_.shared_nodes = true;
-    tree_.version = 8;
-    EXPECT_EQ(ReadByte(7, 4), GFS_ECHANGED);
-    EXPECT_EQ(ReadByte(7, 8), 8);
-}
-
 TEST_F(Tables, ErrorsOfTheBackendPassThrough)
 {
     tree_.fail = GFS_EUNAVAIL;
@@ -480,29 +472,6 @@ TEST_F(Modes, TheLastHandleOfARemovedFileSaysWhereItIsHidden)
     EXPECT_TRUE(Decide(5, 0));
     Leave(5);
     EXPECT_EQ(hidden_, 0u) << "the next file with this node is not hidden";
-}
-
-// Release 119fcce4 kept the open version where writable mounts now keep the hidden name's directory.
-TEST_F(Modes, AVersionThatAnOldClientLeftIsNoHiddenName)
-{
-    gfsi_fuse_io_mode mode;
-    uint64_t hidden = 1;
-    uint32_t id = 0;
-    size_t at = 0;
-
-    t_.opens[gfs_session_bucket(7)] = {7, 0x1000, 3, 1};
-    t_.writing = nullptr;
-    EXPECT_FALSE(gfsi_fuse_mode_is_hidden(&t_, 7));
-    EXPECT_EQ(gfsi_fuse_mode_last_hidden(&t_, 7), 0U);
-    EXPECT_EQ(gfsi_fuse_mode_next_hidden(&t_, &at), 0U);
-    EXPECT_FALSE(gfsi_fuse_mode_backs_other(&t_, 7, 0x1000));
-    EXPECT_TRUE(gfsi_fuse_mode_backs_other(&t_, 7, 0x2000));
-    gfsi_fuse_mode_leave(&t_, 7, &id, &hidden);
-    EXPECT_EQ(id, 3U);
-    EXPECT_EQ(hidden, 0U);
-
-    EXPECT_TRUE(gfsi_fuse_mode_decide(&t_, 7, 4, &mode, &id));
-    EXPECT_FALSE(gfsi_fuse_mode_backs_other(&t_, 7, 0x2000));
 }
 
 TEST_F(Modes, AllOpensOfAnInodeNameTheSameBackingFileUntilTheLastIsGone)
