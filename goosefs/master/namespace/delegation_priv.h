@@ -50,7 +50,6 @@ int gfsi_master_view_incomplete(struct gfsi_master_view *view, uint64_t id,
 /* Replaces *d by the one with the next higher id; begin with id 0. 1, 0 at the end, or IO. */
 int gfsi_master_view_next_delegation(struct gfsi_master_view *view,
                                      struct gfsi_master_delegation *d);
-bool gfsi_master_view_has_delegated(struct gfsi_master_view *view);
 
 /* What the journal knows of an inode id that names no inode. */
 enum gfsi_master_pending {

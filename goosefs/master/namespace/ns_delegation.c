@@ -117,13 +117,6 @@ int gfsi_master_view_next_delegation(struct gfsi_master_view *view,
     return seek(view, LIVE, d->id + 1, d);
 }
 
-bool gfsi_master_view_has_delegated(struct gfsi_master_view *view)
-{
-    MDB_val rec;
-
-    return gfsi_master_view_get(view, GFSI_T_META, EVER, strlen(EVER), &rec) == 0;
-}
-
 int gfsi_master_view_pending(struct gfsi_master_view *view, uint64_t inode_id)
 {
     struct gfsi_master_delegation d = {.id = 0};

@@ -268,8 +268,7 @@ static void take_marker(struct gfsi_master_record *r, const struct gfs_ufs_acces
 {
     static const struct gfs_ufs_stat directory = {.type = GFS_UFS_DIRECTORY, .mode = 0555};
 
-    /* A master of c1dc7b61 would ignore the field, and diverge. */
-    if (!gfs_ufs_access_is_empty(marker) && !gfsi_master_transport_has_older(r->m->transport)) {
+    if (!gfs_ufs_access_is_empty(marker)) {
         child_entry("itself", &directory, r->sync.synced_ms, &r->itself);
         gfsi_master_default_access_apply(&r->defaults, &r->itself);
         gfsi_master_stored_apply(marker, &r->owners, &r->itself);
@@ -342,7 +341,7 @@ static int fill_batch(struct gfsi_master_record *r, const struct gfs_ufs_listing
     return 0;
 }
 
-/* While a master of an earlier release is in the group, it would store other dates. If this fails, the next listing tries again. */
+/* Listings store the dates of directories from this setting on. If this fails, the next listing tries again. */
 static void begin_dates(struct gfs_master *m)
 {
     struct gfsi_master_view *view = NULL;
@@ -350,7 +349,7 @@ static void begin_dates(struct gfs_master *m)
         gfsi_master_view_open(m->ns, &view, NULL) == 0 && !gfsi_master_view_dates_directories(view);
 
     gfsi_master_view_close(view);
-    if (lacks && gfsi_master_transport_all_keep_metadata(m->transport)) {
+    if (lacks) {
         (void)gfsi_master_propose_setting(m, GFSI_DIRECTORY_DATES, "1", NULL, NULL);
     }
 }

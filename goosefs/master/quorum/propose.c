@@ -113,9 +113,8 @@ int gfsi_master_entry_encode(struct gfs_master *m, const Goosefs__V1__JournalEnt
         gfsi_master_era_stamp(m->ns, raft_node_group(m->node), m->start_ms, m->restarted);
     stamped.time_ms = gfs_clock_wall_ms();
     stamped.tracks_metadata = true;
-    /* Hard links have no objects, and so nothing to split, before all masters were seen to be new. */
-    stamped.splits_links = !gfsi_master_transport_has_older(m->transport);
-    stamped.all_upgraded = gfsi_master_transport_all_keep_metadata(m->transport);
+    stamped.splits_links = true;
+    stamped.all_upgraded = true;
     rc = gfsi_master_journal_encode(&stamped, out);
     rc = rc != 0 ? rc : gfsi_master_journal_decode(out->data, out->len, &decoded, &err);
     gfsi_master_journal_free(decoded);

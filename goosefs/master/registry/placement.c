@@ -107,9 +107,7 @@ static int64_t rate_room(const Goosefs__V1__WorkerInfo *worker)
         unused += tier->capacity > tier->used ? tier->capacity - tier->used : 0;
     }
 
-    const uint64_t room = worker->has_room ? worker->room : unused;
-
-    return (int64_t)((room + (unused < room ? unused : room)) / 2);
+    return (int64_t)((worker->room + (unused < worker->room ? unused : worker->room)) / 2);
 }
 
 void gfsi_master_placement_beat(struct gfsi_master_placement *p,
@@ -135,7 +133,7 @@ void gfsi_master_placement_beat(struct gfsi_master_placement *p,
                             .decommissioned = worker->decommissioned != 0,
                             .disk_failed = *worker->disk_error != '\0',
                             .disk_hangs = strcmp(worker->disk_error, GFS_DISK_HANGS) == 0,
-                            .full = worker->has_room && worker->room < ROOM_MIN};
+                            .full = worker->room < ROOM_MIN};
 }
 
 void gfsi_master_placement_failed(struct gfsi_master_placement *p, uint64_t worker, int64_t now_ms)

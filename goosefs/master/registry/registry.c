@@ -534,7 +534,7 @@ char *gfsi_master_registry_find(struct gfsi_master_registry *r, uint64_t inode, 
 
         if (bytes > most && r->v[i]->worker->id != asks && is_live(r, r->v[i], now_ms)) {
             address = r->v[i]->worker->data_address;
-            *out_worker = r->v[i]->worker->proves ? r->v[i]->worker->id : 0;
+            *out_worker = r->v[i]->worker->id;
             most = bytes;
         }
     }
@@ -586,7 +586,6 @@ Goosefs__V1__ListWorkersResponse *gfsi_master_registry_list(struct gfsi_master_r
         struct record *rec = r->v[i];
 
         rec->worker->heartbeat_age_ms = now_ms - rec->beat_ms;
-        rec->worker->last_heartbeat_ms = rec->worker->heartbeat_age_ms;
         rec->worker->live = is_live(r, rec, now_ms);
         rec->worker->cached_files = rec->cached.live;
         workers[i] = rec->worker;
@@ -619,12 +618,10 @@ size_t gfsi_master_registry_load_workers(struct gfsi_master_registry *r, int64_t
             continue;
         }
 
-        out[n] = (struct gfsi_load_worker){
-            .id = w->id, .started_ms = w->start_time_ms, .loads = w->loads};
+        out[n] = (struct gfsi_load_worker){.id = w->id, .started_ms = w->start_time_ms};
         snprintf(out[n].host, sizeof(out[n].host), "%.*s", (int)sizeof(out[n].host) - 1, w->host);
         for (size_t t = 0; t < w->n_tiers; t++) {
-            out[n].capacity +=
-                w->tiers[t]->usable != 0 ? w->tiers[t]->usable : w->tiers[t]->capacity;
+            out[n].capacity += w->tiers[t]->usable;
         }
 
         n++;

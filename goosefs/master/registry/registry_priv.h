@@ -92,7 +92,6 @@ struct gfsi_load_worker {
     uint64_t id;
     uint64_t capacity; /* bytes that stay cached */
     int64_t started_ms;
-    bool loads;    /* older ones take no part in loads */
     char host[64]; /* the begin of its name */
 };
 /* All of them, by id. */

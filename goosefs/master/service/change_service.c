@@ -189,16 +189,10 @@ static int reply_create(struct gfsi_master_request *r, struct gfs_err *err)
     return rc;
 }
 
-static int check_new_name(const struct gfs_master *m, const Goosefs__V1__CreateRequest *q,
-                          struct gfs_err *err)
+static int check_new_name(const Goosefs__V1__CreateRequest *q, struct gfs_err *err)
 {
     if (!q->unnamed) {
         return gfs_name_check(q->name, err);
-    }
-
-    if (gfsi_master_transport_has_older(m->transport)) {
-        return gfs_err_set(err, GFS_EPERM,
-                           "a master of an earlier release could not link the file");
     }
 
     return q->client != 0 && q->exclusive
@@ -230,7 +224,7 @@ int gfsi_master_run_create(struct gfsi_master_request *r, struct gfs_err *err)
         return rc != 0 ? rc : reply_create(r, err);
     }
 
-    rc = check_new_name(r->m, q, err);
+    rc = check_new_name(q, err);
     rc = rc != 0 ? rc : gfsi_master_permit_ids(q->uid, q->gid, err);
     rc = rc != 0 ? rc : find_directory(r, q->parent_id, q->rights, &dir, err);
     rc = rc != 0 || q->special != 0 ? rc : gfsi_master_permit_path(r, &dir, q->name, err);

@@ -126,8 +126,6 @@ static bool is_writable(struct gfsi_master_request *r, uint32_t mount_id)
         r->last_mount.id = mount_id;
         r->last_mount.writable =
             gfsi_master_view_mount(r->view, mount_id, &mount) == 0 && mount.writable;
-        r->last_mount.tells_xattrs =
-            r->last_mount.writable && gfsi_master_all_apply_batches(r->m, r->view);
     }
 
     return r->last_mount.writable;
@@ -170,7 +168,7 @@ int gfsi_master_info_file(struct gfsi_master_request *r, const struct gfsi_maste
     out->mount_id = inode->mount_id;
     out->writable = is_writable(r, inode->mount_id);
     out->no_xattrs =
-        r->last_mount.tells_xattrs &&
+        out->writable &&
         gfsi_master_view_next_xattr(r->view, inode->id, &(struct gfsi_master_str){"", 0}) == 0;
     out->edit_of = (inode->flags & GFSI_DIRECTORY) == 0 ? inode->edit_of : 0;
     out->ufs_path = borrow(ufs_path);
@@ -252,8 +250,7 @@ int gfsi_master_info_sign_write_ticket(struct gfsi_master_request *r,
 
 int gfsi_master_info_sign_written(struct gfsi_master_request *r,
                                   const struct gfsi_master_inode *inode, uint64_t writer,
-                                  uint64_t session, bool labelled, ProtobufCBinaryData *out,
-                                  struct gfs_err *err)
+                                  uint64_t session, ProtobufCBinaryData *out, struct gfs_err *err)
 {
     struct gfs_write_ticket ticket = {
         .inode_id = inode->id,
@@ -268,7 +265,8 @@ int gfsi_master_info_sign_written(struct gfsi_master_request *r,
     char path[GFSI_PATH_MAX];
     int rc = 0;
 
-    if (labelled && gfsi_master_label_make(r->m, r->view, inode, writer, 0, &label, path) == 0) {
+    if (session != 0 &&
+        gfsi_master_label_make(r->m, r->view, inode, writer, 0, &label, path) == 0) {
         gfs_label_encode(&label, encoded);
         ticket.label = encoded;
         ticket.path = path;
@@ -293,9 +291,9 @@ int gfsi_master_info_sign(struct gfsi_master_request *r, const struct gfsi_maste
 
     if ((inode->flags & GFSI_WRITTEN) != 0) {
         n = gfsi_master_view_holders(r->view, inode->id, &at);
-        return n != 0 || at.lags ? n
-                                 : gfsi_master_info_sign_written(r, inode, at.writer, 0, false,
-                                                                 &info->ticket, err);
+        return n != 0 || at.lags
+                   ? n
+                   : gfsi_master_info_sign_written(r, inode, at.writer, 0, &info->ticket, err);
     }
 
     if (*info->ufs_path == '\0') {

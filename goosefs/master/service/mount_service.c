@@ -406,7 +406,7 @@ static int unmount_failed(const char *path, int code, struct gfs_err *err)
     }
 }
 
-/* Names the cause of a refusal. Masters of an earlier release would also take a mount below "/" away, with its dirty files. */
+/* Names the cause of a refusal. */
 static int check_unmount(struct gfsi_master_request *r, const Goosefs__V1__JournalEntry *entry,
                          struct gfs_err *err)
 {
@@ -452,7 +452,7 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
 
     gfsi_master_request_end_view(r);
     unmount.path = path;
-    unmount.checks_nested = gfsi_master_transport_all_keep_metadata(r->m->transport);
+    unmount.checks_nested = true;
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_UNMOUNT;
     entry.unmount = &unmount;
     entry.operation_id = q->operation_id;

@@ -1,5 +1,5 @@
 /* What administrators have said of files and directories: pins, and times to live. Each is a setting in the journal whose key has
- * the inode's id, so it follows renames, and masters of earlier versions keep it. docs/decisions/026-pins-and-ttl.md
+ * the inode's id, so it follows renames. docs/decisions/026-pins-and-ttl.md
  *
  *   policy.c        the settings, and GetPolicies
  *   load_pinned.c   Pin, and the load that carries pins out

@@ -105,7 +105,7 @@ static int propose_progress(struct gfsi_master_request *r, const struct gfsi_mas
     write.writer = q->writer;
     write.proof = gfs_sdk_is_proof(at->proof) ? at->proof : gfsi_master_proof(q->proof);
     write.opens = q->opens;
-    write.copied_node = q->opens && gfsi_master_all_apply_batches(r->m, r->view) ? q->node : 0;
+    write.copied_node = q->opens ? q->node : 0;
     write.closes = q->closes;
     write.keep = q->closes && gfsi_master_keeps_written(r->m, r->view, inode, at);
     /* A stream that has broken off may be behind another one of the same block. */

@@ -205,7 +205,7 @@ void gfsi_master_on_found_quorum(struct gfs_rpc_call *call, const ProtobufCMessa
     }
 }
 
-/* A follower may lag, and a downgrade needs all acknowledged entries in the checkpoint. Without a leader, it has what there is. */
+/* A follower may lag, so it catches up first. Without a leader, the checkpoint has what there is. */
 static void take_checkpoint(void *arg, int status, uint64_t read_index)
 {
     struct admin *admin = arg;

@@ -65,8 +65,7 @@ struct gfsi_master_request {
     struct {
         uint32_t id;
         bool writable;
-        bool tells_xattrs; /* ... and any leader recalls leases when they change, as since 0.3.0 */
-    } last_mount;          /* that an inode of the reply was in */
+    } last_mount; /* that an inode of the reply was in */
 
     uint64_t load;
     uint32_t load_mount;
@@ -217,11 +216,10 @@ int gfsi_master_info_sign_write_ticket(struct gfsi_master_request *r,
 /* NULL: this type of message has no such field. */
 const void *gfsi_master_message_field(const ProtobufCMessage *message, const char *name);
 
-/* A ticket for the file that workers keep for a writer; session 0: to read it. `labelled`: only newer workers get it. */
+/* A ticket for the file that workers keep for a writer; session 0: to read it. A write ticket has a label. */
 int gfsi_master_info_sign_written(struct gfsi_master_request *r,
                                   const struct gfsi_master_inode *inode, uint64_t writer,
-                                  uint64_t session, bool labelled, ProtobufCBinaryData *out,
-                                  struct gfs_err *err);
+                                  uint64_t session, ProtobufCBinaryData *out, struct gfs_err *err);
 
 /* The key that signs. UNAVAIL: there is none yet. */
 int gfsi_master_info_signing_key(struct gfsi_master_view *view, struct gfs_ticket_key *out);

@@ -59,7 +59,6 @@ static int beat(struct gfs_master *m, uint64_t host, const Goosefs__V1__WorkerHe
         }
     }
 
-    response->takes_lists = true;
     response->loads = gfsi_master_loads_run(m->loads);
     response->spared_from = gfsi_master_loads_spared_from(m->loads);
     response->mounts_epoch = state.mounts_epoch;

@@ -187,15 +187,6 @@ int gfsi_master_write_check_length(struct gfsi_master_request *r,
                              length);
 }
 
-/* A worker of c1dc7b61 closes the connection at a ticket with a label. */
-static bool may_label(const struct gfsi_master_request *r, const struct gfsi_master_holders *at)
-{
-    const protobuf_c_boolean *wanted = gfsi_master_message_field(r->message, "labels");
-
-    return (wanted == NULL || *wanted) &&
-           gfsi_master_orphans_all_label(r->m->orphans, at->workers, at->n);
-}
-
 int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                            const struct gfsi_master_writer *writer, Goosefs__V1__WriteGrant *out,
                            struct gfs_err *err)
@@ -221,8 +212,8 @@ int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_mast
     }
 
     memcpy(out->workers, writer->at.workers, size);
-    return gfsi_master_info_sign_written(r, inode, writer->at.writer, writer->session,
-                                         may_label(r, &writer->at), &out->ticket, err);
+    return gfsi_master_info_sign_written(r, inode, writer->at.writer, writer->session, &out->ticket,
+                                         err);
 }
 
 int gfsi_master_write_hear(struct gfsi_master_request *r, struct gfsi_master_writer *writer,
@@ -254,8 +245,7 @@ int gfsi_master_write_propose(struct gfsi_master_request *r, Goosefs__V1__WriteE
 
     entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
     entry.write = write;
-    write->keeps_ctime = gfsi_master_all_apply_batches(r->m, r->view) &&
-                         gfsi_master_view_inode(r->view, write->inode_id, &inode) == 0 &&
+    write->keeps_ctime = gfsi_master_view_inode(r->view, write->inode_id, &inode) == 0 &&
                          gfs_change_log_ctime(inode.ctime_ms, inode.mtime_ms, write->mtime_ms,
                                               gfs_clock_wall_ms()) != write->mtime_ms;
     if (operation_id != NULL) {
@@ -267,13 +257,11 @@ int gfsi_master_write_propose(struct gfsi_master_request *r, Goosefs__V1__WriteE
 
 /* ---- inheriting ----------------------------------------------------------------------------- */
 
-/* Workers that store labels also inherit: both came with 0.3.0. */
 static void add_heir(struct gfsi_master_request *r, uint64_t worker, Goosefs__V1__WriteGrant *out)
 {
     if (out->n_heirs < GFSI_HOLDERS_MAX &&
         gfsi_master_placement_is_sound(r->m->placement, worker, gfsi_master_now_ms()) &&
-        !gfsi_master_is_decommissioned(r->view, worker) &&
-        gfsi_master_orphans_all_label(r->m->orphans, &worker, 1)) {
+        !gfsi_master_is_decommissioned(r->view, worker)) {
         out->heirs[out->n_heirs++] = worker;
     }
 }
@@ -330,7 +318,6 @@ static int offer_inheritance(struct gfsi_master_request *r, const struct gfsi_ma
                                             .label = encoded};
 
     if (inode->length <= COPIED_MAX || (inode->flags & GFSI_OWN) == 0 ||
-        gfsi_master_transport_has_older(r->m->transport) ||
         gfsi_master_follow_needs_copy(r->m->follow, inode) ||
         gfsi_master_label_make(r->m, r->view, inode, ticket.file_id, 0, &label, path) != 0) {
         return 0;

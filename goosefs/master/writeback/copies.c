@@ -527,7 +527,7 @@ void gfsi_master_copies_report(struct gfsi_master_follow *f,
     struct gfsi_master_copy *copy = find_copy(f, q->copied);
 
     if (copy == NULL || copy->inode_id != q->inode_id || copy->state != GFSI_COPY_RUNS ||
-        (q->copied_to != 0 && q->copied_to != copy->to)) {
+        q->copied_to != copy->to) {
         return;
     }
 

@@ -1,4 +1,4 @@
-/* Workers that are on their way out. The journal has a setting for each, so masters of earlier versions keep them, too.
+/* Workers that are on their way out. The journal has a setting for each.
  * Any thread. */
 #ifndef GFSI_DECOMMISSION_PRIV_H
 #define GFSI_DECOMMISSION_PRIV_H

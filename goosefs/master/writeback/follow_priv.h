@@ -147,7 +147,6 @@ struct gfsi_master_step {
     bool unlocks;    /* ... and has failed: its next record says so */
     bool again;      /* COPY, metadata: a former attempt may have done it, or a part of it */
     bool keeps_copy; /* as in the journal's step */
-    bool by_name;    /* of a file: all masters apply an end that has the name */
     bool untouched;  /* as in the journal's step */
     enum gfsi_master_policy policy;
     uint32_t mount_id;

@@ -83,15 +83,12 @@ static enum gfsi_master_policy policy_for(const struct gfsi_master_mount *mount,
     return policy == GFSI_FAIL && replaces ? GFSI_OVERWRITE : policy;
 }
 
-static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                   const struct gfsi_master_mount *mount, const struct gfsi_master_work *work,
-                   bool only_looks)
+static void choose(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
+                   const struct gfsi_master_work *work, bool only_looks)
 {
     const bool has_source = work->kind == GFSI_WORK_COPY || work->kind == GFSI_WORK_DELETE;
     const bool at_bucket = has_source && gfsi_master_origin_is_bucket(f->m, mount);
     const bool renames = work->kind == GFSI_WORK_COPY && gfsi_master_origin_renames(f->m, mount);
-    const bool all_upgraded = gfsi_master_all_apply_batches(f->m, view) &&
-                              !gfsi_master_transport_has_older(f->m->transport);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_step *known;
     struct gfsi_master_pause *pause;
@@ -137,10 +134,9 @@ static void choose(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     step->renames = renames && !step->looks;
     step->again = work->renaming || work->copying;
     step->unmoved = step->renames && !step->again;
-    step->keeps_copy = work->aside && work->copying && !step->looks && all_upgraded;
-    step->by_name = !work->directory && all_upgraded;
-    step->untouched = step->by_name && work->kind == GFSI_WORK_COPY && !work->aside && !renames &&
-                      !step->looks && !step->again && work->expected.known;
+    step->keeps_copy = work->aside && work->copying && !step->looks;
+    step->untouched = !work->directory && work->kind == GFSI_WORK_COPY && !work->aside &&
+                      !renames && !step->looks && !step->again && work->expected.known;
     step->policy = policy_for(mount, work);
     step->mount_id = mount->id;
     step->work = *work;
@@ -159,17 +155,16 @@ static size_t count_active(struct gfsi_master_follow *f)
 }
 
 /* `too_long`: counts the work if the origin can't take it; may be NULL. */
-static void look_at(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                    const struct gfsi_master_mount *mount, const struct gfsi_master_work *work,
-                    struct gfsi_master_too_long *too_long)
+static void look_at(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
+                    const struct gfsi_master_work *work, struct gfsi_master_too_long *too_long)
 {
     const char *refusal = gfsi_master_origin_refusal(f->m, mount, work->to);
 
     if (refusal == NULL && gfsi_master_work_fits(f->m, mount, work)) {
-        choose(f, view, mount, work, false);
+        choose(f, mount, work, false);
     } else if (refusal != NULL && work->renaming) {
         /* An earlier release has begun this rename, which can't have happened. A step that only looks unblocks the inode. */
-        choose(f, view, mount, work, true);
+        choose(f, mount, work, true);
     } else if (too_long != NULL) {
         gfsi_master_too_long_add(too_long, mount, work, refusal);
     }
@@ -230,7 +225,7 @@ static enum go_end go_on(struct gfsi_master_follow *f, struct gfsi_master_view *
         f->looked++;
         if (!can_pass(f, view, at) && gfsi_master_view_work(view, at->inode_id, &work) == 0) {
             if (!gfsi_master_metadata_holds_up(view, &work)) {
-                look_at(f, view, mount, &work, too_long);
+                look_at(f, mount, &work, too_long);
             }
 
             gfsi_master_silent_look(f, view, &work);
@@ -271,7 +266,7 @@ static void look_for_overdue(struct gfsi_master_follow *f)
         while (gfsi_master_view_next_todo(view, &at) == 1 && at.mount_id == mount.id) {
             if (is_overdue(f, view, at.inode_id) &&
                 gfsi_master_view_work(view, at.inode_id, &work) == 0) {
-                look_at(f, view, &mount, &work, NULL);
+                look_at(f, &mount, &work, NULL);
             }
         }
     }

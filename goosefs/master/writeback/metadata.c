@@ -278,21 +278,6 @@ static size_t count_active(const struct gfsi_master_follow *f, uint32_t mount_id
     return n;
 }
 
-/* A master that kept no record of a hard link's object would not delete it with the name, and would list it as a new file. */
-static bool may_copy_links(struct gfsi_master_follow *f)
-{
-    if (gfsi_master_transport_all_keep_metadata(f->m->transport)) {
-        return true;
-    }
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-
-    gfs_str_copy(
-        f->metadata.why, sizeof(f->metadata.why),
-        "hard links wait for a master that is of an earlier release, or has not been reached");
-    return false;
-}
-
 /* False: its mount may begin no more steps now. */
 static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                   const struct gfsi_master_metadata *at)
@@ -302,7 +287,7 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     struct gfsi_master_step *step = NULL;
     const int rc = gfsi_master_metadata_plan(view, at, &inode, &work);
 
-    if ((rc != 0 && rc != GFS_ENOENT) || (rc == 0 && at->parent_id != 0 && !may_copy_links(f))) {
+    if (rc != 0 && rc != GFS_ENOENT) {
         return true;
     }
 

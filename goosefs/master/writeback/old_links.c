@@ -39,7 +39,7 @@ void gfsi_master_old_links_turn(struct gfsi_master_follow *f)
         *links = (struct gfsi_master_old_links){.term = f->term};
     }
 
-    if (links->done || !gfsi_master_transport_all_keep_metadata(f->m->transport)) {
+    if (links->done) {
         return;
     }
 

@@ -12,9 +12,6 @@
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 
-#define PAGE                                                                                       \
-    1000 /* written files of one heartbeat; an older worker's list ends with a shorter page */
-
 struct row {
     struct gfs_map_node link; /* by gfsi_master_file_key() */
     uint64_t worker;
@@ -29,11 +26,10 @@ struct worker {
     uint64_t id;
     uint64_t pass_term;    /* in which all pages of its present pass were checked; 0: one was not */
     uint64_t checked_term; /* ... and those of its last whole pass */
-    bool labels;
-    bool at_start;    /* its next page begins a pass */
-    bool empty;       /* it has no written files */
-    bool awaited;     /* it has yet to send the path of an orphan in this pass ... */
-    bool was_awaited; /* ... or had in the last one */
+    bool at_start;         /* its next page begins a pass */
+    bool empty;            /* it has no written files */
+    bool awaited;          /* it has yet to send the path of an orphan in this pass ... */
+    bool was_awaited;      /* ... or had in the last one */
     bool overflow;
     bool had_overflow;
 };
@@ -194,7 +190,7 @@ bool gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
                               const Goosefs__V1__WorkerHeartbeatRequest *beat)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&o->mutex);
-    const bool ends = beat->labels ? beat->written_ends : beat->n_written < PAGE;
+    const bool ends = beat->written_ends;
     struct worker *w = add_worker(o, beat->worker->id);
 
     if (w == NULL) {
@@ -204,7 +200,6 @@ bool gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
     const bool begins = w->at_start || beat->sequence == 0;
 
     enter_term(o, term);
-    w->labels = beat->labels;
     w->at_start = ends;
     w->empty = begins && ends && beat->n_written == 0;
     w->pass_term = begins || w->pass_term == term ? term : 0;
@@ -231,21 +226,6 @@ void gfsi_master_orphans_suspect(struct gfsi_master_orphans *o, const uint64_t *
             w->pass_term = w->checked_term = 0;
         }
     }
-}
-
-bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t *workers, size_t n)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&o->mutex);
-
-    for (size_t i = 0; i < n; i++) {
-        const struct worker *w = find_worker(o, workers[i]);
-
-        if (w == NULL || !w->labels) {
-            return false;
-        }
-    }
-
-    return n > 0;
 }
 
 void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t id,

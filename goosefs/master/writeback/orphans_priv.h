@@ -42,10 +42,6 @@ bool gfsi_master_orphans_beat(struct gfsi_master_orphans *o, uint64_t term,
 /* The workers may have new orphans. They count as unchecked until they have listed their files again. */
 void gfsi_master_orphans_suspect(struct gfsi_master_orphans *o, const uint64_t *workers, size_t n);
 
-/* Whether all of these workers are known to accept tickets with labels. */
-bool gfsi_master_orphans_all_label(struct gfsi_master_orphans *o, const uint64_t *workers,
-                                   size_t n);
-
 /* Workers are to delete the file. A copy on a worker that is away is forgotten, and listed again when that returns.
  * `shorter_than`: as in OrphansRequest. */
 void gfsi_master_orphans_discard(struct gfsi_master_orphans *o, uint64_t term, uint64_t id,

@@ -62,7 +62,7 @@ static bool is_cache(const struct report *r)
 }
 
 /* Whether the journal has known the file, so that its silence means that the file was uploaded, replaced or removed. A file
- * without a timeline is from an older worker or master: its inode id and session have to be of this group's past, or the
+ * without a timeline was stored by an earlier release: its inode id and session have to be of this group's past, or the
  * origin has to have its version. */
 static bool is_accounted_for(const struct check *c, const struct report *r)
 {
@@ -217,7 +217,7 @@ static void drop_later(struct check *c, const struct report *r, bool is_over)
 
 static void release(struct check *c, const struct report *r)
 {
-    if (c->beat->labels && (r->label.flags & GFS_LABEL_RELEASED) == 0) {
+    if ((r->label.flags & GFS_LABEL_RELEASED) == 0) {
         ORDER(c->response, release, r->file);
     }
 }
@@ -228,7 +228,7 @@ static int relabel(struct check *c, const struct report *r, bool anyway)
     struct gfs_label label;
     char path[GFSI_PATH_MAX];
 
-    if (!c->beat->labels || c->label_bytes > LABELS_MAX ||
+    if (c->label_bytes > LABELS_MAX ||
         gfsi_master_label_make(c->f->m, c->view, &r->inode, r->file->writer, c->beat->worker->id,
                                &label, path) != 0 ||
         (!anyway && r->label.timeline != 0 && gfs_label_same(&label, &r->label))) {
@@ -281,7 +281,7 @@ static int cut(struct check *c, const struct report *r)
 static int keep_orphan(struct check *c, const struct report *r)
 {
     if (!gfsi_master_orphans_note(c->f->m->orphans, c->f->term, c->beat->worker->id, r->file)) {
-        if (c->beat->labels && (r->label.flags & GFS_LABEL_ORPHAN) == 0) {
+        if ((r->label.flags & GFS_LABEL_ORPHAN) == 0) {
             ORDER(c->response, orphan, r->file);
         }
 
@@ -465,8 +465,7 @@ int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_vi
     const int rc = decides ? check_files(&c) : 0;
 
     response->ignores_written = !leads;
-    if (gfsi_master_orphans_beat(f->m->orphans, decides && rc == 0 ? f->term : 0, beat) &&
-        beat->labels) {
+    if (gfsi_master_orphans_beat(f->m->orphans, decides && rc == 0 ? f->term : 0, beat)) {
         gfsi_master_inventory_end_pass(f->m->inventory, beat->worker->id, c.state.applied_index);
     }
 

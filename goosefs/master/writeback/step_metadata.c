@@ -88,8 +88,7 @@ static int record(struct save *s, enum stage stage, int64_t *out)
     saved.begins = stage == BEGUN;
     saved.version = step->version;
     saved.version_id = s->version_id;
-    saved.settles = stage != REFUSED && (*step->version != '\0' || sets_listed_access) &&
-                    gfsi_master_transport_all_keep_metadata(s->job.m->transport);
+    saved.settles = stage != REFUSED && (*step->version != '\0' || sets_listed_access);
     pin.copied = true;
     pin.directory_id = saved.directory_id;
     pin.name = saved.name;

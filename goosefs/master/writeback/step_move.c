@@ -49,7 +49,7 @@ static int file_is_gone(struct gfsi_master_job *job)
     const bool is_replaced = expected->known && strcmp(expected->version, now.version) == 0;
 
     step->lost = !(is_file && step->again && step->renames && (is_source || *job->known == '\0'));
-    step->untouched = step->by_name;
+    step->untouched = !step->work.directory;
     if (!step->lost || (is_file && !step->work.aside && (is_source || !is_replaced))) {
         gfs_str_copy(step->version, sizeof(step->version), now.version);
     }

@@ -25,7 +25,6 @@
 /* What all threads of a walk share. */
 struct results {
     pthread_mutex_t mutex; /* also of the step's end, and of additions to the two logs */
-    bool uncopied;         /* an object stays behind */
     int rc;                /* the first failure of a copy */
     struct gfs_err err;
 };
@@ -232,7 +231,6 @@ static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_t
 
         gfsi_master_conflict_uncopied(job, from, rc);
         gfsi_master_copied_beside(job, from);
-        tree->results->uncopied = true;
         return 0;
     }
 
@@ -550,8 +548,8 @@ int gfsi_master_remove_directory(struct gfsi_master_job *job, const char *path)
 
 /* ---- a directory that moves ------------------------------------------------------------------- */
 
-/* Deletes what a directory has left there. `how` it has moved: RENAMED; "TIME LOG" after a copy, from older masters without
- * the log of sources; "" where a copy to this place was given up. */
+/* Deletes what a directory has left there. `how` it has moved: RENAMED; "0 LOG" after a copy, or "TIME" where an earlier
+ * release kept no log of sources; "" where a copy to this place was given up. */
 static int clear(struct gfsi_master_job *job, uint64_t parent_id, const char *path, const char *how)
 {
     if (strcmp(how, RENAMED) == 0) { /* nothing was left */
@@ -633,7 +631,6 @@ static int prune_former_attempt(const struct tree *copy)
 int gfsi_master_copy_directory(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
-    const int64_t since_ms = gfs_clock_wall_ms() - SKEW_MS;
     struct gfsi_master_moved sources;
     struct gfsi_master_moved targets;
     struct gfs_ufs_stat there;
@@ -668,9 +665,7 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
     gfsi_master_moved_fini(&sources);
     gfsi_master_moved_fini(&targets);
 
-    /* An older master deletes all that is older than the time. */
-    snprintf(step->version, sizeof(step->version), "%" PRId64 " %" PRIu64,
-             results.uncopied ? 1 : since_ms, log);
+    snprintf(step->version, sizeof(step->version), "0 %" PRIu64, log); /* as clear() reads it */
     return rc;
 }
 

@@ -157,7 +157,7 @@ void gfsi_master_steps_describe(const struct gfsi_master_step *step, bool done,
                      ? gfsi_master_write_number(step->work.inode_id, step->work.writer)
                      : 0;
     out->version = (char *)(uintptr_t)step->version;
-    if (done && step->by_name && *step->work.to != '\0' && !step->work.aside &&
+    if (done && !step->work.directory && *step->work.to != '\0' && !step->work.aside &&
         step->term == step->follow->term) {
         const char *slash = strrchr(step->work.to, '/');
         const char *name = slash != NULL ? slash + 1 : step->work.to;

@@ -135,10 +135,8 @@ static bool forbids_spilling(struct gfs_master *m, struct gfsi_master_view *view
         return at->kept;
     }
 
-    /* A master of c1dc7b61 would list spilled segments as ordinary files, which users could delete. */
-    return gfsi_master_transport_has_older(m->transport) ||
-           (at != NULL ? gfsi_master_keeps_written(m, view, inode, at)
-                       : gfsi_master_keeps(m, view, inode));
+    return at != NULL ? gfsi_master_keeps_written(m, view, inode, at)
+                      : gfsi_master_keeps(m, view, inode);
 }
 
 int gfsi_master_label_make(struct gfs_master *m, struct gfsi_master_view *view,

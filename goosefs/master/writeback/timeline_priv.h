@@ -2,7 +2,7 @@
  *
  * Each leader's term is a timeline with a random id. The first entry of a later term records at which index it has ended in this journal.
  * A journal that is empty, restored from a backup or older than the label lacks the timeline, or ends it before the
- * label's index. All of it is in settings, which older masters store without reading them. */
+ * label's index. All of it is in settings. */
 #ifndef GFSI_TIMELINE_PRIV_H
 #define GFSI_TIMELINE_PRIV_H
 

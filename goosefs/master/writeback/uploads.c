@@ -13,7 +13,6 @@
 #include "registry/placement_priv.h"
 #include "quorum/quorum_priv.h"
 
-#define LARGE_MAX 128  /* of large files for a worker before 0.3.0, which takes 256 uploads */
 #define REPEAT_MS 1000 /* a task is told again: a worker gives up one of which it hears nothing */
 #define WANTED_MS 1000 /* before the next try, when somebody waits */
 
@@ -132,12 +131,11 @@ static void note_restart(struct gfsi_master_follow *f, uint64_t worker)
     }
 }
 
-/* A worker counts a heartbeat when it has handled the answer. One before 0.3.0, without labels, sends quick heartbeats only
- * while each answer has tasks. */
+/* A worker counts a heartbeat when it has handled the answer. */
 static bool has_task(const Goosefs__V1__WorkerHeartbeatRequest *beat,
                      const struct gfsi_master_step *step, int64_t now_ms)
 {
-    return beat->labels && step->told_sequence != 0 && beat->sequence >= step->told_sequence &&
+    return step->told_sequence != 0 && beat->sequence >= step->told_sequence &&
            now_ms - step->told_ms < REPEAT_MS;
 }
 
@@ -150,7 +148,6 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
     const int64_t now_ms = gfsi_master_now_ms();
     struct gfsi_master_step *step;
     uint64_t worker = beat->worker->id;
-    size_t large = 0;
     int rc = fill_stops(f, view, worker, arena, response);
 
     rc = rc != 0 ? rc : gfsi_master_copies_fill(f, view, worker, arena, response);
@@ -165,11 +162,7 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
     TAILQ_FOREACH(step, &f->active, in_list)
     {
         if (step->state != GFSI_STEP_UPLOADS || step->worker != worker ||
-            (!beat->labels && step->length > GFSI_LARGE_FILE && large++ >= LARGE_MAX)) {
-            continue; /* the first ones stay the first until they end */
-        }
-
-        if (has_task(beat, step, now_ms)) {
+            has_task(beat, step, now_ms)) {
             continue;
         }
 

@@ -182,8 +182,6 @@ void gfsi_master_writers_end_entry(const struct gfs_master *m, struct gfsi_maste
     out->workers = (uint64_t *)(uintptr_t)at->workers;
     out->n_workers = at->n;
     out->keep = gfsi_master_keeps_written(m, view, inode, at);
-    if (gfsi_master_all_apply_batches(m, view)) {
-        out->mark = at->mark;
-        out->keeps_ctime = true;
-    }
+    out->mark = at->mark;
+    out->keeps_ctime = true;
 }

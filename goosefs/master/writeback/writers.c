@@ -387,14 +387,6 @@ bool gfsi_master_is_holder(const struct gfsi_master_holders *at, uint64_t worker
     return false;
 }
 
-bool gfsi_master_all_apply_batches(const struct gfs_master *m, struct gfsi_master_view *view)
-{
-    /* A delegation in the journal vouches for masters that have not been reached, but may be from before a downgrade. */
-    return gfsi_master_view_has_delegated(view)
-               ? !gfsi_master_transport_has_older(m->transport)
-               : gfsi_master_transport_all_apply_batches(m->transport);
-}
-
 size_t gfsi_master_copies_of(const struct gfs_master *m, struct gfsi_master_view *view,
                              uint32_t mount_id)
 {

@@ -151,10 +151,6 @@ bool gfsi_master_keeps_written(const struct gfs_master *m, struct gfsi_master_vi
                                const struct gfsi_master_inode *inode,
                                const struct gfsi_master_holders *at);
 
-/* Whether no master is older than 0.3.0. Such a master can't apply a batch, and would ignore a WriteEntry's `mark` and
- * `keeps_ctime`, and diverge. */
-bool gfsi_master_all_apply_batches(const struct gfs_master *m, struct gfsi_master_view *view);
-
 /* How many workers have what is written on a mount, if there are as many. */
 size_t gfsi_master_copies_of(const struct gfs_master *m, struct gfsi_master_view *view,
                              uint32_t mount_id);

@@ -35,6 +35,7 @@ static void beat(struct worker *w)
 
     tier.capacity = INT64_C(1) << 40;
     info.id = w->id;
+    info.room = tier.usable = tier.capacity;
     info.host = w->host;
     info.data_address = w->address;
     info.tiers = &tiers;

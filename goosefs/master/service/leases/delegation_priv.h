@@ -67,9 +67,6 @@ int gfsi_master_delegations_beat(struct gfsi_master_delegations *all,
                                  Goosefs__V1__WorkerHeartbeatResponse *response);
 /* Whether this leader has ended a delegation of the client because no worker answered. True once. */
 bool gfsi_master_delegations_take_loss(struct gfsi_master_delegations *all, uint32_t client);
-/* Whether all of these workers have said that they keep logs. */
-bool gfsi_master_delegations_can_log(struct gfsi_master_delegations *all, const uint64_t *workers,
-                                     size_t n);
 
 /* ---- delegation_service.c ---- */
 

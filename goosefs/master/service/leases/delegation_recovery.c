@@ -20,41 +20,6 @@
 
 /* ---- heartbeats ----------------------------------------------------------------------------- */
 
-static uint64_t *find_keeper(struct gfsi_master_delegations *all, uint64_t worker)
-{
-    for (size_t i = 0; i < all->n_log_keepers && i < GFSI_WORKERS_MAX; i++) {
-        if (all->log_keepers[i] == worker) {
-            return &all->log_keepers[i];
-        }
-    }
-    return NULL;
-}
-
-static void note_keeper(struct gfsi_master_delegations *all,
-                        const Goosefs__V1__WorkerHeartbeatRequest *beat)
-{
-    uint64_t *known = find_keeper(all, beat->worker->id);
-
-    if (known == NULL && beat->keeps_logs) {
-        all->log_keepers[all->n_log_keepers++ % GFSI_WORKERS_MAX] = beat->worker->id;
-    } else if (known != NULL && !beat->keeps_logs) {
-        *known = 0; /* it was downgraded */
-    }
-}
-
-bool gfsi_master_delegations_can_log(struct gfsi_master_delegations *all, const uint64_t *workers,
-                                     size_t n)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&all->mutex);
-
-    for (size_t i = 0; i < n; i++) {
-        if (find_keeper(all, workers[i]) == NULL) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* The worker's bit in w->reported; 0: it has no log of this delegation. */
 static unsigned bit_of(const struct gfsi_master_watch *w, uint64_t worker)
 {
@@ -155,7 +120,6 @@ int gfsi_master_delegations_beat(struct gfsi_master_delegations *all,
     const int64_t now_ms = gfsi_master_now_ms();
     int rc = 0;
 
-    note_keeper(all, beat);
     for (size_t i = 0; i < beat->n_log_tails; i++) {
         take_tail(all, beat->worker->id, beat->log_tails[i]);
     }

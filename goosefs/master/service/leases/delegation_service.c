@@ -54,9 +54,6 @@ static const char *find_objection(struct gfsi_master_request *r,
     struct gfsi_master_state state;
 
     gfsi_master_view_state(r->view, &state);
-    if (!gfsi_master_all_apply_batches(r->m, r->view)) {
-        return "a master is of an earlier release, or has not been reached yet";
-    }
     if ((dir->flags & (GFSI_DIRECTORY | GFSI_LOADED)) != (GFSI_DIRECTORY | GFSI_LOADED) ||
         gfsi_master_edit_check(r, dir, NULL) != 0) {
         return "it is no writable directory that has been listed";
@@ -204,9 +201,8 @@ static int propose_delegate(struct gfsi_master_request *r, const struct gfsi_mas
         }
     } else if (find_of_client(r->view, q->client, q->proof, &d) != 0) {
         return refuse(r, "the client's former delegation has not ended yet");
-    } else if (gfsi_master_write_place(r, dir, q->client, q->proof, &at, NULL) != 0 ||
-               !gfsi_master_delegations_can_log(r->m->delegations, at.workers, at.n)) {
-        return refuse(r, "there is no worker, or one is of an earlier release");
+    } else if (gfsi_master_write_place(r, dir, q->client, q->proof, &at, NULL) != 0) {
+        return refuse(r, "there is no worker");
     } else {
         delegate.count = gfsi_master_delegations_take_count(r->m->delegations, q->client);
         delegate.first_writer = (uint64_t)q->client << 32 |

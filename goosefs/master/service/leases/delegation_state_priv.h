@@ -50,8 +50,6 @@ struct gfsi_master_delegations {
     struct gfsi_master_holdoffs holdoffs;
     /* By client number: the inode ids of its next delegation; 0: it has had none. Clients may share a place. */
     uint32_t demands[GFSI_DEMAND_PLACES];
-    uint64_t log_keepers[GFSI_WORKERS_MAX]; /* a ring of workers */
-    size_t n_log_keepers;
 };
 
 /* Under the mutex. NULL: there is none; or no memory for one, if `d` is given. */

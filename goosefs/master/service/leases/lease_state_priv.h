@@ -5,7 +5,7 @@
 #include "registry/leases_priv.h"
 #include "service/leases/lease_priv.h"
 
-/* Sessions are settings in the journal: masters of earlier versions, which don't know them, keep them all the same. */
+/* Sessions are settings in the journal. */
 #define GFSI_SESSION_PREFIX "lease.session."
 
 struct gfsi_master_leases {

@@ -57,17 +57,6 @@ size_t gfsi_load_place(const struct gfsi_load_job *job, uint64_t inode_id, uint6
         return 0;
     }
 
-    for (size_t i = first; i < n; i++) {
-        const struct gfsi_load_worker *worker = &loads->workers[loads->order[i]];
-
-        if (!worker->loads) {
-            snprintf(why, GFSI_LOAD_WHY_MAX,
-                     "worker %s is of an earlier version that takes no part in loads: update it",
-                     worker->host);
-            return 0;
-        }
-    }
-
     *out = loads->order + first;
     return n - first;
 }

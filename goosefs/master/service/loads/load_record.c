@@ -1,5 +1,5 @@
-/* Loads are settings in the journal, as the sessions of clients are: masters of earlier versions, which don't know them,
- * keep them all the same. A setting is text, so the message is written in hexadecimal digits. */
+/* Loads are settings in the journal, as the sessions of clients are.
+ * A setting is text, so the message is written in hexadecimal digits. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -111,17 +111,3 @@ bool gfs_test_sends_over_own_link(struct gfsi_master_transport *t, uint64_t peer
 
     return p != NULL && p->out != NULL && gfsi_master_peer_link(t, p) == p->out;
 }
-
-void gfs_test_set_peers_older(struct gfs_master *m, bool older)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&m->transport->mutex);
-
-    for (size_t i = 0; i < GFSI_TRANSPORT_SLOTS; i++) {
-        m->transport->peers[i].is_older = older;
-    }
-}
-
-bool gfs_test_is_linked(struct gfs_master *m, uint64_t peer)
-{
-    return gfs_test_has_both_links(m->transport, peer);
-}

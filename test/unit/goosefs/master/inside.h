@@ -31,10 +31,6 @@ struct gfsi_master_transport;
 bool gfs_test_has_both_links(struct gfsi_master_transport *t, uint64_t peer);
 bool gfs_test_sends_over_own_link(struct gfsi_master_transport *t, uint64_t peer);
 
-/* Makes a master take its peers for c1dc7b61, or for its own release again. A link that comes up later undoes it. */
-void gfs_test_set_peers_older(struct gfs_master *m, bool older);
-bool gfs_test_is_linked(struct gfs_master *m, uint64_t peer); /* in both directions */
-
 /* By how much the wall clock of this process is wrong. */
 extern int64_t gfs_test_clock_jump_ms;
 

@@ -25,7 +25,6 @@ class Editor
     std::string repeat;
     uint64_t rights = 0, to_rights = 0; // by which the caller was judged
     uint64_t proof = 0;                 // the client's secret
-    bool labels = true;
     uint32_t creator = 1000;
 
     Reply Create(uint64_t parent, const std::string &name, uint32_t client = 0,
@@ -41,7 +40,6 @@ class Editor
         q.gid = 100;
         q.rights = rights;
         q.proof = proof;
-        q.labels = labels;
         return Call("Create", q);
     }
     Reply CreateUnnamed(uint64_t parent, uint32_t client)
@@ -98,7 +96,6 @@ class Editor
         q.truncate = truncate;
         q.rights = rights;
         q.proof = proof;
-        q.labels = labels;
         return Call("OpenWrite", q);
     }
     struct Progress {
@@ -131,7 +128,6 @@ class Editor
         q.left = p.left;
         q.changed = p.changed;
         q.proof = proof;
-        q.labels = labels;
         return Call("WriteProgress", q);
     }
     Reply Remove(uint64_t parent, const std::string &name, bool directory = false)
@@ -295,7 +291,7 @@ class WritableMount : public testing::Test
         Goosefs__V1__TierInfo *tiers[] = {&tier};
         std::string host = "worker-" + std::to_string(id);
         std::string data = host + ":1";
-        tier.capacity = room;
+        tier.capacity = tier.usable = w.room = room;
         w.id = id;
         w.host = host.data();
         w.data_address = data.data();
@@ -319,9 +315,7 @@ class WritableMount : public testing::Test
         q.written = list.data();
         q.n_written = id == wiped ? 0 : list.size();
         q.written_ends = wiped != 0;
-        q.labels = sends_labels || q.written_ends;
         q.short_of_room = short_of_room;
-        q.keeps_logs = keeps_logs;
         q.sequence = sequence;
         return cluster.OnLeader([&](Caller &caller) {
             return caller.Call(goosefs__v1__worker_master__descriptor, "Heartbeat", &q.base);
@@ -357,8 +351,6 @@ class WritableMount : public testing::Test
     const char *disk_error = "Input/output error";
     uint64_t wiped = 0;         // the worker that lists no file
     bool short_of_room = false; // says each worker
-    bool keeps_logs = false;    // the same
-    bool sends_labels = false;  // the same
     uint64_t sequence = 0;      // of each beat; 0: the worker has just been started
     Editor edit{
         [this](const char *method, const ProtobufCMessage *q) { return OnLeader(method, q); }};

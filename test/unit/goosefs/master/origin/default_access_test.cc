@@ -125,41 +125,19 @@ TEST_F(DefaultAccess, RefusesMalformedValues)
     EXPECT_EQ(Stat("/b").code, GFS_ENOENT);
 }
 
-class DefaultAccessWithThree : public BucketMount
+TEST_F(DefaultAccess, YieldsToADirectorysOwnMarker)
 {
-  protected:
-    DefaultAccessWithThree() : BucketMount(3)
-    {
-    }
-};
-
-// A master of c1dc7b61 would ignore that part of the journal entry, and diverge.
-TEST_F(DefaultAccessWithThree, YieldsToADirectorysOwnMarkerUnlessAMasterIsOfAnEarlierRelease)
-{
-    bucket.Put("mixed/file");
-    bucket.Put("upgraded/file");
-    cluster.StartAll();
+    bucket.Put("dir/file");
     ASSERT_EQ(MountBucket().code, 0);
     ASSERT_EQ(cluster.OnLeader([](Caller &leader) { return leader.List("/b"); }).code, 0);
 
-    for (const bool older : {false, true}) {
-        const std::string name = older ? "mixed" : "upgraded";
+    bucket.PutMarker("dir", 0710); // the parent's listing has not seen it
+    ASSERT_EQ(cluster.OnLeader([](Caller &leader) { return leader.List("/b/dir"); }).code, 0);
 
-        for (int i = 1; i <= 3; i++) {
-            ASSERT_TRUE(
-                Eventually([&] { return gfs_test_is_linked(cluster.Master(i), i % 3 + 1); }));
-            gfs_test_set_peers_older(cluster.Master(i), older);
-        }
-        bucket.PutMarker(name, 0710); // the parent's listing has not seen it
-        ASSERT_EQ(cluster.OnLeader([&](Caller &leader) { return leader.List("/b/" + name); }).code,
-                  0);
+    const Reply reply = Stat("/b/dir");
 
-        const Reply reply = Stat("/b/" + name);
-
-        ASSERT_EQ(reply.code, 0) << reply.text;
-        EXPECT_EQ(reply.As<Goosefs__V1__GetStatusResponse>()->info->mode, older ? 0555u : 0710u)
-            << name;
-    }
+    ASSERT_EQ(reply.code, 0) << reply.text;
+    EXPECT_EQ(reply.As<Goosefs__V1__GetStatusResponse>()->info->mode, 0710u);
 }
 
 } // namespace

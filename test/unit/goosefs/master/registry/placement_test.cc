@@ -30,8 +30,7 @@ class Placement : public ::testing::Test
         info.id = worker;
         info.tiers = tiers;
         info.n_tiers = 1;
-        info.has_room = room >= 0;
-        info.room = info.has_room ? static_cast<uint64_t>(room) : 0;
+        info.room = room >= 0 ? static_cast<uint64_t>(room) : tier.capacity;
         gfsi_master_placement_beat(placement_, &info, host, now_ms);
     }
     std::vector<uint64_t> Choose(uint64_t host, size_t want, std::vector<uint64_t> has = {},

@@ -70,7 +70,7 @@ class SdkMaster : public testing::Test
         Goosefs__V1__WorkerInfo w = GOOSEFS__V1__WORKER_INFO__INIT;
         Goosefs__V1__TierInfo tier = GOOSEFS__V1__TIER_INFO__INIT;
         Goosefs__V1__TierInfo *tiers[] = {&tier};
-        tier.capacity = uint64_t{1} << 40;
+        tier.capacity = w.room = uint64_t{1} << 40;
         w.id = id;
         w.host = Text("worker");
         w.data_address = Text(address);

@@ -59,7 +59,7 @@ class Copies : public Follow
         Goosefs__V1__ReportUploadRequest q = GOOSEFS__V1__REPORT_UPLOAD_REQUEST__INIT;
         q.inode_id = written[0].first;
         q.copied = writer;
-        q.copied_to = by;
+        q.copied_to = by != 0 ? by : third;
         q.error = error;
         EXPECT_EQ(cluster
                       .OnLeader([&](Caller &caller) {

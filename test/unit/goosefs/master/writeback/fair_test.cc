@@ -56,20 +56,6 @@ TEST_F(Fair, large_files_of_one_client_leave_room_for_those_of_others)
     EXPECT_EQ(waits, 1);
 }
 
-TEST_F(Fair, a_worker_of_an_earlier_release_keeps_half_of_its_queue_for_small_files)
-{
-    sends_labels = true;
-    for (uint32_t i = 0; i < 150; i++) {
-        WriteLarge("large" + std::to_string(i), 7 + i % 10);
-    }
-    const uint64_t small = Write(dir, "small", 7);
-    ASSERT_TRUE(Eventually([&] { return Tasks(1).size() == 151; }));
-
-    sends_labels = false;
-    EXPECT_EQ(Tasks(1).size(), 129u);
-    EXPECT_TRUE(IsTold(small));
-}
-
 TEST_F(Fair, a_worker_hears_of_a_file_behind_another_clients_backlog)
 {
     for (int i = 0; i < 300; i++) {
@@ -124,7 +110,6 @@ TEST_F(TwoMounts, uploads_of_many_clients_leave_room_for_the_other_mount)
 
 TEST_F(TwoMounts, large_files_of_many_clients_leave_room_for_the_other_mount)
 {
-    sends_labels = true;
     for (uint32_t i = 0; i < 300; i++) {
         WriteLarge("stuck" + std::to_string(i), 7 + i % 10);
     }

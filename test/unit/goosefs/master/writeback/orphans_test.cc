@@ -39,7 +39,7 @@ class OrphanTable : public testing::Test
             gfsi_master_orphans_note(orphans_, 1, id, &file);
         }
         beat.worker = &worker;
-        beat.labels = beat.written_ends = 1;
+        beat.written_ends = 1;
         beat.n_written = n_orphans;
         gfsi_master_orphans_beat(orphans_, 1, &beat);
     }

@@ -31,15 +31,15 @@ class Overdue : public Follow
         }
         return false;
     }
-    // The tasks in the answer to heartbeat `number` of worker 1. Workers have labels since 0.3.0.
-    size_t CountTasks(uint64_t number, bool labels)
+    // The tasks in the answer to heartbeat `number` of worker 1.
+    size_t CountTasks(uint64_t number)
     {
         Goosefs__V1__WorkerHeartbeatRequest q = GOOSEFS__V1__WORKER_HEARTBEAT_REQUEST__INIT;
         Goosefs__V1__WorkerInfo worker = GOOSEFS__V1__WORKER_INFO__INIT;
         Goosefs__V1__TierInfo tier = GOOSEFS__V1__TIER_INFO__INIT, *tiers[] = {&tier};
         std::string host = "worker-1", address = "worker-1:1";
 
-        tier.capacity = uint64_t{1} << 40;
+        tier.capacity = worker.room = uint64_t{1} << 40;
         worker.id = 1;
         worker.host = host.data();
         worker.data_address = address.data();
@@ -47,7 +47,6 @@ class Overdue : public Follow
         worker.n_tiers = 1;
         q.worker = &worker;
         q.sequence = number;
-        q.labels = labels;
 
         const Reply reply = cluster.OnLeader([&](Caller &caller) {
             return caller.Call(goosefs__v1__worker_master__descriptor, "Heartbeat", &q.base);
@@ -293,20 +292,15 @@ TEST_F(Overdue, an_upload_is_stopped_when_its_name_is_gone)
 
 TEST_F(Overdue, a_worker_is_told_a_task_again_only_after_a_lost_answer_or_a_second)
 {
-    bool labels = true;
-    const auto tasks = [&](uint64_t number) { return CountTasks(number, labels); };
-
     Beat(1);
     WriteFile(dir, "x", "one");
-    ASSERT_TRUE(Eventually([&] { return tasks(0) == 1; }));
-    EXPECT_EQ(tasks(0), 1u) << "the answer was lost";
+    ASSERT_TRUE(Eventually([&] { return CountTasks(0) == 1; }));
+    EXPECT_EQ(CountTasks(0), 1u) << "the answer was lost";
 
     uint64_t next = 1;
-    EXPECT_TRUE(Eventually([&] { return tasks(next++) == 0; }));
+    EXPECT_TRUE(Eventually([&] { return CountTasks(next++) == 0; }));
     Jump(1000);
-    EXPECT_EQ(tasks(next++), 1u);
-    labels = false;
-    EXPECT_EQ(tasks(next++), 1u) << "an older worker";
+    EXPECT_EQ(CountTasks(next++), 1u);
 }
 
 } // namespace

@@ -68,7 +68,7 @@ class Retention : public Follow
             gfs_label_encode(&file.label, row->label.data);
             list.push_back(row);
         }
-        tier.capacity = uint64_t{1} << 40;
+        tier.capacity = w.room = uint64_t{1} << 40;
         w.id = kWorker;
         w.host = host;
         w.data_address = address;
@@ -77,9 +77,8 @@ class Retention : public Follow
         q.worker = &w;
         q.written = list.data();
         q.n_written = list.size();
-        q.labels = q.written_ends = labels;
+        q.written_ends = true;
         q.short_of_room = true;
-        q.keeps_logs = true;
         q.log_tails = tails.data();
         q.n_log_tails = tails.size();
         const Reply reply = Call("Heartbeat", &q.base);
@@ -189,7 +188,8 @@ class Retention : public Follow
 
     std::map<uint64_t, Held> held; // by writer
     std::vector<uint64_t> released;
-    bool labels = true, decided = false;
+    bool labels = true; // false: the files are as an earlier release stored them
+    bool decided = false;
     int relabels = 0;
 };
 
@@ -249,26 +249,18 @@ TEST_F(Retention, two_orphans_with_one_writer_number_are_listed_and_discarded_ap
     EXPECT_EQ(held.count(2), 1U);
 }
 
-TEST_F(Retention, a_write_ticket_has_a_label_only_for_clients_and_workers_that_know_labels)
+TEST_F(Retention, a_write_ticket_has_a_label_and_the_path_in_the_namespace)
 {
-    const auto path_in_ticket = [&](const std::string &name) {
-        Exchange();
-        const Reply made = edit.Create(dir, name, 7);
-        const ProtobufCBinaryData &bytes = made.As<Goosefs__V1__CreateResponse>()->write->ticket;
-        gfs_write_ticket ticket = {};
-        EXPECT_EQ(gfs_write_ticket_read(bytes.data, bytes.len, &ticket), 0);
-        EXPECT_EQ(ticket.label != nullptr, labels && edit.labels);
-        return std::string(ticket.path);
-    };
-    EXPECT_EQ(path_in_ticket("x"), "/m/x");
-    edit.labels = false;
-    EXPECT_EQ(path_in_ticket("z"), "z");
-    edit.labels = true;
-    labels = false;
-    EXPECT_EQ(path_in_ticket("y"), "y");
+    Exchange();
+    const Reply made = edit.Create(dir, "x", 7);
+    const ProtobufCBinaryData &bytes = made.As<Goosefs__V1__CreateResponse>()->write->ticket;
+    gfs_write_ticket ticket = {};
+    ASSERT_EQ(gfs_write_ticket_read(bytes.data, bytes.len, &ticket), 0);
+    EXPECT_NE(ticket.label, nullptr);
+    EXPECT_STREQ(ticket.path, "/m/x");
 }
 
-TEST_F(Retention, holders_that_know_labels_inherit_a_large_file_under_an_unconfirmed_label)
+TEST_F(Retention, holders_inherit_a_large_file_under_an_unconfirmed_label)
 {
     const uint64_t writer = WriteAhead("x", false), length = 1 << 20;
     const uint64_t inode = held[writer].inode;
@@ -285,46 +277,6 @@ TEST_F(Retention, holders_that_know_labels_inherit_a_large_file_under_an_unconfi
     EXPECT_EQ(std::tie(label.base, ticket.file_id, ticket.length_max),
               std::tie(writer, grant->writer, length));
     EXPECT_EQ(label.flags & (GFS_LABEL_INHERITS | GFS_LABEL_CURRENT), GFS_LABEL_INHERITS);
-
-    labels = false;
-    Exchange();
-    const Reply again = edit.OpenWrite(inode, 7);
-    ASSERT_EQ(again.code, 0) << again.text;
-    EXPECT_EQ(again.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs, 0u);
-}
-
-class RetentionWithThree : public Retention
-{
-  protected:
-    RetentionWithThree() : Retention(3)
-    {
-    }
-    void SetPeersOlder(bool older)
-    {
-        for (int i = 1; i <= 3; i++) {
-            gfs_test_set_peers_older(cluster.Master(i), older);
-        }
-    }
-};
-
-// A leader of c1dc7b61 could never confirm the new file to its heirs.
-TEST_F(RetentionWithThree, no_file_is_inherited_while_a_master_is_of_an_earlier_release)
-{
-    const uint64_t writer = WriteAhead("x", false), inode = held[writer].inode;
-    ASSERT_EQ(edit.WriteProgress(inode, writer, {.length = 1 << 20, .closes = true}).code, 0);
-    for (const bool older : {true, false}) {
-        SetPeersOlder(older);
-        const Reply opened = edit.OpenWrite(inode, 7);
-        ASSERT_EQ(opened.code, 0) << opened.text;
-        EXPECT_EQ(opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs, older ? 0u : 1u);
-    }
-}
-
-TEST_F(RetentionWithThree, no_file_is_spilled_while_a_master_is_of_an_earlier_release)
-{
-    EXPECT_EQ(held[WriteAhead("x", false)].label.flags & GFS_LABEL_KEPT, 0u);
-    SetPeersOlder(true);
-    EXPECT_EQ(held[WriteAhead("y", false)].label.flags & GFS_LABEL_KEPT, GFS_LABEL_KEPT);
 }
 
 TEST_F(Retention, the_label_of_an_open_file_says_whether_it_may_be_spilled)
@@ -383,7 +335,7 @@ TEST_F(Retention, what_the_journal_can_not_account_for_stays_even_on_a_full_work
     EXPECT_EQ(held.count(2), 0u);
 }
 
-TEST_F(Retention, the_files_of_an_older_worker_stay_with_masters_that_begin_empty)
+TEST_F(Retention, files_without_labels_stay_with_masters_that_begin_empty)
 {
     labels = false;
     for (uint64_t writer = 1; writer <= 450; writer++) { // three pages

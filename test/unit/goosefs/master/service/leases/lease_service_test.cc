@@ -175,7 +175,6 @@ class LeaseService : public WritableMount
     {
         uint64_t delegation = 0;
 
-        keeps_logs = true;
         n_delegations++;
         EXPECT_EQ(cluster.At(1).List("/m/d").code, 0);
         EXPECT_TRUE(Eventually([&] {

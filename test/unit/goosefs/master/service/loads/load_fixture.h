@@ -18,7 +18,6 @@ namespace gfs_test
 struct FakeWorker {
     uint64_t id = 0;
     uint64_t capacity = 1 << 30;
-    bool loads = true; // else it is of an earlier version
     bool lives = true;
     std::map<std::string, uint64_t> cached; // "path version offset": bytes
     std::set<std::string> refused;          // paths that the origin does not give it
@@ -81,13 +80,12 @@ class LoadService : public testing::Test
             char alias[] = "HDD";
 
             tier.alias = alias;
-            tier.capacity = w.capacity;
+            tier.capacity = tier.usable = w.capacity;
             info.id = w.id;
             info.host = host.data();
             info.data_address = data.data();
             info.tiers = tiers;
             info.n_tiers = 1;
-            info.loads = w.loads;
             info.start_time_ms = w.started_ms;
             info.leaving = !w.lives;
             q.worker = &info;
@@ -214,7 +212,7 @@ class LoadService : public testing::Test
         EXPECT_TRUE(Eventually([&] {
             BeatAll();
             for (auto &entry : workers) {
-                if (entry.second.lives && entry.second.loads) {
+                if (entry.second.lives) {
                     Work(entry.second);
                 }
             }

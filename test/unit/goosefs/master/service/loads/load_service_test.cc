@@ -79,7 +79,7 @@ TEST_F(LoadService, more_copies_than_workers_put_every_extent_on_each_worker)
     EXPECT_EQ(Load(reply)->state, GOOSEFS__V1__LOAD_STATE__LOAD_COMPLETE) << Load(reply)->error;
     EXPECT_EQ(Load(reply)->bytes_done, 20 * length);
     EXPECT_EQ(Load(reply)->files_done, 1u);
-    EXPECT_EQ(Load(reply)->targets[0]->copies, 16u) << "older masters take no more";
+    EXPECT_EQ(Load(reply)->targets[0]->copies, 16u);
     for (const auto &entry : workers) {
         EXPECT_EQ(entry.second.fetched, length) << entry.first;
         from_origin += entry.second.fetched - entry.second.copied;
@@ -173,18 +173,6 @@ TEST_F(LoadService, one_that_does_not_fit_fails_with_both_numbers)
     EXPECT_EQ(load->bytes, 20500u);
     EXPECT_NE(std::string(load->error).find("20500 and 20000"), std::string::npos) << load->error;
     EXPECT_EQ(workers[1].fetched, 0u);
-}
-
-TEST_F(LoadService, a_worker_of_an_earlier_version_is_named)
-{
-    workers[1].loads = false;
-    BeatAll();
-    ASSERT_EQ(Start("a", {{"/m/f"}}).code, 0);
-    const Reply reply = Finish("a");
-    EXPECT_EQ(Load(reply)->state, GOOSEFS__V1__LOAD_STATE__LOAD_FAILED);
-    EXPECT_NE(std::string(Load(reply)->error).find("worker-1 is of an earlier version"),
-              std::string::npos)
-        << Load(reply)->error;
 }
 
 TEST_F(LoadService, it_goes_on_under_another_leader)
