@@ -183,8 +183,7 @@ int gfsi_writer_ask_all(struct gfs_writer *w, const struct gfsi_write_request *r
     gfsi_write_exchange(request, lanes, n, deadline);
     for (size_t i = 0; i < n; i++) {
         gfsi_writer_ticket_put(w, lanes[i].ticket);
-        /* An older worker ends the connection for a snapshot, and is well. */
-        if (lanes[i].worker != NULL && !lanes[i].skip && request->type != GFS_DATA_SNAPSHOT) {
+        if (lanes[i].worker != NULL && !lanes[i].skip) {
             gfsi_client_worker_note(lanes[i].worker, lanes[i].rc);
         }
     }

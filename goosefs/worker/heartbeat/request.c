@@ -30,7 +30,6 @@ static void fill_worker(struct gfsi_worker_master *m, struct gfsi_worker_heartbe
     r->worker.has_room = true;
     r->worker.proves = true;
     r->worker.sdk_port = worker->sdk != NULL ? gfsi_worker_server_port(worker->server) : 0;
-    r->worker.loads = true;
     r->worker.fans_out = true;
     r->worker.zone = text(gfsi_worker_zone_name(worker->zone));
     r->worker.time_ms = gfs_clock_wall_ms();
@@ -123,7 +122,6 @@ int gfsi_worker_heartbeat_fill(struct gfsi_worker_master *m, struct gfsi_worker_
     }
     gfsi_worker_written_report_fill(m->written, gfs_clock_mono(), m->leads && m->passes < 2,
                                     &r->message);
-    r->message.keeps_logs = true;
     r->message.log_tails = m->tails.list;
     r->message.n_log_tails = m->tails.n;
     r->message.mounts_epoch = gfsi_worker_mounts_epoch(m->link->worker->mounts);

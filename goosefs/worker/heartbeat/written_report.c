@@ -190,7 +190,6 @@ void gfsi_worker_written_report_fill(struct gfsi_worker_written_report *report, 
 
     report->filled_ns = now;
     out->short_of_room = is_short;
-    out->labels = true;
     out->written = report->list;
     out->n_written = 0;
     if (report->ignored) { /* a follower learns only whether the list is empty */

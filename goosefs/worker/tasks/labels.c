@@ -27,7 +27,7 @@ static void store(struct gfsi_worker_written *written, const batch *b)
         gfsi_worker_written_label(written, id, &label, file->path);
         gfsi_worker_written_name_version(written, id, file->version_id);
     }
-    for (size_t i = 0; i < b->n_release_written; i++) {
+    for (size_t i = 0; i < GFSI_ORDERS(b, release); i++) {
         gfsi_worker_written_flag(written, GFSI_ORDERED(b, release, i), GFS_LABEL_RELEASED);
     }
     if (b->n_orphan_written > 0) {
@@ -41,7 +41,7 @@ static bool store_orphans(struct gfsi_worker_written *written, const batch *b)
 {
     bool stored = true;
 
-    for (size_t i = 0; i < b->n_orphan_written; i++) {
+    for (size_t i = 0; i < GFSI_ORDERS(b, orphan); i++) {
         stored &= gfsi_worker_written_flag(written, GFSI_ORDERED(b, orphan, i), GFS_LABEL_ORPHAN) !=
                   GFS_ENOMEM;
     }

@@ -11,11 +11,14 @@
 
 #include "store/written.h"
 
-/* The file at place `i` of a response's list. `what`: drop, keep, release or orphan. */
+/* The length of a response's list, and its file at place `i`. `what`: drop, keep, release or orphan. A list that lacks an
+ * inode orders nothing. */
+#define GFSI_ORDERS(response, what)                                                                \
+    ((response)->n_##what##_inodes == (response)->n_##what##_written                               \
+         ? (response)->n_##what##_written                                                          \
+         : 0)
 #define GFSI_ORDERED(response, what, i)                                                            \
-    ((struct gfsi_worker_written_id){                                                              \
-        (response)->what##_written[i],                                                             \
-        (i) < (response)->n_##what##_inodes ? (response)->what##_inodes[i] : 0})
+    ((struct gfsi_worker_written_id){(response)->what##_written[i], (response)->what##_inodes[i]})
 
 struct gfsi_worker_labels;
 

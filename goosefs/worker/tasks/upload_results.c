@@ -35,7 +35,6 @@ struct gfsi_worker_upload_results {
     STAILQ_HEAD(, result) all; /* oldest first, so those that were sent come before the others */
     struct result *unsent;     /* the first such; NULL: none */
     int64_t due_ns;
-    bool takes_lists;
 };
 
 void gfsi_worker_upload_report(const struct gfs_worker *worker,
@@ -61,7 +60,7 @@ static void send_list(struct gfsi_worker_upload_results *results)
 
     first.more = more;
     for (struct result *r = STAILQ_NEXT(results->unsent, next);
-         r != NULL && results->takes_lists && first.n_more < LIST_MAX; r = STAILQ_NEXT(r, next)) {
+         r != NULL && first.n_more < LIST_MAX; r = STAILQ_NEXT(r, next)) {
         more[first.n_more++] = &r->report;
     }
 
@@ -75,7 +74,7 @@ static void send_list(struct gfsi_worker_upload_results *results)
         results->unsent->sent_ns = now;
         results->unsent = STAILQ_NEXT(results->unsent, next);
     }
-    if (results->unsent != NULL && (!results->takes_lists || first.n_more == LIST_MAX)) {
+    if (results->unsent != NULL && first.n_more == LIST_MAX) {
         results->due_ns = now;
     } else if (results->unsent != NULL && results->due_ns == INT64_MAX) {
         results->due_ns = now + GATHER_NS;
@@ -138,7 +137,6 @@ void gfsi_worker_upload_results_beat(struct gfsi_worker_upload_results *results,
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&results->mutex);
     struct result *r = STAILQ_FIRST(&results->all);
 
-    results->takes_lists = response->n_uploads > 0 ? response->takes_lists : results->takes_lists;
     while (r != NULL && r->sent_ns != 0 && r->sent_ns < known_ns) {
         STAILQ_REMOVE_HEAD(&results->all, next);
         free(r);

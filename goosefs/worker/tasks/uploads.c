@@ -45,7 +45,6 @@ struct job {
     char *upload;
     char *id;
     bool has_other;
-    bool needs_label; /* for a cut. Older leaders send none, and a cut order is proof by itself */
     struct gfs_ufs_access access;
 };
 
@@ -179,7 +178,7 @@ static int upload(void *arg, struct gfs_ufs *ufs, struct gfs_err *err)
     int rc = gfsi_worker_written_upload(written, &what, ufs, a->version, err);
 
     if (rc == GFS_EPRECONDITION) {
-        rc = gfsi_worker_uploads_end_writer(written, &closed, a->job->needs_label, err);
+        rc = gfsi_worker_uploads_end_writer(written, &closed, true, err);
         rc = rc < 0 ? rc : gfsi_worker_written_upload(written, &what, ufs, a->version, err);
     }
     return rc;
@@ -193,7 +192,8 @@ static void cut(const struct gfs_worker *worker, const struct job *job)
 
     gfsi_worker_uploads_seal(written, &closed);
 
-    int rc = gfsi_worker_uploads_end_writer(written, &closed, job->needs_label, &err);
+    /* The order to cut is proof by itself, so the label need not say that the file is closed. */
+    int rc = gfsi_worker_uploads_end_writer(written, &closed, false, &err);
 
     gfs_debug("worker", "a closed file is cut to its length",
               "inode=%" PRIu64 " bytes=%" PRIu64 " error=%s", job->inode_id, job->length,
@@ -346,21 +346,12 @@ static void stop_forgotten(struct gfsi_worker_uploads *uploads)
     }
 }
 
-/* The caller frees it. NULL: out of memory. */
-static char *write_id(const Goosefs__V1__UploadTask *task)
-{
-    char number[17]; /* older masters tell no id */
-
-    snprintf(number, sizeof(number), "%016" PRIx64, task->writer);
-    return strdup(*task->id != '\0' ? task->id : number);
-}
-
 static struct gfs_ufs_access access_of(const Goosefs__V1__UploadTask *task)
 {
     return (struct gfs_ufs_access){
         .has_mode = task->has_mode,
-        .has_uid = task->has_uid || task->has_owner,
-        .has_gid = task->has_gid || task->has_owner,
+        .has_uid = task->has_uid,
+        .has_gid = task->has_gid,
         .has_mtime = task->has_mtime,
         .mode = task->mode,
         .uid = task->uid,
@@ -372,7 +363,7 @@ static struct gfs_ufs_access access_of(const Goosefs__V1__UploadTask *task)
 
 /* Under the mutex. */
 static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
-                      const Goosefs__V1__UploadTask *task, bool needs_label)
+                      const Goosefs__V1__UploadTask *task)
 {
     struct job *job = find(uploads, task->writer, task->inode_id);
 
@@ -403,9 +394,8 @@ static void take_task(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
     job->path = strdup(task->path);
     job->expected = strdup(task->expected);
     job->upload = strdup(task->upload);
-    job->id = write_id(task);
+    job->id = strdup(task->id);
     job->has_other = task->has_other;
-    job->needs_label = needs_label;
     job->access = access_of(task);
 
     const uint64_t share =
@@ -429,34 +419,19 @@ static void take_cut(struct gfsi_worker_uploads *uploads, const Goosefs__V1__Wri
     task.writer = file->writer;
     task.length = file->length;
     if (find(uploads, file->writer, file->inode_id) == NULL) {
-        take_task(uploads, 0, &task, false);
+        take_task(uploads, 0, &task);
     }
-}
-
-/* Masters before 0.3.0 order the drop of every file that their journal does not know. They are believed only for inodes
- * that their own group has numbered. */
-static bool is_proven(const Goosefs__V1__WorkerHeartbeatResponse *response,
-                      const struct gfsi_worker_written_entry *entry)
-{
-    return response->proves_drops || (entry->label.flags & GFS_LABEL_RELEASED) != 0 ||
-           ((entry->label.flags & GFS_LABEL_ORPHAN) == 0 &&
-            entry->inode_id >= gfs_label_first_inode(response->mounts_epoch));
 }
 
 bool gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked_ns,
                               const Goosefs__V1__WorkerHeartbeatResponse *response)
 {
     struct gfsi_worker_written *written = gfsi_worker_store_written(uploads->worker->store);
-    struct gfsi_worker_written_entry entry;
 
-    for (size_t i = 0; i < response->n_drop_written; i++) {
-        const struct gfsi_worker_written_id id = GFSI_ORDERED(response, drop, i);
-
-        if (gfsi_worker_written_describe(written, id, &entry) == 0 && is_proven(response, &entry)) {
-            gfsi_worker_written_drop(written, id);
-        }
+    for (size_t i = 0; i < GFSI_ORDERS(response, drop); i++) {
+        gfsi_worker_written_drop(written, GFSI_ORDERED(response, drop, i));
     }
-    for (size_t i = 0; i < response->n_keep_written; i++) {
+    for (size_t i = 0; i < GFSI_ORDERS(response, keep); i++) {
         gfsi_worker_written_keep(written, GFSI_ORDERED(response, keep, i));
     }
     gfsi_worker_upload_results_beat(uploads->results, asked_ns, response);
@@ -468,7 +443,7 @@ bool gfsi_worker_uploads_take(struct gfsi_worker_uploads *uploads, int64_t asked
         }
     }
     for (size_t i = 0; i < response->n_uploads; i++) {
-        take_task(uploads, asked_ns, response->uploads[i], response->proves_drops);
+        take_task(uploads, asked_ns, response->uploads[i]);
     }
     for (size_t i = 0; i < response->n_cuts; i++) {
         take_cut(uploads, response->cuts[i]);

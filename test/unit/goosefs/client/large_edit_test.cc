@@ -27,7 +27,7 @@ TEST_F(LargeEditTest, WorkersWithASnapshotGetOnlyBothEnds)
     EXPECT_GE(workers_[0]->syncs, 1);
 }
 
-TEST_F(LargeEditTest, OlderWorkersGetACopy)
+TEST_F(LargeEditTest, WorkersWithoutASnapshotGetACopy)
 {
     workers_[0]->snapshot_end = workers_[1]->snapshot_end = 0;
     ASSERT_EQ(Open(GFS_WRITER_OPENED, kLength, true), 0) << err_.text;

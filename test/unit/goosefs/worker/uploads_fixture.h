@@ -71,7 +71,7 @@ class Master
     {
         std::lock_guard<std::mutex> guard(mutex_);
         drop_ = writer;
-        drop_inode_ = inode;
+        drop_inode_ = inode != 0 ? inode : writer + 1000;
     }
     // The origin has it. Returns when "w" has heard of that: its next beat but one comes after the answer.
     void Keep(uint64_t writer)
@@ -161,12 +161,6 @@ class Master
         std::lock_guard<std::mutex> guard(mutex_);
         return copied_;
     }
-    // From now on it is a master of an older release whose group began later than all inodes.
-    void BeginAnew()
-    {
-        std::lock_guard<std::mutex> guard(mutex_);
-        epoch_ = uint64_t{1} << 40;
-    }
     void Orphan(uint64_t writer)
     {
         std::lock_guard<std::mutex> guard(mutex_);
@@ -198,12 +192,6 @@ class Master
             std::lock_guard<std::mutex> guard(mutex_);
             return label_writer_ == 0;
         }));
-    }
-    // From now on it is a leader of a release without labels.
-    void Downgrade()
-    {
-        std::lock_guard<std::mutex> guard(mutex_);
-        label_host_ = "";
     }
     uint16_t port = 0;
     std::string endpoint; // of a bucket
@@ -260,6 +248,7 @@ class Master
         std::lock_guard<std::mutex> guard(m->mutex_);
         std::vector<Goosefs__V1__UploadTask> tasks(m->tasks_.size());
         std::vector<Goosefs__V1__UploadTask *> list;
+        char write_id[] = "0000000000000001-0000000000000001";
 
         EXPECT_TRUE(q->worker->proves);
         m->id_ = std::string(q->worker->host) == "w" ? q->worker->id : m->id_;
@@ -287,6 +276,7 @@ class Master
             tasks[i].length = m->tasks_[i].length;
             tasks[i].version_id = m->tasks_[i].version;
             tasks[i].mount_id = kMount;
+            tasks[i].id = write_id;
             tasks[i].path = &m->tasks_[i].path[0];
             tasks[i].expected = &m->tasks_[i].expected[0];
             list.push_back(&tasks[i]);
@@ -309,10 +299,13 @@ class Master
         mount.properties = properties;
         response.n_ticket_keys = 1;
         response.ticket_keys = keys;
-        response.mounts_epoch = m->epoch_;
-        response.n_orphan_written = m->orphan_ != 0 ? 1 : 0;
+        response.mounts_epoch = 1;
+        uint64_t orphan_inode = m->orphan_ + 1000, release_inode = m->release_ + 1000;
+        response.n_orphan_written = response.n_orphan_inodes = m->orphan_ != 0 ? 1 : 0;
+        response.orphan_inodes = &orphan_inode;
         response.orphan_written = &m->orphan_;
-        response.n_release_written = m->release_ != 0 ? 1 : 0;
+        response.n_release_written = response.n_release_inodes = m->release_ != 0 ? 1 : 0;
+        response.release_inodes = &release_inode;
         response.release_written = &m->release_;
         response.next_mount_id = kMount + 1;
         response.mounts_changed = q->mounts_epoch == 0;
@@ -342,7 +335,12 @@ class Master
         response.drop_written = &m->drop_;
         response.n_drop_inodes = m->drop_inode_ != 0 ? 1 : 0;
         response.drop_inodes = &m->drop_inode_;
-        response.n_keep_written = m->keep_.size();
+        std::vector<uint64_t> keep_inodes;
+        for (const uint64_t writer : m->keep_) {
+            keep_inodes.push_back(writer + 1000);
+        }
+        response.keep_inodes = keep_inodes.data();
+        response.n_keep_written = response.n_keep_inodes = m->keep_.size();
         response.keep_written = m->keep_.data();
         m->beats_ += std::string(q->worker->host) == "w" ? 1 : 0;
         Goosefs__V1__WrittenFile *cuts[] = {&m->cut_};
@@ -372,7 +370,7 @@ class Master
     std::set<uint64_t> damaged_;
     std::map<uint64_t, uint64_t> written_; // length by writer
     Goosefs__V1__WrittenFile cut_ = GOOSEFS__V1__WRITTEN_FILE__INIT;
-    uint64_t drop_ = 0, drop_inode_ = 0, epoch_ = 1, orphan_ = 0, orphan_heard_ = 0, release_ = 0;
+    uint64_t drop_ = 0, drop_inode_ = 0, orphan_ = 0, orphan_heard_ = 0, release_ = 0;
     std::vector<uint64_t> keep_;
     std::array<uint8_t, GFS_LABEL_SIZE> label_ = {};
     std::string label_host_;

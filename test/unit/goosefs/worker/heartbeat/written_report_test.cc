@@ -161,7 +161,7 @@ TEST_F(WrittenReport, OpenFilesOrphansAndShortListsAreNamedEveryTime)
     EXPECT_EQ(Beat().size(), 150U);
 }
 
-TEST_F(WrittenReport, AMasterOfAnEarlierReleaseGetsTheListEveryTime)
+TEST_F(WrittenReport, ALeaderThatHasNotJudgedThemGetsTheListEveryTime)
 {
     response_ = GOOSEFS__V1__WORKER_HEARTBEAT_RESPONSE__INIT;
     Create(1, 150);

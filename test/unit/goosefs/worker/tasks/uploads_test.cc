@@ -105,21 +105,11 @@ TEST_F(Uploads, MostHeartbeatsLeaveAReleasedFileOut)
     EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
 }
 
-TEST_F(Uploads, AnOlderMasterCanNotDropAFileOfAnEarlierGroup)
-{
-    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
-    master_.BeginAnew();
-    master_.Drop(7);
-    master_.Keep(99); // returns after two heartbeats
-    EXPECT_TRUE(master_.Has(7));
-}
-
-TEST_F(Uploads, AnOrphanIsNotCutAndAnOlderMasterCanNotDropIt)
+TEST_F(Uploads, AnOrphanIsNotCut)
 {
     ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello"), 0);
     master_.Orphan(7);
     ASSERT_TRUE(Eventually([&] { return master_.IsOrphan(7); }));
-    master_.Drop(7);
     master_.Ask({1007, 7, 100, 2, "x", ""});
     EXPECT_EQ(master_.Wait(100).error, GFS_EPRECONDITION);
     master_.Keep(99); // returns after two heartbeats
@@ -132,9 +122,6 @@ TEST_F(Uploads, NoLeaderCutsAFileBelowTheLengthInItsLabel)
     master_.Label("w", 7, GFS_LABEL_CLOSED, 5);
     master_.Ask({1007, 7, 100, 2, "x", ""});
     EXPECT_EQ(master_.Wait(100).error, GFS_EPRECONDITION);
-    master_.Downgrade();
-    master_.Ask({1007, 7, 101, 2, "x", ""});
-    EXPECT_EQ(master_.Wait(101).error, GFS_EPRECONDITION);
     EXPECT_EQ(Ask(worker_, GFS_DATA_READ, 7, "", 5).body, "hello");
 }
 
@@ -148,16 +135,6 @@ TEST_F(Uploads, AnUploadCutsALabelledFileOnceItsLabelSaysClosed)
     master_.Label("w", 7, GFS_LABEL_CLOSED, 5);
     master_.Ask({1007, 7, 101, 5, "x", ""});
     EXPECT_EQ(master_.Wait(101).error, 0);
-    EXPECT_EQ(Content("x"), "hello");
-}
-
-TEST_F(Uploads, AnOlderLeaderGetsTheLabelledFileOfADeadWriterUploaded)
-{
-    ASSERT_EQ(Call(GFS_DATA_WRITE, 7, "hello, and more"), 0);
-    master_.Label("w", 7, 0);
-    master_.Downgrade();
-    master_.Ask({1007, 7, 100, 5, "x", ""});
-    EXPECT_EQ(master_.Wait(100).error, 0);
     EXPECT_EQ(Content("x"), "hello");
 }
 
