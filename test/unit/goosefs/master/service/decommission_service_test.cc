@@ -68,6 +68,7 @@ class Decommission : public Follow
             if (answer->n_copies > 0) {
                 copied.inode_id = answer->copies[0]->inode_id;
                 copied.copied = answer->copies[0]->writer;
+                copied.copied_to = to;
             }
             return answer->n_copies > 0;
         });

@@ -59,7 +59,7 @@ TEST_F(Writers, a_new_file_has_two_workers_with_room_and_a_ticket_for_its_writer
     ASSERT_EQ(gfs_write_ticket_read(grant->ticket.data, grant->ticket.len, &ticket), 0);
     EXPECT_EQ(ticket.file_id, grant->writer);
     EXPECT_GT(ticket.session, 0u);
-    EXPECT_STREQ(ticket.path, "x");
+    EXPECT_STREQ(ticket.path, "/m/x");
 
     const Reply seen = Stat("/m/x");
     const auto *info = seen.As<Goosefs__V1__GetStatusResponse>()->info;

@@ -108,7 +108,7 @@ class Overdue : public Follow
     }
     bool Inherits()
     {
-        CountTasks(0, true);
+        CountTasks(0);
         const Reply opened = edit.OpenWrite(Node("/m/x"), 7);
         EXPECT_EQ(opened.code, 0) << opened.text;
         return opened.code == 0 && opened.As<Goosefs__V1__OpenWriteResponse>()->write->n_heirs > 0;
