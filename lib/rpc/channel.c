@@ -11,9 +11,14 @@
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/log.h>
 #include <gfs/base/str.h>
+#include <gfs/rpc/level.h>
 
 #include "identity_priv.h"
+#include "level_priv.h"
+
+#define OTHER_LEVEL_QUIET 256 /* refusals until the second one is logged */
 
 static grpc_channel *grpc_channel_make(const char *where, const char *authority, size_t max_message,
                                        struct gfs_rpc_identity *identity)
@@ -147,7 +152,10 @@ int gfsi_rpc_channel_begin(struct gfs_rpc_channel *channel, struct gfsi_rpc_infl
                            channel->target);
     }
 
-    grpc_slice method = grpc_slice_from_copied_string(path);
+    char wire_path[GFSI_RPC_WIRE_PATH_MAX];
+    inflight->has_level = gfsi_rpc_level_add(path, wire_path);
+
+    grpc_slice method = grpc_slice_from_copied_string(wire_path);
     grpc_call *call =
         grpc_channel_create_call(channel->grpc, NULL, GRPC_PROPAGATE_DEFAULTS, channel->loop.cq,
                                  method, NULL, gfsi_rpc_deadline_to_gpr(deadline), NULL);
@@ -196,6 +204,26 @@ void gfsi_rpc_channel_leave_async(struct gfs_rpc_channel *channel)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&channel->mutex);
     if (--channel->n_async == 0) {
         pthread_cond_broadcast(&channel->idle);
+    }
+}
+
+void gfsi_rpc_channel_check_level(struct gfs_rpc_channel *channel,
+                                  const struct gfsi_rpc_inflight *inflight, int *grpc_status,
+                                  char *text, size_t size)
+{
+    if (!inflight->has_level || *grpc_status == GRPC_STATUS_OK) {
+        return;
+    }
+    gfsi_rpc_level_translate(grpc_status, text, size);
+    if (*grpc_status != GRPC_STATUS_UNAVAILABLE || !gfs_rpc_is_level_refusal(text)) {
+        return;
+    }
+
+    /* The first, and then ever fewer: callers try again several times a second. */
+    const unsigned n = ++channel->n_other_level;
+    if (n == 1 || (n >= OTHER_LEVEL_QUIET && (n & (n - 1)) == 0)) {
+        gfs_warn("rpc", "server of another protocol level", "server=%s times=%u error=%s",
+                 channel->target, n, GFS_Q(text));
     }
 }
 

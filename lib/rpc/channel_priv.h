@@ -11,7 +11,8 @@
 /* A gRPC call that close must be able to cancel. */
 struct gfsi_rpc_inflight {
     grpc_call *grpc;
-    bool waits; /* for a connection, but not for long */
+    bool waits;     /* for a connection, but not for long */
+    bool has_level; /* level_priv.h */
     LIST_ENTRY(gfsi_rpc_inflight) link;
 };
 
@@ -34,6 +35,7 @@ struct gfs_rpc_channel {
     bool overdue;              /* calls do not wait for this connection any more */
     struct gfsi_rpc_loop loop; /* one thread, from the first call on */
     unsigned n_async, max_async;
+    unsigned n_other_level; /* refusals; the channel's thread has it */
     LIST_HEAD(, gfsi_rpc_inflight) inflight;
 };
 
@@ -51,6 +53,11 @@ void gfsi_rpc_channel_leave_async(struct gfs_rpc_channel *channel);
 /* Puts into words what can be done when a connection fails over certificates; other texts stay.
  * Whether it did, as far as can be told. */
 bool gfsi_rpc_channel_explain(const struct gfs_rpc_channel *channel, char *text, size_t size);
+
+/* On the channel's thread, when a call has its status: recognises a server of another protocol level, and logs that. */
+void gfsi_rpc_channel_check_level(struct gfs_rpc_channel *channel,
+                                  const struct gfsi_rpc_inflight *inflight, int *grpc_status,
+                                  char *text, size_t size);
 
 /* Under the mutex, for the first call. */
 int gfsi_rpc_channel_start_thread(struct gfs_rpc_channel *channel, struct gfs_err *err);

@@ -74,6 +74,8 @@ static void unary_completed(struct gfsi_rpc_tag *tag, bool ok)
                            sizeof(result->leader));
     gfsi_rpc_metadata_find(&call->trailing, GFS_RPC_KEY_ERROR, error_name, sizeof(error_name));
     gfsi_rpc_slice_text(call->details, result->text, sizeof(result->text));
+    gfsi_rpc_channel_check_level(channel, &call->inflight, &result->grpc_status, result->text,
+                                 sizeof(result->text));
     grpc_slice bytes = grpc_empty_slice();
     const bool whole = call->answer != NULL && gfsi_rpc_bytes_flatten(call->answer, &bytes);
     gfsi_rpc_client_call_parse(call, error_name, whole ? GRPC_SLICE_START_PTR(bytes) : NULL,

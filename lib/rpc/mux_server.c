@@ -2,6 +2,7 @@
  * stream's callbacks run one at a time, so do the handlers of its calls; replies come from any
  * thread. */
 #include "call_priv.h"
+#include "level_priv.h"
 #include "mux_wire.h"
 #include "stream_priv.h"
 
@@ -205,7 +206,7 @@ static void take_call(struct session *session, const struct gfsi_rpc_mux_frame *
     struct gfs_rpc_server *server = session->server;
     struct gfsi_rpc_method *method = gfsi_rpc_method_find(server, frame->path, frame->path_len);
     if (method == NULL || method->is_stream) {
-        refuse(session, frame->id, GRPC_STATUS_UNIMPLEMENTED, "unknown method");
+        refuse(session, frame->id, GRPC_STATUS_UNIMPLEMENTED, GFSI_RPC_NO_METHOD);
         return;
     }
     char text[GFS_ERR_TEXT_MAX];

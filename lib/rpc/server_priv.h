@@ -82,7 +82,8 @@ struct gfs_rpc_server {
     struct gfs_rpc_identity *identity; /* a reference, or NULL */
     const struct gfs_rpc_right *rights;
     const char *session_key;
-    atomic_uint n_refused; /* calls, for want of the right */
+    atomic_uint n_refused;     /* calls, for want of the right */
+    atomic_uint n_other_level; /* calls that were refused for their protocol level */
 
     struct gfsi_rpc_side sides[2]; /* the second one is the guests' */
     unsigned n_sides;

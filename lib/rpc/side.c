@@ -1,12 +1,16 @@
 /* gRPC's part of a server. A server with guests (guests.c) has two: one for those with a certificate, one for the others.
  * gRPC reads a socket as long as something comes, and looks at none before all that has happened is handled. So who sends
  * or asks for much stops everybody whose connections the same threads serve. */
+#include "level_priv.h"
 #include "server_priv.h"
 
 #include <stdlib.h>
 
+#include <grpc/support/alloc.h>
+
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
+#include <gfs/base/log.h>
 
 #define GUEST_STREAMS 256 /* of one connection, at a time */
 #define SOCKET_SLOTS  2   /* more slots of a poller for each of its sockets */
@@ -72,11 +76,27 @@ static void slot_arm(struct gfsi_rpc_slot *slot)
     }
 }
 
+/* UNAVAILABLE, because callers of every release wait and try again after that. */
+static void refuse_level(struct gfs_rpc_server *server, const struct gfsi_rpc_incoming *incoming,
+                         const char *text)
+{
+    const unsigned n = atomic_fetch_add(&server->n_other_level, 1) + 1;
+
+    if ((n & (n - 1)) == 0) {
+        char *peer = grpc_call_get_peer(incoming->grpc);
+
+        gfs_warn("rpc", "caller of another protocol level", "server=%s caller=%s times=%u error=%s",
+                 server->name, GFS_Q(peer), n, GFS_Q(text));
+        gpr_free(peer);
+    }
+    gfsi_rpc_call_refuse(server, incoming, GRPC_STATUS_UNAVAILABLE, text);
+}
+
 static void dispatch(struct gfs_rpc_server *server, struct gfsi_rpc_method *method,
                      const struct gfsi_rpc_incoming *incoming)
 {
     if (method == NULL) {
-        gfsi_rpc_call_refuse(server, incoming, GRPC_STATUS_UNIMPLEMENTED, "unknown method");
+        gfsi_rpc_call_refuse(server, incoming, GRPC_STATUS_UNIMPLEMENTED, GFSI_RPC_NO_METHOD);
         return;
     }
     char text[GFS_ERR_TEXT_MAX];
@@ -120,9 +140,11 @@ static void slot_filled(struct gfsi_rpc_tag *tag, bool ok)
         gfsi_rpc_metadata_find(&slot->metadata, server->session_key, incoming.caller.session,
                                sizeof(incoming.caller.session));
     }
-    struct gfsi_rpc_method *method =
-        gfsi_rpc_method_find(server, (const char *)GRPC_SLICE_START_PTR(slot->details.method),
-                             GRPC_SLICE_LENGTH(slot->details.method));
+    const char *path = (const char *)GRPC_SLICE_START_PTR(slot->details.method);
+    size_t len = GRPC_SLICE_LENGTH(slot->details.method);
+    char refusal[GFS_ERR_TEXT_MAX];
+    const bool same_level = gfsi_rpc_level_admit(path, &len, refusal);
+    struct gfsi_rpc_method *method = gfsi_rpc_method_find(server, path, len);
     grpc_call_details_destroy(&slot->details);
     grpc_metadata_array_destroy(&slot->metadata);
     grpc_call_details_init(&slot->details);
@@ -134,7 +156,11 @@ static void slot_filled(struct gfsi_rpc_tag *tag, bool ok)
 
     /* The next caller first: a handler may take its time. */
     slot_arm(slot);
-    dispatch(server, method, &incoming);
+    if (same_level) {
+        dispatch(server, method, &incoming);
+    } else {
+        refuse_level(server, &incoming, refusal);
+    }
     gfsi_rpc_waits_trim(&server->waits);
 }
 

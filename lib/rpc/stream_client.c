@@ -48,13 +48,16 @@ static void close_completed(struct gfsi_rpc_tag *tag, bool ok)
     char error_name[32];
     gfsi_rpc_metadata_find(&stream->trailing, GFS_RPC_KEY_ERROR, error_name, sizeof(error_name));
     gfsi_rpc_slice_text(stream->details, stream->text, sizeof(stream->text));
+    int status = (int)stream->status;
+    gfsi_rpc_channel_check_level(stream->channel, &stream->inflight, &status, stream->text,
+                                 sizeof(stream->text));
     gfsi_rpc_channel_explain(stream->channel, stream->text, sizeof(stream->text));
     pthread_mutex_lock(&stream->channel->mutex);
     const bool channel_closed = stream->channel->closed;
     pthread_mutex_unlock(&stream->channel->mutex);
 
     pthread_mutex_lock(&stream->mutex);
-    stream->code = gfsi_rpc_code_of_status((int)stream->status, error_name);
+    stream->code = gfsi_rpc_code_of_status(status, error_name);
     if (stream->closed_here || channel_closed) {
         stream->code = GFS_ECANCELLED;
     } else if (stream->code == 0 || stream->code == GFS_ECANCELLED) {

@@ -6,6 +6,7 @@
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 #include <gfs/client/write.h>
+#include <gfs/rpc/level.h>
 
 /* How long reads go to the leader after a follower sent one there. */
 #define FOLLOWER_REST_NS (5 * GFS_NS_PER_S)
@@ -162,6 +163,16 @@ static bool gives_up(struct attempt *a, int code)
            caller_gives_up();
 }
 
+/* Whether a try's error says more than the `last` one. The deadline may have cut the try short. That a master does not lead says
+ * least of all, and that one has another protocol level says most. */
+static bool says_more(int code, const struct gfs_err *last)
+{
+    if (last->code == 0 || last->code == GFS_ENOTLEADER) {
+        return true;
+    }
+    return code != GFS_ETIMEOUT && code != GFS_ENOTLEADER && !gfs_rpc_is_level_refusal(last->text);
+}
+
 static int try_once(struct attempt *a, const ProtobufCMessage *request, ProtobufCMessage **out,
                     struct gfs_rpc_result *result, struct gfs_err *err)
 {
@@ -223,10 +234,7 @@ static int ask(struct attempt *a, const ProtobufCMessage *request, ProtobufCMess
                 result.text);
         }
 
-        /* When the deadline cut this try short, the error of the one before says more. That a master does not lead says
-         * least of all. */
-        if (last.code == 0 || last.code == GFS_ENOTLEADER ||
-            (rc != GFS_ETIMEOUT && rc != GFS_ENOTLEADER)) {
+        if (says_more(rc, &last)) {
             last = now;
             last.code = rc;
         }
