@@ -10,10 +10,12 @@
 #include <gfs/base/file.h>
 #include <gfs/base/hash.h>
 #include <gfs/base/props.h>
+#include <gfs/base/protocol_level.h>
 #include <gfs/base/version.h>
 #include <gfs/mounter/launch_proto.h>
 
 #include "up_priv.h"
+#include "upgrade.h"
 
 #define FILE_MAX   (1u << 20)
 #define BACKOFF_NS (200 * GFS_NS_PER_MS)
@@ -149,7 +151,7 @@ static void add_log_level(const struct gfsi_up *up, struct gfs_buf *text)
     }
 }
 
-/* Always the same hash: the keeper is never replaced, since its end is that of the mount. */
+/* Always the same hash: SIGTERM would make the keeper unmount. */
 static int add_keeper(struct gfsi_up *up, struct gfs_err *err)
 {
     char socket[GFSI_UP_PATH_MAX];
@@ -201,8 +203,9 @@ static int add_pod(struct gfsi_up *up, const struct gfs_pod *pod, const struct g
     add_log_level(up, &text);
 
     /* After an upgrade other programs take the place of those that run. */
-    uint64_t hash = gfs_hash_text(gfs_hash_text(GFS_HASH_INIT, gfs_version()), gfs_buf_str(&text));
+    uint64_t hash = gfs_hash_byte(gfs_hash_text(GFS_HASH_INIT, gfs_version()), GFS_PROTOCOL_LEVEL);
 
+    hash = gfs_hash_text(hash, gfs_buf_str(&text));
     for (size_t i = 0; i < pod->env.n; i++) {
         hash = gfs_hash_text(gfs_hash_text(hash, pod->env.items[i].key), pod->env.items[i].value);
     }
@@ -352,7 +355,13 @@ int gfsi_up_configure(struct gfsi_up *up, struct gfs_err *err)
         return rc;
     }
 
+    const bool has_new_client = gfsi_up_upgrade_client(up, &running);
+
     adopt(up, &running);
     rc = remove_former(up, err);
-    return rc < 0 ? rc : gfsi_up_set_leavers(up, leavers, err);
+    rc = rc < 0 ? rc : gfsi_up_set_leavers(up, leavers, err);
+    if (rc == 0 && has_new_client) {
+        gfsi_up_upgrade_keeper(up);
+    }
+    return rc;
 }

@@ -173,7 +173,7 @@ pid_t gfsi_up_supervisor(const char *dir)
 
 /* Only a program that knows the directory's format may change it. A directory without FORMAT is of
  * version 1, so a full disk that keeps the file from being written does not stop `down`. */
-static int check_format(const char *dir, struct gfs_err *err)
+int gfsi_up_check_format(const char *dir, struct gfs_err *err)
 {
     struct gfs_buf text gfs_auto_buf;
     char path[GFSI_UP_PATH_MAX];
@@ -213,7 +213,7 @@ int gfsi_up_lock(const char *dir, int *out_fd, struct gfs_err *err)
                            dir, (int)gfsi_up_supervisor(dir), strrchr(dir, '/') + 1);
     }
 
-    int rc = check_format(dir, err);
+    int rc = gfsi_up_check_format(dir, err);
 
     if (rc == 0) {
         *out_fd = GFS_TAKE_FD(fd);

@@ -41,6 +41,12 @@ static bool wait_end(int pidfd, int signal_fd, int64_t deadline)
     return false;
 }
 
+bool gfsi_up_kill(int pidfd)
+{
+    syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
+    return wait_end(pidfd, -1, gfs_clock_mono() + GRACE_NS);
+}
+
 static void stop_role(const struct gfsi_up_processes *list, enum gfsi_up_role role, int signal_fd)
 {
     int64_t deadline = gfs_clock_mono() + GRACE_NS;

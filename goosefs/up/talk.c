@@ -196,7 +196,7 @@ static int replace_client(struct gfs_keeper_client *keeper, const struct gfs_kee
     return rc < 0 ? rc : gfs_keeper_client_mount(keeper, spec, -1, deadline, NULL, err);
 }
 
-static int mount_client(const struct gfsi_up *up, struct gfs_err *err)
+int gfsi_up_mount_client(const struct gfsi_up *up, struct gfs_err *err)
 {
     char socket[GFSI_UP_PATH_MAX], log[GFSI_UP_PATH_MAX], program[GFSI_UP_PATH_MAX];
     char id[GFSI_UP_PATH_MAX];
@@ -315,7 +315,7 @@ static void *serve_readers(void *arg)
     do {
         struct gfs_err err = GFS_ERR_INIT;
 
-        rc = mount_client(talk->up, &err);
+        rc = gfsi_up_mount_client(talk->up, &err);
 
         pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&talk->mutex);
 

@@ -16,6 +16,7 @@
 #include "owner.h"
 #include "shell.h"
 #include "up_priv.h"
+#include "upgrade.h"
 
 static int prepare(struct gfsi_up *up, struct gfs_err *err)
 {
@@ -40,19 +41,7 @@ static int prepare(struct gfsi_up *up, struct gfs_err *err)
     }
 
     rc = gfsi_up_find_mountpoint(up, err);
-
-    pid_t other = gfsi_up_supervisor(up->dir);
-
-    if (rc == 0 && other != 0) {
-        char place[GFSI_UP_PATH_MAX];
-
-        gfsi_up_mountpoint(up->dir, place);
-        rc = gfs_err_set(err, GFS_EBUSY,
-                         "%s is up already at %s (pid %d): 'goosefs down %s' stops it. Another "
-                         "data set needs another name, in its objects or as the end of DIR",
-                         up->objects.key, place, (int)other, up->objects.key);
-    }
-
+    rc = rc < 0 ? rc : gfsi_up_check_supervisor(up, err);
     rc = rc < 0 ? rc : gfsi_up_check_shell_keys(up, err);
     return rc < 0 ? rc : gfsi_up_check_mountpoint(up, root, err);
 }
@@ -73,8 +62,9 @@ static int link_mount(const struct gfsi_up *up, struct gfs_err *err)
 
 static int supervise(struct gfsi_up *up, struct gfs_err *err)
 {
-    int rc = gfsi_up_lock(up->dir, &up->lock_fd, err);
+    int rc = gfsi_up_end_supervisor(up, err);
 
+    rc = rc < 0 ? rc : gfsi_up_lock(up->dir, &up->lock_fd, err);
     rc = rc < 0 ? rc : link_mount(up, err);
     rc = rc < 0 ? rc : gfsi_up_configure(up, err);
     rc = rc < 0 ? rc : gfsi_up_note_shell_keys(up, err);

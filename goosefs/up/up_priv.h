@@ -91,6 +91,8 @@ int gfsi_up_list(const char *dir, struct gfsi_up_processes *out, struct gfs_err 
 /* Stops what is in the list, role by role, and waits for the end. SIGTERM first, SIGKILL after 10 s
  * or at once when `signal_fd` (-1: none) becomes readable. */
 void gfsi_up_stop(const struct gfsi_up_processes *list, int signal_fd);
+/* SIGKILL. Returns whether the process has ended within 10 s. */
+bool gfsi_up_kill(int pidfd);
 /* Killed processes leave their mount, where every call fails with ENOTCONN. One that answers belongs to
  * another data set, since all of this one are stopped. */
 bool gfsi_up_mount_left(const char *dir, char out[GFSI_UP_PATH_MAX]);
@@ -136,6 +138,8 @@ int gfsi_up_own_bin(char out[GFSI_UP_PATH_MAX], struct gfs_err *err);
 /* The user of FUSE clients: one without privileges when every user may enter all directories, else
  * root. */
 const char *gfsi_up_client_user(const char *bin, const char *dir);
+/* GFS_EPRECONDITION: a newer version has written the directory. */
+int gfsi_up_check_format(const char *dir, struct gfs_err *err);
 /* GFS_EBUSY when another supervisor has it. The lock goes with the process, whatever ends it. */
 int gfsi_up_lock(const char *dir, int *out_fd, struct gfs_err *err);
 /* The process that holds the lock; 0: none. Not for the holder: its lock ends when it closes any
@@ -292,6 +296,9 @@ struct gfsi_up_talk {
     bool want_load, loaded, stopping;
     struct gfs_comparison asked, compared; /* of the first the request alone; "": nobody asked */
 };
+
+/* Has the keeper mount the data set, or replace a client of another configuration. Blocks until the client serves. */
+int gfsi_up_mount_client(const struct gfsi_up *up, struct gfs_err *err);
 
 int gfsi_up_talk_start(struct gfsi_up_talk *talk, struct gfs_err *err);
 void gfsi_up_talk_poke(struct gfsi_up_talk *talk); /* something changed: look now */
