@@ -55,6 +55,7 @@ gfs_component(controller_kubernetes
             kubernetes/objects/own.c kubernetes/objects/pods.c kubernetes/objects/process.c
             kubernetes/objects/resources.c kubernetes/objects/rollout.c kubernetes/objects/room.c kubernetes/objects/template.c
             kubernetes/objects/dataset_volumes.c kubernetes/objects/helpers.c kubernetes/objects/restricted.c kubernetes/objects/volume.c
+            kubernetes/pull.c kubernetes/restart.c kubernetes/upgrade.c
             ${CMAKE_CURRENT_BINARY_DIR}/objects_yaml.c
     DEPS gfs_controller gfs_kube gfs_client gfs_dep_json
     PRIVATE_DEPS gfs_controller_masters gfs_controller_webhook gfs_http gfs_pki gfs_rpc_tls gfs_proto_goosefs)

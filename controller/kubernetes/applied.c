@@ -84,8 +84,15 @@ void gfsi_kube_applied_recall(struct gfsi_kube_round *r)
 
     r->kept->restricted = r->kept->restricted || json_is_true(json_object_get(all, "restricted"));
     if (r->fresh) {
-        r->kept->has_writable_mount = json_is_true(json_object_get(all, "writableMount"));
+        r->kept->has_writable_mount = gfsi_kube_applied_has_writable_mount(r);
     }
+}
+
+bool gfsi_kube_applied_has_writable_mount(const struct gfsi_kube_round *r)
+{
+    json_auto_t *all = former(r);
+
+    return json_is_true(json_object_get(all, "writableMount"));
 }
 
 json_t *gfsi_kube_applied_text(const struct gfsi_kube_round *r, const char *member)

@@ -9,6 +9,7 @@ void gfsi_kube_applied_note(struct gfsi_kube_round *r, bool reached_workers);
 void gfsi_kube_applied_status(const struct gfsi_kube_round *r, json_t *status);
 /* Takes what an earlier controller has recorded into `r->kept`. */
 void gfsi_kube_applied_recall(struct gfsi_kube_round *r);
+bool gfsi_kube_applied_has_writable_mount(const struct gfsi_kube_round *r);
 /* A default that was applied, "disk" or "replicas" (defaults.h), as a new reference; NULL: there is none. */
 json_t *gfsi_kube_applied_text(const struct gfsi_kube_round *r, const char *member);
 /* Whether the plan lacks a cache directory of the former one; `out` is its path, perhaps cut. */

@@ -126,6 +126,7 @@ struct gfsi_kube_kept {
     char home[17];  /* gfs_plan.home of the next round */
     size_t elsewhere; /* ... and how many nodes but that one have a worker */
     struct gfsi_kube_return back;
+    int64_t all_back_by; /* restart.c: from then on any node will do, monotonic ns; 0: not set */
     struct gfsi_kube_moving moving;
     bool master_may_leave; /* a single one may be evicted: node_loss.c */
     bool volume_chosen;    /* gfsi_kube_choose_volume; mutex */
@@ -209,8 +210,12 @@ struct gfsi_kube_round {
     char workers[17];                   /* revision of the workers' template */
     char leader[GFS_KUBE_NAME_MAX + 1]; /* pod of the leading master; "": none answered */
     size_t live_workers;                /* that the masters count on */
-    bool unmounted; /* the status may forget the mounts that the spec has no more */
-    bool unsettled; /* the next round has something to do */
+    bool unmounted;       /* the status may forget the mounts that the spec has no more */
+    bool unsettled;       /* the next round has something to do */
+    bool held;            /* its sets stay as they are: upgrade.h */
+    bool restarts;        /* it has pods that are replaced together: restart.h */
+    char return_mark[32]; /* the plan borrows it */
+    struct gfs_upgrade upgrade;
 };
 
 /* One round for a key ("ns/name"). Negative: again after the key's back-off; else again after so
@@ -328,6 +333,8 @@ int64_t gfsi_kube_await_dataset(struct gfsi_kube_round *r);
 /* ---- waits.c ---- */
 /* What the status of a pod says about why it does not run; "" when it says nothing. Pure. */
 void gfsi_kube_pod_waits(const json_t *pod, char out[GFS_WAITS_MAX]);
+/* Whether the pod has found that its image is of another protocol level; `out` then has its words. Pure. */
+bool gfsi_kube_level_refusal(const json_t *pod, char out[GFS_WAITS_MAX]);
 /* The last warning among the events of an object, "" when there is none. An older role may have no right to see events: an
  * error, and `out` stays as it is. */
 int gfsi_kube_last_warning(struct gfsi_kube *k, const char *ns, const char *name, const char *uid,
@@ -396,6 +403,8 @@ void gfsi_kube_tell_unsaved(struct gfsi_kube_round *r, const struct gfs_unsaved 
 int64_t gfsi_kube_leave(struct gfsi_kube_round *r);
 /* Completes the masters' answer: a new leader knows nothing of the orphans on a worker that has not reported yet. */
 void gfsi_kube_check_reports(struct gfs_unsaved *unsaved, size_t ready_workers);
+/* Whether a runtime that is being deleted has to be upgraded first, because only its masters can tell what is unsaved. */
+bool gfsi_kube_upgrades_first(const struct gfsi_kube_round *r);
 /* Before a runtime is deleted: 0, or when to come back, ns. */
 int64_t gfsi_kube_await_saved(struct gfsi_kube_round *r);
 
@@ -419,6 +428,7 @@ int gfsi_kube_find_referring_users(struct gfsi_kube *k, const char *ns, const ch
 /* ---- last_word.c ---- */
 /* False until the nodes have been listed once. */
 bool gfsi_kube_knows_nodes(const struct gfsi_kube_round *r);
+bool gfsi_kube_has_sidecars(const struct gfsi_kube_round *r);
 /* Whether a node or a sidecar has the data set mounted, as far as we know, or GooseFS's own clients are let in. */
 bool gfsi_kube_may_have_clients(const struct gfsi_kube_round *r);
 /* False under a clean policy that leaves a node's label when its last pod has gone: a wait for that label would never end. */

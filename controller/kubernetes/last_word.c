@@ -55,7 +55,7 @@ static bool is_mounted_by_node(const struct gfsi_kube_round *r)
     return s.found || !gfsi_kube_knows_nodes(r);
 }
 
-static bool is_mounted_by_sidecar(const struct gfsi_kube_round *r)
+bool gfsi_kube_has_sidecars(const struct gfsi_kube_round *r)
 {
     char label[GFS_LABEL_KEY_MAX];
     struct search s = {.ns = r->ns, .label = label};
@@ -68,7 +68,7 @@ static bool is_mounted_by_sidecar(const struct gfsi_kube_round *r)
 
 bool gfsi_kube_may_have_clients(const struct gfsi_kube_round *r)
 {
-    return r->plan->sdk || is_mounted_by_node(r) || is_mounted_by_sidecar(r);
+    return r->plan->sdk || is_mounted_by_node(r) || gfsi_kube_has_sidecars(r);
 }
 
 bool gfsi_kube_labels_show_use(const struct gfsi_kube_round *r)
@@ -80,7 +80,7 @@ bool gfsi_kube_labels_show_use(const struct gfsi_kube_round *r)
 
 bool gfsi_kube_is_in_use(const struct gfsi_kube_round *r)
 {
-    return (gfsi_kube_labels_show_use(r) && is_mounted_by_node(r)) || is_mounted_by_sidecar(r);
+    return (gfsi_kube_labels_show_use(r) && is_mounted_by_node(r)) || gfsi_kube_has_sidecars(r);
 }
 
 static void set_unused(struct gfsi_kube_round *r, bool unused)

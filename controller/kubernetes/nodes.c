@@ -142,6 +142,8 @@ int64_t gfsi_kube_unmark_nodes(struct gfsi_kube_round *r)
 
     gfs_label_key(GFSI_KUBE_WRITTEN, r->ns, r->name, label);
     rc = rc < 0 ? rc : unmark(r, label);
+    gfs_label_key(GFSI_KUBE_RETURN, r->ns, r->name, label);
+    rc = rc < 0 ? rc : unmark(r, label);
     gfs_label_key(GFSI_KUBE_ONCE, r->ns, r->name, label);
     rc = rc < 0 ? rc : unmark(r, label);
 

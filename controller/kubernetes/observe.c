@@ -11,6 +11,7 @@
 #include "kubernetes/objects/objects.h"
 #include "kubernetes/objects/restricted.h"
 #include "kubernetes/objects/rollout.h"
+#include "kubernetes/restart.h"
 
 /* The pods of a role that a rollout looks at. */
 struct group {
@@ -176,7 +177,6 @@ static void note_pod(struct count *c, int role, const json_t *pod, bool ready)
         .name = g->names[g->n],
         .ready = ready,
         .stale = stale && !gfsi_kube_deleting(pod),
-        .apart = strcmp(gfsi_kube_annotation(pod, GFSI_KUBE_TLS), c->round->plan->tls_dir) != 0,
     };
     g->n++;
 }
@@ -237,8 +237,7 @@ static int roll(struct gfsi_kube_round *r, const struct gfs_observation *seen, s
 
     switch (gfsi_kube_rollout_next(g->pods, g->n, wanted, &i)) {
     case GFSI_ROLLOUT_REPLACE:
-        if (holds && g->pods[i].ready && !g->pods[i].apart &&
-            !gfsi_kube_needs_new_volumes(r, seen, g->pods[i].name)) {
+        if (holds && g->pods[i].ready && !gfsi_kube_needs_new_volumes(r, seen, g->pods[i].name)) {
             return 0;
         }
         return gfsi_kube_prepare_return(r, g->pods[i].name) ? replace(r, g->pods[i].name) : 0;
@@ -250,6 +249,13 @@ static int roll(struct gfsi_kube_round *r, const struct gfs_observation *seen, s
 static int roll_all(struct gfsi_kube_round *r, struct count *c)
 {
     struct group *masters = &c->group[GFS_ROLE_MASTER];
+
+    if (r->held) {
+        return 0;
+    }
+    if (r->restarts) {
+        return gfsi_kube_restart(r);
+    }
 
     gfsi_kube_end_return(r);
     if (c->idle[0] != '\0') {
@@ -296,7 +302,9 @@ int gfsi_kube_observe(struct gfsi_kube_round *r, struct gfs_observation *seen)
     gfsi_kube_each_own(r, GFSI_KUBE_PODS, count_pod, c);
     count_clients(r, seen);
     seen->volume_ready = pv != NULL && gfsi_kube_is_own(pvc, r->ns, r->name);
-    if (seen->current[GFS_ROLE_MASTER] > 0) {
+    seen->upgrade = r->upgrade;
+    /* Masters that are to be replaced together would refuse each call until its deadline. */
+    if (seen->current[GFS_ROLE_MASTER] > 0 && !r->held && !r->restarts) {
         bool had_clients = gfsi_kube_may_have_clients(r);
 
         gfsi_kube_masters_observe(r, seen);

@@ -14,15 +14,20 @@ static json_int_t status_of(const json_t *set, const char *field)
     return json_integer_value(gfs_kube_at(set, "status", field, NULL));
 }
 
-/* Whether Kubernetes has pods of the set left to replace. With OnDelete it replaces none. */
-static bool has_old_pods(const json_t *set)
+static bool is_outdated(const json_t *set)
 {
     json_int_t generation = json_integer_value(gfs_kube_at(set, "metadata", "generation", NULL));
 
+    return status_of(set, "observedGeneration") < generation ||
+           status_of(set, "updatedNumberScheduled") < status_of(set, "currentNumberScheduled");
+}
+
+/* Whether Kubernetes has pods of the set left to replace. With OnDelete it replaces none. */
+static bool has_old_pods(const json_t *set)
+{
     return strcmp(gfs_kube_text(set, "spec", "updateStrategy", "type", NULL), "RollingUpdate") ==
                0 &&
-           (status_of(set, "observedGeneration") < generation ||
-            status_of(set, "updatedNumberScheduled") < status_of(set, "currentNumberScheduled"));
+           is_outdated(set);
 }
 
 void gfsi_kube_plugin_changed(struct gfsi_kube *k, const json_t *before, const json_t *now)
@@ -48,6 +53,13 @@ void gfsi_kube_plugin_changed(struct gfsi_kube *k, const json_t *before, const j
          kept = kept->next) {
         gfs_kube_queue_add(k->runtimes, kept->key);
     }
+}
+
+bool gfsi_kube_plugin_is_outdated(struct gfsi_kube *k)
+{
+    json_auto_t *set = gfsi_kube_get(k, GFSI_KUBE_PLUGINS, k->opts.lease_ns, GFSI_KUBE_PLUGIN);
+
+    return is_outdated(set);
 }
 
 bool gfsi_kube_plugin_rolls(struct gfsi_kube *k)

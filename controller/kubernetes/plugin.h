@@ -11,5 +11,7 @@
 void gfsi_kube_plugin_changed(struct gfsi_kube *k, const json_t *before, const json_t *now);
 
 bool gfsi_kube_plugin_rolls(struct gfsi_kube *k);
+/* Whether a node has a plugin of a former template, whoever is to replace it. */
+bool gfsi_kube_plugin_is_outdated(struct gfsi_kube *k);
 
 #endif

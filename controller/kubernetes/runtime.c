@@ -17,7 +17,9 @@
 #include "kubernetes/quotas.h"
 #include "kubernetes/node_loss.h"
 #include "kubernetes/objects/restricted.h"
+#include "kubernetes/restart.h"
 #include "kubernetes/restricted.h"
+#include "kubernetes/upgrade.h"
 #include "kubernetes/worker_drain.h"
 
 #define SETUP_NS (1 * GFS_NS_PER_S)  /* between rounds until all is ready */
@@ -120,34 +122,58 @@ static int own_runtime(struct gfsi_kube_round *r)
                            r->err);
 }
 
+/* The budgets follow what is known of dirty files, whatever the level of the pods. */
+static int apply_budgets(struct gfsi_kube_round *r, struct gfsi_kube_objects *objects)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < objects->n; i++) {
+        if (objects->items[i].resource == &gfs_kube_poddisruptionbudgets) {
+            objects->items[n++] = objects->items[i];
+        } else {
+            json_decref(objects->items[i].json);
+        }
+    }
+
+    objects->n = n;
+    return gfsi_kube_apply_all(r, objects);
+}
+
+static int apply_everything(struct gfsi_kube_round *r, struct gfsi_kube_objects *objects)
+{
+    const struct gfsi_kube_object *workers = gfsi_kube_object_of(objects, &gfs_kube_replicasets);
+    const json_t *pods = gfs_kube_at(workers->json, "spec", "template", NULL);
+
+    snprintf(r->workers, sizeof(r->workers), "%s", gfsi_kube_annotation(pods, GFSI_KUBE_REVISION));
+
+    const int rc = gfsi_kube_apply_all(r, objects);
+
+    gfsi_kube_applied_note(r, workers->applied);
+    return rc < 0 ? rc : gfsi_kube_delete_clients(r, !r->kept->restricted);
+}
+
 static int apply_objects(struct gfsi_kube_round *r)
 {
     const struct gfsi_kube_place place = gfsi_kube_place_in(r);
     struct gfsi_kube_objects objects;
-    bool reached_workers = false;
 
     r->plan->holds_clients = gfsi_kube_plugin_rolls(r->k);
     r->plan->keeps_master = !r->kept->master_may_leave;
     gfsi_kube_add_spare_worker(r);
     gfsi_kube_keep_workers(r);
 
-    int rc = gfsi_kube_objects_build(r->plan, r->dataset, r->runtime, &place, &objects, r->err);
+    int rc = r->held ? 0 : gfsi_kube_plan_restart(r);
 
     if (rc == 0) {
-        const struct gfsi_kube_object *workers =
-            gfsi_kube_object_of(&objects, &gfs_kube_replicasets);
-        const json_t *pods = gfs_kube_at(workers->json, "spec", "template", NULL);
-
-        snprintf(r->workers, sizeof(r->workers), "%s",
-                 gfsi_kube_annotation(pods, GFSI_KUBE_REVISION));
+        rc = gfsi_kube_objects_build(r->plan, r->dataset, r->runtime, &place, &objects, r->err);
+    }
+    if (rc == 0) {
         r->directories = json_incref(objects.directories);
-        rc = gfsi_kube_apply_all(r, &objects);
-        reached_workers = workers->applied;
+        rc = r->held ? apply_budgets(r, &objects) : apply_everything(r, &objects);
         gfsi_kube_objects_fini(&objects);
     }
-    gfsi_kube_applied_note(r, reached_workers);
 
-    return rc < 0 ? rc : gfsi_kube_delete_clients(r, !place.restricted);
+    return rc;
 }
 
 static int write_statuses(struct gfsi_kube_round *r)
@@ -191,10 +217,19 @@ static int check_allowed(struct gfsi_kube_round *r)
 static int run_steps(struct gfsi_kube_round *r, struct gfs_observation *seen)
 {
     static int (*const steps[])(struct gfsi_kube_round * r) = {
-        gfsi_kube_note_operations,  gfsi_kube_check_claim,          check_allowed,
-        gfsi_kube_check_caches,     gfsi_kube_masters_check_mounts, apply_objects,
-        gfsi_kube_journals_provide, gfsi_kube_provide_directories,  gfsi_kube_journals_protect,
-        gfsi_kube_note_nodes,       gfsi_kube_delete_evicted,       gfsi_kube_journals_cleanup,
+        gfsi_kube_note_operations,
+        gfsi_kube_check_claim,
+        check_allowed,
+        gfsi_kube_check_caches,
+        gfsi_kube_masters_check_mounts,
+        gfsi_kube_prepare_upgrade,
+        apply_objects,
+        gfsi_kube_journals_provide,
+        gfsi_kube_provide_directories,
+        gfsi_kube_journals_protect,
+        gfsi_kube_note_nodes,
+        gfsi_kube_delete_evicted,
+        gfsi_kube_journals_cleanup,
         gfsi_kube_rebind,
     };
     bool mounted_at_master = gfsi_kube_is_mounted_at_master(r);
@@ -358,7 +393,9 @@ static int64_t work(struct gfsi_kube_round *r)
         return next;
     }
 
-    return all_ready(r) && !r->unsettled && !gfsi_kube_deleting(r->dataset) ? REST_NS : SETUP_NS;
+    const bool deleting = gfsi_kube_deleting(r->dataset) || gfsi_kube_deleting(r->runtime);
+
+    return all_ready(r) && !r->unsettled && !deleting ? REST_NS : SETUP_NS;
 }
 
 /* The journals are bound to the list of masters: another number needs a membership change. The masters
@@ -409,7 +446,7 @@ static int64_t live(struct gfsi_kube_round *r)
         return rc;
     }
     tell_refused(r);
-    if (r->fresh && r->ds.phase == GFS_DATASET_BOUND) {
+    if (r->fresh && r->ds.phase == GFS_DATASET_BOUND && !gfsi_kube_has_other_level(r)) {
         gfs_kube_queue_add(r->k->loads, r->key);
     }
 
@@ -431,7 +468,7 @@ static int64_t reconcile(struct gfsi_kube_round *r)
         return gfsi_kube_give_way(r);
     }
 
-    if (gfsi_kube_deleting(r->runtime)) {
+    if (gfsi_kube_deleting(r->runtime) && !gfsi_kube_upgrades_first(r)) {
         return gfsi_kube_delete_runtime(r);
     }
 

@@ -14,6 +14,7 @@
 
 #include "kubernetes/applied.h"
 #include "kubernetes/kube_priv.h"
+#include "kubernetes/upgrade.h"
 #include "kubernetes/worker_drain.h"
 
 bool gfsi_kube_is_given_up(const json_t *object)
@@ -129,7 +130,8 @@ void gfsi_kube_tell_unsaved(struct gfsi_kube_round *r, const struct gfs_unsaved 
 }
 
 /* The Dataset's word is not enough: pods may have written since, and `goosefs fs mount` adds writable origins to any data set.
- * Masters that do not answer are waited for if they are ready and the data set `writes`, or if they have told of changes. */
+ * Masters that do not answer are waited for if they have told of changes, or if the data set `writes` and they are ready. During an
+ * upgrade they are neither ready nor asked, although they may know of changes. */
 static int64_t await_rest(struct gfsi_kube_round *r, bool writes)
 {
     json_auto_t *set = gfsi_kube_own_set(r, GFS_ROLE_MASTER);
@@ -140,16 +142,18 @@ static int64_t await_rest(struct gfsi_kube_round *r, bool writes)
         ask(r, &unsaved);
     }
 
-    const bool is_awaited =
-        writes && has_masters && (unsaved.checking || count_ready(r, GFS_ROLE_MASTER) > 0);
+    const bool upgrades = (writes || r->kept->has_writable_mount) && gfsi_kube_is_upgrading(r);
+    const bool is_awaited = upgrades || (writes && has_masters &&
+                                         (unsaved.checking || count_ready(r, GFS_ROLE_MASTER) > 0));
 
     if (r->kept->last_answer.changes == 0 && (unsaved.known || !is_awaited)) {
         return 0;
     }
 
-    const char *why = unsaved.error[0] != '\0' ? unsaved.error
-                      : unsaved.known          ? "the origin lacks changes"
-                      : has_masters            ? GFS_UNSAVED_NO_LEADER
+    const char *why = unsaved.error[0] != '\0'       ? unsaved.error
+                      : unsaved.known                ? "the origin lacks changes"
+                      : gfsi_kube_has_other_level(r) ? "the masters have another protocol level"
+                      : has_masters                  ? GFS_UNSAVED_NO_LEADER
                                     : "the masters were deleted while the origin lacked changes";
     char text[GFS_ERR_TEXT_MAX + 160];
 
@@ -193,6 +197,13 @@ int64_t gfsi_kube_leave(struct gfsi_kube_round *r)
     int64_t next = ask_and_tell(r);
 
     return next < 0 ? next : GFSI_KUBE_SAVE_NS; /* pods that still use it may write more */
+}
+
+bool gfsi_kube_upgrades_first(const struct gfsi_kube_round *r)
+{
+    return r->dataset != NULL && !gfsi_kube_is_given_up(r->dataset) &&
+           !gfsi_kube_is_given_up(r->runtime) && gfsi_kube_is_upgrading(r) &&
+           (may_have_written(r->dataset) || gfsi_kube_applied_has_writable_mount(r));
 }
 
 int64_t gfsi_kube_await_saved(struct gfsi_kube_round *r)

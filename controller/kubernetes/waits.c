@@ -4,7 +4,9 @@
 
 #include <gfs/base/clock.h>
 #include <gfs/base/hash.h>
+#include <gfs/kube/named.h>
 
+#include "kubernetes/objects/helpers.h"
 #include "kubernetes/restricted.h"
 
 #define ASK_NS    (10 * GFS_NS_PER_S) /* between two lists of events about one object */
@@ -67,13 +69,38 @@ static bool was_oom_killed(const json_t *pod)
                   "OOMKilled") == 0;
 }
 
+bool gfsi_kube_level_refusal(const json_t *pod, char out[GFS_WAITS_MAX])
+{
+    const json_t *status = json_object_get(pod, "status");
+    const json_t *init =
+        gfs_kube_named(json_object_get(status, "initContainerStatuses"), GFSI_KUBE_LEVEL_CHECK);
+    const json_t *check =
+        init != NULL
+            ? init
+            : gfs_kube_named(json_object_get(status, "containerStatuses"), GFSI_KUBE_LEVEL_CHECK);
+    const char *which =
+        gfs_kube_at(check, "state", "waiting", NULL) != NULL ? "lastState" : "state";
+    const char *said = gfs_kube_text(check, which, "terminated", "message", NULL);
+
+    if (strstr(said, "protocol level") == NULL) {
+        return false;
+    }
+
+    snprintf(out, GFS_WAITS_MAX, "%.*s", (int)strcspn(said, "\n"), said);
+    return true;
+}
+
 void gfsi_kube_pod_waits(const json_t *pod, char out[GFS_WAITS_MAX])
 {
     const char *message = gfs_kube_text(not_scheduled(pod), "message", NULL);
     const char *reason = gfs_kube_text(waiting(pod), "reason", NULL);
+    char refusal[GFS_WAITS_MAX];
 
     out[0] = '\0';
-    if (message[0] != '\0') {
+    if (gfsi_kube_level_refusal(pod, refusal)) {
+        snprintf(out, GFS_WAITS_MAX,
+                 "%.120s: change or remove spec.goosefsVersion and spec.fuse.image", refusal);
+    } else if (message[0] != '\0') {
         snprintf(out, GFS_WAITS_MAX, "%s", message);
     } else if (gfsi_kube_ended(pod)) { /* kubelet has evicted or refused it */
         snprintf(out, GFS_WAITS_MAX, "%s", gfs_kube_text(pod, "status", "message", NULL));

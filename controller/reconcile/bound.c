@@ -19,6 +19,8 @@ static void watch_ready(struct gfsi_plan_round *r)
     bool leader = r->seen->has_leader;
     int64_t now = r->seen->now_ms;
 
+    /* Masters of another protocol level can't be asked, but one is ready only while it knows a leader. */
+    leader = leader || (r->seen->upgrade.reason != NULL && r->seen->ready[GFS_ROLE_MASTER] > 0);
     if (leader && r->seen->ready[GFS_ROLE_WORKER] > 0) {
         r->ds->lost_ms = 0;
         gfsi_plan_condition_set(&r->ds->conditions, "Ready", true, "DatasetReady",

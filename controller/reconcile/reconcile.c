@@ -353,6 +353,27 @@ static void tell_ignored(struct gfsi_plan_round *r, enum gfs_object_kind kind,
     }
 }
 
+static void tell_upgrade(struct gfsi_plan_round *r, enum gfs_object_kind kind,
+                         struct gfs_conditions *conditions)
+{
+    const struct gfs_upgrade *upgrade = &r->seen->upgrade;
+    const struct gfs_condition *before = gfs_conditions_get(conditions, GFS_CONDITION_UPGRADED);
+
+    if (upgrade->reason != NULL) {
+        const bool known = before != NULL && strcmp(before->reason, upgrade->reason) == 0;
+
+        gfsi_plan_condition_set(conditions, GFS_CONDITION_UPGRADED, false, upgrade->reason,
+                                upgrade->message, r->seen->now_ms);
+        if (!known) {
+            gfsi_plan_event(r, kind, upgrade->needs_user, upgrade->reason, "%s", upgrade->message);
+        }
+    } else if (before != NULL && !before->status && r->seen->has_leader) {
+        gfsi_plan_condition_set(conditions, GFS_CONDITION_UPGRADED, true, "PodsReplaced", "",
+                                r->seen->now_ms);
+        gfsi_plan_event(r, kind, false, "PodsReplaced", "the new masters have a leader");
+    }
+}
+
 void gfs_reconcile(const struct gfs_object *dataset, const struct gfs_plan *plan,
                    const struct gfs_observation *seen, struct gfs_dataset_status *dataset_status,
                    struct gfs_runtime_status *runtime_status, struct gfs_effects *effects)
@@ -397,6 +418,8 @@ void gfs_reconcile(const struct gfs_object *dataset, const struct gfs_plan *plan
 
     tell_ignored(&r, GFS_KIND_DATASET, &dataset_status->conditions);
     tell_ignored(&r, GFS_KIND_RUNTIME, &runtime_status->conditions);
+    tell_upgrade(&r, GFS_KIND_DATASET, &dataset_status->conditions);
+    tell_upgrade(&r, GFS_KIND_RUNTIME, &runtime_status->conditions);
 
     struct gfs_effect *wake = r.wake_ms != 0 ? gfsi_plan_add(&r, GFS_EFFECT_WAKE) : NULL;
 

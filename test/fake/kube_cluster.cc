@@ -452,9 +452,9 @@ Response KubeCluster::Apply(const Target &target, const Json &body)
         found = objects_.find(path);
         return found != objects_.end() ? Okay(found->second) : Okay(body);
     }
-    if (path.find("/statefulsets/") != std::string::npos &&
-        !json_equal(found->second.at("spec", "volumeClaimTemplates"),
-                    body.at("spec", "volumeClaimTemplates"))) {
+    json_t *had = found->second.at("spec", "volumeClaimTemplates");
+    json_t *wants = body.at("spec", "volumeClaimTemplates");
+    if (had != wants && !json_equal(had, wants)) { // both may be missing
         return Error(422, "Invalid");
     }
     if (!uid.empty() && uid != found->second.text("metadata", "uid")) {

@@ -35,6 +35,7 @@ gfs_test(controller_kubernetes_test
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/run_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/tls_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/tenants_test.cc
+            ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/upgrade_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/webhook_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/kubernetes/worker_drain_test.cc
             ${CMAKE_SOURCE_DIR}/test/unit/controller/migrate/migrate_test.cc

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <gfs/base/protocol_level.h>
+
 #include "kubernetes/objects/restricted.h"
 #include "kubernetes/objects/template.h"
 
@@ -19,6 +21,19 @@ void gfsi_kube_helper_name(const json_t *runtime, const char *role, const char *
     gfsi_kube_hash(subject, hash);
     snprintf(out, GFS_KUBE_NAME_MAX + 1, "%.63s-%s-%s", gfs_kube_name(runtime), short_name(role),
              hash);
+}
+
+/* deploy/image/build writes the file. Images up to 0.3.0 have none. */
+json_t *gfsi_kube_level_command(void)
+{
+    static const char script[] =
+        "read -r level 2>/dev/null </usr/share/goosefs/protocol-level || level=1\n"
+        "[ \"$level\" = \"$1\" ] && exit\n"
+        "echo \"the image has protocol level $level instead of $1\"\n"
+        "exit 1\n";
+
+    return json_pack("[s, s, s, s, o]", "bash", "-c", script, GFSI_KUBE_LEVEL_CHECK,
+                     json_sprintf("%d", GFS_PROTOCOL_LEVEL));
 }
 
 /* At /node/0, /node/1 and so on. */
@@ -59,6 +74,7 @@ json_t *gfsi_kube_helper(const json_t *runtime, const char *role, const char *su
         gfsi_kube_pull_secrets(place), "user", place->restricted ? GFSI_KUBE_USER : 0, "volumes",
         "mounts");
 
+    json_object_set_new(values, "level_command", gfsi_kube_level_command());
     gfsi_kube_add_selinux(place, values);
     gfsi_kube_add_priority(place, values);
     gfsi_kube_flag(values, "restricted", place->restricted);

@@ -1,4 +1,4 @@
-/* Pods in the controller's namespace that work on a runtime's directories of one node, from helpers.yaml. Pure. */
+/* Pods in the controller's namespace that work for a runtime on one node, from helpers.yaml. Pure. */
 #ifndef GFSI_CONTROLLER_KUBE_OBJECTS_HELPERS_H
 #define GFSI_CONTROLLER_KUBE_OBJECTS_HELPERS_H
 
@@ -8,6 +8,13 @@
 #define GFSI_KUBE_OPENER   "goosefs-opener"   /* makes directories writable for GFSI_KUBE_USER */
 #define GFSI_KUBE_SENDER   "goosefs-sender"   /* stops a master and sends its journal */
 #define GFSI_KUBE_RECEIVER "goosefs-receiver" /* stores that journal on another node */
+#define GFSI_KUBE_PULLER   "goosefs-puller" /* has an image pulled, and checks its protocol level */
+
+/* The name of a container that runs gfsi_kube_level_command(). */
+#define GFSI_KUBE_LEVEL_CHECK "protocol-level"
+
+/* A command that fails, and names both levels, in an image of another protocol level than the controller's. A new reference. */
+json_t *gfsi_kube_level_command(void);
 
 /* Annotation of a receiver: the directory that it fills. */
 #define GFSI_KUBE_DIRECTORY "goosefs.data.fluid.io/directory"

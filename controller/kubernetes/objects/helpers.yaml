@@ -1,4 +1,4 @@
-# Pods that work on a runtime's directories of one node: helpers.h. runtime.yaml explains the notation.
+# Pods that work for a runtime on one node: helpers.h. runtime.yaml explains the notation.
 parts:
   metadata:
     name: <pod>
@@ -63,6 +63,21 @@ opener:
     containers:
       - {"<<": <container>, name: open, command: <open>, securityContext: <root>, volumeMounts: <mounts>}
     volumes: <volumes>
+
+puller:
+  apiVersion: v1
+  kind: Pod
+  metadata: <metadata>
+  spec:
+    "<<": <spec>
+    nodeName: <node>
+    tolerations: [{operator: Exists}]
+    containers:
+      - "<<": <container>
+        name: protocol-level
+        imagePullPolicy: <pull_policy>
+        command: <level_command>
+        securityContext: {"<<": <root>, runAsUser: 64532, runAsNonRoot: true}
 
 # The scheduler places it as it would place the master.
 receiver:

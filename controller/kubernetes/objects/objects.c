@@ -7,6 +7,7 @@
 #include <gfs/base/buf.h>
 #include <gfs/base/hash.h>
 #include <gfs/base/props.h>
+#include <gfs/base/protocol_level.h>
 #include <gfs/controller/webhook.h>
 
 #include "kubernetes/objects/journal.h"
@@ -202,6 +203,7 @@ static json_t *common_values(const struct gfsi_kube_build *b)
         gfsi_kube_pull_secrets(b->place), "client_label",
         gfs_kvs_get(&plan->volume.attributes, "mount_pod_node_selector_key"));
 
+    json_object_set_new(values, "protocol_level", json_sprintf("%d", GFS_PROTOCOL_LEVEL));
     json_object_set_new(values, "masters", json_string(plan->masters));
     json_object_set_new(values, "socket_dir", json_string(plan->socket_dir));
     gfsi_kube_add_selinux(b->place, values);

@@ -16,6 +16,7 @@
 #define GFSI_CONTROLLER_KUBE_OBJECTS_H
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <gfs/base/err.h>
@@ -27,8 +28,9 @@
 #define GFSI_KUBE_HOSTNAME    "kubernetes.io/hostname"
 #define GFSI_KUBE_REVISION    "goosefs.data.fluid.io/revision" /* annotation of pods */
 #define GFSI_KUBE_HOME        "goosefs.data.fluid.io/home"     /* ... of workers: gfs_plan.home */
-/* Annotation of masters' set and of masters and workers: gfs_plan.tls_dir; none: plain text. */
-#define GFSI_KUBE_TLS "goosefs.data.fluid.io/tls"
+/* Annotations of a runtime's sets and pods. Pods in which they differ cannot speak with each other. */
+#define GFSI_KUBE_TLS            "goosefs.data.fluid.io/tls" /* gfs_plan.tls_dir; none: plain text */
+#define GFSI_KUBE_PROTOCOL_LEVEL "goosefs.data.fluid.io/protocol-level"
 /* Annotation of the masters' set: "MASTERS,WORKERS", as chosen for a runtime that does not name both numbers. */
 #define GFSI_KUBE_DEFAULT_REPLICAS "goosefs.data.fluid.io/default-replicas"
 /* Label of a data set's volume: "true" while it may have or get dirty files, else "false". None: it never took writes, or
@@ -45,6 +47,14 @@ static inline const char *gfsi_kube_label(const json_t *object, const char *key)
 static inline const char *gfsi_kube_annotation(const json_t *object, const char *key)
 {
     return gfs_kube_text(object, "metadata", "annotations", key, NULL);
+}
+
+/* The protocol level of a set or pod. Controllers up to 0.3.0 wrote none. */
+static inline long gfsi_kube_level_of(const json_t *object)
+{
+    const char *text = gfsi_kube_annotation(object, GFSI_KUBE_PROTOCOL_LEVEL);
+
+    return text[0] != '\0' ? strtol(text, NULL, 10) : 1;
 }
 
 static inline bool gfsi_kube_deleting(const json_t *object)
@@ -151,6 +161,9 @@ void gfsi_kube_fit_job(json_t *pod, const json_t *bounds);
 /* Prefix of the label of nodes whose disks may have written files of a runtime. */
 #define GFSI_KUBE_WRITTEN "fluid.io/w-"
 
+/* ... of the nodes that its workers had when they were last replaced together. */
+#define GFSI_KUBE_RETURN "fluid.io/r-"
+
 /* ... and of the one node whose pods have a volume that is ReadWriteOnce. */
 #define GFSI_KUBE_ONCE "fluid.io/o-"
 
@@ -162,6 +175,9 @@ int gfsi_kube_check_writes(const struct gfs_plan *plan, const json_t *volume, st
 
 /* The image that `version`, spec.goosefsVersion or spec.fuse, names; NULL: none. */
 json_t *gfsi_kube_named_image(const json_t *version);
+/* Adds <image> and <pull_policy> of a role to the values of a template. `runtime` is the runtime's spec. */
+void gfsi_kube_add_image(const json_t *runtime, enum gfs_role role,
+                         const struct gfsi_kube_place *place, json_t *values);
 /* Adds <selinux>, the place's seLinuxOptions, to the values of a template. */
 void gfsi_kube_add_selinux(const struct gfsi_kube_place *place, json_t *values);
 /* The same for <priority_class>. */

@@ -7,6 +7,7 @@
 #include <gfs/base/str.h>
 
 #include "kubernetes/objects/bounds.h"
+#include "kubernetes/objects/helpers.h"
 #include "kubernetes/objects/journal.h"
 #include "kubernetes/objects/nodes.h"
 #include "kubernetes/objects/objects_priv.h"
@@ -28,15 +29,19 @@ json_t *gfsi_kube_named_image(const json_t *version)
 }
 
 /* Objects that were written for GooseFS name its images, which have other programs. */
-static void set_image(const struct gfsi_kube_build *b, const json_t *version, json_t *values)
+void gfsi_kube_add_image(const json_t *runtime, enum gfs_role role,
+                         const struct gfsi_kube_place *place, json_t *values)
 {
+    /* gfsi_kube_note_ignored */
+    const json_t *client = place->restricted ? NULL : json_object_get(runtime, "fuse");
+    const json_t *version =
+        role == GFS_ROLE_FUSE ? client : json_object_get(runtime, "goosefsVersion");
     const char *policy = gfs_kube_text(version, "imagePullPolicy", NULL);
     json_auto_t *named = gfsi_kube_named_image(version);
-    bool other = named != NULL && !gfsi_kube_may_use(json_string_value(named), b->place);
+    bool other = named != NULL && !gfsi_kube_may_use(json_string_value(named), place);
 
     json_object_set_new(values, "image",
-                        named != NULL && !other ? json_incref(named)
-                                                : json_string(b->place->image));
+                        named != NULL && !other ? json_incref(named) : json_string(place->image));
     json_object_set_new(values, "pull_policy",
                         json_string(policy[0] != '\0' && !other ? policy : "IfNotPresent"));
 }
@@ -130,10 +135,7 @@ static json_t *values_of(const struct gfsi_kube_build *b, enum gfs_role role)
         json_object_set_new(values, "azure_identity", json_string("true"));
     }
 
-    const json_t *client = b->place->restricted ? NULL : spec; /* gfsi_kube_note_ignored */
-
-    set_image(b, role == GFS_ROLE_FUSE ? client : json_object_get(b->runtime, "goosefsVersion"),
-              values);
+    gfsi_kube_add_image(b->runtime, role, b->place, values);
     json_object_update_missing(values, b->values);
     return values;
 }
@@ -322,13 +324,47 @@ static int add_revision(const struct gfsi_kube_build *b, enum gfs_role role, con
     return rc;
 }
 
+/* An image that the runtime names may be of any release. Its programs must not start on the data of another protocol level. */
+static int add_level_check(const struct gfsi_kube_build *b, json_t *spec)
+{
+    const json_t *container = json_array_get(json_object_get(spec, "containers"), 0);
+
+    if (container == NULL ||
+        strcmp(gfs_kube_text(container, "image", NULL), b->place->image) == 0) {
+        return 0;
+    }
+
+    json_t *all =
+        json_pack("[{s:s, s:O, s:O, s:o, s:O*, s:O, s:s}]", "name", GFSI_KUBE_LEVEL_CHECK, "image",
+                  json_object_get(container, "image"), "imagePullPolicy",
+                  json_object_get(container, "imagePullPolicy"), "command",
+                  gfsi_kube_level_command(), "resources", json_object_get(container, "resources"),
+                  "securityContext", json_object_get(container, "securityContext"),
+                  "terminationMessagePolicy", "FallbackToLogsOnError");
+
+    json_array_extend(all, json_object_get(spec, "initContainers"));
+    return json_object_set_new(spec, "initContainers", all) < 0 ? GFS_ENOMEM : 0;
+}
+
 /* Workers that run are of the same revision with and without a home: they stay. */
 static void add_home(const struct gfsi_kube_build *b, const json_t *pods)
 {
     json_t *spec = json_object_get(pods, "spec");
     json_t *selector = json_object();
+    char of_all[GFS_LABEL_KEY_MAX];
     const char *label = b->plan->home_is_hostname ? GFSI_KUBE_HOSTNAME
                                                   : gfs_kube_text(b->values, "written_label", NULL);
+
+    if (b->plan->home_of_all) {
+        /* A drain that waits for dirty files has cordoned their node. */
+        json_t *tolerations = json_pack("[{s:s, s:s}]", "key", "node.kubernetes.io/unschedulable",
+                                        "operator", "Exists");
+
+        json_array_extend(tolerations, json_object_get(spec, "tolerations"));
+        json_object_set_new(spec, "tolerations", tolerations);
+        gfs_label_key(GFSI_KUBE_RETURN, b->plan->ns, b->plan->name, of_all);
+        label = of_all;
+    }
 
     json_object_set_new(selector, label, json_string(b->plan->home));
     json_object_update(selector, json_object_get(spec, "nodeSelector")); /* the user's labels win */
@@ -376,6 +412,7 @@ json_t *gfsi_kube_pods(const struct gfsi_kube_build *b, enum gfs_role role)
                  ? gfsi_kube_restrict_server(b, role, json_object_get(pods, "spec"))
                  : 0;
 
+    rc = rc < 0 ? rc : add_level_check(b, json_object_get(pods, "spec"));
     if (rc < 0 || (set != NULL && add_revision(b, role, pods) < 0)) {
         json_decref(set);
         return NULL;

@@ -26,10 +26,6 @@ enum gfsi_kube_rollout_action gfsi_kube_rollout_next(const struct gfsi_kube_roll
         if (!pods[i].stale) {
             continue;
         }
-        if (pods[i].apart) { /* none of its successors gets ready before it has gone */
-            *out_pod = i;
-            return GFSI_ROLLOUT_REPLACE;
-        }
         if (!pods[i].ready) {
             sick = i;
         }

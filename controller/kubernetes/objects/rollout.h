@@ -2,8 +2,8 @@
  *
  * One at a time, each when all others are there and ready: a template whose pods do not become
  * ready costs one pod, not the set. Masters: followers from the highest number down, then the
- * leader, which hands its leadership over first. Pods that can't speak to their successors go at
- * once, all of them. */
+ * leader, which hands its leadership over first. Pods that can't speak to their successors are
+ * replaced together instead: kubernetes/restart.h. */
 #ifndef GFSI_CONTROLLER_KUBE_ROLLOUT_H
 #define GFSI_CONTROLLER_KUBE_ROLLOUT_H
 
@@ -15,8 +15,6 @@ struct gfsi_kube_rollout_pod {
     bool ready; /* and not being deleted */
     bool stale; /* of a former template */
     bool leader;
-    bool
-        apart; /* can't speak to pods of the new template: one of them has TLS, the other has not */
 };
 
 enum gfsi_kube_rollout_action {

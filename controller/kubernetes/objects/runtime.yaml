@@ -14,6 +14,10 @@ parts:
     app.kubernetes.io/instance: <name>
     fluid.io/managed-by: fluid
     fluid.io/dataset-id: <dataset_id>
+  # Pods in which these differ cannot speak with each other: restart.h.
+  wire:
+    goosefs.data.fluid.io/protocol-level: <protocol_level>
+    goosefs.data.fluid.io/tls: <tls_dir>
   owners:
     - apiVersion: data.fluid.io/v1alpha1
       kind: GooseFSRuntime
@@ -196,7 +200,7 @@ master:
     namespace: <namespace>
     labels: {"<<": <labels>, role: goosefs-master}
     annotations:
-      goosefs.data.fluid.io/tls: <tls_dir>
+      "<<": <wire>
       goosefs.data.fluid.io/bounds: <bounds>
       goosefs.data.fluid.io/default-replicas: <default_replicas>
     ownerReferences: <owners>
@@ -217,6 +221,7 @@ master:
         annotations:
           "<<": <annotations>
           sidecar.istio.io/inject: "false"
+          goosefs.data.fluid.io/protocol-level: <protocol_level>
           goosefs.data.fluid.io/tls: <tls_dir>
       spec:
         automountServiceAccountToken: false
@@ -303,6 +308,7 @@ worker:
     name: <name>-worker
     namespace: <namespace>
     labels: {"<<": <labels>, role: goosefs-worker}
+    annotations: <wire>
     ownerReferences: <owners>
   spec:
     replicas: <replicas>
@@ -321,6 +327,7 @@ worker:
         annotations:
           "<<": <annotations>
           sidecar.istio.io/inject: "false"
+          goosefs.data.fluid.io/protocol-level: <protocol_level>
           goosefs.data.fluid.io/tls: <tls_dir>
           goosefs.data.fluid.io/cache: <capacity> # for the labels of its node: nodes.h
       spec:
@@ -434,9 +441,10 @@ fuse:
     name: <clients>
     namespace: <namespace> # with <tenant> the controller's: restricted.h
     labels: {"<<": <labels>, role: goosefs-fuse, goosefs.data.fluid.io/namespace: <tenant>}
+    annotations: <wire>
     ownerReferences: <owners>
   spec:
-    updateStrategy: {type: <client_updates>} # OnDelete while the node plugin rolls: plugin.h
+    updateStrategy: {type: <client_updates>} # OnDelete while the node plugin rolls (plugin.h), and for restart.h
     selector:
       matchLabels: {app: goosefs, release: <name>, role: goosefs-fuse, goosefs.data.fluid.io/namespace: <tenant>}
     template:
@@ -447,6 +455,8 @@ fuse:
           sidecar.istio.io/inject: "false"
           cluster-autoscaler.kubernetes.io/enable-ds-eviction: "false" # evicted pods still need their mounts
           goosefs.data.fluid.io/properties: <client_conf>
+          goosefs.data.fluid.io/protocol-level: <protocol_level>
+          goosefs.data.fluid.io/tls: <tls_dir>
       spec:
         automountServiceAccountToken: false
         enableServiceLinks: false

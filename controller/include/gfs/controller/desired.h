@@ -129,6 +129,7 @@ struct gfs_plan {
     bool holds_clients; /* no client pod is updated now */
     const char *home; /* id of a worker whose node the next ones have to go to; NULL: to any node */
     bool home_is_hostname;  /* ... or that node's label kubernetes.io/hostname */
+    bool home_of_all;       /* ... or the mark of the nodes that all workers have left together */
     const char *fuse_path;  /* {mount_root}/goosefs/{ns}/{name}/goosefs-fuse */
     const char *conf_path;  /* {mount_root}/goosefs/{ns}/{name}/conf/goosefs-site.properties */
     const char *socket_dir; /* where containers have the directory of the worker's socket */

@@ -152,6 +152,15 @@ struct gfs_comparison {
     char error[256];
 };
 
+/* Condition of both objects, from the first time that their pods have to be replaced together. False until the new masters answer. */
+#define GFS_CONDITION_UPGRADED "Upgraded"
+
+struct gfs_upgrade {
+    const char *reason; /* static; NULL: no pod has to be replaced in that way */
+    bool needs_user;
+    char message[GFS_ERR_TEXT_MAX];
+};
+
 /* What a platform saw. */
 struct gfs_observation {
     int64_t now_ms;
@@ -181,6 +190,7 @@ struct gfs_observation {
     bool away_unknown;   /* this round could not tell */
     char crowd[GFS_WAITS_MAX]; /* which pods wait for those of another node; "": none */
     char drain[GFS_WAITS_MAX]; /* why the drain of a worker's node waits; "": none does */
+    struct gfs_upgrade upgrade;
 };
 
 enum gfs_effect_kind {

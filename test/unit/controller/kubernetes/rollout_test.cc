@@ -16,7 +16,7 @@ struct Pods {
 
     Pods &Add(const char *name, bool ready, bool stale, bool leader = false)
     {
-        list.push_back({name, ready, stale, leader, false});
+        list.push_back({name, ready, stale, leader});
         return *this;
     }
 
@@ -43,19 +43,6 @@ TEST(Rollout, FollowersGoBeforeTheLeaderFromTheHighestNumberDown)
         Pods().Add("m-0", true, true).Add("m-1", true, true, true).Add("m-2", true, false).Next(3));
     EXPECT_EQ("replace m-10",
               Pods().Add("m-9", true, true).Add("m-10", true, true).Add("m-0", true, true).Next(3));
-}
-
-// One that speaks plain text has no use for others that want a certificate.
-TEST(Rollout, PodsThatCannotSpeakToTheirSuccessorsGoAtOnce)
-{
-    Pods pods;
-
-    pods.Add("m-0", true, true, true).Add("m-1", true, true).Add("m-2", false, false);
-    EXPECT_EQ("nothing", pods.Next(3));
-    pods.list[0].apart = pods.list[1].apart = true;
-    EXPECT_EQ("replace m-0", pods.Next(3));
-    pods.list[0].stale = false; // is being deleted
-    EXPECT_EQ("replace m-1", pods.Next(3));
 }
 
 TEST(Rollout, TheLeaderHandsOverBeforeItGoes)
