@@ -187,6 +187,7 @@ needs_kubernetes-faults() {
 
 needs_kubernetes-replacement() {
     needs_kubernetes-first
+    test/upgrade/setup
 }
 
 needs_kubernetes-ipv6() {

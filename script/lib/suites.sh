@@ -260,7 +260,7 @@ run_directory() {
     "test/$1/run" build/release/bin "${@:2}"
 }
 
-# old and new programs side by side under readers and writers
+# stored data of each release, and the upgrade from the previous one under readers and writers
 suite_upgrade() {
     run_directory upgrade
 }

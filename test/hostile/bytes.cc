@@ -12,6 +12,7 @@
 #include <memory>
 
 #include <gfs/base/clock.h>
+#include <gfs/base/protocol_level.h>
 #include <gfs/client/data_proto.h>
 #include <gfs/mounter/keeper_proto.h>
 
@@ -280,7 +281,8 @@ void AttackPorts(Attack &attack, uint64_t seed)
 void AttackPlaces(Attack &attack)
 {
     constexpr uint32_t kCalls = 2000; // as many as test/e2e/cases/hostile.sh allows
-    const std::string headers = HeadersOf("/goosefs.v1.FileSystemMaster/GetStatus");
+    const std::string headers =
+        HeadersOf("/goosefs.v1.FileSystemMaster/GetStatus@" + std::to_string(GFS_PROTOCOL_LEVEL));
     const std::vector<std::string> ports = MethodPorts(attack);
     TlsContext tls = MakeTls(attack.tls, "client");
     while (gfs_clock_mono() < attack.deadline) {

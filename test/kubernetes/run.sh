@@ -7,6 +7,7 @@ cd "$(dirname "$0")/../.."
 . script/lib/mirror.sh
 . script/lib/bucket.sh
 . script/lib/goosefs_clients.sh
+. test/upgrade/releases.sh
 . test/kubernetes/binaries.sh
 . test/kubernetes/lib.sh
 . test/kubernetes/readers.sh
@@ -24,7 +25,7 @@ declare -A CASE_GROUPS=(
     [first]="document certificates writes manual"
     [faults]="policies faults reboot upgrade evictions apiserver node lost drain objects chart"
     [features]="scaling affinity toleration sharing root clients demand tenants quotas bucket added_mount single claims sdk loads samples references webhook backup"
-    [replacement]="restricted namespace replacement"
+    [replacement]="restricted namespace replacement release"
     [pressure]="no_room refused_watch pod_values only_worker starvation disk_pressure"
     [migrate]="migrate"
     [ipv6]="ipv6 single"

@@ -85,17 +85,6 @@ leader() {
     host=$(goosefs fs leader) && echo "${host##*.}"
 }
 
-# make_leader N: a transfer may time out on a busy machine, so it is asked for until it has happened.
-make_leader() {
-    wait_for 60 "master $1 to lead" leads_or_is_asked "$1"
-}
-
-leads_or_is_asked() {
-    [ "$(leader)" != "$1" ] || return 0
-    goosefs fsadmin journal quorum elect -address "127.0.0.$1:9202"
-    return 1
-}
-
 # wait_for_master N, wait_for_worker N: for what Kubernetes waits for before it replaces the next pod.
 wait_for_master() {
     wait_for 60 "master $1" curl -fs "http://127.0.0.$1:9201/readyz"

@@ -96,35 +96,6 @@ followers_then_leader() {
     echo "$leader"
 }
 
-# Each of these replaces all processes of one kind, one at a time, by the installed program.
-
-roll_masters() {
-    local n order
-    order=$(followers_then_leader)
-    for n in $order; do
-        step replace_master "$n"
-    done
-}
-
-roll_workers() {
-    local n
-    for n in "${WORKERS[@]}"; do
-        step replace_worker "$n"
-    done
-}
-
-each_client() {
-    local id ids
-    ids=$(mount_ids)
-    for id in $ids; do
-        step "$1" "$id"
-    done
-}
-
-roll_clients() {
-    each_client replace_client
-}
-
 # The new plugin has to know the volume of the old one, and to unmount it in the end.
 roll_plugin() {
     step replace_plugin

@@ -40,20 +40,6 @@ ssize_t ReadRecord(int fd, uint32_t number, char *out)
     return is_short && pread(fd, out + n, 1, at + n) < 0 ? -1 : n;
 }
 
-// Waits while NATIVE.pause is a directory, and says so by a file in it.
-void PauseIfAsked(const Shared &shared, const std::string &name)
-{
-    const std::string sign = shared.native + ".pause/" + name;
-
-    for (int fd = 0; !shared.stop && fd >= 0;) {
-        fd = open(sign.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-        if (fd >= 0) {
-            close(fd);
-            usleep(10000);
-        }
-    }
-}
-
 } // namespace
 
 bool Records::Put(int fd, int native, uint32_t number)
@@ -95,7 +81,6 @@ void Records::Write(uint64_t seed)
         for (uint64_t syncs = random() % 50 + 1; good && syncs > 0 && !shared_->stop; syncs--) {
             uint32_t count = count_;
 
-            PauseIfAsked(*shared_, name_);
             for (uint64_t i = random() % 8 + 1; good && i > 0; i--) {
                 const bool appends = count < kMax && random() % 4 == 0;
 

@@ -39,18 +39,6 @@ runs_today() {
     exe=$(readlink "/proc/$(process_pid "$1")/exe") && [ "${exe%/*}" = "$(realpath "$BIN")" ]
 }
 
-kill_process() {
-    local pid
-    pid=$(process_pid "$1")
-    kill -KILL "$pid"
-    wait_for 60 "the end of $1" has_ended "$pid"
-}
-
-replace_supervisor() {
-    kill_process supervisor
-    up
-}
-
 mkdir "$STATE/local" "$STATE/disk" "$TARGET"
 web_tree "$STATE/web"
 start_origin
@@ -61,13 +49,14 @@ start_writers "$TARGET/local" "$TARGET/local"
 step true
 
 install_programs "$BIN"
-step replace_supervisor
-step kill_process fuse-keeper
+expect_refusal "is up already" goosefs up --detach -f "$STATE/objects.yaml" --mount "$STATE/elsewhere"
+step up
 processes=$(goosefs ps | awk '$3 ~ /^[0-9]+$/ { print $1 }')
 expect "supervisor, keeper, client, three masters and two workers" test "$(wc -w <<<"$processes")" = 8
 for name in $processes; do
     wait_for 60 "today's program as $name" runs_today "$name"
 done
+expect_refusal "is up already" goosefs up --detach -f "$STATE/objects.yaml" --mount "$TARGET"
 step true
 
 stop_load
