@@ -59,7 +59,7 @@ class Level : public testing::Test
     std::atomic<bool> answers_as_0_3_0_{false};
     gfs_rpc_result result_ = {};
     EchoServer server_{
-        {.multiplex = true}, "127.0.0.1:0", [this](gfs_rpc_server *server) {
+        {}, "127.0.0.1:0", [this](gfs_rpc_server *server) {
             const gfs_rpc_method methods[] = {{"Say", Say}, {nullptr, nullptr}};
             EXPECT_EQ(0, gfs_rpc_server_add_service(server, &service_, methods, this, nullptr));
         }};
