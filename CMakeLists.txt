@@ -17,6 +17,7 @@ set(GFS_COMPONENTS
     lib/rpc
     lib/http
     lib/pki
+    lib/tls
     lib/yaml
     lib/kube
     raft
