@@ -5,10 +5,10 @@ gfs_component(client
             cluster/proof.c cluster/ticket.c cluster/workers.c write/holes.c write/writer.c write/writer_copies.c write/writer_elsewhere.c write/writer_exchange.c
             write/writer_fill.c write/writer_keep.c write/writer_open.c write/writer_report.c write/writer_close.c write/writer_through.c
     DEPS gfs_base gfs_rpc_tls gfs_proto_goosefs
-    PRIVATE_DEPS gfs_ticket)
+    PRIVATE_DEPS gfs_ticket gfs_tls)
 
 gfs_test(client_test
     SOURCES ahead_test.cc client_test.cc extent_test.cc failing_allocations.cc fake_cluster.cc fake_writing.cc file_test.cc here_test.cc placement_test.cc proof_test.cc names_test.cc fake_leases.cc lease_test.cc
             deferred_test.cc holes_test.cc large_edit_test.cc names_eviction_test.cc names_model_test.cc props_test.cc recheck_test.cc rereads_test.cc write_faults_test.cc write_replace_test.cc write_test.cc written_read_test.cc
-    DEPS gfs_client gfs_pki gfs_ticket)
+    DEPS gfs_client gfs_pki gfs_ticket gfs_tls)
 target_link_options(client_test PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)

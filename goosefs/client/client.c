@@ -116,6 +116,7 @@ int gfs_client_new(const struct gfs_client_opts *opts, struct gfs_client **out, 
     }
     client->hosts = opts->hosts;
     client->identity = gfs_rpc_identity_ref(opts->identity);
+    client->tls = opts->tls;
     client->retry_ns = opts->retry_ns != 0 ? opts->retry_ns : DEFAULT_RETRY_NS;
     client->try_ns = opts->try_ns != 0 ? opts->try_ns : DEFAULT_TRY_NS;
     client->silence_ns = opts->silence_ns != 0 ? opts->silence_ns : DEFAULT_SILENCE_NS;
@@ -183,6 +184,7 @@ struct gfs_client *gfs_client_free(struct gfs_client *client)
     gfsi_lease_free(client->lease);
     free(client->rereads);
     gfs_rpc_identity_unref(client->identity);
+    gfs_tls_free(client->own_tls);
     gfs_hosts_free(client->own_hosts);
     pthread_mutex_destroy(&client->mutex);
     pthread_cond_destroy(&client->changed);

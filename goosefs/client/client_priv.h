@@ -11,7 +11,8 @@
 #include <gfs/client/client.h>
 #include <gfs/client/data_proto.h>
 #include <gfs/rpc/client.h>
-#include <gfs/ticket/proof.h>
+#include <gfs/ticket/challenge.h>
+#include <gfs/tls/tls.h>
 
 #define GFSI_CLIENT_ADDRESS_MAX (GFS_HOST_NAME_MAX + 8)
 #define GFSI_CONNECTIONS_MAX    32  /* to one worker */
@@ -25,13 +26,14 @@ struct gfsi_client_master {
 /* One open connection of the data protocol. */
 struct gfsi_client_conn {
     int fd;
-    bool here;     /* to a worker on this machine, by its unix socket */
-    bool unproven; /* the worker was asked who it is: its answer comes first */
-    uint8_t nonce[GFS_PROOF_NONCE_SIZE];
-    struct gfs_proof proof;
+    struct gfs_tls_stream *tls; /* NULL: plain text */
+    bool here;                  /* to a worker on this machine, by its unix socket */
+    bool unproven;              /* the handshake or the worker's proof is outstanding */
+    struct gfs_challenge challenge;
     uint32_t next_id;
     int broken;                    /* the error after which it is of no further use; 0: none */
-    struct gfsi_client_conn *next; /* idle list */
+    int64_t idle_since;            /* monotonic ns */
+    struct gfsi_client_conn *next; /* idle list, the last used first */
 };
 
 enum gfsi_worker_place { GFSI_WORKER_UNKNOWN, GFSI_WORKER_HERE, GFSI_WORKER_ELSEWHERE };
@@ -42,9 +44,7 @@ struct gfsi_client_worker {
     char address[GFSI_CLIENT_ADDRESS_MAX];   /* of the data protocol */
     char local_socket[GFSI_SOCKET_PATH_MAX]; /* "": none */
     const struct gfs_hosts *hosts;
-    int64_t started_ms; /* a worker that has restarted is looked for again */
-    bool proves;        /* who it is */
-    bool fans_out;
+    int64_t started_ms;          /* a worker that has restarted is looked for again */
     atomic_int place;            /* enum gfsi_worker_place; known only if extra copies are wanted */
     _Atomic int64_t copies_from; /* monotonic ns; it is asked for no extra copy before */
 
@@ -58,7 +58,7 @@ struct gfsi_client_worker {
     int64_t silent_until;               /* monotonic ns; it did not answer a ping */
     unsigned silences;                  /* such pings in a row */
     int64_t local_until;                /* monotonic ns; its socket is left alone until then */
-    int64_t away_until; /* monotonic ns; it is not on this machine, or an older one */
+    int64_t away_until;                 /* monotonic ns; it is not on this machine */
     int64_t slow_until; /* monotonic ns; writers make no new connection to its socket until then */
 };
 
@@ -91,6 +91,8 @@ struct gfs_client {
     struct gfs_hosts *own_hosts; /* loaded by new_from_props */
     const struct gfs_hosts *hosts;
     struct gfs_rpc_identity *identity; /* a reference, or NULL */
+    struct gfs_tls *own_tls;           /* loaded by new_from_props */
+    struct gfs_tls *tls;
     int64_t retry_ns;
     int64_t try_ns;
     int64_t silence_ns;
@@ -172,11 +174,11 @@ void gfsi_client_workers_stop(struct gfs_client *client); /* at free */
 /* Takes the present proof from the masters' answer. */
 void gfsi_client_proof_learn(struct gfs_client *client,
                              const Goosefs__V1__ListWorkersResponse *response);
-/* Asks who is at the other end of a new connection. UNSUPPORTED: worker or masters are older, and nothing was asked. */
-int gfsi_client_proof_ask(struct gfs_client *client, const struct gfsi_client_worker *worker,
-                          struct gfsi_client_conn *conn, int64_t deadline, struct gfs_err *err);
+/* Asks who is at the other end of a new connection. */
+int gfsi_client_proof_ask(struct gfs_client *client, struct gfsi_client_conn *conn,
+                          int64_t deadline, struct gfs_err *err);
 /* Takes the answer: it is this worker, or one of `others` (may be NULL). PROTO: it is a stranger. UNAVAIL: there is no
- * answer, or the worker has no keys yet. */
+ * answer, or the worker refuses. */
 int gfsi_client_proof_take_answer(struct gfs_client *client,
                                   const struct gfsi_client_worker *worker,
                                   const struct gfsi_client_workers *others,
@@ -189,9 +191,6 @@ int gfsi_client_proof_check(struct gfs_client *client, const struct gfsi_client_
 /* The low half of the id of the worker at a unix socket, by its own word. */
 int gfsi_client_proof_claimed_id(struct gfs_client *client, struct gfsi_client_conn *conn,
                                  int64_t deadline, uint32_t *out);
-/* As gfsi_client_proof_check, or a simple ping of an older worker. `here`: by a unix socket, where that one tells its id. */
-int gfsi_client_proof_ping(struct gfs_client *client, const struct gfsi_client_worker *worker,
-                           struct gfsi_client_conn *conn, bool here, int64_t deadline);
 
 /* data_conn.c */
 enum gfsi_conn_use {
@@ -204,13 +203,15 @@ enum gfsi_conn_use {
 int gfsi_client_conn_take(struct gfs_client *client, struct gfsi_client_worker *worker,
                           enum gfsi_conn_use use, int64_t deadline, struct gfsi_client_conn **out,
                           bool *out_reused, struct gfs_err *err);
-/* The connection may be `unproven`: before anything is sent, the answer has to come and this has to succeed. UNAVAIL: a
- * stranger is there. */
+/* The connection may be `unproven`. Until that ends, nothing is sent, and this is called whenever the socket has input. UNAVAIL:
+ * the worker refuses, or a stranger is there. */
 int gfsi_client_conn_prove(struct gfs_client *client, const struct gfsi_client_worker *worker,
                            struct gfsi_client_conn *conn, int64_t deadline, struct gfs_err *err);
 /* Gives it back: no answer is outstanding, or it is broken. */
 void gfsi_client_conn_give(struct gfsi_client_worker *worker, struct gfsi_client_conn *conn);
 void gfsi_client_conn_drop_idle(struct gfsi_client_worker *worker);
+/* Closes the connections that have not been used for a while, except one: TLS keeps memory for each at both ends. */
+void gfsi_client_conn_drop_unused(struct gfsi_client_worker *worker);
 /* Whether the worker answers at all, on a connection of its own. */
 int gfsi_client_worker_ping(struct gfs_client *client, struct gfsi_client_worker *worker,
                             int64_t deadline);

@@ -63,8 +63,8 @@ static int masters_of(const struct props *props, struct gfs_buf *out, struct gfs
 }
 
 /* An admin without the files of one is a client: the command in a pod that only reads. */
-static int load_identity(const char *dir, enum gfs_rpc_role role, struct gfs_rpc_identity **out,
-                         struct gfs_err *err)
+static int load_certificates(const char *dir, enum gfs_rpc_role role, struct gfs_client_opts *opts,
+                             struct gfs_err *err)
 {
     char key[4096];
 
@@ -73,7 +73,11 @@ static int load_identity(const char *dir, enum gfs_rpc_role role, struct gfs_rpc
             snprintf(key, sizeof(key), "%s/%s" GFS_RPC_KEY_SUFFIX, dir, gfs_rpc_role_name(role));
         role = n < (int)sizeof(key) && access(key, R_OK) == 0 ? role : GFS_RPC_CLIENT;
     }
-    return gfs_rpc_identity_load(dir, role, out, err);
+
+    const struct gfs_tls_opts tls = {.dir = dir, .role = gfs_rpc_role_name(role)};
+    const int rc = gfs_rpc_identity_load(dir, role, &opts->identity, err);
+
+    return rc < 0 ? rc : gfs_tls_new(&tls, &opts->tls, err);
 }
 
 int gfs_client_new_from_props(const char *(*get)(void *arg, const char *key), void *arg,
@@ -123,14 +127,16 @@ int gfs_client_new_from_props(const char *(*get)(void *arg, const char *key), vo
                                    .metrics = metrics,
                                    .extra_copies = extra_copies};
     struct gfs_client *client = NULL;
-    rc = load_identity(prop(&props, GFS_RPC_TLS_DIR, ""), role, &opts.identity, err);
+    rc = load_certificates(prop(&props, GFS_RPC_TLS_DIR, ""), role, &opts, err);
     rc = rc < 0 ? rc : gfs_client_new(&opts, &client, err);
     gfs_rpc_identity_unref(opts.identity);
     if (rc < 0) {
+        gfs_tls_free(opts.tls);
         gfs_hosts_free(hosts);
         return rc;
     }
     client->own_hosts = hosts;
+    client->own_tls = opts.tls;
     *out = client;
     return 0;
 }

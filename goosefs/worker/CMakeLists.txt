@@ -11,7 +11,7 @@ gfs_component(worker
             fetch/exact_version.c fetch/fetch.c fetch/origin.c fetch/peer_client.c
             fetch/peer_pool.c fetch/peers.c fetch/queue.c
             heartbeat/figures.c heartbeat/link.c heartbeat/request.c heartbeat/written_report.c
-            server/conn.c server/listen.c server/places.c server/port_owner.c server/receive.c
+            server/conn.c server/greeting.c server/listen.c server/places.c server/port_owner.c server/receive.c
             server/request.c server/send.c server/server.c server/sources.c server/ticket.c
             server/ticket_keys.c
             spill/cleanup.c spill/log.c spill/read_back.c spill/scheduler.c spill/snapshot.c spill/spill.c spill/victim.c
@@ -27,7 +27,7 @@ gfs_component(worker
             tasks/recheck.c
             tasks/seal.c tasks/upload_file.c tasks/upload_queue.c tasks/upload_results.c
             tasks/upload_reuse.c tasks/upload_source.c tasks/uploads.c
-    DEPS gfs_base
+    DEPS gfs_base gfs_tls
     PRIVATE_DEPS gfs_data_proto gfs_http gfs_proto_goosefs gfs_rpc_tls gfs_sdk_worker gfs_ticket gfs_ufs gfs_dep_lmdb)
 
 gfs_program(goosefs-worker
@@ -38,7 +38,7 @@ gfs_test(worker_test
     SOURCES config_test.cc mounts_test.cc worker_origin_test.cc worker_test.cc
             fanout/chains_test.cc fanout/copier_test.cc heartbeat/written_report_test.cc
             server/adopt_test.cc server/listen_test.cc server/packs_test.cc server/places_test.cc
-            server/server_test.cc server/written_test.cc
+            server/server_test.cc server/tls_test.cc server/written_test.cc
             spill/spill_test.cc
             store/backing_test.cc store/columns_test.cc store/disk_errors_test.cc
             store/disk_test.cc store/eviction_age_test.cc store/extra_test.cc store/inside_packs.c store/packs_test.cc

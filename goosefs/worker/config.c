@@ -285,6 +285,7 @@ int gfs_worker_config_load(const struct gfs_cfg *cfg, struct gfs_worker_config *
     c.local_group = (uint32_t)gfs_cfg_int(cfg, "goosefs.worker.data.server.domain.socket.group");
     c.data_port = (uint16_t)gfs_cfg_int(cfg, "goosefs.worker.rpc.port");
     c.sdk = gfs_cfg_bool(cfg, "goosefs.sdk.enabled");
+    c.sdk_anonymous_read = gfs_cfg_bool(cfg, "goosefs.sdk.anonymous.read");
     c.web_port = (int)gfs_cfg_int(cfg, "goosefs.worker.web.port");
     for (size_t i = 0; i < sizeof(loads) / sizeof(loads[0]) && rc == 0; i++) {
         rc = loads[i](cfg, &c, err);

@@ -180,6 +180,16 @@ static int open_store(struct gfs_worker *w, struct gfs_err *err)
                                                  w->mounts, err);
 }
 
+static int load_certificates(struct gfs_worker *w, struct gfs_err *err)
+{
+    static const char *const callers[] = {"client", "admin", "worker", NULL};
+    const struct gfs_tls_opts opts = {
+        .dir = w->config.tls_dir, .role = "worker", .callers = callers};
+    const int rc = gfs_tls_new(&opts, &w->tls, err);
+
+    return rc < 0 ? gfs_err_wrap(err, rc, GFS_RPC_TLS_DIR) : 0;
+}
+
 static int start_pins(struct gfs_worker *w, struct gfs_err *err)
 {
     return gfsi_worker_pins_start(w, &w->pins, err);
@@ -247,6 +257,8 @@ static int start_sdk(struct gfs_worker *w, struct gfs_err *err)
         const struct gfs_sdk_worker_opts opts = {.masters = gfs_buf_str(&masters),
                                                  .hosts = w->hosts,
                                                  .identity = identity,
+                                                 .tls = w->tls,
+                                                 .anonymous_read = w->config.sdk_anonymous_read,
                                                  .token_file = w->config.sdk_token_file,
                                                  .sessions_file = path_of(w, "sdk_sessions", path),
                                                  .metrics = w->metrics};
@@ -279,6 +291,7 @@ static int start_server(struct gfs_worker *w, struct gfs_err *err)
         .connections_max = w->config.connections_max,
         .stall_ns = STALL,
         .dead_ns = DEAD,
+        .tls = w->tls,
         .adopt = w->sdk != NULL ? adopt : NULL,
         .adopt_arg = w->sdk,
         .metrics = w->metrics,
@@ -401,8 +414,9 @@ int gfs_worker_start(const struct gfs_worker_config *config, const struct gfs_ho
 {
     /* The web port comes before the link: the masters are told its number. */
     static int (*const steps[])(struct gfs_worker *, struct gfs_err *) = {
-        start_pins, make_peers,    open_store,   load_id,      load_keys,   start_sdk, start_server,
-        start_web,  start_uploads, start_copies, start_labels, start_loads, start_link};
+        load_certificates, start_pins,   make_peers,   open_store, load_id,
+        load_keys,         start_sdk,    start_server, start_web,  start_uploads,
+        start_copies,      start_labels, start_loads,  start_link};
     struct gfs_worker *w = calloc(1, sizeof(*w));
     int rc = 0;
 
@@ -486,6 +500,7 @@ struct gfs_worker *gfs_worker_stop(struct gfs_worker *w)
     gfsi_worker_mounts_free(w->mounts);
     gfs_http_free(w->http);
     gfsi_worker_zone_free(w->zone);
+    gfs_tls_free(w->tls);
     free(w);
     return NULL;
 }

@@ -28,6 +28,7 @@ struct gfs_worker {
     uint64_t id;
     char data_address[GFS_HOST_NAME_MAX + 8]; /* "host:port" */
     char local_socket[108];
+    struct gfs_tls *tls; /* of data connections in both directions; NULL: plain text */
     struct gfsi_worker_mounts *mounts;
     struct gfsi_worker_tickets *tickets;
     struct gfsi_worker_pins *pins;

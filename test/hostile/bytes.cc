@@ -212,15 +212,18 @@ TlsContext MakeTls(const std::string &dir, const std::string &role)
     return context;
 }
 
-void SendInTls(SSL_CTX *context, int fd, const std::string &bytes)
+// Returns the start of the answer.
+std::string SendInTls(SSL_CTX *context, int fd, const std::string &bytes)
 {
     char answer[4096];
+    size_t len = 0;
     SSL *ssl = SSL_new(context);
     SSL_set_fd(ssl, fd);
     if (SSL_connect(ssl) == 1 && SSL_write(ssl, bytes.data(), static_cast<int>(bytes.size())) > 0) {
-        SSL_read(ssl, answer, sizeof(answer));
+        SSL_read_ex(ssl, answer, sizeof(answer), &len);
     }
     SSL_free(ssl);
+    return {answer, len};
 }
 
 // Held connections are the oldest closed first.
@@ -254,7 +257,10 @@ void AttackPorts(Attack &attack, uint64_t seed)
         attack.report.Count("connections to " + port.process);
         if (r.OneIn(3)) {
             size_t role = r.Below(roles.size());
-            SendInTls(tls[role].get(), fd, r.OneIn(4) ? Anything(attack, r) : Http2(r));
+            const std::string bytes = r.OneIn(4)   ? Anything(attack, r)
+                                      : r.OneIn(3) ? DataFrame(attack, r)
+                                                   : Http2(r);
+            CheckAnswer(attack, port.process, SendInTls(tls[role].get(), fd, bytes));
         } else {
             std::string bytes = Anything(attack, r), answer(4096, '\0');
             send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL);

@@ -1,6 +1,6 @@
 /* Connections of the data protocol, kept per worker. One request or one pipeline of them uses a
- * connection at a time, so answers go from the socket into the reader's buffer without a thread or
- * a copy between. */
+ * connection at a time, so answers go from the socket into the reader's buffer without a thread
+ * between. */
 #include "read/here.h"
 
 #include <errno.h>
@@ -21,6 +21,7 @@
 #define CONNECT_NS   (2 * GFS_NS_PER_S)
 #define POLL_MS      200 /* how often a waiting reader looks whether the client is closed */
 #define USER_TIMEOUT 15000
+#define UNUSED_NS    (30 * GFS_NS_PER_S)
 
 static int64_t earlier(int64_t a, int64_t b)
 {
@@ -124,6 +125,12 @@ static int conn_open(struct gfs_client *client, const struct gfsi_client_worker 
     return rc;
 }
 
+static void conn_close(struct gfsi_client_conn *conn)
+{
+    close(conn->fd);
+    gfs_tls_stream_free(conn->tls);
+}
+
 static void conn_free(struct gfsi_client_conn *conn)
 {
     /* The kernel must not go on sending a write that has timed out: it could arrive after a newer one. */
@@ -132,7 +139,7 @@ static void conn_free(struct gfsi_client_conn *conn)
 
         setsockopt(conn->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
     }
-    close(conn->fd);
+    conn_close(conn);
     free(conn);
 }
 
@@ -183,27 +190,70 @@ static void unreserve(struct gfsi_client_worker *worker)
     pthread_cond_signal(&worker->changed);
 }
 
-int gfsi_client_worker_ping(struct gfs_client *client, struct gfsi_client_worker *worker,
-                            int64_t deadline)
+/* Goes on with the TLS handshake without waiting, and sends the challenge when that is complete. */
+static int greet(struct gfs_client *client, struct gfsi_client_conn *conn, int64_t deadline,
+                 struct gfs_err *err)
 {
-    struct gfsi_client_conn conn = {.fd = -1};
-    int rc = conn_open(client, worker, deadline, &conn.fd, NULL);
-    if (rc < 0) {
-        return rc;
+    if (gfs_tls_handshake(conn->tls, conn->fd) == 0) {
+        return gfsi_client_proof_ask(client, conn, deadline, err);
     }
-    rc = gfsi_client_proof_ping(client, worker, &conn, false, deadline);
-    close(conn.fd);
-    return rc;
+    if (errno == EAGAIN || errno == EINTR) {
+        return 0;
+    }
+    return errno == ECONNRESET ? gfs_challenge_explain_hang_up(true, err)
+                               : gfs_err_set(err, GFS_EUNAVAIL, "the TLS handshake has failed: %s",
+                                             gfs_tls_strerror(conn->tls, errno));
 }
 
 int gfsi_client_conn_prove(struct gfs_client *client, const struct gfsi_client_worker *worker,
                            struct gfsi_client_conn *conn, int64_t deadline, struct gfs_err *err)
 {
+    if (!gfs_tls_is_established(conn->tls)) {
+        return greet(client, conn, deadline, err);
+    }
     const int rc = gfsi_client_proof_take_answer(client, worker, NULL, conn, deadline, err);
     return rc == GFS_EPROTO /* for the caller the worker is away */
                ? gfs_err_set(err, GFS_EUNAVAIL, "a stranger has the address of worker %016" PRIx64,
                              worker->id)
                : rc;
+}
+
+/* Leaves the connection `unproven`, unless the caller `waits` for the worker's proof. */
+static int open_tcp(struct gfs_client *client, const struct gfsi_client_worker *worker, bool waits,
+                    int64_t deadline, struct gfsi_client_conn *conn, struct gfs_err *err)
+{
+    if (client->identity != NULL && client->tls == NULL) {
+        return gfs_err_set(err, GFS_EUNAUTH, "this client has no certificate for workers");
+    }
+    int rc = conn_open(client, worker, deadline, &conn->fd, err);
+    if (rc < 0) {
+        return rc;
+    }
+
+    const int64_t limit = earlier(deadline, gfs_clock_mono() + CONNECT_NS);
+    conn->unproven = true;
+    rc = client->tls != NULL && (conn->tls = gfs_tls_connect(client->tls, "worker")) == NULL
+             ? gfs_err_set(err, GFS_ENOMEM, "out of memory")
+             : greet(client, conn, limit, err);
+    while (rc == 0 && waits && conn->unproven) {
+        rc = gfsi_client_conn_readable(client, conn, limit, err);
+        rc = rc < 0 ? rc : gfsi_client_conn_prove(client, worker, conn, limit, err);
+    }
+    if (rc < 0) {
+        conn_close(conn);
+    }
+    return rc;
+}
+
+int gfsi_client_worker_ping(struct gfs_client *client, struct gfsi_client_worker *worker,
+                            int64_t deadline)
+{
+    struct gfsi_client_conn conn = {.fd = -1};
+    const int rc = open_tcp(client, worker, true, deadline, &conn, NULL);
+    if (rc == 0) {
+        conn_close(&conn);
+    }
+    return rc;
 }
 
 static int open_any(struct gfs_client *client, struct gfsi_client_worker *worker,
@@ -213,23 +263,8 @@ static int open_any(struct gfs_client *client, struct gfsi_client_worker *worker
     conn->here = use != GFSI_CONN_WRITE &&
                  gfsi_client_here_open(client, worker, use == GFSI_CONN_SMALL_WRITE, deadline,
                                        &conn->fd) == 0;
-    if (conn->here) {
-        return 0;
-    }
-    int rc = conn_open(client, worker, deadline, &conn->fd, err);
-    if (rc < 0) {
-        return rc;
-    }
-    const int64_t limit = earlier(deadline, gfs_clock_mono() + CONNECT_NS);
-    rc = gfsi_client_proof_ask(client, worker, conn, limit, err);
     /* A writer asks several workers at the same time, and waits for their answers by itself. */
-    rc = rc == 0 && use == GFSI_CONN_READ ? gfsi_client_conn_prove(client, worker, conn, limit, err)
-                                          : rc;
-    if (rc == 0 || rc == GFS_EUNSUPPORTED) {
-        return 0;
-    }
-    close(conn->fd);
-    return rc;
+    return conn->here ? 0 : open_tcp(client, worker, use == GFSI_CONN_READ, deadline, conn, err);
 }
 
 int gfsi_client_conn_take(struct gfs_client *client, struct gfsi_client_worker *worker,
@@ -267,6 +302,7 @@ void gfsi_client_conn_give(struct gfsi_client_worker *worker, struct gfsi_client
     }
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&worker->mutex);
     struct gfsi_client_conn **list = conn->here ? &worker->idle_here : &worker->idle;
+    conn->idle_since = gfs_clock_mono();
     conn->next = *list;
     *list = conn;
     pthread_cond_signal(&worker->changed);
@@ -283,13 +319,25 @@ void gfsi_client_conn_drop_idle(struct gfsi_client_worker *worker)
     pthread_cond_broadcast(&worker->changed);
 }
 
+void gfsi_client_conn_drop_unused(struct gfsi_client_worker *worker)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&worker->mutex);
+    const int64_t used_after = gfs_clock_mono() - UNUSED_NS;
+    for (struct gfsi_client_conn *kept = worker->idle; kept != NULL; kept = kept->next) {
+        while (kept->next != NULL && kept->next->idle_since < used_after) {
+            worker->n_conns--;
+            conn_free(pop(&kept->next));
+        }
+    }
+}
+
 /* All bytes one way or the other. */
-static int transfer(struct gfs_client *client, int fd, char *p, size_t len, short direction,
-                    int64_t deadline, struct gfs_err *err)
+static int transfer(struct gfs_client *client, const struct gfsi_client_conn *conn, char *p,
+                    size_t len, short direction, int64_t deadline, struct gfs_err *err)
 {
     while (len > 0) {
-        const ssize_t n =
-            direction == POLLOUT ? send(fd, p, len, MSG_NOSIGNAL) : recv(fd, p, len, 0);
+        const ssize_t n = direction == POLLOUT ? gfs_tls_send(conn->tls, conn->fd, p, len)
+                                               : gfs_tls_recv(conn->tls, conn->fd, p, len);
         if (n > 0) {
             p += n;
             len -= (size_t)n;
@@ -299,12 +347,13 @@ static int transfer(struct gfs_client *client, int fd, char *p, size_t len, shor
             return gfs_err_set(err, GFS_EUNAVAIL, "the worker closed the connection");
         }
         if (errno == EAGAIN) {
-            const int rc = wait_fd(client, fd, direction, deadline, err);
+            const int rc = wait_fd(client, conn->fd, direction, deadline, err);
             if (rc < 0) {
                 return rc;
             }
         } else if (errno != EINTR) {
-            return conn_error(err, errno, "connection to the worker lost");
+            return gfs_err_set(err, GFS_EUNAVAIL, "connection to the worker lost: %s",
+                               gfs_tls_strerror(conn->tls, errno));
         }
     }
     return 0;
@@ -313,19 +362,19 @@ static int transfer(struct gfs_client *client, int fd, char *p, size_t len, shor
 int gfsi_client_conn_send(struct gfs_client *client, struct gfsi_client_conn *conn,
                           const void *data, size_t len, int64_t deadline, struct gfs_err *err)
 {
-    conn->broken = transfer(client, conn->fd, (char *)(uintptr_t)data, len, POLLOUT, deadline, err);
+    conn->broken = transfer(client, conn, (char *)(uintptr_t)data, len, POLLOUT, deadline, err);
     return conn->broken;
 }
 
 int gfsi_client_conn_recv(struct gfs_client *client, struct gfsi_client_conn *conn, void *data,
                           size_t len, int64_t deadline, struct gfs_err *err)
 {
-    conn->broken = transfer(client, conn->fd, data, len, POLLIN, deadline, err);
+    conn->broken = transfer(client, conn, data, len, POLLIN, deadline, err);
     return conn->broken;
 }
 
 int gfsi_client_conn_readable(struct gfs_client *client, struct gfsi_client_conn *conn,
                               int64_t deadline, struct gfs_err *err)
 {
-    return wait_fd(client, conn->fd, POLLIN, deadline, err);
+    return gfs_tls_has_input(conn->tls) ? 0 : wait_fd(client, conn->fd, POLLIN, deadline, err);
 }

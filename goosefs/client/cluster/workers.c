@@ -31,8 +31,6 @@ static struct gfsi_client_worker *worker_new(const struct gfs_client *client,
     }
     worker->id = info->id;
     worker->started_ms = info->start_time_ms;
-    worker->proves = info->proves;
-    worker->fans_out = info->fans_out;
     atomic_init(&worker->place, GFSI_WORKER_UNKNOWN);
     atomic_init(&worker->copies_from, 0);
     worker->hosts = client->hosts;
@@ -91,7 +89,6 @@ static struct gfsi_client_worker *same_or_new(const struct gfs_client *client,
         struct gfsi_client_worker *worker = present->list[i];
         if (worker->id == info->id && strcmp(worker->address, info->data_address) == 0 &&
             strcmp(worker->local_socket, info->local_socket) == 0 &&
-            worker->proves == info->proves && worker->fans_out == (info->fans_out != 0) &&
             worker->started_ms == info->start_time_ms) {
             return worker_ref(worker);
         }
@@ -216,6 +213,9 @@ static void *refresh(void *arg)
         gfsi_client_proof_learn(client, response);
         install(client, response);
         goosefs__v1__list_workers_response__free_unpacked(response, NULL);
+        for (size_t i = 0; client->workers != NULL && i < client->workers->n; i++) {
+            gfsi_client_conn_drop_unused(client->workers->list[i]);
+        }
     }
     return NULL;
 }

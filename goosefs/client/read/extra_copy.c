@@ -32,7 +32,7 @@ bool gfsi_client_read_extra_copy(struct gfs_client_file *file,
     bool wanted[GFSI_CHUNKS_MAX];
     size_t k = 0;
 
-    if (near == NULL || !home->fans_out || atomic_load(&home->place) != GFSI_WORKER_ELSEWHERE ||
+    if (near == NULL || atomic_load(&home->place) != GFSI_WORKER_ELSEWHERE ||
         atomic_load(&near->copies_from) > gfs_clock_mono()) {
         return false;
     }

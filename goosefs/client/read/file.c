@@ -184,11 +184,7 @@ static int ask_in_turn(struct gfs_client_file *file, const struct gfsi_client_wo
                       order[i]->address, file->inode_id, chunks[0].offset);
             return 0;
         }
-        /* Of the releases only 119fcce4 gives no proof, and it hangs up on a request with a ticket. */
-        gfs_err_set(err, rc, "worker %s: %s%s", order[i]->address, gfs_err_text(&one, rc),
-                    rc == GFS_EUNAVAIL && !order[i]->proves
-                        ? " (it is too old for this client: upgrade it)"
-                        : "");
+        gfs_err_set(err, rc, "worker %s: %s", order[i]->address, gfs_err_text(&one, rc));
         /* A worker may lack the end of a written file, and the next one has it. */
         const bool final = is_final(rc) && (rc != GFS_ERANGE || ask->ticket->n_workers == 0);
         if (final || gfs_clock_mono() >= deadline) {

@@ -114,8 +114,7 @@ static int ask_worker(struct gfs_client_file *file, const struct gfsi_client_wor
         return rc;
     }
     rc = gfsi_client_proof_check(file->client, worker, workers, &conn, deadline, err);
-    rc = rc == 0 || rc == GFS_EUNSUPPORTED ? ask(file, &conn, extent, length, deadline, out_fd, err)
-                                           : rc;
+    rc = rc == 0 ? ask(file, &conn, extent, length, deadline, out_fd, err) : rc;
     close(conn.fd);
     if (rc == GFS_ETIMEOUT || rc == GFS_EPROTO) {
         leave_alone(worker);

@@ -99,7 +99,7 @@ static int wait_header(struct gfs_client *client, struct gfsi_client_worker *wor
                        int64_t deadline, struct gfs_err *err)
 {
     const int64_t silence = earlier(SILENCE_NS, client->try_ns);
-    const bool came = gfs_spin_for_input(&client->spin, conn->fd);
+    const bool came = gfs_tls_has_input(conn->tls) || gfs_spin_for_input(&client->spin, conn->fd);
     for (;;) {
         int rc = came ? 0
                       : gfsi_client_conn_readable(

@@ -2,7 +2,7 @@
  * cross no socket.
  *
  * The path of its unix socket may also lead to another worker, of another machine's cluster directory. So the worker
- * proves who it is, as over TCP, or an older one tells its id. One that does neither is asked over TCP. */
+ * proves who it is, as over TCP. One that does not is asked over TCP. */
 #include "read/here.h"
 
 #include <errno.h>
@@ -115,7 +115,7 @@ int gfsi_client_here_open(struct gfs_client *client, struct gfsi_client_worker *
     deadline = deadline < limit ? deadline : limit;
     int rc = gfsi_client_here_connect(worker->local_socket, &conn.fd, NULL);
     if (rc == 0) {
-        rc = gfsi_client_proof_ping(client, worker, &conn, true, deadline);
+        rc = gfsi_client_proof_check(client, worker, NULL, &conn, deadline, NULL);
     }
     if (rc == 0) {
         *out_fd = conn.fd;
@@ -155,7 +155,7 @@ void gfsi_client_here_find(struct gfs_client *client, const struct gfsi_client_w
     int rc = 0;
     for (size_t i = 0; i < workers->n_placed; i++) {
         struct gfsi_client_worker *worker = workers->list[i];
-        if (!worker->fans_out || atomic_load(&worker->place) != GFSI_WORKER_UNKNOWN) {
+        if (atomic_load(&worker->place) != GFSI_WORKER_UNKNOWN) {
             continue;
         }
         if (path == NULL || strcmp(path, worker->local_socket) != 0) {

@@ -136,7 +136,7 @@ static int send_some(const struct exchange *x, struct gfsi_write_lane *lane)
             iov[1].iov_base = (char *)(uintptr_t)x->request->data + lane->piece * GFSI_PIECE + done;
         }
         const struct msghdr msg = {.msg_iov = iov, .msg_iovlen = 2};
-        const ssize_t n = sendmsg(lane->conn->fd, &msg, MSG_NOSIGNAL | MSG_DONTWAIT);
+        const ssize_t n = gfs_tls_sendmsg(lane->conn->tls, lane->conn->fd, &msg, 0);
         if (n < 0 && errno == EINTR) {
             continue;
         }
@@ -144,7 +144,7 @@ static int send_some(const struct exchange *x, struct gfsi_write_lane *lane)
             return errno == EAGAIN
                        ? 0
                        : gfs_err_set(&lane->err, GFS_EUNAVAIL, "the connection is lost: %s",
-                                     strerrordesc_np(errno));
+                                     gfs_tls_strerror(lane->conn->tls, errno));
         }
         lane->heard = gfs_clock_mono();
         lane->ticks = 0;
@@ -224,6 +224,10 @@ static void serve(struct exchange *x, struct gfsi_write_lane *lane, short events
     int rc = 0;
     if ((events & (POLLIN | POLLHUP | POLLERR)) != 0) {
         rc = lane->conn->unproven ? take_proof(x, lane) : take_answer(x, lane);
+    }
+    while (rc == 0 && !lane->conn->unproven && lane->answered < x->n_pieces &&
+           gfs_tls_has_input(lane->conn->tls)) {
+        rc = take_answer(x, lane);
     }
     if (rc == 0 && (events & POLLOUT) != 0) {
         rc = send_some(x, lane);

@@ -5,7 +5,6 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -14,6 +13,7 @@
 #include <gfs/base/buf.h>
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
+#include <gfs/ticket/challenge.h>
 
 #define STEP (256u << 10) /* bytes that are told of at a time */
 
@@ -40,7 +40,7 @@ static int send_all(struct gfsi_worker_peer *peer, const void *data, size_t len,
     const char *p = data;
 
     while (len > 0) {
-        ssize_t n = send(peer->fd, p, len, MSG_NOSIGNAL);
+        ssize_t n = gfs_tls_send(peer->stream, peer->fd, p, len);
 
         if (n <= 0 && errno != EINTR) {
             return broken(err, peer, "it takes no request");
@@ -60,19 +60,19 @@ static int receive_rest(struct gfsi_worker_peer *peer, void *data, size_t len, s
             return fail(err, peer, GFSI_PEER_SLOW, "it is too slow");
         }
 
-        ssize_t n = recv(peer->fd, (char *)data + *done, len - *done, 0);
+        ssize_t n = gfs_tls_recv(peer->stream, peer->fd, (char *)data + *done, len - *done);
 
         if (n == 0 || (n < 0 && errno != EINTR)) {
             return fail(err, peer, n < 0 && errno == EAGAIN ? GFSI_PEER_SILENT : GFSI_PEER_GONE,
-                        "it does not answer");
+                        n < 0 && errno == EPROTO ? gfs_tls_strerror(peer->stream, EPROTO)
+                                                 : "it does not answer");
         }
         *done += n > 0 ? (size_t)n : 0;
     }
     return 0;
 }
 
-static int receive_in_time(struct gfsi_worker_peer *peer, void *data, size_t len,
-                           struct gfs_err *err)
+static int receive_in_time(void *peer, void *data, size_t len, struct gfs_err *err)
 {
     size_t done = 0;
 
@@ -340,47 +340,62 @@ static int connect_to(const struct gfsi_worker_peer *peer, const struct addrinfo
     return connect(fd, ai->ai_addr, ai->ai_addrlen) == 0 ? GFS_TAKE_FD(fd) : -1;
 }
 
+static int hung_up(struct gfsi_worker_peer *peer, struct gfs_err *err)
+{
+    struct gfs_err why = GFS_ERR_INIT;
+
+    gfs_challenge_explain_hang_up(peer->tls != NULL, &why);
+    return broken(err, peer, why.text);
+}
+
+static int start_tls(struct gfsi_worker_peer *peer, struct gfs_err *err)
+{
+    const int64_t until = gfs_clock_mono() + peer->timeout_ns;
+
+    if (peer->tls != NULL && (peer->stream = gfs_tls_connect(peer->tls, "worker")) == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+    while (gfs_tls_handshake(peer->stream, peer->fd) < 0) {
+        if (errno == ECONNRESET) {
+            return hung_up(peer, err);
+        }
+        if (errno != EINTR && errno != EAGAIN) {
+            return broken(err, peer, gfs_tls_strerror(peer->stream, errno));
+        }
+        if (errno == EAGAIN || gfs_clock_mono() > until) {
+            return fail(err, peer, GFSI_PEER_SILENT, "the TLS handshake has timed out");
+        }
+    }
+    return 0;
+}
+
 /* What a stranger sends would be kept here as the file's. */
 static int check(struct gfsi_worker_peer *peer, struct gfs_err *err)
 {
-    struct gfs_proof proof;
-    struct {
-        struct gfs_data_header header;
-        struct gfs_data_challenge challenge;
-    } __attribute__((packed)) ping = {
-        .header = {.magic = htole32(GFS_DATA_MAGIC),
-                   .type = htole16(GFS_DATA_PING),
-                   .body_len = htole32(sizeof(ping.challenge))},
-    };
-    struct {
-        struct gfs_data_header header;
-        uint8_t proof[GFS_DATA_PROOF_SIZE];
-    } __attribute__((packed)) pong;
+    struct gfs_challenge challenge;
+    struct gfs_challenge_answer answer;
+    struct gfs_err why = GFS_ERR_INIT;
+    uint8_t frame[GFS_CHALLENGE_FRAME_SIZE];
 
-    if (peer->worker == 0) {
-        return 0;
-    }
-    if (gfsi_worker_tickets_proof(peer->tickets, &proof) < 0 ||
-        getrandom(ping.challenge.nonce, sizeof(ping.challenge.nonce), 0) !=
-            (ssize_t)sizeof(ping.challenge.nonce)) {
+    if (gfsi_worker_tickets_proof(peer->tickets, &challenge.proof) < 0 ||
+        gfs_challenge_make(&challenge, frame, NULL) < 0) {
         return broken(err, peer, "it cannot be asked for a proof yet");
     }
-    ping.challenge.key = htole64(proof.key);
-    memcpy(ping.challenge.salt, proof.salt, sizeof(proof.salt));
 
-    int rc = send_all(peer, &ping, sizeof(ping), err);
+    int rc = send_all(peer, frame, sizeof(frame), &why);
 
-    rc = rc == 0 ? receive_in_time(peer, &pong.header, sizeof(pong.header), err) : rc;
-    if (rc < 0) {
-        return rc;
+    rc = rc < 0 ? rc : gfs_challenge_take_answer(receive_in_time, peer, &answer, &why);
+    if (rc == 0) {
+        return gfs_challenge_is_answered_by(&challenge, &answer, peer->worker)
+                   ? 0
+                   : broken(err, peer, "it does not prove that it is this worker");
     }
-    if (pong.header.magic != ping.header.magic || pong.header.status != 0 ||
-        pong.header.body_len != htole32(sizeof(pong.proof)) ||
-        receive_in_time(peer, pong.proof, sizeof(pong.proof), NULL) < 0 ||
-        !gfs_proof_is_right(&proof, ping.challenge.nonce, peer->worker, pong.proof)) {
-        return broken(err, peer, "it does not prove that it is this worker");
+    if (peer->fault == GFSI_PEER_WORKS) {
+        return broken(err, peer, why.text);
     }
-    return 0;
+    return peer->fault == GFSI_PEER_GONE && peer->tls == NULL
+               ? hung_up(peer, err)
+               : gfs_err_set(err, rc, "%s", why.text);
 }
 
 int gfsi_worker_peer_open(struct gfsi_worker_peer *peer, struct gfs_err *err)
@@ -393,6 +408,7 @@ int gfsi_worker_peer_open(struct gfsi_worker_peer *peer, struct gfs_err *err)
     uint16_t port = 0;
 
     peer->fd = -1;
+    peer->stream = NULL;
     peer->fault = GFSI_PEER_WORKS;
     if (peer->ticket_len > GFS_DATA_TICKET_MAX ||
         gfs_hosts_target(peer->hosts, peer->address, target, sizeof(target)) < 0 ||
@@ -414,9 +430,10 @@ int gfsi_worker_peer_open(struct gfsi_worker_peer *peer, struct gfs_err *err)
 
     const bool silent = gfs_clock_mono() - began >= peer->timeout_ns / 2;
     int rc = peer->fd >= 0
-                 ? check(peer, err)
+                 ? start_tls(peer, err)
                  : fail(err, peer, silent ? GFSI_PEER_SILENT : GFSI_PEER_GONE, "cannot connect");
 
+    rc = rc < 0 ? rc : check(peer, err);
     if (rc < 0) {
         gfsi_worker_peer_close(peer);
     }
@@ -429,4 +446,5 @@ void gfsi_worker_peer_close(struct gfsi_worker_peer *peer)
         close(peer->fd);
     }
     peer->fd = -1;
+    peer->stream = gfs_tls_stream_free(peer->stream);
 }

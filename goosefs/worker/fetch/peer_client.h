@@ -9,6 +9,7 @@
 #include <gfs/base/err.h>
 #include <gfs/base/hosts.h>
 #include <gfs/client/data_proto.h>
+#include <gfs/tls/tls.h>
 #include <gfs/ufs/ufs.h>
 
 #include "server/ticket_keys.h"
@@ -26,11 +27,13 @@ struct gfsi_worker_peer {
     const struct gfs_hosts *hosts; /* may be NULL */
     const uint8_t *ticket;         /* for reading the file */
     size_t ticket_len;
-    uint64_t worker; /* that has to prove who it is; 0: an older one, which can't */
+    uint64_t worker;                     /* that has to prove who it is */
     struct gfsi_worker_tickets *tickets; /* to know it by */
+    struct gfs_tls *tls;                 /* NULL: plain text */
     int64_t timeout_ns; /* for each step: to connect, to send, to receive anything */
     int64_t until;      /* monotonic: no answer has longer; 0: as long as each step is in time */
     int fd;             /* -1 before gfsi_worker_peer_open */
+    struct gfs_tls_stream *stream; /* on `fd` */
     bool
         patient; /* a silent worker may be waiting for bytes itself: it is waited for while it answers pings */
     const atomic_bool *cancelled; /* ends such a wait; may be NULL */

@@ -17,6 +17,7 @@
 struct idle {
     char address[GFSI_PEER_ADDRESS];
     int fd;
+    struct gfs_tls_stream *stream;
 };
 
 struct shun {
@@ -70,20 +71,26 @@ bool gfsi_worker_peer_pool_shuns(struct gfsi_worker_peer_pool *pool, const char 
 
 /* ---- connections ---------------------------------------------------------------------------- */
 
-/* -1: there is none. */
-static int take_idle(struct gfsi_worker_peer_pool *pool, const char *address)
+static void close_idle(const struct idle *idle)
+{
+    close(idle->fd);
+    gfs_tls_stream_free(idle->stream);
+}
+
+/* False: there is none. */
+static bool take_idle(struct gfsi_worker_peer_pool *pool, struct gfsi_worker_peer *peer)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&pool->mutex);
 
     for (size_t i = pool->n_idle; i > 0; i--) {
-        if (strcmp(pool->idle[i - 1].address, address) == 0) {
-            int fd = pool->idle[i - 1].fd;
-
+        if (strcmp(pool->idle[i - 1].address, peer->address) == 0) {
+            peer->fd = pool->idle[i - 1].fd;
+            peer->stream = pool->idle[i - 1].stream;
             pool->idle[i - 1] = pool->idle[--pool->n_idle];
-            return fd;
+            return true;
         }
     }
-    return -1;
+    return false;
 }
 
 /* The oldest one makes room. */
@@ -92,7 +99,7 @@ static void give_idle(struct gfsi_worker_peer_pool *pool, struct gfsi_worker_pee
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&pool->mutex);
 
     if (pool->n_idle == IDLE_MAX) {
-        close(pool->idle[0].fd);
+        close_idle(&pool->idle[0]);
         memmove(pool->idle, pool->idle + 1, --pool->n_idle * sizeof(pool->idle[0]));
     }
 
@@ -100,6 +107,7 @@ static void give_idle(struct gfsi_worker_peer_pool *pool, struct gfsi_worker_pee
 
     gfs_str_copy(idle->address, sizeof(idle->address), peer->address);
     idle->fd = GFS_TAKE_FD(peer->fd);
+    idle->stream = GFS_TAKE_PTR(peer->stream);
 }
 
 int gfsi_worker_peer_pool_call(struct gfsi_worker_peer_pool *pool, struct gfsi_worker_peer *peer,
@@ -107,12 +115,14 @@ int gfsi_worker_peer_pool_call(struct gfsi_worker_peer_pool *pool, struct gfsi_w
 {
     peer->hosts = pool->worker->hosts;
     peer->tickets = pool->worker->tickets;
+    peer->tls = pool->worker->tls;
     peer->timeout_ns = TIMEOUT;
     peer->cancelled = &pool->cancelled;
     peer->fault = GFSI_PEER_WORKS;
-    peer->fd = take_idle(pool, peer->address);
+    peer->fd = -1;
+    peer->stream = NULL;
 
-    const bool reused = peer->fd >= 0;
+    const bool reused = take_idle(pool, peer);
     int rc = reused ? use(peer, arg, err) : 0;
 
     if (!reused || peer->fault == GFSI_PEER_GONE) {
@@ -162,7 +172,7 @@ struct gfsi_worker_peer_pool *gfsi_worker_peer_pool_free(struct gfsi_worker_peer
         return NULL;
     }
     for (size_t i = 0; i < pool->n_idle; i++) {
-        close(pool->idle[i].fd);
+        close_idle(&pool->idle[i]);
     }
     pthread_mutex_destroy(&pool->mutex);
     free(pool);

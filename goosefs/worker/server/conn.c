@@ -1,6 +1,5 @@
 /* Connections of the data server: their references, and how they enter and leave the loop. */
 #include <stdlib.h>
-#include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -27,6 +26,7 @@ void gfsi_worker_conn_unref(struct gfsi_worker_conn *conn)
         if (conn->fd >= 0) {
             close(conn->fd);
         }
+        gfs_tls_stream_free(conn->tls);
         pthread_mutex_destroy(&conn->mutex);
         gfsi_worker_conn_forget_tickets(conn);
         free(conn->in);
@@ -91,20 +91,9 @@ void gfsi_worker_conn_remove(struct gfsi_worker_conn *conn)
     gfsi_worker_conn_unref(conn);
 }
 
-bool gfsi_worker_conn_give_away(struct gfsi_worker_conn *conn)
+void gfsi_worker_conn_give_away(struct gfsi_worker_conn *conn)
 {
     struct gfsi_worker_server *server = conn->server;
-    char first[4];
-
-    if (conn->known) {
-        return false;
-    }
-    conn->known = true;
-    if (conn->local || server->adopt == NULL ||
-        recv(conn->fd, first, sizeof(first), MSG_PEEK) != sizeof(first) ||
-        memcmp(first, "PRI ", sizeof(first)) != 0) {
-        return false;
-    }
 
     /* Nothing was asked yet, so this thread alone has the connection. */
     epoll_ctl(server->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
@@ -112,7 +101,6 @@ bool gfsi_worker_conn_give_away(struct gfsi_worker_conn *conn)
         conn->fd = -1;
     }
     gfsi_worker_conn_remove(conn);
-    return true;
 }
 
 void gfsi_worker_conn_cut(struct gfsi_worker_conn *conn)

@@ -63,7 +63,7 @@ static enum turn fill(struct gfsi_worker_conn *conn, size_t wanted, char *buffer
     memmove(conn->in, conn->in + *have, conn->in_len);
     while (*have < wanted) {
         struct pollfd poll_fd = {.fd = conn->fd, .events = POLLIN};
-        ssize_t n = recv(conn->fd, buffer + *have, wanted - *have, MSG_DONTWAIT);
+        ssize_t n = gfs_tls_recv(conn->tls, conn->fd, buffer + *have, wanted - *have);
 
         if (n > 0) {
             *have += (size_t)n;
@@ -227,9 +227,9 @@ static int take_next(struct gfsi_worker_conn *conn)
     while (rc == 0 && conn->in_len < GFSI_FRAME_MAX) {
         struct pollfd poll_fd = {.fd = conn->fd, .events = POLLIN};
         int ms = patience(conn->server);
-        ssize_t n = ms == LINGER_MS && poll(&poll_fd, 1, ms) > 0
-                        ? recv(conn->fd, conn->in + conn->in_len, GFSI_FRAME_MAX - conn->in_len,
-                               MSG_DONTWAIT)
+        ssize_t n = gfs_tls_has_input(conn->tls) || (ms == LINGER_MS && poll(&poll_fd, 1, ms) > 0)
+                        ? gfs_tls_recv(conn->tls, conn->fd, conn->in + conn->in_len,
+                                       GFSI_FRAME_MAX - conn->in_len)
                         : 0;
 
         if (n <= 0) {

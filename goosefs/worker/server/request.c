@@ -1,19 +1,12 @@
 /* Requests: bytes from outside become targets for the store. Everything is checked here once. */
 #include <endian.h>
-#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
 #include "server/server_priv.h"
-
-#define MAGIC_WITHOUT_TICKETS UINT32_C(0x31444647) /* "GFD1", of release 119fcce4 */
-#define TOO_OLD                                                                                    \
-    "the client is too old for this worker (data protocol 1, without tickets): upgrade it"
-#define WARN_EVERY_NS (10 * GFS_NS_PER_S)
 
 static void read_done(void *arg, struct gfsi_worker_read *read)
 {
@@ -206,39 +199,6 @@ static int head_of(const struct gfs_data_header *header, const char *body, size_
                : GFS_EPROTO;
 }
 
-static void warn_of_old_client(const struct gfsi_worker_conn *conn)
-{
-    struct sockaddr_storage address;
-    socklen_t len = sizeof(address);
-    char host[NI_MAXHOST] = "local";
-
-    if (!conn->local && getpeername(conn->fd, (struct sockaddr *)&address, &len) == 0) {
-        getnameinfo((struct sockaddr *)&address, len, host, sizeof(host), NULL, 0, NI_NUMERICHOST);
-    }
-    gfs_warn("worker", TOO_OLD, "client=%s", host);
-}
-
-/* Nothing is served without a ticket, but both sides are told why. The header of that protocol has
- * the same size, and the same places for type, status, id and length. With UNAVAIL such a client
- * tries other workers and then again, so its readers wait for the client that replaces it. */
-static int refuse_old_client(struct gfsi_worker_conn *conn, struct gfs_data_header header)
-{
-    char answer[sizeof(header) + sizeof(TOO_OLD) - 1];
-    int64_t now = gfs_clock_mono();
-
-    if (now >= conn->server->quiet_until) {
-        conn->server->quiet_until = now + WARN_EVERY_NS;
-        warn_of_old_client(conn);
-    }
-    header.status = (int16_t)htole16((uint16_t)GFS_EUNAVAIL);
-    header.body_len = htole32(sizeof(answer) - sizeof(header));
-    header.reserved = 0;
-    memcpy(answer, &header, sizeof(header));
-    memcpy(answer + sizeof(header), TOO_OLD, sizeof(answer) - sizeof(header));
-    send(conn->fd, answer, sizeof(answer), MSG_DONTWAIT | MSG_NOSIGNAL);
-    return GFS_EPROTO;
-}
-
 /* Takes one frame, if it is here; *taken: its bytes. */
 static int take_frame(struct gfsi_worker_conn *conn, const char *data, size_t here, size_t *taken)
 {
@@ -250,8 +210,8 @@ static int take_frame(struct gfsi_worker_conn *conn, const char *data, size_t he
         return 0;
     }
     memcpy(&header, data, sizeof(header));
-    if (le32toh(header.magic) == MAGIC_WITHOUT_TICKETS) {
-        return refuse_old_client(conn, header);
+    if (gfsi_worker_conn_admit(conn, &header) < 0) {
+        return GFS_EPROTO;
     }
     header.magic = le32toh(header.magic);
     header.type = le16toh(header.type);

@@ -299,9 +299,8 @@ static ssize_t send_head(struct gfsi_worker_response *r)
     }
     gfs_fds_attach(&msg, &space, &r->fd, r->fd >= 0 && r->head_sent == 0 ? 1 : 0);
 
-    ssize_t n =
-        sendmsg(r->conn->fd, &msg,
-                MSG_NOSIGNAL | MSG_DONTWAIT | (r->n_pieces >= (int)msg.msg_iovlen ? MSG_MORE : 0));
+    ssize_t n = gfs_tls_sendmsg(r->conn->tls, r->conn->fd, &msg,
+                                r->n_pieces >= (int)msg.msg_iovlen ? MSG_MORE : 0);
 
     if (n > 0) {
         r->head_sent += (size_t)n < head ? (size_t)n : head;
@@ -310,6 +309,19 @@ static ssize_t send_head(struct gfsi_worker_response *r)
         note_sent(r, (size_t)n - head);
     }
     return n;
+}
+
+/* As sendfile(2). */
+static ssize_t send_file(const struct gfsi_worker_conn *conn, int fd, off_t at, size_t len)
+{
+    if (conn->tls == NULL) {
+        return sendfile(conn->fd, fd, &at, len);
+    }
+
+    char bytes[GFS_TLS_BATCH];
+    const ssize_t n = pread(fd, bytes, len < sizeof(bytes) ? len : sizeof(bytes), at);
+
+    return n <= 0 ? n : gfs_tls_send(conn->tls, conn->fd, bytes, (size_t)n);
 }
 
 /* One system call's worth of the answer: bytes sent, or -1 with errno; 0 when a file ended early.
@@ -323,9 +335,8 @@ static ssize_t send_part(struct gfsi_worker_response *r)
     const struct gfsi_worker_piece *p = &r->pieces[r->piece];
     size_t left = p->len - r->piece_sent;
     off_t at = (off_t)(p->offset + r->piece_sent);
-    ssize_t n = p->fd >= 0
-                    ? sendfile(r->conn->fd, p->fd, &at, left)
-                    : send(r->conn->fd, p->data + r->piece_sent, left, MSG_NOSIGNAL | MSG_DONTWAIT);
+    ssize_t n = p->fd >= 0 ? send_file(r->conn, p->fd, at, left)
+                           : gfs_tls_send(r->conn->tls, r->conn->fd, p->data + r->piece_sent, left);
 
     if (n > 0) {
         note_sent(r, (size_t)n);
@@ -337,7 +348,7 @@ static ssize_t send_part(struct gfsi_worker_response *r)
 static bool is_of_file(int error)
 {
     return error != ETIMEDOUT && error != EHOSTUNREACH && error != ENETUNREACH &&
-           error != ENOBUFS && error != ENOMEM;
+           error != ENOBUFS && error != ENOMEM && error != EPROTO;
 }
 
 static enum sent send_response(struct gfsi_worker_response *r)

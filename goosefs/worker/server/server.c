@@ -22,6 +22,8 @@
 
 /* Which part of stall_ns a client has for a whole answer while memory is short. */
 #define SHORT_PART 12
+/* ... and a caller for its TLS handshake. */
+#define HANDSHAKE_PART 6
 
 /* ---- the loop ------------------------------------------------------------------------------- */
 
@@ -79,13 +81,14 @@ static int read_socket(struct gfsi_worker_conn *conn)
 {
     while (conn->in_len < GFSI_FRAME_MAX) {
         const size_t room = GFSI_FRAME_MAX - conn->in_len;
-        ssize_t n = recv(conn->fd, conn->in + conn->in_len, room, 0);
+        ssize_t n = gfs_tls_recv(conn->tls, conn->fd, conn->in + conn->in_len, room);
 
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
+        if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
             return 0;
+        }
+        if (n < 0 && errno == EPROTO) {
+            gfsi_worker_conn_log_refusal(conn, gfs_tls_strerror(conn->tls, EPROTO));
+            return GFS_EPROTO;
         }
         if (n <= 0) {
             return GFS_EUNAVAIL;
@@ -94,7 +97,7 @@ static int read_socket(struct gfsi_worker_conn *conn)
 
         int rc = parse(conn);
 
-        /* A short read has emptied the socket, and epoll is level-triggered. */
+        /* A short read has emptied the stream, and epoll is level-triggered. */
         if (rc != 0 || (size_t)n < room) {
             return rc < 0 ? rc : 0;
         }
@@ -119,6 +122,9 @@ static int on_writable(struct gfsi_worker_conn *conn)
 
     int rc = kicked ? parse(conn) : 0;
 
+    if (kicked && rc == 0 && gfs_tls_has_input(conn->tls)) {
+        rc = read_socket(conn);
+    }
     return rc < 0 ? rc : 0;
 }
 
@@ -139,9 +145,9 @@ static int on_readable(struct gfsi_worker_conn *conn)
 
 static void on_conn_event(struct gfsi_worker_conn *conn, uint32_t events)
 {
-    int rc = (events & (EPOLLERR | EPOLLHUP)) != 0 ? GFS_EUNAVAIL : 0;
+    int rc = (events & (EPOLLERR | EPOLLHUP)) != 0 ? GFS_EUNAVAIL : gfsi_worker_conn_greet(conn);
 
-    if (rc == 0 && gfsi_worker_conn_give_away(conn)) {
+    if (rc > 0) {
         return;
     }
     if (rc == 0 && (events & EPOLLOUT) != 0) {
@@ -194,6 +200,10 @@ static void tick(struct gfsi_worker_server *server)
                      "client does not take its answers or does not send its bytes, cut off",
                      "memory_is_short=%d", memory_is_short);
             gfsi_worker_conn_cut(conn);
+        } else if (!gfs_tls_is_established(conn->tls) &&
+                   now - conn->since > server->stall_ns / HANDSHAKE_PART) {
+            gfsi_worker_conn_log_refusal(conn, "the TLS handshake has timed out");
+            gfsi_worker_conn_remove(conn);
         }
     }
 }
@@ -372,6 +382,7 @@ int gfsi_worker_server_start(const struct gfsi_worker_server_config *config,
     server->connections_max = config->connections_max;
     server->stall_ns = config->stall_ns;
     server->dead_ns = config->dead_ns;
+    server->tls = config->tls;
     server->adopt = config->adopt;
     server->adopt_arg = config->adopt_arg;
     server->epoll = server->tcp = server->unix_fd = server->wake = -1;

@@ -1,8 +1,8 @@
 /* The data server: frames of gfs/client/data_proto.h over TCP and a unix socket.
  *
  * One thread runs the epoll loop: it accepts, parses, asks the store, and never touches a disk or
- * blocks. Answers go out from a few sender threads by sendfile; a connection that takes no more is
- * left to the loop until it does. A read that waits for the origin holds no thread. */
+ * blocks. It also carries out TLS handshakes, as their bytes arrive. Answers go out from a few sender threads; a connection
+ * that takes no more is left to the loop until it does. A read that waits for the origin holds no thread. */
 #ifndef GFSI_WORKER_SERVER_H
 #define GFSI_WORKER_SERVER_H
 
@@ -10,6 +10,7 @@
 
 #include <gfs/base/err.h>
 #include <gfs/base/metrics.h>
+#include <gfs/tls/tls.h>
 
 #include "store/store.h"
 #include "fanout/zone.h"
@@ -29,6 +30,7 @@ struct gfsi_worker_server_config {
     int64_t stall_ns; /* a client that takes no byte of an answer for so long is cut off; while
                                  memory is short, one that does not take a whole one in a twelfth */
     int64_t dead_ns;  /* a machine that does not answer for so long has no connections any more */
+    struct gfs_tls *tls; /* borrowed; required of all frames over TCP. NULL: plain text */
     /* Takes connections that speak HTTP/2 instead of our frames: 0, and the descriptor is its. NULL: they end. */
     int (*adopt)(void *arg, int fd);
     void *adopt_arg;

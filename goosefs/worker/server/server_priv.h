@@ -90,6 +90,7 @@ struct gfsi_worker_host {
 struct gfsi_worker_conn {
     struct gfsi_worker_server *server;
     int fd;
+    struct gfs_tls_stream *tls; /* NULL: plain text; set before the first request */
     bool local;
     struct gfs_peer peer;                   /* zeros: a client at the unix socket */
     uint32_t client;                        /* a hash of it */
@@ -101,7 +102,7 @@ struct gfsi_worker_conn {
 
     /* Loop thread only. */
     struct gfsi_worker_host *host;
-    bool known; /* to speak our frames */
+    bool known; /* its first bytes were looked at */
     int64_t since;
     uint64_t seen; /* `moved` at the last tick */
     uint64_t pace; /* bytes in a second; older seconds count less */
@@ -137,6 +138,7 @@ struct gfsi_worker_server {
     unsigned connections_max;
     int64_t stall_ns;
     int64_t dead_ns;
+    struct gfs_tls *tls;
     int (*adopt)(void *arg, int fd);
     void *adopt_arg;
     char local_socket[108];
@@ -145,7 +147,7 @@ struct gfsi_worker_server {
     int unix_fd;
     int wake;
     uint16_t port;
-    _Atomic int64_t quiet_until; /* no warning about a client that is too old before then */
+    _Atomic int64_t quiet_until; /* no warning about a refused caller before then */
 
     pthread_mutex_t mutex;
     pthread_cond_t idle; /* outstanding went to 0 */
@@ -196,8 +198,17 @@ void gfsi_worker_conn_interest(struct gfsi_worker_conn *conn); /* under conn->mu
 int gfsi_worker_conn_submit(struct gfsi_worker_conn *conn, struct gfs_pool *pool,
                             void (*run)(void *conn));
 
-/* Loop thread. True: its first bytes are HTTP/2's, so the connection has left the loop, and is whoever adopts it. */
-bool gfsi_worker_conn_give_away(struct gfsi_worker_conn *conn);
+/* Loop thread, before the first request. The connection leaves the loop, and its socket goes to the server's `adopt`. */
+void gfsi_worker_conn_give_away(struct gfsi_worker_conn *conn);
+
+/* server/greeting.c */
+/* Loop thread, at each event. 1: the connection was given away; negative: it must end. */
+int gfsi_worker_conn_greet(struct gfsi_worker_conn *conn);
+/* As gfsi_worker_conn_parse, for a header as it is on the wire. GFS_EPROTO: the frame is of another protocol or level, or lacks
+ * TLS. */
+int gfsi_worker_conn_admit(struct gfsi_worker_conn *conn, const struct gfs_data_header *header);
+/* At most one line in ten seconds. */
+void gfsi_worker_conn_log_refusal(const struct gfsi_worker_conn *conn, const char *reason);
 
 /* server/places.c */
 /* Loop thread. Ends a connection if places are short. False: it is `fd`, which was accepted, that gets none. */

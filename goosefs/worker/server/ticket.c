@@ -71,10 +71,6 @@ int gfsi_worker_response_prove(struct gfsi_worker_response *r, struct gfs_err *e
     struct gfs_data_challenge challenge;
     struct gfs_proof proof = {.key = 0};
 
-    _Static_assert(sizeof(challenge.salt) == GFS_PROOF_SALT_SIZE &&
-                       sizeof(challenge.nonce) == GFS_PROOF_NONCE_SIZE &&
-                       GFS_DATA_PROOF_SIZE == GFS_PROOF_ANSWER_SIZE,
-                   "data_proto.h has the sizes of proof.h");
     memcpy(&challenge, r->ticket, sizeof(challenge));
     proof.key = le64toh(challenge.key);
     memcpy(proof.salt, challenge.salt, sizeof(proof.salt));

@@ -280,6 +280,7 @@ int gfsi_worker_replica_make(const struct gfs_worker *worker, struct gfs_ticker 
                                           .ticket_len = task->ticket.len,
                                           .worker = task->worker,
                                           .tickets = worker->tickets,
+                                          .tls = worker->tls,
                                           .timeout_ns = TIMEOUT,
                                           .fd = -1}}};
 

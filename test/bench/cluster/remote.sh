@@ -27,6 +27,16 @@ beside_local() {
     beside "$1" "$2" local
 }
 
+# remote_cpu HOME: processor seconds that the cluster spends on a GiB, which a loaded machine changes less than a rate.
+remote_cpu() {
+    local ticks
+    ticks=$(cluster_ticks)
+    for _ in 1 2 3 4; do
+        load_on $((3 - $1)) read >/dev/null
+    done
+    calc "($(cluster_ticks) - $ticks) / $(getconf CLK_TCK) / (4 * $UNLIMITED_MB / 1024)"
+}
+
 bench_unlimited() {
     local home
     noise 4 $((UNLIMITED_MB << 20)) >"$ORIGIN/file.bin"
@@ -36,9 +46,11 @@ bench_unlimited() {
     home=$(fetcher)
     find "$ORIGIN" "$NODES/$home/cache" -type f -size +1M -exec sync {} +
     beside_local remote_seq_unlimited MiB/s "$home" read
+    figure cluster remote_seq_cpu "$(remote_cpu "$home")" s/GiB
     beside_local remote_random_1 1/s "$home" random 1 "$RANDOM_MS"
     beside_local remote_random_16 1/s "$home" random 16 "$RANDOM_MS"
     figure cluster remote_client_peak_mb "$(peak_mb "${NODE_CLIENTS[3 - home]}")" MiB
+    figure cluster remote_worker_peak_mb "$(peak_mb "${NODE_WORKERS[home]}")" MiB
 }
 
 # ranges read|map NAME:OFFSET...: node 1 reads PARALLEL_MB at each, with a thread for each.

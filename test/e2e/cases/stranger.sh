@@ -1,5 +1,5 @@
 # A user of this machine takes the port of a worker that has just died. Who reads gets right bytes from elsewhere, also
-# through other workers; who writes loses nothing; and the stranger hears nothing but the question who it is.
+# through other workers; who writes loses nothing; and the stranger hears nothing but the start of a TLS handshake.
 # shellcheck shell=bash
 
 mkdir "$ORIGIN" "$STATE/mnt"
@@ -29,6 +29,9 @@ print("listens", file=heard, flush=True)
 
 def serve(c):
     f = c.makefile("rb")
+    if f.peek(1)[:1] == b"\x16":
+        print("HELLO", file=heard, flush=True)
+        return c.close()
     while len(head := f.read(24)) == 24:
         magic, kind, status, number, request, size, _ = struct.unpack("<IHhIIII", head)
         body = f.read(size)
@@ -79,8 +82,8 @@ for round in 1 2; do
     for i in $READ; do
         expect "the bytes of the origin" same "read$i" "$ORIGIN/read$i"
     done
-    wait_for 30 "somebody who asks the stranger who it is" heard PING
-    expect "no ticket and no bytes for a stranger" [ "$(grep -c REQUEST "$STATE/heard")" = 0 ]
+    wait_for 30 "somebody who asks the stranger who it is" heard HELLO
+    expect "no ticket and no bytes for a stranger" [ "$(grep -c 'PING\|REQUEST' "$STATE/heard")" = 0 ]
     says_who() { goosefs ps | grep -q "in use by process $STRANGER"; }
     wait_for 30 "who has the port, in 'goosefs ps'" says_who
     kill "$STRANGER"

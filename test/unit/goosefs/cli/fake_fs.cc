@@ -512,6 +512,8 @@ void ListWorkers(gfs_rpc_call *call, const ProtobufCMessage *, void *user)
     Goosefs__V1__ListWorkersResponse response = GOOSEFS__V1__LIST_WORKERS_RESPONSE__INIT;
     response.n_workers = 2;
     response.workers = workers;
+    gfs_proof proof;
+    AddProof(&proof, &response);
     if (Fs(user)->edit_workers) {
         Fs(user)->edit_workers(&response);
     }

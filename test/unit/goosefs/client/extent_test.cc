@@ -56,7 +56,7 @@ class LocalWorker
     }
 
     std::atomic<int> connections{0};
-    std::atomic<uint64_t> id{0}; // that it proves to have; 0: it is not asked
+    std::atomic<uint64_t> id{11}; // that it proves to have
 
   private:
     void Prove(int fd)
@@ -74,9 +74,7 @@ class LocalWorker
     }
     void Serve(int fd)
     {
-        if (id != 0) {
-            Prove(fd);
-        }
+        Prove(fd);
         char in[sizeof(gfs_data_header) + GFS_DATA_BODY_MAX];
         gfs_data_header header;
         gfs_data_target target;
@@ -237,7 +235,6 @@ TEST_F(ExtentTest, AnyWorkerMayHandItOutButNoStranger)
 {
     FakeWorker other(22);
     other.local_socket = worker_.local_socket;
-    worker_.proves = other.proves = true;
     cluster_.workers.push_back(&other);
     const int extent = Fd("extent");
     Serve([&](const gfs_data_target &, Reply *reply) { reply->fds = {extent}; });

@@ -245,7 +245,6 @@ void FakeMaster::ListWorkers(gfs_rpc_call *call, const ProtobufCMessage *, void 
             info.live = worker->live;
             info.decommissioned = self->cluster_->decommissioned.count(info.id) != 0;
             info.local_socket = worker->local_socket.data();
-            info.proves = worker->proves;
             infos.push_back(info);
             addresses.push_back(worker->address());
         }
@@ -258,10 +257,7 @@ void FakeMaster::ListWorkers(gfs_rpc_call *call, const ProtobufCMessage *, void 
     response.n_workers = pointers.size();
     response.workers = pointers.data();
     gfs_proof proof;
-    ASSERT_EQ(gfs_proof_new(&kKey, &proof), 0);
-    response.proof_key = proof.key;
-    response.proof_salt = {sizeof(proof.salt), proof.salt};
-    response.proof_secret = {sizeof(proof.secret), proof.secret};
+    AddProof(&proof, &response);
     gfs_rpc_reply(call, &response.base);
 }
 
@@ -460,6 +456,14 @@ bool FakeWorker::Answer(int fd, const gfs_data_header &request, const gfs_data_t
     return WriteAll(fd, &header, sizeof(header)) && WriteAll(fd, body.data(), body.size());
 }
 
+void AddProof(gfs_proof *proof, Goosefs__V1__ListWorkersResponse *response)
+{
+    ASSERT_EQ(gfs_proof_new(&kKey, proof), 0);
+    response->proof_key = proof->key;
+    response->proof_salt = {sizeof(proof->salt), proof->salt};
+    response->proof_secret = {sizeof(proof->secret), proof->secret};
+}
+
 std::string ProofOf(uint64_t id, const gfs_data_challenge &challenge)
 {
     std::string answer(GFS_DATA_PROOF_SIZE, 'x');
@@ -479,6 +483,9 @@ bool FakeWorker::Prove(int fd, gfs_data_header header)
         return false;
     }
     challenges++;
+    if (hang && stuck_) {
+        return true;
+    }
     std::lock_guard<std::mutex> guard(mutex_);
     if (proof == Proof::Right) {
         proven_ = body = ProofOf(id_, challenge);
@@ -509,6 +516,10 @@ void FakeWorker::Serve(int fd)
         if (!ReadAll(fd, &header, sizeof(header))) {
             return;
         }
+        if (header.magic != GFS_DATA_MAGIC) {
+            shutdown(fd, SHUT_RDWR);
+            return;
+        }
         if (header.type == GFS_DATA_PING && header.body_len > 0) {
             if (!Prove(fd, header)) {
                 return;
@@ -516,7 +527,6 @@ void FakeWorker::Serve(int fd)
             continue;
         }
         if (header.type == GFS_DATA_PING) {
-            pings++;
             if (!hang && !WriteAll(fd, &header, sizeof(header))) {
                 return;
             }
@@ -525,7 +535,6 @@ void FakeWorker::Serve(int fd)
         if (!ReadAll(fd, &target, sizeof(target))) {
             return;
         }
-        EXPECT_EQ(header.magic, GFS_DATA_MAGIC);
         EXPECT_EQ(header.status, 0);
         std::string former(header.type == GFS_DATA_SNAPSHOT ? strlen("ticket") : 0, 0);
         EXPECT_EQ(header.body_len, sizeof(target) + target.ticket_len + former.size() +
@@ -543,6 +552,7 @@ void FakeWorker::Serve(int fd)
         socklen_t len = sizeof(domain);
         getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &len);
         local_requests += domain == AF_UNIX;
+        stuck_ = hang.load();
         requests++;
         last_request = header.request;
         if (header.type >= GFS_DATA_WRITE) {
@@ -557,7 +567,7 @@ void FakeWorker::Serve(int fd)
         if (hang) {
             continue;
         }
-        while (slow && pings < 2) {
+        for (const int before = challenges; slow && challenges < before + 2;) {
             std::this_thread::yield();
         }
         if (reverse) {

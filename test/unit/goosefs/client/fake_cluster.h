@@ -232,8 +232,11 @@ enum class Proof {
     Replayed, // the answer to another one
     Missing,  // as to a simple ping
     Error,
-    Closed, // as by an older worker
+    Closed, // as by a worker of protocol level 1
 };
+
+// Puts a proof into the list of workers, which borrows from it.
+void AddProof(gfs_proof *proof, Goosefs__V1__ListWorkersResponse *response);
 
 // What the worker with this id answers.
 std::string ProofOf(uint64_t id, const gfs_data_challenge &challenge);
@@ -256,17 +259,16 @@ class FakeWorker
     }
 
     std::string local_socket; // as the masters tell it
-    bool proves = false;      // the same
     std::atomic<Proof> proof{Proof::Right};
-    std::atomic<int> challenges{0};
+    std::atomic<int> challenges{0}; // also those of pings
     std::atomic<bool> live{true};
-    std::atomic<int> status{0};       // answer every request so
-    std::atomic<bool> hang{false};    // read requests, answer none
+    std::atomic<int> status{0}; // answer every request so
+    std::atomic<bool> hang{
+        false}; // read requests, answer none; after the first one no challenge either
     std::atomic<bool> garbage{false}; // answer something that is no frame
     std::atomic<bool> cut{false};     // close in the middle of an answer
     std::atomic<bool> reverse{false}; // answer a pipeline backwards
     std::atomic<bool> slow{false};    // answers pings at once and requests after the second ping
-    std::atomic<int> pings{0};
     std::atomic<int> requests{0};
     std::atomic<int> local_requests{0}; // of them by a unix socket
     std::atomic<int> connections{0};
@@ -313,7 +315,8 @@ class FakeWorker
     std::mutex mutex_;
     std::vector<std::thread> threads_;
     std::set<int> fds_;
-    std::string proven_; // the last answer
+    std::atomic<bool> stuck_{false}; // a request has come while it hangs
+    std::string proven_;             // the last answer
     // Pings don't wait for it: under a sanitizer, a large change takes longer than a client waits for a ping.
     std::mutex file_mutex_;
     std::optional<std::string> written_;

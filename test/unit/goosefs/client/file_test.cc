@@ -271,7 +271,7 @@ TEST_F(FileTest, AHungWorkerIsLeftAfterItsPing)
     Owner(0)->hang = true;
     ASSERT_EQ(Read(10, 0), 10) << err_.text;
     ExpectBytes(10, 0);
-    EXPECT_EQ(Owner(0)->pings, 1);
+    EXPECT_EQ(Owner(0)->challenges, 2) << "of the request's connection, and of one ping";
 
     // And is asked last for a while: nobody waits for it again.
     ASSERT_EQ(Read(10, 0), 10) << err_.text;

@@ -49,6 +49,13 @@ class FilesHere
     std::atomic<int> cut_reads{0}; // so many get a place behind the file's end
 
   private:
+    static bool Send(int fd, gfs_data_header header, const std::string &body)
+    {
+        header.body_len = static_cast<uint32_t>(body.size());
+        const std::string frame =
+            std::string(reinterpret_cast<char *>(&header), sizeof(header)) + body;
+        return send(fd, frame.data(), frame.size(), MSG_NOSIGNAL) > 0;
+    }
     bool Answer(int fd)
     {
         gfs_data_header header;
@@ -58,35 +65,33 @@ class FilesHere
             (header.body_len > 0 && recv(fd, body, header.body_len, MSG_WAITALL) <= 0)) {
             return false;
         }
-        const bool ping = header.type == GFS_DATA_PING;
-        memcpy(&target, body, ping ? 0 : sizeof(target));
-        reads += ping ? 0 : 1;
-        if (!ping && target.flags == 0) {
-            header.body_len = target.length;
-            const std::string frame =
-                std::string(reinterpret_cast<char *>(&header), sizeof(header)) +
-                std::string(target.length, 's');
-            return send(fd, frame.data(), frame.size(), MSG_NOSIGNAL) > 0;
+        if (header.type == GFS_DATA_PING) {
+            gfs_data_challenge challenge;
+            memcpy(&challenge, body, sizeof(challenge));
+            header.reserved = id_;
+            return Send(fd, header, ProofOf(id_, challenge));
+        }
+        memcpy(&target, body, sizeof(target));
+        reads++;
+        if (target.flags == 0) {
+            return Send(fd, header, std::string(target.length, 's'));
         }
 
-        const gfs_data_place place = {!ping && cut_reads-- > 0 ? kLength : target.offset};
-        header.reserved = ping ? id_ : 0;
-        header.body_len = ping ? 0 : sizeof(place);
+        const gfs_data_place place = {cut_reads-- > 0 ? kLength : target.offset};
+        header.body_len = sizeof(place);
         iovec iov[2] = {{&header, sizeof(header)},
                         {const_cast<gfs_data_place *>(&place), header.body_len}};
         alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
         msghdr msg = {};
         msg.msg_iov = iov;
         msg.msg_iovlen = 2;
-        if (!ping) {
-            msg.msg_control = control;
-            msg.msg_controllen = sizeof(control);
-            cmsghdr *c = CMSG_FIRSTHDR(&msg);
-            c->cmsg_level = SOL_SOCKET;
-            c->cmsg_type = SCM_RIGHTS;
-            c->cmsg_len = CMSG_LEN(sizeof(int));
-            memcpy(CMSG_DATA(c), &file_, sizeof(int));
-        }
+        msg.msg_control = control;
+        msg.msg_controllen = sizeof(control);
+        cmsghdr *c = CMSG_FIRSTHDR(&msg);
+        c->cmsg_level = SOL_SOCKET;
+        c->cmsg_type = SCM_RIGHTS;
+        c->cmsg_len = CMSG_LEN(sizeof(int));
+        memcpy(CMSG_DATA(c), &file_, sizeof(int));
         return sendmsg(fd, &msg, MSG_NOSIGNAL) > 0;
     }
 

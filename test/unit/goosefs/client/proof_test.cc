@@ -3,7 +3,9 @@
 
 #include <gfs/client/placement.h>
 #include <gfs/client/write.h>
+#include <gfs/tls/tls.h>
 
+#include "support/certificates.h"
 #include "support/eventually.h"
 
 namespace
@@ -16,7 +18,6 @@ class ProofTest : public MasterTest
     {
         for (uint64_t id : {11, 22, 33}) {
             workers_.push_back(std::make_unique<FakeWorker>(id));
-            workers_.back()->proves = true;
             cluster_.workers.push_back(workers_.back().get());
         }
         cluster_.replacements = {33};
@@ -99,15 +100,47 @@ TEST_F(ProofTest, readers_ask_another_worker_when_it_is_wrong_or_missing)
     }
 }
 
-TEST_F(ProofTest, workers_of_the_version_before_are_not_asked_for_it)
+TEST_F(ProofTest, workers_that_hang_up_get_no_request_and_the_error_names_both_levels)
 {
+    gfs_client_file *file = nullptr;
+    char byte;
     for (auto &worker : workers_) {
-        worker->proves = false;
         worker->proof = Proof::Closed;
     }
-    EXPECT_EQ(Read(), Bytes());
-    EXPECT_EQ(First().requests, 1);
-    EXPECT_EQ(First().challenges, 0);
+    const std::string levels =
+        "level 1, and this process level " + std::to_string(GFS_PROTOCOL_LEVEL);
+    ASSERT_EQ(gfs_client_file_open(client_, &info_, &file, &err_), 0);
+    EXPECT_TRUE(Eventually([&] {
+        EXPECT_LT(gfs_client_file_pread(file, &byte, 1, 0, In(kSecond / 4), &err_), 0);
+        return strstr(err_.text, levels.c_str()) != nullptr;
+    })) << err_.text;
+    EXPECT_EQ(First().requests, 0);
+    gfs_client_file_close(file);
+}
+
+TEST_F(ProofTest, a_client_with_certificates_sends_no_frame_in_plain_text)
+{
+    Certificates certificates;
+    const std::string dir = certificates.dir(), masters = Masters();
+    const gfs_tls_opts tls = {dir.c_str(), "client", nullptr};
+    gfs_client_opts opts = {};
+    gfs_client *client = nullptr;
+    gfs_client_file *file = nullptr;
+    char byte;
+    opts.masters = masters.c_str();
+    ASSERT_EQ(gfs_tls_new(&tls, &opts.tls, &err_), 0) << err_.text;
+    ASSERT_EQ(gfs_client_new(&opts, &client, &err_), 0) << err_.text;
+    ASSERT_EQ(gfs_client_file_open(client, &info_, &file, &err_), 0);
+    EXPECT_TRUE(Eventually([&] {
+        EXPECT_LT(gfs_client_file_pread(file, &byte, 1, 0, In(kSecond / 4), &err_), 0);
+        return strstr(err_.text, "has no certificates") != nullptr;
+    })) << err_.text;
+    for (auto &worker : workers_) {
+        EXPECT_EQ(worker->challenges + worker->requests, 0);
+    }
+    gfs_client_file_close(file);
+    gfs_client_free(client);
+    gfs_tls_free(opts.tls);
 }
 
 TEST_F(ProofTest, writers_send_nothing_to_a_stranger_and_lose_nothing)

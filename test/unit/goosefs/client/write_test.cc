@@ -25,7 +25,6 @@ class LocalWriteTest : public WriteTest
         WriteTest::SetUp();
         std::lock_guard<std::mutex> guard(cluster_.mutex);
         workers_[0]->local_socket = temp_.path() + "/data.sock";
-        workers_[0]->proves = true;
         sockaddr_un addr = {};
         addr.sun_family = AF_UNIX;
         workers_[0]->local_socket.copy(addr.sun_path, sizeof(addr.sun_path) - 1);

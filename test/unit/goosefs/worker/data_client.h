@@ -2,6 +2,7 @@
 #ifndef GFS_TEST_WORKER_DATA_CLIENT_H
 #define GFS_TEST_WORKER_DATA_CLIENT_H
 
+#include <cerrno>
 #include <cstring>
 #include <string>
 
@@ -14,6 +15,7 @@
 #include <gfs/base/err.h>
 #include <gfs/client/data_proto.h>
 #include <gfs/ticket/ticket.h>
+#include <gfs/tls/tls.h>
 
 class DataClient
 {
@@ -53,6 +55,21 @@ class DataClient
         if (fd_ >= 0) {
             close(fd_);
         }
+        gfs_tls_stream_free(stream_);
+        gfs_tls_free(tls_);
+    }
+
+    // With the certificates of a directory; "": it stays plain text.
+    bool StartTls(const std::string &dir, const char *role = "client")
+    {
+        const gfs_tls_opts opts = {dir.c_str(), role, nullptr};
+        int rc = gfs_tls_new(&opts, &tls_, nullptr);
+
+        stream_ = tls_ != nullptr ? gfs_tls_connect(tls_, "worker") : nullptr;
+        while (rc == 0 && gfs_tls_handshake(stream_, fd_) < 0) {
+            rc = errno == EINTR ? 0 : -1;
+        }
+        return rc == 0;
     }
 
     struct Target {
@@ -126,8 +143,13 @@ class DataClient
 
     bool Send(const std::string &bytes)
     {
-        return send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL) ==
-               static_cast<ssize_t>(bytes.size());
+        size_t sent = 0;
+
+        for (ssize_t n = 1; n > 0 && sent < bytes.size();) {
+            n = gfs_tls_send(stream_, fd_, bytes.data() + sent, bytes.size() - sent);
+            sent += n > 0 ? static_cast<size_t>(n) : 0;
+        }
+        return sent == bytes.size();
     }
 
     bool Request(uint16_t type, uint32_t id, const Target &t)
@@ -146,7 +168,11 @@ class DataClient
         msg.msg_iovlen = 1;
         msg.msg_control = control;
         msg.msg_controllen = sizeof(control);
-        if (recvmsg(fd_, &msg, MSG_CMSG_CLOEXEC) != 1) {
+        if (stream_ != nullptr) {
+            msg.msg_controllen = 0;
+        }
+        if (stream_ != nullptr ? !ReadAll(reinterpret_cast<char *>(&a.header), 1)
+                               : recvmsg(fd_, &msg, MSG_CMSG_CLOEXEC) != 1) {
             return a;
         }
         for (cmsghdr *c = CMSG_FIRSTHDR(&msg); c != nullptr; c = CMSG_NXTHDR(&msg, c)) {
@@ -173,7 +199,7 @@ class DataClient
     {
         char byte;
 
-        return recv(fd_, &byte, 1, 0) <= 0;
+        return !ReadAll(&byte, 1);
     }
 
     bool Connected() const
@@ -195,8 +221,11 @@ class DataClient
     bool ReadAll(char *p, size_t len)
     {
         while (len > 0) {
-            ssize_t n = recv(fd_, p, len, 0);
+            ssize_t n = gfs_tls_recv(stream_, fd_, p, len);
 
+            if (n < 0 && errno == EINTR) {
+                continue;
+            }
             if (n <= 0) {
                 return false;
             }
@@ -207,6 +236,8 @@ class DataClient
     }
 
     int fd_ = -1;
+    gfs_tls *tls_ = nullptr;
+    gfs_tls_stream *stream_ = nullptr;
     bool connected_ = false;
 };
 

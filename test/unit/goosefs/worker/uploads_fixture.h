@@ -252,6 +252,7 @@ class Master
 
         EXPECT_TRUE(q->worker->proves);
         m->id_ = std::string(q->worker->host) == "w" ? q->worker->id : m->id_;
+        m->ids_[strrchr(q->worker->data_address, ':')] = q->worker->id;
         if (q->worker->leaving && m->open_when_left_ < 0) {
             m->open_when_left_ = static_cast<int>(m->tasks_.size());
         }
@@ -329,6 +330,7 @@ class Master
         copy.address = &m->copy_.address[0];
         copy.other_address = m->copy_.other.data();
         copy.worker = m->id_ + m->another_;
+        copy.other_worker = m->copy_.other.empty() ? 0 : m->ids_[strrchr(copy.other_address, ':')];
         response.n_copies = m->copy_.writer != 0 && std::string(q->worker->host) == "w2" ? 1 : 0;
         response.copies = copies;
         response.n_drop_written = m->drop_ != 0 ? 1 : 0;
@@ -388,6 +390,7 @@ class Master
     std::set<uint64_t> reported_; // writers of copies
     uint64_t id_ = 0;             // of "w"
     uint64_t another_ = 0;
+    std::map<std::string, uint64_t> ids_; // by ":PORT"
 };
 
 class Uploads : public testing::Test

@@ -310,6 +310,7 @@ class Worker : public testing::Test
     {
         DataClient c(gfs_worker_data_port(w));
 
+        ASSERT_TRUE(c.StartTls(tls_dir_));
         while (c.Call(GFS_DATA_READ, 1, Target(content_.size(), 1)).header.status != GFS_ERANGE) {
         }
     }

@@ -67,7 +67,8 @@ TEST_F(Worker, ShowsMastersItsCertificate)
 
     gfs_worker *w = Start("hbase-worker-0", {master.Address()});
     DataClient c(gfs_worker_data_port(w));
-    EXPECT_EQ(c.Call(GFS_DATA_READ, 1, Target(0, 1000)).header.status, 0);
+    ASSERT_TRUE(c.StartTls(tls_dir_));
+    EXPECT_EQ(c.Call(GFS_DATA_READ, 1, Target(0, 1000)).body, content_.substr(0, 1000));
 }
 
 TEST_F(Worker, FreesWhatAMasterSays)

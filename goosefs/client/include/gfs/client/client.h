@@ -27,6 +27,7 @@ extern "C" {
 #endif
 
 struct gfs_client;
+struct gfs_tls;
 
 #define GFS_CLIENT_MASTERS_MAX 16
 #define GFS_CLIENT_WORKERS_MAX 4096 /* of a ListWorkers answer, more are ignored */
@@ -40,6 +41,8 @@ struct gfs_client_opts {
     struct gfs_metrics *metrics; /* borrowed; NULL: none */
     /* How the masters know this process; a reference is taken. NULL: plain text. */
     struct gfs_rpc_identity *identity;
+    /* The same for workers (<gfs/tls/tls.h>); borrowed. A client that has only an identity reaches no worker over TCP. */
+    struct gfs_tls *tls;
     bool extra_copies; /* this node's worker keeps models, and what is read again */
     /* The copy of a file for an edit is given up when no report of it has reached the masters for so long; 0: 50 s. */
     int64_t silence_ns;
@@ -58,7 +61,7 @@ int gfs_client_new(const struct gfs_client_opts *opts, struct gfs_client **out,
  *   goosefs.user.file.replication.max (1), goosefs.user.file.passive.cache.enabled (true)
  *   goosefs.security.tls.dir, with the certificate of `role`; GFS_RPC_ADMIN takes the client's when
  *   it can't read the admin's
- * The client owns the hosts table it loads. `metrics` may be NULL. */
+ * The client owns the hosts table and the certificates that it loads. `metrics` may be NULL. */
 int gfs_client_new_from_props(const char *(*get)(void *arg, const char *key), void *arg,
                               enum gfs_rpc_role role, struct gfs_metrics *metrics,
                               struct gfs_client **out, struct gfs_err *err);

@@ -43,14 +43,18 @@
 
 #include <stdint.h>
 
+#include <gfs/base/protocol_level.h>
+
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-#define GFS_DATA_MAGIC        UINT32_C(0x32444647) /* "GFD2" */
-#define GFS_DATA_BODY_MAX     UINT32_C(16384)      /* of a request */
-#define GFS_DATA_READ_MAX     UINT32_C(4194304)    /* bytes of one READ */
-#define GFS_DATA_WRITE_MAX    UINT32_C(4194304)    /* bytes of one WRITE */
+/* "GFD" and a character for the protocol level: "GFD2" is level 1, "GFD3" level 2. */
+#define GFS_DATA_MAGIC (UINT32_C(0x31444647) + ((uint32_t)GFS_PROTOCOL_LEVEL << 24))
+
+#define GFS_DATA_BODY_MAX     UINT32_C(16384)   /* of a request */
+#define GFS_DATA_READ_MAX     UINT32_C(4194304) /* bytes of one READ */
+#define GFS_DATA_WRITE_MAX    UINT32_C(4194304) /* bytes of one WRITE */
 #define GFS_DATA_PIPELINE_MAX 64
 #define GFS_DATA_TICKET_MAX   8192
 #define GFS_DATA_SMALL_FILE                                                                        \

@@ -42,10 +42,11 @@ struct gfs_worker_config {
     char local_socket[108];             /* "" = data.sock in the first directory */
     uint32_t local_group; /* that may connect to it, as far as we may say so; 0: our own */
     char masters[GFS_WORKER_MASTERS_MAX][GFS_HOST_NAME_MAX + 8]; /* "host:port" */
-    char tls_dir[1024];     /* certificates (gfs/rpc/identity.h); "": calls masters in plain text */
+    char tls_dir[1024];     /* certificates (gfs/rpc/identity.h); "": all is plain text */
     char local_roots[1024]; /* directories below which file:// origins may lie; "": nowhere */
     bool sdk; /* GooseFS's own clients are answered at the data port, too (gfs/sdk/worker.h) */
-    char sdk_token_file[1024]; /* of those that may write */
+    char sdk_token_file[1024]; /* of those that are trusted */
+    bool sdk_anonymous_read;   /* the others may read what modes let everybody read */
     size_t n_masters;          /* 0: serves what is told by no master (tests) */
     struct gfs_worker_tier tiers[GFS_WORKER_DIRS_MAX];
     size_t n_tiers;

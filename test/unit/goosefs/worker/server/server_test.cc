@@ -268,28 +268,6 @@ TEST_F(Server, BrokenFramesEndTheConnection)
     EXPECT_EQ(0, c.Call(GFS_DATA_READ, 1, Target(1, 1000, 0, 10)).header.status);
 }
 
-TEST_F(Server, AClientWithoutTicketsIsToldThatItIsTooOld)
-{
-    std::string frame = DataClient::Frame(GFS_DATA_READ, 7, "", 9);
-
-    frame.replace(0, 4, "GFD1");
-    Start();
-
-    DataClient c(port_);
-
-    ASSERT_TRUE(c.Send(frame));
-
-    const DataClient::Answer answer = c.Receive();
-
-    ASSERT_TRUE(answer.ok);
-    EXPECT_EQ(0, memcmp(&answer.header, "GFD1", 4));
-    EXPECT_EQ(GFS_EUNAVAIL, answer.header.status);
-    EXPECT_EQ(7U, answer.header.id);
-    EXPECT_EQ(9U, answer.header.request); // the upper half of that protocol's id
-    EXPECT_NE(std::string::npos, answer.body.find("too old")) << answer.body;
-    EXPECT_TRUE(c.Closed());
-}
-
 // Whoever has no ticket of the masters gets no byte, and makes the worker fetch none.
 TEST_F(Server, NothingIsDoneWithoutAValidTicket)
 {
