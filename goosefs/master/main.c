@@ -98,6 +98,7 @@ static void fill_opts(const struct gfs_cfg *cfg, const char *hostname,
         .allow_other = gfs_cfg_bool(cfg, "goosefs.security.allow.other"),
         .sdk = gfs_cfg_bool(cfg, "goosefs.sdk.enabled"),
         .sdk_token_file = gfs_cfg_str(cfg, "goosefs.sdk.token.file"),
+        .sdk_anonymous_read = gfs_cfg_bool(cfg, "goosefs.sdk.anonymous.read"),
         .on_fatal = on_fatal,
     };
 }

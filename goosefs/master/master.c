@@ -273,9 +273,13 @@ static bool leads(void *arg)
 
 static int serve_sdk(struct gfs_master *m, struct gfs_err *err)
 {
+    char sessions[4096];
+    const int rc = gfs_path_join(sessions, sizeof(sessions), m->opts.journal_dir, "sdk_sessions");
     const struct gfs_sdk_master_opts opts = {
         .server = m->rpc,
         .token_file = m->opts.sdk_token_file,
+        .sessions_file = rc == 0 ? sessions : NULL,
+        .anonymous_read = m->opts.sdk_anonymous_read,
         .leads = leads,
         .arg = m,
         .metrics = m->metrics,

@@ -147,7 +147,7 @@ int gfs_sdk_master_new(const struct gfs_sdk_master_opts *opts, struct gfs_sdk_ma
         return gfs_err_set(err, rc, "GooseFS's own clients: %s", gfs_err_string(rc));
     }
 
-    rc = gfs_sdk_sessions_new(opts->token_file, NULL, &m->sessions, err);
+    rc = gfs_sdk_sessions_new(opts->token_file, opts->sessions_file, &m->sessions, err);
     rc = rc != 0 ? rc : gfsi_sdk_wait_new(&m->wait, err);
     rc = rc != 0 ? rc : serve(m, err);
     if (rc != 0) {

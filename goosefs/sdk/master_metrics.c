@@ -53,7 +53,11 @@ void gfsi_sdk_on_metrics(struct gfs_rpc_call *call, const ProtobufCMessage *mess
 {
     const Sdk__MetricsHeartbeatRequest *q = (const Sdk__MetricsHeartbeatRequest *)message;
     Sdk__Done response = SDK__DONE__INIT;
-    size_t n = q->options != NULL ? q->options->n_clients : 0;
+    const struct gfs_sdk_master *m = user;
+    const bool counts =
+        m->opts.anonymous_read ||
+        gfs_sdk_sessions_trust(m->sessions, gfs_rpc_call_caller(call), NULL) == GFS_SDK_TRUSTED;
+    size_t n = counts && q->options != NULL ? q->options->n_clients : 0;
 
     for (size_t i = 0; i < n; i++) {
         for (size_t k = 0; k < q->options->clients[i]->n_metrics; k++) {

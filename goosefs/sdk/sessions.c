@@ -185,7 +185,7 @@ static bool read_token(struct gfs_sdk_sessions *s, uint8_t out[SHA256_DIGEST_LEN
         s->complained = false;
     } else if (!s->complained) {
         s->complained = true;
-        gfs_warn(LOG, "no token: who has no certificate can only read", "file=%s why=%s",
+        gfs_warn(LOG, "no token: no caller without a certificate is trusted", "file=%s why=%s",
                  GFS_Q(s->token_file),
                  GFS_Q(err.code != 0 ? err.text : "the first line has not 16 to 256 bytes"));
     }

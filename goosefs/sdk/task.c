@@ -129,6 +129,13 @@ static int check_leads(struct gfsi_sdk_task *t)
                : gfs_err_set(&t->err, GFS_EUNAVAIL, "this master does not lead");
 }
 
+static int check_admitted(struct gfsi_sdk_task *t, enum gfsi_sdk_kind kind)
+{
+    return t->trust == GFS_SDK_TRUSTED || (kind != GFSI_SDK_CHANGES && t->m->opts.anonymous_read)
+               ? 0
+               : gfs_sdk_refuse(t->trust, &t->err);
+}
+
 struct gfsi_sdk_task *gfsi_sdk_start(struct gfs_sdk_master *m, struct gfs_rpc_call *call,
                                      const ProtobufCMessage *message, const char *path,
                                      const Sdk__CommonOptions *common, enum gfsi_sdk_kind kind)
@@ -146,10 +153,7 @@ struct gfsi_sdk_task *gfsi_sdk_start(struct gfs_sdk_master *m, struct gfs_rpc_ca
     gfs_debug(GFSI_SDK_LOG, "call", "method=%s path=%s trusted=%d", gfs_rpc_call_method(call),
               GFS_Q(path), t->trust == GFS_SDK_TRUSTED);
     rc = kind == GFSI_SDK_ANY_MASTER ? 0 : check_leads(t);
-    if (rc == 0 && kind == GFSI_SDK_CHANGES && t->trust != GFS_SDK_TRUSTED) {
-        rc = gfs_sdk_refuse(t->trust, &t->err);
-    }
-
+    rc = rc != 0 ? rc : check_admitted(t, kind);
     rc = rc != 0 || kind != GFSI_SDK_CHANGES ? rc : set_operation(t, common);
     rc = rc != 0 || path == NULL ? rc : set_path(t, path);
     if (rc != 0) {
@@ -173,6 +177,7 @@ struct gfsi_sdk_task *gfsi_sdk_start_listing(struct gfs_sdk_master *m,
 
     t->exchange = gfs_rpc_exchange_ref(exchange);
     rc = check_leads(t);
+    rc = rc != 0 ? rc : check_admitted(t, GFSI_SDK_READS_NAMES);
     rc = rc != 0 ? rc : set_path(t, path);
     if (rc != 0) {
         gfsi_sdk_fail(t, rc, NULL);

@@ -72,6 +72,14 @@ static void on_check_blocks(struct gfs_rpc_call *call, const ProtobufCMessage *m
 {
     const Sdk__CheckBlocksRequest *q = (const Sdk__CheckBlocksRequest *)message;
     struct gfs_sdk_worker *worker = user;
+    struct gfs_err err = GFS_ERR_INIT;
+
+    if (!worker->anonymous_read &&
+        gfsi_sdk_worker_need_trust(worker, gfs_rpc_call_caller(call), &err) < 0) {
+        gfs_rpc_fail(call, err.code, err.text);
+        return;
+    }
+
     struct checking *c = q->n_block_ids <= BLOCKS_MAX ? malloc(sizeof(*c)) : NULL;
 
     if (c == NULL) {
@@ -91,7 +99,8 @@ static int make_client(struct gfs_sdk_worker *w, const struct gfs_sdk_worker_opt
     const struct gfs_client_opts client = {.masters = opts->masters,
                                            .hosts = opts->hosts,
                                            .retry_ns = RETRY_NS,
-                                           .identity = opts->identity};
+                                           .identity = opts->identity,
+                                           .tls = opts->tls};
 
     return gfs_client_new(&client, &w->client, err);
 }
@@ -135,6 +144,7 @@ int gfs_sdk_worker_start(const struct gfs_sdk_worker_opts *opts, struct gfs_sdk_
     rc = rc < 0 ? rc
                 : gfs_sdk_sessions_new(opts->token_file, opts->sessions_file, &w->sessions, err);
     if (rc == 0) {
+        w->anonymous_read = opts->anonymous_read;
         w->m_read =
             gfs_metrics_get(opts->metrics, GFS_METRIC_COUNTER, "goosefs_sdk_read_bytes_total", "",
                             "Bytes that GooseFS's own clients have read");

@@ -94,6 +94,7 @@ void gfsi_sdk_files_put(struct gfsi_sdk_files *files, struct gfsi_sdk_file *file
 struct gfs_sdk_worker {
     struct gfs_client *client;
     struct gfs_sdk_sessions *sessions;
+    bool anonymous_read;
     struct gfs_rpc_server *server;
     struct gfsi_sdk_pool *pool;
     struct gfsi_sdk_files *files;

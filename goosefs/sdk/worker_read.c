@@ -86,10 +86,10 @@ static int check(struct reading *r, const struct gfsi_sdk_file *file, struct gfs
     return 0;
 }
 
-/* Also while the file is read: another token locks out who has the old one. */
+/* Also while the file is read: another token locks out who has the old one. `file` NULL: it is not known yet. */
 static int check_trust(struct reading *r, const struct gfsi_sdk_file *file, struct gfs_err *err)
 {
-    return file->for_all
+    return r->worker->anonymous_read && (file == NULL || file->for_all)
                ? 0
                : gfsi_sdk_worker_need_trust(r->worker, gfs_rpc_exchange_caller(r->exchange), err);
 }
@@ -98,8 +98,9 @@ static int open_file(struct reading *r, struct gfs_err *err)
 {
     const int64_t now = gfs_clock_mono();
     struct gfsi_sdk_file *file = NULL;
-    int rc = gfsi_sdk_files_get(r->worker->files, r->block_id, r->version, 0, &file, err);
+    int rc = check_trust(r, NULL, err);
 
+    rc = rc < 0 ? rc : gfsi_sdk_files_get(r->worker->files, r->block_id, r->version, 0, &file, err);
     if (rc == 0 && check(r, file, NULL) < 0) {
         gfsi_sdk_files_put(r->worker->files, file);
         file = NULL;

@@ -37,7 +37,8 @@ main() {
     export GOOSEFS_STATE_DIR=$STATE/node GOOSEFS_CONF_DIR=$STATE/node/ours/goosefs/default/ours/conf
     mkdir -p "$STATE/origin" "$STATE/ours"
     noise 1 $((MB << 20)) >"$STATE/origin/file"
-    goosefs up --detach --property goosefs.sdk.enabled=true "file://$STATE/origin" "$STATE/ours" >&2
+    goosefs up --detach --property goosefs.sdk.enabled=true --property goosefs.sdk.anonymous.read=true \
+        "file://$STATE/origin" "$STATE/ours" >&2
     GOOSEFS_MASTER_ADDR=$(goosefs ps | sed -n 's/^ *export GOOSEFS_MASTER_ADDR=//p')
     export GOOSEFS_MASTER_ADDR
     cat "$STATE/ours/file" >/dev/null

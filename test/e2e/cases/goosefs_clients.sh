@@ -11,7 +11,7 @@ MNT=$STATE/mnt
 TOKEN=$(head -c 16 /dev/urandom | od -An -tx1 | tr -d ' \n')
 RELAY=
 
-# start_data_set MASTERS: anew, with two workers; GOOSEFS_MASTER_ADDR has its masters.
+# start_data_set MASTERS [PROPERTY]: anew, with two workers; GOOSEFS_MASTER_ADDR has its masters.
 start_data_set() {
     rm -rf "$ORIGIN"
     mkdir -p "$ORIGIN" "$MNT"
@@ -35,6 +35,7 @@ spec:
   properties:
     goosefs.sdk.enabled: "true"
     goosefs.sdk.token.file: $STATE/token
+    ${2:-}
 YAML
     expect "a data set that can be written" goosefs up --detach -f "$STATE/objects.yaml" --mount "$MNT"
     GOOSEFS_MASTER_ADDR=$(goosefs ps | sed -n 's/^ *export GOOSEFS_MASTER_ADDR=//p')
@@ -71,8 +72,8 @@ files_of_both() {
     expect "the client's file at the origin" timeout 120 goosefs fs persist /
     expect "the same bytes there" cmp "$STATE/data" "$ORIGIN/by-client/file"
 
-    GOOSEFS_AUTH_USERNAME=stranger python_client files read /by-mount/file |
-        expect "that everybody can read" cmp - "$STATE/data"
+    GOOSEFS_AUTH_USERNAME=stranger refuse python_client files read /by-mount/file
+    expect_text "$STATE/output" PermissionDenied
     GOOSEFS_AUTH_USERNAME=stranger refuse python_client files write /by-stranger <"$STATE/data"
     expect_text "$STATE/output" PermissionDenied
     GOOSEFS_AUTH_USERNAME=tester:0123456789abcdef0123456789abcdef refuse python_client files write /by-liar <"$STATE/data"
@@ -183,6 +184,11 @@ if ((FULL)); then
     stop_more
     stop_data_set
 fi
+start_data_set 1 'goosefs.sdk.anonymous.read: "true"'
+GOOSEFS_AUTH_USERNAME=stranger python_client files read /at-origin |
+    expect "that everybody can read, by the property" cmp - "$ORIGIN/at-origin"
+GOOSEFS_AUTH_USERNAME=stranger refuse python_client files write /by-stranger </dev/null
+stop_data_set
 start_data_set 3
 files_of_both
 starting_masters

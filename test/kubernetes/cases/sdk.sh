@@ -44,12 +44,13 @@ python_writes() {
 
 python_reads() {
     noise 3 $((5 << 20)) | in_pod writer-1 'cat >/data/from-mount' &&
-        by_python me read /from-mount | cmp - <(noise 3 $((5 << 20)))
+        by_python "$WITH_TOKEN" read /from-mount | cmp - <(noise 3 $((5 << 20)))
 }
 
 python_is_refused() {
     local said
-    ! said=$(echo no | by_python me write /from-stranger 2>&1) && grep PermissionDenied <<<"$said" &&
+    ! said=$(by_python me read /from-mount 2>&1) && grep PermissionDenied <<<"$said" &&
+        ! said=$(echo no | by_python me write /from-stranger 2>&1) && grep PermissionDenied <<<"$said" &&
         in_pod writer-1 '[ ! -e /data/from-stranger ]'
 }
 
@@ -68,8 +69,8 @@ case_sdk() {
     check "sdk: all workers are there" eventually 120 writes_ready
     check "sdk: a pod with Python starts" start_python "$PYTHON"
     check "sdk: what it writes with the token is in the mount" python_writes 1
-    check "sdk: what the mount has written, it reads without the token" python_reads
-    check "sdk: it can't write without the token" python_is_refused
+    check "sdk: what the mount has written, it reads with the token" python_reads
+    check "sdk: it can't read or write without the token" python_is_refused
     check "sdk: the leader's pod is deleted" delete_writes_leader
     check "sdk: ... and it writes again" python_writes 2
     check "sdk: the bucket gets it" eventually 60 eval "cmp $WORK/www/${WRITES[0]}/from-python-2 <(noise 2 $((5 << 20)))"

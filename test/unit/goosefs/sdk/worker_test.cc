@@ -60,6 +60,7 @@ class SdkWorker : public MasterTest
         gfs_sdk_worker_opts opts = {};
         opts.masters = masters.c_str();
         opts.token_file = token_.c_str();
+        opts.anonymous_read = anonymous_read_;
         opts.metrics = metrics_;
         ASSERT_EQ(gfs_sdk_worker_start(&opts, &worker_, &err_), 0) << err_.text;
         Listen();
@@ -228,6 +229,7 @@ class SdkWorker : public MasterTest
     }
 
     TempDir dir_;
+    bool anonymous_read_ = true;
     std::string token_ = dir_ / "token";
     gfs_metrics *metrics_ = gfs_metrics_new();
     gfs_sdk_worker *worker_ = nullptr;
@@ -291,6 +293,27 @@ TEST_F(SdkWorker, WhatIsNotForAllNeedsTheToken)
     EXPECT_EQ(Read(Block(0), 0, 5)->Status(), GRPC_STATUS_PERMISSION_DENIED);
     Authenticate();
     EXPECT_EQ(Bytes(Read(Block(0), 0, 5).get()), Expected(0, 5));
+}
+
+class SdkWorkerByDefault : public SdkWorker
+{
+  protected:
+    SdkWorkerByDefault()
+    {
+        anonymous_read_ = false;
+    }
+};
+
+TEST_F(SdkWorkerByDefault, EveryCallNeedsTheToken)
+{
+    Authenticate("me");
+    EXPECT_EQ(Read(Block(0), 0, 5)->Status(), GRPC_STATUS_PERMISSION_DENIED);
+    EXPECT_EQ(Read(Block(0, 8), 0, 5)->Status(), GRPC_STATUS_PERMISSION_DENIED) << "no such file";
+    EXPECT_EQ(Cached(Block(2)), -1);
+    Tell([](FakeCluster *c) { EXPECT_EQ(c->finds, 0); });
+    Authenticate();
+    EXPECT_EQ(Bytes(Read(Block(0), 0, 5).get()), Expected(0, 5));
+    EXPECT_EQ(Cached(Block(2)), static_cast<int64_t>(2 * kMiB));
 }
 
 TEST_F(SdkWorker, NobodyLearnsTheSizeOfWhatHeMayNotRead)

@@ -88,7 +88,8 @@ struct gfs_master_opts {
     bool allow_other; /* other users get into those origins, too */
 
     bool sdk;                   /* answers GooseFS's own clients, too (gfs/sdk/master.h) */
-    const char *sdk_token_file; /* with whose content they may write; NULL or "": they only read */
+    const char *sdk_token_file; /* with the token that they present; NULL or "": there is none */
+    bool sdk_anonymous_read;    /* without the token they may read what everybody may read */
 
     /* The master cannot go on (disk error, journal corrupt): the process has to end and start
      * again. On an inner thread. NULL = abort(). */

@@ -20,7 +20,9 @@ struct gfs_sdk_master;
 
 struct gfs_sdk_master_opts {
     struct gfs_rpc_server *server; /* has the master's services, and gets these; not started yet */
-    const char *token_file;        /* gfs/sdk/sessions.h */
+    const char *token_file;        /* gfs/sdk/sessions.h, for the next as well */
+    const char *sessions_file;     /* NULL: a restart ends them all */
+    bool anonymous_read;      /* callers without the token may read what modes let everybody read */
     bool (*leads)(void *arg); /* whether this master does: clients look for the one that does */
     void *arg;
     struct gfs_metrics *metrics;

@@ -27,14 +27,14 @@ extern "C" {
 struct gfs_sdk_sessions;
 
 enum gfs_sdk_trust {
-    GFS_SDK_ANYBODY, /* may read what everybody may read */
+    GFS_SDK_ANYBODY, /* may do nothing, or with `anonymous_read` read what everybody may read */
     GFS_SDK_UNKNOWN, /* the same, but it may be trusted after it has begun another session */
     GFS_SDK_TRUSTED, /* as somebody with a client's certificate: reads and writes the whole data set */
 };
 
 /* `token_file`: NULL or "" when only certificates count. It may be missing, and come later.
- * `kept_file`: has the sessions after a restart, also after SIGKILL. NULL: none has. Clients begin another session with a
- * master by themselves, but not to write to a worker. */
+ * `kept_file`: has the sessions after a restart, also after SIGKILL. NULL: none has. Clients begin another session by
+ * themselves for most calls, but not to write to a worker or to list the workers. */
 int gfs_sdk_sessions_new(const char *token_file, const char *kept_file,
                          struct gfs_sdk_sessions **out, struct gfs_err *err);
 void gfs_sdk_sessions_free(struct gfs_sdk_sessions *sessions); /* NULL is fine */

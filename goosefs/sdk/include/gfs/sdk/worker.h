@@ -18,14 +18,17 @@ extern "C" {
 #endif
 
 struct gfs_sdk_worker;
+struct gfs_tls;
 
 struct gfs_sdk_worker_opts {
     const char *masters;               /* as for gfs_client_new */
     const struct gfs_hosts *hosts;     /* borrowed; may be NULL */
     struct gfs_rpc_identity *identity; /* the worker's towards the masters; NULL: plain text */
+    struct gfs_tls *tls;               /* the same towards workers; borrowed */
     const char *token_file;            /* gfs/sdk/sessions.h, for the next as well */
     const char *sessions_file;         /* NULL: a restart ends them all */
-    struct gfs_metrics *metrics;       /* borrowed; may be NULL */
+    bool anonymous_read; /* callers without the token may read what modes let everybody read */
+    struct gfs_metrics *metrics; /* borrowed; may be NULL */
 };
 
 /* Connects to nobody yet, and listens nowhere. */

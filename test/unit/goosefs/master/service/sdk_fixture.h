@@ -49,6 +49,7 @@ class SdkMaster : public testing::Test
         cluster.StartAll([&](gfs_master_opts &opts) {
             opts.tls_dir = dir.c_str();
             opts.sdk = true;
+            opts.sdk_anonymous_read = anonymous_read;
             opts.write_copies = 1;
             opts.worker_timeout_ms = 600000;
             opts.rest_ms = rest_ms;
@@ -203,6 +204,7 @@ class SdkMaster : public testing::Test
         ASSERT_EQ(told.code, 0) << told.text;
     }
 
+    bool anonymous_read = true;
     Certificates certificates;
     Scratch origin, state;
     Cluster cluster{1, state.path};

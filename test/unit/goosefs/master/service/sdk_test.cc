@@ -225,6 +225,19 @@ TEST_F(SdkMaster, whoProvesNothingReadsWhatEverybodyMayReadAndChangesNothing)
     EXPECT_NE(refused.text.find("NAME:TOKEN"), std::string::npos) << refused.text;
 }
 
+TEST_F(SdkMaster, byDefaultACallerWithoutTheTokenLearnsNothing)
+{
+    Sdk__GetWorkerInfoListRequest workers = SDK__GET_WORKER_INFO_LIST_REQUEST__INIT;
+    cluster.Stop(1, 2000);
+    anonymous_read = false;
+    Start();
+    EXPECT_EQ(Status("/m/old").code, 0);
+    for (const char *path : {"/", "/m/old", "/m/none"}) {
+        EXPECT_EQ(Status(path, &anybody).code, GFS_EPERM) << path;
+    }
+    EXPECT_EQ(anybody.Call(kWorkers, "GetWorkerInfoList", &workers.base).code, GFS_EPERM);
+}
+
 TEST_F(SdkMaster, aFileIsWrittenByWorkersAndCompletedWithItsChecksum)
 {
     const Reply made = Create("/m/new/dir/file", SDK__WRITE_TYPE__ASYNC_THROUGH, 0, 64 << 10);
@@ -602,7 +615,7 @@ TEST(SdkMasters, onlyTheLeaderSaysThatItIsOneAndAllKnowTheWorkers)
 {
     Scratch state;
     Cluster cluster(3, state.path);
-    cluster.StartAll([](gfs_master_opts &opts) { opts.sdk = true; });
+    cluster.StartAll([](gfs_master_opts &opts) { opts.sdk = opts.sdk_anonymous_read = true; });
     const int leader = cluster.Leader();
     Sdk__GetServiceVersionRequest version = SDK__GET_SERVICE_VERSION_REQUEST__INIT;
     Sdk__GetWorkerInfoListRequest workers = SDK__GET_WORKER_INFO_LIST_REQUEST__INIT;
