@@ -44,6 +44,8 @@ constexpr int64_t Block(int64_t index, int64_t file = 7)
 class SdkWorker : public MasterTest
 {
   protected:
+    bool anonymous_read_ = true;
+
     void SetUp() override
     {
         for (uint64_t id : {11, 22}) {
@@ -229,7 +231,6 @@ class SdkWorker : public MasterTest
     }
 
     TempDir dir_;
-    bool anonymous_read_ = true;
     std::string token_ = dir_ / "token";
     gfs_metrics *metrics_ = gfs_metrics_new();
     gfs_sdk_worker *worker_ = nullptr;
