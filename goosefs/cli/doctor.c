@@ -42,6 +42,8 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
     X(DISK, STORAGE, "journal-disk-full", "The journal disk is full",                              \
       "Free space there, or enlarge the volume.")                                                  \
     X(WORKER, STORAGE, "worker-away", "A worker is lost", "Start it, or check its log.")           \
+    X(DAMAGE, STORAGE, "damaged-data", "A worker has found damaged data",                          \
+      "Check that node's disk and memory; the worker's log names the files.")                      \
     X(MOUNTS, BOTH, "nothing-mounted", "Nothing is mounted",                                       \
       "Mount an origin, or check why mounting fails.")                                             \
     X(ORIGIN, STORAGE, "origin-away", "An origin is unreachable",                                  \
@@ -271,6 +273,10 @@ static void check_workers(struct doctor *d, const struct gfsi_cli_cluster *c)
         }
         if (w->live && *w->disk_error != '\0' && !w->decommissioned) {
             found(d, WORKER, 0, "worker %s has a failed disk (%s)", w->host, w->disk_error);
+        }
+        if (w->live && w->damaged != 0) {
+            found(d, DAMAGE, 0, "worker %s has found damaged bytes in %u of its files", w->host,
+                  w->damaged);
         }
         if (w->live && w->room < ROOM_MIN) {
             found(d, FULL, 0, "worker %s has room for %" PRIu64 " KiB of writes", w->host,

@@ -73,7 +73,7 @@ static int open_copy(struct restore *r, Goosefs__V1__Orphan *copy)
     return gfs_client_file_open(gfsi_cli_client(r->cmd), &info, &r->source, &r->cmd->error);
 }
 
-/* GFS_ECORRUPT: the bytes do not match the checksum. Only files that were written in order have one. */
+/* GFS_ECORRUPT: the bytes do not match the checksum. Only closed files have one. */
 static int verify(struct restore *r, const Goosefs__V1__WrittenFile *file)
 {
     uint32_t crc = 0;
@@ -111,7 +111,11 @@ static int open_source(struct restore *r)
         failure = rc == GFS_ECORRUPT ? failure : rc;
     }
     r->damaged = true;
-    return corrupt == r->orphan->n_best ? 0 : failure;
+    if (corrupt < r->orphan->n_best) {
+        return failure;
+    }
+    gfs_client_file_salvage(r->source);
+    return 0;
 }
 
 /* 1: `file` begins with the source's bytes. */

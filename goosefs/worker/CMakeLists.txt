@@ -15,6 +15,8 @@ gfs_component(worker
             server/request.c server/send.c server/server.c server/sources.c server/ticket.c
             server/ticket_keys.c
             spill/cleanup.c spill/log.c spill/read_back.c spill/scheduler.c spill/snapshot.c spill/spill.c spill/victim.c
+            store/block_checksums.c store/checksum_table.c store/scrub.c
+            store/written_checksums.c store/written_read.c
             store/backing.c store/changes.c store/cleanup.c store/columns.c store/directory.c store/disk_errors.c
             store/edit_map.c store/eviction_age.c store/health.c
             store/extent.c store/hand_out.c store/index.c store/object.c store/pack_record.c store/packs.c store/packs_disk.c
@@ -43,6 +45,7 @@ gfs_test(worker_test
             store/backing_test.cc store/columns_test.cc store/disk_errors_test.cc
             store/disk_test.cc store/eviction_age_test.cc store/extra_test.cc store/inside_packs.c store/packs_test.cc
             store/large_blocks_test.cc store/pin_test.cc store/quota_test.cc store/record_test.cc store/space_test.cc store/store_test.cc store/written_clean_test.cc
+            store/block_checksums_test.cc store/inside_written.c store/written_checksums_test.cc
             store/written_inherit_test.cc store/written_power_test.cc store/written_test.cc
             tasks/loads_test.cc tasks/log_tails_test.cc tasks/pace_test.cc tasks/upload_file_test.cc tasks/upload_queue_test.cc
             tasks/uploads_test.cc

@@ -42,14 +42,19 @@ static uint32_t multiply(uint32_t a, uint32_t b)
 /* Each bit behind `a` multiplies its register by x. */
 uint32_t gfs_crc32c_join(uint32_t a, uint32_t b, uint64_t b_len)
 {
-    uint32_t power = UINT32_C(1) << 23; /* x to the 8th: one byte */
-    uint32_t shift = UINT32_C(1) << 31; /* 1 */
+    /* x to the power of the bits in 1, 2, 4, ... bytes. */
+    static const uint32_t powers[] = {
+        0x00800000, 0x00008000, 0x82F63B78, 0x6EA2D55C, 0x18B8EA18, 0x510AC59A, 0xB82BE955,
+        0xB8FDB1E7, 0x88E56F72, 0x74C360A4, 0xE4172B16, 0x0D65762A, 0x35D73A62, 0x28461564,
+        0xBF455269, 0xE2EA32DC, 0xFE7740E6, 0xF946610B, 0x3C204F8F, 0x538586E3, 0x59726915,
+        0x734D5309, 0xBC1AC763, 0x7D0722CC, 0xD289CABE, 0xE94CA9BC, 0x05B74F3F, 0xA51E1F42,
+        0x40000000, 0x20000000, 0x08000000};
+    uint64_t n = b_len % GFS_CRC32C_PERIOD;
 
-    for (uint64_t n = b_len; n > 0; n >>= 1) {
-        shift = (n & 1) != 0 ? multiply(power, shift) : shift;
-        power = multiply(power, power);
+    for (size_t i = 0; n > 0; i++, n >>= 1) {
+        a = (n & 1) != 0 ? multiply(powers[i], a) : a;
     }
-    return multiply(shift, a) ^ b;
+    return a ^ b;
 }
 
 #if defined(__x86_64__)

@@ -79,6 +79,11 @@ uint64_t gfs_client_file_length(const struct gfs_client_file *file)
     return file->length;
 }
 
+void gfs_client_file_salvage(struct gfs_client_file *file)
+{
+    file->salvages = true;
+}
+
 /* Errors about the file or its ticket, which no other worker would answer otherwise. */
 static bool is_final(int code)
 {
@@ -287,7 +292,11 @@ static int ask_until_done(struct gfs_client_file *file, enum gfs_data_type type,
     gfs_rpc_retry_init(&retry, deadline, NULL);
     for (int tries = 0; tries < TICKETS_MAX;) {
         struct gfsi_client_ticket *ticket = gfsi_client_ticket_get(file);
-        const struct gfsi_client_ask ask = {.client = file->client, .ticket = ticket, .type = type};
+        const struct gfsi_client_ask ask = {
+            .client = file->client,
+            .ticket = ticket,
+            .type = type,
+            .flags = file->salvages && type == GFS_DATA_READ ? GFS_DATA_SALVAGE : 0};
         bool moved = false;
         rc = ask_with_ticket(file, &ask, chunks, n, &retry, &doubt_since, deadline, &moved, err);
         const bool renew = file->node != GFS_CLIENT_NO_NODE &&

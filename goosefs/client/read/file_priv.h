@@ -32,6 +32,7 @@ struct gfs_client_file {
     uint64_t node;
     uint64_t length;
     bool closed; /* so the length is final */
+    bool salvages;
     bool named_as_model;
     atomic_int
         model; /* enum gfsi_client_model, as its name says; NONE as soon as its begin was read */
@@ -69,6 +70,7 @@ struct gfsi_client_chunk {
     struct gfsi_client_ticket *ticket; /* NULL: that of all chunks */
     uint16_t flags;                    /* of a gfs_data_target, beside those of all chunks */
     bool by_file;                      /* the answer may be a place in a file */
+    bool asks_again;                   /* its bytes have failed their checksum for the first time */
     bool done;
 };
 
@@ -93,7 +95,7 @@ struct gfsi_client_ask {
 int gfsi_client_request(const struct gfsi_client_ask *ask, struct gfsi_client_worker *worker,
                         struct gfsi_client_chunk *chunks, size_t n, int64_t patience,
                         int64_t deadline, struct gfs_err *err);
-/* Appends one request's frame. */
+/* Appends one request's frame; of a WRITE, what is before its checksums. */
 void gfsi_client_request_put(struct gfs_buf *out, const struct gfsi_client_ask *ask, uint32_t id,
                              const struct gfsi_client_chunk *chunk);
 /* Reads the text behind the header of an error answer. Returns its code, or what broke the

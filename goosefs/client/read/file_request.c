@@ -8,6 +8,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
 #define TEXT_MAX   16384
@@ -28,7 +29,9 @@ void gfsi_client_request_put(struct gfs_buf *out, const struct gfsi_client_ask *
         .request = gfs_log_request(),
         .body_len = (uint32_t)(sizeof(struct gfs_data_target) + ticket->len) +
                     (ask->former != NULL ? ask->former->len : 0) +
-                    (ask->type == GFS_DATA_WRITE ? chunk->length : 0),
+                    (ask->type == GFS_DATA_WRITE
+                         ? (uint32_t)sizeof(struct gfs_data_checksums) + chunk->length
+                         : 0),
     };
     const struct gfs_data_target target = {
         .offset = chunk->offset,
@@ -120,6 +123,17 @@ static int wait_header(struct gfs_client *client, struct gfsi_client_worker *wor
     }
 }
 
+/* The worker's disk may be at fault, a write in progress, or the network. */
+static int check_bytes(struct gfsi_client_chunk *chunk, uint32_t checksum, struct gfs_err *err)
+{
+    if (gfs_crc32c(0, chunk->buf, chunk->length) == checksum) {
+        return 0;
+    }
+    chunk->asks_again = (chunk->flags & GFS_DATA_VERIFY) == 0;
+    chunk->flags |= GFS_DATA_VERIFY;
+    return gfs_err_set(err, GFS_EABORTED, "the worker's bytes do not match their checksum");
+}
+
 static int read_answer(struct gfs_client *client, struct gfsi_client_worker *worker,
                        struct gfsi_client_conn *conn, enum gfs_data_type type,
                        struct gfsi_client_chunk *chunks, size_t n, uint32_t first_id,
@@ -146,6 +160,7 @@ static int read_answer(struct gfs_client *client, struct gfsi_client_worker *wor
     }
     rc = fd >= 0 ? gfsi_client_here_read(client, conn, fd, chunk->buf, length, deadline, err)
                  : gfsi_client_conn_recv(client, conn, chunk->buf, length, deadline, err);
+    rc = rc == 0 && type == GFS_DATA_READ ? check_bytes(chunk, header.checksum, err) : rc;
     chunk->done = rc == 0;
     return rc;
 }
@@ -180,6 +195,15 @@ static int exchange(const struct gfsi_client_ask *ask, struct gfsi_client_worker
     return worst;
 }
 
+static bool any_asks_again(const struct gfsi_client_chunk *chunks, size_t n)
+{
+    bool any = false;
+    for (size_t i = 0; i < n; i++) {
+        any = any || chunks[i].asks_again;
+    }
+    return any;
+}
+
 int gfsi_client_request(const struct gfsi_client_ask *ask, struct gfsi_client_worker *worker,
                         struct gfsi_client_chunk *chunks, size_t n, int64_t patience,
                         int64_t deadline, struct gfs_err *err)
@@ -195,6 +219,7 @@ int gfsi_client_request(const struct gfsi_client_ask *ask, struct gfsi_client_wo
         const bool takes_files = by_file && conn->here;
         for (size_t i = 0; i < n; i++) {
             chunks[i].by_file = takes_files;
+            chunks[i].asks_again = false;
         }
         rc = exchange(ask, worker, conn, chunks, n, patience, deadline, err);
         const int broken = conn->broken;
@@ -211,6 +236,8 @@ int gfsi_client_request(const struct gfsi_client_ask *ask, struct gfsi_client_wo
             by_file = false;
             continue;
         }
-        return rc;
+        if (broken != 0 || !any_asks_again(chunks, n)) {
+            return rc;
+        }
     }
 }

@@ -7,8 +7,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
 
 #define POLL_MS     200
 #define POLLED_MAX  65536 /* bytes of a request whose answer is polled for */
@@ -22,6 +24,7 @@
 struct exchange {
     const struct gfsi_write_request *request;
     size_t n_pieces;
+    const struct gfs_data_checksums *checksums; /* of each piece of a WRITE; else NULL */
     int64_t deadline;
     bool waited;     /* nothing came from any worker */
     bool one_has_it; /* a worker that has all bytes: the others are not waited for that long */
@@ -36,6 +39,18 @@ static size_t piece_length(const struct exchange *x, size_t piece)
 {
     const size_t left = x->request->length - piece * GFSI_PIECE;
     return x->request->type != GFS_DATA_WRITE ? 0 : left < GFSI_PIECE ? left : GFSI_PIECE;
+}
+
+static struct gfs_data_checksums checksums_of(const struct exchange *x, size_t piece)
+{
+    const char *data = (const char *)x->request->data + piece * GFSI_PIECE;
+    const size_t len = piece_length(x, piece);
+    struct gfs_data_checksums checksums = {};
+    for (size_t at = 0; at < len; at += GFS_DATA_CHUNK) {
+        checksums.crcs[at / GFS_DATA_CHUNK] =
+            gfs_crc32c(0, data + at, len - at < GFS_DATA_CHUNK ? len - at : GFS_DATA_CHUNK);
+    }
+    return checksums;
 }
 
 static int make_heads(const struct exchange *x, struct gfsi_write_lane *lane)
@@ -57,6 +72,9 @@ static int make_heads(const struct exchange *x, struct gfsi_write_lane *lane)
         const struct gfsi_client_chunk chunk = {.offset = r->offset + i * GFSI_PIECE,
                                                 .length = (uint32_t)piece_length(x, i)};
         gfsi_client_request_put(&lane->heads, &ask, (uint32_t)i + 1, &chunk);
+        if (x->checksums != NULL) {
+            gfs_buf_append(&lane->heads, &x->checksums[i], sizeof(x->checksums[i]));
+        }
     }
     lane->head_len = lane->heads.len / x->n_pieces;
     return lane->heads.error;
@@ -303,8 +321,14 @@ void gfsi_write_exchange(const struct gfsi_write_request *request, struct gfsi_w
                          size_t n, int64_t deadline)
 {
     struct exchange x = {.request = request, .n_pieces = 1, .deadline = deadline};
+    struct gfs_data_checksums checksums[GFSI_PIECES_MAX];
     if (request->type == GFS_DATA_WRITE) {
         x.n_pieces = (request->length + GFSI_PIECE - 1) / GFSI_PIECE;
+        GFS_ASSERT(x.n_pieces <= GFSI_PIECES_MAX);
+        for (size_t i = 0; i < x.n_pieces; i++) {
+            checksums[i] = checksums_of(&x, i);
+        }
+        x.checksums = checksums;
     }
     for (size_t i = 0; i < n; i++) {
         lanes[i].err = (struct gfs_err)GFS_ERR_INIT;

@@ -70,6 +70,7 @@ static int call(struct copy *c, const struct gfsi_worker_member *member, gfsi_wo
     const int rc = gfsi_worker_peer_pool_call(pool, &peer, use, c, err);
 
     gfsi_worker_peer_pool_count(pool, c->done - before);
+    gfs_metric_add(c->copier->m_damaged, peer.damaged ? 1 : 0);
     c->unreachable = peer.fault == GFSI_PEER_GONE || peer.fault == GFSI_PEER_SILENT;
     if (c->unreachable || (peer.fault == GFSI_PEER_SLOW && !home)) {
         gfsi_worker_peer_pool_shun(pool, member->address,

@@ -21,15 +21,17 @@ static bool fetch_column(struct gfsi_worker_store *store, struct gfsi_worker_wor
     }
     w->touched = true;
     pthread_mutex_unlock(&store->mutex);
+    gfsi_worker_units_compute(store, w->data->data, from, to, w->units);
 
-    const int rc = gfsi_worker_object_fill(&extent->object, w->data->data + from,
-                                           (size_t)(to - from), w->at + from, NULL);
+    const bool stored = gfsi_worker_object_fill(&extent->object, w->data->data + from,
+                                                (size_t)(to - from), w->at + from, NULL) == 0 &&
+                        gfsi_worker_units_store(extent, w->fetch->block, from, to, w->units);
 
     pthread_mutex_lock(&store->mutex);
-    if (rc == 0) {
+    if (stored) {
         gfsi_worker_columns_add(extent, w->fetch->block, from, to);
     }
-    return rc == 0;
+    return stored;
 }
 
 bool gfsi_worker_work_read_columns(struct gfsi_worker_store *store, struct gfsi_worker_work *w)
@@ -83,7 +85,8 @@ bool gfsi_worker_work_reuse_part(struct gfsi_worker_store *store, struct gfsi_wo
     if (fd < 0 ||
         pread(fd, w->data->data + from, length, (off_t)(extent->object.offset + w->at + from)) !=
             (ssize_t)length ||
-        !gfsi_worker_object_is_intact(&extent->object, fd)) {
+        !gfsi_worker_object_is_intact(&extent->object, fd) ||
+        !gfsi_worker_units_match(extent, w->fetch->block, w->data->data, from, *out_end)) {
         return false;
     }
     w->written += length;

@@ -23,7 +23,6 @@
 #include <unistd.h>
 
 #include <gfs/base/clock.h>
-#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
 #include "fetch/fetch.h"
@@ -73,9 +72,12 @@ static void check(struct gfsi_worker_store *store, struct gfsi_worker_work *w)
     int fd = gfsi_worker_object_open(&extent->object, 0, NULL);
     ssize_t n = fd < 0 ? -1 : pread(fd, w->data->data, (size_t)w->len, at);
 
-    w->crc = n == (ssize_t)w->len ? gfs_crc32c(0, w->data->data, (size_t)w->len) : 0;
+    if (n == (ssize_t)w->len) {
+        gfsi_worker_work_sum(store, w);
+    }
     w->stored = n == (ssize_t)w->len && w->crc == extent->crcs[w->fetch->block];
     if (w->stored) {
+        (void)gfsi_worker_units_store(extent, w->fetch->block, 0, w->len, w->units);
         return;
     }
     if (fd >= 0) {
@@ -285,6 +287,9 @@ static void read_and_store(struct gfsi_worker_store *store, struct gfsi_worker_w
     w->extra = copied && !replica; /* a small replica goes into a pack of home copies */
     w->stored = w->rc == 0 && w->reserved > 0 && gfsi_worker_work_write(store, w);
     w->extra = copied;
+    if (w->stored && !w->small) {
+        (void)gfsi_worker_units_store(w->fetch->extent, w->fetch->block, 0, w->len, w->units);
+    }
     pthread_mutex_lock(&store->mutex);
 }
 

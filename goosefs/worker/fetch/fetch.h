@@ -4,6 +4,7 @@
 
 #include <gfs/ticket/ticket.h>
 
+#include "store/block_checksums.h"
 #include "store/store_priv.h"
 
 /* What the fetch needs, copied under the mutex because requests change the file; and its result. */
@@ -32,6 +33,7 @@ struct gfsi_worker_work {
     struct gfsi_worker_room room;   /* ... while it is written, ... */
     struct gfsi_worker_place place; /* ... and when it is there */
     uint32_t crc;
+    uint32_t units[GFSI_BLOCK_UNITS]; /* their checksums */
     bool stored;
     struct gfsi_worker_uncached *data;
     bool shared; /* reads have some of `data`: it has references, and one is the fetch's */
@@ -49,7 +51,7 @@ struct gfsi_worker_work {
     uint64_t here;    /* up to this byte they are in the file, and reads have them */
     uint64_t next;    /* nothing is done before this one has come */
     uint64_t written; /* bytes of the block that went into the file while they came */
-    uint64_t summed;  /* ... and how many from its begin on are in `crc` */
+    uint64_t summed;  /* ... and how many from its begin on are in `units` */
     bool touched;     /* some are on disk: the room for the block stays taken */
 };
 
@@ -63,6 +65,8 @@ void gfsi_worker_work_plan(const struct gfsi_worker_store *store, struct gfsi_wo
 bool gfsi_worker_work_read_columns(struct gfsi_worker_store *store, struct gfsi_worker_work *w);
 /* Reads the block, and gives its bytes to the reads that wait for them while they come. */
 int gfsi_worker_work_read(struct gfsi_worker_store *store, struct gfsi_worker_work *w);
+/* The whole block is in the buffer: completes `units`, and sets `crc`. */
+void gfsi_worker_work_sum(const struct gfsi_worker_store *store, struct gfsi_worker_work *w);
 /* What of the block is not in its file yet. False: the disk did not take it. */
 bool gfsi_worker_work_write(struct gfsi_worker_store *store, struct gfsi_worker_work *w);
 /* Agrees with the masters on the version that was read. */

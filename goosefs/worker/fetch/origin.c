@@ -15,7 +15,6 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/ufs/hub.h>
 
@@ -132,9 +131,8 @@ static void forget_progress(struct gfsi_worker_work *w)
 {
     w->written -= w->here - w->from;
     w->here = w->from;
-    if (w->from == 0) {
-        w->summed = 0;
-        w->crc = 0;
+    if (w->summed > w->from) {
+        w->summed = w->from - w->from % gfsi_worker_unit_size(w->store);
     }
 }
 
@@ -166,9 +164,11 @@ static void on_arrived(void *arg, const char *version, uint64_t length)
         w->next = UINT64_MAX; /* it is tried again at the end, when that is told, too */
         return;
     }
-    if (w->summed == w->here) {
-        w->crc = gfs_crc32c(w->crc, w->data->data + w->here, (size_t)(upto - w->here));
-        w->summed = upto;
+    if (w->summed >= w->from) { /* else bytes before this request are still to come */
+        const uint64_t whole = upto - upto % gfsi_worker_unit_size(store);
+
+        gfsi_worker_units_compute(store, w->data->data, w->summed, whole, w->units);
+        w->summed = whole;
     }
     w->written += upto - w->here;
     w->here = upto;
@@ -182,17 +182,6 @@ static void on_arrived(void *arg, const char *version, uint64_t length)
 
 /* ---- requests to the origin ----------------------------------------------------------------- */
 
-/* An edit may inherit or spill the file at any time. The second look tells that none has. */
-static bool read_local(struct gfsi_worker_written_file *file, const struct gfs_ufs_range *range,
-                       char *buffer)
-{
-    struct gfsi_worker_piece piece;
-
-    return gfsi_worker_written_piece(file, range->offset, range->length, &piece, NULL) == 0 &&
-           pread(piece.fd, buffer, piece.len, (off_t)piece.offset) == (ssize_t)piece.len &&
-           gfsi_worker_written_piece(file, range->offset, range->length, &piece, NULL) == 0;
-}
-
 /* What a client has written need not come from the origin: this worker has it, or another one. That has to be quick, so
  * after one failure all of the extent comes from the origin. */
 static bool read_near(struct gfsi_worker_store *store, struct gfsi_worker_work *w,
@@ -200,7 +189,8 @@ static bool read_near(struct gfsi_worker_store *store, struct gfsi_worker_work *
 {
     struct gfs_err err = GFS_ERR_INIT;
 
-    if (w->local != NULL && read_local(w->local, range, buffer)) {
+    if (w->local != NULL &&
+        gfsi_worker_written_read(w->local, range->offset, buffer, range->length, NULL) == 0) {
         return true;
     }
     if (!w->warm) {
@@ -386,10 +376,14 @@ static int read_part_first(struct gfsi_worker_store *store, struct gfsi_worker_w
     return rc;
 }
 
+void gfsi_worker_work_sum(const struct gfsi_worker_store *store, struct gfsi_worker_work *w)
+{
+    gfsi_worker_units_compute(store, w->data->data, w->summed, w->len, w->units);
+    w->crc = gfsi_worker_units_join(store, w->units, w->len);
+}
+
 int gfsi_worker_work_read(struct gfsi_worker_store *store, struct gfsi_worker_work *w)
 {
-    w->crc = 0;
-
     int rc = w->part_end > 0 ? read_part_first(store, w) : 0;
 
     if (rc == 0 && w->part_end < w->len) {
@@ -399,7 +393,7 @@ int gfsi_worker_work_read(struct gfsi_worker_store *store, struct gfsi_worker_wo
         rc = read_part(store, w, 0, w->part);
     }
     if (rc == 0) {
-        w->crc = gfs_crc32c(w->crc, w->data->data + w->summed, (size_t)(w->len - w->summed));
+        gfsi_worker_work_sum(store, w);
         rc = gfsi_worker_work_pin(store, w);
     }
     return rc;

@@ -12,6 +12,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/buf.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/ticket/challenge.h>
 
@@ -124,10 +125,11 @@ static void put_request(struct gfs_buf *out, const struct gfsi_worker_peer *peer
     const size_t tail = q->type != GFS_DATA_SOURCES ? 0
                         : q->zone != 0              ? sizeof(self)
                                                     : sizeof(self.worker);
-    const struct gfs_data_target target = {.offset = htole64(q->offset),
-                                           .length = htole32(q->length),
-                                           .ticket_len = htole16((uint16_t)peer->ticket_len),
-                                           .flags = htole16(q->flags)};
+    const struct gfs_data_target target = {
+        .offset = htole64(q->offset),
+        .length = htole32(q->length),
+        .ticket_len = htole16((uint16_t)peer->ticket_len),
+        .flags = htole16(q->flags | (q->type == GFS_DATA_READ ? GFS_DATA_VERIFY : 0))};
     const struct gfs_data_header header = {
         .magic = htole32(GFS_DATA_MAGIC),
         .type = htole16(q->type),
@@ -155,9 +157,15 @@ static int send_requests(struct gfsi_worker_peer *peer, const struct request *re
                             : send_all(peer, frames.data, frames.len, err);
 }
 
+struct answer {
+    uint32_t id;
+    uint32_t len;
+    uint32_t checksum;
+};
+
 /* The header of the next answer, whose body comes next; or its error with the text. */
-static int receive_header(struct gfsi_worker_peer *peer, uint16_t type, uint32_t *out_id,
-                          uint32_t *out_len, struct gfs_err *err)
+static int receive_header(struct gfsi_worker_peer *peer, uint16_t type, struct answer *out,
+                          struct gfs_err *err)
 {
     char text[GFS_ERR_TEXT_MAX] = "";
     struct gfs_data_header header = {.magic = 0};
@@ -178,29 +186,35 @@ static int receive_header(struct gfsi_worker_peer *peer, uint16_t type, uint32_t
         rc = receive_all(peer, text, len, err);
         return rc < 0 ? rc : gfs_err_set(err, status, "worker %s: %s", peer->address, text);
     }
-    *out_id = le32toh(header.id);
-    *out_len = len;
+    *out = (struct answer){le32toh(header.id), len, le32toh(header.checksum)};
     return 0;
 }
 
-/* Sends a request. The answer's body has exactly `size` bytes, which come next. */
-static int ask(struct gfsi_worker_peer *peer, const struct request *q, uint32_t size,
-               struct gfs_err *err)
+/* The other worker has verified the bytes of a READ, so a mismatch is the network's. */
+static int receive_body(struct gfsi_worker_peer *peer, uint16_t type, const struct answer *answer,
+                        void *out, struct gfs_err *err)
 {
-    uint32_t id = 0;
-    uint32_t len = 0;
-    int rc = send_requests(peer, q, 1, err);
+    const int rc = receive_all(peer, out, answer->len, err);
 
-    rc = rc == 0 ? receive_header(peer, q->type, &id, &len, err) : rc;
-    return rc == 0 && len != size ? broken(err, peer, "its answer breaks the protocol") : rc;
+    if (rc == 0 && type == GFS_DATA_READ && gfs_crc32c(0, out, answer->len) != answer->checksum) {
+        peer->damaged = true;
+        return broken(err, peer, "its bytes were damaged on their way");
+    }
+    return rc;
 }
 
+/* The answer's body has exactly `size` bytes. */
 static int call(struct gfsi_worker_peer *peer, const struct request *q, void *out, uint32_t size,
                 struct gfs_err *err)
 {
-    int rc = ask(peer, q, size, err);
+    struct answer answer = {};
+    int rc = send_requests(peer, q, 1, err);
 
-    return rc < 0 ? rc : receive_all(peer, out, size, err);
+    rc = rc == 0 ? receive_header(peer, q->type, &answer, err) : rc;
+    if (rc == 0 && answer.len != size) {
+        return broken(err, peer, "its answer breaks the protocol");
+    }
+    return rc < 0 ? rc : receive_body(peer, q->type, &answer, out, err);
 }
 
 int gfsi_worker_peer_stat(struct gfsi_worker_peer *peer, struct gfs_data_written *out,
@@ -237,23 +251,9 @@ int gfsi_worker_peer_read(struct gfsi_worker_peer *peer, uint64_t offset, void *
 int gfsi_worker_peer_fetch(struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
                            void *buffer, struct gfs_err *err)
 {
-    uint32_t length = (uint32_t)range->length;
-    const struct request q = {
-        .type = GFS_DATA_READ, .flags = GFS_DATA_HERE, .offset = range->offset, .length = length};
-    int rc = range->length > GFS_DATA_READ_MAX
-                 ? gfs_err_set(err, GFS_ERANGE, "a read is at most 4 MiB")
-                 : ask(peer, &q, length, err);
+    uint64_t done = 0;
 
-    for (uint32_t at = 0; rc == 0 && at < length;) {
-        uint32_t step = length - at < STEP ? length - at : STEP;
-
-        rc = receive_all(peer, (char *)buffer + at, step, err);
-        at += step;
-        if (rc == 0 && range->arrived != NULL) {
-            range->arrived(range->arg, range->version, at);
-        }
-    }
-    return rc;
+    return gfsi_worker_peer_stream(peer, GFS_DATA_HERE, range, buffer, &done, err);
 }
 
 int gfsi_worker_peer_sources(struct gfsi_worker_peer *peer, const struct gfs_ufs_range *range,
@@ -301,16 +301,18 @@ int gfsi_worker_peer_stream(struct gfsi_worker_peer *peer, uint16_t flags,
     int rc = send_requests(peer, pieces, n, err);
 
     for (uint32_t next = 0; rc == 0 && next < n;) {
-        uint32_t id = 0;
-        uint32_t len = 0;
+        struct answer answer = {};
 
-        rc = receive_header(peer, GFS_DATA_READ, &id, &len, err);
-        if (rc == 0 && (id >= n || here[id] || len != pieces[id].length)) {
+        rc = receive_header(peer, GFS_DATA_READ, &answer, err);
+
+        const uint32_t id = answer.id;
+
+        if (rc == 0 && (id >= n || here[id] || answer.len != pieces[id].length)) {
             rc = broken(err, peer, "its answer breaks the protocol");
         }
-        rc = rc == 0
-                 ? receive_all(peer, (char *)buffer + (pieces[id].offset - range->offset), len, err)
-                 : rc;
+        rc = rc == 0 ? receive_body(peer, GFS_DATA_READ, &answer,
+                                    (char *)buffer + (pieces[id].offset - range->offset), err)
+                     : rc;
         if (rc < 0) {
             break;
         }

@@ -38,6 +38,7 @@ struct gfsi_worker_peer {
         patient; /* a silent worker may be waiting for bytes itself: it is waited for while it answers pings */
     const atomic_bool *cancelled; /* ends such a wait; may be NULL */
     enum gfsi_worker_peer_fault fault;
+    bool damaged; /* bytes from it have failed their checksum */
 };
 
 /* GFS_EUNAVAIL: there is no answer, or it is that of a stranger. */

@@ -36,6 +36,7 @@ static void fill_worker(struct gfsi_worker_master *m, struct gfsi_worker_heartbe
     r->worker.kept_s = gfsi_worker_store_kept_s(worker->store);
     r->worker.room = gfsi_worker_written_room(gfsi_worker_store_written(worker->store));
     r->worker.disk_error = text(gfsi_worker_store_disk_error(worker->store));
+    r->worker.damaged = gfsi_worker_store_damaged(worker->store);
     r->worker.n_tiers = gfsi_worker_store_usage(worker->store, r->usage, GFS_WORKER_DIRS_MAX);
     r->worker.tiers = r->tier_pointers;
     for (size_t i = 0; i < r->worker.n_tiers; i++) {

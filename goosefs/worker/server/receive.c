@@ -2,22 +2,25 @@
  * the receivers. The loop hands a connection over with such a request, and takes no other one from it until
  * this one is done.
  *
- * A receiver writes to the file what the socket has, and gives the connection back to the loop when nothing
- * more comes for a moment. So a client that sends slowly, or stops, keeps no thread, and a body is never in
- * memory as a whole. Clients take turns, and those of one address have at most half of the threads. */
+ * A receiver writes each chunk to the file once it has matched its checksum, and gives the connection back to the loop when
+ * nothing more comes for a moment. So a client that sends slowly, or stops, keeps no thread, and at most one chunk in
+ * memory. Clients take turns, and those of one address have at most half of the threads. */
 #include <endian.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
 #include "server/server_priv.h"
 
-#define CHUNK     (256u << 10)         /* of a receiver's buffer, which is on its stack */
+#define CHUNK     GFS_DATA_CHUNK       /* of a receiver's buffer, which is on its stack */
 #define TURN      (20 * GFS_NS_PER_MS) /* a receiver waits no longer for bytes, all in all */
 #define MOMENT_MS 1                    /* ... and for the next ones */
 #define LINGER_MS 20                   /* ... while there are threads enough */
@@ -87,35 +90,73 @@ static int get_file(struct gfsi_worker_response *r, struct gfs_err *err)
                                          &s->write, s->create, &r->written, err);
 }
 
+/* Stores the chunk whose last byte has just come. */
+static int store_chunk(struct gfsi_worker_response *r, const char *bytes, size_t len,
+                       struct gfs_err *err)
+{
+    struct gfsi_worker_subject *s = &r->subject;
+    const uint64_t at = s->target.length - r->body_left - len;
+
+    if (gfs_crc32c(0, bytes, len) != le32toh(s->checksums.crcs[at / CHUNK])) {
+        gfs_warn("worker", "a client's bytes were damaged on their way", "inode=%" PRIu64,
+                 s->write.inode_id);
+        return gfs_err_set(err, GFS_EUNAVAIL, "the bytes were damaged on their way to the worker");
+    }
+
+    int rc = get_file(r, err);
+
+    rc = rc < 0 ? rc
+                : gfsi_worker_written_write(r->written, &s->write, s->target.offset + at, bytes,
+                                            len, err);
+    gfs_metric_add(r->conn->server->m_written, rc == 0 ? (int64_t)len : 0);
+    return rc;
+}
+
+/* The connection goes back to the loop in the middle of a chunk. */
+static int keep_chunk(struct gfsi_worker_response *r, const char *bytes, size_t len,
+                      struct gfs_err *err)
+{
+    if (r->chunk == NULL && len > 0) {
+        r->chunk = malloc(len + r->body_left < CHUNK ? len + r->body_left : CHUNK);
+        if (r->chunk == NULL) {
+            return gfs_err_set(err, GFS_EBUSY, "out of memory");
+        }
+        memcpy(r->chunk, bytes, len);
+    }
+    r->chunk_len = len;
+    return 0;
+}
+
 /* Bytes of a request that has failed are read and dropped: the next frame is behind them. */
 static enum turn receive(struct gfsi_worker_response *r, char *buffer)
 {
-    struct gfsi_worker_subject *s = &r->subject;
     int64_t until = gfs_clock_mono() + TURN;
     enum turn turn = TURN_DONE;
 
     while (r->body_left > 0 && turn == TURN_DONE) {
         struct gfs_err err = GFS_ERR_INIT;
+        char *bytes = r->chunk != NULL ? r->chunk : buffer;
+        const size_t room = CHUNK - r->chunk_len;
         size_t have = 0;
 
-        turn = fill(r->conn, r->body_left < CHUNK ? r->body_left : CHUNK, buffer, until, &have);
+        turn = fill(r->conn, r->body_left < room ? r->body_left : room, bytes + r->chunk_len, until,
+                    &have);
         r->body_left -= (uint32_t)have;
-        if (have == 0 || r->header.status != 0) {
+        if (r->header.status != 0) {
             continue;
         }
+        atomic_fetch_add_explicit(&r->conn->moved, have, memory_order_relaxed);
 
-        int rc = get_file(r, &err);
+        const int rc = turn == TURN_DONE ? store_chunk(r, bytes, r->chunk_len + have, &err)
+                                         : keep_chunk(r, bytes, r->chunk_len + have, &err);
 
-        rc = rc == 0 ? gfsi_worker_written_write(r->written, &s->write, s->target.offset, buffer,
-                                                 have, &err)
-                     : rc;
+        if (turn == TURN_DONE) {
+            free(GFS_TAKE_PTR(r->chunk));
+            r->chunk_len = 0;
+        }
         if (rc < 0) {
             gfsi_worker_response_fail(r, rc, gfs_err_text(&err, rc));
-            continue;
         }
-        s->target.offset += have;
-        gfs_metric_add(r->conn->server->m_written, (int64_t)have);
-        atomic_fetch_add_explicit(&r->conn->moved, have, memory_order_relaxed);
     }
     return turn;
 }

@@ -192,7 +192,7 @@ static int head_of(const struct gfs_data_header *header, const char *body, size_
 
     uint32_t length = le32toh(target.length);
 
-    *out = sizeof(target) + le16toh(target.ticket_len);
+    *out = sizeof(target) + le16toh(target.ticket_len) + sizeof(struct gfs_data_checksums);
     return *out <= GFS_DATA_BODY_MAX && length > 0 && length <= GFS_DATA_WRITE_MAX &&
                    header->body_len == *out + length
                ? 0

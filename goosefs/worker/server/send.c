@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include <gfs/base/clock.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/fds.h>
 #include <gfs/base/log.h>
 
@@ -34,6 +35,7 @@ static void response_free(struct gfsi_worker_response *r)
         close(r->fd);
     }
     free(r->copy);
+    free(r->chunk);
     free(r);
     pthread_mutex_lock(&conn->mutex);
     conn->outstanding--;
@@ -103,8 +105,38 @@ void gfsi_worker_response_fail(struct gfsi_worker_response *r, int code, const c
     /* Only a stop cancels requests. A client takes CANCELLED for its own close, and would ask no other worker. */
     r->header.status = (int16_t)(code == GFS_ECANCELLED ? GFS_EUNAVAIL : code);
     r->header.body_len = (uint32_t)len;
+    r->header.checksum = 0;
     memcpy(r->head + sizeof(r->header), text, len);
     r->n_pieces = 0;
+}
+
+/* The answer has the bytes of r->copy. */
+static int take_copy(struct gfsi_worker_response *r)
+{
+    const size_t len = r->subject.target.length;
+
+    r->pieces[0] = (struct gfsi_worker_piece){.fd = -1, .data = r->copy, .len = len};
+    r->header.checksum = gfs_crc32c(0, r->copy, len);
+    return 1;
+}
+
+/* A written file may change until sendfile(2) has sent it, which to the client would look like damage again. */
+static int copy_written(struct gfsi_worker_response *r, struct gfs_err *err)
+{
+    const struct gfsi_worker_target *target = &r->subject.target;
+
+    r->copy = malloc(target->length);
+    if (r->copy == NULL) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+
+    const int rc =
+        r->written == NULL ? gfsi_worker_read_copy(r->read, r->copy, err)
+        : r->subject.salvages
+            ? gfsi_worker_written_read_raw(r->written, target->offset, r->copy, target->length, err)
+            : gfsi_worker_written_read(r->written, target->offset, r->copy, target->length, err);
+
+    return rc < 0 ? rc : take_copy(r);
 }
 
 /* A closed file has as many bytes as its ticket says. A worker that lacks some has lost them, or never got them. That says
@@ -114,49 +146,40 @@ static int find_written(struct gfsi_worker_response *r, struct gfs_err *err)
     const struct gfsi_worker_target *target = &r->subject.target;
     const struct gfs_write_ticket *ticket = &r->subject.write;
     const uint64_t length = ticket->length_max;
+    uint32_t checksum = 0;
 
     gfsi_worker_written_seal(r->written, ticket);
 
     int rc = gfsi_worker_written_piece(r->written, target->offset, target->length, r->pieces, err);
 
-    if (rc == GFS_ENODATA) {
-        r->copy = malloc(target->length);
-        r->pieces[0] = (struct gfsi_worker_piece){.fd = -1, .data = r->copy, .len = target->length};
-        return r->copy == NULL ? gfs_err_set(err, GFS_ENOMEM, "out of memory")
-                               : gfsi_worker_written_read(r->written, target->offset, r->copy,
-                                                          target->length, err);
+    if (rc == GFS_ENODATA || (rc == 0 && (r->subject.verifies || r->subject.salvages))) {
+        return copy_written(r, err);
     }
     if (rc == GFS_ERANGE && ticket->session == 0 && length != INT64_MAX && target->length > 0 &&
         target->offset < length && target->length <= length - target->offset) {
         rc = gfs_err_set(err, GFS_ESTALE, "this worker lacks bytes of file %" PRIu64,
                          ticket->file_id);
     }
-    return rc;
+    rc = rc < 0 ? rc
+                : gfsi_worker_written_checksum(r->written, target->offset, target->length,
+                                               &checksum, err);
+    r->header.checksum = checksum;
+    return rc < 0 ? rc : 1;
 }
 
-/* A peer caches what it gets, and sendfile(2) would give it the bytes of a later write until they have left the socket. */
-static int copy_for_peer(struct gfsi_worker_response *r, struct gfs_err *err)
+static int find_cached(struct gfsi_worker_response *r, struct gfs_err *err)
 {
-    const struct gfsi_worker_piece piece = r->pieces[0];
+    const int n = gfsi_worker_read_pieces(r->read, r->pieces, err);
+    uint32_t checksum = 0;
 
-    r->copy = malloc(piece.len);
-    if (r->copy == NULL) {
-        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    if (n < 0 || (r->subject.verifies && gfsi_worker_read_may_change(r->read))) {
+        return n < 0 ? n : copy_written(r, err);
     }
 
-    const ssize_t n = pread(piece.fd, r->copy, piece.len, (off_t)piece.offset);
-    const int rc =
-        gfsi_worker_read_pieces(r->read, r->pieces, err); /* fails once a write has begun */
+    const int rc = gfsi_worker_read_checksum(r->read, r->subject.verifies, &checksum, err);
 
-    if (rc < 0) {
-        return rc;
-    }
-    if (n != (ssize_t)piece.len) {
-        gfsi_worker_read_broken(r->read);
-        return GFS_EABORTED;
-    }
-    r->pieces[0] = (struct gfsi_worker_piece){.fd = -1, .data = r->copy, .len = piece.len};
-    return 1;
+    r->header.checksum = checksum;
+    return rc < 0 ? rc : n;
 }
 
 /* A file that is too short is sent, and so dropped. A client that got its descriptor would ask for it again and again. */
@@ -169,22 +192,10 @@ static bool is_in_file(const struct gfsi_worker_piece *piece)
 
 static void prepare_read(struct gfsi_worker_response *r)
 {
-    const struct gfsi_worker_target *target = &r->subject.target;
     struct gfs_err err = GFS_ERR_INIT;
-    int rc = 1;
-
-    if (r->copy != NULL) {
-        r->pieces[0] = (struct gfsi_worker_piece){.fd = -1, .data = r->copy, .len = target->length};
-    } else if (r->written == NULL) {
-        rc = gfsi_worker_read_pieces(r->read, r->pieces, &err);
-        if (rc == 1 && (target->here || target->relays) && !r->subject.by_file &&
-            gfsi_worker_read_may_change(r->read)) {
-            rc = copy_for_peer(r, &err);
-        }
-    } else {
-        rc = find_written(r, &err);
-        rc = rc < 0 ? rc : 1;
-    }
+    const int rc = r->copy != NULL      ? take_copy(r)
+                   : r->written != NULL ? find_written(r, &err)
+                                        : find_cached(r, &err);
 
     if (rc < 0) {
         gfsi_worker_response_fail(r, rc, gfs_err_text(&err, rc));

@@ -31,11 +31,14 @@ struct gfsi_worker_subject {
     bool is_written;
     bool create;
     bool no_doubt;
+    bool verifies;
+    bool salvages;
     bool no_answer;                         /* valid even if the ticket is refused */
     bool by_file;                           /* a client here takes a descriptor instead of bytes */
     struct gfsi_worker_chain_member caller; /* SOURCES: the worker that asks */
     struct gfs_write_ticket write;          /* is_written */
     struct gfs_ticket former;               /* SNAPSHOT: the version that the file starts with */
+    struct gfs_data_checksums checksums;    /* WRITE */
 };
 
 /* An answer, from the request until its last byte is out. */
@@ -62,7 +65,9 @@ struct gfsi_worker_response {
 
     struct gfsi_worker_written_file *written; /* with a write ticket */
     uint32_t body_left;                       /* WRITE: bytes that have not come yet */
-    bool challenged;                          /* PING with a body, which is in `ticket` */
+    char *chunk; /* WRITE: the start of a chunk, while the connection waits for its rest; or NULL */
+    size_t chunk_len;
+    bool challenged; /* PING with a body, which is in `ticket` */
 
     struct gfsi_worker_subject subject;
     uint8_t ticket[]; /* has the subject's texts */

@@ -1,34 +1,8 @@
 /* The answer to SOURCES, when the store has the block: its checksum, and where the caller gets its bytes. */
 #include <endian.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-
-#include <gfs/base/auto.h>
-#include <gfs/base/crc32c.h>
 
 #include "server/server_priv.h"
-
-/* For bytes without a recorded checksum: of a written file, or read through, or not one whole block here. */
-static int compute_crc(const struct gfsi_worker_piece *pieces, int n, uint32_t *out,
-                       struct gfs_err *err)
-{
-    uint32_t crc = 0;
-
-    for (const struct gfsi_worker_piece *p = pieces; p < pieces + n; p++) {
-        char *read gfs_auto_free = p->fd >= 0 ? malloc(p->len) : NULL;
-
-        if (p->fd >= 0 && read == NULL) {
-            return gfs_err_set(err, GFS_ENOMEM, "out of memory");
-        }
-        if (p->fd >= 0 && pread(p->fd, read, p->len, (off_t)p->offset) != (ssize_t)p->len) {
-            return gfs_err_set(err, GFS_EIO, "the cached block can't be read");
-        }
-        crc = gfs_crc32c(crc, p->fd >= 0 ? read : p->data, p->len);
-    }
-    *out = crc;
-    return 0;
-}
 
 void gfsi_worker_response_sources(struct gfsi_worker_response *r)
 {
@@ -40,9 +14,8 @@ void gfsi_worker_response_sources(struct gfsi_worker_response *r)
     uint32_t crc = 0;
     int rc = gfsi_worker_read_pieces(r->read, r->pieces, &err);
 
-    if (rc >= 0 && !gfsi_worker_read_crc(r->read, &crc) &&
-        !gfsi_worker_chains_crc(chains, &key, &crc)) {
-        rc = compute_crc(r->pieces, rc, &crc, &err);
+    if (rc >= 0 && !gfsi_worker_chains_crc(chains, &key, &crc)) {
+        rc = gfsi_worker_read_checksum(r->read, false, &crc, &err);
     }
     if (rc < 0) {
         gfsi_worker_response_fail(r, rc, gfs_err_text(&err, rc));

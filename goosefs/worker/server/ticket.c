@@ -7,7 +7,8 @@
 
 #include "server/server_priv.h"
 
-#define READ_FLAGS (GFS_DATA_HERE | GFS_DATA_KEEP | GFS_DATA_RELAY)
+#define READ_FLAGS                                                                                 \
+    (GFS_DATA_HERE | GFS_DATA_KEEP | GFS_DATA_RELAY | GFS_DATA_VERIFY | GFS_DATA_SALVAGE)
 
 void gfsi_worker_conn_forget_tickets(struct gfsi_worker_conn *conn)
 {
@@ -85,13 +86,17 @@ int gfsi_worker_response_prove(struct gfsi_worker_response *r, struct gfs_err *e
     return rc;
 }
 
-/* SOURCES has bytes behind its ticket: the caller's id, and its zone if it has one. SNAPSHOT has a second ticket. */
+/* SOURCES has bytes behind its ticket: the caller's id, and its zone if it has one. SNAPSHOT has a second ticket, and
+ * WRITE its checksums. */
 static bool decode_tail(uint16_t type, const char *tail, size_t len,
                         struct gfsi_worker_chain_member *out)
 {
     uint64_t worker = 0;
     uint32_t zone = 0;
 
+    if (type == GFS_DATA_WRITE) {
+        return len == sizeof(struct gfs_data_checksums);
+    }
     if (type != GFS_DATA_SOURCES) {
         return (len != 0) == (type == GFS_DATA_SNAPSHOT);
     }
@@ -157,12 +162,17 @@ int gfsi_worker_subject_decode(struct gfsi_worker_conn *conn, uint16_t type, con
         .target = {.offset = le64toh(wire.offset), .length = le32toh(wire.length)},
         .create = (flags & GFS_DATA_CREATE) != 0,
         .by_file = (flags & GFS_DATA_BY_FILE) != 0,
+        .verifies = (flags & GFS_DATA_VERIFY) != 0,
         .no_answer = out->no_answer,
         .caller = caller,
         .former = former,
     };
+    if (type == GFS_DATA_WRITE) {
+        memcpy(&out->checksums, ticket + ticket_len, sizeof(out->checksums));
+    }
     if (gfs_ticket_read(ticket, ticket_len, &t) < 0) {
         out->is_written = true;
+        out->salvages = (flags & GFS_DATA_SALVAGE) != 0;
         out->no_doubt = (flags & GFS_DATA_NO_DOUBT) != 0;
         return gfs_write_ticket_read(ticket, ticket_len, &out->write);
     }

@@ -110,8 +110,8 @@ static int read_in_segment(struct gfsi_worker_written_file *file, uint64_t offse
     }
 }
 
-int gfsi_worker_written_read(struct gfsi_worker_written_file *file, uint64_t offset, char *buffer,
-                             size_t len, struct gfs_err *err)
+int gfsi_worker_written_read_raw(struct gfsi_worker_written_file *file, uint64_t offset,
+                                 char *buffer, size_t len, struct gfs_err *err)
 {
     const uint64_t size = gfsi_worker_written_segment_size(file);
     int rc = 0;

@@ -142,7 +142,7 @@ struct gfsi_worker_spill_window {
     bool valid;
 };
 
-/* As gfsi_worker_written_read, for an upload: it reads small pieces, and each segment costs the origin one request. */
+/* As gfsi_worker_written_read_raw, for an upload: it reads small pieces, and each segment costs the origin one request. */
 int gfsi_worker_written_read_window(struct gfsi_worker_written_file *file,
                                     struct gfsi_worker_spill_window *window, uint64_t offset,
                                     char *buffer, size_t len, struct gfs_err *err);

@@ -4,15 +4,16 @@
 
 #include <gfs/base/file_name.h>
 
+#include "store/block_checksums.h"
 #include "store/store_priv.h"
 
-#define UNITS      64 /* of a block */
-#define FETCH_MIN  4  /* units */
-#define BLOCKS_MIN 3  /* a smaller file is fetched whole */
+#define UNITS      GFSI_BLOCK_UNITS
+#define FETCH_MIN  4 /* units */
+#define BLOCKS_MIN 3 /* a smaller file is fetched whole */
 
 static uint64_t unit_of(const struct gfsi_worker_extent *extent)
 {
-    return extent->object.store->config.block_size / UNITS;
+    return gfsi_worker_unit_size(extent->object.store);
 }
 
 /* The units that the range touches. */

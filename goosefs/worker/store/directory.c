@@ -14,6 +14,7 @@
 #include <gfs/base/log.h>
 
 #include "store/backing.h"
+#include "store/block_checksums.h"
 #include "store/store_priv.h"
 
 #define SMALL_FILE (128 << 10)         /* bytes; XFS preallocates little for it */
@@ -119,6 +120,7 @@ int gfsi_worker_dir_open(struct gfsi_worker_dir *dir, struct gfs_err *err)
         dir->in_memory = fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC;
         dir->is_xfs = fs.f_type == XFS_SUPER_MAGIC;
     }
+    dir->units_fd = gfsi_worker_units_open(dir);
     dir->has_backings = gfsi_worker_backing_probe(dir);
     snprintf(path, sizeof(path), "%s/index", dir->folder);
     rc = gfsi_worker_index_open(path, INDEX_MAX, &dir->index, &recreated, err);
@@ -143,6 +145,9 @@ void gfsi_worker_dir_close(struct gfsi_worker_dir *dir)
 {
     free_changes(&dir->index_changes);
     gfsi_worker_index_close(dir->index);
+    if (dir->units_fd >= 0) {
+        close(dir->units_fd);
+    }
     if (dir->lock_fd >= 0) {
         close(dir->lock_fd);
     }

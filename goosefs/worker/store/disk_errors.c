@@ -72,19 +72,29 @@ static void fail(struct gfsi_worker_object *object, int errnum)
     }
 }
 
-bool gfsi_worker_object_is_intact(struct gfsi_worker_object *object, int fd)
+static bool check(struct gfsi_worker_object *object, int fd, int (*ask)(int fd))
 {
     if (object->dir->in_memory) {
         return true;
     }
 
-    const int errnum = gfsi_worker_disk_poll(fd);
+    const int errnum = ask(fd);
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&object->store->mutex);
 
     if (errnum != 0) {
         fail(object, errnum);
     }
     return !object->refused;
+}
+
+bool gfsi_worker_object_is_intact(struct gfsi_worker_object *object, int fd)
+{
+    return check(object, fd, gfsi_worker_disk_poll);
+}
+
+bool gfsi_worker_object_await(struct gfsi_worker_object *object, int fd)
+{
+    return check(object, fd, gfsi_worker_disk_await);
 }
 
 int gfsi_worker_object_open_intact(struct gfsi_worker_object *object, struct gfs_err *err)

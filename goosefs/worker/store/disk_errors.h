@@ -23,6 +23,8 @@ void gfsi_worker_object_unconfirm(struct gfsi_worker_object *object);
 void gfsi_worker_object_confirm(struct gfsi_worker_object *object);
 /* Not locked; the caller has a pin. False: the disk has refused bytes of its file, and the object is leaving. */
 bool gfsi_worker_object_is_intact(struct gfsi_worker_object *object, int fd);
+/* The same, after the disk has taken all bytes of the file. */
+bool gfsi_worker_object_await(struct gfsi_worker_object *object, int fd);
 /* gfsi_worker_object_open for a reader. GFS_EABORTED: the object is not intact. */
 int gfsi_worker_object_open_intact(struct gfsi_worker_object *object, struct gfs_err *err);
 

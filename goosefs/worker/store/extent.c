@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "store/backing.h"
+#include "store/block_checksums.h"
 #include "store/store_priv.h"
 
 #define RECORD_MAX (16u << 20)
@@ -121,6 +122,8 @@ static const struct gfsi_worker_object_type type = {
     .is_empty = is_empty,
     .record = record,
     .detach = detach,
+    .unlink_sidecar = gfsi_worker_units_discard,
+    .scrub = gfsi_worker_extent_scrub,
     .free = free_extent,
 };
 
@@ -232,6 +235,11 @@ void gfsi_worker_extent_set_valid(struct gfsi_worker_extent *extent, uint32_t bl
     }
     if (extent->n_valid == extent->n_blocks) {
         gfsi_worker_object_move(&extent->object, GFSI_STATE_CLEAN);
+    }
+    /* A job will open a loaded file, and that open does not wait for a large one to be verified. */
+    if (extent->n_valid == extent->n_blocks && extent->loaded &&
+        extent->version->length > GFSI_VERIFY_AT_OPEN_MAX) {
+        gfsi_worker_scrub_want(&extent->object);
     }
     gfsi_worker_version_changed(extent->object.store, extent->version);
     gfsi_worker_object_mark_stale(&extent->object);

@@ -19,8 +19,10 @@ struct gfsi_worker_extent {
     uint8_t *blocks;         /* enum gfsi_worker_block */
     uint64_t *parts;         /* for each block, if it is read by columns (columns.h); else NULL */
     uint64_t recorded_stamp; /* 0: the index has no record of it */
-    bool cold;               /* no other worker has it */
-    bool loaded;             /* some of it was fetched for a load */
+    int64_t
+        verified_ctime_ns; /* of its file, when the complete extent was read back; 0: it was not */
+    bool cold;             /* no other worker has it */
+    bool loaded;           /* some of it was fetched for a load */
 
     /* Sequential read-ahead. */
     uint32_t ahead_next;   /* first block not yet scheduled */

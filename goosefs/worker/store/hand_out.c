@@ -1,4 +1,7 @@
-/* Descriptors of complete data for clients on this machine: of an extent, or of a backing file that has all extents. */
+/* Descriptors of complete data for clients on this machine: of an extent, or of a backing file that has all extents.
+ *
+ * The kernel serves programs from such a descriptor, and compares no checksum. So each extent must have been read back since
+ * the disk took it and since this process started, and the file must not have changed since the last of them was. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -6,6 +9,7 @@
 #include <gfs/base/log.h>
 
 #include "store/backing.h"
+#include "store/block_checksums.h"
 #include "store/disk_errors.h"
 #include "store/store_priv.h"
 
@@ -34,18 +38,66 @@ static size_t pin_complete(struct gfsi_worker_extent *extent, struct gfsi_worker
     return n;
 }
 
+/* Locked. The bytes of those extents that have yet to be read back. */
+static uint64_t count_unverified(struct gfsi_worker_extent **extents, size_t n, int64_t ctime_ns)
+{
+    uint64_t bytes = 0;
+    bool is_unchanged = false;
+
+    for (size_t i = 0; i < n; i++) {
+        bytes += extents[i]->verified_ctime_ns == 0 ? extents[i]->length : 0;
+        is_unchanged = is_unchanged || extents[i]->verified_ctime_ns == ctime_ns;
+    }
+    if (bytes > 0 || is_unchanged) {
+        return bytes;
+    }
+    for (size_t i = 0; i < n; i++) {
+        extents[i]->verified_ctime_ns = 0;
+        bytes += extents[i]->length;
+    }
+    return bytes;
+}
+
+/* Reads small files back at once, and has the scrubber do so for the others. GFS_EPRECONDITION: they are not verified yet. */
+static int verify(struct gfsi_worker_extent **extents, size_t n, int fd, struct gfs_err *err)
+{
+    const int64_t ctime_ns = gfsi_worker_file_ctime_ns(fd);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&extents[0]->object.store->mutex);
+    const uint64_t bytes = count_unverified(extents, n, ctime_ns);
+
+    for (size_t i = 0; i < n && bytes > 0; i++) {
+        struct gfsi_worker_scrub_cursor cursor = {.is_done = extents[i]->verified_ctime_ns != 0};
+
+        if (!cursor.is_done && bytes > GFSI_VERIFY_AT_OPEN_MAX) {
+            gfsi_worker_scrub_want(&extents[i]->object);
+            continue;
+        }
+        pthread_mutex_unlock(guard);
+        while (!cursor.is_done) {
+            (void)gfsi_worker_extent_scrub(&extents[i]->object, &cursor);
+        }
+        pthread_mutex_lock(guard);
+    }
+    return count_unverified(extents, n, ctime_ns) == 0
+               ? 0
+               : gfs_err_set(err, GFS_EPRECONDITION, "extent is not verified yet");
+}
+
 /* Takes the caller's pins. */
 static int hand_out(struct gfsi_worker_extent **extents, size_t n, int *out_fd, struct gfs_err *err)
 {
     const int fd = gfsi_worker_object_open_intact(&extents[0]->object, err);
-    const int rc = fd < 0 ? fd : gfsi_worker_object_hand_out(&extents[0]->object, out_fd, err);
+    int rc = fd < 0 ? fd : verify(extents, n, fd, err);
+
+    rc = rc < 0 ? rc : gfsi_worker_object_hand_out(&extents[0]->object, out_fd, err);
+
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&extents[0]->object.store->mutex);
 
     for (size_t i = 0; i < n; i++) {
         struct gfsi_worker_object *object = &extents[i]->object;
 
         object->handed_out = object->handed_out || rc == 0;
-        if (rc < 0 && rc != GFS_EBUSY && rc != GFS_ENOMEM) {
+        if (rc < 0 && rc != GFS_EBUSY && rc != GFS_ENOMEM && rc != GFS_EPRECONDITION) {
             gfsi_worker_object_leave(
                 object); /* its file was removed or is damaged: fetch it again */
         }

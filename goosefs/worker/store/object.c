@@ -93,6 +93,7 @@ void gfsi_worker_object_move(struct gfsi_worker_object *object, enum gfsi_worker
     if (from == GFSI_STATE_NEW) { /* recovery sets the stamp of the last use */
         gfsi_worker_space_add(space, entry,
                               entry->stamp != 0 ? entry->stamp : ++object->store->stamp);
+        gfsi_worker_scrub_add(object);
     }
 
     if (to == GFSI_STATE_DIRTY) {
@@ -107,6 +108,7 @@ void gfsi_worker_object_move(struct gfsi_worker_object *object, enum gfsi_worker
             gfsi_worker_space_remove(space, entry);
         }
         set_queue(object, NULL);
+        gfsi_worker_scrub_remove(object);
         object->type->detach(object);
         if (is_unused(object)) {
             retire(object);
@@ -205,6 +207,7 @@ void gfsi_worker_object_settle(struct gfsi_worker_object *object)
 void gfsi_worker_object_free(struct gfsi_worker_object *object)
 {
     gfsi_worker_object_confirm(object);
+    gfsi_worker_scrub_remove(object);
     close_fd(object);
     gfsi_worker_backing_unref(object->backing);
     if (object->state != GFSI_STATE_NEW) {

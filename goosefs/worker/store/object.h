@@ -29,6 +29,7 @@
 
 #include <gfs/base/err.h>
 
+#include "store/scrub.h"
 #include "store/space.h"
 
 #define GFSI_STORE_PATH 1536 /* bytes of the path of any file below a tier directory */
@@ -61,6 +62,7 @@ struct gfsi_worker_object_type {
     void (*detach)(struct gfsi_worker_object *object);
     /* Removes what lies beside its file, before that is unlinked. May be NULL. */
     void (*unlink_sidecar)(struct gfsi_worker_object *object);
+    gfsi_worker_scrub_fn *scrub;
     /* Locked. Frees the memory. */
     void (*free)(struct gfsi_worker_object *object);
 };
@@ -79,6 +81,8 @@ struct gfsi_worker_object {
     struct gfsi_worker_object_queue *queue; /* the one of the store's that it is in, or NULL */
     TAILQ_ENTRY(gfsi_worker_object) in_queue;
     TAILQ_ENTRY(gfsi_worker_object) in_unconfirmed;
+    struct gfsi_worker_scrub_queue *scrub_queue; /* or NULL */
+    TAILQ_ENTRY(gfsi_worker_object) in_scrub_queue;
     int64_t filled_ns; /* its last fill, while it is unconfirmed (disk_errors.h); else 0 */
     struct gfsi_worker_backing *backing; /* the file that it shares (backing.h), or NULL */
     uint64_t offset;                     /* of its first byte in that file; else 0 */

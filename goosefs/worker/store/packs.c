@@ -191,6 +191,7 @@ static const struct gfsi_worker_object_type type = {
     .record = gfsi_worker_pack_write_records,
     .detach = detach,
     .unlink_sidecar = gfsi_worker_pack_unlink_records,
+    .scrub = gfsi_worker_pack_scrub,
     .free = free_pack,
 };
 

@@ -124,7 +124,13 @@ bool gfsi_worker_packs_put(struct gfsi_worker_dir *dir, uint64_t inode_id, uint6
 /* Where the bytes are. EABORTED: they are damaged or gone, and forgotten. */
 int gfsi_worker_place_piece(const struct gfsi_worker_place *place, uint64_t offset, size_t length,
                             struct gfsi_worker_piece *out, struct gfs_err *err);
-/* Copies bytes that are in memory, else false. Does not wait for a disk. */
+/* As gfsi_worker_read_checksum. A part of a file is always verified. */
+int gfsi_worker_place_checksum(const struct gfsi_worker_place *place, uint64_t offset,
+                               size_t length, bool verifies, uint32_t *out, struct gfs_err *err);
+/* All verified bytes of the file, which the caller frees. EABORTED as above. */
+int gfsi_worker_place_load(const struct gfsi_worker_place *place, char **out, struct gfs_err *err);
+gfsi_worker_scrub_fn gfsi_worker_pack_scrub;
+/* Copies verified bytes that are in memory, else false. Does not wait for a disk. */
 bool gfsi_worker_place_copy(const struct gfsi_worker_place *place, uint64_t offset, size_t length,
                             char *out);
 

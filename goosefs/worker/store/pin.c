@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/crc32c.h>
 
 #include "store/written_priv.h"
 
@@ -40,29 +39,17 @@ static bool mark_in_place(struct gfsi_worker_read *read, uint64_t mark)
 static int move_to_spared(struct gfsi_worker_store *store, const struct gfsi_worker_place *place,
                           uint64_t mark, struct gfs_err *err)
 {
-    struct gfsi_worker_piece piece;
-
     pthread_mutex_lock(&store->mutex);
 
     const struct gfsi_worker_packed file = place->pack->files[place->number];
 
     pthread_mutex_unlock(&store->mutex);
 
-    char *data gfs_auto_free = malloc(file.length);
-    int rc = data == NULL ? gfs_err_set(err, GFS_ENOMEM, "out of memory")
-                          : gfsi_worker_place_piece(place, 0, file.length, &piece, err);
+    char *data gfs_auto_free = NULL;
+    const int rc = gfsi_worker_place_load(place, &data, err);
 
     if (rc < 0) {
         return rc;
-    }
-    if (pread(piece.fd, data, file.length, (off_t)piece.offset) != (ssize_t)file.length) {
-        return gfs_err_set(err, GFS_EIO, "its pack can't be read");
-    }
-    if (gfs_crc32c(0, data, file.length) != file.crc) { /* the copy gets a checksum of its own */
-        pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
-
-        gfsi_worker_place_drop(place);
-        return gfs_err_set(err, GFS_EABORTED, "its file is damaged");
     }
     for (size_t i = 0; i < store->n_dirs; i++) {
         const size_t at = ((size_t)(place->pack->object.dir - store->dirs) + i) % store->n_dirs;

@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include <gfs/base/auto.h>
+#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 #include <gfs/ticket/ticket.h>
 
+#include "store/block_checksums.h"
 #include "store/columns.h"
 #include "store/disk_errors.h"
 #include "store/store_priv.h"
@@ -329,6 +331,27 @@ bool gfsi_worker_read_may_change(const struct gfsi_worker_read *read)
     return read->written != NULL;
 }
 
+/* After an uploaded file has failed a read, the client asks again and the origin is read. */
+static int check_written(struct gfsi_worker_read *read, int rc)
+{
+    if (rc == 0 || rc == GFS_ENOMEM || rc == GFS_EBUSY) {
+        return rc == 0 ? 0 : GFS_EBUSY;
+    }
+    gfsi_worker_read_broken(read);
+    return GFS_EABORTED;
+}
+
+int gfsi_worker_read_copy(struct gfsi_worker_read *read, char *out, struct gfs_err *err)
+{
+    return check_written(
+        read, gfsi_worker_written_read(read->written, read->offset, out, read->length, err));
+}
+
+static struct gfsi_worker_extent *extent_of(const struct gfsi_worker_read *read, uint32_t number)
+{
+    return read->extents[number != read->extents[0]->number];
+}
+
 int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
                             struct gfsi_worker_piece pieces[GFSI_PIECES_MAX], struct gfs_err *err)
 {
@@ -345,14 +368,11 @@ int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
                                        err);
     }
     if (read->written != NULL) {
-        const int rc = gfsi_worker_written_piece(read->written, read->offset, (size_t)read->length,
-                                                 &pieces[0], err);
+        const int rc =
+            check_written(read, gfsi_worker_written_piece(read->written, read->offset,
+                                                          (size_t)read->length, &pieces[0], err));
 
-        if (rc == 0 || rc == GFS_ENOMEM) {
-            return rc == 0 ? 1 : GFS_EBUSY;
-        }
-        gfsi_worker_read_broken(read); /* the client asks again, and the origin is read */
-        return GFS_EABORTED;
+        return rc < 0 ? rc : 1;
     }
     for (size_t i = 0; i < read->n_waits; i++) {
         uint32_t number = 0;
@@ -365,8 +385,7 @@ int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
         if (uncached != NULL) {
             piece.data = uncached->data + at % store->config.block_size;
         } else {
-            struct gfsi_worker_object *object =
-                &read->extents[number != read->extents[0]->number]->object;
+            struct gfsi_worker_object *object = &extent_of(read, number)->object;
 
             piece.fd = gfsi_worker_object_open_intact(object, err);
             piece.offset = object->offset + at % store->config.extent_size;
@@ -395,32 +414,49 @@ bool gfsi_worker_read_now(const struct gfsi_worker_read *read, char *out)
     if (read->place.pack != NULL) {
         return gfsi_worker_place_copy(&read->place, read->offset, read->length, out);
     }
-    return read->n_waits == 1 && read->waits[0].uncached == NULL && read->error == 0 &&
-           gfsi_worker_object_copy_now(&read->extents[0]->object,
-                                       read->offset % read->store->config.extent_size, read->length,
-                                       out);
-}
 
-bool gfsi_worker_read_crc(const struct gfsi_worker_read *read, uint32_t *out)
-{
-    struct gfsi_worker_store *store = read->store;
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+    const uint64_t from = read->offset % read->store->config.block_size;
     uint32_t number = 0;
     uint32_t block = 0;
 
-    if (read->place.pack != NULL) {
-        const struct gfsi_worker_packed *file = &read->place.pack->files[read->place.number];
+    block_end(read->store, read->offset, UINT64_MAX, &number, &block);
+    return read->n_waits == 1 && read->waits[0].uncached == NULL && read->error == 0 &&
+           gfsi_worker_block_copy_now(read->extents[0], block, from, from + read->length, out);
+}
 
-        *out = file->crc;
-        return read->length == file->length;
+int gfsi_worker_read_checksum(struct gfsi_worker_read *read, bool verifies, uint32_t *out,
+                              struct gfs_err *err)
+{
+    const uint64_t end = read->offset + read->length;
+    uint64_t at = read->offset;
+    uint32_t all = 0;
+
+    if (read->place.pack != NULL) {
+        return gfsi_worker_place_checksum(&read->place, at, read->length, verifies, out, err);
     }
-    if (read->n_waits != 1) {
-        return false;
+    if (read->written != NULL) {
+        return check_written(
+            read, gfsi_worker_written_checksum(read->written, at, read->length, out, err));
     }
-    block_end(store, read->offset, UINT64_MAX, &number, &block);
-    *out = read->extents[0]->crcs[block];
-    return read->extents[0]->blocks[block] == GFSI_BLOCK_VALID &&
-           read->length == gfsi_worker_block_length(read->extents[0], block);
+    for (size_t i = 0; i < read->n_waits; i++) {
+        uint32_t number = 0;
+        uint32_t block = 0;
+        uint32_t crc = 0;
+        const uint64_t len = block_end(read->store, at, end, &number, &block) - at;
+        const uint64_t from = at % read->store->config.block_size;
+        const struct gfsi_worker_uncached *uncached = read->waits[i].uncached;
+
+        if (uncached != NULL) {
+            crc = gfs_crc32c(0, uncached->data + from, len);
+        } else if (!gfsi_worker_block_checksum(extent_of(read, number), block, from, from + len,
+                                               verifies, &crc)) {
+            return gfs_err_set(err, GFS_EABORTED, "the cached copy is damaged");
+        }
+        all = gfs_crc32c_join(all, crc, len);
+        at += len;
+    }
+    *out = all;
+    return 0;
 }
 
 int gfsi_worker_read_hand_out(struct gfsi_worker_read *read, int *out_fd)

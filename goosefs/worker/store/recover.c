@@ -30,6 +30,7 @@ static int recover_cache(struct gfsi_worker_dir *dir, struct gfs_err *err)
     snprintf(path, sizeof(path), "%s/boot_id", dir->folder);
     r.booted = gfs_file_read(path, &last_boot, NULL) < 0 ||
                strcmp(gfs_buf_str(&last_boot), store->boot_id) != 0;
+    dir->booted = r.booted;
 
     int rc = gfsi_worker_recover_extents(&r, err);
 

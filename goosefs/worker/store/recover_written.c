@@ -90,7 +90,7 @@ static int load_spill_log(struct gfsi_worker_written_file *file)
 }
 
 static int enter(struct gfsi_worker_dir *dir, const struct gfsi_worker_written_record *record,
-                 const struct stat *st)
+                 int fd, const struct stat *st)
 {
     struct gfsi_worker_written_file *file = gfsi_worker_written_file_new(
         dir, record->file_id, record->inode_id, record->path, record->upload);
@@ -112,12 +112,10 @@ static int enter(struct gfsi_worker_dir *dir, const struct gfsi_worker_written_r
     file->sealed = record->sealed;
     file->length =
         st->st_size > GFSI_WRITTEN_HEADER ? (uint64_t)st->st_size - GFSI_WRITTEN_HEADER : 0;
-    file->crc = record->crc_length > 0 ? record->crc : 0;
-    file->crc_length =
-        record->crc_length > 0 || file->length == 0 ? record->crc_length : UINT64_MAX;
     charge(dir, &file->object.space, st);
     gfsi_worker_written_show(file);
-    rc = record->spill_id != 0 ? load_spill_log(file) : 0;
+    rc = gfsi_worker_written_load_checksums(file, fd);
+    rc = rc == 0 && record->spill_id != 0 ? load_spill_log(file) : rc;
     if (record->ended && record->sealed && record->boot == file->all->boot) {
         gfsi_worker_written_serve(file, record->version_id); /* else the disk may have lost some */
     }
@@ -141,7 +139,7 @@ static int load_file(struct gfsi_worker_dir *dir, int at, const char *name)
     if (rc < 0) {
         return rc == GFS_ENOENT && st.st_size <= GFSI_WRITTEN_HEADER ? 1 : rc;
     }
-    return enter(dir, &record, &st);
+    return enter(dir, &record, fd, &st);
 }
 
 /* ---- a directory ---------------------------------------------------------------------------- */

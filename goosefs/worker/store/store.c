@@ -18,6 +18,8 @@
 #include "store/recover.h"
 #include "store/written_priv.h"
 
+#define DAMAGE_NS (24 * 3600 * GFS_NS_PER_S) /* for which the masters hear of damage */
+
 void gfsi_worker_metrics_get(struct gfs_metrics *m, const struct gfsi_worker_metric *table,
                              size_t n)
 {
@@ -52,7 +54,7 @@ static void make_metrics(struct gfsi_worker_store *store)
         {&s->write_errors, GFS_METRIC_COUNTER, "goosefs_worker_cache_write_errors_total",
          "Blocks a tier directory did not take"},
         {&s->crc_errors, GFS_METRIC_COUNTER, "goosefs_worker_cache_checksum_errors_total",
-         "Cached blocks that did not match their checksum after an unclean boot"},
+         "Blocks and files that did not match their checksum, also after a power failure"},
         {&s->verified, GFS_METRIC_COUNTER, "goosefs_worker_verified_files_total",
          "Files of several blocks whose cached bytes matched their origin's checksum"},
         {&s->corrupt, GFS_METRIC_COUNTER, "goosefs_worker_corrupt_files_total",
@@ -74,6 +76,7 @@ static void init_dir(struct gfsi_worker_store *store, size_t i)
     *dir = (struct gfsi_worker_dir){.store = store,
                                     .tier = store->config.tiers[i],
                                     .lock_fd = -1,
+                                    .units_fd = -1,
                                     .damaged = {.priority = GFSI_PRIORITY_DIRTY}};
     gfs_buf_init(&dir->index_changes, SIZE_MAX);
     gfsi_worker_space_init(&dir->space, dir->tier.quota, dir->tier.high, dir->tier.low);
@@ -116,6 +119,9 @@ static int start_threads(struct gfsi_worker_store *store, struct gfs_err *err)
     rc = rc < 0 ? rc
                 : gfs_ticker_start("cache-confirm", gfsi_worker_store_confirm_tick, store,
                                    &store->confirmer, err);
+    rc = rc < 0 ? rc
+                : gfs_ticker_start("scrub", gfsi_worker_scrub_tick, store, &store->scrubber.ticker,
+                                   err);
     rc = rc < 0 ? rc : gfsi_worker_verify_start(store, err);
     return rc < 0 || gfsi_worker_fetcher_start(store)
                ? rc
@@ -142,6 +148,7 @@ int gfsi_worker_store_open(const struct gfsi_worker_store_config *config,
     TAILQ_INIT(&store->unconfirmed.objects);
     TAILQ_INIT(&store->stale.objects);
     TAILQ_INIT(&store->dead.objects);
+    gfsi_worker_scrubber_init(&store->scrubber);
     for (size_t i = 0; i <= GFSI_LOAD_SLOT; i++) {
         STAILQ_INIT(&store->queues[i].fetches);
     }
@@ -181,6 +188,7 @@ static void stop_threads(struct gfsi_worker_store *store)
         pthread_join(store->threads[i], NULL);
     }
     store->health = gfs_ticker_free(store->health);
+    gfs_ticker_stop(store->scrubber.ticker);
     gfsi_worker_verify_stop(store);
     gfsi_worker_written_stop(store->written);
     gfs_ticker_stop(store->confirmer);
@@ -260,6 +268,7 @@ struct gfsi_worker_store *gfsi_worker_store_close(struct gfsi_worker_store *stor
     gfsi_worker_spares_free(store);
     gfsi_worker_written_close(store->written);
     gfs_ticker_free(store->confirmer);
+    gfs_ticker_free(store->scrubber.ticker);
     gfs_ticker_free(store->cleanup);
     gfs_map_fini(&store->versions);
     free(store->packs);
@@ -336,13 +345,34 @@ uint32_t gfsi_worker_store_kept_s(struct gfsi_worker_store *store)
     return gfsi_worker_kept_s(&store->kept, now_ms);
 }
 
+/* Locked. */
+static uint32_t recent_damage(const struct gfsi_worker_store *store)
+{
+    return gfs_clock_mono() - store->damaged_ns < DAMAGE_NS ? store->damaged : 0;
+}
+
+void gfsi_worker_store_count_damage(struct gfsi_worker_store *store)
+{
+    gfs_metric_add(store->metrics.crc_errors, 1);
+    store->damaged = recent_damage(store) + 1;
+    store->damaged_ns = gfs_clock_mono();
+}
+
+uint32_t gfsi_worker_store_damaged(struct gfsi_worker_store *store)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
+
+    return recent_damage(store);
+}
+
 void gfsi_worker_store_wait_idle(struct gfsi_worker_store *store)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&store->mutex);
 
     store->waiters++;
     while (store->n_queued > 0 || store->n_ranges > 0 || store->n_active > 0 ||
-           store->flush_ns != 0 || store->dead.n > 0 || store->n_cleaning > 0) {
+           store->flush_ns != 0 || store->dead.n > 0 || store->n_cleaning > 0 ||
+           !TAILQ_EMPTY(&store->scrubber.wanted)) {
         gfs_ticker_wake(store->cleanup);
         gfs_cond_wait(&store->idle, &store->mutex, INT64_MAX);
     }

@@ -170,7 +170,7 @@ struct gfsi_worker_piece {
 int gfsi_worker_read_pieces(struct gfsi_worker_read *read,
                             struct gfsi_worker_piece pieces[GFSI_PIECES_MAX], struct gfs_err *err);
 
-/* The bytes of a read that is ready, if they are of one block or small file, and in the page cache: for a thread that must not wait for a
+/* The verified bytes of a read that is ready, if they are of one block or small file, and in the page cache: for a thread that must not wait for a
  * disk. */
 bool gfsi_worker_read_now(const struct gfsi_worker_read *read, char *out);
 
@@ -178,11 +178,16 @@ bool gfsi_worker_read_now(const struct gfsi_worker_read *read, char *out);
  * all else in the file may. */
 int gfsi_worker_read_hand_out(struct gfsi_worker_read *read, int *out_fd);
 
-/* The checksum that was recorded at the fetch, if a read that is ready is exactly one block of an extent or one small file. */
-bool gfsi_worker_read_crc(const struct gfsi_worker_read *read, uint32_t *out);
+/* After gfsi_worker_read_pieces: the CRC-32C that the bytes had when this worker got them (disk). Only with `verifies` are all of
+ * them read and compared. GFS_EABORTED: they are damaged, and forgotten; ask again. */
+int gfsi_worker_read_checksum(struct gfsi_worker_read *read, bool verifies, uint32_t *out,
+                              struct gfs_err *err);
 
 /* Whether its bytes are in an uploaded file, which the next version's writer may change in place. */
 bool gfsi_worker_read_may_change(const struct gfsi_worker_read *read);
+
+/* The verified bytes of such a read (disk). GFS_EABORTED as above. */
+int gfsi_worker_read_copy(struct gfsi_worker_read *read, char *out, struct gfs_err *err);
 
 /* A piece's file was shorter than its index said: drops the read's extents. */
 void gfsi_worker_read_broken(struct gfsi_worker_read *read);
@@ -197,7 +202,7 @@ int gfsi_worker_store_load(struct gfsi_worker_store *store, const struct gfsi_wo
                            struct gfs_err *err);
 
 /* A read-only descriptor of the extent at target->offset (disk). GFS_EPRECONDITION while it is not
- * complete; with length 0 the rest of it is then fetched in the background. */
+ * complete, on the disk and verified; with length 0 the rest of it is then fetched in the background. */
 int gfsi_worker_store_open_extent(struct gfsi_worker_store *store,
                                   const struct gfsi_worker_target *target, int *out_fd,
                                   struct gfs_data_opened *opened, struct gfs_err *err);
@@ -232,6 +237,9 @@ size_t gfsi_worker_store_usage(struct gfsi_worker_store *store, struct gfsi_work
 /* What is wrong with one of the disks, as a constant text; "": nothing. Waits for nothing. */
 const char *gfsi_worker_store_disk_error(const struct gfsi_worker_store *store);
 
+/* In how many objects damaged bytes were found; 0 again after a day without any. */
+uint32_t gfsi_worker_store_damaged(struct gfsi_worker_store *store);
+
 /* How long files stay after their last use; 0: none is evicted, or only those that were not used for an hour. */
 uint32_t gfsi_worker_store_kept_s(struct gfsi_worker_store *store);
 
@@ -251,7 +259,7 @@ size_t gfsi_worker_store_changes(struct gfsi_worker_store *store, uint64_t since
                                  struct gfsi_worker_cached *out, size_t max, uint64_t *next,
                                  bool *complete);
 
-/* For tests: until nothing is queued or being fetched, and the index is written. */
+/* For tests: until nothing is queued, being fetched or wanted for a hand-out, and the index is written. */
 void gfsi_worker_store_wait_idle(struct gfsi_worker_store *store);
 
 /* For tests: every invariant that can be checked from memory. */

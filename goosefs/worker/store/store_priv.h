@@ -15,7 +15,9 @@
 #include "store/verify.h"
 
 #define GFSI_GONE_MAX 100000 /* versions without bytes that are remembered for the masters */
-#define GFSI_SUBDIRS  256    /* of extents/ and of written/ */
+#define GFSI_VERIFY_AT_OPEN_MAX                                                                    \
+    (UINT64_C(64) << 20) /* bytes that the request for a descriptor verifies by itself */
+#define GFSI_SUBDIRS 256 /* of extents/ and of written/ */
 
 /* One directory of a tier. */
 struct gfsi_worker_dir {
@@ -26,7 +28,9 @@ struct gfsi_worker_dir {
     bool in_memory;      /* reading there waits for no disk, and a boot empties it */
     bool has_backings;   /* its file system can do what backing files need */
     bool admits_orphans; /* FORMAT says so; atomic */
+    bool booted;         /* the machine was, since the worker ran before */
     int lock_fd;
+    int units_fd;       /* block_checksums.h */
     int error;          /* errno of the last probe (health.c); atomic */
     int64_t probing_ns; /* since when one runs, or 0; atomic */
     struct gfsi_worker_space space;
@@ -138,6 +142,9 @@ struct gfsi_worker_store {
     uint64_t forgotten; /* changes up to this number may be missing */
 
     struct gfsi_worker_verifier verifier;
+    struct gfsi_worker_scrubber scrubber;
+    uint32_t damaged;   /* objects; see gfsi_worker_store_damaged */
+    int64_t damaged_ns; /* when the last one was found */
 
     /* Fetches. */
     pthread_cond_t work;
@@ -178,6 +185,9 @@ static inline void gfsi_worker_store_flush_later(struct gfsi_worker_store *store
         gfs_ticker_wake(store->cleanup);
     }
 }
+
+/* Locked. Bytes of an object have failed their checksum, and no reboot explains that. */
+void gfsi_worker_store_count_damage(struct gfsi_worker_store *store);
 
 /* ---- read.c ---- */
 

@@ -78,6 +78,7 @@ static void free_file(struct gfsi_worker_object *object)
     free(file->upload);
     free(file->streams);
     gfsi_worker_edit_map_unref(file->edit_map);
+    gfsi_worker_checksums_unref(file->checksums);
     free(file);
 }
 
@@ -86,6 +87,7 @@ static const struct gfsi_worker_object_type type = {
     .path = path_of,
     .detach = detach,
     .unlink_sidecar = discard_spill_log,
+    .scrub = gfsi_worker_written_scrub,
     .free = free_file,
 };
 
@@ -106,7 +108,9 @@ struct gfsi_worker_written_file *gfsi_worker_written_file_new(struct gfsi_worker
     file->inode_id = file->record.inode_id = inode_id;
     file->record.path = file->path = strdup(path);
     file->record.upload = file->upload = strdup(upload);
-    if (file->path == NULL || file->upload == NULL) {
+    file->checksums = gfsi_worker_checksums_new();
+    file->dense = true;
+    if (file->path == NULL || file->upload == NULL || file->checksums == NULL) {
         free_file(&file->object);
         return NULL;
     }

@@ -143,9 +143,6 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
                                  const struct gfs_write_ticket *ticket, uint64_t length,
                                  struct gfs_err *err);
 
-/* Of all bytes that the file has now. The end of the session records it. */
-void gfsi_worker_written_set_crc(struct gfsi_worker_written_file *file, uint32_t crc);
-
 /* What was written before this call is on disk when it returns 0, and so is the file's name. A ticket for reading will do,
  * unless the file shares its bytes with another version: GFS_EPRECONDITION. */
 int gfsi_worker_written_sync(struct gfsi_worker_written_file *file,
@@ -166,6 +163,7 @@ struct gfsi_worker_written_state {
     uint64_t session; /* the highest that was seen */
     uint32_t crc;     /* of all bytes, as they were written; 0 unless `has_crc` */
     bool has_crc;
+    bool dense; /* it has no holes */
     bool ended;
     bool in_doubt;
     bool in_memory; /* its directory does not survive a reboot */
@@ -208,10 +206,20 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
 int gfsi_worker_written_piece(struct gfsi_worker_written_file *file, uint64_t offset, size_t len,
                               struct gfsi_worker_piece *out, struct gfs_err *err);
 
-/* Copies a range that is within the file, from the disk or the origin. GFS_EBUSY: too many reads wait for the origin.
- * GFS_ECORRUPT: the origin has lost a spilled segment. GFS_ERANGE: the file was cut meanwhile. */
+/* The CRC-32C that a range within the file had when it was written. It reads and verifies only the range's edges, and what has
+ * no checksum at hand. Errors are those of the next function. */
+int gfsi_worker_written_checksum(struct gfsi_worker_written_file *file, uint64_t offset, size_t len,
+                                 uint32_t *out, struct gfs_err *err);
+
+/* Copies and verifies a range that is within the file, from the disk or the origin. GFS_EBUSY: too many reads wait for the
+ * origin, or the file is still being verified after a start. GFS_ECORRUPT: bytes are damaged, or the origin has lost a spilled
+ * segment. GFS_ERANGE: the file was cut meanwhile. */
 int gfsi_worker_written_read(struct gfsi_worker_written_file *file, uint64_t offset, char *buffer,
                              size_t len, struct gfs_err *err);
+
+/* The same, but the bytes are not verified. */
+int gfsi_worker_written_read_raw(struct gfsi_worker_written_file *file, uint64_t offset,
+                                 char *buffer, size_t len, struct gfs_err *err);
 
 /* ---- by the masters ---- */
 

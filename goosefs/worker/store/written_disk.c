@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
@@ -61,8 +62,8 @@ static int open_file(struct gfsi_worker_written_file *file, int create, struct g
     return fd;
 }
 
-/* Locked. The version that has the disk file. */
-static struct gfsi_worker_written_file *last_successor(struct gfsi_worker_written_file *file)
+struct gfsi_worker_written_file *
+gfsi_worker_written_last_successor(struct gfsi_worker_written_file *file)
 {
     while (file->successor != NULL) {
         file = file->successor;
@@ -75,7 +76,7 @@ int gfsi_worker_written_fd(struct gfsi_worker_written_file *file, struct gfs_err
     struct gfsi_worker_written *written = file->all;
 
     pthread_mutex_lock(&written->store->mutex);
-    file = last_successor(file);
+    file = gfsi_worker_written_last_successor(file);
 
     int fd = file->object.fd;
 
@@ -131,7 +132,7 @@ int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd
 {
     pthread_mutex_lock(&file->object.store->mutex);
 
-    struct gfsi_worker_written_file *owner = last_successor(file);
+    struct gfsi_worker_written_file *owner = gfsi_worker_written_last_successor(file);
 
     pthread_mutex_unlock(&file->object.store->mutex);
 
@@ -195,6 +196,13 @@ static int check_can_sync(const struct gfsi_worker_written_file *file, struct gf
                : 0;
 }
 
+int64_t gfsi_worker_written_mtime_ns(int fd)
+{
+    struct stat st;
+
+    return fstat(fd, &st) == 0 ? st.st_mtim.tv_sec * GFS_NS_PER_S + st.st_mtim.tv_nsec : 0;
+}
+
 int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
                                    const struct gfsi_worker_written_record *record, bool durable,
                                    struct gfs_err *err)
@@ -226,11 +234,14 @@ int gfsi_worker_written_put_record(struct gfsi_worker_written_file *file,
 
     size_t len = gfsi_worker_written_encode(record, place);
     off_t at = (off_t)(record->number % 2 * GFSI_WRITTEN_PLACE);
+    const bool is_unchanged =
+        file->mtime_ns != 0 && gfsi_worker_written_mtime_ns(fd) == file->mtime_ns;
 
     if (pwrite(fd, place, len, at) != (ssize_t)len) {
         return gfs_err_set_errno(err, errno != 0 ? errno : EIO, "record of file %" PRIx64,
                                  file->id);
     }
+    file->mtime_ns = is_unchanged ? gfsi_worker_written_mtime_ns(fd) : 0;
     return durable ? gfsi_worker_written_sync_data(file, fd, err) : 0;
 }
 

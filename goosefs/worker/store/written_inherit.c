@@ -75,8 +75,9 @@ static bool lend(struct gfsi_worker_written_file *base, struct gfsi_worker_writt
     file->edit_map = gfsi_worker_edit_map_ref(base->edit_map);
     file->last_edit = base->last_edit;
     file->record.label.base = base->id;
-    file->crc = base->crc;
-    file->crc_length = base->crc_length;
+    gfsi_worker_checksums_unref(file->checksums);
+    file->checksums = gfsi_worker_checksums_ref(base->checksums);
+    file->dense = base->dense;
     atomic_store(&file->length, atomic_load(&base->length));
     return true;
 }
@@ -93,6 +94,7 @@ int gfsi_worker_written_borrow(struct gfsi_worker_written_file *file, uint64_t l
     /* The journal is about to give up a version that the origin has, or may still get. A power failure must not leave less. */
     int rc = gfsi_worker_written_flush(base, err);
 
+    rc = rc < 0 ? rc : gfsi_worker_written_verify_base(base, err);
     pthread_mutex_lock(&base->io);
 
     const bool fits =
@@ -100,7 +102,8 @@ int gfsi_worker_written_borrow(struct gfsi_worker_written_file *file, uint64_t l
 
     /* The ticket proves that the journal has named the base, so a base that still borrows may succeed. */
     rc = rc == 0 && fits ? gfsi_worker_written_succeed(base, err) : rc;
-    if (!fits || atomic_load(&base->failed) || rc == GFS_ESTALE || (rc == 0 && !lend(base, file))) {
+    if (!fits || atomic_load(&base->failed) || rc == GFS_ESTALE || rc == GFS_ECORRUPT ||
+        rc == GFS_ERANGE || (rc == 0 && !lend(base, file))) {
         rc = not_held(file, err);
     } else if (rc < 0) {
         /* Its bytes may be the only sound ones. The client must not take another holder's copy in doubt for the last one. */

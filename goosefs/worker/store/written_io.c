@@ -6,7 +6,6 @@
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
-#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
 #include "store/written_priv.h"
@@ -74,6 +73,9 @@ bool gfsi_worker_written_is_in_doubt(const struct gfsi_worker_written_file *file
 /* Under `io`. */
 static void doubt(struct gfsi_worker_written_file *file)
 {
+    if (!file->in_doubt && file->record.mismatch == GFSI_MISMATCH_BY_BOOT) {
+        file->record.mismatch = GFSI_MISMATCH_FAILS;
+    }
     file->record.boot = ~file->all->boot;
     file->record.synced = false;
     if (gfsi_worker_written_note(file, false, NULL) < 0) {
@@ -217,23 +219,18 @@ static void begin_edit(struct gfsi_worker_written_file *file, uint64_t from, uin
     gfsi_worker_written_unshare(file, from);
     file->edits++;
     file->damaged = false;
+    file->mtime_ns = 0;
 }
 
 /* Under `io`: bytes [offset, offset + len) have changed. */
-static void changed(struct gfsi_worker_written_file *file, uint64_t offset, const void *data,
-                    size_t len)
+static void changed(struct gfsi_worker_written_file *file, uint64_t offset, size_t len)
 {
     uint64_t end = offset + len;
 
     if (len == 0) {
         return;
     }
-    if (offset == file->crc_length) {
-        file->crc = gfs_crc32c(file->crc, data, len);
-        file->crc_length = end;
-    } else {
-        file->crc_length = UINT64_MAX;
-    }
+    file->dense = file->dense && offset <= atomic_load(&file->length);
     if (end > atomic_load(&file->length)) {
         atomic_store(&file->length, end);
     }
@@ -255,8 +252,7 @@ static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, i
  * Linux 6.13 and later log a new timestamp with each write. */
 static bool appends_without_holes(const struct gfsi_worker_written_file *file, uint64_t offset)
 {
-    return offset == file->crc_length && offset == atomic_load(&file->length) &&
-           file->spill == NULL;
+    return file->dense && offset == atomic_load(&file->length) && file->spill == NULL;
 }
 
 /* Under `io`. */
@@ -267,19 +263,18 @@ static int write_bytes(struct gfsi_worker_written_file *file, uint64_t offset, c
     const int fd = gfsi_worker_written_fd(file, err);
     const bool exact = appends_without_holes(file, offset);
     const uint64_t new_from = exact ? gfsi_worker_space_round(at) : at;
-    int rc = fd >= 0 ? gfsi_worker_written_unspill(file, fd, offset, offset + len, err) : fd;
+    int rc = fd >= 0 ? gfsi_worker_written_settle_checksums(file, err) : fd;
+    size_t done = 0;
 
+    rc = rc == 0 ? gfsi_worker_written_unspill(file, fd, offset, offset + len, err) : rc;
     rc = rc == 0 ? gfsi_worker_written_reserve(file, fd, new_from, at + len, err) : rc;
     if (rc < 0) {
         return rc;
     }
 
     begin_edit(file, offset, offset + len);
-
-    size_t done = gfsi_worker_written_put_bytes(file, fd, data, len, at);
-    int errnum = errno;
-
-    changed(file, offset, data, done);
+    rc = gfsi_worker_written_put_summed(file, fd, offset, data, len, &done, err);
+    changed(file, offset, done);
     if (done == len) { /* else it is tried again, and finds the same segments */
         atomic_store(&file->lacks_victim, false);
     }
@@ -287,7 +282,7 @@ static int write_bytes(struct gfsi_worker_written_file *file, uint64_t offset, c
     if (!exact || done < len) {
         gfsi_worker_written_trim(file, fd);
     }
-    return done == len ? 0 : gfs_err_set_errno(err, errnum, "file %" PRIu64, file->id);
+    return rc;
 }
 
 static int write_once(struct gfsi_worker_written_file *file, const struct gfs_write_ticket *ticket,
@@ -355,6 +350,10 @@ static int truncate_once(struct gfsi_worker_written_file *file,
          : length > atomic_load(&file->length)
              ? gfsi_worker_written_unspill(file, fd, length, length, err)
              : 0;
+
+    struct gfsi_worker_unit last = {};
+
+    rc = rc < 0 ? rc : gfsi_worker_written_plan_cut(file, length, &last, err);
     if (rc < 0) {
         return rc;
     }
@@ -363,10 +362,8 @@ static int truncate_once(struct gfsi_worker_written_file *file,
         return gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
     }
     gfsi_worker_dir_prevent_preallocation(file->object.dir, fd, GFSI_WRITTEN_HEADER + length);
-    if (file->crc_length > length && file->crc_length != UINT64_MAX) {
-        file->crc_length = length == 0 ? 0 : UINT64_MAX;
-        file->crc = 0;
-    }
+    gfsi_worker_written_cut_checksums(file, length, last);
+    file->dense = length == 0 || (file->dense && length <= atomic_load(&file->length));
     atomic_store(&file->length, length);
     atomic_store(&file->lacks_victim, false);
     gfsi_worker_written_trim(file, fd);
@@ -386,14 +383,6 @@ int gfsi_worker_written_truncate(struct gfsi_worker_written_file *file,
         rc = truncate_once(file, ticket, length, err);
     } while (has_spilled(file, ended, since_ns, &rc, err));
     return rc;
-}
-
-void gfsi_worker_written_set_crc(struct gfsi_worker_written_file *file, uint32_t crc)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
-
-    file->crc = crc;
-    file->crc_length = atomic_load(&file->length);
 }
 
 static int check_unshared(const struct gfsi_worker_written_file *file, struct gfs_err *err)
@@ -463,10 +452,7 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
     file->record.ended = true;
     file->record.synced = synced || (file->flushed == file->edits && !file->in_doubt);
     gfsi_worker_written_take_label(file, ticket);
-    if (file->crc_length == atomic_load(&file->length)) {
-        file->record.crc = file->crc;
-        file->record.crc_length = file->crc_length;
-    }
+    gfsi_worker_written_record_checksum(file);
     rc = gfsi_worker_written_note(file, false, err);
     file->record.ended = rc == 0;
     file->record.synced = rc == 0 ? file->record.synced : synced;
@@ -493,6 +479,7 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
             .session = file->record.session,
             .crc = has_crc ? file->record.crc : 0,
             .has_crc = has_crc,
+            .dense = file->dense,
             .in_doubt = file->in_doubt,
             .in_memory = file->object.dir->in_memory,
             .ended = file->record.ended || file->record.boot != file->all->boot,

@@ -10,6 +10,7 @@
 #include <sys/queue.h>
 
 #include "spill/spiller.h"
+#include "store/checksum_table.h"
 #include "store/edit_map.h"
 #include "store/store_priv.h"
 #include "store/written.h"
@@ -35,7 +36,8 @@ struct gfsi_worker_written_file {
     struct gfsi_worker_written_entry
         shown;                          /* the record, for readers that must not wait for `io` */
     struct gfsi_worker_version *served; /* its version, if reads of that come here */
-    bool withdrawn;                     /* it will never be served again */
+    bool damage_reported;
+    bool withdrawn; /* it will never be served again */
 
     /* Under the store's mutex: written_inherit.c. The first two change under `io`, too. */
     struct gfsi_worker_written_file *base;      /* whose bytes it borrows; with a pin */
@@ -53,25 +55,26 @@ struct gfsi_worker_written_file {
     struct gfsi_worker_spill_log *_Atomic spill;
     _Atomic int64_t spill_failed_ns; /* monotonic; 0: its last spill has not failed */
     _Atomic uint64_t length;
-    _Atomic uint64_t
-        verified; /* the session whose bytes an upload has found to match the checksum */
     _Atomic uint64_t version_id; /* under which readers know the bytes; 0: not known */
 
     pthread_mutex_t io;
     struct gfsi_worker_written_record record;
     char *path; /* these two are the record's texts; the path changes under both mutexes */
     char *upload;
-    bool found;          /* by the start of this process: it has things to lose */
-    bool is_replica;     /* made by gfsi_worker_written_create_replica */
-    bool named;          /* the directory has it on disk */
-    bool recorded;       /* the newest record is on disk */
-    uint64_t edits;      /* counts the changes of its bytes, from 1 ... */
-    uint64_t flushed;    /* ... and up to which one they are on disk */
-    uint32_t crc;        /* of the first crc_length bytes, as long as they are written in order */
-    uint64_t crc_length; /* UINT64_MAX: not known */
-    uint64_t shared;     /* bytes from the start that predecessors still serve */
-    uint64_t push_from;  /* of the disk's file: written since the last push */
+    bool found;       /* by the start of this process: it has things to lose */
+    bool is_replica;  /* made by gfsi_worker_written_create_replica */
+    bool named;       /* the directory has it on disk */
+    bool recorded;    /* the newest record is on disk */
+    uint64_t edits;   /* counts the changes of its bytes, from 1 ... */
+    uint64_t flushed; /* ... and up to which one they are on disk */
+    bool dense;       /* it was written in order, so it has no holes */
+    int64_t mtime_ns; /* of its disk file, after this process's last change or look; 0: not known */
+    uint64_t
+        verified_to; /* bytes that this process has written or verified, as long as the file has that mtime */
+    uint64_t shared;    /* bytes from the start that predecessors still serve */
+    uint64_t push_from; /* of the disk's file: written since the last push */
     uint64_t push_to;
+    struct gfsi_worker_checksums *checksums;   /* a reference, constant once the file is in use */
     struct gfsi_worker_edit_map *edit_map;     /* a reference, set once; NULL for a small file */
     uint64_t last_edit;                        /* its number in that map */
     struct gfsi_worker_spill_streams *streams; /* owned; NULL for a small file */
@@ -185,6 +188,60 @@ void gfsi_worker_written_unshare(struct gfsi_worker_written_file *file, uint64_t
 /* The descriptor for reading the file's bytes, as gfsi_worker_written_fd. GFS_ESTALE: they were overwritten. */
 int gfsi_worker_written_bytes_fd(struct gfsi_worker_written_file *file, struct gfs_err *err);
 
+/* ---- written_checksums.c: under `io` ---- */
+
+/* At a start, once the record is shown. `fd` is of its disk file. */
+int gfsi_worker_written_load_checksums(struct gfsi_worker_written_file *file, int fd);
+/* With room, and with settled checksums: writes bytes of the file, and sets their checksums. *out_done: also after a failure. */
+int gfsi_worker_written_put_summed(struct gfsi_worker_written_file *file, int fd, uint64_t offset,
+                                   const char *data, size_t len, size_t *out_done,
+                                   struct gfs_err *err);
+/* Before and after the disk file gets another length. `last` is the unit in which it ends then. */
+int gfsi_worker_written_plan_cut(struct gfsi_worker_written_file *file, uint64_t length,
+                                 struct gfsi_worker_unit *out_last, struct gfs_err *err);
+void gfsi_worker_written_cut_checksums(struct gfsi_worker_written_file *file, uint64_t length,
+                                       struct gfsi_worker_unit last);
+/* At the end of a session: puts the checksum of all bytes into the record in memory, if it is known. */
+void gfsi_worker_written_record_checksum(struct gfsi_worker_written_file *file);
+
+/* ---- written_read.c ---- */
+
+/* Reads verified bytes for one thread, and keeps the last unit. The caller sets the first four fields, and has a pin. */
+struct gfsi_worker_written_reader {
+    struct gfsi_worker_written_file *file;
+    bool is_sequential; /* a spilled segment is downloaded whole */
+    bool takes_doubted; /* for a client's last resort; never for the origin or another copy */
+    uint64_t bytes_max; /* beyond, pending groups give GFS_EBUSY. 0: no limit */
+
+    bool
+        found_damage; /* the last GFS_ECORRUPT was the file's, not that of a spilled segment at the origin */
+    uint64_t bytes_read;
+
+    uint64_t unit;
+    char *data;
+    size_t len;
+    size_t capacity;
+    bool is_verified;
+    struct gfsi_worker_spill_window window;
+};
+
+void gfsi_worker_written_reader_fini(struct gfsi_worker_written_reader *reader);
+#define gfsi_worker_auto_reader __attribute__((cleanup(gfsi_worker_written_reader_fini)))
+
+/* As gfsi_worker_written_read. */
+int gfsi_worker_written_reader_read(struct gfsi_worker_written_reader *reader, uint64_t offset,
+                                    char *buffer, size_t len, struct gfs_err *err);
+/* Verifies a few MiB of [*inout_at, to), and moves *inout_at behind what is verified, is a hole, or has no checksum. */
+int gfsi_worker_written_verify_step(struct gfsi_worker_written_reader *reader, uint64_t *inout_at,
+                                    uint64_t to, struct gfs_err *err);
+/* Before an edit inherits a closed file. A large one is read only if this process has not written or verified it since the last
+ * change of its disk file. GFS_EBUSY: call again. GFS_ECORRUPT: it is damaged. */
+int gfsi_worker_written_verify_base(struct gfsi_worker_written_file *base, struct gfs_err *err);
+/* Under `io`, before a change: reads all pending groups. */
+int gfsi_worker_written_settle_checksums(struct gfsi_worker_written_file *file,
+                                         struct gfs_err *err);
+gfsi_worker_scrub_fn gfsi_worker_written_scrub;
+
 /* ---- written_label.c: under `io` ---- */
 
 /* All zero if the ticket has none. */
@@ -197,6 +254,11 @@ bool gfsi_worker_written_take_label(struct gfsi_worker_written_file *file,
 
 /* ---- written_disk.c ---- */
 
+/* Locked. The version that has the file's disk file. */
+struct gfsi_worker_written_file *
+gfsi_worker_written_last_successor(struct gfsi_worker_written_file *file);
+/* 0: it is not known. */
+int64_t gfsi_worker_written_mtime_ns(int fd);
 /* The descriptor of a file with a pin, good as long as that. Of a superseded file it is its last successor's. */
 int gfsi_worker_written_fd(struct gfsi_worker_written_file *file, struct gfs_err *err);
 /* Closes the descriptor that was not used for the longest time, after the disk has taken its bytes. False: there is none, or

@@ -8,14 +8,17 @@
 
 #include <gfs/base/crc32c.h>
 
-#define MAGIC    UINT32_C(0x31465747) /* "GWF1" */
-#define ENDED    1u
-#define FAILED   2u
-#define SEALED   4u
-#define SERVED   8u /* `upload_key` is the version's id */
-#define LABELLED 16u
-#define SPILLED  32u
-#define SYNCED   64u /* a hint, which earlier releases drop */
+#define MAGIC           UINT32_C(0x31465747) /* "GWF1" */
+#define ENDED           1u
+#define FAILED          2u
+#define SEALED          4u
+#define SERVED          8u /* `upload_key` is the version's id */
+#define LABELLED        16u
+#define SPILLED         32u
+#define SYNCED          64u /* a hint, which earlier releases drop */
+#define SPARSE          128u
+#define MISMATCH_FAILS  256u
+#define MISMATCH_DOUBTS 512u
 
 #define TRAILER_MAGIC UINT32_C(0x32465747) /* "GWF2" */
 #define SPILL_MAGIC   UINT32_C(0x33465747) /* "GWF3" */
@@ -123,7 +126,10 @@ size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
         .mount_id = htole32(r->mount_id),
         .flags = htole32(LABELLED | (r->ended ? ENDED : 0) | (r->failed ? FAILED : 0) |
                          (r->sealed ? SEALED : 0) | (r->version_id != 0 ? SERVED : 0) |
-                         (r->spill_id != 0 ? SPILLED : 0) | (r->synced ? SYNCED : 0)),
+                         (r->spill_id != 0 ? SPILLED : 0) | (r->synced ? SYNCED : 0) |
+                         (r->sparse ? SPARSE : 0) |
+                         (r->mismatch == GFSI_MISMATCH_FAILS ? MISMATCH_FAILS : 0) |
+                         (r->mismatch == GFSI_MISMATCH_DOUBTS ? MISMATCH_DOUBTS : 0)),
         .path_size = htole16((uint16_t)path_size),
         .upload_size = htole16((uint16_t)upload_size),
     };
@@ -203,6 +209,10 @@ int gfsi_worker_written_decode(const uint8_t *data, size_t len,
         .path = path,
         .upload = path + path_size,
         .label = label,
+        .sparse = (flags & SPARSE) != 0,
+        .mismatch = (flags & MISMATCH_FAILS) != 0    ? GFSI_MISMATCH_FAILS
+                    : (flags & MISMATCH_DOUBTS) != 0 ? GFSI_MISMATCH_DOUBTS
+                                                     : GFSI_MISMATCH_BY_BOOT,
     };
     return 0;
 }

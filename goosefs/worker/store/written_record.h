@@ -13,6 +13,13 @@
 #define GFSI_WRITTEN_PLACE  8192 /* of one record; there are two */
 #define GFSI_WRITTEN_HEADER 16384
 
+/* What it means if bytes that a start has found do not match the record's checksum. */
+enum gfsi_worker_mismatch {
+    GFSI_MISMATCH_BY_BOOT, /* doubt if the copy is in doubt, since it may still have its synced bytes; else damage */
+    GFSI_MISMATCH_FAILS, /* damage: no byte was synced before the close, or the damage was seen before a reboot */
+    GFSI_MISMATCH_DOUBTS, /* doubt: the file has kept bytes of a copy in doubt */
+};
+
 struct gfsi_worker_written_record {
     uint64_t number; /* the record with the higher one counts; from 1 on */
     uint64_t inode_id;
@@ -34,6 +41,8 @@ struct gfsi_worker_written_record {
     const char *path;
     const char *upload;     /* in parts, that has begun; "": none */
     struct gfs_label label; /* all zero in a record of version 1 */
+    bool sparse;            /* it has a checksum, but was not written in order: it may have holes */
+    enum gfsi_worker_mismatch mismatch;
 };
 
 /* Both texts must be of the lengths that tickets and uploads have. Returns how many of the GFSI_WRITTEN_PLACE bytes are in use. */

@@ -4,12 +4,11 @@
 #include <stdlib.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/crc32c.h>
 #include <gfs/base/log.h>
 
+#include "store/written_priv.h"
 #include "worker_priv.h"
 
-#define CHUNK   (UINT32_C(1) << 20)
 #define PAGE    64
 #define LOOK_NS GFS_NS_PER_S /* for suspects, and for errors of the disk */
 
@@ -23,24 +22,21 @@ static int verify(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file
         return UNVERIFIABLE;
     }
 
-    char *buffer gfs_auto_free = malloc(CHUNK);
-    uint32_t crc = 0;
+    struct gfsi_worker_written_reader reader gfsi_worker_auto_reader = {.file = file,
+                                                                        .is_sequential = true};
+    int rc = 0;
 
-    if (buffer == NULL) {
-        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
-    }
-    for (uint64_t at = 0; at < entry->length; at += CHUNK) {
-        const size_t len = entry->length - at < CHUNK ? (size_t)(entry->length - at) : CHUNK;
-
-        if (!gfsi_worker_pace_wait(pace, (uint32_t)len)) {
+    for (uint64_t at = 0; at < entry->length && rc == 0;) {
+        if (!gfsi_worker_pace_wait(pace, (uint32_t)reader.bytes_read)) {
             return gfs_err_set(err, GFS_ECANCELLED, "worker is stopping");
         }
-        if (gfsi_worker_written_read(file, at, buffer, len, NULL) < 0) {
-            return UNVERIFIABLE;
-        }
-        crc = gfs_crc32c(crc, buffer, len);
+        reader.bytes_read = 0;
+        rc = gfsi_worker_written_verify_step(&reader, &at, entry->length, NULL);
     }
-    return crc == entry->crc ? INTACT : DAMAGED;
+    if (rc == GFS_ENOMEM) {
+        return gfs_err_set(err, rc, "out of memory");
+    }
+    return rc == 0 ? INTACT : reader.found_damage ? DAMAGED : UNVERIFIABLE;
 }
 
 int gfsi_worker_recheck_file(struct gfsi_worker_pace *pace, struct gfsi_worker_written_file *file,

@@ -12,7 +12,7 @@
 #include <gfs/base/zeros.h>
 
 #include "fetch/peer_client.h"
-#include "store/written.h"
+#include "store/written_priv.h"
 #include "tasks/recheck.h"
 #include "tasks/uploads.h"
 #include "worker_priv.h"
@@ -33,7 +33,6 @@ struct job {
     bool is_held;                          /* the journal counts on `file` */
     uint64_t own_length;
     uint64_t room;       /* that is left for the chunks not yet counted */
-    uint32_t crc;        /* of the source's bytes, once all were read */
     bool is_same;        /* `file` has the bytes that were compared so far */
     char *theirs, *ours; /* CHUNK bytes each */
 };
@@ -47,7 +46,8 @@ static int has_chunk(struct job *job, uint64_t at, uint32_t len, struct gfs_err 
         return 0;
     }
 
-    const int rc = gfsi_worker_written_read(job->file, at, job->ours, len, err);
+    struct gfsi_worker_written_reader reader gfsi_worker_auto_reader = {.file = job->file};
+    const int rc = gfsi_worker_written_reader_read(&reader, at, job->ours, len, err);
 
     if (rc < 0) {
         return rc == GFS_ENOMEM ? rc : 0;
@@ -111,7 +111,6 @@ static int read_source(struct job *job, struct source *source, chunk_fn *take, s
         crc = rc == 0 ? gfs_crc32c(crc, job->theirs, len) : 0;
         rc = rc < 0 ? rc : take(job, at, len, err);
     }
-    job->crc = crc;
     if (rc == 0 && source->state.crc == 0) { /* fails if the source's disk has lost pages */
         struct gfs_data_written now;
 
@@ -185,10 +184,7 @@ static int copy_anew(struct job *job, struct source *source, struct gfs_err *err
     const bool is_read = rc == 0;
 
     rc = rc < 0 ? rc : gfsi_worker_written_truncate(job->file, ticket, ticket->length_max, err);
-    if (rc == 0) { /* the store computes none across a hole */
-        gfsi_worker_written_set_crc(job->file, job->crc);
-        rc = gfsi_worker_written_sync(job->file, ticket, err);
-    }
+    rc = rc < 0 ? rc : gfsi_worker_written_sync(job->file, ticket, err);
     rc = rc < 0 ? rc : gfsi_worker_written_end(job->file, ticket, err);
     if (rc == 0) {
         rc = keep_own(job, err); /* syncs the record of the end */

@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
-#include <gfs/base/crc32c.h>
 #include <gfs/base/hash.h>
 #include <gfs/base/log.h>
 #include <gfs/base/clock.h>
@@ -85,7 +84,6 @@ struct sending {
     size_t n_there;
     uint64_t part_size;
     struct gfs_ufs_part *parts;
-    uint32_t *crcs;
     size_t n;
 };
 
@@ -93,10 +91,8 @@ static int send_part(void *arg, size_t i, struct gfs_err *err)
 {
     const struct sending *s = arg;
     const struct gfsi_worker_upload_job *job = s->job;
-    struct gfsi_worker_upload_range part = {
-        .job = job,
-        .base = i * s->part_size,
-        .length = gfsi_worker_upload_part_length(s->job, s->part_size, i)};
+    struct gfsi_worker_upload_range part = gfsi_worker_upload_range_of(
+        job, i * s->part_size, gfsi_worker_upload_part_length(job, s->part_size, i));
     const struct gfs_ufs_source source = {
         .length = part.length, .read = gfsi_worker_upload_read, .arg = &part};
     uint32_t number = (uint32_t)i + 1;
@@ -106,25 +102,12 @@ static int send_part(void *arg, size_t i, struct gfs_err *err)
 
     if (old != NULL) {
         s->parts[i] = *old;
-        rc = gfsi_worker_upload_check_range(&part, err);
     } else {
         rc = gfs_ufs_upload_part(job->ufs, job->what->target.path, job->upload, number, &source,
                                  &s->parts[i], err);
     }
-    s->crcs[i] = part.crc;
-    free(part.window.data);
+    gfsi_worker_written_reader_fini(&part.reader);
     return rc;
-}
-
-static bool is_whole(const struct sending *s)
-{
-    uint32_t crc = s->crcs[0];
-
-    for (size_t i = 1; i < s->n; i++) {
-        crc = gfs_crc32c_join(crc, s->crcs[i],
-                              gfsi_worker_upload_part_length(s->job, s->part_size, i));
-    }
-    return !s->job->has_crc || crc == s->job->crc;
 }
 
 /* Sends what is not in `there`, and completes. */
@@ -134,16 +117,14 @@ static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
 {
     size_t n = gfsi_worker_upload_count_parts(job, part_size);
     struct gfs_ufs_part *parts gfs_auto_free = calloc(n, sizeof(*parts));
-    uint32_t *crcs gfs_auto_free = calloc(n, sizeof(*crcs));
     struct sending s = {.job = job,
                         .there = there,
                         .n_there = n_there,
                         .part_size = part_size,
                         .parts = parts,
-                        .crcs = crcs,
                         .n = n};
 
-    if (parts == NULL || crcs == NULL) {
+    if (parts == NULL) {
         return gfs_err_set(err, GFS_ENOMEM, "out of memory");
     }
 
@@ -160,7 +141,6 @@ static int send_parts(struct gfsi_worker_upload_job *job, uint64_t part_size,
             ? gfs_in_parallel_shared(n, &job->file->all->spiller.spare_parts, send_part, &s, err)
             : gfs_in_parallel(n, AT_ONCE, send_part, &s, err);
 
-    rc = rc < 0 || is_whole(&s) ? rc : gfsi_worker_upload_damaged(job, err);
     rc = rc < 0 ? rc : gfsi_worker_upload_check_wanted(job, err); /* the object is made now */
     return rc == 0 ? gfs_ufs_upload_complete(job->ufs, &job->target, job->upload, parts, n, version,
                                              err)
@@ -226,23 +206,6 @@ static bool take_others(struct gfsi_worker_upload_job *job, bool same)
     return true;
 }
 
-/* Another worker would go on with damaged parts. A spilled file has to be downloaded for this, so only doubt is a reason. */
-static int check_first(const struct gfsi_worker_upload_job *job, struct gfs_err *err)
-{
-    struct gfsi_worker_upload_range all = {.job = job, .length = job->what->length};
-
-    if (atomic_load(&job->file->verified) == job->session ||
-        (job->file->spill != NULL && !job->in_doubt)) {
-        return 0;
-    }
-
-    const int rc = gfsi_worker_upload_check_range(&all, err);
-
-    free(all.window.data);
-    atomic_store(&job->file->verified, rc == 0 ? job->session : 0);
-    return rc;
-}
-
 static int upload_anew(struct gfsi_worker_upload_job *job, uint64_t part_size, char *version,
                        struct gfs_err *err)
 {
@@ -283,14 +246,12 @@ static int upload_parts(struct gfsi_worker_upload_job *job, uint64_t part_size, 
     snprintf(job->upload, sizeof(job->upload), "%s", job->file->upload);
     pthread_mutex_unlock(&job->file->io);
 
-    int rc = check_first(job, err);
+    int rc = GFS_ENOENT;
 
-    same = rc == 0 && take_others(job, same);
-    if (same && job->upload[0] != '\0') {
+    if (take_others(job, same) && job->upload[0] != '\0') {
         rc = resume(job, part_size, version, err);
-    } else if (rc == 0) {
+    } else {
         abort_upload(job); /* of bytes or a name of before */
-        rc = GFS_ENOENT;
     }
     if (rc == GFS_ENOENT) {
         rc = upload_anew(job, part_size, version, err);
@@ -329,7 +290,7 @@ static int begin(struct gfsi_worker_upload_job *job, struct gfs_err *err)
     job->session = state.session;
     job->edit_map = file->edit_map;
     job->last_edit = file->last_edit;
-    job->crc = state.crc;
+    job->dense = state.dense;
     job->has_crc = state.has_crc;
     job->in_doubt = state.in_doubt;
     if (state.in_doubt && !job->has_crc && state.length > 0 && job->what->has_other) {
@@ -350,8 +311,8 @@ static int check_holes(const struct gfsi_worker_upload_job *job,
                          ? (uint64_t)st.st_blocks * 512 + spill.stored * spill.segment_size
                          : what->length;
     uint64_t holes = there < what->length ? what->length - there : 0;
-    /* Written in order, so what the disk lacks was compressed. A replica has a checksum with holes, too. */
-    const bool is_dense = job->has_crc && job->session != GFSI_WRITTEN_COPY;
+    /* Written in order, so what the disk lacks was compressed. The records of earlier releases call each replica dense. */
+    const bool is_dense = job->dense && job->session != GFSI_WRITTEN_COPY;
 
     if (limits->keeps_holes || is_dense || holes <= HOLLOW) {
         return 0;
@@ -370,7 +331,7 @@ static int check_holes(const struct gfsi_worker_upload_job *job,
 
 static int upload(struct gfsi_worker_upload_job *job, char *version, struct gfs_err *err)
 {
-    struct gfsi_worker_upload_range all = {.job = job, .length = job->what->length};
+    struct gfsi_worker_upload_range all = gfsi_worker_upload_range_of(job, 0, job->what->length);
     const struct gfs_ufs_source source = {.length = job->what->length,
                                           .read = gfsi_worker_upload_read,
                                           .arg = &all,
@@ -399,11 +360,11 @@ static int upload(struct gfsi_worker_upload_job *job, char *version, struct gfs_
         }
         rc = gfs_ufs_put(job->ufs, &job->what->target, &source, version, err);
     }
-    free(all.window.data);
+    gfsi_worker_written_reader_fini(&all.reader);
     return rc;
 }
 
-/* A small file stays as cache in a pack, if there is room. An upload that found another worker's object has verified nothing. */
+/* A small file stays as cache in a pack, if there is room. */
 static void pack(const struct gfsi_worker_upload_job *job)
 {
     struct gfsi_worker_written_file *file = job->file;
@@ -411,11 +372,10 @@ static void pack(const struct gfsi_worker_upload_job *job)
     const uint64_t size = atomic_load(&file->length);
     const uint32_t length = size <= file->object.store->config.small_max ? (uint32_t)size : 0;
     char *data gfs_auto_free = version_id != 0 && length > 0 ? malloc(length) : NULL;
-    const int fd = data != NULL ? gfsi_worker_written_fd(file, NULL) : -1;
+    struct gfsi_worker_written_reader reader gfsi_worker_auto_reader = {.file = file};
 
-    if (fd >= 0 && pread(fd, data, length, GFSI_WRITTEN_HEADER) == (ssize_t)length &&
-        !atomic_load(&file->overwritten) &&
-        (job->has_crc ? gfs_crc32c(0, data, length) == job->crc : !job->in_doubt)) {
+    if (data != NULL && (job->has_crc || !job->in_doubt) &&
+        gfsi_worker_written_reader_read(&reader, 0, data, length, NULL) == 0) {
         (void)gfsi_worker_packs_put(file->object.dir, file->inode_id, version_id, data, length, 0);
     }
 }

@@ -1,7 +1,4 @@
-/* The bytes of a written file as an upload reads them: from the disk or from spilled segments, and checked on the way.
- *
- * If the file was written in order, its record has a checksum of it. That is compared before the last byte goes out, so a disk
- * that changed a byte does not pass it on. */
+/* The bytes of a written file as an upload reads them: from the disk or from spilled segments, and verified before they go out. */
 #ifndef GFSI_WORKER_UPLOAD_SOURCE_H
 #define GFSI_WORKER_UPLOAD_SOURCE_H
 
@@ -13,9 +10,9 @@ struct gfsi_worker_upload_job {
     struct gfs_ufs *ufs;
     struct gfs_ufs_target target; /* of an upload in parts: what->target with the bytes */
     int fd;
-    uint64_t session; /* the last one: a higher one changes the bytes */
-    uint32_t crc;     /* of all, if `has_crc` */
-    bool has_crc;
+    uint64_t session;                      /* the last one: a higher one changes the bytes */
+    bool has_crc;                          /* all bytes have checksums */
+    bool dense;                            /* it has no holes */
     bool in_doubt;                         /* a reboot may have lost unsynced bytes */
     struct gfsi_worker_edit_map *edit_map; /* these two are the file's */
     uint64_t last_edit;
@@ -43,20 +40,22 @@ struct gfsi_worker_upload_range {
     const struct gfsi_worker_upload_job *job;
     uint64_t base;
     uint64_t length;
-    uint64_t checked; /* bytes from the begin that `crc` is of */
-    uint32_t crc;
-    struct gfsi_worker_spill_window window;
+    struct gfsi_worker_written_reader reader; /* the owner of the range ends it */
 };
+
+static inline struct gfsi_worker_upload_range
+gfsi_worker_upload_range_of(const struct gfsi_worker_upload_job *job, uint64_t base,
+                            uint64_t length)
+{
+    return (struct gfsi_worker_upload_range){
+        job, base, length, {.file = job->file, .is_sequential = true}};
+}
 
 /* Callbacks of gfs_ufs_source; `arg` is a range. GFS_EABORTED: the file is written again. */
 int gfsi_worker_upload_read(void *arg, uint64_t offset, void *buffer, size_t len,
                             struct gfs_err *err);
 uint64_t gfsi_worker_upload_next_data(void *arg, uint64_t offset);
-/* Reads a part that the origin has already, so that the checksum is of all bytes. */
-int gfsi_worker_upload_check_range(struct gfsi_worker_upload_range *part, struct gfs_err *err);
 /* GFS_ECANCELLED: the masters do not want the upload any more. */
 int gfsi_worker_upload_check_wanted(const struct gfsi_worker_upload_job *job, struct gfs_err *err);
-/* The checksum does not match. Returns GFS_ECORRUPT. */
-int gfsi_worker_upload_damaged(const struct gfsi_worker_upload_job *job, struct gfs_err *err);
 
 #endif

@@ -11,7 +11,8 @@ is_lost() {
     goosefs fs ls / | grep LOST >"$STATE/lost.txt" && [ "$(awk '{ print $NF }' "$STATE/lost.txt")" = /model ]
 }
 finds_only_loss() {
-    ! goosefs fsadmin doctor >"$STATE/doctor.txt" && [ "$(wc -l <"$STATE/doctor.txt")" = 1 ] &&
+    ! goosefs fsadmin doctor >"$STATE/doctor.txt" && [ "$(wc -l <"$STATE/doctor.txt")" = 2 ] &&
+        grep "has found damaged bytes in 1 of its files" "$STATE/doctor.txt" &&
         grep "no worker has all bytes of 1 unsaved file(s), such as /model" "$STATE/doctor.txt"
 }
 counts_lost() { # counts_lost N
@@ -29,11 +30,12 @@ refuse goosefs fs persist --timeout 1s /model
 wait_for 120 "the loss in the listing" is_lost
 wait_for 60 "the loss in the alert's metric" counts_lost 1
 expect "write-back of the other file" goosefs fs persist --timeout 2m /other
-wait_for 60 "the loss as the doctor's only finding" finds_only_loss
+wait_for 60 "the damage and the loss as the doctor's only findings" finds_only_loss
 
 goosefs down
 start
 wait_for 120 "the loss after a restart" is_lost
+refuse cat "$STATE/mnt/model"
 refuse dd if=/dev/zero of="$STATE/mnt/model" bs=1 count=1 conv=notrunc,fsync status=none
 expect "the loss after the refused edit" is_lost
 expect "no damaged object" test ! -e "$ORIGIN/model"
@@ -42,5 +44,7 @@ echo again >"$STATE/mnt/model"
 expect "write-back of the rewritten file" goosefs fs persist --timeout 2m /
 expect "its bytes" test "$(cat "$ORIGIN/model" "$ORIGIN/other")" = $'again\nintact'
 wait_for 60 "the end of the alert" counts_lost 0
-expect "a healthy data set" goosefs fsadmin doctor
+goosefs down
+start # which ends the worker's report of damage
+wait_for 60 "a healthy data set" goosefs fsadmin doctor
 expect "an end" goosefs down --volumes

@@ -77,7 +77,11 @@ until timeout --foreground -s KILL "$((ms / 1000)).$(printf %03d $((ms % 1000)))
 done
 expect "no orphans any more" has_orphans 0
 expect "a repeat without effect" goosefs fsadmin orphans --restore
-wait_for 60 "a doctor without findings" goosefs fsadmin doctor
+finds_only_damage() {
+    ! goosefs fsadmin doctor >"$STATE/doctor.txt" && grep "has found damaged bytes" "$STATE/doctor.txt" &&
+        ! grep -v "has found damaged bytes" "$STATE/doctor.txt"
+}
+wait_for 60 "the rotten copies as the doctor's only findings" finds_only_damage
 expect "mode, owner and date" test "$(stat -c '%a %u:%g %Y' "$MNT/run/model.pt")" = "640 1234:56 1700000000"
 
 expect "all of it at the origin" goosefs fs persist /

@@ -8,6 +8,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include <gfs/base/crc32c.h>
+
 // ---- masters ----
 
 FakeMaster::FakeMaster(FakeCluster *cluster, int index) : cluster_(cluster), index_(index)
@@ -447,6 +449,12 @@ bool FakeWorker::Answer(int fd, const gfs_data_header &request, const gfs_data_t
         loaded += target.length;
     }
     header.body_len = static_cast<uint32_t>(body.size());
+    if (header.status == 0 && request.type == GFS_DATA_READ) {
+        header.checksum = gfs_crc32c(0, body.data(), body.size());
+        if (damages || (damages_unverified && (target.flags & GFS_DATA_VERIFY) == 0)) {
+            body[body.size() / 2] ^= 1;
+        }
+    }
     if (cut) {
         WriteAll(fd, &header, sizeof(header));
         WriteAll(fd, body.data(), body.size() / 2);
@@ -537,8 +545,10 @@ void FakeWorker::Serve(int fd)
         }
         EXPECT_EQ(header.status, 0);
         std::string former(header.type == GFS_DATA_SNAPSHOT ? strlen("ticket") : 0, 0);
-        EXPECT_EQ(header.body_len, sizeof(target) + target.ticket_len + former.size() +
-                                       (header.type == GFS_DATA_WRITE ? target.length : 0));
+        EXPECT_EQ(
+            header.body_len,
+            sizeof(target) + target.ticket_len + former.size() +
+                (header.type == GFS_DATA_WRITE ? sizeof(gfs_data_checksums) + target.length : 0));
         std::string ticket(target.ticket_len, 0);
         if (!ReadAll(fd, ticket.data(), ticket.size()) ||
             !ReadAll(fd, former.data(), former.size())) {

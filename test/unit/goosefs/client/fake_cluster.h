@@ -269,6 +269,8 @@ class FakeWorker
     std::atomic<bool> cut{false};     // close in the middle of an answer
     std::atomic<bool> reverse{false}; // answer a pipeline backwards
     std::atomic<bool> slow{false};    // answers pings at once and requests after the second ping
+    std::atomic<bool> damages{false}; // a bit of each READ's bytes differs from their checksum
+    std::atomic<bool> damages_unverified{false}; // ... unless GFS_DATA_VERIFY is set
     std::atomic<int> requests{0};
     std::atomic<int> local_requests{0}; // of them by a unix socket
     std::atomic<int> connections{0};

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include <gfs/base/crc32c.h>
+
 void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *request, void *user)
 {
     auto *self = static_cast<FakeMaster *>(user);
@@ -136,7 +138,8 @@ void FakeMaster::Persist(gfs_rpc_call *call, const ProtobufCMessage *, void *use
 bool FakeWorker::Change(int fd, const gfs_data_header &request, const gfs_data_target &target,
                         int refused)
 {
-    std::string data(request.type == GFS_DATA_WRITE ? target.length : 0, '\0');
+    std::string data(
+        request.type == GFS_DATA_WRITE ? sizeof(gfs_data_checksums) + target.length : 0, '\0');
     size_t have = 0;
     while (have < data.size()) {
         const ssize_t n = recv(fd, data.data() + have, data.size() - have, 0);
@@ -144,6 +147,14 @@ bool FakeWorker::Change(int fd, const gfs_data_header &request, const gfs_data_t
             return false;
         }
         have += static_cast<size_t>(n);
+    }
+    gfs_data_checksums checksums = {};
+    data.copy(reinterpret_cast<char *>(&checksums), sizeof(checksums));
+    data.erase(0, sizeof(checksums));
+    for (size_t at = 0; at < data.size(); at += GFS_DATA_CHUNK) {
+        const uint32_t sent = checksums.crcs[at / GFS_DATA_CHUNK];
+        EXPECT_EQ(gfs_crc32c(0, &data[at], std::min<size_t>(data.size() - at, GFS_DATA_CHUNK)),
+                  sent);
     }
     if (hang) {
         return true;

@@ -175,6 +175,7 @@ TEST_P(FailingWorker, SendsTheReadToTheNext)
         {"io", [&] { owner->status = GFS_EIO; }},
         {"corrupt", [&] { owner->status = GFS_ECORRUPT; }},
         {"garbage", [&] { owner->garbage = true; }},
+        {"damages", [&] { owner->damages = true; }},
         {"cut", [&] { owner->cut = true; }},
     };
     ways.at(GetParam())();
@@ -186,8 +187,18 @@ TEST_P(FailingWorker, SendsTheReadToTheNext)
 
 INSTANTIATE_TEST_SUITE_P(EveryWay, FailingWorker,
                          testing::Values("unavailable", "stops", "busy", "io", "corrupt", "garbage",
-                                         "cut"),
+                                         "damages", "cut"),
                          [](const auto &way) { return std::string(way.param); });
+
+TEST_F(FileTest, BytesThatFailTheirChecksumAreAskedForAgainWithVerification)
+{
+    Open();
+    Owner(0)->damages_unverified = true;
+    ASSERT_EQ(Read(1000, 0), 1000) << err_.text;
+    ExpectBytes(1000, 0);
+    EXPECT_EQ(Owner(0)->requests, 2);
+    EXPECT_EQ(Owner(0, 1)->requests, 0);
+}
 
 TEST_F(FileTest, ErrorsAboutTheFileComeBackAtOnce)
 {

@@ -10,6 +10,8 @@
 #include <cstring>
 #include <fstream>
 
+#include <gfs/base/crc32c.h>
+
 namespace
 {
 
@@ -74,11 +76,17 @@ class FilesHere
         memcpy(&target, body, sizeof(target));
         reads++;
         if (target.flags == 0) {
-            return Send(fd, header, std::string(target.length, 's'));
+            const std::string bytes(target.length, 's');
+            header.checksum = gfs_crc32c(0, bytes.data(), bytes.size());
+            return Send(fd, header, bytes);
         }
 
         const gfs_data_place place = {cut_reads-- > 0 ? kLength : target.offset};
         header.body_len = sizeof(place);
+        std::string bytes(target.length, '\0');
+        bytes.resize(std::max<ssize_t>(
+            0, pread(file_, bytes.data(), bytes.size(), static_cast<off_t>(target.offset))));
+        header.checksum = gfs_crc32c(0, bytes.data(), bytes.size());
         iovec iov[2] = {{&header, sizeof(header)},
                         {const_cast<gfs_data_place *>(&place), header.body_len}};
         alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};

@@ -2,6 +2,7 @@
 #ifndef GFS_TEST_WORKER_DATA_CLIENT_H
 #define GFS_TEST_WORKER_DATA_CLIENT_H
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <string>
@@ -12,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <gfs/base/crc32c.h>
 #include <gfs/base/err.h>
 #include <gfs/client/data_proto.h>
 #include <gfs/ticket/ticket.h>
@@ -99,12 +101,32 @@ class DataClient
         gfs_data_header header = {};
         std::string body;
         int fd = -1;
+        bool matches = false; // the body of a READ has the header's checksum
     };
 
+    // The body of a WRITE, with the checksums of its bytes behind the ticket.
+    static std::string WithChecksums(std::string body)
+    {
+        gfs_data_target target = {};
+        gfs_data_checksums checksums = {};
+
+        memcpy(&target, body.data(), std::min(sizeof(target), body.size()));
+
+        const size_t from = std::min(sizeof(target) + target.ticket_len, body.size());
+        const size_t len = std::min<size_t>(body.size() - from, GFS_DATA_WRITE_MAX);
+
+        for (size_t at = 0; at < len; at += GFS_DATA_CHUNK) {
+            checksums.crcs[at / GFS_DATA_CHUNK] =
+                gfs_crc32c(0, &body[from + at], std::min<size_t>(len - at, GFS_DATA_CHUNK));
+        }
+        return body.insert(from, reinterpret_cast<char *>(&checksums), sizeof(checksums));
+    }
+
     // `request`: the operation that the frame belongs to, for logs.
-    static std::string Frame(uint16_t type, uint32_t id, const std::string &body,
+    static std::string Frame(uint16_t type, uint32_t id, const std::string &plain,
                              uint32_t request = 0)
     {
+        const std::string body = type == GFS_DATA_WRITE ? WithChecksums(plain) : plain;
         gfs_data_header h = {};
 
         h.magic = GFS_DATA_MAGIC;
@@ -185,6 +207,7 @@ class DataClient
         }
         a.body.resize(a.header.body_len);
         a.ok = ReadAll(&a.body[0], a.body.size());
+        a.matches = gfs_crc32c(0, a.body.data(), a.body.size()) == a.header.checksum;
         return a;
     }
 

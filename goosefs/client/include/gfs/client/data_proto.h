@@ -10,6 +10,10 @@
  * through to the UFS; it answers CHANGED when the object at the UFS is no longer the version asked
  * for, so bytes of two versions never meet in one answer.
  *
+ * Checksums (docs/decisions/092-checksums.md). A WRITE carries those of its bytes, and the worker stores no byte before it has
+ * matched: UNAVAIL. The answer to a READ carries the checksum that the bytes had when the worker got them. The caller compares
+ * it, and after a mismatch asks again with GFS_DATA_VERIFY.
+ *
  * Which file and version is in the ticket, which the masters signed (FileInfo.ticket). Without a
  * valid one nothing is answered, fetched or handed out: UNAUTH, then the client gets a new one.
  *
@@ -76,7 +80,8 @@ enum gfs_data_type {
     GFS_DATA_LOAD = 4, /* body gfs_data_target: answers at once, then fetches the range */
 
     /* Body gfs_data_target with a write ticket. */
-    GFS_DATA_WRITE = 5, /* behind the ticket `length` bytes for `offset`, 1..GFS_DATA_WRITE_MAX.
+    GFS_DATA_WRITE =
+        5, /* behind the ticket a gfs_data_checksums, then `length` bytes for `offset`, 1..GFS_DATA_WRITE_MAX.
                               Answered when they are in the file: they survive client and worker */
     GFS_DATA_SYNC = 6, /* answered when all that was written before is on disk, and the file's name:
                               they survive the machine. From 0.3.0 on, a ticket for reading will do */
@@ -125,19 +130,28 @@ enum gfs_data_type {
 /* gfs_data_target.flags of a CLOSE: it gets no answer, not even an error. Only for workers that keep delegations' logs. */
 #define GFS_DATA_NO_ANSWER 32u
 
+/* gfs_data_target.flags of a READ: the worker verifies its bytes before it answers. ABORTED: cached bytes were damaged, and are
+ * fetched again. CORRUPT: this copy of a written file is damaged. */
+#define GFS_DATA_VERIFY 64u
+
+/* gfs_data_target.flags of a READ of a written file: the bytes as the disk has them, also if they are damaged. */
+#define GFS_DATA_SALVAGE 128u
+
 /* gfs_data_target.offset of a STAT: the bytes that the caller has read do not match the file's checksum, so the worker verifies its
  * copy in the background. It is no flag, because workers before 0.3.0 refuse unknown flags and ignore the offset. */
 #define GFS_DATA_SUSPECT 1u
 
 struct gfs_data_header {
     uint32_t magic;
-    uint16_t type;     /* enum gfs_data_type, the same in the answer */
-    int16_t status;    /* answer: 0 or a gfs_err code; request: 0 */
-    uint32_t id;       /* chosen by the client, the same in the answer */
-    uint32_t request;  /* the operation this belongs to (gfs_log_request), for logs; 0: none */
-    uint32_t body_len; /* bytes behind the header; with an error: its text, no NUL */
-    uint32_t
-        reserved; /* 0; in the answer to a PING over a unix socket the low half of the worker's id */
+    uint16_t type;         /* enum gfs_data_type, the same in the answer */
+    int16_t status;        /* answer: 0 or a gfs_err code; request: 0 */
+    uint32_t id;           /* chosen by the client, the same in the answer */
+    uint32_t request;      /* the operation this belongs to (gfs_log_request), for logs; 0: none */
+    uint32_t body_len;     /* bytes behind the header; with an error: its text, no NUL */
+    union {                /* 0, but in these answers: */
+        uint32_t checksum; /* to a READ: CRC-32C of the bytes, also if they are in a file */
+        uint32_t reserved; /* to a PING over a unix socket: the low half of the worker's id */
+    };
 } __attribute__((packed));
 
 /* Behind a PING: prove that you are a worker. UNAUTH, UNAVAIL: the key is not valid any more, or not known yet. */
@@ -156,6 +170,13 @@ struct gfs_data_target {
     uint32_t length; /* READ: 1..GFS_DATA_READ_MAX, may cross extents */
     uint16_t ticket_len;
     uint16_t flags; /* 0, or some of the flags above */
+} __attribute__((packed));
+
+#define GFS_DATA_CHUNK UINT32_C(262144)
+
+/* CRC-32C of each GFS_DATA_CHUNK of a WRITE's bytes. The last chunk may be shorter, and the words behind its own are 0. */
+struct gfs_data_checksums {
+    uint32_t crcs[GFS_DATA_WRITE_MAX / GFS_DATA_CHUNK];
 } __attribute__((packed));
 
 /* Answer to what is done to a written file: its state after that. */

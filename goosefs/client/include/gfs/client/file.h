@@ -33,6 +33,10 @@ struct gfs_client_file *gfs_client_file_close(struct gfs_client_file *file); /* 
 
 uint64_t gfs_client_file_length(const struct gfs_client_file *file);
 
+/* Later reads of a written file return its bytes even if they are damaged, for a copy that is marked as such. No other thread may
+ * use the file during the call. */
+void gfs_client_file_salvage(struct gfs_client_file *file);
+
 /* Reads at `offset`. Bytes read: fewer than `size` only at the end of the file, 0 behind it. A file that is being written
  * may end earlier than gfs_client_file_length says: its writer has made it shorter. A closed file whose end all
  * workers have lost gives a short read, and GFS_EIO behind that. All

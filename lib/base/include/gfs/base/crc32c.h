@@ -12,6 +12,9 @@ extern "C" {
 /* Continues `crc` (0 to begin) over the bytes. Thread: any. */
 uint32_t gfs_crc32c(uint32_t crc, const void *data, size_t len);
 
+/* So many zero bytes bring a register back to its value. */
+#define GFS_CRC32C_PERIOD UINT64_C(0x7FFFFFFF)
+
 /* Of `a` followed by `b`, which has `b_len` bytes. */
 uint32_t gfs_crc32c_join(uint32_t a, uint32_t b, uint64_t b_len);
 

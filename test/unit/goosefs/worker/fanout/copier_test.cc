@@ -438,10 +438,9 @@ TEST_F(FanOut, DamagedBytesOfASourceReachNoClient)
 TEST_F(FanOut, DamagedBytesOfTheHomeWorkerAreNotKept)
 {
     node(0).link->flip_at = kMiB / 2 + 1000;
-    EXPECT_EQ(Read(1), "IO");
-    EXPECT_EQ(node(1).Damaged(), 1);
-    EXPECT_EQ(Read(1, GFS_DATA_HERE), "PRECONDITION");
     EXPECT_EQ(Read(1), "right");
+    EXPECT_EQ(node(1).Damaged(), 1);
+    EXPECT_EQ(Read(1, GFS_DATA_HERE), "right");
 }
 
 TEST_F(FanOut, WithoutTheHomeWorkerTheNextOneReadsTheOriginForAll)

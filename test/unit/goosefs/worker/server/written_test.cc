@@ -68,6 +68,7 @@ class ServerWritten : public Server
         DataClient::Answer a;
 
         Call(c, OtherFrame(GFS_DATA_READ, 99, Ticket(file, 0), offset, length), &a);
+        EXPECT_TRUE(a.header.status != 0 || a.matches);
         return a.header.status == 0 ? a.body : gfs_err_name(a.header.status);
     }
 
@@ -104,6 +105,22 @@ TEST_F(ServerWritten, a_file_is_written_synced_closed_and_read)
     EXPECT_EQ(20u, State(a).length);
     EXPECT_EQ("RANGE", Read(reader, 7, 19, 2));
     EXPECT_EQ("STALE", Read(reader, 8, 0, 1));
+}
+
+TEST_F(ServerWritten, a_chunk_that_was_damaged_on_its_way_is_not_stored)
+{
+    const std::string before(3 * GFS_DATA_CHUNK, 'a');
+    std::string frame = WriteFrame(2, Ticket(7), 0, std::string(before.size(), 'b'));
+
+    Start();
+
+    DataClient writer(port_);
+
+    ASSERT_EQ(0, Call(writer, WriteFrame(1, Ticket(7), 0, before)));
+    frame[frame.size() - GFS_DATA_CHUNK - 5] ^= 1;
+    EXPECT_EQ(GFS_EUNAVAIL, Call(writer, frame));
+    EXPECT_TRUE(std::string(GFS_DATA_CHUNK, 'b') + before.substr(GFS_DATA_CHUNK) ==
+                Read(writer, 7, 0, 3 * GFS_DATA_CHUNK));
 }
 
 TEST_F(ServerWritten, a_closed_file_does_not_change_once_it_was_read)
@@ -298,7 +315,8 @@ TEST_F(ServerWritten, a_client_that_never_sends_the_rest_is_cut_off)
 
     DataClient c(port_);
 
-    ASSERT_TRUE(c.Send(WriteFrame(1, Ticket(5), 0, "half of it").substr(0, 135)));
+    ASSERT_TRUE(c.Send(
+        WriteFrame(1, Ticket(5), 0, "half of it").substr(0, 135 + sizeof(gfs_data_checksums))));
     EXPECT_TRUE(c.Closed());
 }
 
@@ -311,7 +329,8 @@ TEST_F(ServerWritten, half_a_write_gives_its_place_to_others)
 
     for (int i = 0; i < 12; i++) {
         halves.push_back(std::make_unique<DataClient>(port_));
-        halves.back()->Send(WriteFrame(1, Ticket(5), 0, "half of it").substr(0, 135));
+        halves.back()->Send(
+            WriteFrame(1, Ticket(5), 0, "half of it").substr(0, 135 + sizeof(gfs_data_checksums)));
     }
     EXPECT_TRUE(Eventually([&] {
         DataClient c(port_);

@@ -101,7 +101,7 @@ TEST_F(Clean, APeerGetsNoBytesThatAreWrittenInPlaceDuringItsRead)
     const std::string data = Noise(4 * kMiB);
     WriteAndLose(7, data);
     DataClient::Target t = Target(7, data);
-    t.flags = GFS_DATA_HERE;
+    t.flags = GFS_DATA_HERE | GFS_DATA_VERIFY;
     DataClient peer(gfs_worker_data_port(worker_));
     peer.Request(GFS_DATA_READ, 1, t);
     char first = 0;

@@ -367,8 +367,8 @@ TEST_F(WrittenPower, an_error_of_the_sync_that_begins_a_session_outlasts_the_pro
 
 TEST_F(WrittenPower, a_file_without_a_checksum_is_not_uploaded_after_the_disk_has_lost_pages)
 {
-    ASSERT_EQ(0, Write({1}, 1, "b", true));
-    ASSERT_EQ(0, Write({1}, 0, "a"));
+    ASSERT_EQ(0, Write({1}, 0, "ab", true));
+    Restart(); // so it has no checksum
     ASSERT_EQ(0, End({1}));
     g_disk.broken = true;
     EXPECT_EQ(GFS_EIO, Upload(1, 2));
@@ -395,8 +395,8 @@ TEST_F(WrittenPower, an_idle_file_is_not_read_after_the_disk_has_lost_pages)
 
 TEST_F(WrittenPower, a_medium_error_of_xfs_counts_as_lost_pages)
 {
-    ASSERT_EQ(0, Write({1}, 1, "b", true));
-    ASSERT_EQ(0, Write({1}, 0, "a"));
+    ASSERT_EQ(0, Write({1}, 0, "ab", true));
+    Restart(); // so it has no checksum
     ASSERT_EQ(0, End({1}));
     g_disk.write_back_error = ENODATA;
     g_disk.broken = true;
@@ -411,6 +411,7 @@ TEST_F(WrittenPower, lost_pages_are_not_uploaded_as_a_hole)
 
     ASSERT_EQ(0, Write({1}, kPage, Noise(kPage), true));
     ASSERT_EQ(0, Write({1}, 0, Noise(kPage)));
+    Restart(); // so it has no checksum
     ASSERT_EQ(0, End({1}));
 
     const int fd = open(FilesIn("/written/").at(0).c_str(), O_WRONLY | O_CLOEXEC);
@@ -434,7 +435,6 @@ TEST_F(WrittenPower, a_bad_sector_of_a_spilled_file_is_not_uploaded_as_zeros)
     Close();
     OpenSpilling();
     ASSERT_EQ(0, WriteAll({1}, 0, data));
-    ASSERT_EQ(0, WriteAll({1}, data.size() - 1, data.substr(data.size() - 1))); // no checksum
     ASSERT_EQ(0, End({1}));
     g_disk.bad_page = 6 * kMiB - 4096;
     EXPECT_EQ(GFS_EIO, Upload(1, data.size()));
@@ -472,8 +472,8 @@ TEST_F(WrittenPower, a_replicas_source_tells_that_its_disk_has_lost_pages)
         });
     };
 
-    ASSERT_EQ(0, Write({1}, 1, "b", true));
-    ASSERT_EQ(0, Write({1}, 0, "a"));
+    ASSERT_EQ(0, Write({1}, 0, "ab", true));
+    Restart(); // so it has no checksum
     ASSERT_EQ(0, End({1}));
     EXPECT_EQ(0, check());
     g_disk.broken = true;

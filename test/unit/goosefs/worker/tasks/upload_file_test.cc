@@ -4,6 +4,7 @@
 #include <sstream>
 
 #include "../../ufs/fake_server.h"
+#include "../store/inside_written.h"
 #include "../store_fixture.h"
 
 extern "C" {
@@ -350,7 +351,7 @@ TEST_F(WrittenUpload, a_file_that_was_written_in_order_has_no_holes_whatever_the
     ASSERT_EQ(
         0, gfsi_worker_written_get(gfsi_worker_store_written(store_), &ticket, true, &file, &err_));
     EXPECT_EQ(0, gfsi_worker_written_truncate(file, &ticket, sparse_, &err_)) << err_.text;
-    gfsi_worker_written_set_crc(file, 1);
+    gfs_test_mark_dense(file);
     EXPECT_EQ(0, gfsi_worker_written_end(file, &ticket, &err_));
     gfsi_worker_written_unref(file);
 
@@ -480,13 +481,15 @@ TEST_F(WrittenUpload, an_object_with_the_id_of_the_write_and_another_length_is_n
     EXPECT_EQ(GFS_EEXIST, Upload(GFS_UFS_NO_OBJECT));
 }
 
-TEST_F(WrittenUpload, a_damaged_copy_leaves_no_part_for_another_worker_to_complete)
+TEST_F(WrittenUpload, a_damaged_copy_leaves_no_damaged_part_for_another_worker_to_complete)
 {
     OpenBucket();
     Write(Random(12 * kMiB));
     Damage();
     EXPECT_EQ(GFS_ECORRUPT, Upload());
-    EXPECT_EQ(0, bucket_.parts_received);
+    EXPECT_FALSE(bucket_.parts.contains(1));
+    EXPECT_FALSE(bucket_.open);
+    EXPECT_EQ("", bucket_.object);
 }
 
 TEST_F(WrittenUpload, a_damaged_copy_is_not_cached_when_the_origin_has_the_file_already)
@@ -616,7 +619,7 @@ TEST_F(WrittenUpload, InPartsMakesNoObjectWhenTheMastersDoNotWantItAnyMore)
     OpenBucket();
     Write(Random(11 * kMiB));
     wanted_ = WantsFew;
-    pieces_ = 11 * 16 + 20; // the checksum is verified first, in pieces of 64 KiB
+    pieces_ = 20;
     EXPECT_EQ(Upload(), GFS_ECANCELLED);
     EXPECT_TRUE(bucket_.open);
     EXPECT_EQ(bucket_.object, "");
@@ -626,7 +629,10 @@ TEST_F(WrittenUpload, an_unverifiable_copy_from_before_a_reboot_is_the_last_reso
 {
     OpenDirectory();
     Write("first", 1, false);
-    Write("again");
+    Close(); // so its bytes have no checksum
+    Open();
+    Write("F");
+    data_ = "First";
     Reboot();
     has_other_ = true;
     EXPECT_EQ(GFS_EUNKNOWN, Upload());

@@ -516,7 +516,7 @@ TEST_F(Copies, AWritersClosedFileThatHasLostPagesIsReplaced)
             std::fstream(entry.path()).seekp(-5, std::ios::end).write("\0\0\0\0\0", 5);
         }
     }
-    ASSERT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, std::string(5, '\0'));
+    ASSERT_FALSE(Ask(other_, GFS_DATA_READ, 7, "", 5).matches);
     master_.Copy(7, 5, Address());
     ASSERT_EQ(master_.WaitForCopy(), 0);
     EXPECT_EQ(Ask(other_, GFS_DATA_READ, 7, "", 5).body, "hello");

@@ -1,0 +1,17 @@
+// What a test does with the inside of a written file.
+#ifndef GFS_TEST_WORKER_INSIDE_WRITTEN_H
+#define GFS_TEST_WORKER_INSIDE_WRITTEN_H
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct gfsi_worker_written_file;
+
+/* As if all its zeros had been written, to a disk that compresses them. */
+void gfs_test_mark_dense(struct gfsi_worker_written_file *file);
+
+#ifdef __cplusplus
+}
+#endif
+#endif
