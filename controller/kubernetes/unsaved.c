@@ -91,7 +91,7 @@ static size_t count_ready(struct gfsi_kube_round *r, enum gfs_role role)
 
 void gfsi_kube_check_reports(struct gfs_unsaved *unsaved, size_t ready_workers)
 {
-    if (!unsaved->finds_orphans || unsaved->live_checked >= ready_workers) {
+    if (!unsaved->answered || unsaved->live_checked >= ready_workers) {
         return;
     }
 

@@ -89,7 +89,7 @@ static bool ask_unsaved(struct gfs_client *masters, bool estimate, struct gfs_un
     out->checking = answer->unchecked_workers > 0;
     out->known = answer->changes > 0 || !out->checking;
     out->orphans = answer->orphans;
-    out->finds_orphans = answer->finds_orphans;
+    out->answered = true;
     out->checked_workers = answer->checked_workers;
     out->live_checked = answer->n_checked;
     gfs_str_copy(out->orphan_path, sizeof(out->orphan_path), answer->orphan_path);

@@ -156,7 +156,7 @@ static int fill(struct gfsi_sdk_task *t, const Goosefs__V1__WorkerInfo *from, st
     }
 
     /* What is cached gives way to what is written: only what can't is in the way. */
-    out->info.persist_used_bytes = from->has_room && (int64_t)from->room < out->info.capacity_bytes
+    out->info.persist_used_bytes = (int64_t)from->room < out->info.capacity_bytes
                                        ? out->info.capacity_bytes - (int64_t)from->room
                                        : 0;
     out->info.cache_used_bytes = out->info.used_bytes > out->info.persist_used_bytes

@@ -64,7 +64,7 @@ int gfs_challenge_take_answer(gfs_challenge_receive *receive, void *arg,
         return rc < 0 ? rc : gfs_err_set(err, GFS_EUNAVAIL, "the connection is refused: %s", body);
     }
     memcpy(out->proof, body, GFS_PROOF_ANSWER_SIZE);
-    out->claimed_id = le32toh(header.reserved);
+    out->claimed_id = le32toh(header.worker);
     return 0;
 }
 

@@ -103,7 +103,7 @@ static bool is_checking(const struct gfsi_up_talk *talk, const struct round *r)
     return talk->up->plan->writable && r->ds.phase == GFS_DATASET_BOUND && !r->checked &&
            gfs_clock_mono() - r->bound_ns < CHECK_NS &&
            (!unsaved->known || unsaved->checking ||
-            (unsaved->finds_orphans &&
+            (unsaved->answered &&
              unsaved->checked_workers < talk->up->plan->desired[GFS_ROLE_WORKER]));
 }
 

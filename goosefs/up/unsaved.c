@@ -91,7 +91,7 @@ static bool may_have_orphans(const char *dir, const struct gfsi_up_processes *li
         workers += list->items[i].role == GFSI_UP_WORKER &&
                    (i == 0 || strcmp(list->items[i].name, list->items[i - 1].name) != 0);
     }
-    for (size_t i = 0; now->finds_orphans && now->checked_workers < workers && i < list->n; i++) {
+    for (size_t i = 0; now->answered && now->checked_workers < workers && i < list->n; i++) {
         written = written || (list->items[i].role == GFSI_UP_WORKER &&
                               gfsi_up_has_written(dir, &list->items[i]));
     }

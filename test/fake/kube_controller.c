@@ -50,7 +50,7 @@ static struct gfs_unsaved unsaved(void)
 
     /* While the file GFS_UNHEARD exists, the leader has heard of only one worker. */
     const char *unheard = getenv("GFS_UNHEARD");
-    out.finds_orphans = true;
+    out.answered = true;
     out.live_checked = unheard != NULL && access(unheard, F_OK) == 0 ? 1 : UINT32_MAX;
     return out;
 }

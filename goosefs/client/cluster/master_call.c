@@ -287,23 +287,22 @@ union stamped {
     Goosefs__V1__KeepLocksRequest keep_locks;
 };
 
-/* The request, with the client's proof and capabilities if it has a place for them. */
+/* The request, with the client's proof if it has a place for one. */
 static const ProtobufCMessage *stamp(const struct gfs_client *client, enum gfs_client_method method,
                                      const ProtobufCMessage *request, union stamped *copy)
 {
-#define STAMP(name, ...)                                                                           \
+#define STAMP(name)                                                                                \
     case GFS_CLIENT_METHOD_##name:                                                                 \
         copy->name = *(const __typeof__(copy->name) *)(const void *)request;                       \
         copy->name.proof = client->proof;                                                          \
-        __VA_ARGS__;                                                                               \
         return &copy->name.base;
 
     switch (method) {
-        STAMP(create, copy->create.labels = true)
-        STAMP(open_write, copy->open_write.labels = true)
-        STAMP(write_progress, copy->write_progress.labels = true)
-        STAMP(lock, )
-        STAMP(keep_locks, )
+        STAMP(create)
+        STAMP(open_write)
+        STAMP(write_progress)
+        STAMP(lock)
+        STAMP(keep_locks)
     default: return request;
     }
 #undef STAMP

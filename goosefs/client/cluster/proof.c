@@ -103,6 +103,6 @@ int gfsi_client_proof_claimed_id(struct gfs_client *client, struct gfsi_client_c
     if (rc < 0 || frame.magic != GFS_DATA_MAGIC || frame.status != 0) {
         return rc < 0 ? rc : GFS_EPROTO;
     }
-    *out = frame.reserved;
+    *out = frame.worker;
     return 0;
 }

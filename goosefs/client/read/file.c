@@ -34,9 +34,7 @@ int gfs_client_file_open(struct gfs_client *client, const Goosefs__V1__FileInfo 
             "the file's synced length is unknown until a minute after its workers are back");
     }
     if (info->ticket.len == 0 || info->ticket.len > GFS_DATA_TICKET_MAX) {
-        return gfs_err_set(err, GFS_EPROTO, "the masters gave no ticket for the file%s",
-                           info->ticket.len == 0 ? ": if they are too old for tickets, upgrade them"
-                                                 : "");
+        return gfs_err_set(err, GFS_EPROTO, "the masters gave no ticket for the file");
     }
     struct gfs_client_file *file = calloc(1, sizeof(*file));
     struct gfsi_client_ticket *ticket = gfsi_client_ticket_of(info);

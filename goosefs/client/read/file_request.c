@@ -84,7 +84,7 @@ int gfsi_client_request_failure(struct gfs_client *client, struct gfsi_client_co
         return rc;
     }
     text[header->body_len] = '\0';
-    /* Workers before 0.3.0 answer CANCELLED while they stop. Here that code means that the client is closed. */
+    /* Here CANCELLED means that the client is closed, so no worker may cause that code. */
     const int code = header->status == GFS_ECANCELLED ? GFS_EUNAVAIL
                      : header->status >= GFS_ERR_LAST ? header->status
                                                       : GFS_EPROTO;

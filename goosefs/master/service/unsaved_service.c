@@ -224,7 +224,6 @@ static void count_orphans(struct count *c)
     c->response.changes += c->response.orphans;
     c->response.bytes += c->response.orphan_bytes;
     c->response.orphan_path = c->orphan_path;
-    c->response.finds_orphans = true;
     c->response.checked_workers = state.checked_workers;
     /* When a full table has just been emptied, the next orphans are yet to be reported. */
     c->response.unchecked_workers =

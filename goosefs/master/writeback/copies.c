@@ -77,7 +77,6 @@ static void find_address(const workers_list *list, struct gfsi_master_copy_sourc
     for (size_t i = 0; i < list->n_workers; i++) {
         if (list->workers[i]->id == source->worker) {
             gfs_str_copy(source->address, sizeof(source->address), list->workers[i]->data_address);
-            source->proves = list->workers[i]->proves;
         }
     }
 }

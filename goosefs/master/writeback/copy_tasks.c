@@ -56,9 +56,9 @@ static int fill(const struct gfsi_master_copy *copy, struct gfsi_master_view *vi
     out->mount_id = inode.mount_id;
     out->path = gfs_arena_strdup(arena, path);
     out->address = gfs_arena_strdup(arena, copy->from.address);
-    out->worker = copy->from.proves ? copy->from.worker : 0;
+    out->worker = copy->from.worker;
     out->other_address = gfs_arena_strdup(arena, copy->other.address);
-    out->other_worker = copy->other.proves ? copy->other.worker : 0;
+    out->other_worker = copy->other.worker;
     return out->path == NULL || out->address == NULL || out->other_address == NULL
                ? GFS_ENOMEM
                : sign(view, &ticket, arena, &out->ticket);

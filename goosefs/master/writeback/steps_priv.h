@@ -47,7 +47,6 @@ enum gfsi_master_copy_state {
 struct gfsi_master_copy_source {
     uint64_t worker; /* 0: there is none */
     char address[GFSI_ADDRESS_MAX + 1];
-    bool proves; /* the worker supports challenge-response authentication */
 };
 
 struct gfsi_master_copy {

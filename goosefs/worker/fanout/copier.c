@@ -111,7 +111,7 @@ static bool copy_from_sources(struct copy *c)
         struct gfsi_worker_member source;
 
         if (!gfsi_worker_members_find(c->copier->members, c->sources.workers[i], &source) ||
-            !source.fans_out || gfsi_worker_peer_pool_shuns(pool, source.address)) {
+            gfsi_worker_peer_pool_shuns(pool, source.address)) {
             continue;
         }
 
@@ -159,9 +159,6 @@ int gfsi_worker_copier_read(void *arg, const struct gfsi_worker_target *target,
     for (size_t i = 0; i < n; i++) {
         if (homes[i].id == worker->id) {
             return gfs_err_set(err, GFS_ENODATA, "this worker is the extent's home");
-        }
-        if (!homes[i].fans_out) {
-            return gfs_err_set(err, GFS_EPRECONDITION, "the home worker is too old for copies");
         }
         if (gfsi_worker_peer_pool_shuns(worker->peer_pool, homes[i].address)) {
             continue;

@@ -52,7 +52,6 @@ static bool list_init(struct list *list, uint64_t self,
 
         if (info->live && !info->decommissioned && info->id != self &&
             gfs_str_copy(member->address, sizeof(member->address), info->data_address) == 0) {
-            member->fans_out = info->fans_out;
             list->ids[list->n++] = member->id = info->id;
         }
     }

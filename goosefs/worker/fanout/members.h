@@ -13,7 +13,6 @@ struct gfsi_worker_members;
 
 struct gfsi_worker_member {
     uint64_t id;
-    bool fans_out;
     char address[GFSI_PEER_ADDRESS];
 };
 

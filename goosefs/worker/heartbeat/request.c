@@ -27,10 +27,7 @@ static void fill_worker(struct gfsi_worker_master *m, struct gfsi_worker_heartbe
     r->worker.start_time_ms = m->link->start_ms;
     r->worker.leaving = m->leaving;
     r->worker.version = text(gfs_version());
-    r->worker.has_room = true;
-    r->worker.proves = true;
     r->worker.sdk_port = worker->sdk != NULL ? gfsi_worker_server_port(worker->server) : 0;
-    r->worker.fans_out = true;
     r->worker.zone = text(gfsi_worker_zone_name(worker->zone));
     r->worker.time_ms = gfs_clock_wall_ms();
     r->worker.kept_s = gfsi_worker_store_kept_s(worker->store);

@@ -73,7 +73,7 @@ static int refuse(struct gfsi_worker_conn *conn, struct gfs_data_header header, 
     gfsi_worker_conn_log_refusal(conn, reason);
     header.status = (int16_t)htole16((uint16_t)GFS_EUNAVAIL);
     header.body_len = htole32((uint32_t)parts[1].iov_len);
-    header.reserved = 0;
+    header.checksum = 0;
     if (is_idle(conn)) {
         gfs_tls_sendmsg(conn->tls, conn->fd, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2},
                         0);

@@ -220,7 +220,7 @@ static int take_frame(struct gfsi_worker_conn *conn, const char *data, size_t he
     header.body_len = le32toh(header.body_len);
     data += sizeof(header);
     here -= sizeof(header);
-    if (header.magic != GFS_DATA_MAGIC || header.status != 0 || header.reserved != 0 ||
+    if (header.magic != GFS_DATA_MAGIC || header.status != 0 || header.checksum != 0 ||
         header.type < GFS_DATA_PING || header.type >= GFS_DATA_TYPES ||
         head_of(&header, data, here, &len) < 0) {
         return GFS_EPROTO;

@@ -268,7 +268,7 @@ static void prepare(struct gfsi_worker_response *r)
         gfs_metric_add(r->conn->server->m_errors, 1);
     }
     if (r->header.type == GFS_DATA_PING && r->conn->local) {
-        r->header.reserved = (uint32_t)r->conn->server->worker_id;
+        r->header.worker = (uint32_t)r->conn->server->worker_id;
     }
     r->head_len = sizeof(r->header) + (r->n_pieces > 0 ? 0 : r->header.body_len);
 
@@ -279,7 +279,7 @@ static void prepare(struct gfsi_worker_response *r)
         .id = htole32(r->header.id),
         .request = htole32(r->header.request),
         .body_len = htole32(r->header.body_len),
-        .reserved = htole32(r->header.reserved),
+        .checksum = htole32(r->header.checksum),
     };
 
     memcpy(r->head, &wire, sizeof(wire));

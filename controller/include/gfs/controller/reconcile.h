@@ -135,7 +135,7 @@ struct gfs_unsaved {
     /* Of the changes: written files on workers that the masters' journal has lost. One path; "": none is known. */
     uint64_t orphans;
     char orphan_path[200];
-    bool finds_orphans;       /* older masters don't */
+    bool answered;            /* a leader has, whether or not it knows the number */
     uint32_t checked_workers; /* that the leader has searched for orphans */
     bool checking;            /* it has not finished with a live one */
     size_t live_checked;      /* of `checked_workers`, those that have not left */

@@ -67,7 +67,7 @@ class LocalWorker
         } __attribute__((packed)) ping;
         ASSERT_EQ(recv(fd, &ping, sizeof(ping), MSG_WAITALL), static_cast<ssize_t>(sizeof(ping)));
         const std::string proof = ProofOf(id, ping.challenge);
-        ping.header.reserved = static_cast<uint32_t>(id);
+        ping.header.worker = static_cast<uint32_t>(id);
         ping.header.body_len = static_cast<uint32_t>(proof.size());
         send(fd, &ping.header, sizeof(ping.header), MSG_NOSIGNAL);
         send(fd, proof.data(), proof.size(), MSG_NOSIGNAL);

@@ -70,7 +70,7 @@ class FilesHere
         if (header.type == GFS_DATA_PING) {
             gfs_data_challenge challenge;
             memcpy(&challenge, body, sizeof(challenge));
-            header.reserved = id_;
+            header.worker = id_;
             return Send(fd, header, ProofOf(id_, challenge));
         }
         memcpy(&target, body, sizeof(target));

@@ -250,7 +250,6 @@ class Master
         std::vector<Goosefs__V1__UploadTask *> list;
         char write_id[] = "0000000000000001-0000000000000001";
 
-        EXPECT_TRUE(q->worker->proves);
         m->id_ = std::string(q->worker->host) == "w" ? q->worker->id : m->id_;
         m->ids_[strrchr(q->worker->data_address, ':')] = q->worker->id;
         if (q->worker->leaving && m->open_when_left_ < 0) {

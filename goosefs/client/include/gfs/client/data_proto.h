@@ -32,11 +32,10 @@
  * A TRUNCATE with GFS_DATA_CREATE and WriteGrant.inherit_ticket makes the file with the bytes of the former version.
  * STALE: the worker does not hold that version as a written file.
  *
- * Extra copies (docs/decisions/067-extra-copies-and-fan-out.md). SOURCES, GFS_DATA_KEEP and GFS_DATA_RELAY are only for
- * workers with WorkerInfo.fans_out; an older worker ends the connection.
+ * SOURCES, GFS_DATA_KEEP and GFS_DATA_RELAY are for extra copies (docs/decisions/067-extra-copies-and-fan-out.md).
  *
- * Whoever listens at a worker's address may be a stranger. So a client sends a challenge first on each connection, to
- * workers that can answer it (WorkerInfo.proves), and neither tickets nor bytes before the answer is right.
+ * Whoever listens at a worker's address may be a stranger. So a client sends a challenge first on each connection, and
+ * neither tickets nor bytes before the answer is right.
  *
  * Limits: a request body is at most GFS_DATA_BODY_MAX, a READ at most GFS_DATA_READ_MAX, the bytes of a
  * WRITE, which come in addition, at most GFS_DATA_WRITE_MAX, at most
@@ -84,7 +83,7 @@ enum gfs_data_type {
         5, /* behind the ticket a gfs_data_checksums, then `length` bytes for `offset`, 1..GFS_DATA_WRITE_MAX.
                               Answered when they are in the file: they survive client and worker */
     GFS_DATA_SYNC = 6, /* answered when all that was written before is on disk, and the file's name:
-                              they survive the machine. From 0.3.0 on, a ticket for reading will do */
+                              they survive the machine. A ticket for reading will do */
     GFS_DATA_TRUNCATE = 7, /* the file has `offset` bytes then; new ones are zeros */
     GFS_DATA_CLOSE = 8,    /* ends the session: nothing is written with it any more */
     GFS_DATA_STAT = 9,     /* changes nothing; a ticket for reading will do */
@@ -96,7 +95,7 @@ enum gfs_data_type {
     /* Starts a written file with bytes that stay at the origin (docs/decisions/072-edits-of-large-objects.md). Body
      * gfs_data_target, the write ticket, and the read ticket of the former version. Answered at once with a gfs_data_written,
      * and repeated while its length is 0. Then the file has the version's bytes from GFS_DATA_SNAPSHOT_UNIT up to the last
-     * multiple of that unit, and ends there. PRECONDITION: the worker wants a copy. A worker before 0.3.0 ends the connection. */
+     * multiple of that unit, and ends there. PRECONDITION: the worker wants a copy. */
     GFS_DATA_SNAPSHOT = 11,
     GFS_DATA_TYPES,
 };
@@ -115,7 +114,7 @@ enum gfs_data_type {
  * each other so. */
 #define GFS_DATA_HERE 4u
 
-/* The same bit in a READ of a written file: a copy with GFS_DATA_REBOOTED answers UNKNOWN. Workers before 0.3.0 ignore it. */
+/* The same bit in a READ of a written file: a copy with GFS_DATA_REBOOTED answers UNKNOWN. */
 #define GFS_DATA_NO_DOUBT GFS_DATA_HERE
 
 /* gfs_data_target.flags of a READ from a client to its node's worker: what is missing is copied from other workers, and kept
@@ -127,7 +126,7 @@ enum gfs_data_type {
  * it is also answered from a block that is still arriving. */
 #define GFS_DATA_RELAY 16u
 
-/* gfs_data_target.flags of a CLOSE: it gets no answer, not even an error. Only for workers that keep delegations' logs. */
+/* gfs_data_target.flags of a CLOSE: it gets no answer, not even an error. */
 #define GFS_DATA_NO_ANSWER 32u
 
 /* gfs_data_target.flags of a READ: the worker verifies its bytes before it answers. ABORTED: cached bytes were damaged, and are
@@ -138,7 +137,7 @@ enum gfs_data_type {
 #define GFS_DATA_SALVAGE 128u
 
 /* gfs_data_target.offset of a STAT: the bytes that the caller has read do not match the file's checksum, so the worker verifies its
- * copy in the background. It is no flag, because workers before 0.3.0 refuse unknown flags and ignore the offset. */
+ * copy in the background. */
 #define GFS_DATA_SUSPECT 1u
 
 struct gfs_data_header {
@@ -150,7 +149,7 @@ struct gfs_data_header {
     uint32_t body_len;     /* bytes behind the header; with an error: its text, no NUL */
     union {                /* 0, but in these answers: */
         uint32_t checksum; /* to a READ: CRC-32C of the bytes, also if they are in a file */
-        uint32_t reserved; /* to a PING over a unix socket: the low half of the worker's id */
+        uint32_t worker;   /* to a PING over a unix socket: the low half of the worker's id */
     };
 } __attribute__((packed));
 
@@ -184,14 +183,14 @@ struct gfs_data_written {
     uint64_t length;
     uint64_t session; /* the highest that the worker has seen */
     uint32_t flags;   /* GFS_DATA_ENDED, GFS_DATA_REBOOTED, GFS_DATA_IN_MEMORY */
-    uint32_t crc;     /* CRC-32C of a closed file, as it was written; 0: not known. From 0.3.0 on */
+    uint32_t crc;     /* CRC-32C of a closed file, as it was written; 0: not known */
 } __attribute__((packed));
 
 #define GFS_DATA_ENDED                                                                             \
     1u /* no session can write: the last one was closed, or the machine was booted */
 
 /* The copy is in doubt: the machine was booted since the last session began, and that session may have left unsynced bytes.
- * Also of a file that has just inherited such a copy. From 0.3.0 on. */
+ * Also of a file that has just inherited such a copy. */
 #define GFS_DATA_REBOOTED 2u
 
 /* In the answer to a SYNC: the copy is on a file system that a reboot empties. */

@@ -120,7 +120,7 @@ void gfs_writer_abandon(struct gfs_writer *writer);
 /* Syncs the version that `info` describes to the disks of all its workers, with its ticket for reading, so the file gets no
  * new version. 0 also if the origin has the version; 1: all copies are in memory.
  * One try: after an error, open a writer and sync that, which replaces
- * missing copies and works with workers before 0.3.0. Thread: any. */
+ * missing copies. Thread: any. */
 int gfs_client_sync_version(struct gfs_client *client, const Goosefs__V1__FileInfo *info,
                             int64_t deadline, struct gfs_err *err);
 

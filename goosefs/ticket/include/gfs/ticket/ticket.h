@@ -70,7 +70,7 @@ struct gfs_write_ticket {
     uint32_t mount_id;
     const char
         *path; /* when the ticket was signed: at the origin; with a label, in the namespace */
-    /* GFS_LABEL_SIZE bytes (gfs/ticket/label.h), or NULL. Workers before 0.3.0 refuse a ticket that has one. */
+    /* GFS_LABEL_SIZE bytes (gfs/ticket/label.h), or NULL. */
     const uint8_t *label;
 };
 

@@ -35,7 +35,6 @@ class ListingMaster
     struct Listed {
         uint64_t id;
         std::string address;
-        bool fans_out;
     };
 
     explicit ListingMaster(std::string uri) : uri_(std::move(uri))
@@ -96,7 +95,6 @@ class ListingMaster
         gfs_ticket_key signing = DataClient::Key();
         const std::lock_guard<std::mutex> guard(self->mutex_);
 
-        EXPECT_TRUE(q->worker->fans_out);
         self->ids_[q->worker->host] = q->sequence > 0 ? q->worker->id : 0;
         self->zones_[q->worker->id] = q->worker->zone;
         response.zone = self->told_[q->worker->id].data();
@@ -138,7 +136,6 @@ class ListingMaster
             goosefs__v1__worker_info__init(&infos[i]);
             infos[i].id = self->listed_[i].id;
             infos[i].data_address = self->listed_[i].address.data();
-            infos[i].fans_out = self->listed_[i].fans_out ? 1 : 0;
             infos[i].live = 1;
             pointers[i] = &infos[i];
         }
@@ -246,14 +243,13 @@ class FanOutUnlisted : public testing::Test
         nodes_.push_back(std::move(node));
     }
 
-    void List(bool home_fans_out)
+    void List()
     {
         std::vector<ListingMaster::Listed> listed;
 
         listed.reserve(nodes_.size());
         for (const auto &node : nodes_) {
-            listed.push_back({node->id, "127.0.0.1:" + std::to_string(node->link->port()),
-                              home_fans_out || node != nodes_[0]});
+            listed.push_back({node->id, "127.0.0.1:" + std::to_string(node->link->port())});
         }
         master_.List(listed);
         for (const auto &node : nodes_) {
@@ -344,7 +340,7 @@ class FanOut : public FanOutUnlisted
     void SetUp() override
     {
         ASSERT_NO_FATAL_FAILURE(FanOutUnlisted::SetUp());
-        List(true);
+        List();
     }
 };
 
@@ -458,14 +454,6 @@ TEST_F(FanOut, AWorkerThatFindsItselfTheHomeReadsTheOrigin)
     EXPECT_EQ(Read(0), "right");
     EXPECT_EQ(Read(1), "right");
     EXPECT_EQ(FromOrigin(), kBlock);
-}
-
-TEST_F(FanOutUnlisted, AnOlderHomeWorkerIsNotAsked)
-{
-    List(false);
-    EXPECT_EQ(Read(1), "PRECONDITION");
-    EXPECT_EQ(node(0).link->sent, 0U);
-    EXPECT_EQ(FromOrigin(), 0);
 }
 
 TEST_F(FanOutUnlisted, AMasterThatKnowsNoWorkersMakesNoWorkerAHome)

@@ -736,10 +736,10 @@ TEST_F(Server, TellsItsIdAtItsUnixSocket)
     Start();
     DataClient here(socket_);
     ASSERT_TRUE(here.Send(DataClient::Frame(GFS_DATA_PING, 1, "")));
-    EXPECT_EQ(0x90abcdefu, here.Receive().header.reserved);
+    EXPECT_EQ(0x90abcdefu, here.Receive().header.worker);
     DataClient tcp(gfsi_worker_server_port(server_));
     ASSERT_TRUE(tcp.Send(DataClient::Frame(GFS_DATA_PING, 1, "")));
-    EXPECT_EQ(0u, tcp.Receive().header.reserved);
+    EXPECT_EQ(0u, tcp.Receive().header.worker);
 }
 
 } // namespace
