@@ -16,7 +16,7 @@
 #include "quorum/quorum_priv.h"
 
 #define PREFIX      "moved.%016" PRIx64 "." /* then the first hash of the page */
-#define SINCE       "since" /* ... or this */
+#define SINCE       "since"                 /* ... or this */
 #define KEY_MAX     48
 #define DIGITS      16
 #define PAGE_HASHES 2048
