@@ -23,8 +23,6 @@ struct link {
     uint64_t peer; /* incoming: 0 until the hello */
     bool incoming;
     bool up;
-    bool applies_batches;
-    bool keeps_metadata;
 };
 
 /* ---- hello ---------------------------------------------------------------------------------- */
@@ -39,8 +37,6 @@ static int send_hello(struct gfsi_master_transport *t, struct gfs_rpc_stream *st
     hello.from = t->opts.self;
     hello.to = to;
     hello.protocol = PROTOCOL;
-    hello.applies_batches = true;
-    hello.keeps_metadata = true;
     if (t->opts.home != NULL) {
         t->opts.home(t->opts.arg, &home);
         hello.group = home.group;
@@ -111,8 +107,6 @@ static bool check_hello(struct link *link, const void *data, size_t len)
            (expect == 0 || hello->from == expect);
     if (fits) {
         link->peer = hello->from;
-        link->applies_batches = hello->applies_batches;
-        link->keeps_metadata = hello->keeps_metadata;
         fits = check_home(t, hello);
     } else {
         log_refused(t, hello, len);
@@ -139,9 +133,6 @@ static void link_up(struct link *link, struct gfs_rpc_stream *stream)
         first = !gfsi_master_peer_reachable(p);
         old = *slot;
         *slot = gfs_rpc_stream_ref(stream);
-        p->applies_batches = link->applies_batches;
-        p->keeps_metadata = link->keeps_metadata;
-        p->is_older = !link->keeps_metadata;
         gfs_backoff_reset(&p->backoff);
     }
 

@@ -22,9 +22,6 @@ struct gfsi_master_peer {
     struct gfs_rpc_stream *out; /* up; a reference */
     struct gfs_rpc_stream *in;  /* up; a reference */
     bool dialing;               /* a stream of ours exists, up or not */
-    bool applies_batches;       /* by its last hello */
-    bool keeps_metadata;        /* the same */
-    bool is_older;              /* ... it has said hello, and does not */
     int64_t next_try;
     struct gfs_backoff backoff;
 };

@@ -222,45 +222,6 @@ void gfsi_master_transport_peers(struct gfsi_master_transport *t, const uint64_t
     pthread_cond_signal(&t->changed);
 }
 
-bool gfsi_master_transport_all_apply_batches(struct gfsi_master_transport *t)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-
-    for (size_t i = 0; i < GFSI_TRANSPORT_SLOTS; i++) {
-        if (t->peers[i].id != 0 && !t->peers[i].applies_batches) {
-            return false;
-        }
-    }
-
-    return true;
-}
-
-bool gfsi_master_transport_has_older(struct gfsi_master_transport *t)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-
-    for (size_t i = 0; i < GFSI_TRANSPORT_SLOTS; i++) {
-        if (t->peers[i].id != 0 && t->peers[i].is_older) {
-            return true;
-        }
-    }
-
-    return false;
-}
-
-bool gfsi_master_transport_all_keep_metadata(struct gfsi_master_transport *t)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
-
-    for (size_t i = 0; i < GFSI_TRANSPORT_SLOTS; i++) {
-        if (t->peers[i].id != 0 && !t->peers[i].keeps_metadata) {
-            return false;
-        }
-    }
-
-    return true;
-}
-
 /* A stream takes two pieces: the first as it is, and the others, which are joined when there are
  * more than one. */
 static int send_pieces(struct gfs_rpc_stream *stream, const struct iovec *iov, int iovcnt)

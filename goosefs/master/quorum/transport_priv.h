@@ -47,12 +47,6 @@ int gfsi_master_transport_start(struct gfsi_master_transport *t, struct gfs_err 
 void gfsi_master_transport_peers(struct gfsi_master_transport *t, const uint64_t *ids,
                                  const char *const *addresses, size_t n);
 
-/* Whether all peers have said that they know the entries of delegations. Any thread. */
-bool gfsi_master_transport_all_apply_batches(struct gfsi_master_transport *t);
-/* The same for the dates of directories (namespace/dates_priv.h), the objects of hard links, and JournalEntry.all_upgraded. */
-bool gfsi_master_transport_all_keep_metadata(struct gfsi_master_transport *t);
-/* Whether a peer is known to keep no metadata. One that has not been reached does not count. */
-bool gfsi_master_transport_has_older(struct gfsi_master_transport *t);
 /* One frame, copied. UNAVAIL: no link; BUSY: its queue is full. Never blocks. Any thread. */
 int gfsi_master_transport_send(struct gfsi_master_transport *t, uint64_t peer,
                                const struct iovec *iov, int iovcnt);
