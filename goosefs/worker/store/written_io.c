@@ -230,7 +230,7 @@ static void changed(struct gfsi_worker_written_file *file, uint64_t offset, size
     if (len == 0) {
         return;
     }
-    file->dense = file->dense && offset <= atomic_load(&file->length);
+    file->in_order = file->in_order && offset == atomic_load(&file->length);
     if (end > atomic_load(&file->length)) {
         atomic_store(&file->length, end);
     }
@@ -252,7 +252,7 @@ static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, i
  * Linux 6.13 and later log a new timestamp with each write. */
 static bool appends_without_holes(const struct gfsi_worker_written_file *file, uint64_t offset)
 {
-    return file->dense && offset == atomic_load(&file->length) && file->spill == NULL;
+    return file->in_order && offset == atomic_load(&file->length) && file->spill == NULL;
 }
 
 /* Under `io`. */
@@ -363,7 +363,7 @@ static int truncate_once(struct gfsi_worker_written_file *file,
     }
     gfsi_worker_dir_prevent_preallocation(file->object.dir, fd, GFSI_WRITTEN_HEADER + length);
     gfsi_worker_written_cut_checksums(file, length, last);
-    file->dense = length == 0 || (file->dense && length <= atomic_load(&file->length));
+    file->in_order = length == 0 || (file->in_order && length == atomic_load(&file->length));
     atomic_store(&file->length, length);
     atomic_store(&file->lacks_victim, false);
     gfsi_worker_written_trim(file, fd);
@@ -479,7 +479,7 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
             .session = file->record.session,
             .crc = has_crc ? file->record.crc : 0,
             .has_crc = has_crc,
-            .dense = file->dense,
+            .in_order = file->in_order,
             .in_doubt = file->in_doubt,
             .in_memory = file->object.dir->in_memory,
             .ended = file->record.ended || file->record.boot != file->all->boot,

@@ -16,7 +16,7 @@
 #define LABELLED        16u
 #define SPILLED         32u
 #define SYNCED          64u /* a hint, which earlier releases drop */
-#define SPARSE          128u
+#define OUT_OF_ORDER    128u
 #define MISMATCH_FAILS  256u
 #define MISMATCH_DOUBTS 512u
 
@@ -127,7 +127,7 @@ size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
         .flags = htole32(LABELLED | (r->ended ? ENDED : 0) | (r->failed ? FAILED : 0) |
                          (r->sealed ? SEALED : 0) | (r->version_id != 0 ? SERVED : 0) |
                          (r->spill_id != 0 ? SPILLED : 0) | (r->synced ? SYNCED : 0) |
-                         (r->sparse ? SPARSE : 0) |
+                         (r->out_of_order ? OUT_OF_ORDER : 0) |
                          (r->mismatch == GFSI_MISMATCH_FAILS ? MISMATCH_FAILS : 0) |
                          (r->mismatch == GFSI_MISMATCH_DOUBTS ? MISMATCH_DOUBTS : 0)),
         .path_size = htole16((uint16_t)path_size),
@@ -209,7 +209,7 @@ int gfsi_worker_written_decode(const uint8_t *data, size_t len,
         .path = path,
         .upload = path + path_size,
         .label = label,
-        .sparse = (flags & SPARSE) != 0,
+        .out_of_order = (flags & OUT_OF_ORDER) != 0,
         .mismatch = (flags & MISMATCH_FAILS) != 0    ? GFSI_MISMATCH_FAILS
                     : (flags & MISMATCH_DOUBTS) != 0 ? GFSI_MISMATCH_DOUBTS
                                                      : GFSI_MISMATCH_BY_BOOT,

@@ -41,7 +41,7 @@ struct gfsi_worker_written_record {
     const char *path;
     const char *upload;     /* in parts, that has begun; "": none */
     struct gfs_label label; /* all zero in a record of version 1 */
-    bool sparse;            /* it has a checksum, but was not written in order: it may have holes */
+    bool out_of_order;      /* it has a checksum, and was changed in place or has holes */
     enum gfsi_worker_mismatch mismatch;
 };
 

@@ -4,5 +4,5 @@
 
 void gfs_test_mark_dense(struct gfsi_worker_written_file *file)
 {
-    file->dense = true;
+    file->in_order = true;
 }

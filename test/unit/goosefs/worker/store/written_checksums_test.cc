@@ -276,6 +276,19 @@ TEST_F(WrittenChecksums, a_power_failure_leaves_synced_bytes_readable_beside_los
     EXPECT_EQ(0U, gfsi_worker_store_damaged(store_));
 }
 
+TEST_F(WrittenChecksums, a_synced_file_that_has_lost_a_change_in_place_is_still_uploaded)
+{
+    ASSERT_EQ(0, Write({1}, 0, "synced b", true));
+    ASSERT_EQ(0, Sync({1}));
+    ASSERT_EQ(0, Write({1}, 7, "c"));
+    ASSERT_EQ(0, End({1}));
+    Damage(7);
+    Restart("boot-2");
+    EXPECT_TRUE(State().in_doubt);
+    ASSERT_EQ(0, Upload(1, 8)) << err_.text;
+    EXPECT_EQ("synced b", Uploaded());
+}
+
 TEST_F(WrittenChecksums, a_file_that_was_open_at_a_restart_has_them_for_what_is_written_then)
 {
     const std::string data = Noise(2 * kUnit);
