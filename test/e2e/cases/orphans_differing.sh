@@ -4,11 +4,17 @@
 . test/e2e/lost_journals.sh
 
 # Writes and syncs what each line says, and closes nothing: a close would end the file's writer. A directory stands for a
-# file of O_TMPFILE in it.
+# file of O_TMPFILE in it. While it waits, it repeats each file's last write, because a writer ends after 5 s without one.
 WRITER='
-import functools, os, sys
+import functools, os, select, sys
 descriptor = functools.cache(lambda path: os.open(path, (os.O_TMPFILE if os.path.isdir(path) else os.O_CREAT) | os.O_WRONLY))
-for path, offset, text in map(str.split, sys.stdin):
+last = {}
+while True:
+    while not select.select([sys.stdin], [], [], 1)[0]:
+        for fd, write in last.items():
+            os.pwrite(fd, *write)
+    path, offset, text = input().split()
+    last[descriptor(path)] = text.encode(), int(offset)
     os.pwrite(descriptor(path), text.encode(), int(offset))
     os.fsync(descriptor(path))
     print("synced", flush=True)'
@@ -24,7 +30,6 @@ for dropped in 1 2; do
     edited=edited-$dropped
     appended=appended-$dropped
     start
-    # Before the writes: a writer ends after 5 s without one.
     mapfile -t pids < <(goosefs ps | awk '$3 ~ /^[0-9]+$/ { print $3 }')
     worker=$(goosefs ps | awk '/-worker-/ { print $3 }' | sed -n "${dropped}p")
     supervisor=$(process_pid supervisor)
