@@ -153,12 +153,15 @@ static int is_copy(const struct tree *tree, const char *path, const struct gfs_u
         return 0;
     }
 
-    const int rc = gfsi_master_same_ends(tree->job, from, of, path, there);
+    int rc = gfsi_master_same_ends(tree->job, from, of, path, there);
 
-    /* Unreadable for good, or archived. */
-    return (is_refusal(rc) && tree->job->step->failures >= REFUSALS) || rc == GFS_EPRECONDITION
-               ? 0
-               : rc;
+    /* Unreadable for good. The step's earlier failures may have had other causes, so this refusal has to come twice. */
+    if (is_refusal(rc) && tree->job->step->failures >= REFUSALS) {
+        rc = gfsi_master_same_ends(tree->job, from, of, path, there);
+        rc = is_refusal(rc) ? 0 : rc;
+    }
+
+    return rc == GFS_EPRECONDITION ? 0 : rc; /* archived */
 }
 
 /* Somebody else may have something where a part of a directory is to go. Then that part gets another name. 1: *there is at

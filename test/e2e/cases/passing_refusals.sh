@@ -46,6 +46,8 @@ expect "the mode after a false 404" has_mode file 604
 mock "{\"set\": {\"random_etags\": true}, \"faults\": [$(refusal CopyObject ExpiredToken again/z)]}"
 mv "$MNT/to" "$MNT/again"
 wait_for 20 "half a copy" has_body again/a a
+# After so many failures, a refusal that is repeated counts as lasting.
+wait_for 60 "four attempts" has_tried CopyObject 8
 mock '{"faults": [{"operation": "GetObject", "key": "again/a", "applied": false, "status": 403}]}'
 expect "the end of the rename" goosefs fs persist --timeout 1m /
 expect "no conflict with our own copy" has_objects "again/a again/z file"
