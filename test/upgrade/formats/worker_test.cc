@@ -186,11 +186,16 @@ TEST_F(WorkerFormats, WrittenFile)
         encode();
     }
     record.version_id = 10;
-    encode();
+    record.out_of_order = true;
+    for (const auto mismatch : {GFSI_MISMATCH_FAILS, GFSI_MISMATCH_DOUBTS}) {
+        record.mismatch = mismatch;
+        encode();
+    }
 
-    // A record is of the version of its last magic number: later versions append to earlier ones.
-    ExpectKnown("written-file", records.substr(records.rfind("GWF"), 4),
-                records + Contents("written/"));
+    // The last magic number names a record's trailers. The digit behind it counts additions of flags.
+    const auto version = [&] { return records.substr(records.rfind("GWF"), 4) + ".1"; };
+
+    ExpectKnown("written-file", version(), records + Contents("written/"));
 
     records.clear();
     record.spill_id = 23;
@@ -199,7 +204,7 @@ TEST_F(WorkerFormats, WrittenFile)
         record.label.flags = flag;
         encode();
     }
-    ExpectKnown("written-file", records.substr(records.rfind("GWF"), 4), records);
+    ExpectKnown("written-file", version(), records);
 }
 
 TEST_F(WorkerFormats, SpillLog)

@@ -550,17 +550,17 @@ TEST_F(WrittenUpload, a_byte_that_the_disk_has_changed_does_not_reach_the_origin
     EXPECT_FALSE(std::filesystem::exists(dir_ + "/origin/dir/f"));
 }
 
-TEST_F(WrittenUpload, nor_does_one_in_a_part_that_was_sent_before)
+TEST_F(WrittenUpload, a_part_that_was_sent_before_the_damage_gives_the_right_object)
 {
     OpenBucket();
     Write(Random(12 * kMiB));
     bucket_.fail_part = 2;
     EXPECT_EQ(GFS_EPERM, Upload());
+    ASSERT_TRUE(bucket_.parts.contains(1));
     bucket_.fail_part = 0;
     Damage();
-    EXPECT_EQ(GFS_ECORRUPT, Upload());
-    EXPECT_EQ("", bucket_.object);
-    EXPECT_FALSE(bucket_.open);
+    ASSERT_EQ(0, Upload()) << err_.text;
+    EXPECT_TRUE(data_ == bucket_.object);
 }
 
 // As the masters tell of it.
