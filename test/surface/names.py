@@ -60,7 +60,11 @@ def in_sources(tree):
 
 
 def shown(tree):
-    pages = [tree / "README.md", *tree.glob("docs/*.md"), *tree.glob("docs/reference/*.md")]
+    pages = [
+        tree / "README.md",
+        *tree.glob("docs/*.md"),
+        *tree.glob("docs/reference/*.md"),
+    ]
     text = "".join(page.read_text() for page in pages)
     words = set(re.findall(r"[\w/.]*\w", " ".join(re.findall(r"`+([^`]+)`+", text))))
     mentioned = {name for name in in_sources(tree) if name.split()[-1] in words}

@@ -23,7 +23,7 @@ class Challenge : public testing::Test
     int Take(uint32_t magic, int16_t status, const std::string &body)
     {
         const gfs_data_header header = {
-            magic, GFS_DATA_PING, status, 0, 0, static_cast<uint32_t>(body.size()), 0};
+            magic, GFS_DATA_PING, status, 0, 0, static_cast<uint32_t>(body.size()), {0}};
         std::string wire =
             std::string(reinterpret_cast<const char *>(&header), sizeof(header)) + body;
         return gfs_challenge_take_answer(

@@ -25,7 +25,7 @@ struct gfs_challenge_answer {
 };
 
 /* Draws the nonce, and writes the frame to send. GFS_EIO: no random numbers. */
-int gfs_challenge_make(struct gfs_challenge *challenge, uint8_t frame[GFS_CHALLENGE_FRAME_SIZE],
+int gfs_challenge_make(struct gfs_challenge *challenge, uint8_t out[GFS_CHALLENGE_FRAME_SIZE],
                        struct gfs_err *err);
 
 /* Exactly `len` bytes of the connection, or an error. */
