@@ -62,6 +62,19 @@ function(gfs_program name)
     set_property(GLOBAL APPEND PROPERTY GFS_PROGRAMS ${name})
 endfunction()
 
+# gfs_sum_precompiled(INCLUDES): the bytes of a precompiled header differ in each clone, so ccache gets the
+# checksum of what the header includes. Otherwise a fresh clone would compile every test again.
+function(gfs_sum_precompiled includes)
+    set(source ${CMAKE_BINARY_DIR}/pch_includes.cc)
+    file(WRITE ${source} "${includes}")
+    get_target_property(dirs GTest::gtest INTERFACE_INCLUDE_DIRECTORIES)
+    list(TRANSFORM dirs PREPEND -I)
+    execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${dirs} -E -P -dD ${source}
+                    OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
+    string(SHA256 sum "${text}")
+    file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/gfs_test_pch.dir/cmake_pch.hxx.gch.sum "${sum}\n")
+endfunction()
+
 # gfs_precompile(TARGET): googletest and the standard headers that most tests use are parsed once for
 # all suites. Only with gcc: clang refuses a header that was compiled with other include directories.
 function(gfs_precompile target)
@@ -73,11 +86,13 @@ function(gfs_precompile target)
         add_executable(gfs_test_pch ${CMAKE_BINARY_DIR}/pch.cc)
         target_link_libraries(gfs_test_pch PRIVATE gfs_flags GTest::gtest GTest::gtest_main)
         target_compile_options(gfs_test_pch PRIVATE -pthread -fpch-preprocess)
-        target_precompile_headers(gfs_test_pch PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<gtest/gtest.h$<ANGLE-R>>")
-        foreach(header algorithm atomic chrono condition_variable filesystem fstream functional map
-                       mutex optional random set sstream string thread vector)
+        set(includes "")
+        foreach(header gtest/gtest.h algorithm atomic chrono condition_variable filesystem fstream functional
+                       map mutex optional random set sstream string thread vector)
             target_precompile_headers(gfs_test_pch PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
+            string(APPEND includes "#include <${header}>\n")
         endforeach()
+        gfs_sum_precompiled("${includes}")
     endif()
     get_target_property(c_sources ${target} SOURCES)
     list(FILTER c_sources INCLUDE REGEX "\\.c$")

@@ -80,7 +80,7 @@ endif()
 find_program(GFS_CCACHE ccache)
 if(GFS_CCACHE)
     # The sloppiness is what ccache's manual asks for with precompiled headers.
-    set(_ccache env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=true
+    set(_ccache env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=true CCACHE_PCH_EXTSUM=true
         CCACHE_SLOPPINESS=pch_defines,time_macros ${GFS_CCACHE})
     set(CMAKE_C_COMPILER_LAUNCHER ${_ccache})
     set(CMAKE_CXX_COMPILER_LAUNCHER ${_ccache})
