@@ -24,6 +24,10 @@ struct gfsi_fuse_file {
     bool has_local;
     int local;       /* a local file with the same bytes */
     unsigned copied; /* reads without it */
+    struct {
+        dev_t device;
+        ino_t number; /* 0: not known to this process */
+    } backing;        /* the file that the kernel got for passthrough */
 };
 
 /* With the lock. */
@@ -456,6 +460,25 @@ int gfsi_fuse_file_backing(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t v
     }
     end_read(t, f);
     return rc;
+}
+
+bool gfsi_fuse_file_backing_is(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd,
+                               bool is_new)
+{
+    struct stat st;
+
+    if (fstat(fd, &st) != 0) {
+        return false;
+    }
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct gfsi_fuse_file *f = find(t, node, version);
+
+    if (f != NULL && (is_new || f->backing.number == 0)) {
+        f->backing.device = st.st_dev;
+        f->backing.number = st.st_ino;
+    }
+    return f != NULL && f->backing.device == st.st_dev && f->backing.number == st.st_ino;
 }
 
 void gfsi_fuse_file_local_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd)

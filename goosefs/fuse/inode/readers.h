@@ -46,6 +46,9 @@ ssize_t gfsi_fuse_file_read(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
  * gfs_fuse_backend_ops. */
 int gfsi_fuse_file_backing(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
                            int *out_fd);
+/* Is `fd` the file that the kernel has for passthrough? is_new: the kernel has just got it. */
+bool gfsi_fuse_file_backing_is(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd,
+                               bool is_new);
 
 /* A local file with the bytes of a pair that is open, to read from instead of asking the backend.
  * keep: takes `fd`; it is closed when the pair is not in use any more, or at once when there is one

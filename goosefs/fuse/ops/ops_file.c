@@ -44,7 +44,9 @@ static uint32_t find_local(struct gfs_fuse *fuse, uint64_t node, uint64_t versio
     if (may_back && gfsi_fuse_skip_forgo(fuse, "a file has a backing file")) {
         id = gfsi_fuse_backing_open(fuse, node, fd);
     }
-    if (id <= 0 && fuse->splice) {
+    if (id > 0) {
+        (void)gfsi_fuse_file_backing_is(&fuse->inodes, node, version, fd, true);
+    } else if (fuse->splice) {
         gfsi_fuse_file_local_keep(&fuse->inodes, node, version, GFS_TAKE_FD(fd));
     }
     return id > 0 ? (uint32_t)id : 0;
@@ -83,8 +85,18 @@ enum gfsi_fuse_io_mode gfsi_fuse_count_cached(struct gfs_fuse *fuse, uint64_t no
     return mode;
 }
 
+/* All opens of a node must name one backing file, but a later one reads it only if the worker still vouches for it. */
+static bool is_backing_verified(struct gfs_fuse *fuse, uint64_t node, uint64_t version)
+{
+    int fd gfs_auto_fd = -1;
+
+    return gfsi_fuse_file_backing(&fuse->inodes, node, version, &fd) == 0 &&
+           gfsi_fuse_file_backing_is(&fuse->inodes, node, version, fd, false);
+}
+
+/* *out_distrusted: reads have to come here in spite of passthrough mode. */
 static enum gfsi_fuse_io_mode choose_mode(struct gfs_fuse *fuse, uint64_t node, uint64_t version,
-                                          uint32_t *out_id)
+                                          uint32_t *out_id, bool *out_distrusted)
 {
     enum gfsi_fuse_io_mode mode;
 
@@ -97,6 +109,8 @@ static enum gfsi_fuse_io_mode choose_mode(struct gfs_fuse *fuse, uint64_t node, 
     if (gfsi_fuse_mode_join(&fuse->inodes, node, &mode, out_id)) {
         if (mode != GFSI_IO_PASSTHROUGH) {
             find_splice_source(fuse, node, version);
+        } else {
+            *out_distrusted = !is_backing_verified(fuse, node, version);
         }
         return mode;
     }
@@ -156,15 +170,16 @@ static void finish_open(struct gfs_fuse *fuse, fuse_req_t req, const struct gfs_
 {
     uint64_t version = attr->version;
     uint32_t id = 0;
-    enum gfsi_fuse_io_mode mode = choose_mode(fuse, attr->node, version, &id);
+    bool distrusted = false;
+    enum gfsi_fuse_io_mode mode = choose_mode(fuse, attr->node, version, &id, &distrusted);
 
     fi->fh = version | (uint64_t)mode;
     gfsi_libfuse_set_backing(fi, id);
     /* The kernel pads the last page with zeros. If a longer size overtakes that READ's answer, the zeros count as data. */
-    fi->direct_io = mode == GFSI_IO_DIRECT || (mode == GFSI_IO_CACHED && attr->open);
+    fi->direct_io = distrusted || mode == GFSI_IO_DIRECT || (mode == GFSI_IO_CACHED && attr->open);
     fi->keep_cache = mode == GFSI_IO_CACHED && gfsi_fuse_pages_are_final(&fuse->inodes, attr);
     gfsi_fuse_answer_is(0, version, mode == GFSI_IO_PASSTHROUGH ? "passthrough" : NULL);
-    if (mode == GFSI_IO_PASSTHROUGH) {
+    if (mode == GFSI_IO_PASSTHROUGH && !distrusted) {
         gfs_metric_add(fuse->passthrough_opens, 1);
         gfs_metric_add(fuse->passthrough_bytes, (int64_t)attr->size);
     }

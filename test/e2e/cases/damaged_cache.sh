@@ -28,6 +28,7 @@ doctor_counts() {
 }
 
 marked large 9 >"$ORIGIN/large"
+marked held 3 >"$ORIGIN/held"
 marked small 0 >"$ORIGIN/small"
 marked unread 5 >"$ORIGIN/unread"
 expect "a read-only data set" goosefs up --detach "file://$ORIGIN" "$STATE/mnt"
@@ -37,6 +38,14 @@ damage large
 damage small
 expect "the origin's bytes of the large file" reads_right large "$ORIGIN/large"
 expect "the origin's bytes of the small file" reads_right small "$ORIGIN/small"
+
+# The second reader comes when the worker has fetched the file again, and the kernel still has the damaged one.
+exec 7<"$STATE/mnt/held"
+damage held
+expect "the origin's bytes for a new open beside an older one" reads_right held "$ORIGIN/held"
+expect "another load" goosefs fs load /held
+expect "the origin's bytes once more" reads_right held "$ORIGIN/held"
+exec 7<&-
 
 goosefs down
 damage unread
