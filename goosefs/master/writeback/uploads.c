@@ -217,8 +217,9 @@ static void note_loss(struct gfsi_master_follow *f, struct gfsi_master_step *ste
 
     gfs_err_set(
         &step->err, step->rc,
-        "a written file is lost: no worker has all its bytes. Save what 'goosefs fs cat' prints, "
-        "and the origin's version; then remove or rewrite the file, which deletes that version. "
+        "a written file is lost: no worker has all its bytes. Save what 'dd conv=noerror,sync' "
+        "reads, and the origin's version; then remove or rewrite the file, which deletes that "
+        "version. "
         "Its path at the origin is %s",
         work->to);
     if (!step->told_lost) {

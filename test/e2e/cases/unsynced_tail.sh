@@ -11,7 +11,7 @@ start() {
 advises_a_copy() {
     goosefs fs persist --timeout 2s /log >"$STATE/persist.txt" 2>&1 || true
     goosefs fs stat /log >>"$STATE/persist.txt"
-    grep -q "Save what 'goosefs fs cat' prints" "$STATE/persist.txt"
+    grep -q "Save what 'dd conv=noerror,sync' reads" "$STATE/persist.txt"
 }
 finds_loss() {
     goosefs fsadmin doctor >"$STATE/doctor.txt" 2>&1 || true
