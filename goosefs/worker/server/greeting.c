@@ -87,6 +87,7 @@ int gfsi_worker_conn_admit(struct gfsi_worker_conn *conn, const struct gfs_data_
     char reason[128];
 
     if (level < 0) {
+        gfsi_worker_conn_log_refusal(conn, "the caller speaks another protocol");
         return GFS_EPROTO;
     }
     if (level != GFS_PROTOCOL_LEVEL) {
