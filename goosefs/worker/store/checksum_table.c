@@ -33,7 +33,8 @@ struct gfsi_worker_checksums {
     size_t capacity;
     uint64_t found_units; /* that the file had when the table was filled, and still has */
     uint64_t group_units;
-    struct group *groups; /* of those units. NULL: they are unknown */
+    struct group *groups; /* of those units. NULL: they are unknown ... */
+    uint64_t adopted;     /* ... from this one on */
 };
 
 /* ---- sums ----------------------------------------------------------------------------------- */
@@ -168,7 +169,7 @@ static bool has_page(const struct gfsi_worker_checksums *table, size_t index, ui
 static enum gfsi_worker_unit_state state_without_page(const struct gfsi_worker_checksums *table,
                                                       uint64_t unit)
 {
-    if (unit >= table->found_units) {
+    if (unit >= table->found_units || unit < table->adopted) {
         return GFSI_UNIT_HOLE;
     }
     return table->groups != NULL ? table->groups[unit / table->group_units].state
@@ -177,7 +178,9 @@ static enum gfsi_worker_unit_state state_without_page(const struct gfsi_worker_c
 
 static uint64_t group_end(const struct gfsi_worker_checksums *table, uint64_t unit)
 {
-    const uint64_t end = (unit / table->group_units + 1) * table->group_units;
+    const uint64_t end = unit < table->adopted
+                             ? table->adopted
+                             : (unit / table->group_units + 1) * table->group_units;
 
     return end < table->found_units ? end : table->found_units;
 }
@@ -291,10 +294,42 @@ void gfsi_worker_checksums_cut(struct gfsi_worker_checksums *table, uint64_t uni
     }
     table->n_pages = index;
     table->found_units = units < table->found_units ? units : table->found_units;
+    table->adopted = units < table->adopted ? units : table->adopted;
     if (units == 0) {
         free(GFS_TAKE_PTR(table->groups));
         table->group_units = ONE_GROUP;
     }
+}
+
+/* ---- unknown units -------------------------------------------------------------------------- */
+
+bool gfsi_worker_checksums_find_unknown(struct gfsi_worker_checksums *table, uint64_t *out_from,
+                                        uint64_t *out_to)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
+
+    *out_from = table->adopted;
+    *out_to = table->found_units;
+    return table->groups == NULL && *out_from < *out_to;
+}
+
+void gfsi_worker_checksums_adopt(struct gfsi_worker_checksums *table, uint64_t unit, uint32_t sum)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
+
+    for (uint64_t at = table->adopted, end = 0; at <= unit; at = end) {
+        if (look_up(table, at, &end).state != GFSI_UNIT_UNKNOWN) {
+            continue;
+        }
+        if (at == unit || has_page(table, find_page(table, at), at)) {
+            put(table, at, (struct gfsi_worker_unit){at == unit ? sum : 0, GFSI_UNIT_KNOWN});
+            end = at + 1;
+        } else if (end > unit) {
+            end = unit;
+        }
+        table->adopted = end;
+    }
+    table->adopted = unit + 1;
 }
 
 /* ---- groups --------------------------------------------------------------------------------- */

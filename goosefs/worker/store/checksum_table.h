@@ -9,7 +9,7 @@
  *   state     what may be trusted
  *   hole      the unit was never written, so it has zeros
  *   known     the sum is that of the bytes that were written
- *   unknown   nothing: the file was open when the worker stopped, or the bytes have never left the origin
+ *   unknown   nothing: the file was open when the worker stopped and is not adopted yet, or the bytes have never left the origin
  *   pending   nothing yet
  *   doubted   its group has failed, perhaps only because a reboot has lost unsynced bytes beside synced ones
  *   damaged   its group has failed
@@ -76,6 +76,12 @@ void gfsi_worker_checksums_set(struct gfsi_worker_checksums *table, uint64_t uni
                                struct gfsi_worker_unit entry);
 /* The units from `units` on become holes. Unless that is 0, no group may be pending. */
 void gfsi_worker_checksums_cut(struct gfsi_worker_checksums *table, uint64_t units);
+
+/* The units [*out_from, *out_to) of gfsi_worker_checksums_set_unknown are still to be adopted. */
+bool gfsi_worker_checksums_find_unknown(struct gfsi_worker_checksums *table, uint64_t *out_from,
+                                        uint64_t *out_to);
+/* One of them gets the sum of its present bytes, and those before it have zeros. Units that were written since keep theirs. */
+void gfsi_worker_checksums_adopt(struct gfsi_worker_checksums *table, uint64_t unit, uint32_t sum);
 
 /* Finds the first pending group that ends behind `unit`. Its units [*out_from, *out_to) are still to be read. */
 bool gfsi_worker_checksums_find_pending(struct gfsi_worker_checksums *table, uint64_t unit,

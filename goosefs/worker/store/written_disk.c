@@ -127,6 +127,18 @@ int gfsi_worker_written_sync_unlocked(struct gfsi_worker_written_file *file, int
     return rc;
 }
 
+int gfsi_worker_written_poll_disk(struct gfsi_worker_written_file *owner, int fd,
+                                  struct gfs_err *err)
+{
+    const int errnum = gfsi_worker_disk_poll(fd);
+
+    /* XFS passes the device's code on, such as ENODATA for a medium error. */
+    if (errnum != 0) {
+        return fail_and_record(owner, errnum == ENOSPC ? ENOSPC : EIO, err);
+    }
+    return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
+}
+
 int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd,
                                    struct gfs_err *err)
 {
@@ -138,13 +150,8 @@ int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd
 
     /* The kernel reports an error of any page, and only once: with `io`, a concurrent flush finds the file failed. */
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&owner->io);
-    const int errnum = gfsi_worker_disk_poll(fd);
 
-    /* XFS passes the device's code on, such as ENODATA for a medium error. */
-    if (errnum != 0) {
-        return fail_and_record(owner, errnum == ENOSPC ? ENOSPC : EIO, err);
-    }
-    return atomic_load(&owner->failed) ? fail(owner, EIO, err) : 0;
+    return gfsi_worker_written_poll_disk(owner, fd, err);
 }
 
 /* With a pin; NULL: there is none. The pin's end puts the file last, so a whole round keeps the queue's order. */

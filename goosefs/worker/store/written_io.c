@@ -452,6 +452,7 @@ int gfsi_worker_written_end(struct gfsi_worker_written_file *file,
     file->record.ended = true;
     file->record.synced = synced || (file->flushed == file->edits && !file->in_doubt);
     gfsi_worker_written_take_label(file, ticket);
+    gfsi_worker_written_adopt_checksums(file);
     gfsi_worker_written_record_checksum(file);
     rc = gfsi_worker_written_note(file, false, err);
     file->record.ended = rc == 0;

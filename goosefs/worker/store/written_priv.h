@@ -240,6 +240,8 @@ int gfsi_worker_written_verify_base(struct gfsi_worker_written_file *base, struc
 /* Under `io`, before a change: reads all pending groups. */
 int gfsi_worker_written_settle_checksums(struct gfsi_worker_written_file *file,
                                          struct gfs_err *err);
+/* Under `io`, at a close: gives checksums to as many bytes from before the start as a request may read. The scrubber does the rest. */
+void gfsi_worker_written_adopt_checksums(struct gfsi_worker_written_file *file);
 gfsi_worker_scrub_fn gfsi_worker_written_scrub;
 
 /* ---- written_label.c: under `io` ---- */
@@ -282,6 +284,9 @@ int gfsi_worker_written_sync_unlocked(struct gfsi_worker_written_file *file, int
 /* Without `io`, after a read: fails the file if the kernel's write-back has lost pages, which then read as their former bytes. */
 int gfsi_worker_written_check_disk(struct gfsi_worker_written_file *file, int fd,
                                    struct gfs_err *err);
+/* The same under the `io` of the version that has the disk file. */
+int gfsi_worker_written_poll_disk(struct gfsi_worker_written_file *owner, int fd,
+                                  struct gfs_err *err);
 /* That the directory has its name, or has it no more. */
 int gfsi_worker_written_sync_name(struct gfsi_worker_written_file *file, struct gfs_err *err);
 /* Bytes and record; a failure is for good, because the kernel forgets it. */

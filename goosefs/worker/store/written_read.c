@@ -207,6 +207,65 @@ static int check_budget(const struct gfsi_worker_written_reader *reader, struct 
                              reader->file->id);
 }
 
+/* ---- unknown units -------------------------------------------------------------------------- */
+
+/* Under `io`. Gives the next units that the start found without a checksum that of their present bytes. False: there are none, or
+ * they can't be trusted. A checksum would vouch for what a reboot or the kernel's write-back has lost. */
+static bool adopt_some(struct gfsi_worker_written_reader *reader)
+{
+    struct gfsi_worker_written_file *file = reader->file;
+    uint64_t from = 0;
+    uint64_t to = 0;
+
+    if (file->in_doubt || file->spill != NULL || file->base != NULL || file->successor != NULL ||
+        !gfsi_worker_checksums_find_unknown(file->checksums, &from, &to)) {
+        return false;
+    }
+
+    const int fd = gfsi_worker_written_fd(file, NULL);
+
+    for (int i = 0; i < STEP_UNITS && from < to; i++) {
+        const uint64_t unit = skip_holes(file, from, to);
+
+        if (fd < 0 || fill(reader, unit, NULL) < 0 ||
+            gfsi_worker_written_poll_disk(file, fd, NULL) < 0 ||
+            !gfsi_worker_checksums_reserve(file->checksums)) {
+            return false;
+        }
+        gfsi_worker_checksums_adopt(file->checksums, unit,
+                                    gfsi_worker_sum_of(reader->data, reader->len, unit * UNIT));
+        reader->bytes_read += reader->len;
+        from = unit + 1;
+    }
+    return true;
+}
+
+void gfsi_worker_written_adopt_checksums(struct gfsi_worker_written_file *file)
+{
+    struct gfsi_worker_written_reader reader gfsi_worker_auto_reader = {.file = file};
+
+    while (reader.bytes_read < REQUEST_MAX && adopt_some(&reader)) {
+    }
+}
+
+/* The scrubber's step. The last one completes the record of a closed file. */
+static bool adopt_step(struct gfsi_worker_written_reader *reader)
+{
+    struct gfsi_worker_written_file *file = reader->file;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&file->io);
+    uint64_t from = 0;
+    uint64_t to = 0;
+
+    if (!adopt_some(reader)) {
+        return false;
+    }
+    if (file->record.ended && !gfsi_worker_checksums_find_unknown(file->checksums, &from, &to)) {
+        gfsi_worker_written_record_checksum(file);
+        (void)gfsi_worker_written_note(file, file->recorded, NULL);
+    }
+    return true;
+}
+
 /* ---- units ---------------------------------------------------------------------------------- */
 
 static bool is_acceptable(const struct gfsi_worker_written_reader *reader,
@@ -406,6 +465,9 @@ uint64_t gfsi_worker_written_scrub(struct gfsi_worker_object *object,
                                                                         .takes_doubted = true};
     const uint64_t length = atomic_load(&file->length);
 
+    if (adopt_step(&reader)) {
+        return reader.bytes_read;
+    }
     /* A spilled file would have to be downloaded. */
     cursor->is_done = atomic_load(&file->failed) || file->spill != NULL ||
                       gfsi_worker_written_verify_step(&reader, &cursor->at, length, NULL) < 0 ||

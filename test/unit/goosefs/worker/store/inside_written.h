@@ -10,6 +10,10 @@ struct gfsi_worker_written_file;
 
 /* As if all its zeros had been written, to a disk that compresses them. */
 void gfs_test_mark_dense(struct gfsi_worker_written_file *file);
+/* As if the file had been open at a restart, and its first unit could not be adopted. */
+void gfs_test_forget_checksums(struct gfsi_worker_written_file *file);
+/* One whole pass of the scrubber. */
+void gfs_test_scrub(struct gfsi_worker_written_file *file);
 
 #ifdef __cplusplus
 }

@@ -4,6 +4,7 @@
 #include <gfs/base/crc32c.h>
 
 #include "../written_versions.h"
+#include "inside_written.h"
 
 namespace
 {
@@ -299,6 +300,56 @@ TEST_F(WrittenChecksums, a_file_that_was_open_at_a_restart_has_them_for_what_is_
     Damage(2 * kUnit);
     EXPECT_TRUE(data.substr(0, kUnit) == Bytes(0, kUnit));
     EXPECT_EQ("CORRUPT", Bytes(2 * kUnit, 1));
+}
+
+TEST_F(WrittenChecksums, the_close_gives_them_to_the_bytes_from_before_a_restart)
+{
+    const std::string head = Noise(2 * kUnit + 5);
+    std::string data = head + std::string(100 * kUnit, '\0') + head;
+
+    ASSERT_EQ(0, Write({1}, 0, head, true));
+    ASSERT_EQ(0, Write({1}, data.size() - head.size(), head));
+    Restart();
+    for (const uint64_t at : {uint64_t{7}, 20 * kUnit, 50 * kUnit + 9, uint64_t{data.size()}}) {
+        ASSERT_EQ(0, Write({1}, at, head.substr(0, kUnit)));
+        data.replace(at, kUnit, head.substr(0, kUnit));
+    }
+    ASSERT_EQ(0, End({1}));
+    ASSERT_TRUE(State().has_crc);
+    EXPECT_EQ(Crc(data), State().crc);
+    EXPECT_TRUE(data == Bytes(0, data.size()));
+
+    Damage(2 * kUnit);
+    Restart();
+    EXPECT_EQ("CORRUPT", Bytes(2 * kUnit, 1));
+}
+
+TEST_F(WrittenChecksums, the_scrubber_gives_them_to_what_a_close_has_left)
+{
+    const std::string data = Noise(2 * kGroup + 40 * kUnit);
+
+    ASSERT_EQ(0, Write({1}, 0, data, true));
+    Restart();
+    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, With({1, 0, 0}, false, [](File *file, auto *) {
+                  gfs_test_scrub(file);
+                  return 0;
+              }));
+    Restart();
+    ASSERT_TRUE(State().has_crc);
+    EXPECT_EQ(Crc(data), State().crc);
+}
+
+TEST_F(WrittenChecksums, unsynced_bytes_from_before_a_power_failure_get_none)
+{
+    ASSERT_EQ(0, Write({1}, 0, Noise(2 * kUnit), true));
+    Restart("boot-2");
+    ASSERT_EQ(0, With({1, 0, 0}, false, [](File *file, auto *) {
+                  gfs_test_scrub(file);
+                  return 0;
+              }));
+    ASSERT_EQ(0, End({1, GFS_LABEL_CURRENT, GFSI_WRITTEN_MASTERS}));
+    EXPECT_FALSE(State().has_crc);
 }
 
 } // namespace

@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 
 #include "../written_versions.h"
+#include "inside_written.h"
 
 namespace
 {
@@ -206,6 +207,14 @@ class WrittenPower : public WrittenVersions
 
     std::string boot_;
     int boots_ = 1;
+
+    int EndWithoutChecksums()
+    {
+        return WrittenVersions::With({1}, false, [&](File *file, auto *ticket) {
+            gfs_test_forget_checksums(file);
+            return gfsi_worker_written_end(file, ticket, &err_);
+        });
+    }
 };
 
 TEST_F(WrittenPower, synced_bytes_survive_a_failure_at_each_step_of_later_appends)
@@ -368,8 +377,7 @@ TEST_F(WrittenPower, an_error_of_the_sync_that_begins_a_session_outlasts_the_pro
 TEST_F(WrittenPower, a_file_without_a_checksum_is_not_uploaded_after_the_disk_has_lost_pages)
 {
     ASSERT_EQ(0, Write({1}, 0, "ab", true));
-    Restart(); // so it has no checksum
-    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, EndWithoutChecksums());
     g_disk.broken = true;
     EXPECT_EQ(GFS_EIO, Upload(1, 2));
     g_disk.broken = false;
@@ -396,8 +404,7 @@ TEST_F(WrittenPower, an_idle_file_is_not_read_after_the_disk_has_lost_pages)
 TEST_F(WrittenPower, a_medium_error_of_xfs_counts_as_lost_pages)
 {
     ASSERT_EQ(0, Write({1}, 0, "ab", true));
-    Restart(); // so it has no checksum
-    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, EndWithoutChecksums());
     g_disk.write_back_error = ENODATA;
     g_disk.broken = true;
     EXPECT_EQ(GFS_EIO, Upload(1, 2));
@@ -411,8 +418,7 @@ TEST_F(WrittenPower, lost_pages_are_not_uploaded_as_a_hole)
 
     ASSERT_EQ(0, Write({1}, kPage, Noise(kPage), true));
     ASSERT_EQ(0, Write({1}, 0, Noise(kPage)));
-    Restart(); // so it has no checksum
-    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, EndWithoutChecksums());
 
     const int fd = open(FilesIn("/written/").at(0).c_str(), O_WRONLY | O_CLOEXEC);
     const off_t end = lseek(fd, 0, SEEK_END);
@@ -473,8 +479,7 @@ TEST_F(WrittenPower, a_replicas_source_tells_that_its_disk_has_lost_pages)
     };
 
     ASSERT_EQ(0, Write({1}, 0, "ab", true));
-    Restart(); // so it has no checksum
-    ASSERT_EQ(0, End({1}));
+    ASSERT_EQ(0, EndWithoutChecksums());
     EXPECT_EQ(0, check());
     g_disk.broken = true;
     EXPECT_EQ(GFS_EIO, check());
