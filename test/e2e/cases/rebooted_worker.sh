@@ -33,6 +33,15 @@ start_rebooted 1 "intact=0 "
 
 is_intact() { nodes_goosefs fs cat "/data/$1" | cmp - "$STATE/${2:-plain}"; }
 
+# The masters may have repaired the damaged copy before the sound one went away.
+is_intact_or_refused() {
+    if nodes_goosefs fs cat "/data/$1" >"$STATE/got" 2>"$STATE/refusal"; then
+        cmp "$STATE/got" "$STATE/plain"
+    else
+        grep "are not what was written" "$STATE/refusal"
+    fi
+}
+
 for n in 1 2; do
     expect "the sound copy for a reader" is_intact read$n
     echo more | node_run 2 dd of="$NODE_DATA/appended$n" oflag=append conv=notrunc,fsync status=none
@@ -43,7 +52,7 @@ node_kill_worker 2
 for n in 1 2; do
     expect "a repair by the next writer" is_intact appended$n longer
     expect "a repair by fsync" is_intact synced$n
-    expect "a copy in doubt as the last resort" [ "$(nodes_goosefs fs cat /data/read$n | wc -c)" = 300000 ]
+    expect "no wrong bytes from the damaged copy" is_intact_or_refused read$n
 done
 
 # The masters may have repaired a copy before its fsync. That fsync opens no writer, and leaves the file to this check.
