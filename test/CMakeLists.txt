@@ -12,6 +12,8 @@ endforeach()
 
 # The case saturates the processors by itself, and limits how long a master may take to answer.
 set_tests_properties(e2e.hostile PROPERTIES RUN_SERIAL ON)
+# A reader that waits long for a processor between open and read gets ESTALE, as docs/semantics.md allows for other nodes.
+set_tests_properties(e2e.removal_races PROPERTIES RUN_SERIAL ON)
 
 gfs_suite(ufs_writes_test e2e e2e/cases/writes.sh)
 
