@@ -1,0 +1,311 @@
+// When requests take effect, and what the faults of the store do to them.
+#include "store.h"
+
+#include <algorithm>
+
+#include "store_bucket.h"
+#include "store_exchange.h"
+
+namespace sim::s3
+{
+namespace
+{
+
+using model::FaultKind;
+
+enum class Fate : uint8_t {
+    Served,
+    Reset,
+    ServerError,
+    ErrorInBody,
+    Silence,
+    CutShort,
+    Late,
+    Repeated,
+};
+
+constexpr const char *FATE_NAMES[] = {
+    "served",  "reset",     "server error", "error in the body",
+    "silence", "cut short", "late",         "repeated",
+};
+
+constexpr unsigned bit(Operation operation)
+{
+    return 1U << static_cast<unsigned>(operation);
+}
+
+constexpr unsigned ALL = ~0U;
+constexpr unsigned COPIES = bit(Operation::CopyObject) | bit(Operation::UploadPartCopy);
+constexpr unsigned COMPLETES = bit(Operation::CompleteMultipartUpload);
+constexpr unsigned DELETES = bit(Operation::DeleteObject) | bit(Operation::DeleteObjects);
+constexpr unsigned CHANGES =
+    bit(Operation::PutObject) | bit(Operation::CopyObject) | COMPLETES | DELETES;
+constexpr unsigned WRITES = CHANGES | COPIES | bit(Operation::CreateMultipartUpload) |
+                            bit(Operation::UploadPart) | bit(Operation::AbortMultipartUpload);
+constexpr unsigned DOWNLOADS =
+    bit(Operation::GetObject) | bit(Operation::ListObjects) | bit(Operation::ListParts);
+
+// Each fate, and the operations that can meet it.
+constexpr std::pair<Fate, unsigned> MISHAPS[] = {
+    {Fate::Reset, ALL},       {Fate::ServerError, ALL},    {Fate::ErrorInBody, COPIES | COMPLETES},
+    {Fate::Silence, ALL},     {Fate::CutShort, DOWNLOADS}, {Fate::Late, WRITES},
+    {Fate::Repeated, WRITES},
+};
+
+// A fault that hits one kind of request lets a sequence of requests, such as a rename, get halfway.
+constexpr unsigned TARGETS[] = {
+    ALL,
+    ALL,
+    ALL,
+    WRITES,
+    WRITES,
+    COPIES,
+    DELETES,
+    COMPLETES | bit(Operation::UploadPart),
+    bit(Operation::PutObject),
+    bit(Operation::GetObject),
+    bit(Operation::HeadObject),
+    bit(Operation::ListObjects),
+};
+
+// Only a rate near 1 outlasts the driver's retries.
+constexpr double RATES[] = {0.05, 0.2, 0.5, 0.9, 1};
+
+struct ActiveFault {
+    model::Fault fault;
+    // These are for StoreFaulty.
+    std::vector<std::pair<Fate, unsigned>> mishaps;
+    double rate = 0;
+};
+
+std::vector<ActiveFault> &active_faults()
+{
+    static std::vector<ActiveFault> faults;
+
+    return faults;
+}
+
+template <typename Items> auto pick(const Items &items)
+{
+    return items[random_below(std::size(items))];
+}
+
+void draw_mix(ActiveFault &active)
+{
+    const unsigned targets = pick(TARGETS);
+
+    active.rate = pick(RATES);
+    while (active.mishaps.empty()) {
+        for (const auto &[fate, operations] : MISHAPS) {
+            if ((operations & targets) != 0 && chance(0.35)) {
+                active.mishaps.emplace_back(fate, operations & targets);
+                trace("store: fate '{}' for the operations {:#x} at a rate of {}",
+                      FATE_NAMES[static_cast<int>(fate)], operations & targets, active.rate);
+            }
+        }
+    }
+}
+
+Fate draw_fate(Operation operation)
+{
+    for (const ActiveFault &active : active_faults()) {
+        std::vector<Fate> fates;
+
+        for (const auto &[fate, operations] : active.mishaps) {
+            if ((operations & bit(operation)) != 0) {
+                fates.push_back(fate);
+            }
+        }
+        if (!fates.empty() && chance(active.rate)) {
+            return pick(fates);
+        }
+    }
+    return Fate::Served;
+}
+
+Nanos draw_slowness(Operation operation)
+{
+    Nanos longest = 0;
+
+    for (const ActiveFault &active : active_faults()) {
+        if (active.fault.kind == FaultKind::StoreSlow && (CHANGES & bit(operation)) != 0) {
+            longest = std::max(longest, active.fault.duration / 4);
+        }
+    }
+    return longest > 0 ? random_between(0, longest) : 0;
+}
+
+// The status is that of the operation, which the sender may never learn. 0: it was not executed.
+void trace_request(const Exchange &exchange, int status, std::string_view fate)
+{
+    if (!is_tracing) {
+        return;
+    }
+
+    std::string details;
+
+    for (const auto &[name, value] : exchange.request.headers) {
+        if (name.starts_with("if-") || name.starts_with("x-amz-copy-") || name == "range") {
+            details += std::format(" {}={}", name, value);
+        }
+    }
+    trace("store: {} from {}{} bytes={}: {}, {}", exchange.request.line,
+          exchange.sender != nullptr ? exchange.sender->name : "the simulator", details,
+          exchange.request.body->size(), status != 0 ? std::to_string(status) : "no effect", fate);
+}
+
+void execute_unanswered(const std::shared_ptr<Exchange> &exchange, Nanos delay, const char *why)
+{
+    at(now() + delay, [=] { trace_request(*exchange, execute(exchange->request).status, why); });
+}
+
+// A sender that was killed cannot say that it has gone, so this polls.
+void execute_when_abandoned(const std::shared_ptr<Exchange> &exchange)
+{
+    if (exchange->is_abandoned || (exchange->sender != nullptr && !exchange->sender->is_alive)) {
+        execute_unanswered(exchange, random_between(SECOND, 24 * SECOND), "arrived late");
+    } else {
+        at(now() + SECOND, [=] { execute_when_abandoned(exchange); });
+    }
+}
+
+// What the sender gets in place of the store's response. None: a reset.
+std::optional<Response> disturb(Fate fate, Response response)
+{
+    switch (fate) {
+    case Fate::Reset: return std::nullopt;
+    case Fate::ErrorInBody: return error_response(200, "InternalError");
+    case Fate::ServerError:
+        return chance(0.5) ? error_response(500, "InternalError") : error_response(503, "SlowDown");
+    case Fate::Late: // Only a gateway can answer a request that the store has yet to execute.
+        return chance(0.5) ? std::optional(Response{504, {}, {}, {}}) : std::nullopt;
+    default: return response;
+    }
+}
+
+void respond(const std::shared_ptr<Exchange> &exchange, std::optional<Response> response, Fate fate,
+             Nanos delay)
+{
+    if (response) {
+        std::string_view &body = response->body;
+
+        if (response->status != 204) {
+            response->headers["content-length"] = std::to_string(body.size());
+        }
+        if (exchange->request.line.starts_with("HEAD")) {
+            body = {};
+        } else if (fate == Fate::CutShort && !body.empty()) {
+            body = body.substr(0, random_below(body.size()));
+        }
+    }
+    at(now() + delay, [exchange, arrived = std::move(response)]() mutable {
+        exchange->is_reset = !arrived;
+        exchange->response = std::move(arrived);
+        exchange->waiters.wake_all();
+    });
+}
+
+void serve(const std::shared_ptr<Exchange> &exchange, Nanos response_delay)
+{
+    const Fate fate = draw_fate(exchange->request.operation);
+    const bool is_answered_truly =
+        fate == Fate::Served || fate == Fate::CutShort || fate == Fate::Repeated;
+    const bool takes_effect = is_answered_truly || (fate != Fate::Late && chance(0.5));
+    Response response = takes_effect ? execute(exchange->request) : Response{};
+
+    trace_request(*exchange, takes_effect ? response.status : 0,
+                  FATE_NAMES[static_cast<int>(fate)]);
+    if (fate == Fate::Repeated) {
+        const Nanos longest = chance(0.5) ? 100 * MILLISECOND : 4 * SECOND;
+
+        execute_unanswered(exchange, random_between(MILLISECOND, longest), "arrived again");
+    }
+    if (fate == Fate::Late) {
+        execute_when_abandoned(exchange);
+    }
+    if (fate != Fate::Silence && (fate != Fate::Late || chance(0.7))) {
+        respond(exchange, disturb(fate, std::move(response)), fate, response_delay);
+    }
+}
+
+class OtherTool final : public model::Bucket
+{
+  public:
+    void put(const std::string &key, std::string bytes) override
+    {
+        const Md5 md5 = md5_of(bytes);
+
+        trace("store: another tool puts {} bytes={} etag={}", key, bytes.size(), hex(md5));
+        store_object(key, new_object(std::make_shared<const std::string>(std::move(bytes)), md5),
+                     true);
+    }
+
+    void remove(const std::string &key) override
+    {
+        trace("store: another tool deletes {}", key);
+        remove_object(key, true);
+    }
+
+    void observe(std::function<void(const model::BucketChange &)> observer) override
+    {
+        bucket_state().observers.push_back(std::move(observer));
+    }
+};
+
+} // namespace
+
+bool refuses_connections()
+{
+    return std::ranges::any_of(active_faults(), [](const ActiveFault &active) {
+        return active.fault.kind == FaultKind::StoreAway;
+    });
+}
+
+void submit(const std::shared_ptr<Exchange> &exchange)
+{
+    // A slow change takes effect at any moment between its request and its response.
+    const Nanos slowness = draw_slowness(exchange->request.operation);
+    const Nanos before = slowness > 0 ? random_between(0, slowness) : 0;
+    const Nanos back = slowness - before + random_between(MILLISECOND / 2, 5 * MILLISECOND);
+
+    at(now() + before + random_between(5 * MILLISECOND, 40 * MILLISECOND),
+       [=] { serve(exchange, back); });
+}
+
+} // namespace sim::s3
+
+namespace sim
+{
+
+model::Bucket &store_bucket()
+{
+    static s3::OtherTool bucket;
+
+    return bucket;
+}
+
+void begin_store_fault(const model::Fault &fault)
+{
+    s3::ActiveFault active{fault, {}, 0};
+
+    if (fault.kind == model::FaultKind::StoreFaulty) {
+        s3::draw_mix(active);
+    }
+    s3::active_faults().push_back(std::move(active));
+}
+
+// Of faults that are alike, the oldest ends first.
+void end_store_fault(const model::Fault &fault)
+{
+    auto &faults = s3::active_faults();
+    const auto found = std::ranges::find_if(faults, [&](const s3::ActiveFault &active) {
+        return active.fault.kind == fault.kind && active.fault.duration == fault.duration;
+    });
+
+    if (found == faults.end()) {
+        unsupported("the end of a fault of the store that has not begun");
+    }
+    faults.erase(found);
+}
+
+} // namespace sim
