@@ -3,7 +3,8 @@
 
 #include "file.h"
 
-namespace sim {
+namespace sim
+{
 
 // An empty file system that looks like ext4, and is full at that many bytes.
 std::shared_ptr<Disk> new_disk(int64_t capacity);
@@ -17,5 +18,13 @@ void lose_power(Disk &disk);
 
 // What memfd_create(2) opens.
 std::shared_ptr<File> new_memory_file();
+// For a holder of such a file that is no process. The bytes never move.
+void resize_memory_file(File &file, int64_t size);
+char *memory_file_bytes(File &file);
+
+// The name of a Unix socket on the current process's disk, for bind(2) and connect(2). Both return
+// an inode number, which the disk never uses again, or -errno.
+int64_t create_socket_file(const char *path);
+int64_t find_socket_file(const char *path);
 
 } // namespace sim
