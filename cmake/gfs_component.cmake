@@ -62,9 +62,9 @@ function(gfs_program name)
     set_property(GLOBAL APPEND PROPERTY GFS_PROGRAMS ${name})
 endfunction()
 
-# gfs_sum_precompiled(INCLUDES): the bytes of a precompiled header differ in each clone, so ccache gets the
+# gfs_sum_precompiled(NAME INCLUDES): the bytes of a precompiled header differ in each clone, so ccache gets the
 # checksum of what the header includes. Otherwise a fresh clone would compile every test again.
-function(gfs_sum_precompiled includes)
+function(gfs_sum_precompiled name includes)
     set(source ${CMAKE_BINARY_DIR}/pch_includes.cc)
     file(WRITE ${source} "${includes}")
     get_target_property(dirs GTest::gtest INTERFACE_INCLUDE_DIRECTORIES)
@@ -72,36 +72,44 @@ function(gfs_sum_precompiled includes)
     execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${dirs} -E -P -dD ${source}
                     OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
     string(SHA256 sum "${text}")
-    file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/gfs_test_pch.dir/cmake_pch.hxx.gch.sum "${sum}\n")
+    file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx.gch.sum "${sum}\n")
 endfunction()
 
-# gfs_precompile(TARGET): googletest and the standard headers that most tests use are parsed once for
-# all suites. Only with gcc: clang refuses a header that was compiled with other include directories.
-function(gfs_precompile target)
+# gfs_precompile_with(TARGET NAME HEADERS ... DEPS ...): the headers are parsed once for all targets that name NAME,
+# with the flags of DEPS. Only with gcc: clang refuses a header that was compiled with other include directories.
+function(gfs_precompile_with target name)
+    cmake_parse_arguments(ARG "" "" "HEADERS;DEPS" ${ARGN})
     if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
         return()
     endif()
-    if(NOT TARGET gfs_test_pch)
+    if(NOT TARGET ${name})
         file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/pch.cc CONTENT "")
-        add_executable(gfs_test_pch ${CMAKE_BINARY_DIR}/pch.cc)
-        target_link_libraries(gfs_test_pch PRIVATE gfs_flags GTest::gtest GTest::gtest_main)
-        target_compile_options(gfs_test_pch PRIVATE -pthread -fpch-preprocess)
+        add_executable(${name} EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/pch.cc)
+        target_link_libraries(${name} PRIVATE ${ARG_DEPS})
+        target_compile_options(${name} PRIVATE -pthread -fpch-preprocess)
         set(includes "")
-        foreach(header gtest/gtest.h algorithm atomic chrono condition_variable filesystem fstream functional
-                       map mutex optional random set sstream string thread vector)
-            target_precompile_headers(gfs_test_pch PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
+        foreach(header IN LISTS ARG_HEADERS)
+            target_precompile_headers(${name} PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:<${header}$<ANGLE-R>>")
             string(APPEND includes "#include <${header}>\n")
         endforeach()
-        gfs_sum_precompiled("${includes}")
+        gfs_sum_precompiled(${name} "${includes}")
     endif()
     get_target_property(c_sources ${target} SOURCES)
     list(FILTER c_sources INCLUDE REGEX "\\.c$")
     set_source_files_properties(${c_sources} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
     target_compile_options(${target} PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:-pthread;-fpch-preprocess>")
-    target_precompile_headers(${target} REUSE_FROM gfs_test_pch)
+    target_precompile_headers(${target} REUSE_FROM ${name})
 endfunction()
 
-# gfs_test(NAME SOURCES ... DEPS ... [LABELS unit|sim|integration|...] [TIMEOUT seconds])
+# gfs_precompile(TARGET): googletest and the standard headers that most tests use.
+function(gfs_precompile target)
+    gfs_precompile_with(${target} gfs_test_pch
+        HEADERS gtest/gtest.h algorithm atomic chrono condition_variable filesystem fstream functional map mutex
+                optional random set sstream string thread vector
+        DEPS gfs_flags GTest::gtest GTest::gtest_main)
+endfunction()
+
+# gfs_test(NAME SOURCES ... DEPS ... [LABELS unit|raft-sim|integration|...] [TIMEOUT seconds])
 # One label only: gtest_discover_tests breaks a list up, and the timeout with it. ctest sees LABEL/NAME.
 # A googletest binary; each of its cases becomes one ctest case. Sources are looked up under
 # test/unit/<component directory>, so that a test's path mirrors its source's. Under a sanitizer

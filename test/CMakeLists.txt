@@ -93,7 +93,7 @@ foreach(suite docs stores surface upgrade)
     endif()
 endforeach()
 
-# Writers that verify what they wrote, while all is killed: e2e/cases/faults.sh.
+# Writers that verify what they wrote, while processes are replaced: e2e/cases/replaced_client.sh, upgrade/load.sh.
 add_executable(writers writers/main.cc writers/name.cc writers/operate.cc writers/records.cc)
 target_link_libraries(writers PRIVATE gfs_flags gfs_linear)
 target_include_directories(writers PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})

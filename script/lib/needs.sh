@@ -11,6 +11,7 @@
 . script/lib/writable.sh
 . test/hdfs/hdfs.sh
 . test/kubernetes/binaries.sh
+. test/stores/tools.sh
 
 need_go() { need_version Go 1.27 go version; }
 need_rust() { need_version Rust 1.100 cargo --version; }
@@ -77,7 +78,7 @@ needs_chart() {
 needs_format() { install_packages clang-format; }
 needs_tidy() { install_packages clang-tidy-22; }
 needs_stores-first() { test/stores/setup; }
-needs_faults() { needs_store; }
+needs_model() { install_conda "$MINIO" "minio-server=$MINIO_VERSION"; }
 needs_fsx() { install_crate fsx "$FSX_VERSION"; }
 needs_metrics() { install_packages prometheus; }
 

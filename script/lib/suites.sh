@@ -6,7 +6,7 @@
 DEFAULT_E2E=(up manual bucket written_bucket links kill_each killed_writer delegations commands_beside_writers signals stop_with_open_files stale_listing lost_worker stored_data write_trial)
 
 # End-to-end cases that are suites of their own, because they need a large tool or take minutes.
-SEPARATE_E2E=(faults fsx pjdfstest web_page metrics)
+SEPARATE_E2E=(fsx pjdfstest web_page metrics)
 
 # End-to-end cases that need HDFS or GooseFS's own clients, or keep all processors busy. Suites other than e2e-data have them.
 HEAVY_E2E=(hdfs writes goosefs_clients hostile soak)
@@ -14,6 +14,10 @@ HEAVY_E2E=(hdfs writes goosefs_clients hostile soak)
 # Test programs whose code runs on several threads.
 THREADED=(base_test rpc_test http_test kube_test raft_node_test ufs_test client_test worker_test master_test
     master_lease_test master_lock_test fuse_test)
+
+# How many fixed seeds the suites `model` and `sim` run.
+MODEL_SEEDS=4
+SIM_SEEDS=100
 
 # any_of WORD...: a regular expression that matches exactly these.
 any_of() {
@@ -49,6 +53,15 @@ run_e2e() {
     test/e2e/run "build/$PRESET/bin" "$1"
 }
 
+# run_model PROGRAM COUNT [SECONDS]: the seeds from 1 to COUNT, or new seeds for that long.
+run_model() {
+    if [ -n "${3:-}" ]; then
+        "build/release/test/$1" --seconds "$3" --jobs "$JOBS"
+    else
+        "build/release/test/$1" --seeds "1-$2" --expect-known --jobs "$JOBS"
+    fi
+}
+
 # clang-format
 suite_format() {
     lint_format
@@ -60,10 +73,10 @@ suite_build() {
     build release programs
 }
 
-# unit and simulator tests, and the corpora of the fuzzers
+# unit tests, the simulator of Raft, and the corpora of the fuzzers
 suite_unit() {
     build "$PRESET"
-    run_ctest -L "$(labelled unit sim)" -E "$(long_cases)" -j $((JOBS * 3))
+    run_ctest -L "$(labelled unit raft-sim)" -E "$(long_cases)" -j $((JOBS * 3))
 }
 
 # the end-to-end cases of the default run
@@ -103,7 +116,7 @@ suite_long() {
 suite_integration() {
     build "$PRESET"
     # e2e.writes starts the servers of ufs_writes_test, and runs it.
-    run_ctest -LE "$(labelled unit sim e2e ufs_writes_test)" -E "$(long_cases)"
+    run_ctest -LE "$(labelled unit raft-sim e2e ufs_writes_test)" -E "$(long_cases)"
 }
 
 # the end-to-end cases that are not in the default run or in a suite of their own
@@ -128,9 +141,21 @@ suite_tsan() {
     run_ctest -L "$(labelled "${THREADED[@]}")" -E "$(long_cases)" -j $((JOBS + 1))
 }
 
-# verifying writers on two mounts while everything is killed, for GFS_WRITES_SECONDS [90]
-suite_faults() {
-    GFS_WRITES_SECONDS=${GFS_WRITES_SECONDS:-90} run_e2e faults writers
+# the model of the contract against real processes: fixed seeds, or new ones for GFS_MODEL_SECONDS
+suite_model() {
+    if [ "$(id -u)" != 0 ] || [ ! -c /dev/fuse ] || [ ! -c /dev/loop-control ]; then
+        echo "skipped: needs root, /dev/fuse and loop devices"
+        return 77
+    fi
+    build release programs real_model
+    run_model real_model "$MODEL_SEEDS" "${GFS_MODEL_SECONDS:-}"
+}
+
+# the same model in the deterministic simulator: fixed seeds, or new ones for GFS_SIM_SECONDS
+suite_sim() {
+    build release sim_model
+    record_command sim.seeds run_model sim_model "$SIM_SEEDS" "${GFS_SIM_SECONDS:-}"
+    record_command sim.determinism build/release/test/sim_model --seeds 1-2 --check-determinism --jobs "$JOBS"
 }
 
 # fsx on two mounts while their clients are killed, for GFS_FSX_SECONDS [45]

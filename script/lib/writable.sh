@@ -45,19 +45,16 @@ has_no_hidden_names() {
     goosefs fs persist / && [ -z "$(find "$ORIGIN" -name '.goosefs.open-*')" ]
 }
 
-# victims_of KIND: one of the processes of that kind, or all masters.
+# victims_of KIND: one of the processes of that kind.
 victims_of() {
     local found=()
     case $1 in
     fuse) mapfile -t found < <(pgrep -f "^([^ ]*/)?goosefs-fuse --properties $STATE/mount.properties") ;;
-    keeper) mapfile -t found < <(pgrep -f "^([^ ]*/)?fuse-keeper --properties $STATE/") ;;
-    masters) mapfile -t found < <(pgrep -f "^([^ ]*/)?goosefs-master --properties $STATE/") ;;
     leader) found=("$(process_pid "$(goosefs fs leader 2>/dev/null)")") ;;
     *) mapfile -t found < <(pgrep -f "^([^ ]*/)?goosefs-$1 --properties $STATE/") ;;
     esac
     [ ${#found[@]} -gt 0 ] || return 0
-    [ "$1" = masters ] || found=("${found[RANDOM % ${#found[@]}]}")
-    echo "${found[@]}"
+    echo "${found[RANDOM % ${#found[@]}]}"
 }
 
 # kill_some KIND

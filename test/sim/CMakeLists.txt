@@ -22,8 +22,8 @@ target_link_libraries(raft_sim PRIVATE gfs_flags)
 gfs_test(raft_scenario_test
     SOURCES election_test.cc golden_test.cc group_test.cc membership_test.cc read_test.cc replication_test.cc
             snapshot_test.cc system_test.cc
-    DEPS raft_sim LABELS sim TIMEOUT 300)
+    DEPS raft_sim LABELS raft-sim TIMEOUT 300)
 
 # RAFT_SIM_SEEDS, RAFT_SIM_FIRST and RAFT_SIM_SEED change what it runs: swarm_test.cc.
-gfs_test(raft_swarm_test SOURCES swarm_test.cc DEPS raft_sim LABELS sim TIMEOUT 600)
-gfs_test(raft_mutant_test SOURCES mutant_test.cc DEPS raft_sim LABELS sim TIMEOUT 600)
+gfs_test(raft_swarm_test SOURCES swarm_test.cc DEPS raft_sim LABELS raft-sim TIMEOUT 600)
+gfs_test(raft_mutant_test SOURCES mutant_test.cc DEPS raft_sim LABELS raft-sim TIMEOUT 600)

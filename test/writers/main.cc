@@ -1,5 +1,5 @@
-// writers: loads for a data set that is written by two mounts, and that is broken meanwhile. test/e2e/cases/faults.sh
-// starts it, and kills what is between the mounts and the origin.
+// writers: loads for a data set that is written by two mounts, and that is broken meanwhile. test/upgrade and
+// test/e2e/cases/replaced_client.sh start it, and replace what is between the mounts and the origin.
 #include <getopt.h>
 #include <sys/stat.h>
 

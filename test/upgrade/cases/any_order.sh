@@ -1,5 +1,5 @@
 # Workers, masters and clients are killed, and come back in any order, several at a time. No call fails, and no acknowledged write
-# is lost. GFS_WRITES_SECONDS [30], GFS_WRITES_SEED and GFS_WRITES_WORKERS [2] as in test/e2e/cases/faults.sh.
+# is lost. For GFS_WRITES_SECONDS [30], with GFS_WRITES_WORKERS [2]; the same again with GFS_WRITES_SEED.
 # shellcheck shell=bash
 
 . test/upgrade/load.sh
