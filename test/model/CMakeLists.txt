@@ -5,9 +5,26 @@ function(model_sources variable directory)
     set(${variable} ${sources} PARENT_SCOPE)
 endfunction()
 
+# These flags and the precompiled header cut the time to compile to less than half.
+add_library(model_flags INTERFACE)
+target_link_libraries(model_flags INTERFACE gfs_flags)
+target_compile_options(model_flags INTERFACE $<$<CONFIG:RelWithDebInfo>:-O1 -g1>)
+
+function(model_compile_quickly target)
+    set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+    target_compile_options(${target} PRIVATE -fPIE)
+    target_link_libraries(${target} PRIVATE model_flags)
+    gfs_precompile_with(${target} model_pch
+        HEADERS algorithm array deque format functional list map memory optional ranges set span string utility vector
+        DEPS model_flags GTest::gtest_main)
+endfunction()
+
 model_sources(sources .)
 add_library(model_core STATIC EXCLUDE_FROM_ALL ${sources})
 target_link_libraries(model_core PRIVATE gfs_flags)
+set_source_files_properties(command_line.cc PROPERTIES
+    COMPILE_DEFINITIONS MODEL_KNOWN_FAULTS="${CMAKE_CURRENT_SOURCE_DIR}/known-faults.txt")
+model_compile_quickly(model_core)
 
 add_subdirectory(real)
 add_subdirectory(sim)
