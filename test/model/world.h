@@ -11,7 +11,8 @@
 #include <string_view>
 #include <vector>
 
-namespace model {
+namespace model
+{
 
 using Nanos = int64_t;
 constexpr Nanos MICROSECOND = 1000;
@@ -35,7 +36,8 @@ struct Attributes {
 // A process of one user on one node, with umask 0 and the group of the same number. Each method is
 // the system call of its name, and returns its result or -errno. Paths are relative to the root of
 // the bucket on the node's mount. One task at a time uses a program. Destroying it closes its files.
-class Program {
+class Program
+{
   public:
     virtual ~Program() = default;
 
@@ -85,7 +87,8 @@ struct BucketChange {
 };
 
 // The bucket as another tool sees it, which no fault disturbs. The world starts with it empty.
-class Bucket {
+class Bucket
+{
   public:
     virtual ~Bucket() = default;
 
@@ -125,7 +128,8 @@ struct CommandResult {
 
 // Tasks run one at a time, and another one gets a turn only inside a call of the world, a program
 // or the bucket. So the model needs no locks.
-class World {
+class World
+{
   public:
     virtual ~World() = default;
 

@@ -72,7 +72,7 @@ void set_option(Options &options, CURLoption option, va_list arguments)
     case CURLOPT_SSL_VERIFYPEER:
     case CURLOPT_TCP_KEEPALIVE:
     case CURLOPT_USERAGENT: return;
-    default: sim::unsupported(std::format("libcurl's option {}", static_cast<int>(option)));
+    default: sim::unsupported(model::format("libcurl's option {}", static_cast<int>(option)));
     }
 }
 
@@ -92,7 +92,7 @@ void get_info(const Handle &handle, CURLINFO info, void *out)
     case CURLINFO_PRETRANSFER_TIME_T:
         *static_cast<curl_off_t *>(out) = transfer.has_connected ? 1 : 0;
         return;
-    default: sim::unsupported(std::format("libcurl's information {:#x}", static_cast<int>(info)));
+    default: sim::unsupported(model::format("libcurl's information {:#x}", static_cast<int>(info)));
     }
 }
 

@@ -39,7 +39,7 @@ template <typename Call, typename... Arguments>
 ssize_t on_path(Call call, int directory_fd, const char *path, int flags, Arguments... arguments)
 {
     if ((flags & ~(AT_SYMLINK_NOFOLLOW | AT_EACCESS | AT_NO_AUTOMOUNT)) != 0) {
-        unsupported(std::format("a call on {} with flags {:#x}", path, flags));
+        unsupported(model::format("a call on {} with flags {:#x}", path, flags));
     }
 
     const Place place = resolve(
@@ -187,7 +187,7 @@ std::shared_ptr<DiskFile> disk_file(int fd, std::string_view call)
 {
     auto file = file_as<DiskFile>(fd);
     if (file == nullptr && file_of(fd) != nullptr) {
-        unsupported(std::format("{} of a file that is not on a disk", call));
+        unsupported(model::format("{} of a file that is not on a disk", call));
     }
     return file;
 }

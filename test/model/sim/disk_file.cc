@@ -83,7 +83,7 @@ ssize_t SeekableFile::write(std::span<const iovec> from, off_t offset)
 off_t SeekableFile::seek(off_t offset, int whence)
 {
     if (whence != SEEK_SET && whence != SEEK_CUR && whence != SEEK_END) {
-        unsupported(std::format("lseek with whence {}", whence));
+        unsupported(model::format("lseek with whence {}", whence));
     }
     offset += whence == SEEK_CUR ? position_ : whence == SEEK_END ? size() : 0;
     return offset < 0 ? -EINVAL : position_ = offset;
@@ -161,7 +161,7 @@ int DiskFile::fcntl(int command, void *argument)
         }
     case F_GET_SEALS:
     case F_ADD_SEALS: return -EINVAL;
-    default: unsupported(std::format("fcntl {} on a file of a disk", command));
+    default: unsupported(model::format("fcntl {} on a file of a disk", command));
     }
 }
 
@@ -203,7 +203,7 @@ int DiskFile::allocate(int mode, int64_t offset, int64_t length)
         return 0;
     }
     if ((mode & ~FALLOC_FL_KEEP_SIZE) != 0) {
-        unsupported(std::format("fallocate with mode {:#x}", mode));
+        unsupported(model::format("fallocate with mode {:#x}", mode));
     }
     return inode->allocate(offset, length, mode == FALLOC_FL_KEEP_SIZE);
 }
@@ -238,7 +238,7 @@ class MemoryFile : public SeekableFile
             return seals_;
         }
         if (command != F_ADD_SEALS || (seals & ~(F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW)) != 0) {
-            unsupported(std::format("fcntl {} with {:#x} on a memory file", command, seals));
+            unsupported(model::format("fcntl {} with {:#x} on a memory file", command, seals));
         }
         if ((seals_ & F_SEAL_SEAL) != 0) {
             return -EPERM;

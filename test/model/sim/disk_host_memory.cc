@@ -22,7 +22,7 @@ template <typename Function> Function *host_function(const char *name)
 void require(bool has_succeeded, std::string_view call)
 {
     if (!has_succeeded) {
-        unsupported(std::format("a host on which {} fails: {}", call, strerror(errno)));
+        unsupported(model::format("a host on which {} fails: {}", call, strerror(errno)));
     }
 }
 

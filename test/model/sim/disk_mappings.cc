@@ -64,7 +64,7 @@ void *map_file(void *address, size_t length, int protection, int flags, int fd, 
     const bool is_writable = (protection & PROT_WRITE) != 0;
 
     if (flags != MAP_SHARED) {
-        unsupported(std::format("mmap of a file with flags {:#x}", flags));
+        unsupported(model::format("mmap of a file with flags {:#x}", flags));
     }
     if (file == nullptr || !file->is_readable() || (is_writable && !file->is_writable())) {
         errno = file != nullptr ? EACCES : file_of(fd) != nullptr ? ENODEV : EBADF;

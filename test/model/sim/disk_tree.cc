@@ -143,7 +143,7 @@ Inode &install_path(Disk &disk, std::string_view path, mode_t mode)
             const int error =
                 create(place, name.end() == path.end() ? mode : S_IFDIR | ACCESSPERMS);
             if (error != 0 && error != -EEXIST) {
-                unsupported(std::format("installing {}: error {}", path, -error));
+                unsupported(model::format("installing {}: error {}", path, -error));
             }
         }
     }
@@ -157,7 +157,7 @@ std::shared_ptr<File> open_boot_id()
 {
     const Machine &machine = *current_process()->machine;
     std::string text =
-        std::format("{:08x}-0000-4000-8000-{:012x}\n", machine.number, machine.boots);
+        model::format("{:08x}-0000-4000-8000-{:012x}\n", machine.number, machine.boots);
     const iovec part{text.data(), text.size()};
     std::shared_ptr<File> file = new_memory_file();
 
@@ -286,7 +286,7 @@ int open_at(int directory_fd, std::string_view path, int flags, mode_t mode)
                           O_NONBLOCK | O_SYNC | O_DIRECT | O_TMPFILE | O_NOFOLLOW | O_NOATIME |
                           O_CLOEXEC | O_PATH;
     if ((flags & ~KNOWN) != 0) {
-        unsupported(std::format("open with flags {:#o}", flags));
+        unsupported(model::format("open with flags {:#o}", flags));
     }
 
     std::shared_ptr<File> file = open_kernel_file(path);
@@ -337,7 +337,7 @@ int rename_at(int from_fd, std::string_view from, int to_fd, std::string_view to
     const Place target = resolve(to_fd, to, LastLink::Keep);
 
     if ((flags & ~RENAME_NOREPLACE) != 0) {
-        unsupported(std::format("renameat2 with flags {:#x}", flags));
+        unsupported(model::format("renameat2 with flags {:#x}", flags));
     }
     if (const int error = source.error_unless_found(); error != 0 || target.error != 0) {
         return error != 0 ? error : target.error;
@@ -398,7 +398,7 @@ void install_file(Disk &disk, const std::string &path, std::string_view bytes)
 
     inode.truncate(0);
     if (inode.write(bytes, 0) != bytes.size()) {
-        unsupported(std::format("installing {} on a full disk", path));
+        unsupported(model::format("installing {} on a full disk", path));
     }
     inode.begin_sync();
     inode.end_sync(disk.journal->next_stamp());

@@ -10,10 +10,12 @@
 
 #include "kernel.h"
 
-namespace sim {
+namespace sim
+{
 
 // An open file description. Methods return a result or -errno, and may block.
-class File : public std::enable_shared_from_this<File> {
+class File : public std::enable_shared_from_this<File>
+{
   public:
     virtual ~File() = default;
 
@@ -26,13 +28,21 @@ class File : public std::enable_shared_from_this<File> {
     virtual int fcntl(int command, void *argument);
     virtual uint32_t events(); // what poll(2) would report now
     // The last descriptor is gone. It must not block.
-    virtual void closed() {}
+    virtual void closed()
+    {
+    }
 
     // Wakes poll(2), epoll and `waiters`, after events() may have gained a bit.
     void changed();
-    void retain() { references_++; } // counts as a descriptor, for a holder that is no process
+    void retain()
+    {
+        references_++;
+    } // counts as a descriptor, for a holder that is no process
     void release();
-    [[nodiscard]] bool is_closed() const { return references_ == 0; }
+    [[nodiscard]] bool is_closed() const
+    {
+        return references_ == 0;
+    }
 
     int flags = 0; // as F_GETFL
     Waiters waiters;
@@ -47,7 +57,8 @@ int install(Process &process, std::shared_ptr<File> file, int flags, int lowest 
 int close_descriptor(Process &process, int fd);
 std::shared_ptr<File> file_of(int fd); // of the current process, or null
 
-template <typename Kind> std::shared_ptr<Kind> file_as(int fd) {
+template <typename Kind> std::shared_ptr<Kind> file_as(int fd)
+{
     return std::dynamic_pointer_cast<Kind>(file_of(fd));
 }
 
@@ -56,7 +67,8 @@ std::string gather(std::span<const iovec> from);
 size_t scatter(std::string_view bytes, std::span<const iovec> into); // returns what fitted
 
 // Turns -errno into the convention of the C library.
-template <typename Number> Number libc_result(Number result) {
+template <typename Number> Number libc_result(Number result)
+{
     if (result >= 0) {
         return result;
     }
@@ -75,6 +87,7 @@ template <typename Number> Number libc_result(Number result) {
 // The first line of such a definition: callers outside simulated processes get the original.
 #define SIM_OR_HOST(name, ...)                                                                     \
     if (sim::current_process() == nullptr) {                                                       \
-        static auto *const host = reinterpret_cast<decltype(&sim_##name)>(dlsym(RTLD_NEXT, #name)); \
+        static auto *const host =                                                                  \
+            reinterpret_cast<decltype(&sim_##name)>(dlsym(RTLD_NEXT, #name));                      \
         return host(__VA_ARGS__);                                                                  \
     }

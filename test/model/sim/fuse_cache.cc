@@ -147,7 +147,7 @@ void Superblock::note_write(Inode &inode, int64_t end)
 int Superblock::notify(int code, std::string_view body)
 {
     if (code != FUSE_NOTIFY_INVAL_INODE && code != FUSE_NOTIFY_STORE) {
-        unsupported(std::format("FUSE notification {}", code));
+        unsupported(model::format("FUSE notification {}", code));
     }
     const auto node = decode<uint64_t>(body); // Both notifications begin with it.
     const InodeRef inode = find_inode(node);

@@ -79,18 +79,18 @@ std::string describe_request(uint32_t opcode, std::string_view body)
     switch (opcode) {
     case FUSE_READ:
     case FUSE_WRITE: // Both requests begin with the same fields.
-        return std::format(" offset={} size={}", decode<fuse_read_in>(body).offset,
-                           decode<fuse_read_in>(body).size);
-    case FUSE_OPEN: return std::format(" flags={:#o}", decode<fuse_open_in>(body).flags);
+        return model::format(" offset={} size={}", decode<fuse_read_in>(body).offset,
+                             decode<fuse_read_in>(body).size);
+    case FUSE_OPEN: return model::format(" flags={:#o}", decode<fuse_open_in>(body).flags);
     case FUSE_SETATTR: {
         const auto in = decode<fuse_setattr_in>(body);
-        return std::format(" valid={:#x} size={} mode={:#o}", in.valid, in.size, in.mode);
+        return model::format(" valid={:#x} size={} mode={:#o}", in.valid, in.size, in.mode);
     }
     case FUSE_SETLK:
     case FUSE_SETLKW: {
         const auto in = decode<fuse_lk_in>(body);
-        return std::format(" owner={} type={} range={}-{}", in.owner, in.lk.type, in.lk.start,
-                           in.lk.end);
+        return model::format(" owner={} type={} range={}-{}", in.owner, in.lk.type, in.lk.start,
+                             in.lk.end);
     }
     default: return "";
     }
@@ -109,18 +109,18 @@ std::string describe_reply(uint32_t opcode, const Reply &reply)
     case FUSE_SYMLINK:
     case FUSE_LINK: {
         const auto out = reply.as<fuse_entry_out>();
-        return std::format("node={} size={} entry_valid={}.{:09} attr_valid={}.{:09}", out.nodeid,
-                           out.attr.size, out.entry_valid, out.entry_valid_nsec, out.attr_valid,
-                           out.attr_valid_nsec);
+        return model::format("node={} size={} entry_valid={}.{:09} attr_valid={}.{:09}", out.nodeid,
+                             out.attr.size, out.entry_valid, out.entry_valid_nsec, out.attr_valid,
+                             out.attr_valid_nsec);
     }
     case FUSE_GETATTR:
     case FUSE_SETATTR: {
         const auto out = reply.as<fuse_attr_out>();
-        return std::format("size={} mode={:#o} attr_valid={}.{:09}", out.attr.size, out.attr.mode,
-                           out.attr_valid, out.attr_valid_nsec);
+        return model::format("size={} mode={:#o} attr_valid={}.{:09}", out.attr.size, out.attr.mode,
+                             out.attr_valid, out.attr_valid_nsec);
     }
-    case FUSE_OPEN: return std::format("open_flags={:#x}", reply.as<fuse_open_out>().open_flags);
-    default: return std::format("bytes={}", reply.body.size());
+    case FUSE_OPEN: return model::format("open_flags={:#x}", reply.as<fuse_open_out>().open_flags);
+    default: return model::format("bytes={}", reply.body.size());
     }
 }
 
@@ -152,7 +152,7 @@ void Device::attach()
 {
     if ((init_.flags & REQUIRED) != REQUIRED) {
         unsupported(
-            std::format("a FUSE mount with the INIT flags {:#x}; is it read-only?", init_.flags));
+            model::format("a FUSE mount with the INIT flags {:#x}; is it read-only?", init_.flags));
     }
     is_attached_ = true;
     attached_.wake_all();
@@ -217,7 +217,7 @@ Reply Device::call(Credentials caller, fuse_opcode opcode, uint64_t node, std::s
     }
     Reply reply = std::move(*request->reply);
     if (reply.error == -ENOSYS) {
-        unsupported(std::format("ENOSYS as the reply to {}", operation(opcode).name));
+        unsupported(model::format("ENOSYS as the reply to {}", operation(opcode).name));
     }
     if (reply.error == 0 &&
         (reply.body.size() < min_reply || reply.body.size() > std::max(min_reply, max_reply))) {

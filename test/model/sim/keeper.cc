@@ -7,11 +7,10 @@
 
 #include <gfs/mounter/session.h>
 
+#include "daemons.h"
 #include "disk.h"
 #include "fuse_program.h"
 #include "mount.h"
-
-extern "C" int goosefs_fuse_main(int argc, char **argv);
 
 namespace sim
 {
@@ -228,7 +227,7 @@ void Keeper::hear(const gfs_control_msg &message)
     case GFS_CONTROL_FAIL:
         trace("keeper has a client that cannot start: {}", std::string_view(message.text));
         break;
-    default: unsupported(std::format("message {} to the keeper", message.type));
+    default: unsupported(model::format("message {} to the keeper", message.type));
     }
 }
 

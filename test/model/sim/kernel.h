@@ -6,17 +6,19 @@
 #pragma once
 
 #include <cstdint>
-#include <format>
 #include <functional>
 #include <list>
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "../format.h"
 #include "../world.h"
 
-namespace sim {
+namespace sim
+{
 
 using model::MICROSECOND;
 using model::MILLISECOND;
@@ -48,7 +50,8 @@ void at(Nanos when, std::function<void()> event);
 void sleep(Nanos duration);
 
 // Threads that wait for a condition, which each checks again when it wakes. Any code may wake them.
-class Waiters {
+class Waiters
+{
   public:
     Waiters() = default;
     Waiters(const Waiters &) = delete;
@@ -79,6 +82,7 @@ struct Machine {
     int number = 0;
     std::string address; // IPv4, which is also its host name
     std::shared_ptr<Disk> disk;
+    bool is_on = true;
     unsigned boots = 0;
     Nanos booted_at = 0;
 };
@@ -96,13 +100,17 @@ struct Process {
     std::map<std::string, std::string> environment;
     std::vector<Descriptor> descriptors;
     std::string output; // what it wrote to descriptor 1, and to 2 if it is a command
+    std::function<void(std::string_view line)> on_log;
+    bool is_command = false;
     bool is_alive = true;
     bool is_frozen = false;
     bool was_killed = false;
     int status = 0;
-    std::vector<std::function<void()>> at_exit; // run after its descriptors were closed; never block
+    std::vector<std::function<void()>>
+        at_exit; // run after its descriptors were closed; never block
     Waiters exited;
     std::list<Thread *> threads;
+    std::map<int, void (*)(int)> signal_handlers;
 };
 
 // The process of the running thread. It is null in events and in the simulator's own threads.
@@ -112,6 +120,7 @@ Process *current_process();
 Process *new_process(Machine &machine, std::string name);
 void exec(Process &process, int (*main)(int, char **), std::vector<std::string> arguments);
 void kill(Process &process); // does not return if the running thread belongs to it
+[[noreturn]] void exit_process(int status);
 void freeze(Process &process);
 void thaw(Process &process);
 
@@ -122,9 +131,10 @@ void write_trace(std::string_view line);
 
 // A line of the run's log, after the time and the thread. It must not influence the run.
 template <typename... Arguments>
-void trace(std::format_string<Arguments...> format, Arguments &&...arguments) {
+void trace(std::format_string<Arguments...> format, Arguments &&...arguments)
+{
     if (is_tracing) {
-        write_trace(std::format(format, std::forward<Arguments>(arguments)...));
+        write_trace(model::format(format, std::forward<Arguments>(arguments)...));
     }
 }
 

@@ -3,9 +3,11 @@
 
 #include "kernel.h"
 
-namespace sim {
+namespace sim
+{
 
-class Mount {
+class Mount
+{
   public:
     virtual ~Mount() = default;
 
@@ -20,6 +22,7 @@ class Mount {
 
 // Mounts without blocking. `start` creates each client with new_process(), and the keeper then
 // executes goosefs-fuse in it with the arguments.
-std::shared_ptr<Mount> new_mount(std::function<Process *()> start, std::vector<std::string> arguments);
+std::shared_ptr<Mount> new_mount(std::function<Process *()> start,
+                                 std::vector<std::string> arguments);
 
 } // namespace sim

@@ -146,7 +146,7 @@ void trace_request(const Exchange &exchange, int status, std::string_view fate)
 
     for (const auto &[name, value] : exchange.request.headers) {
         if (name.starts_with("if-") || name.starts_with("x-amz-copy-") || name == "range") {
-            details += std::format(" {}={}", name, value);
+            details += model::format(" {}={}", name, value);
         }
     }
     trace("store: {} from {}{} bytes={}: {}, {}", exchange.request.line,

@@ -3,7 +3,8 @@
 
 #include "kernel.h"
 
-namespace sim {
+namespace sim
+{
 
 constexpr const char *STORE_ENDPOINT = "http://10.0.1.1:9000";
 constexpr const char *STORE_BUCKET = "bucket"; // any credentials open it

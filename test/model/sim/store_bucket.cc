@@ -67,7 +67,7 @@ Response get_object(const Request &request)
             return error_response(416, "InvalidRange");
         }
         response.status = 206;
-        response.headers["content-range"] = std::format("bytes {}-{}/{}", first, last, size);
+        response.headers["content-range"] = model::format("bytes {}-{}/{}", first, last, size);
         response.body = response.body.substr(first, last - first + 1);
     }
     return response;
@@ -295,7 +295,7 @@ std::optional<Response> take_attributes(const Request &request, StoredObject &ob
 std::expected<const StoredObject *, Response> copy_source(const Request &request)
 {
     const std::string path = url_decode(value_of(request.headers, "x-amz-copy-source"));
-    const std::string root = std::format("{}{}/", path.starts_with('/') ? "/" : "", STORE_BUCKET);
+    const std::string root = model::format("{}{}/", path.starts_with('/') ? "/" : "", STORE_BUCKET);
     const std::string match = value_of(request.headers, "x-amz-copy-source-if-match");
 
     if (!path.starts_with(root)) {
@@ -319,14 +319,14 @@ std::pair<uint64_t, uint64_t> parse_range(std::string_view range)
     const size_t dash = range.find('-');
 
     if (!range.starts_with(UNIT) || dash == std::string_view::npos) {
-        unsupported(std::format("the range '{}'", range));
+        unsupported(model::format("the range '{}'", range));
     }
 
     const uint64_t first = parse_number(range.substr(UNIT.size(), dash - UNIT.size()));
     const uint64_t last = range.ends_with('-') ? UINT64_MAX : parse_number(range.substr(dash + 1));
 
     if (last < first) {
-        unsupported(std::format("the range '{}'", range));
+        unsupported(model::format("the range '{}'", range));
     }
     return {first, last};
 }

@@ -113,7 +113,7 @@ std::string unescape(std::string_view xml)
             ENTITIES, [&](const auto &each) { return xml.starts_with(each.first); });
 
         if (entity == std::end(ENTITIES)) {
-            unsupported(std::format("the XML entity at '{}'", xml));
+            unsupported(model::format("the XML entity at '{}'", xml));
         }
         text += entity->second;
         xml.remove_prefix(entity->first.size());
@@ -134,14 +134,14 @@ Request parse_request(std::string_view method, std::string_view url, Fields head
     const std::string root = std::string(STORE_ENDPOINT) + "/";
 
     if (!url.starts_with(root)) {
-        unsupported(std::format("a request to {}, which is not the store", url));
+        unsupported(model::format("a request to {}, which is not the store", url));
     }
 
     const auto [path, query] = split_at(url.substr(root.size()), '?');
     const auto [bucket, key] = split_at(path, '/');
     Request request;
 
-    request.line = std::format("{} /{}", method, url.substr(root.size()));
+    request.line = model::format("{} /{}", method, url.substr(root.size()));
     request.bucket = bucket;
     request.key = url_decode(key);
     request.query = parse_query(query);
@@ -152,7 +152,7 @@ Request parse_request(std::string_view method, std::string_view url, Fields head
     for (const auto &[name, value] : request.headers) {
         if ((name.starts_with("x-amz-") || name.starts_with("if-")) &&
             !name.starts_with("x-amz-meta-") && !has_word(KNOWN_HEADERS, name)) {
-            unsupported(std::format("the header {} of {}", name, request.line));
+            unsupported(model::format("the header {} of {}", name, request.line));
         }
     }
     return request;
@@ -187,7 +187,7 @@ uint64_t parse_number(std::string_view digits)
     const auto result = std::from_chars(digits.data(), digits.data() + digits.size(), number);
 
     if (result.ec != std::errc() || result.ptr != digits.data() + digits.size()) {
-        unsupported(std::format("'{}' as a number in an S3 request", digits));
+        unsupported(model::format("'{}' as a number in an S3 request", digits));
     }
     return number;
 }
@@ -232,7 +232,7 @@ std::string url_encode(std::string_view text)
         if (std::isalnum(byte) != 0 || std::string_view("/-_.*").contains(c)) {
             encoded += c;
         } else {
-            encoded += c == ' ' ? "+" : std::format("%{:02X}", byte);
+            encoded += c == ' ' ? "+" : model::format("%{:02X}", byte);
         }
     }
     return encoded;
@@ -240,7 +240,7 @@ std::string url_encode(std::string_view text)
 
 std::string element(std::string_view name, std::string_view content)
 {
-    return std::format("<{0}>{1}</{0}>", name, content);
+    return model::format("<{0}>{1}</{0}>", name, content);
 }
 
 std::string field(std::string_view name, std::string_view text)
@@ -258,8 +258,8 @@ std::string field(std::string_view name, std::string_view text)
 
 std::vector<std::string_view> elements_in(std::string_view xml, std::string_view name)
 {
-    const std::string open = std::format("<{}>", name);
-    const std::string close = std::format("</{}>", name);
+    const std::string open = model::format("<{}>", name);
+    const std::string close = model::format("</{}>", name);
     std::vector<std::string_view> contents;
 
     for (size_t at = xml.find(open); at != std::string_view::npos; at = xml.find(open, at)) {
@@ -305,12 +305,12 @@ std::string base64(const Md5 &md5)
 
 std::string http_date(Nanos wall)
 {
-    return std::format("{:%a, %d %b %Y %T} GMT", whole_seconds(wall));
+    return model::format("{:%a, %d %b %Y %T} GMT", whole_seconds(wall));
 }
 
 std::string iso_date(Nanos wall)
 {
-    return std::format("{:%FT%T}.000Z", whole_seconds(wall));
+    return model::format("{:%FT%T}.000Z", whole_seconds(wall));
 }
 
 } // namespace sim::s3

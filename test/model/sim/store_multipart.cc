@@ -140,7 +140,7 @@ Response complete_upload(const Request &request, const Upload &upload)
         digests.append_range(part->md5.value_or(Md5{}));
     }
     object.bytes = concatenate(*parts);
-    object.etag = std::format("\"{}-{}\"", hex(md5_of(digests)), parts->size());
+    object.etag = model::format("\"{}-{}\"", hex(md5_of(digests)), parts->size());
 
     Response response = xml_response("CompleteMultipartUploadResult",
                                      field("Key", request.key) + field("ETag", object.etag));
@@ -155,7 +155,7 @@ Response complete_upload(const Request &request, const Upload &upload)
 Response create_upload(const Request &request)
 {
     // The driver has to encode the last three characters.
-    const std::string id = std::format("{:016x}+/=", random_below(UINT64_MAX));
+    const std::string id = model::format("{:016x}+/=", random_below(UINT64_MAX));
     Upload upload;
 
     upload.key = request.key;
