@@ -251,8 +251,11 @@ std::unique_ptr<model::Program> Machine::start_program(uint32_t uid)
 {
     std::unique_lock lock(mutex_);
 
-    changed_.wait(lock, [&] { return mount_ && mount_->is_ready(); });
-    return mount_->start(uid);
+    for (;; changed_.wait(lock)) {
+        if (mount_ && mount_->is_ready()) {
+            return mount_->start(uid);
+        }
+    }
 }
 
 bool Machine::is_serving()
