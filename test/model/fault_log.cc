@@ -44,7 +44,7 @@ unsigned silent_clients_of(const Fault &fault)
 
 bool is_of_store(FaultKind kind)
 {
-    return kind == FaultKind::StoreAway || kind == FaultKind::StoreSlow || kind == FaultKind::StoreFaulty;
+    return kind == FaultKind::StoreAway || kind == FaultKind::StoreSlow || kind == FaultKind::StoreFaulty || kind == FaultKind::StoreRefuses;
 }
 
 FaultLog::FaultLog(const World &world) : world_(world)

@@ -205,6 +205,7 @@ void Generator::choose_machines(PlannedFault &planned, int node)
     case FaultKind::LoseMachine: machines = 1U << node; return;
     case FaultKind::StoreAway:
     case FaultKind::StoreSlow:
+    case FaultKind::StoreRefuses:
     case FaultKind::StoreFaulty: return;
     default: break;
     }
@@ -239,7 +240,8 @@ Nanos Generator::choose_duration(FaultKind kind)
 void Generator::add_faults()
 {
     // In the order of FaultKind.
-    std::vector<int64_t> weights = {4, 4, 1, 2, 2, 4, 1, 1, 1, 2, 4};
+    std::vector<int64_t> weights = {4, 4, 1, 2, 2, 4, 1, 1, 1, 2, 4, 2, 1};
+    weights.resize(static_cast<size_t>(platform_.last_fault) + 1);
     const size_t certain = random_.weighted(weights);
 
     for (size_t kind = 0; kind < weights.size(); kind++) {
@@ -261,6 +263,7 @@ void Generator::add_faults()
 Plan Generator::generate()
 {
     plan_.ends_with_persist = random_.percent(60);
+    plan_.origin = platform_.origins[random_.below(std::ssize(platform_.origins))];
     if (random_.percent(10)) {
         plan_.properties["goosefs.fuse.delegation.enabled"] = "false";
     }

@@ -14,7 +14,9 @@ namespace {
 constexpr const char *FAULT_NAMES[] = {
     "kill-client",  "kill-server", "freeze-client", "freeze-server", "partition",    "power-failure",
     "lose-machine", "lose-mount",  "store-away",    "store-slow",    "store-faulty",
+    "store-refuses", "full-disk",
 };
+constexpr const char *ORIGIN_NAMES[] = {"s3", "s3-without-conditions", "s3-with-opaque-tags", "directory"};
 constexpr const char *TRIGGER_NAMES[] = {"start", "step-begins", "step-ends", "bucket-change"};
 
 template <typename Enum, size_t COUNT>
@@ -88,6 +90,12 @@ bool read_line(std::istream &in, Plan &plan)
     if (word == "property") {
         return in >> word && in >> plan.properties[word];
     }
+    if (word == "origin") {
+        return read_name(in, ORIGIN_NAMES, plan.origin);
+    }
+    if (word == "option") {
+        return in >> word && in >> plan.mount_options[word];
+    }
     if (word == "actor") {
         Actor &actor = plan.actors.emplace_back();
 
@@ -124,6 +132,10 @@ std::string print_plan(const Plan &plan)
 
     for (const auto &[name, value] : plan.properties) {
         lines += text("property ", name, " ", value, "\n");
+    }
+    lines += text("origin ", ORIGIN_NAMES[static_cast<size_t>(plan.origin)], "\n");
+    for (const auto &[name, value] : plan.mount_options) {
+        lines += text("option ", name, " ", value, "\n");
     }
     lines += "# step ID PAUSE OPERATION NODE SUBJECT TARGET VARIANT SIZE\n";
     for (const Actor &actor : plan.actors) {

@@ -40,6 +40,8 @@ struct Plan {
     int64_t cache_bytes = 0;
     bool ends_with_persist = false; // otherwise write-back has to finish by itself
     std::map<std::string, std::string> properties;
+    Origin origin = Origin::S3;
+    std::map<std::string, std::string> mount_options;
     std::vector<Actor> actors;
     std::vector<PlannedFault> faults;
 };

@@ -64,7 +64,8 @@ bool Runner::is_idle() const
 
 void Runner::be_child(const Child &child) const
 {
-    const Setup setup = {child.plan.seed, child.plan.cache_bytes, child.plan.properties, child.directory, options_.verbose};
+    const Setup setup = {child.plan.seed, child.plan.cache_bytes, child.plan.properties, child.directory, options_.verbose,
+ child.plan.origin, child.plan.mount_options};
 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     platform_.run(setup, [&](World &world) { run_plan(world, platform_, child.plan, options_.known, *child.outcome); });

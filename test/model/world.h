@@ -113,6 +113,10 @@ enum class FaultKind : uint8_t {
     // Some requests to the bucket are dropped, answered with 500 or 503 before or after they took
     // effect, left without an answer, applied twice, or applied seconds after their sender has gone.
     StoreFaulty,
+    // Some kinds of request, or those below one directory, are refused for lack of rights, and a few
+    // objects that exist are reported missing.
+    StoreRefuses,
+    FullDisk, // no file on the machines can grow
 };
 
 struct Fault {
@@ -135,6 +139,7 @@ class World
 
     [[nodiscard]] virtual Nanos now() const = 0; // since the start
     virtual void sleep(Nanos duration) = 0;
+    // It only queues the task, so the bucket's observer may call it.
     virtual void spawn(std::function<void()> task) = 0;
 
     // Waits while the node has no mount.
@@ -151,12 +156,22 @@ class World
     virtual std::vector<std::string> crashes() = 0;
 };
 
+// What stands behind /data. The model sees each of them as a Bucket.
+enum class Origin : uint8_t {
+    S3,
+    S3WithoutConditions, // ignores If-Match and If-None-Match of changes
+    S3WithOpaqueTags,    // every write and copy gets a new ETag that is no MD5, as with KMS
+    Directory,           // a file system that all machines share, and that renames in place
+};
+
 struct Setup {
     uint64_t seed = 0;
     int64_t cache_bytes = 0;                       // of each worker
     std::map<std::string, std::string> properties; // for all processes; the rest are defaults
     std::string directory;                         // exists, for the logs of the processes
     bool verbose = false;
+    Origin origin = Origin::S3;
+    std::map<std::string, std::string> mount_options; // of /data
 };
 
 // One kind of world, and what it can afford.
@@ -166,6 +181,8 @@ struct Platform {
     Nanos run_time = 0;            // of the operations and faults of one seed
     Nanos longest_fault = 0;
     int64_t cache_bytes = 0;
+    std::vector<Origin> origins = {Origin::S3};
+    FaultKind last_fault = FaultKind::StoreFaulty; // it has the kinds up to this one
     // Starts a cluster, runs the body as its first task, and ends all tasks and processes when the
     // body returns. A process calls it once, with no other threads, and exits with _exit() afterwards.
     std::function<void(const Setup &, const std::function<void(World &)> &body)> run;

@@ -4,6 +4,7 @@
 
 #include <cstdio>
 
+#include "../fault_log.h"
 #include "daemons.h"
 #include "disk.h"
 #include "network.h"
@@ -78,10 +79,19 @@ int command_main(int argc, char **argv)
     return status;
 }
 
-bool is_of_store(FaultKind kind)
+std::vector<std::string> mount_command(const model::Setup &setup)
 {
-    return kind == FaultKind::StoreAway || kind == FaultKind::StoreSlow ||
-           kind == FaultKind::StoreFaulty;
+    std::map<std::string, std::string> options = setup.mount_options;
+    std::vector<std::string> words = {"fs", "mount", "--shared"};
+
+    options.insert({{"goosefs.underfs.s3.endpoint", STORE_ENDPOINT},
+                    {"goosefs.underfs.s3.access.key", "sim"},
+                    {"goosefs.underfs.s3.secret.key", "sim"}});
+    for (const auto &[name, value] : options) {
+        words.insert(words.end(), {"--option", name + "=" + value});
+    }
+    words.insert(words.end(), {"/data", model::format("s3://{}", STORE_BUCKET)});
+    return words;
 }
 
 } // namespace
@@ -98,11 +108,7 @@ Cluster::Cluster(const model::Setup &setup) : setup_(setup)
     }
 
     await({"fsadmin", "report"}, model::format("Live Workers: {}\n", model::NODES));
-    await({"fs", "mount", "--shared", "--option",
-           model::format("goosefs.underfs.s3.endpoint={}", STORE_ENDPOINT), "--option",
-           "goosefs.underfs.s3.access.key=sim", "--option", "goosefs.underfs.s3.secret.key=sim",
-           "/data", model::format("s3://{}", STORE_BUCKET)},
-          "");
+    await(mount_command(setup), "");
     // A client learns the list of workers at intervals.
     sim::sleep(15 * SECOND);
     started_at_ = sim::now();
@@ -291,7 +297,7 @@ void Cluster::end(FaultKind kind, int number)
 
 void Cluster::strike(const model::Fault &fault)
 {
-    if (is_of_store(fault.kind)) {
+    if (model::is_of_store(fault.kind)) {
         begin_store_fault(fault);
         sim::sleep(fault.duration);
         end_store_fault(fault);
