@@ -98,6 +98,7 @@ std::vector<std::string> mount_command(const model::Setup &setup)
 
 Cluster::Cluster(const model::Setup &setup) : setup_(setup)
 {
+    store_kind = setup.origin;
     for (int number = 0; number <= model::MACHINES; number++) {
         machine_at(number).number = number;
         machine_at(number).address = address_of(number);

@@ -46,12 +46,15 @@ void run(const model::Setup &setup, const std::function<void(model::World &)> &b
 
 int main(int argc, char **argv)
 {
+    using model::Origin;
     const model::Platform platform = {
         .name = "sim",
         .is_deterministic = true,
         .run_time = 5 * model::MINUTE,
         .longest_fault = 20 * model::MINUTE,
         .cache_bytes = 32 << 20,
+        .origins = {Origin::S3, Origin::S3, Origin::S3, Origin::S3WithoutConditions, Origin::S3WithOpaqueTags},
+        .last_fault = model::FaultKind::FullDisk,
         .run = run,
     };
     return model::run_command_line(argc, argv, platform);

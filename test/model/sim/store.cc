@@ -277,6 +277,8 @@ void submit(const std::shared_ptr<Exchange> &exchange)
 namespace sim
 {
 
+model::Origin store_kind = model::Origin::S3;
+
 model::Bucket &store_bucket()
 {
     static s3::OtherTool bucket;
