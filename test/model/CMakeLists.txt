@@ -16,7 +16,7 @@ function(model_compile_quickly target)
     target_link_libraries(${target} PRIVATE model_flags)
     gfs_precompile_with(${target} model_pch
         HEADERS algorithm array deque format functional list map memory optional ranges set span string utility vector
-        DEPS model_flags GTest::gtest_main)
+        DEPS model_flags)
 endfunction()
 
 model_sources(sources .)

@@ -91,6 +91,18 @@ bool FaultLog::has_mount(int node) const
     });
 }
 
+unsigned FaultLog::sound_workers(Nanos since) const
+{
+    unsigned sound = ALL_NODES;
+    for (const Struck &struck : struck_) {
+        if (struck.end >= since) {
+            const unsigned servers = struck.fault.kind == FaultKind::FullDisk ? struck.fault.machines : servers_of(struck.fault);
+            sound &= struck.fault.kind == FaultKind::Partition ? 0 : ~servers;
+        }
+    }
+    return sound;
+}
+
 bool FaultLog::cluster_disturbed(Nanos from, Nanos to) const
 {
     return std::ranges::any_of(struck_, [=](const Struck &struck) {

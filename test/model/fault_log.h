@@ -25,6 +25,8 @@ class FaultLog {
     [[nodiscard]] Nanos calm_since() const;
     [[nodiscard]] bool has_mount(int node) const;
 
+    // The nodes whose worker everyone has been able to reach and write to since then.
+    [[nodiscard]] unsigned sound_workers(Nanos since) const;
     // A fault of a process, machine or network lasted into this interval.
     [[nodiscard]] bool cluster_disturbed(Nanos from, Nanos to = NEVER) const;
     [[nodiscard]] bool store_disturbed(Nanos from, Nanos to = NEVER) const;

@@ -82,6 +82,7 @@ class Generator {
     void add_steps(Actor &actor, const ScenarioKind &kind, const std::vector<int64_t> &weights);
     int64_t choose_size(const Actor &actor, const Step &step);
     void add_faults();
+    void plan_for_copies();
     void choose_trigger(PlannedFault &planned, int &node);
     void choose_machines(PlannedFault &planned, int node);
     Nanos choose_duration(FaultKind kind);
@@ -240,7 +241,7 @@ Nanos Generator::choose_duration(FaultKind kind)
 void Generator::add_faults()
 {
     // In the order of FaultKind.
-    std::vector<int64_t> weights = {4, 4, 1, 2, 2, 4, 1, 1, 1, 2, 4, 2, 1};
+    std::vector<int64_t> weights = {4, 4, 1, 2, 2, 4, 1, 1, 1, 2, 4, 2, 1, 1, 1};
     weights.resize(static_cast<size_t>(platform_.last_fault) + 1);
     const size_t certain = random_.weighted(weights);
 
@@ -260,6 +261,17 @@ void Generator::add_faults()
     }
 }
 
+// That scenario strikes its own faults, which the others could not tell from violations.
+void Generator::plan_for_copies()
+{
+    constexpr FaultKind OBSTACLES[] = {FaultKind::StoreAway, FaultKind::StoreSlow, FaultKind::StoreFaulty, FaultKind::StoreRefuses};
+    PlannedFault &obstacle = plan_.faults.emplace_back();
+
+    add_scenario(*find_scenario("copies"));
+    plan_.actors.back().write_type = random_.percent(25) ? "MUST_CACHE" : "ASYNC_THROUGH";
+    obstacle.fault = {OBSTACLES[random_.weighted({6, 2, 1, 1})], 0, platform_.longest_fault};
+}
+
 Plan Generator::generate()
 {
     plan_.ends_with_persist = random_.percent(60);
@@ -274,8 +286,12 @@ Plan Generator::generate()
     largest_size_ = random_.log_uniform(std::min<int64_t>(16384, plan_.cache_bytes / 32), plan_.cache_bytes / 32);
     large_files_ = random_.percent(12) ? 2 : 0;
 
+    if (platform_.inspector != nullptr && plan_.seed % 4 == 0) {
+        plan_for_copies();
+        return plan_;
+    }
     for (const ScenarioKind &kind : scenario_kinds()) {
-        const int64_t count = kind.name == "tree" ? random_.between(1, 3) : random_.percent(22) ? 1 : 0;
+        const int64_t count = kind.name == "tree" ? random_.between(1, 3) : kind.name != "copies" && random_.percent(22) ? 1 : 0;
 
         for (int64_t i = 0; i < count; i++) {
             add_scenario(kind);

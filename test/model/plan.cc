@@ -14,7 +14,7 @@ namespace {
 constexpr const char *FAULT_NAMES[] = {
     "kill-client",  "kill-server", "freeze-client", "freeze-server", "partition",    "power-failure",
     "lose-machine", "lose-mount",  "store-away",    "store-slow",    "store-faulty",
-    "store-refuses", "full-disk",
+    "store-refuses", "full-disk", "hung-disk", "clock-jump",
 };
 constexpr const char *ORIGIN_NAMES[] = {"s3", "s3-without-conditions", "s3-with-opaque-tags", "directory"};
 constexpr const char *TRIGGER_NAMES[] = {"start", "step-begins", "step-ends", "bucket-change"};

@@ -129,11 +129,16 @@ void Run::strike(const PlannedFault &planned)
     if (planned.strikes_leader) {
         fault.machines |= 1U << std::max(world.leader(), NODES);
     }
-    if (!faults_may_begin_) {
-        return;
-    }
     if (fault.kind == FaultKind::LoseMachine && !faults.can_lose_machine()) {
         fault.kind = FaultKind::PowerFailure;
+    }
+    strike(fault);
+}
+
+void Run::strike(const Fault &fault)
+{
+    if (!faults_may_begin_) {
+        return;
     }
 
     const std::string name = text(name_of(fault.kind), " ", machine_list(fault.machines));

@@ -26,6 +26,8 @@ class Run {
     void watch(const std::string &call, const Scenario *scenario, const std::function<void()> &make);
     CommandResult command(const std::vector<std::string> &arguments, Nanos limit, Scenario *scenario);
     void run_together(const std::vector<std::function<void()>> &tasks);
+    // Returns when the fault has ended. After the last step it does nothing.
+    void strike(const Fault &fault);
     // Returns when no fault has been active for this long.
     void await_calm(Nanos duration);
     // How long the cluster may take for anything after the last fault.

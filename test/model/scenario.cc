@@ -292,7 +292,7 @@ std::set<std::string> Scenario::remove_lost_files()
 const std::vector<ScenarioKind> &scenario_kinds()
 {
     static const std::vector<ScenarioKind> kinds = {
-        tree_scenario(),      locks_scenario(),       shared_log_scenario(), replacement_scenario(),
+        tree_scenario(), copies_scenario(),     locks_scenario(),       shared_log_scenario(), replacement_scenario(),
         name_race_scenario(), checkpoints_scenario(), other_tool_scenario(),
     };
 

@@ -111,6 +111,7 @@ template <typename Kind> std::shared_ptr<Scenario> create_scenario(Run &run, con
 }
 
 ScenarioKind tree_scenario();
+ScenarioKind copies_scenario();
 ScenarioKind locks_scenario();
 ScenarioKind shared_log_scenario();
 ScenarioKind replacement_scenario();

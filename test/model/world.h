@@ -79,11 +79,21 @@ struct Object {
     std::map<std::string, std::string> metadata; // x-amz-meta-NAME, by NAME in lower case
 };
 
+// How a request has reached the store. Only the simulator knows of other ways than the first.
+enum class Delivery : uint8_t {
+    InTime,
+    Late,     // its sender had given up, or had died
+    Repeated, // its sender had the answer
+};
+
 // One step of the bucket from a state to the next.
 struct BucketChange {
     std::string key;
     std::optional<Object> object; // none: it was deleted
     bool by_other_tool = false;
+    Delivery delivery = Delivery::InTime;
+    Nanos age = 0;           // of the request
+    std::string source = {}; // the key that was copied
 };
 
 // The bucket as another tool sees it, which no fault disturbs. The world starts with it empty.
@@ -116,7 +126,9 @@ enum class FaultKind : uint8_t {
     // Some kinds of request, or those below one directory, are refused for lack of rights, and a few
     // objects that exist are reported missing.
     StoreRefuses,
-    FullDisk, // no file on the machines can grow
+    FullDisk,  // no file on the machines can grow
+    HungDisk,  // no fsync on the machines completes
+    ClockJump, // all wall clocks step a day ahead, at the begin and again at the end
 };
 
 struct Fault {
@@ -174,6 +186,8 @@ struct Setup {
     std::map<std::string, std::string> mount_options; // of /data
 };
 
+class Inspector;
+
 // One kind of world, and what it can afford.
 struct Platform {
     std::string name;
@@ -183,6 +197,7 @@ struct Platform {
     int64_t cache_bytes = 0;
     std::vector<Origin> origins = {Origin::S3};
     FaultKind last_fault = FaultKind::StoreFaulty; // it has the kinds up to this one
+    Inspector *inspector = nullptr;
     // Starts a cluster, runs the body as its first task, and ends all tasks and processes when the
     // body returns. A process calls it once, with no other threads, and exits with _exit() afterwards.
     std::function<void(const Setup &, const std::function<void(World &)> &body)> run;

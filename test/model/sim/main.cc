@@ -6,6 +6,7 @@
 #include <ctime>
 
 #include "cluster.h"
+#include "inspector.h"
 #include "thread.h"
 #include "trace.h"
 
@@ -53,8 +54,10 @@ int main(int argc, char **argv)
         .run_time = 5 * model::MINUTE,
         .longest_fault = 20 * model::MINUTE,
         .cache_bytes = 32 << 20,
-        .origins = {Origin::S3, Origin::S3, Origin::S3, Origin::S3WithoutConditions, Origin::S3WithOpaqueTags},
+        .origins = {Origin::S3, Origin::S3, Origin::S3, Origin::S3WithoutConditions,
+                    Origin::S3WithOpaqueTags},
         .last_fault = model::FaultKind::FullDisk,
+        .inspector = &sim::disk_inspector(),
         .run = run,
     };
     return model::run_command_line(argc, argv, platform);

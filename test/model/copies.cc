@@ -1,0 +1,394 @@
+// Files that stay dirty, while the steps strike the workers that hold them. The faults go beyond what
+// the contract covers, so the checks look at the disks: whatever a fault has left must be kept,
+// copied again, reported truly and saved in the end.
+#include <fcntl.h>
+
+#include <algorithm>
+#include <bit>
+
+#include "inspector.h"
+#include "scenario.h"
+
+namespace model
+{
+
+namespace
+{
+
+constexpr size_t MOST_FILES = 12;
+// Until clients and masters have found a worker that has returned.
+constexpr Nanos REJOINED = 75 * SECOND;
+constexpr Nanos REPAIRED = 4 * MINUTE;
+// The masters wait 15 minutes for the holder of an open file.
+constexpr Nanos LONGEST_ABSENCE = 4 * MINUTE;
+
+class Copies : public Scenario
+{
+  public:
+    using Scenario::Scenario;
+
+    void step(const Step &step) override;
+    void quiesce() override;
+    void check_mount(int node) override;
+
+  private:
+    struct File {
+        std::string path;
+        WriteId write = ZEROS;
+        std::string bytes;              // that calls have acknowledged
+        std::shared_ptr<Caller> writer; // while it is open
+        int fd = -1;
+        Nanos closed = NEVER;  // without an error
+        unsigned holders = 0;  // at the last look
+        unsigned unharmed = 0; // holders whose copy no fault has touched since the last write
+        bool was_damaged = false;
+        bool is_followed = true; // false after a failed call, or when no copy is left
+    };
+
+    void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
+    [[nodiscard]] bool is_saved(const File &file) const;
+    File *choose(const Step &step, bool is_open);
+    void look();
+    void look_after_harm(unsigned nodes);
+    void watch();
+
+    void create(const Step &step);
+    void append(File &file, const Step &step);
+    void sync(File &file);
+    void close(File &file);
+    void strike(const Step &step, FaultKind kind);
+    void damage(const Step &step);
+    void check_status(File &file);
+
+    Inspector &inspector_ = *run.platform.inspector;
+    std::deque<File> files_;
+    bool is_watching_ = false;
+};
+
+bool Copies::is_saved(const File &file) const
+{
+    const auto object = run.bucket.find(file.path);
+    return object != run.bucket.end() && object->second.bytes->starts_with(file.bytes);
+}
+
+// Prefers the latest file, so that several faults in a row meet the same one.
+Copies::File *Copies::choose(const Step &step, bool is_open)
+{
+    std::vector<File *> candidates;
+    for (File &file : files_) {
+        if (file.is_followed && !is_saved(file) && (!is_open || file.writer)) {
+            candidates.insert(candidates.begin(), &file);
+        }
+    }
+    return candidates.empty()
+               ? nullptr
+               : candidates[step.subject % 4 == 3 ? step.subject % candidates.size() : 0];
+}
+
+void Copies::look()
+{
+    for (File &file : files_) {
+        if (!file.is_followed || file.bytes.empty() || is_saved(file)) {
+            continue;
+        }
+        const unsigned before = std::exchange(file.holders, inspector_.holders(file.bytes));
+        if (file.holders != before) {
+            record(text(file.path, " has copies on ", machine_list(file.holders)));
+        }
+        if (file.holders == 0 && before != 0 && (file.closed != NEVER || file.unharmed != 0)) {
+            fail("durable.last-copy-deleted",
+                 text("a worker has deleted the last copy of ", file.path));
+        }
+        // Damage shows only when something reads the copy.
+        if (std::popcount(file.holders) == 1 && !file.was_damaged &&
+            file.closed < now() - REPAIRED && !run.faults.cluster_disturbed(now() - REPAIRED)) {
+            fail("durable.one-copy-stays",
+                 text(file.path, " is not saved, and keeps one copy beside three sound workers"));
+        }
+    }
+}
+
+void Copies::look_after_harm(unsigned nodes)
+{
+    for (File &file : files_) {
+        if (file.is_followed && !file.bytes.empty() && !is_saved(file)) {
+            file.holders = inspector_.holders(file.bytes);
+            file.unharmed &= file.holders & ~nodes;
+            file.is_followed = file.holders != 0;
+        }
+    }
+}
+
+void Copies::watch()
+{
+    if (!std::exchange(is_watching_, true)) {
+        run.world.spawn([this] {
+            for (; is_watching_ && is_checked(); run.world.sleep(2 * SECOND)) {
+                look();
+            }
+        });
+    }
+}
+
+void Copies::create(const Step &step)
+{
+    if (files_.size() >= MOST_FILES) {
+        return;
+    }
+    // In a new directory, the upload also waits for that directory.
+    const std::string directory = step.variant % 2 == 0 ? root : text(root, "/d", files_.size());
+    File &file = files_.emplace_back(text(directory, "/f", files_.size()), run.new_write());
+
+    file.writer = caller(step.node);
+    if (directory == root || file.writer->mkdir(directory) == 0) {
+        file.fd = file.writer->open(file.path, O_WRONLY | O_CREAT | O_EXCL);
+    }
+    // The name is made durable, so that only the bytes are in question.
+    file.is_followed = file.fd >= 0 && file.writer->sync_directory(directory) == 0;
+    append(file, step);
+    if (step.variant % 3 == 0) {
+        sync(file);
+    }
+    if (step.operation == "create") {
+        close(file);
+    }
+}
+
+void Copies::append(File &file, const Step &step)
+{
+    const int64_t size = std::ssize(file.bytes);
+    const std::string more = pattern(file.write, size, 64 + step.size % 30000);
+    const size_t faults = run.faults.count();
+
+    file.is_followed = file.is_followed &&
+                       file.writer->write(file.fd, size, more, text("write ", file.write)) == 0;
+    if (!file.is_followed) {
+        return;
+    }
+    // The client gathers small writes for a moment.
+    run.world.sleep(200 * MILLISECOND);
+    file.bytes += more;
+    file.holders = inspector_.holders(file.bytes);
+    file.unharmed = faults == run.faults.count() ? file.holders : 0;
+}
+
+void Copies::sync(File &file)
+{
+    const Nanos begin = now();
+    file.is_followed = file.is_followed && file.writer->fsync(file.fd) == 0;
+    look();
+
+    const unsigned sound = run.faults.sound_workers(begin - REJOINED);
+    if (file.is_followed && !is_saved(file) && !file.was_damaged &&
+        std::popcount(file.holders) < std::min(2, std::popcount(sound))) {
+        fail("durable.fsync-with-one-copy",
+             text("fsync leaves ", file.path, " on ", machine_list(file.holders),
+                  ", although the workers ", machine_list(sound), " are sound"));
+    }
+}
+
+void Copies::close(File &file)
+{
+    const auto writer = std::exchange(file.writer, nullptr);
+    if (file.fd < 0 || !writer->is_alive()) {
+        return;
+    }
+    if (writer->close(file.fd) == 0) {
+        look();
+        file.closed = now();
+    } else {
+        file.is_followed = false;
+    }
+}
+
+void Copies::strike(const Step &step, FaultKind kind)
+{
+    const File *file = choose(step, false);
+    const unsigned holders =
+        file != nullptr && file->holders != 0 ? file->holders : 1U << step.node;
+    const unsigned first = step.node % 2 == 0 ? holders & -holders : std::bit_floor(holders);
+    const unsigned writer =
+        1U << (file != nullptr && file->writer ? file->writer->node : step.node);
+    const unsigned leader = 1U << std::max(run.world.leader(), NODES);
+    const unsigned aims[] = {first,
+                             first,
+                             first,
+                             holders,
+                             holders | writer,
+                             first | writer,
+                             writer,
+                             leader,
+                             1U << step.node,
+                             ALL_NODES & ~holders,
+                             ALL_NODES & ~first,
+                             ALL_MASTERS};
+    const Nanos durations[] = {SECOND, 8 * SECOND, 45 * SECOND, 2 * MINUTE, LONGEST_ABSENCE};
+    Fault fault = {kind, aims[step.target % std::size(aims)],
+                   durations[step.variant % std::size(durations)]};
+
+    fault.duration -= fault.duration * (step.variant / 10 % 50) / 100;
+    if (kind == FaultKind::LoseMachine || kind == FaultKind::LoseMount) {
+        fault.machines = kind == FaultKind::LoseMachine ? first : writer;
+    }
+    look();
+    run.world.spawn([this, fault] { run.strike(fault); });
+    run.world.sleep(0);
+    look_after_harm(
+        kind == FaultKind::PowerFailure || kind == FaultKind::LoseMachine ? fault.machines : 0);
+}
+
+// One copy of a closed file, or all whose workers run.
+void Copies::damage(const Step &step)
+{
+    File *file = choose(step, false);
+    if (file == nullptr || file->closed == NEVER) {
+        return;
+    }
+
+    look();
+    const unsigned running = file->holders & run.faults.sound_workers(now());
+    const unsigned nodes = step.target % 2 == 0 ? running
+                           : step.node % 2 == 0 ? running & -running
+                                                : std::bit_floor(running);
+    record(text("the copies of ", file->path, " on ", machine_list(nodes), " are damaged"));
+    for (int node = 0; node < NODES; node++) {
+        if ((nodes >> node & 1) != 0) {
+            inspector_.damage(node, file->bytes,
+                              step.variant % 2 == 0 ? Damage::FlipByte : Damage::CutShort);
+            file->was_damaged = true;
+        }
+    }
+    look_after_harm(0);
+}
+
+void Copies::check_status(File &file)
+{
+    const Nanos begin = now();
+    const CommandResult result =
+        run.command({"fs", "stat", "/data/" + file.path}, 20 * SECOND, this);
+
+    look();
+    const unsigned good = file.unharmed & file.holders & run.faults.sound_workers(0);
+    if (good != 0 && file.closed < begin &&
+        (result.output.contains("LOST") || result.output.contains("is lost"))) {
+        fail("status.intact-file-lost",
+             text(file.path, " is whole on ", machine_list(good), ", but:\n", result.output));
+    }
+}
+
+void Copies::step(const Step &step)
+{
+    static const std::map<std::string, FaultKind> FAULTS = {
+        {"kill", FaultKind::KillServer},          {"freeze", FaultKind::FreezeServer},
+        {"partition", FaultKind::Partition},      {"power-failure", FaultKind::PowerFailure},
+        {"lose-machine", FaultKind::LoseMachine}, {"lose-mount", FaultKind::LoseMount}};
+    const std::string &operation = step.operation;
+
+    watch();
+    if (FAULTS.contains(operation)) {
+        strike(step, FAULTS.at(operation));
+    } else if (operation == "create" || operation == "hold") {
+        create(step);
+    } else if (operation == "damage") {
+        damage(step);
+    } else if (operation == "wait") {
+        run.world.sleep(step.variant % 4 == 0 ? REPAIRED + MINUTE : step.target * MILLISECOND);
+    } else if (operation == "heal") {
+        while (run.faults.cluster_disturbed(now())) {
+            run.world.sleep(SECOND);
+        }
+    } else if (File *file = choose(step, operation != "status"); file == nullptr) {
+        create(step);
+    } else if (operation == "status") {
+        check_status(*file);
+    } else if (operation == "close" || !file->writer->is_alive()) {
+        close(*file);
+    } else if (operation == "append") {
+        append(*file, step);
+    } else {
+        sync(*file);
+    }
+}
+
+void Copies::check_change(const BucketChange &change, const std::optional<Object> &)
+{
+    const auto file = std::ranges::find(files_, change.key, &File::path);
+    if (file == files_.end() || !change.object || file->closed == NEVER ||
+        *change.object->bytes == file->bytes) {
+        return;
+    }
+    if (!file->bytes.starts_with(*change.object->bytes) &&
+        (file->is_followed || file->was_damaged)) {
+        fail("origin.damage-uploaded",
+             text("the object ", file->path, " has bytes that nobody wrote"));
+    }
+}
+
+void Copies::quiesce()
+{
+    std::vector<std::string> paths;
+    for (File &file : files_) {
+        if (file.writer) {
+            close(file);
+        }
+    }
+    run.world.sleep(2 * REJOINED);
+    look();
+    is_watching_ = false;
+
+    Image image;
+    insist(0, [&](Caller &program) { return take_image(program, root, false, image); });
+    for (const File &file : files_) {
+        if (image.contains(file.path)) {
+            paths.push_back(file.path);
+        }
+    }
+    await_fates(paths, [this](const std::string &path) {
+        insist(0, [&](Caller &program) { return program.remove_tree(path); });
+    });
+}
+
+void Copies::check_mount(int node)
+{
+    for (const File &file : files_) {
+        if (!file.is_followed || (file.closed == NEVER ? file.unharmed : file.holders) == 0) {
+            continue;
+        }
+        std::string bytes;
+        const int result = caller(node)->read_file(file.path, bytes);
+        if (result < 0 || bytes != file.bytes) {
+            fail(file.closed == NEVER ? "durable.open-file-cut-beside-copy"
+                                      : "durable.file-lost-beside-copy",
+                 text(file.path, " was whole on ", machine_list(file.holders), " with ",
+                      file.bytes.size(), " bytes, but a read gives ",
+                      result < 0 ? result_name(result) : text(bytes.size(), " bytes")));
+        }
+    }
+}
+
+} // namespace
+
+ScenarioKind copies_scenario()
+{
+    return {"copies",
+            1,
+            60,
+            {{"create", 4, true},
+             {"hold", 4},
+             {"append", 3},
+             {"sync", 3},
+             {"close", 1},
+             {"status", 3, true},
+             {"wait", 2, true},
+             {"heal", 1},
+             {"kill", 3},
+             {"freeze", 1},
+             {"partition", 2},
+             {"power-failure", 3},
+             {"lose-machine", 1},
+             {"lose-mount", 1},
+             {"damage", 2}},
+            create_scenario<Copies>};
+}
+
+} // namespace model
