@@ -276,11 +276,17 @@ void Cluster::begin(FaultKind kind, int number, std::vector<Process *> &frozen)
         cut_power(number);
         if (kind == FaultKind::LoseMachine) {
             install_machine(number);
+            set_full(*machine_at(number).disk, host.disk_faults > 0);
         }
         break;
     case FaultKind::LoseMount:
         host.mount_faults++;
         end_mount(number);
+        break;
+    case FaultKind::FullDisk:
+        trace("the disk of machine {} is full", number);
+        host.disk_faults++;
+        set_full(*machine_at(number).disk, true);
         break;
     default: break;
     }
@@ -293,6 +299,10 @@ void Cluster::end(FaultKind kind, int number)
     host.server_faults -= kind == FaultKind::KillServer ? 1 : 0;
     host.power_faults -= kind == FaultKind::PowerFailure || kind == FaultKind::LoseMachine ? 1 : 0;
     host.mount_faults -= kind == FaultKind::LoseMount ? 1 : 0;
+    if (kind == FaultKind::FullDisk && --host.disk_faults == 0) {
+        trace("the disk of machine {} has room again", number);
+        set_full(*machine_at(number).disk, false);
+    }
     start_what_may_run(number);
 }
 

@@ -39,13 +39,14 @@ class Cluster : public model::World
     }
 
   private:
-    // Each count says how many faults keep something down or frozen.
+    // Each count says how many faults keep something down or full.
     struct Host {
         Process *server = nullptr;
         std::shared_ptr<Mount> mount;
         int power_faults = 0;
         int server_faults = 0;
         int mount_faults = 0;
+        int disk_faults = 0;
         Nanos leads_since = -1;
     };
 

@@ -16,6 +16,9 @@ void install_directory(Disk &disk, const std::string &path);
 // Loses a random part of what was not synced. The machine's processes are dead by then.
 void lose_power(Disk &disk);
 
+// While a disk is full, no file gets a new page, and no directory is made.
+void set_full(Disk &disk, bool is_full);
+
 // What memfd_create(2) opens.
 std::shared_ptr<File> new_memory_file();
 // For a holder of such a file that is no process. The bytes never move.

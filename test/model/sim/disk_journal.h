@@ -47,7 +47,7 @@ class Journal : public std::enable_shared_from_this<Journal>
     }
     [[nodiscard]] int64_t free_pages() const
     {
-        return std::max<int64_t>(total_pages - used_pages, 0);
+        return is_full ? 0 : std::max<int64_t>(total_pages - used_pages, 0);
     }
 
     // Adds an operation that has taken effect, with the means to take it back.
@@ -63,6 +63,7 @@ class Journal : public std::enable_shared_from_this<Journal>
 
     const int64_t total_pages;
     int64_t used_pages = 0;
+    bool is_full = false; // another program takes every page that becomes free
 
   private:
     struct Operation {

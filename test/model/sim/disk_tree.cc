@@ -415,6 +415,11 @@ void lose_power(Disk &disk)
     disk.journal->lose_power();
 }
 
+void set_full(Disk &disk, bool is_full)
+{
+    disk.journal->is_full = is_full;
+}
+
 int64_t create_socket_file(const char *path)
 {
     const int error = disk::create_at(AT_FDCWD, path, S_IFSOCK | ACCESSPERMS);
