@@ -57,12 +57,14 @@ class Copies : public Scenario
     void sync(File &file);
     void close(File &file);
     void strike(const Step &step, FaultKind kind);
+    void begin(const Fault &fault);
     void damage(const Step &step);
     void check_status(File &file);
 
     Inspector &inspector_ = *run.platform.inspector;
     std::deque<File> files_;
     bool is_watching_ = false;
+    bool is_harmed_ = false; // by a fault whose effect has not been looked at
 };
 
 bool Copies::is_saved(const File &file) const
@@ -88,7 +90,7 @@ Copies::File *Copies::choose(const Step &step, bool is_open)
 void Copies::look()
 {
     for (File &file : files_) {
-        if (!file.is_followed || file.bytes.empty() || is_saved(file)) {
+        if (is_harmed_ || !file.is_followed || file.bytes.empty() || is_saved(file)) {
             continue;
         }
         const unsigned before = std::exchange(file.holders, inspector_.holders(file.bytes));
@@ -119,15 +121,24 @@ void Copies::look_after_harm(unsigned nodes)
     }
 }
 
+// Looks at the disks at intervals, and keeps the files from the origin while the steps last.
 void Copies::watch()
 {
-    if (!std::exchange(is_watching_, true)) {
-        run.world.spawn([this] {
-            for (; is_watching_ && is_checked(); run.world.sleep(2 * SECOND)) {
-                look();
-            }
-        });
+    constexpr FaultKind OBSTACLES[] = {FaultKind::StoreAway, FaultKind::StoreAway, FaultKind::StoreSlow, FaultKind::StoreAway, FaultKind::StoreFaulty, FaultKind::StoreAway, FaultKind::StoreRefuses};
+    const Fault obstacle = {OBSTACLES[run.plan.seed % std::size(OBSTACLES)], 0, 62 * SECOND};
+
+    if (std::exchange(is_watching_, true)) {
+        return;
     }
+    run.world.spawn([this, obstacle] {
+        for (int round = 0; is_watching_ && is_checked(); round++) {
+            if (round % 30 == 0 && write_type != "MUST_CACHE") {
+                run.world.spawn([this, obstacle] { run.strike(obstacle); });
+            }
+            look();
+            run.world.sleep(2 * SECOND);
+        }
+    });
 }
 
 void Copies::create(const Step &step)
@@ -230,11 +241,23 @@ void Copies::strike(const Step &step, FaultKind kind)
     if (kind == FaultKind::LoseMachine || kind == FaultKind::LoseMount) {
         fault.machines = kind == FaultKind::LoseMachine ? first : writer;
     }
-    look();
-    run.world.spawn([this, fault] { run.strike(fault); });
-    run.world.sleep(0);
-    look_after_harm(
-        kind == FaultKind::PowerFailure || kind == FaultKind::LoseMachine ? fault.machines : 0);
+    begin(fault);
+}
+
+void Copies::begin(const Fault &fault)
+{
+    const bool cuts_power = fault.kind == FaultKind::PowerFailure || fault.kind == FaultKind::LoseMachine;
+
+    run.world.spawn([this, fault] {
+        look();
+        is_harmed_ = true;
+        run.strike(fault);
+    });
+    while (!is_harmed_) {
+        run.world.sleep(0);
+    }
+    look_after_harm(cuts_power ? fault.machines : 0);
+    is_harmed_ = false;
 }
 
 // One copy of a closed file, or all whose workers run.
@@ -259,6 +282,10 @@ void Copies::damage(const Step &step)
         }
     }
     look_after_harm(0);
+    // Files lose their ends in a repair of the file system, and so only beside a restart.
+    if (step.variant % 2 != 0 && nodes != 0) {
+        begin({FaultKind::KillServer, nodes, step.target * 100 * MICROSECOND});
+    }
 }
 
 void Copies::check_status(File &file)
@@ -379,7 +406,7 @@ ScenarioKind copies_scenario()
              {"sync", 3},
              {"close", 1},
              {"status", 3, true},
-             {"wait", 2, true},
+             {"wait", 3, true},
              {"heal", 1},
              {"kill", 3},
              {"freeze", 1},

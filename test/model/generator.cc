@@ -264,12 +264,8 @@ void Generator::add_faults()
 // That scenario strikes its own faults, which the others could not tell from violations.
 void Generator::plan_for_copies()
 {
-    constexpr FaultKind OBSTACLES[] = {FaultKind::StoreAway, FaultKind::StoreSlow, FaultKind::StoreFaulty, FaultKind::StoreRefuses};
-    PlannedFault &obstacle = plan_.faults.emplace_back();
-
     add_scenario(*find_scenario("copies"));
     plan_.actors.back().write_type = random_.percent(25) ? "MUST_CACHE" : "ASYNC_THROUGH";
-    obstacle.fault = {OBSTACLES[random_.weighted({6, 2, 1, 1})], 0, platform_.longest_fault};
 }
 
 Plan Generator::generate()

@@ -223,7 +223,8 @@ void Run::perform()
         actors.emplace_back([this, &actor] { act(actor); });
     }
 
-    deadline_ = world.now() + platform.run_time;
+    // Steps that strike and wait by themselves need the time of a planned fault.
+    deadline_ = world.now() + platform.run_time + (plan.faults.empty() ? platform.longest_fault / 2 : 0);
     faults_may_begin_ = true;
     trigger(Trigger::Start, 0);
     run_together(actors);
