@@ -15,9 +15,9 @@ namespace model
 namespace
 {
 
-constexpr size_t MOST_FILES = 12;
+constexpr size_t MOST_FILES = 20;
 // Until clients and masters have found a worker that has returned.
-constexpr Nanos REJOINED = 75 * SECOND;
+constexpr Nanos REJOINED = 25 * SECOND;
 constexpr Nanos REPAIRED = 4 * MINUTE;
 // The masters wait 15 minutes for the holder of an open file.
 constexpr Nanos LONGEST_ABSENCE = 4 * MINUTE;
@@ -42,27 +42,33 @@ class Copies : public Scenario
         unsigned holders = 0;  // at the last look
         unsigned unharmed = 0; // holders whose copy no fault has touched since the last write
         bool was_damaged = false;
+        bool has_met_new_leader = false;
         bool is_followed = true; // false after a failed call, or when no copy is left
     };
 
     void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
     [[nodiscard]] bool is_saved(const File &file) const;
     File *choose(const Step &step, bool is_open);
+    void report_loss(const File &file, const std::string &name, const std::string &message);
     void look();
     void look_after_harm(unsigned nodes);
     void watch();
 
     void create(const Step &step);
     void append(File &file, const Step &step);
+    File *grow_open_file(const Step &step);
     void sync(File &file);
     void close(File &file);
     void strike(const Step &step, FaultKind kind);
-    void begin(const Fault &fault);
+    void begin(Fault fault, const Step &step);
+    void probe(const Step &step);
+    void heal();
     void damage(const Step &step);
     void check_status(File &file);
 
     Inspector &inspector_ = *run.platform.inspector;
     std::deque<File> files_;
+    Nanos last_fault_ends_ = 0;
     bool is_watching_ = false;
     bool is_harmed_ = false; // by a fault whose effect has not been looked at
 };
@@ -87,6 +93,13 @@ Copies::File *Copies::choose(const Step &step, bool is_open)
                : candidates[step.subject % 4 == 3 ? step.subject % candidates.size() : 0];
 }
 
+void Copies::report_loss(const File &file, const std::string &name, const std::string &message)
+{
+    const bool is_known =
+        file.closed == NEVER && file.has_met_new_leader && run.faults.may_lose_unsynced(0);
+    fail(is_known ? "durable.new-leader-cuts-open-file" : name, text(file.path, ": ", message));
+}
+
 void Copies::look()
 {
     for (File &file : files_) {
@@ -98,8 +111,7 @@ void Copies::look()
             record(text(file.path, " has copies on ", machine_list(file.holders)));
         }
         if (file.holders == 0 && before != 0 && (file.closed != NEVER || file.unharmed != 0)) {
-            fail("durable.last-copy-deleted",
-                 text("a worker has deleted the last copy of ", file.path));
+            report_loss(file, "durable.last-copy-deleted", "a worker has deleted its last copy");
         }
         // Damage shows only when something reads the copy.
         if (std::popcount(file.holders) == 1 && !file.was_damaged &&
@@ -124,7 +136,9 @@ void Copies::look_after_harm(unsigned nodes)
 // Looks at the disks at intervals, and keeps the files from the origin while the steps last.
 void Copies::watch()
 {
-    constexpr FaultKind OBSTACLES[] = {FaultKind::StoreAway, FaultKind::StoreAway, FaultKind::StoreSlow, FaultKind::StoreAway, FaultKind::StoreFaulty, FaultKind::StoreAway, FaultKind::StoreRefuses};
+    constexpr FaultKind OBSTACLES[] = {
+        FaultKind::StoreAway,   FaultKind::StoreAway, FaultKind::StoreSlow,   FaultKind::StoreAway,
+        FaultKind::StoreFaulty, FaultKind::StoreAway, FaultKind::StoreRefuses};
     const Fault obstacle = {OBSTACLES[run.plan.seed % std::size(OBSTACLES)], 0, 62 * SECOND};
 
     if (std::exchange(is_watching_, true)) {
@@ -136,6 +150,12 @@ void Copies::watch()
                 run.world.spawn([this, obstacle] { run.strike(obstacle); });
             }
             look();
+            for (File &file : files_) {
+                if (round % 3 == 0 && file.was_damaged && std::popcount(file.holders) == 1 &&
+                    !is_saved(file)) {
+                    run.world.spawn([this, &file] { check_status(file); });
+                }
+            }
             run.world.sleep(2 * SECOND);
         }
     });
@@ -212,9 +232,26 @@ void Copies::close(File &file)
     }
 }
 
+// Its length is then ahead of the journal and of the workers' reports.
+Copies::File *Copies::grow_open_file(const Step &step)
+{
+    File *file = choose(step, true);
+    if (file == nullptr || !file->writer->is_alive()) {
+        Step opening = step;
+        opening.operation = "hold";
+        create(opening);
+        run.world.sleep(step.subject * 3 * MILLISECOND);
+        file = choose(step, true);
+    }
+    if (file != nullptr) {
+        append(*file, step);
+    }
+    return file;
+}
+
 void Copies::strike(const Step &step, FaultKind kind)
 {
-    const File *file = choose(step, false);
+    const File *file = step.size % 2 == 0 ? grow_open_file(step) : choose(step, false);
     const unsigned holders =
         file != nullptr && file->holders != 0 ? file->holders : 1U << step.node;
     const unsigned first = step.node % 2 == 0 ? holders & -holders : std::bit_floor(holders);
@@ -241,13 +278,19 @@ void Copies::strike(const Step &step, FaultKind kind)
     if (kind == FaultKind::LoseMachine || kind == FaultKind::LoseMount) {
         fault.machines = kind == FaultKind::LoseMachine ? first : writer;
     }
-    begin(fault);
+    begin(fault, step);
 }
 
-void Copies::begin(const Fault &fault)
+void Copies::begin(Fault fault, const Step &step)
 {
-    const bool cuts_power = fault.kind == FaultKind::PowerFailure || fault.kind == FaultKind::LoseMachine;
+    const bool cuts_power =
+        fault.kind == FaultKind::PowerFailure || fault.kind == FaultKind::LoseMachine;
 
+    // Machines that return together are judged in any order.
+    if (step.size % 3 == 0 && last_fault_ends_ > now() + SECOND) {
+        fault.duration = last_fault_ends_ - now() - SECOND + step.target * 20 * MICROSECOND;
+    }
+    last_fault_ends_ = std::max(last_fault_ends_, now() + fault.duration);
     run.world.spawn([this, fault] {
         look();
         is_harmed_ = true;
@@ -258,6 +301,9 @@ void Copies::begin(const Fault &fault)
     }
     look_after_harm(cuts_power ? fault.machines : 0);
     is_harmed_ = false;
+    for (File &file : files_) {
+        file.has_met_new_leader |= (fault.machines & ALL_MASTERS) != 0;
+    }
 }
 
 // One copy of a closed file, or all whose workers run.
@@ -284,7 +330,7 @@ void Copies::damage(const Step &step)
     look_after_harm(0);
     // Files lose their ends in a repair of the file system, and so only beside a restart.
     if (step.variant % 2 != 0 && nodes != 0) {
-        begin({FaultKind::KillServer, nodes, step.target * 100 * MICROSECOND});
+        begin({FaultKind::KillServer, nodes, step.target * 100 * MICROSECOND}, step);
     }
 }
 
@@ -295,11 +341,41 @@ void Copies::check_status(File &file)
         run.command({"fs", "stat", "/data/" + file.path}, 20 * SECOND, this);
 
     look();
-    const unsigned good = file.unharmed & file.holders & run.faults.sound_workers(0);
+    const unsigned good = file.unharmed & file.holders & run.faults.sound_workers(begin - REJOINED);
     if (good != 0 && file.closed < begin &&
         (result.output.contains("LOST") || result.output.contains("is lost"))) {
         fail("status.intact-file-lost",
              text(file.path, " is whole on ", machine_list(good), ", but:\n", result.output));
+    }
+}
+
+void Copies::heal()
+{
+    run.world.sleep(std::max<Nanos>(0, last_fault_ends_ + REJOINED + SECOND - now()));
+}
+
+// The moment after a fault, before anyone has noticed it, is the most telling.
+void Copies::probe(const Step &step)
+{
+    const uint32_t choice = step.target / 100 % 8;
+    File *open = choose(step, true);
+    File *any = choose(step, false);
+
+    if (choice < 2 && open != nullptr) {
+        append(*open, step);
+        sync(*open);
+    } else if (choice < 4 && any != nullptr) {
+        check_status(*any);
+    } else if (choice == 4) {
+        run.world.sleep(std::min(REJOINED, (last_fault_ends_ - now()) / 2));
+        create(step);
+    } else if (choice == 5) {
+        // Long enough for a repair, while the fault lasts.
+        run.world.sleep(std::max<Nanos>(0, last_fault_ends_ - now()) * 3 / 4);
+        damage(step);
+    }
+    if (step.target / 1000 % 3 == 0) {
+        heal();
     }
 }
 
@@ -314,6 +390,7 @@ void Copies::step(const Step &step)
     watch();
     if (FAULTS.contains(operation)) {
         strike(step, FAULTS.at(operation));
+        probe(step);
     } else if (operation == "create" || operation == "hold") {
         create(step);
     } else if (operation == "damage") {
@@ -321,9 +398,7 @@ void Copies::step(const Step &step)
     } else if (operation == "wait") {
         run.world.sleep(step.variant % 4 == 0 ? REPAIRED + MINUTE : step.target * MILLISECOND);
     } else if (operation == "heal") {
-        while (run.faults.cluster_disturbed(now())) {
-            run.world.sleep(SECOND);
-        }
+        heal();
     } else if (File *file = choose(step, operation != "status"); file == nullptr) {
         create(step);
     } else if (operation == "status") {
@@ -359,7 +434,7 @@ void Copies::quiesce()
             close(file);
         }
     }
-    run.world.sleep(2 * REJOINED);
+    run.world.sleep(2 * MINUTE); // the masters close the files of dead writers
     look();
     is_watching_ = false;
 
@@ -384,11 +459,12 @@ void Copies::check_mount(int node)
         std::string bytes;
         const int result = caller(node)->read_file(file.path, bytes);
         if (result < 0 || bytes != file.bytes) {
-            fail(file.closed == NEVER ? "durable.open-file-cut-beside-copy"
-                                      : "durable.file-lost-beside-copy",
-                 text(file.path, " was whole on ", machine_list(file.holders), " with ",
-                      file.bytes.size(), " bytes, but a read gives ",
-                      result < 0 ? result_name(result) : text(bytes.size(), " bytes")));
+            report_loss(file,
+                        file.closed == NEVER ? "durable.open-file-cut-beside-copy"
+                                             : "durable.file-lost-beside-copy",
+                        text("it was whole on ", machine_list(file.holders), " with ",
+                             file.bytes.size(), " bytes, but a read gives ",
+                             result < 0 ? result_name(result) : text(bytes.size(), " bytes")));
         }
     }
 }
@@ -399,7 +475,7 @@ ScenarioKind copies_scenario()
 {
     return {"copies",
             1,
-            60,
+            80,
             {{"create", 4, true},
              {"hold", 4},
              {"append", 3},

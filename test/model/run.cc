@@ -224,7 +224,7 @@ void Run::perform()
     }
 
     // Steps that strike and wait by themselves need the time of a planned fault.
-    deadline_ = world.now() + platform.run_time + (plan.faults.empty() ? platform.longest_fault / 2 : 0);
+    deadline_ = world.now() + platform.run_time + (plan.faults.empty() ? platform.longest_fault : 0);
     faults_may_begin_ = true;
     trigger(Trigger::Start, 0);
     run_together(actors);
