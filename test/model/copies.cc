@@ -1,77 +1,13 @@
-// Files that stay dirty, while the steps strike the workers that hold them. The faults go beyond what
-// the contract covers, so the checks look at the disks: whatever a fault has left must be kept,
-// copied again, reported truly and saved in the end.
+// The files of copies.h, and its checks.
+#include "copies.h"
+
 #include <fcntl.h>
 
 #include <algorithm>
 #include <bit>
 
-#include "inspector.h"
-#include "scenario.h"
-
 namespace model
 {
-
-namespace
-{
-
-constexpr size_t MOST_FILES = 20;
-// Until clients and masters have found a worker that has returned.
-constexpr Nanos REJOINED = 25 * SECOND;
-constexpr Nanos REPAIRED = 4 * MINUTE;
-// The masters wait 15 minutes for the holder of an open file.
-constexpr Nanos LONGEST_ABSENCE = 4 * MINUTE;
-
-class Copies : public Scenario
-{
-  public:
-    using Scenario::Scenario;
-
-    void step(const Step &step) override;
-    void quiesce() override;
-    void check_mount(int node) override;
-
-  private:
-    struct File {
-        std::string path;
-        WriteId write = ZEROS;
-        std::string bytes;              // that calls have acknowledged
-        std::shared_ptr<Caller> writer; // while it is open
-        int fd = -1;
-        Nanos closed = NEVER;  // without an error
-        unsigned holders = 0;  // at the last look
-        unsigned unharmed = 0; // holders whose copy no fault has touched since the last write
-        bool was_damaged = false;
-        bool has_met_new_leader = false;
-        bool is_followed = true; // false after a failed call, or when no copy is left
-    };
-
-    void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
-    [[nodiscard]] bool is_saved(const File &file) const;
-    File *choose(const Step &step, bool is_open);
-    void report_loss(const File &file, const std::string &name, const std::string &message);
-    void look();
-    void look_after_harm(unsigned nodes);
-    void watch();
-
-    void create(const Step &step);
-    void append(File &file, const Step &step);
-    File *grow_open_file(const Step &step);
-    void sync(File &file);
-    void close(File &file);
-    void strike(const Step &step, FaultKind kind);
-    void begin(Fault fault, const Step &step);
-    void probe(const Step &step);
-    void heal();
-    void damage(const Step &step);
-    void check_status(File &file);
-
-    Inspector &inspector_ = *run.platform.inspector;
-    std::deque<File> files_;
-    Nanos last_fault_ends_ = 0;
-    bool is_watching_ = false;
-    bool is_harmed_ = false; // by a fault whose effect has not been looked at
-};
 
 bool Copies::is_saved(const File &file) const
 {
@@ -107,6 +43,7 @@ void Copies::look()
             continue;
         }
         const unsigned before = std::exchange(file.holders, inspector_.holders(file.bytes));
+        file.has_had_spare_copy |= (before | file.holders) == ALL_NODES;
         if (file.holders != before) {
             record(text(file.path, " has copies on ", machine_list(file.holders)));
         }
@@ -232,108 +169,6 @@ void Copies::close(File &file)
     }
 }
 
-// Its length is then ahead of the journal and of the workers' reports.
-Copies::File *Copies::grow_open_file(const Step &step)
-{
-    File *file = choose(step, true);
-    if (file == nullptr || !file->writer->is_alive()) {
-        Step opening = step;
-        opening.operation = "hold";
-        create(opening);
-        run.world.sleep(step.subject * 3 * MILLISECOND);
-        file = choose(step, true);
-    }
-    if (file != nullptr) {
-        append(*file, step);
-    }
-    return file;
-}
-
-void Copies::strike(const Step &step, FaultKind kind)
-{
-    const File *file = step.size % 2 == 0 ? grow_open_file(step) : choose(step, false);
-    const unsigned holders =
-        file != nullptr && file->holders != 0 ? file->holders : 1U << step.node;
-    const unsigned first = step.node % 2 == 0 ? holders & -holders : std::bit_floor(holders);
-    const unsigned writer =
-        1U << (file != nullptr && file->writer ? file->writer->node : step.node);
-    const unsigned leader = 1U << std::max(run.world.leader(), NODES);
-    const unsigned aims[] = {first,
-                             first,
-                             first,
-                             holders,
-                             holders | writer,
-                             first | writer,
-                             writer,
-                             leader,
-                             1U << step.node,
-                             ALL_NODES & ~holders,
-                             ALL_NODES & ~first,
-                             ALL_MASTERS};
-    const Nanos durations[] = {SECOND, 8 * SECOND, 45 * SECOND, 2 * MINUTE, LONGEST_ABSENCE};
-    Fault fault = {kind, aims[step.target % std::size(aims)],
-                   durations[step.variant % std::size(durations)]};
-
-    fault.duration -= fault.duration * (step.variant / 10 % 50) / 100;
-    if (kind == FaultKind::LoseMachine || kind == FaultKind::LoseMount) {
-        fault.machines = kind == FaultKind::LoseMachine ? first : writer;
-    }
-    begin(fault, step);
-}
-
-void Copies::begin(Fault fault, const Step &step)
-{
-    const bool cuts_power =
-        fault.kind == FaultKind::PowerFailure || fault.kind == FaultKind::LoseMachine;
-
-    // Machines that return together are judged in any order.
-    if (step.size % 3 == 0 && last_fault_ends_ > now() + SECOND) {
-        fault.duration = last_fault_ends_ - now() - SECOND + step.target * 20 * MICROSECOND;
-    }
-    last_fault_ends_ = std::max(last_fault_ends_, now() + fault.duration);
-    run.world.spawn([this, fault] {
-        look();
-        is_harmed_ = true;
-        run.strike(fault);
-    });
-    while (!is_harmed_) {
-        run.world.sleep(0);
-    }
-    look_after_harm(cuts_power ? fault.machines : 0);
-    is_harmed_ = false;
-    for (File &file : files_) {
-        file.has_met_new_leader |= (fault.machines & ALL_MASTERS) != 0;
-    }
-}
-
-// One copy of a closed file, or all whose workers run.
-void Copies::damage(const Step &step)
-{
-    File *file = choose(step, false);
-    if (file == nullptr || file->closed == NEVER) {
-        return;
-    }
-
-    look();
-    const unsigned running = file->holders & run.faults.sound_workers(now());
-    const unsigned nodes = step.target % 2 == 0 ? running
-                           : step.node % 2 == 0 ? running & -running
-                                                : std::bit_floor(running);
-    record(text("the copies of ", file->path, " on ", machine_list(nodes), " are damaged"));
-    for (int node = 0; node < NODES; node++) {
-        if ((nodes >> node & 1) != 0) {
-            inspector_.damage(node, file->bytes,
-                              step.variant % 2 == 0 ? Damage::FlipByte : Damage::CutShort);
-            file->was_damaged = true;
-        }
-    }
-    look_after_harm(0);
-    // Files lose their ends in a repair of the file system, and so only beside a restart.
-    if (step.variant % 2 != 0 && nodes != 0) {
-        begin({FaultKind::KillServer, nodes, step.target * 100 * MICROSECOND}, step);
-    }
-}
-
 void Copies::check_status(File &file)
 {
     const Nanos begin = now();
@@ -346,36 +181,6 @@ void Copies::check_status(File &file)
         (result.output.contains("LOST") || result.output.contains("is lost"))) {
         fail("status.intact-file-lost",
              text(file.path, " is whole on ", machine_list(good), ", but:\n", result.output));
-    }
-}
-
-void Copies::heal()
-{
-    run.world.sleep(std::max<Nanos>(0, last_fault_ends_ + REJOINED + SECOND - now()));
-}
-
-// The moment after a fault, before anyone has noticed it, is the most telling.
-void Copies::probe(const Step &step)
-{
-    const uint32_t choice = step.target / 100 % 8;
-    File *open = choose(step, true);
-    File *any = choose(step, false);
-
-    if (choice < 2 && open != nullptr) {
-        append(*open, step);
-        sync(*open);
-    } else if (choice < 4 && any != nullptr) {
-        check_status(*any);
-    } else if (choice == 4) {
-        run.world.sleep(std::min(REJOINED, (last_fault_ends_ - now()) / 2));
-        create(step);
-    } else if (choice == 5) {
-        // Long enough for a repair, while the fault lasts.
-        run.world.sleep(std::max<Nanos>(0, last_fault_ends_ - now()) * 3 / 4);
-        damage(step);
-    }
-    if (step.target / 1000 % 3 == 0) {
-        heal();
     }
 }
 
@@ -459,17 +264,15 @@ void Copies::check_mount(int node)
         std::string bytes;
         const int result = caller(node)->read_file(file.path, bytes);
         if (result < 0 || bytes != file.bytes) {
-            report_loss(file,
-                        file.closed == NEVER ? "durable.open-file-cut-beside-copy"
-                                             : "durable.file-lost-beside-copy",
+            const char *name = file.has_had_spare_copy ? "durable.spare-copy-not-taken-back"
+                                                       : "durable.file-lost-beside-copy";
+            report_loss(file, file.closed == NEVER ? "durable.open-file-cut-beside-copy" : name,
                         text("it was whole on ", machine_list(file.holders), " with ",
                              file.bytes.size(), " bytes, but a read gives ",
                              result < 0 ? result_name(result) : text(bytes.size(), " bytes")));
         }
     }
 }
-
-} // namespace
 
 ScenarioKind copies_scenario()
 {
