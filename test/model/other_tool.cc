@@ -246,7 +246,7 @@ void OtherTool::check_change(const BucketChange &change, const std::optional<Obj
     }
 
     const bool has_copy = std::ranges::any_of(run.bucket, [&](const auto &object) {
-        return object.first.starts_with(root + "/") && edition_in(*object.second.bytes) == left;
+        return (object.first.starts_with(root + "/") || is_reserved(object.first)) && edition_in(*object.second.bytes) == left;
     });
     if (left->is_foreign && !has_copy && !removes_lost_files_) {
         const std::string message = text(change.key, " had the only copy of the other tool's write ", first_write(*previous->bytes), ", which no program has removed or replaced");

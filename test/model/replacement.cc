@@ -117,7 +117,7 @@ void Replacement::check_change(const BucketChange &change, const std::optional<O
         return;
     }
     if (!change.object) {
-        report("origin.file-replaces-with-gap", path_ + " was deleted before the file that replaces it has arrived");
+        report("replace.object-missing", path_ + " was deleted before the file that replaces it has arrived");
         return;
     }
 

@@ -178,6 +178,12 @@ void Run::observe(const BucketChange &change)
 
     if (owner == scenarios.end()) {
         record(line);
+        // Write-back breaks a circle of renames by moving an object to the bucket's root.
+        for (const auto &[directory, scenario] : scenarios) {
+            if (change.key.starts_with(".goosefs-moved-") && scenario->is_checked()) {
+                scenario->observe_aside(change, previous);
+            }
+        }
     } else {
         owner->second->observe(line, change, previous);
     }

@@ -44,6 +44,10 @@ class Scenario {
     [[nodiscard]] virtual bool has_unconfirmed_bytes(const std::string &path) const;
 
     void observe(const std::string &line, const BucketChange &change, const std::optional<Object> &previous);
+    // The object lies outside all scenarios, and may be a file of any of them.
+    virtual void observe_aside(const BucketChange &, const std::optional<Object> &)
+    {
+    }
     void record(const std::string &line);
     [[nodiscard]] std::string story() const;
     [[nodiscard]] Nanos now() const;

@@ -16,6 +16,7 @@ class Tree : public Scenario {
     void step(const Step &step) override;
     void quiesce() override;
     void check_mount(int node) override;
+    void observe_aside(const BucketChange &change, const std::optional<Object> &previous) override;
     [[nodiscard]] bool has_unconfirmed_bytes(const std::string &path) const override;
 
     struct Action {
@@ -51,6 +52,7 @@ class Tree : public Scenario {
         // Whether write-back must know that it has saved the file here. It is decided when the
         // name leaves the file, because an upload that a rename overtakes is deleted and repeated.
         std::optional<bool> is_confirmed;
+        bool was_overtaken = false; // it is an edit that has arrived after its file had left the name
     };
 
     // The state when a persist began.
@@ -151,6 +153,7 @@ class Tree : public Scenario {
 
     // tree_origin.cc
     void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
+    void check_object(const BucketChange &change, const std::optional<Object> &previous);
     [[nodiscard]] Match judge(const Version &version, InodeId id) const;
     Stored identify(const std::string &key, const Object &object);
     void check_put(const std::string &key, const Object &object, const Stored &stored, const std::optional<Stored> &before);
@@ -171,6 +174,7 @@ class Tree : public Scenario {
     std::map<std::string, Stored> stored_;
     std::map<std::string, int64_t> changed_at_; // the clock when a path last lost its inode
     std::map<std::string, int64_t> vacated_at_; // the same, unless another file took it in that step
+    std::set<std::string> exchanged_;
     std::set<std::string> ever_stored_;
     int background_persists_ = 0;
     int temporary_names_ = 0;

@@ -252,6 +252,8 @@ void Tree::create(const Step &step)
 {
     if (const std::optional<Entry> place = choose_free_place(step.target)) {
         write_whole(step, *place);
+    } else if (step.variant % 4 != 0) {
+        recreate(step);
     } else if (const std::optional<Entry> existing = choose(step.subject, 0)) {
         const auto program = caller(step.node);
         const int fd = program->open(existing->path, O_WRONLY | O_CREAT | O_EXCL);

@@ -69,6 +69,9 @@ bool Tree::move(int node, const Entry &from, const Entry &to, unsigned flags)
                        text("the rename of ", from.path, " to ", to.path));
         return false;
     }
+    if (exchanges) {
+        exchanged_.insert({from.path, to.path});
+    }
     begin_change(node, {{to.slot, from.inode}, {from.slot, exchanges ? to.inode : NO_INODE}});
     return end_change(*program, program->rename(from.path, to.path, flags));
 }
@@ -149,7 +152,9 @@ void Tree::mkdir(const Step &step)
     const uint32_t mode = step.variant % 8 == 0 ? 0700 : 0755;
     const size_t directories = std::ranges::count_if(reference_.names, [this](const auto &name) { return reference_.is_directory(name.second); });
 
-    if (place.inode != NO_INODE) {
+    if (place.inode != NO_INODE && step.variant % 4 != 0) {
+        unlink(step); // makes room for the next one
+    } else if (place.inode != NO_INODE) {
         expect_refusal(*program, program->mkdir(place.path), {EEXIST}, "mkdir of the existing " + place.path);
     } else if (directories < MOST_DIRECTORIES) {
         begin_change(step.node, {{place.slot, reference_.add_inode(S_IFDIR | mode)}});

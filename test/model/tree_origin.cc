@@ -149,13 +149,14 @@ void Tree::check_removal(const BucketChange &change, const Stored &before, const
     if (!change.object && named != NO_INODE && !reference_.is_directory(named) && !vacated_at_.contains(change.key)) {
         const bool is_same_file = before.inodes.contains(named) && !changed_at_.contains(change.key);
 
-        if (is_same_file) {
+        if (exchanged_.contains(change.key)) {
+            report("origin.exchange-leaves-gap", change.key + " was deleted before the file that takes its name has arrived");
+        } else if (is_same_file) {
             fail_at_origin("origin.named-object-deleted", change.key + " was deleted, although its file never left this name");
         } else {
             report(reference_.inodes[named].was_linked ? "origin.link-replaces-with-gap" : "origin.file-replaces-with-gap",
                    change.key + " was deleted before the file that replaces it has arrived");
         }
-        return;
     }
     if (before.inodes.size() != 1 || previous.bytes->size() < DISTINCT_BYTES || before.is_confirmed != true) {
         return;
@@ -167,7 +168,7 @@ void Tree::check_removal(const BucketChange &change, const Stored &before, const
         return;
     }
     const std::string message = text(change.key, " had the bucket's only copy of inode ", inode.number, ", which still has a name");
-    if (is_changed_since(inode, *previous.bytes)) {
+    if (before.was_overtaken || is_changed_since(inode, *previous.bytes)) {
         report("origin.renamed-edit-leaves-bucket", message);
     } else if (inode.was_linked) {
         report("origin.linked-file-leaves-bucket", message);
@@ -191,7 +192,19 @@ void Tree::check_change(const BucketChange &change, const std::optional<Object> 
         }
         return;
     }
+    check_object(change, previous);
+}
 
+void Tree::observe_aside(const BucketChange &change, const std::optional<Object> &previous)
+{
+    if (!change.key.ends_with('/')) {
+        check_object(change, previous);
+    }
+}
+
+void Tree::check_object(const BucketChange &change, const std::optional<Object> &previous)
+{
+    const std::string &key = change.key;
     const std::optional<Stored> before = previous ? std::optional(stored_[key]) : std::nullopt;
     stored_.erase(key);
     if (change.object) {
@@ -202,6 +215,7 @@ void Tree::check_change(const BucketChange &change, const std::optional<Object> 
             stored.is_confirmed = true;
         } else if (!stored.inodes.contains(find(key).inode)) {
             stored.is_confirmed = before && before->inodes == stored.inodes && before->is_confirmed == true;
+            stored.was_overtaken = before && (before->was_overtaken || *previous->bytes != *change.object->bytes);
         }
         stored_[key] = stored;
         if (!is_reserved(key)) {
