@@ -16,7 +16,7 @@ function(model_compile_quickly target)
     target_link_libraries(${target} PRIVATE model_flags)
     gfs_precompile_with(${target} model_pch
         HEADERS algorithm array deque format functional list map memory optional ranges set span string utility vector
-        DEPS model_flags GTest::gtest_main)
+        DEPS model_flags)
 endfunction()
 
 model_sources(sources .)
@@ -25,6 +25,8 @@ target_link_libraries(model_core PRIVATE gfs_flags)
 set_source_files_properties(command_line.cc PROPERTIES
     COMPILE_DEFINITIONS MODEL_KNOWN_FAULTS="${CMAKE_CURRENT_SOURCE_DIR}/known-faults.txt")
 model_compile_quickly(model_core)
+
+gfs_test(model_test SOURCES unit/model_test.cc unit/memory_files.cc unit/memory_program.cc DEPS model_core)
 
 add_subdirectory(real)
 add_subdirectory(sim)
