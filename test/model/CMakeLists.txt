@@ -26,5 +26,7 @@ set_source_files_properties(command_line.cc PROPERTIES
     COMPILE_DEFINITIONS MODEL_KNOWN_FAULTS="${CMAKE_CURRENT_SOURCE_DIR}/known-faults.txt")
 model_compile_quickly(model_core)
 
+gfs_test(model_test SOURCES unit/model_test.cc unit/memory_files.cc unit/memory_program.cc DEPS model_core)
+
 add_subdirectory(real)
 add_subdirectory(sim)
