@@ -108,7 +108,7 @@ static int end(struct snapshot *s, int rc, struct gfs_err *err)
         atomic_store(&file->failed, true); /* its log may have segments behind its end */
         return rc;
     }
-    file->in_order = false;
+    file->shape = GFSI_SHAPE_SPARSE;
     gfsi_worker_checksums_set_unknown(file->checksums, length);
     atomic_store(&file->length, length);
     return 0;

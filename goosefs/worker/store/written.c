@@ -109,7 +109,6 @@ struct gfsi_worker_written_file *gfsi_worker_written_file_new(struct gfsi_worker
     file->record.path = file->path = strdup(path);
     file->record.upload = file->upload = strdup(upload);
     file->checksums = gfsi_worker_checksums_new();
-    file->in_order = true;
     if (file->path == NULL || file->upload == NULL || file->checksums == NULL) {
         free_file(&file->object);
         return NULL;

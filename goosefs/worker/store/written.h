@@ -163,7 +163,7 @@ struct gfsi_worker_written_state {
     uint64_t session; /* the highest that was seen */
     uint32_t crc;     /* of all bytes, as they were written; 0 unless `has_crc` */
     bool has_crc;
-    bool in_order; /* it was only appended to, so it has no holes */
+    bool dense; /* it has no holes */
     bool ended;
     bool in_doubt;
     bool in_memory; /* its directory does not survive a reboot */

@@ -151,7 +151,7 @@ void gfsi_worker_written_record_checksum(struct gfsi_worker_written_file *file)
     }
     file->record.crc = gfsi_worker_sum_to_crc(total.sum, 0, length);
     file->record.crc_length = length;
-    file->record.out_of_order = !file->in_order;
+    file->record.shape = file->shape;
     file->record.mismatch = total.is_doubted             ? GFSI_MISMATCH_DOUBTS
                             : file->named || file->found ? GFSI_MISMATCH_BY_BOOT
                                                          : GFSI_MISMATCH_FAILS;
@@ -193,11 +193,13 @@ int gfsi_worker_written_load_checksums(struct gfsi_worker_written_file *file, in
     struct attribute attribute;
 
     /* A database or an image goes on with what a power failure has left of its unsynced changes, as on a local disk. */
-    if (r->out_of_order && r->mismatch == GFSI_MISMATCH_BY_BOOT && file->in_doubt) {
+    if (r->shape != GFSI_SHAPE_APPENDED && r->mismatch == GFSI_MISMATCH_BY_BOOT && file->in_doubt) {
         file->record.crc_length = 0;
         gfsi_worker_written_show(file);
     }
-    file->in_order = length == 0 || (r->crc_length == length && !r->out_of_order);
+    file->shape = length == 0               ? GFSI_SHAPE_APPENDED
+                  : r->crc_length == length ? r->shape
+                                            : GFSI_SHAPE_SPARSE;
     if (length == 0 || r->crc_length != length) {
         gfsi_worker_checksums_set_unknown(file->checksums, length);
         return 0;

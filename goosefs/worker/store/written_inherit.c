@@ -77,7 +77,7 @@ static bool lend(struct gfsi_worker_written_file *base, struct gfsi_worker_writt
     file->record.label.base = base->id;
     gfsi_worker_checksums_unref(file->checksums);
     file->checksums = gfsi_worker_checksums_ref(base->checksums);
-    file->in_order = base->in_order;
+    file->shape = base->shape;
     atomic_store(&file->length, atomic_load(&base->length));
     return true;
 }

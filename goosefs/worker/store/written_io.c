@@ -222,6 +222,18 @@ static void begin_edit(struct gfsi_worker_written_file *file, uint64_t from, uin
     file->mtime_ns = 0;
 }
 
+/* Under `io`, with the former length: a write has begun at `offset`, or the file was truncated there. */
+static void reshape(struct gfsi_worker_written_file *file, uint64_t offset)
+{
+    const uint64_t length = atomic_load(&file->length);
+
+    if (offset > length) {
+        file->shape = GFSI_SHAPE_SPARSE;
+    } else if (offset < length && file->shape == GFSI_SHAPE_APPENDED) {
+        file->shape = GFSI_SHAPE_EDITED;
+    }
+}
+
 /* Under `io`: bytes [offset, offset + len) have changed. */
 static void changed(struct gfsi_worker_written_file *file, uint64_t offset, size_t len)
 {
@@ -230,7 +242,7 @@ static void changed(struct gfsi_worker_written_file *file, uint64_t offset, size
     if (len == 0) {
         return;
     }
-    file->in_order = file->in_order && offset == atomic_load(&file->length);
+    reshape(file, offset);
     if (end > atomic_load(&file->length)) {
         atomic_store(&file->length, end);
     }
@@ -252,7 +264,8 @@ static bool has_spilled(struct gfsi_worker_written_file *file, uint64_t ended, i
  * Linux 6.13 and later log a new timestamp with each write. */
 static bool appends_without_holes(const struct gfsi_worker_written_file *file, uint64_t offset)
 {
-    return file->in_order && offset == atomic_load(&file->length) && file->spill == NULL;
+    return file->shape != GFSI_SHAPE_SPARSE && offset == atomic_load(&file->length) &&
+           file->spill == NULL;
 }
 
 /* Under `io`. */
@@ -363,7 +376,8 @@ static int truncate_once(struct gfsi_worker_written_file *file,
     }
     gfsi_worker_dir_prevent_preallocation(file->object.dir, fd, GFSI_WRITTEN_HEADER + length);
     gfsi_worker_written_cut_checksums(file, length, last);
-    file->in_order = length == 0 || (file->in_order && length == atomic_load(&file->length));
+    reshape(file, length);
+    file->shape = length > 0 ? file->shape : GFSI_SHAPE_APPENDED;
     atomic_store(&file->length, length);
     atomic_store(&file->lacks_victim, false);
     gfsi_worker_written_trim(file, fd);
@@ -480,7 +494,7 @@ int gfsi_worker_written_stat(struct gfsi_worker_written_file *file,
             .session = file->record.session,
             .crc = has_crc ? file->record.crc : 0,
             .has_crc = has_crc,
-            .in_order = file->in_order,
+            .dense = file->shape != GFSI_SHAPE_SPARSE,
             .in_doubt = file->in_doubt,
             .in_memory = file->object.dir->in_memory,
             .ended = file->record.ended || file->record.boot != file->all->boot,

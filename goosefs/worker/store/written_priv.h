@@ -67,7 +67,7 @@ struct gfsi_worker_written_file {
     bool recorded;    /* the newest record is on disk */
     uint64_t edits;   /* counts the changes of its bytes, from 1 ... */
     uint64_t flushed; /* ... and up to which one they are on disk */
-    bool in_order;    /* it was only appended to, so it has no holes */
+    enum gfsi_worker_shape shape;
     int64_t mtime_ns; /* of its disk file, after this process's last change or look; 0: not known */
     uint64_t
         verified_to; /* bytes that this process has written or verified, as long as the file has that mtime */

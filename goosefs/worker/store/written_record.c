@@ -19,6 +19,7 @@
 #define OUT_OF_ORDER    128u
 #define MISMATCH_FAILS  256u
 #define MISMATCH_DOUBTS 512u
+#define DENSE           1024u /* with OUT_OF_ORDER: it has no holes */
 
 #define TRAILER_MAGIC UINT32_C(0x32465747) /* "GWF2" */
 #define SPILL_MAGIC   UINT32_C(0x33465747) /* "GWF3" */
@@ -127,7 +128,8 @@ size_t gfsi_worker_written_encode(const struct gfsi_worker_written_record *r,
         .flags = htole32(LABELLED | (r->ended ? ENDED : 0) | (r->failed ? FAILED : 0) |
                          (r->sealed ? SEALED : 0) | (r->version_id != 0 ? SERVED : 0) |
                          (r->spill_id != 0 ? SPILLED : 0) | (r->synced ? SYNCED : 0) |
-                         (r->out_of_order ? OUT_OF_ORDER : 0) |
+                         (r->shape != GFSI_SHAPE_APPENDED ? OUT_OF_ORDER : 0) |
+                         (r->shape == GFSI_SHAPE_EDITED ? DENSE : 0) |
                          (r->mismatch == GFSI_MISMATCH_FAILS ? MISMATCH_FAILS : 0) |
                          (r->mismatch == GFSI_MISMATCH_DOUBTS ? MISMATCH_DOUBTS : 0)),
         .path_size = htole16((uint16_t)path_size),
@@ -209,7 +211,9 @@ int gfsi_worker_written_decode(const uint8_t *data, size_t len,
         .path = path,
         .upload = path + path_size,
         .label = label,
-        .out_of_order = (flags & OUT_OF_ORDER) != 0,
+        .shape = (flags & OUT_OF_ORDER) == 0 ? GFSI_SHAPE_APPENDED
+                 : (flags & DENSE) != 0      ? GFSI_SHAPE_EDITED
+                                             : GFSI_SHAPE_SPARSE,
         .mismatch = (flags & MISMATCH_FAILS) != 0    ? GFSI_MISMATCH_FAILS
                     : (flags & MISMATCH_DOUBTS) != 0 ? GFSI_MISMATCH_DOUBTS
                                                      : GFSI_MISMATCH_BY_BOOT,

@@ -20,6 +20,13 @@ enum gfsi_worker_mismatch {
     GFSI_MISMATCH_DOUBTS, /* doubt: the file has kept bytes of a copy in doubt */
 };
 
+/* What a file's changes have made of it since it was last empty. A change never lowers it. */
+enum gfsi_worker_shape {
+    GFSI_SHAPE_APPENDED, /* it was only appended to */
+    GFSI_SHAPE_EDITED,   /* it was overwritten or cut, and has no holes */
+    GFSI_SHAPE_SPARSE,   /* it may have holes */
+};
+
 struct gfsi_worker_written_record {
     uint64_t number; /* the record with the higher one counts; from 1 on */
     uint64_t inode_id;
@@ -39,9 +46,9 @@ struct gfsi_worker_written_record {
     bool failed;
     /* Absolute: in the namespace, as of `label`. Relative: at the origin, when the file was created. */
     const char *path;
-    const char *upload;     /* in parts, that has begun; "": none */
-    struct gfs_label label; /* all zero in a record of version 1 */
-    bool out_of_order;      /* it has a checksum, and was changed in place or has holes */
+    const char *upload;           /* in parts, that has begun; "": none */
+    struct gfs_label label;       /* all zero in a record of version 1 */
+    enum gfsi_worker_shape shape; /* when `crc` was recorded */
     enum gfsi_worker_mismatch mismatch;
 };
 

@@ -290,7 +290,7 @@ static int begin(struct gfsi_worker_upload_job *job, struct gfs_err *err)
     job->session = state.session;
     job->edit_map = file->edit_map;
     job->last_edit = file->last_edit;
-    job->in_order = state.in_order;
+    job->dense = state.dense;
     job->has_crc = state.has_crc;
     job->in_doubt = state.in_doubt;
     if (state.in_doubt && !job->has_crc && state.length > 0 && job->what->has_other) {
@@ -311,8 +311,8 @@ static int check_holes(const struct gfsi_worker_upload_job *job,
                          ? (uint64_t)st.st_blocks * 512 + spill.stored * spill.segment_size
                          : what->length;
     uint64_t holes = there < what->length ? what->length - there : 0;
-    /* Written in order, so what the disk lacks was compressed. The records of earlier releases call each replica dense. */
-    const bool is_dense = job->in_order && job->session != GFSI_WRITTEN_COPY;
+    /* What the disk lacks of a dense file was compressed. The records of earlier releases call each replica dense. */
+    const bool is_dense = job->dense && job->session != GFSI_WRITTEN_COPY;
 
     if (limits->keeps_holes || is_dense || holes <= HOLLOW) {
         return 0;

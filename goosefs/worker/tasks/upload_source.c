@@ -62,7 +62,7 @@ uint64_t gfsi_worker_upload_next_data(void *arg, uint64_t offset)
     const struct gfsi_worker_upload_job *job = part->job;
 
     /* What was cut off or spilled only looks like a hole. */
-    if (job->in_order || job->file->spill != NULL) {
+    if (job->dense || job->file->spill != NULL) {
         return offset;
     }
 

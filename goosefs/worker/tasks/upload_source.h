@@ -12,7 +12,7 @@ struct gfsi_worker_upload_job {
     int fd;
     uint64_t session;                      /* the last one: a higher one changes the bytes */
     bool has_crc;                          /* all bytes have checksums */
-    bool in_order;                         /* so it has no holes */
+    bool dense;                            /* it has no holes */
     bool in_doubt;                         /* a reboot may have lost unsynced bytes */
     struct gfsi_worker_edit_map *edit_map; /* these two are the file's */
     uint64_t last_edit;

@@ -186,14 +186,16 @@ TEST_F(WorkerFormats, WrittenFile)
         encode();
     }
     record.version_id = 10;
-    record.out_of_order = true;
+    record.shape = GFSI_SHAPE_EDITED;
+    encode();
+    record.shape = GFSI_SHAPE_SPARSE;
     for (const auto mismatch : {GFSI_MISMATCH_FAILS, GFSI_MISMATCH_DOUBTS}) {
         record.mismatch = mismatch;
         encode();
     }
 
     // The last magic number names a record's trailers. The digit behind it counts additions of flags.
-    const auto version = [&] { return records.substr(records.rfind("GWF"), 4) + ".1"; };
+    const auto version = [&] { return records.substr(records.rfind("GWF"), 4) + ".2"; };
 
     ExpectKnown("written-file", version(), records + Contents("written/"));
 

@@ -4,7 +4,7 @@
 
 void gfs_test_mark_dense(struct gfsi_worker_written_file *file)
 {
-    file->in_order = true;
+    file->shape = GFSI_SHAPE_APPENDED;
 }
 
 void gfs_test_scrub(struct gfsi_worker_written_file *file)
@@ -19,6 +19,6 @@ void gfs_test_forget_checksums(struct gfsi_worker_written_file *file)
     pthread_mutex_lock(&file->io);
     gfsi_worker_checksums_set(file->checksums, 0,
                               (struct gfsi_worker_unit){.state = GFSI_UNIT_UNKNOWN});
-    file->in_order = false;
+    file->shape = GFSI_SHAPE_SPARSE;
     pthread_mutex_unlock(&file->io);
 }

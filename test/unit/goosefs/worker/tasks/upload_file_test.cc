@@ -200,6 +200,32 @@ class WrittenUpload : public Store
         sparse_ = length;
     }
 
+    // 8 GiB of zeros on a disk that compresses them: to stat(2), that is a hole. `edit` precedes the close.
+    template <typename Edit> void WriteCompressed(Edit edit)
+    {
+        gfsi_worker_written_file *file = nullptr;
+        gfs_write_ticket ticket = Ticket(GFSI_WRITTEN_COPY + 1);
+
+        sparse_ = uint64_t{8} << 30;
+        ticket.length_max = 2 * sparse_;
+        ASSERT_EQ(0, gfsi_worker_written_get(gfsi_worker_store_written(store_), &ticket, true,
+                                             &file, &err_));
+        EXPECT_EQ(0, gfsi_worker_written_truncate(file, &ticket, sparse_, &err_)) << err_.text;
+        gfs_test_mark_dense(file);
+        EXPECT_EQ(0, edit(file, &ticket)) << err_.text;
+        EXPECT_EQ(0, gfsi_worker_written_end(file, &ticket, &err_));
+        gfsi_worker_written_unref(file);
+    }
+
+    // GFS_EBUSY: the file counts as hollow. GFS_ECANCELLED: its upload has begun.
+    int BeginUpload()
+    {
+        hollow_ = [](void *) { return false; };
+        pieces_ = 2;
+        wanted_ = WantsFew;
+        return Upload();
+    }
+
     void Reboot()
     {
         Close();
@@ -340,25 +366,45 @@ TEST_F(WrittenUpload, a_bucket_gets_zeros_for_a_long_time_only_if_that_is_allowe
     EXPECT_EQ(0, bucket_.parts_received);
 }
 
-// To stat(2), a file on a compressing disk looks the same.
 TEST_F(WrittenUpload, a_file_that_was_written_in_order_has_no_holes_whatever_the_disk_takes)
 {
-    gfsi_worker_written_file *file = nullptr;
-    gfs_write_ticket ticket = Ticket(GFSI_WRITTEN_COPY + 1);
-
     OpenBucket();
-    sparse_ = ticket.length_max = uint64_t{8} << 30;
-    ASSERT_EQ(
-        0, gfsi_worker_written_get(gfsi_worker_store_written(store_), &ticket, true, &file, &err_));
-    EXPECT_EQ(0, gfsi_worker_written_truncate(file, &ticket, sparse_, &err_)) << err_.text;
-    gfs_test_mark_dense(file);
-    EXPECT_EQ(0, gfsi_worker_written_end(file, &ticket, &err_));
-    gfsi_worker_written_unref(file);
+    WriteCompressed([](auto *, auto *) { return 0; });
+    EXPECT_EQ(GFS_ECANCELLED, BeginUpload()) << err_.text;
+}
 
-    hollow_ = [](void *) { return false; };
-    pieces_ = 2; // spares the test the rest
-    wanted_ = WantsFew;
-    EXPECT_EQ(GFS_ECANCELLED, Upload()) << err_.text;
+TEST_F(WrittenUpload, an_overwrite_makes_no_holes)
+{
+    OpenBucket();
+    WriteCompressed([&](auto *file, auto *ticket) {
+        return gfsi_worker_written_write(file, ticket, 0, "head", 4, &err_);
+    });
+    EXPECT_EQ(GFS_ECANCELLED, BeginUpload()) << err_.text;
+    Close();
+    Open();
+    EXPECT_EQ(GFS_ECANCELLED, BeginUpload()) << err_.text;
+}
+
+TEST_F(WrittenUpload, a_cut_makes_no_holes)
+{
+    OpenBucket();
+    WriteCompressed([&](auto *file, auto *ticket) {
+        return gfsi_worker_written_truncate(file, ticket, --sparse_, &err_);
+    });
+    EXPECT_EQ(GFS_ECANCELLED, BeginUpload()) << err_.text;
+}
+
+TEST_F(WrittenUpload, a_write_behind_the_end_makes_a_hole)
+{
+    OpenBucket();
+    WriteCompressed([&](auto *file, auto *ticket) {
+        sparse_ *= 2;
+        return gfsi_worker_written_write(file, ticket, sparse_ - 4, "tail", 4, &err_);
+    });
+    EXPECT_EQ(GFS_EBUSY, BeginUpload()) << err_.text;
+    Close();
+    Open();
+    EXPECT_EQ(GFS_EBUSY, BeginUpload()) << err_.text;
 }
 
 TEST_F(WrittenUpload, a_long_file_goes_in_parts)
