@@ -104,12 +104,14 @@ static int end(struct snapshot *s, int rc, struct gfs_err *err)
     if (rc == 0 && ftruncate(fd, (off_t)(GFSI_WRITTEN_HEADER + length)) < 0) {
         rc = gfs_err_set_errno(err, errno, "file %" PRIu64, file->id);
     }
+    if (rc == 0 && !gfsi_worker_checksums_set_unknown(file->checksums, length)) {
+        rc = gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
     if (rc < 0) {
         atomic_store(&file->failed, true); /* its log may have segments behind its end */
         return rc;
     }
     file->shape = GFSI_SHAPE_SPARSE;
-    gfsi_worker_checksums_set_unknown(file->checksums, length);
     atomic_store(&file->length, length);
     return 0;
 }

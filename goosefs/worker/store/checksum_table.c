@@ -33,8 +33,7 @@ struct gfsi_worker_checksums {
     size_t capacity;
     uint64_t found_units; /* that the file had when the table was filled, and still has */
     uint64_t group_units;
-    struct group *groups; /* of those units. NULL: they are unknown ... */
-    uint64_t adopted;     /* ... from this one on */
+    struct group *groups; /* of those units */
 };
 
 /* ---- sums ----------------------------------------------------------------------------------- */
@@ -116,11 +115,29 @@ size_t gfsi_worker_checksums_count_groups(uint64_t length)
     return (size_t)((gfsi_worker_units_of(length) + size - 1) / size);
 }
 
-void gfsi_worker_checksums_set_unknown(struct gfsi_worker_checksums *table, uint64_t length)
+static bool set_groups(struct gfsi_worker_checksums *table, uint64_t length, const uint32_t *sums,
+                       size_t n, enum gfsi_worker_unit_state state)
+{
+    struct group *groups = calloc(n, sizeof(*groups));
+
+    if (groups == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        groups[i] = (struct group){.rest = sums[i], .state = state};
+    }
+    free(table->groups);
+    table->groups = groups;
+    table->found_units = gfsi_worker_units_of(length);
+    table->group_units = n == 1 ? ONE_GROUP : group_units_of(length);
+    return true;
+}
+
+bool gfsi_worker_checksums_set_unknown(struct gfsi_worker_checksums *table, uint64_t length)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
 
-    table->found_units = gfsi_worker_units_of(length);
+    return length == 0 || set_groups(table, length, &(uint32_t){}, 1, GFSI_UNIT_UNKNOWN);
 }
 
 bool gfsi_worker_checksums_set_pending(struct gfsi_worker_checksums *table, uint64_t length,
@@ -129,17 +146,8 @@ bool gfsi_worker_checksums_set_pending(struct gfsi_worker_checksums *table, uint
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
 
-    table->groups = calloc(n, sizeof(*table->groups));
-    if (table->groups == NULL) {
-        return false;
-    }
-    for (size_t i = 0; i < n; i++) {
-        table->groups[i] = (struct group){.rest = sums[i], .state = GFSI_UNIT_PENDING};
-    }
-    table->found_units = gfsi_worker_units_of(length);
-    table->group_units = n == 1 ? ONE_GROUP : group_units_of(length);
     table->failed = failed;
-    return true;
+    return set_groups(table, length, sums, n, GFSI_UNIT_PENDING);
 }
 
 /* ---- units; the static functions are called with the mutex ---------------------------------- */
@@ -166,33 +174,45 @@ static bool has_page(const struct gfsi_worker_checksums *table, size_t index, ui
     return index < table->n_pages && table->pages[index].number == unit / PAGE_UNITS;
 }
 
-static enum gfsi_worker_unit_state state_without_page(const struct gfsi_worker_checksums *table,
-                                                      uint64_t unit)
-{
-    if (unit >= table->found_units || unit < table->adopted) {
-        return GFSI_UNIT_HOLE;
-    }
-    return table->groups != NULL ? table->groups[unit / table->group_units].state
-                                 : GFSI_UNIT_UNKNOWN;
-}
-
 static uint64_t group_end(const struct gfsi_worker_checksums *table, uint64_t unit)
 {
-    const uint64_t end = unit < table->adopted
-                             ? table->adopted
-                             : (unit / table->group_units + 1) * table->group_units;
+    const uint64_t end = (unit / table->group_units + 1) * table->group_units;
 
     return end < table->found_units ? end : table->found_units;
+}
+
+static uint64_t first_unread(const struct gfsi_worker_checksums *table, uint64_t unit)
+{
+    return unit - unit % table->group_units + table->groups[unit / table->group_units].read;
+}
+
+/* The state of a unit if it is in no page. The units up to *out_end have the same one. */
+static enum gfsi_worker_unit_state state_without_page(const struct gfsi_worker_checksums *table,
+                                                      uint64_t unit, uint64_t *out_end)
+{
+    if (unit >= table->found_units) {
+        *out_end = UINT64_MAX;
+        return GFSI_UNIT_HOLE;
+    }
+
+    const enum gfsi_worker_unit_state state = table->groups[unit / table->group_units].state;
+
+    /* An unknown group has no sum to wait for, so what was read of it counts at once. */
+    if (state == GFSI_UNIT_UNKNOWN && unit < first_unread(table, unit)) {
+        *out_end = first_unread(table, unit);
+        return GFSI_UNIT_HOLE;
+    }
+    *out_end = group_end(table, unit);
+    return state;
 }
 
 /* The entry of a unit. The units up to *out_end have the same state. */
 static struct gfsi_worker_unit look_up(const struct gfsi_worker_checksums *table, uint64_t unit,
                                        uint64_t *out_end)
 {
-    const enum gfsi_worker_unit_state state = state_without_page(table, unit);
+    const enum gfsi_worker_unit_state state = state_without_page(table, unit, out_end);
     const size_t index = find_page(table, unit);
 
-    *out_end = unit < table->found_units ? group_end(table, unit) : UINT64_MAX;
     if (state == GFSI_UNIT_PENDING) {
         return (struct gfsi_worker_unit){.state = state};
     }
@@ -260,9 +280,9 @@ static void put(struct gfsi_worker_checksums *table, uint64_t unit, struct gfsi_
         GFS_ASSERT(table->n_pages < table->capacity);
         memmove(page + 1, page, (table->n_pages++ - index) * sizeof(*page));
         *page = (struct page){.number = unit / PAGE_UNITS};
-        for (uint64_t i = 0; i < PAGE_UNITS; i++) {
+        for (uint64_t i = 0, end = 0; i < PAGE_UNITS; i++) {
             const enum gfsi_worker_unit_state state =
-                state_without_page(table, page->number * PAGE_UNITS + i);
+                state_without_page(table, page->number * PAGE_UNITS + i, &end);
 
             page->states[i] = (uint8_t)(state == GFSI_UNIT_PENDING ? GFSI_UNIT_HOLE : state);
         }
@@ -294,57 +314,25 @@ void gfsi_worker_checksums_cut(struct gfsi_worker_checksums *table, uint64_t uni
     }
     table->n_pages = index;
     table->found_units = units < table->found_units ? units : table->found_units;
-    table->adopted = units < table->adopted ? units : table->adopted;
     if (units == 0) {
         free(GFS_TAKE_PTR(table->groups));
         table->group_units = ONE_GROUP;
     }
 }
 
-/* ---- unknown units -------------------------------------------------------------------------- */
-
-bool gfsi_worker_checksums_find_unknown(struct gfsi_worker_checksums *table, uint64_t *out_from,
-                                        uint64_t *out_to)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
-
-    *out_from = table->adopted;
-    *out_to = table->found_units;
-    return table->groups == NULL && *out_from < *out_to;
-}
-
-void gfsi_worker_checksums_adopt(struct gfsi_worker_checksums *table, uint64_t unit, uint32_t sum)
-{
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
-
-    for (uint64_t at = table->adopted, end = 0; at <= unit; at = end) {
-        if (look_up(table, at, &end).state != GFSI_UNIT_UNKNOWN) {
-            continue;
-        }
-        if (at == unit || has_page(table, find_page(table, at), at)) {
-            put(table, at, (struct gfsi_worker_unit){at == unit ? sum : 0, GFSI_UNIT_KNOWN});
-            end = at + 1;
-        } else if (end > unit) {
-            end = unit;
-        }
-        table->adopted = end;
-    }
-    table->adopted = unit + 1;
-}
-
 /* ---- groups --------------------------------------------------------------------------------- */
 
-bool gfsi_worker_checksums_find_pending(struct gfsi_worker_checksums *table, uint64_t unit,
-                                        uint64_t *out_from, uint64_t *out_to)
+bool gfsi_worker_checksums_find_unread(struct gfsi_worker_checksums *table,
+                                       enum gfsi_worker_unit_state state, uint64_t unit,
+                                       uint64_t *out_from, uint64_t *out_to)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
 
     for (; unit < table->found_units; unit = group_end(table, unit)) {
-        if (state_without_page(table, unit) == GFSI_UNIT_PENDING) {
-            *out_from =
-                unit - unit % table->group_units + table->groups[unit / table->group_units].read;
+        if (table->groups[unit / table->group_units].state == state) {
+            *out_from = first_unread(table, unit);
             *out_to = group_end(table, unit);
-            return true;
+            return *out_from < *out_to; /* a cut may have taken the rest */
         }
     }
     return false;
@@ -370,27 +358,43 @@ void gfsi_worker_checksums_fail_group(struct gfsi_worker_checksums *table, uint6
     fail_group(table, unit);
 }
 
-enum gfsi_worker_unit_state gfsi_worker_checksums_learn(struct gfsi_worker_checksums *table,
-                                                        uint64_t unit,
-                                                        struct gfsi_worker_unit found)
+/* The units of [from, to) have zeros, but for those that were written since the start. */
+static void learn_holes(struct gfsi_worker_checksums *table, uint64_t from, uint64_t to)
+{
+    for (size_t i = find_page(table, from) * PAGE_UNITS; i < table->n_pages * PAGE_UNITS; i++) {
+        struct page *page = &table->pages[i / PAGE_UNITS];
+        const uint64_t unit = page->number * PAGE_UNITS + i % PAGE_UNITS;
+
+        if (unit >= to) {
+            break;
+        }
+        if (unit >= from && page->states[i % PAGE_UNITS] == GFSI_UNIT_UNKNOWN) {
+            page->sums[i % PAGE_UNITS] = 0;
+            page->states[i % PAGE_UNITS] = GFSI_UNIT_HOLE;
+        }
+    }
+}
+
+void gfsi_worker_checksums_learn(struct gfsi_worker_checksums *table, uint64_t unit,
+                                 struct gfsi_worker_unit found)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
     struct group *group = &table->groups[unit / table->group_units];
 
+    learn_holes(table, first_unread(table, unit), unit + 1);
+    group->read = unit % table->group_units + 1;
+    group->rest ^= found.sum;
     if (found.state != GFSI_UNIT_HOLE) {
         put(table, unit, found);
     }
-    group->rest ^= found.sum;
-    group->read = unit % table->group_units + 1;
     if (unit + 1 < group_end(table, unit)) {
-        return GFSI_UNIT_PENDING;
+        return;
     }
-    if (group->rest != 0) {
+    if (group->state == GFSI_UNIT_PENDING && group->rest != 0) {
         fail_group(table, unit);
-        return table->failed;
+    } else {
+        group->state = GFSI_UNIT_HOLE;
     }
-    group->state = GFSI_UNIT_HOLE;
-    return GFSI_UNIT_KNOWN;
 }
 
 struct gfsi_worker_total gfsi_worker_checksums_total(struct gfsi_worker_checksums *table)

@@ -4,7 +4,8 @@
  * and zeros have the sum 0. So an overwrite needs only the bytes that it replaces, and damage beside them stays visible.
  *
  * The table is in memory, and the versions that inherit one disk file share it. A start knows only the sums of *groups*
- * of units. Such a group is pending until its units have been read and add up to its sum:
+ * of units. Such a group is pending until its units have been read and add up to its sum. A file without a recorded checksum
+ * is one unknown group, which accepts any sum and may be written before it is read:
  *
  *   state     what may be trusted
  *   hole      the unit was never written, so it has zeros
@@ -59,7 +60,7 @@ void gfsi_worker_checksums_unref(struct gfsi_worker_checksums *table);
 
 /* Both fill an empty table for a file of `length` bytes. The second takes the sums of `n` pending groups: of the whole file, or
  * as gfsi_worker_checksums_groups has given them. A group that fails gets the state `failed`. False: out of memory. */
-void gfsi_worker_checksums_set_unknown(struct gfsi_worker_checksums *table, uint64_t length);
+bool gfsi_worker_checksums_set_unknown(struct gfsi_worker_checksums *table, uint64_t length);
 bool gfsi_worker_checksums_set_pending(struct gfsi_worker_checksums *table, uint64_t length,
                                        const uint32_t *sums, size_t n,
                                        enum gfsi_worker_unit_state failed);
@@ -77,20 +78,15 @@ void gfsi_worker_checksums_set(struct gfsi_worker_checksums *table, uint64_t uni
 /* The units from `units` on become holes. Unless that is 0, no group may be pending. */
 void gfsi_worker_checksums_cut(struct gfsi_worker_checksums *table, uint64_t units);
 
-/* The units [*out_from, *out_to) of gfsi_worker_checksums_set_unknown are still to be adopted. */
-bool gfsi_worker_checksums_find_unknown(struct gfsi_worker_checksums *table, uint64_t *out_from,
-                                        uint64_t *out_to);
-/* One of them gets the sum of its present bytes, and those before it have zeros. Units that were written since keep theirs. */
-void gfsi_worker_checksums_adopt(struct gfsi_worker_checksums *table, uint64_t unit, uint32_t sum);
-
-/* Finds the first pending group that ends behind `unit`. Its units [*out_from, *out_to) are still to be read. */
-bool gfsi_worker_checksums_find_pending(struct gfsi_worker_checksums *table, uint64_t unit,
-                                        uint64_t *out_from, uint64_t *out_to);
-/* Records what was read of a unit of a pending group. The unread units before it are holes. The last unit settles the
- * group. Returns the group's state then: pending, known, or that of a failed group. */
-enum gfsi_worker_unit_state gfsi_worker_checksums_learn(struct gfsi_worker_checksums *table,
-                                                        uint64_t unit,
-                                                        struct gfsi_worker_unit found);
+/* Finds the first group in `state`, pending or unknown, that ends behind `unit`. Its units [*out_from, *out_to) are still to be
+ * read. */
+bool gfsi_worker_checksums_find_unread(struct gfsi_worker_checksums *table,
+                                       enum gfsi_worker_unit_state state, uint64_t unit,
+                                       uint64_t *out_from, uint64_t *out_to);
+/* Records what one of those units has. The unread units before it are holes, unless they were written since the start. The last
+ * unit settles the group. */
+void gfsi_worker_checksums_learn(struct gfsi_worker_checksums *table, uint64_t unit,
+                                 struct gfsi_worker_unit found);
 /* Fails the pending group of a unit that can't be read. */
 void gfsi_worker_checksums_fail_group(struct gfsi_worker_checksums *table, uint64_t unit);
 

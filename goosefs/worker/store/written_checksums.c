@@ -201,8 +201,7 @@ int gfsi_worker_written_load_checksums(struct gfsi_worker_written_file *file, in
                   : r->crc_length == length ? r->shape
                                             : GFSI_SHAPE_SPARSE;
     if (length == 0 || r->crc_length != length) {
-        gfsi_worker_checksums_set_unknown(file->checksums, length);
-        return 0;
+        return gfsi_worker_checksums_set_unknown(file->checksums, length) ? 0 : GFS_ENOMEM;
     }
 
     const size_t n =

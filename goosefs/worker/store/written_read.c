@@ -119,7 +119,7 @@ static int report_damage(struct gfsi_worker_written_reader *reader, uint64_t uni
                        file->id, unit * UNIT);
 }
 
-/* ---- pending groups ------------------------------------------------------------------------- */
+/* ---- pending and unknown groups ------------------------------------------------------------- */
 
 /* The first unit of [from, to) that may have data, else the last one. */
 static uint64_t skip_holes(struct gfsi_worker_written_file *file, uint64_t from, uint64_t to)
@@ -134,7 +134,23 @@ static uint64_t skip_holes(struct gfsi_worker_written_file *file, uint64_t from,
     return lesser(((uint64_t)data - GFSI_WRITTEN_HEADER) / UNIT, to - 1);
 }
 
-/* Under the owner's `io`. Reads the next units of a pending group, of which [from, to) are unread. */
+static int read_sum(struct gfsi_worker_written_reader *reader, uint64_t unit,
+                    struct gfsi_worker_unit *out, struct gfs_err *err)
+{
+    const int rc = fill(reader, unit, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    reader->bytes_read += reader->len;
+    *out = gfs_is_zeros(reader->data, reader->len)
+               ? (struct gfsi_worker_unit){.state = GFSI_UNIT_HOLE}
+               : (struct gfsi_worker_unit){
+                     gfsi_worker_sum_of(reader->data, reader->len, unit * UNIT), GFSI_UNIT_KNOWN};
+    return 0;
+}
+
+/* Under the owner's `io`. Reads the next units of a group, of which [from, to) are unread. */
 static int learn_some(struct gfsi_worker_written_reader *reader, uint64_t from, uint64_t to,
                       struct gfs_err *err)
 {
@@ -142,18 +158,14 @@ static int learn_some(struct gfsi_worker_written_reader *reader, uint64_t from, 
 
     for (int i = 0; i < STEP_UNITS && from < to; i++) {
         const uint64_t unit = skip_holes(reader->file, from, to);
-        const int rc = fill(reader, unit, err);
-        struct gfsi_worker_unit found = {.state = GFSI_UNIT_HOLE};
+        struct gfsi_worker_unit found = gfsi_worker_checksums_get(table, unit);
+        const bool was_rewritten = found.state == GFSI_UNIT_KNOWN;
+        const int rc = was_rewritten ? 0 : read_sum(reader, unit, &found, err);
 
         if (rc < 0 || !gfsi_worker_checksums_reserve(table)) {
             return rc < 0 ? rc : gfs_err_set(err, GFS_ENOMEM, "out of memory");
         }
-        if (!gfs_is_zeros(reader->data, reader->len)) {
-            found.sum = gfsi_worker_sum_of(reader->data, reader->len, unit * UNIT);
-            found.state = GFSI_UNIT_KNOWN;
-        }
-        reader->bytes_read += reader->len;
-        (void)gfsi_worker_checksums_learn(table, unit, found);
+        gfsi_worker_checksums_learn(table, unit, found);
         from = unit + 1;
     }
     return 0;
@@ -170,7 +182,7 @@ static int learn_step(struct gfsi_worker_written_reader *reader, uint64_t unit, 
 
     *out_end = unit;
     if (gfsi_worker_checksums_get(table, unit).state == GFSI_UNIT_PENDING &&
-        gfsi_worker_checksums_find_pending(table, unit, &from, out_end)) {
+        gfsi_worker_checksums_find_unread(table, GFSI_UNIT_PENDING, unit, &from, out_end)) {
         rc = learn_some(reader, from, *out_end, err);
     }
     unlock_owner(owner);
@@ -185,7 +197,8 @@ int gfsi_worker_written_settle_checksums(struct gfsi_worker_written_file *file, 
     uint64_t to = 0;
     int rc = 0;
 
-    while (rc == 0 && gfsi_worker_checksums_find_pending(file->checksums, from, &from, &to)) {
+    while (rc == 0 && gfsi_worker_checksums_find_unread(file->checksums, GFSI_UNIT_PENDING, from,
+                                                        &from, &to)) {
         struct gfs_err cause = GFS_ERR_INIT;
 
         rc = learn_some(&reader, from, to, &cause);
@@ -207,8 +220,6 @@ static int check_budget(const struct gfsi_worker_written_reader *reader, struct 
                              reader->file->id);
 }
 
-/* ---- unknown units -------------------------------------------------------------------------- */
-
 /* Under `io`. Gives the next units that the start found without a checksum that of their present bytes. False: there are none, or
  * they can't be trusted. A checksum would vouch for what a reboot or the kernel's write-back has lost. */
 static bool adopt_some(struct gfsi_worker_written_reader *reader)
@@ -218,26 +229,20 @@ static bool adopt_some(struct gfsi_worker_written_reader *reader)
     uint64_t to = 0;
 
     if (file->in_doubt || file->spill != NULL || file->base != NULL || file->successor != NULL ||
-        !gfsi_worker_checksums_find_unknown(file->checksums, &from, &to)) {
+        !gfsi_worker_checksums_find_unread(file->checksums, GFSI_UNIT_UNKNOWN, 0, &from, &to)) {
         return false;
     }
 
     const int fd = gfsi_worker_written_fd(file, NULL);
 
-    for (int i = 0; i < STEP_UNITS && from < to; i++) {
-        const uint64_t unit = skip_holes(file, from, to);
-
-        if (fd < 0 || fill(reader, unit, NULL) < 0 ||
-            gfsi_worker_written_poll_disk(file, fd, NULL) < 0 ||
-            !gfsi_worker_checksums_reserve(file->checksums)) {
-            return false;
-        }
-        gfsi_worker_checksums_adopt(file->checksums, unit,
-                                    gfsi_worker_sum_of(reader->data, reader->len, unit * UNIT));
-        reader->bytes_read += reader->len;
-        from = unit + 1;
+    if (fd < 0) {
+        return false;
     }
-    return true;
+
+    const int rc = learn_some(reader, from, to, NULL);
+
+    /* Pages that the disk has refused were read as zeros or old bytes. The poll then fails the file. */
+    return gfsi_worker_written_poll_disk(file, fd, NULL) == 0 && rc == 0;
 }
 
 void gfsi_worker_written_adopt_checksums(struct gfsi_worker_written_file *file)
@@ -259,7 +264,8 @@ static bool adopt_step(struct gfsi_worker_written_reader *reader)
     if (!adopt_some(reader)) {
         return false;
     }
-    if (file->record.ended && !gfsi_worker_checksums_find_unknown(file->checksums, &from, &to)) {
+    if (file->record.ended &&
+        !gfsi_worker_checksums_find_unread(file->checksums, GFSI_UNIT_UNKNOWN, 0, &from, &to)) {
         gfsi_worker_written_record_checksum(file);
         (void)gfsi_worker_written_note(file, file->recorded, NULL);
     }

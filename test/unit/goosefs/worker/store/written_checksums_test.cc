@@ -324,6 +324,38 @@ TEST_F(WrittenChecksums, the_close_gives_them_to_the_bytes_from_before_a_restart
     EXPECT_EQ("CORRUPT", Bytes(2 * kUnit, 1));
 }
 
+TEST_F(WrittenChecksums, the_close_does_not_vouch_for_damage_to_what_was_written_since_a_restart)
+{
+    std::string data = Noise(3 * kUnit);
+
+    ASSERT_EQ(0, Write({1}, 0, data, true));
+    Restart();
+    data.replace(kUnit, kUnit, std::string(kUnit, 'n'));
+    ASSERT_EQ(0, Write({1}, kUnit, data.substr(kUnit, kUnit)));
+    Damage(kUnit + 1);
+    ASSERT_EQ(0, End({1}));
+    EXPECT_EQ(Crc(data), State().crc);
+    EXPECT_EQ("CORRUPT", Bytes(kUnit, 2));
+}
+
+TEST_F(WrittenChecksums, zeros_that_were_written_over_a_part_of_a_unit_since_a_restart_count)
+{
+    std::string data = Noise(kUnit + 9);
+
+    ASSERT_EQ(0, Write({1}, 0, data + Noise(kUnit), true));
+    Restart();
+    ASSERT_EQ(0, With({1}, false, [&](File *file, auto *ticket) {
+                  return gfsi_worker_written_truncate(file, ticket, data.size(), &err_);
+              }));
+    data.replace(kUnit, 9, std::string(9, '\0'));
+    ASSERT_EQ(0, Write({1}, kUnit + 1, std::string(8, '\0')));
+    ASSERT_EQ(0, Write({1}, kUnit, std::string(1, '\0')));
+    ASSERT_EQ(0, End({1}));
+    ASSERT_TRUE(State().has_crc);
+    EXPECT_EQ(Crc(data), State().crc);
+    EXPECT_TRUE(data == Bytes(0, data.size()));
+}
+
 TEST_F(WrittenChecksums, the_scrubber_gives_them_to_what_a_close_has_left)
 {
     const std::string data = Noise(2 * kGroup + 40 * kUnit);
