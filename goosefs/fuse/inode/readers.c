@@ -22,12 +22,11 @@ struct gfsi_fuse_file {
     bool idle;
     bool old; /* on writable mounts: there is a later version */
     bool has_local;
-    int local;       /* a local file with the same bytes */
-    unsigned copied; /* reads without it */
-    struct {
-        dev_t device;
-        ino_t number; /* 0: not known to this process */
-    } backing;        /* the file that the kernel got for passthrough */
+    bool local_retired; /* it is closed when the reads in progress have ended */
+    int local;          /* a local file with the same bytes */
+    unsigned copied;    /* reads without it */
+    struct gfsi_fuse_backing_id local_id;
+    struct gfsi_fuse_backing_id passthrough; /* the file that the kernel got from this process */
 };
 
 /* With the lock. */
@@ -137,6 +136,7 @@ static void drop_local(struct gfsi_fuse_inodes *t, struct gfsi_fuse_file *f)
     if (f->has_local) {
         close(f->local);
         f->has_local = false;
+        f->local_retired = false;
         t->n_locals--;
     }
 }
@@ -153,6 +153,9 @@ static void unlink_file(struct gfsi_fuse_inodes *t, struct gfsi_fuse_file *f)
  * maximum, which is returned to be closed without the lock. */
 static struct gfsi_fuse_file *end_use(struct gfsi_fuse_inodes *t, struct gfsi_fuse_file *f)
 {
+    if (f->local_retired && f->reads == 0) {
+        drop_local(t, f);
+    }
     if (f->handles > 0 || f->reads > 0) {
         return NULL;
     }
@@ -438,8 +441,27 @@ ssize_t gfsi_fuse_file_read(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t 
     return n;
 }
 
-int gfsi_fuse_file_backing(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int *out_fd)
+static bool is_same_file(struct gfsi_fuse_backing_id a, struct gfsi_fuse_backing_id b)
 {
+    return a.device == b.device && a.number == b.number;
+}
+
+/* Damage may have reached the kernel's pages through the retired file. */
+static void retire_other_local(struct gfsi_fuse_inodes *t, struct gfsi_fuse_file *f,
+                               struct gfsi_fuse_backing_id vouched)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    if (f->has_local && !is_same_file(f->local_id, vouched)) {
+        f->local_retired = true;
+        f->inode->pages_stale = true;
+    }
+}
+
+int gfsi_fuse_file_backing(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int *out_fd,
+                           struct gfsi_fuse_backing_id *out_id)
+{
+    struct gfsi_fuse_backing_id id = {};
     struct gfsi_fuse_file *f;
     int fd gfs_auto_fd = -1;
     struct stat st;
@@ -456,38 +478,44 @@ int gfsi_fuse_file_backing(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t v
         rc = GFS_EPROTO;
     }
     if (rc == 0) {
+        id = (struct gfsi_fuse_backing_id){.device = st.st_dev, .number = st.st_ino};
+        *out_id = id;
         *out_fd = GFS_TAKE_FD(fd);
     }
+    retire_other_local(t, f, id);
     end_read(t, f);
     return rc;
 }
 
-bool gfsi_fuse_file_backing_is(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd,
-                               bool is_new)
+void gfsi_fuse_file_set_passthrough(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                                    struct gfsi_fuse_backing_id id)
 {
-    struct stat st;
-
-    if (fstat(fd, &st) != 0) {
-        return false;
-    }
-
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
     struct gfsi_fuse_file *f = find(t, node, version);
 
-    if (f != NULL && (is_new || f->backing.number == 0)) {
-        f->backing.device = st.st_dev;
-        f->backing.number = st.st_ino;
+    if (f != NULL) {
+        f->passthrough = id;
     }
-    return f != NULL && f->backing.device == st.st_dev && f->backing.number == st.st_ino;
 }
 
-void gfsi_fuse_file_local_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd)
+bool gfsi_fuse_file_may_be_passthrough(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                                       struct gfsi_fuse_backing_id id)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    const struct gfsi_fuse_file *f = find(t, node, version);
+
+    return f != NULL && (f->passthrough.number == 0 || is_same_file(f->passthrough, id));
+}
+
+void gfsi_fuse_file_local_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd,
+                               struct gfsi_fuse_backing_id id)
 {
     pthread_mutex_lock(&t->mutex);
     struct gfsi_fuse_file *f = find(t, node, version);
     bool kept = f != NULL && f->handles > 0 && !f->has_local && t->n_locals < GFSI_LOCALS_MAX;
     if (kept) {
         f->local = fd;
+        f->local_id = id;
         f->has_local = true;
         t->n_locals++;
     }
@@ -501,7 +529,7 @@ bool gfsi_fuse_file_local_wants(struct gfsi_fuse_inodes *t, uint64_t node, uint6
 {
     pthread_mutex_lock(&t->mutex);
     struct gfsi_fuse_file *f = find(t, node, version);
-    bool wants = f != NULL && !f->has_local && t->n_locals < GFSI_LOCALS_MAX;
+    bool wants = f != NULL && (f->has_local || t->n_locals < GFSI_LOCALS_MAX);
     pthread_mutex_unlock(&t->mutex);
     return wants;
 }
@@ -522,7 +550,7 @@ bool gfsi_fuse_file_local_begin(struct gfsi_fuse_inodes *t, uint64_t node, uint6
 {
     pthread_mutex_lock(&t->mutex);
     struct gfsi_fuse_file *f = find_to_read(t, node, version);
-    bool found = f != NULL && f->has_local && will_do(t, f, version);
+    bool found = f != NULL && f->has_local && !f->local_retired && will_do(t, f, version);
     if (found) {
         f->reads++;
         *out = f;

@@ -42,19 +42,29 @@ bool gfsi_fuse_file_attr(struct gfsi_fuse_inodes *t, uint64_t node, struct gfs_f
 ssize_t gfsi_fuse_file_read(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, void *buf,
                             size_t size, uint64_t offset);
 
+struct gfsi_fuse_backing_id {
+    dev_t device;
+    ino_t number; /* 0: no file */
+};
+
 /* The backend's backing file of a pair that is open, if it has the length it should have; see struct
- * gfs_fuse_backend_ops. */
-int gfsi_fuse_file_backing(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
-                           int *out_fd);
-/* Is `fd` the file that the kernel has for passthrough? is_new: the kernel has just got it. */
-bool gfsi_fuse_file_backing_is(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd,
-                               bool is_new);
+ * gfs_fuse_backend_ops. Unless that is the local file which is kept, the backend vouches for that one no more: reads leave it,
+ * and the next open drops the node's pages. */
+int gfsi_fuse_file_backing(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int *out_fd,
+                           struct gfsi_fuse_backing_id *out_id);
+/* The kernel has got this file for passthrough. */
+void gfsi_fuse_file_set_passthrough(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                                    struct gfsi_fuse_backing_id id);
+/* Whether it is that one, or none was set: a predecessor has given the kernel its file. */
+bool gfsi_fuse_file_may_be_passthrough(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version,
+                                       struct gfsi_fuse_backing_id id);
 
 /* A local file with the bytes of a pair that is open, to read from instead of asking the backend.
  * keep: takes `fd`; it is closed when the pair is not in use any more, or at once when there is one
- * already or are too many. wants: is it worth finding one? begin: borrows it until end; false when
+ * already or are too many. wants: is there one to recheck, or room for one? begin: borrows it until end; false when
  * there is none. */
-void gfsi_fuse_file_local_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd);
+void gfsi_fuse_file_local_keep(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version, int fd,
+                               struct gfsi_fuse_backing_id id);
 bool gfsi_fuse_file_local_wants(struct gfsi_fuse_inodes *t, uint64_t node, uint64_t version);
 /* Counts a read that is copied. True now and then: the file may be complete on this machine since it was opened. On writable mounts,
  * *inout_version is then the latest one. */

@@ -32,12 +32,13 @@ static enum gfsi_fuse_io_mode mode_of(uint64_t handle)
  * the first way. */
 static uint32_t find_local(struct gfs_fuse *fuse, uint64_t node, uint64_t version, bool may_back)
 {
+    struct gfsi_fuse_backing_id file;
     int fd gfs_auto_fd = -1;
     int id = 0;
 
     may_back = may_back && fuse->config.passthrough;
     if ((!may_back && !fuse->splice) ||
-        gfsi_fuse_file_backing(&fuse->inodes, node, version, &fd) != 0) {
+        gfsi_fuse_file_backing(&fuse->inodes, node, version, &fd, &file) != 0) {
         return 0;
     }
     /* An open that the kernel skips may fail while another one of its node is in passthrough mode. */
@@ -45,14 +46,14 @@ static uint32_t find_local(struct gfs_fuse *fuse, uint64_t node, uint64_t versio
         id = gfsi_fuse_backing_open(fuse, node, fd);
     }
     if (id > 0) {
-        (void)gfsi_fuse_file_backing_is(&fuse->inodes, node, version, fd, true);
+        gfsi_fuse_file_set_passthrough(&fuse->inodes, node, version, file);
     } else if (fuse->splice) {
-        gfsi_fuse_file_local_keep(&fuse->inodes, node, version, GFS_TAKE_FD(fd));
+        gfsi_fuse_file_local_keep(&fuse->inodes, node, version, GFS_TAKE_FD(fd), file);
     }
     return id > 0 ? (uint32_t)id : 0;
 }
 
-/* For an open that will not be in passthrough mode. */
+/* For an open that will not be in passthrough mode. It shares a kept file only if the worker still vouches for that. */
 static void find_splice_source(struct gfs_fuse *fuse, uint64_t node, uint64_t version)
 {
     if (fuse->splice && gfsi_fuse_file_local_wants(&fuse->inodes, node, version)) {
@@ -88,10 +89,15 @@ enum gfsi_fuse_io_mode gfsi_fuse_count_cached(struct gfs_fuse *fuse, uint64_t no
 /* All opens of a node must name one backing file, but a later one reads it only if the worker still vouches for it. */
 static bool is_backing_verified(struct gfs_fuse *fuse, uint64_t node, uint64_t version)
 {
+    struct gfsi_fuse_backing_id file;
     int fd gfs_auto_fd = -1;
 
-    return gfsi_fuse_file_backing(&fuse->inodes, node, version, &fd) == 0 &&
-           gfsi_fuse_file_backing_is(&fuse->inodes, node, version, fd, false);
+    if (gfsi_fuse_file_backing(&fuse->inodes, node, version, &fd, &file) != 0 ||
+        !gfsi_fuse_file_may_be_passthrough(&fuse->inodes, node, version, file)) {
+        return false;
+    }
+    gfsi_fuse_file_set_passthrough(&fuse->inodes, node, version, file); /* news to a successor */
+    return true;
 }
 
 /* *out_distrusted: reads have to come here in spite of passthrough mode. */

@@ -54,6 +54,20 @@ wait_for 120 "the doctor's report of what the scrubber has found" doctor_counts 
 expect "the bytes of that file" cmp "$STATE/mnt/unread" "$ORIGIN/unread"
 expect "an end" goosefs down --volumes
 
+# Without passthrough the client splices from a file that it keeps, and the older descriptor brings the damage into the kernel's pages.
+for option in --property=goosefs.fuse.passthrough.enabled=false --writable; do
+    expect "a data set with $option" goosefs up --detach "$option" "file://$ORIGIN" "$STATE/mnt"
+    expect "a load" goosefs fs load /held
+    exec 7<"$STATE/mnt/held"
+    damage held
+    cat <&7 >"$STATE/older"
+    refuse cmp -s "$STATE/older" "$ORIGIN/held"
+    expect "the origin's bytes for a new open beside one that splices" cmp "$STATE/mnt/held" "$ORIGIN/held"
+    expect "the same past the kernel's pages" reads_right held "$ORIGIN/held"
+    exec 7<&-
+    expect "an end" goosefs down --volumes
+done
+
 expect "a writable data set" goosefs up --detach --writable --workers 2 \
     --property goosefs.user.file.writetype.default=MUST_CACHE "file://$ORIGIN" "$STATE/mnt"
 for name in first second; do

@@ -242,10 +242,10 @@ TEST_F(Tables, ALocalFileIsHeldAsLongAsTheFileIsOpen)
 
     fd = memfd_create("local", MFD_CLOEXEC);
     ASSERT_EQ(ftruncate(fd, 5000), 0);
-    gfsi_fuse_file_local_keep(&files_, 7, version, fd);
-    EXPECT_FALSE(gfsi_fuse_file_local_wants(&files_, 7, version)) << "there is one";
+    gfsi_fuse_file_local_keep(&files_, 7, version, fd, {1, 1});
+    EXPECT_TRUE(gfsi_fuse_file_local_wants(&files_, 7, version)) << "each open rechecks it";
     ASSERT_EQ(pipe2(pipes, O_CLOEXEC), 0);
-    gfsi_fuse_file_local_keep(&files_, 7, version, pipes[0]);
+    gfsi_fuse_file_local_keep(&files_, 7, version, pipes[0], {1, 2});
     EXPECT_EQ(fcntl(pipes[0], F_GETFD), -1) << "a second one is closed";
     close(pipes[1]);
 
