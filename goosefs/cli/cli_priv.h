@@ -19,6 +19,11 @@
 
 #define GFSI_CLI_PATH_MAX 4096
 
+/* What to do about a file whose bytes no worker has. */
+#define GFSI_CLI_LOST_ADVICE                                                                       \
+    "Save what 'dd conv=noerror,sync' reads, and the origin's version. Then remove or rewrite "    \
+    "the file, which deletes that version."
+
 /* ---- verbs.c: the tables ---- */
 extern const struct gfs_cfg_verb gfsi_cli_verbs[];
 extern const size_t gfsi_cli_n_verbs;

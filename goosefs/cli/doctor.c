@@ -63,9 +63,8 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
     X(UNSAVED, STORAGE, "origin-behind", "Write-back is failing",                                  \
       "Fix that error; the masters retry automatically.")                                          \
     X(LOST, STORAGE, "files-lost", "Written files are lost",                                       \
-      "First bring back absent workers and disks. For files that 'goosefs fs ls -R /' still "      \
-      "shows as LOST, save what 'dd conv=noerror,sync' reads, and the origin's version. "          \
-      "Then remove or rewrite them, which deletes that version.")                                  \
+      "First bring back absent workers and disks. Then see which files 'goosefs fs ls -R /' "      \
+      "still shows as LOST. " GFSI_CLI_LOST_ADVICE)                                                \
     X(STRANDED, STORAGE, "files-stranded", "A worker is lost",                                     \
       "Start these workers with their disks; a worker whose cache is gone returns as another "     \
       "one, and its files are lost.")                                                              \

@@ -181,6 +181,11 @@ static int wait_for(struct persist *p, const Goosefs__V1__FileInfo *info, const 
             tell_conflict(p, path, info, answer->info);
             break;
         }
+        if (answer->lost) {
+            return gfs_err_set(&p->cmd->error, GFS_EIO,
+                               "%s is LOST: no worker has all its bytes. " GFSI_CLI_LOST_ADVICE,
+                               path);
+        }
         rc = pause_for(p, path, gfsi_cli_persistence(answer->info), answer->info->origin_error,
                        &pause);
     }

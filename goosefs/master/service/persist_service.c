@@ -7,6 +7,7 @@
 #include <gfs/base/name.h>
 #include <gfs/base/str.h>
 
+#include "writeback/inventory_priv.h"
 #include "writeback/metadata_priv.h"
 #include "writeback/uploaded_priv.h"
 #include "service/leases/delegation_priv.h"
@@ -273,6 +274,10 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
             info.origin_error = trouble;
             response.index = state.applied_index;
             response.uploaded = is_uploaded(r, &inode, q);
+            response.lost =
+                info.persistence == GOOSEFS__V1__PERSISTENCE__LOST &&
+                gfsi_master_inventory_judge(r->m->inventory, gfsi_master_view_index(r->view),
+                                            &inode, &at) == GFSI_LOSS_FINAL;
             response.info = &info;
             gfs_rpc_reply(r->call, &response.base);
         }

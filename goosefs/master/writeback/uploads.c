@@ -193,7 +193,7 @@ static bool is_refused(int rc)
 }
 
 /* Under the mutex. Whether the uploader has lost the bytes of a file that the origin lacks. If all holders have, that is final: an
- * operator has to know which file it is, and what ends it. */
+ * operator has to know which file it is. */
 static void note_loss(struct gfsi_master_follow *f, struct gfsi_master_step *step, bool is_lost)
 {
     const struct gfsi_master_work *work = &step->work;
@@ -217,9 +217,7 @@ static void note_loss(struct gfsi_master_follow *f, struct gfsi_master_step *ste
 
     gfs_err_set(
         &step->err, step->rc,
-        "a written file is lost: no worker has all its bytes. Save what 'dd conv=noerror,sync' "
-        "reads, and the origin's version; then remove or rewrite the file, which deletes that "
-        "version. "
+        "a written file is lost: no worker has all its bytes; see 'goosefs fsadmin doctor'. "
         "Its path at the origin is %s",
         work->to);
     if (!step->told_lost) {

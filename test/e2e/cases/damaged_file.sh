@@ -26,10 +26,13 @@ sync "$STATE/mnt/model" "$STATE/mnt/other"
 copy=$(find "$STATE/node" -path '*/written/*' -type f -size +2000k)
 printf X | dd of="$copy" bs=1 seek=1M conv=notrunc status=none
 
-refuse goosefs fs persist --timeout 1s /model
+refuse goosefs fs persist --timeout 2m /model
+expect_text "$STATE/output" "/model is LOST"
 wait_for 120 "the loss in the listing" is_lost
 wait_for 60 "the loss in the alert's metric" counts_lost 1
 expect "write-back of the other file" goosefs fs persist --timeout 2m /other
+refuse goosefs fs persist --timeout 2m /
+expect_text "$STATE/output" "/model is LOST"
 wait_for 60 "the damage and the loss as the doctor's only findings" finds_only_loss
 
 goosefs down

@@ -8,10 +8,8 @@ start() {
     expect "a writable data set" goosefs up --detach --writable \
         --property goosefs.user.file.persistence.initial.wait.time=1h "file://$ORIGIN" "$STATE/mnt"
 }
-advises_a_copy() {
-    goosefs fs persist --timeout 2s /log >"$STATE/persist.txt" 2>&1 || true
-    goosefs fs stat /log >>"$STATE/persist.txt"
-    grep -q "Save what 'dd conv=noerror,sync' reads" "$STATE/persist.txt"
+names_the_object() {
+    goosefs fs stat /log | grep "path at the origin is log"
 }
 finds_loss() {
     goosefs fsadmin doctor >"$STATE/doctor.txt" 2>&1 || true
@@ -33,8 +31,9 @@ goosefs down
 truncate -s -100000 "$(find "$STATE/node" -path '*/written/??/*' -size +300k)"
 
 start
-wait_for 120 "the advice to copy" advises_a_copy
-expect_text "$STATE/persist.txt" "path at the origin is log"
+refuse goosefs fs persist --timeout 2m /log
+expect_text "$STATE/output" "/log is LOST: no worker has all its bytes. Save what 'dd conv=noerror,sync' reads"
+wait_for 120 "the file's path at the origin" names_the_object
 expect "no short file at the origin" [ ! -e "$ORIGIN/log" ]
 ! cat "$STATE/mnt/log" >/dev/null 2>"$STATE/cat.txt" || fail "the mount has shown a short file as whole"
 expect_text "$STATE/cat.txt" "Input/output error"
