@@ -244,6 +244,16 @@ static bool may_see(const struct gfsi_http_conn *conn, const struct gfs_http_hea
                            strspn(host, "0123456789.") == name);
 }
 
+static const char *why_refused(const struct gfsi_http_conn *conn)
+{
+    if (conn->local) {
+        return "ask by an IP address, or by a host name without a dot\n";
+    }
+    return gfs_peer_is_local(conn->fd) ? "only for root and the dataset's owner\n"
+                                       : "only over this host's loopback interface; on Kubernetes, "
+                                         "use kubectl port-forward\n";
+}
+
 /* What is made here and now: errors, health, pages that depend on the query. */
 static void fill(const struct gfsi_http_loop *loop, const struct gfsi_http_conn *conn,
                  size_t number, const struct gfs_http_head *head, struct gfsi_http_answer *answer)
@@ -259,9 +269,7 @@ static void fill(const struct gfsi_http_loop *loop, const struct gfsi_http_conn 
     } else if (number == loop->n_routes) {
         gfsi_http_answer_text(answer, 404, "not found\n");
     } else if (route->local && !may_see(conn, head)) {
-        gfsi_http_answer_text(answer, 403,
-                              "only for root and the dataset's owner on this host, as "
-                              "http://localhost:PORT/: kubectl port-forward\n");
+        gfsi_http_answer_text(answer, 403, why_refused(conn));
     } else if (route->check == NULL) {
         route->handler(&(struct gfs_http_request){.path = head->path,
                                                   .connection = head,

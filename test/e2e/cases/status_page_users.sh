@@ -14,6 +14,9 @@ worker=http://$(address_of worker):26004
 for url in "$master"/{,api/v1/{overview,history,master/info,files}} "$worker/"; do
     expect "$url for root and the owner alone" test "$(status 0 "$url") $(status 1000 "$url") $(status 1001 "$url")" = "200 200 403"
 done
+expect "the cause for another user" \
+    test "$(setpriv --reuid 1001 --regid 1001 --clear-groups curl -s "$master/")" = "only for root and the dataset's owner"
+expect "the cause for a stranger's name" grep "without a dot" <(curl -s -H "Host: rebound.example" "$master/")
 for url in {"$master","$worker"}/{metrics,healthz}; do
     expect "$url for all" test "$(status 1001 "$url")" = 200
 done

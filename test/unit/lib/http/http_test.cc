@@ -186,6 +186,7 @@ TEST_F(Http, OtherHostsGetNoLocalPageAndNoReason)
     const uint16_t port = gfs_http_port(http);
     std::string page = HttpGet(port, "/", OwnNetwork::kAddress);
     EXPECT_EQ(page.find("HTTP/1.1 403 "), 0u) << page;
+    EXPECT_NE(page.find("kubectl port-forward"), std::string::npos) << page;
     EXPECT_EQ(page.find("names"), std::string::npos) << page;
     EXPECT_NE(HttpGet(port, "/").find("names"), std::string::npos);
     EXPECT_NE(HttpGet(port, "/all", OwnNetwork::kAddress).find("names"), std::string::npos);
