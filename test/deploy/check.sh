@@ -87,13 +87,12 @@ beside() {
     rm -r "$dir"
 }
 
-# With kubelet's identity the node plugin gets kubeConfigFile, or else kubelet.conf of confDir.
+# With kubelet's identity the node plugin gets kubeConfigFile, or else kubeadm's file.
 kubelet_conf() {
-    deploy/generate --set csi.nodeIdentity=kubelet --set csi.kubelet.confDir=/etc/k --output "$TMP"
-    grep -qF 'path: "/etc/k/kubelet.conf"' "$TMP/20-csi.yaml" || bad "the chart does not take csi.kubelet.confDir"
-    deploy/generate --set csi.nodeIdentity=kubelet --set csi.kubelet.confDir=/etc/k --set csi.kubelet.kubeConfigFile=/etc/own \
-        --output "$TMP"
-    grep -qF 'path: "/etc/own"' "$TMP/20-csi.yaml" || bad "csi.kubelet.kubeConfigFile does not win over confDir"
+    deploy/generate --set csi.nodeIdentity=kubelet --output "$TMP"
+    grep -qF 'path: "/etc/kubernetes/kubelet.conf"' "$TMP/20-csi.yaml" || bad "the chart has no default for csi.kubelet.kubeConfigFile"
+    deploy/generate --set csi.nodeIdentity=kubelet --set csi.kubelet.kubeConfigFile=/etc/own --output "$TMP"
+    grep -qF 'path: "/etc/own"' "$TMP/20-csi.yaml" || bad "the chart does not take csi.kubelet.kubeConfigFile"
 }
 
 # What the class for Fluid names is what the program has: commands, Secrets, and where they are mounted.

@@ -36,9 +36,8 @@ csi:
   kubelet:
     rootDir: /var/lib/kubelet
     # For nodeIdentity kubelet: kubelet's kubeconfig, a file that every node has. Certificates that it names have to be
-    # below rootDir, and exec plugins don't work. "": kubelet.conf in confDir.
+    # below rootDir, and exec plugins don't work. "": /etc/kubernetes/kubelet.conf.
     kubeConfigFile: ""
-    confDir: /etc/kubernetes
   # true: /metrics has figures of each mount, and so tells every pod the names of all data sets of a node.
   metricsNames: false
   # With a lower priority, such as fluid-node-plugin, kubelet evicts the plugin under disk pressure.

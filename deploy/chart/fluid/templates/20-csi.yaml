@@ -112,7 +112,7 @@ spec:
               - configMap: {name: kube-root-ca.crt}
               - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
 {{- else }}
-        - {name: kubelet-conf, hostPath: {path: "{{ or .Values.csi.kubelet.kubeConfigFile (print .Values.csi.kubelet.confDir `/kubelet.conf`) }}", type: File}}
+        - {name: kubelet-conf, hostPath: {path: "{{ or .Values.csi.kubelet.kubeConfigFile `/etc/kubernetes/kubelet.conf` }}", type: File}}
 {{- end }}
         - {name: proc, hostPath: {path: /proc, type: Directory}}
         - {name: bdi, hostPath: {path: /sys/devices/virtual/bdi, type: Directory}}
