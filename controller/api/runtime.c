@@ -131,7 +131,6 @@ static const struct gfsi_plan_field WORKER[] = {
     {.name = "jvmOptions", .no_effect = NO_JVM},
     {.name = "ports", .no_effect = NO_PORTS},
     {.name = "enabled", .no_effect = "spec.replicas counts workers"},
-    {.name = "journal", .no_effect = "only masters have a journal"},
     {.name = NULL},
 };
 

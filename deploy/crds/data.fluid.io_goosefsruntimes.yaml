@@ -109,8 +109,6 @@ spec:
                     ports:
                       {type: object, additionalProperties: {type: integer, format: int32}, description: "No effect: ports are properties, such as goosefs.worker.rpc.port."}
                     enabled: {type: boolean, description: "No effect: spec.replicas counts workers."}
-                    journal:
-                      {type: object, x-kubernetes-preserve-unknown-fields: true, description: "No effect: only masters have a journal."}
                 fuse:
                   type: object
                   description: Clients show the data as files on the nodes of pods that use it.
