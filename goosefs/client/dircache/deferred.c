@@ -1,13 +1,10 @@
 #include "dircache/deferred_priv.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <gfs/base/clock.h>
 #include <gfs/base/err.h>
-#include <gfs/base/log.h>
 #include <gfs/ticket/change_log.h>
 
 struct bounds {
@@ -53,7 +50,7 @@ static bool next_entry(const struct gfsi_deferred *d, struct bounds *b, struct e
     return true;
 }
 
-void gfsi_deferred_init(struct gfsi_deferred *d, void *memory, size_t size, int64_t now)
+void gfsi_deferred_init(struct gfsi_deferred *d, void *memory, size_t size)
 {
     *d = (struct gfsi_deferred){.memory = NULL};
     if (memory == NULL || size <= sizeof(*d->memory)) {
@@ -62,19 +59,6 @@ void gfsi_deferred_init(struct gfsi_deferred *d, void *memory, size_t size, int6
 
     d->memory = memory;
     d->capacity = size - sizeof(*d->memory);
-    if (gfsi_deferred_is_orphaned(d) && d->memory->known_ns < now - GFSI_DEFERRED_KEPT_NS) {
-        gfs_warn("client", "dropped an earlier client's deferred changes of attributes",
-                 "age_s=%" PRId64, (now - d->memory->known_ns) / GFS_NS_PER_S);
-        gfsi_deferred_clear(d);
-    }
-    gfsi_deferred_renew(d, now);
-}
-
-void gfsi_deferred_renew(struct gfsi_deferred *d, int64_t now)
-{
-    if (d->memory != NULL) {
-        d->memory->known_ns = now;
-    }
 }
 
 bool gfsi_deferred_is_harmless(const Goosefs__V1__FileInfo *file,
@@ -91,7 +75,7 @@ bool gfsi_deferred_is_harmless(const Goosefs__V1__FileInfo *file,
 }
 
 bool gfsi_deferred_add(struct gfsi_deferred *d, const Goosefs__V1__SetAttributesRequest *request,
-                       uint64_t log_end, int64_t now)
+                       uint64_t log_end)
 {
     struct bounds b = bounds_of(d);
     const size_t len = sizeof(log_end) + protobuf_c_message_get_packed_size(&request->base);
@@ -107,7 +91,6 @@ bool gfsi_deferred_add(struct gfsi_deferred *d, const Goosefs__V1__SetAttributes
     protobuf_c_message_pack(&request->base, body + sizeof(log_end));
     gfs_change_log_seal(body - GFS_CHANGE_LOG_HEAD, len);
     b.end += GFS_CHANGE_LOG_HEAD + len;
-    gfsi_deferred_renew(d, now);
     set_bounds(d, b);
     d->log_end = log_end;
     return true;

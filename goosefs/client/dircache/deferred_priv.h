@@ -15,15 +15,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include <gfs/base/clock.h>
-
 #include "goosefs_master.pb-c.h"
 
 /* A stored format, `session-deferred`. An entry is framed as in gfs/ticket/change_log.h. Its body is the log's length behind the
  * record, a uint64_t, and then the SetAttributesRequest. */
 struct gfsi_deferred_memory {
-    uint64_t bounds;  /* of the entries that count: start << 32 | end. Written last */
-    int64_t known_ns; /* when a client last knew of them; monotonic */
+    uint64_t bounds; /* of the entries that count: start << 32 | end. Written last */
+    uint64_t unused; /* release 0.3.0 leaves a time here */
     uint8_t entries[];
 };
 
@@ -34,14 +32,8 @@ struct gfsi_deferred {
     bool stopped;
 };
 
-/* Entries that no client has known for longer have outlived a client of an earlier release, and would undo its changes. */
-#define GFSI_DEFERRED_KEPT_NS (600 * GFS_NS_PER_S)
-
-/* `memory`: NULL, or aligned for a uint64_t, and zeros or as a predecessor has left it. `now`: monotonic ns. */
-void gfsi_deferred_init(struct gfsi_deferred *d, void *memory, size_t size, int64_t now);
-
-/* While the masters are away, at intervals far below GFSI_DEFERRED_KEPT_NS. */
-void gfsi_deferred_renew(struct gfsi_deferred *d, int64_t now);
+/* `memory`: NULL, or aligned for a uint64_t, and zeros or as a predecessor has left it. */
+void gfsi_deferred_init(struct gfsi_deferred *d, void *memory, size_t size);
 
 /* Whether a change may be lost with its node, or come late. It must not protect later writes, nor set a set-ID bit. */
 bool gfsi_deferred_is_harmless(const Goosefs__V1__FileInfo *file,
@@ -49,7 +41,7 @@ bool gfsi_deferred_is_harmless(const Goosefs__V1__FileInfo *file,
 
 /* `log_end`: the log's length behind the request's record. False: the caller has to wait for the workers. */
 bool gfsi_deferred_add(struct gfsi_deferred *d, const Goosefs__V1__SetAttributesRequest *request,
-                       uint64_t log_end, int64_t now);
+                       uint64_t log_end);
 
 /* The log survives this process up to `length`. Such changes are never repeated: later ones may have been acknowledged, and the
  * masters forget operation ids. */

@@ -354,7 +354,6 @@ static void *run(void *arg)
         const int rc = ends ? gfsi_delegation_end(d, now + STOP_NS, NULL)
                             : gfsi_delegation_flush(d, now + STOP_NS, NULL);
         pthread_mutex_lock(mutex);
-        gfsi_deferred_renew(&d->deferred, gfs_clock_mono());
         if (rc != 0 && !d->stop) {
             gfs_cond_wait(&d->changed, mutex, gfs_clock_mono() + RETRY_NS);
         }
@@ -372,8 +371,7 @@ int gfsi_delegation_new(struct gfsi_lease *lease, struct gfsi_delegation **out)
     }
 
     d->lease = lease;
-    gfsi_deferred_init(&d->deferred, lease->opts.deferred, lease->opts.deferred_size,
-                       gfs_clock_mono());
+    gfsi_deferred_init(&d->deferred, lease->opts.deferred, lease->opts.deferred_size);
     d->inherited = (lease->opts.succeeds && lease->opts.client != 0) ||
                    gfsi_deferred_is_orphaned(&d->deferred);
     pthread_mutex_init(&d->acquiring, NULL);

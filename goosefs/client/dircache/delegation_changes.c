@@ -451,7 +451,7 @@ static bool set_attributes(struct change *c, const Goosefs__V1__SetAttributesReq
         return false;
     }
 
-    c->defers = c->defers && gfsi_deferred_add(&c->d->deferred, q, c->d->length, c->now);
+    c->defers = c->defers && gfsi_deferred_add(&c->d->deferred, q, c->d->length);
     note_changed(c, info);
     ((Goosefs__V1__SetAttributesResponse *)(void *)c->answer)->index =
         info->directory ? gfsi_names_predict_dir(c->names, info)

@@ -93,14 +93,14 @@ TEST(Formats, SessionNotes)
 TEST(Formats, SessionDeferred)
 {
     Goosefs__V1__SetAttributesRequest request = GOOSEFS__V1__SET_ATTRIBUTES_REQUEST__INIT;
-    uint64_t memory[16] = {0};
+    uint64_t memory[16] = {0, 2}; // with the time that 0.3.0 leaves
     gfsi_deferred deferred;
 
     request.id = 7;
     request.set_mode = true;
     request.mode = 0644;
-    gfsi_deferred_init(&deferred, memory, sizeof(memory), 0);
-    ASSERT_TRUE(gfsi_deferred_add(&deferred, &request, 1, 2));
+    gfsi_deferred_init(&deferred, memory, sizeof(memory));
+    ASSERT_TRUE(gfsi_deferred_add(&deferred, &request, 1));
     ExpectKnown("session-deferred", "1",
                 GATHERED(deferred) + std::string(reinterpret_cast<char *>(memory), sizeof(memory)));
 }

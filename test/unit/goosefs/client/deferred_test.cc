@@ -24,9 +24,9 @@ class Deferred : public testing::Test
     {
         Restart();
     }
-    void Restart(int64_t now = 0)
+    void Restart()
     {
-        gfsi_deferred_init(&deferred_, memory_.data(), sizeof(memory_), now);
+        gfsi_deferred_init(&deferred_, memory_.data(), sizeof(memory_));
     }
     // The log's length behind a record is its inode's id.
     bool Add(uint64_t id)
@@ -34,7 +34,7 @@ class Deferred : public testing::Test
         Goosefs__V1__SetAttributesRequest request = GOOSEFS__V1__SET_ATTRIBUTES_REQUEST__INIT;
 
         request.id = id;
-        return gfsi_deferred_add(&deferred_, &request, id, 0);
+        return gfsi_deferred_add(&deferred_, &request, id);
     }
     Ids Repeated()
     {
@@ -73,21 +73,11 @@ TEST_F(Deferred, EachIsKeptUntilTheLogHasIt)
     EXPECT_FALSE(gfsi_deferred_is_orphaned(&deferred_));
 }
 
-TEST_F(Deferred, AMuchLaterSuccessorDropsThem)
+TEST_F(Deferred, TheyOutlastSeveralSuccessors)
 {
     ASSERT_TRUE(Add(1));
-    Restart(GFSI_DEFERRED_KEPT_NS);
-    EXPECT_EQ(Repeated(), Ids{1});
-    Restart(2 * GFSI_DEFERRED_KEPT_NS + 1);
-    EXPECT_EQ(Repeated(), Ids{});
-}
-
-TEST_F(Deferred, TheyOutlastAnOutageOfAnyLength)
-{
-    ASSERT_TRUE(Add(1));
-    gfsi_deferred_renew(&deferred_, 10 * GFSI_DEFERRED_KEPT_NS);
-    Restart(11 * GFSI_DEFERRED_KEPT_NS);
-    Restart(12 * GFSI_DEFERRED_KEPT_NS);
+    Restart();
+    Restart();
     EXPECT_EQ(Repeated(), Ids{1});
 }
 
@@ -129,7 +119,7 @@ TEST_F(Deferred, NothingIsDeferredWithoutMemoryOrAfterAStop)
 {
     deferred_.stopped = true;
     EXPECT_FALSE(Add(1));
-    gfsi_deferred_init(&deferred_, nullptr, 0, 0);
+    gfsi_deferred_init(&deferred_, nullptr, 0);
     EXPECT_FALSE(Add(1));
     EXPECT_EQ(Repeated(), Ids{});
 }
