@@ -195,7 +195,7 @@ static size_t gather(const struct iovec *iov, int count, unsigned char *out, siz
 static ssize_t reply_init(struct gfs_fuse *fuse, int fd, struct iovec *iov, int count)
 {
     struct gfs_session *state = fuse->state;
-    unsigned char reply[sizeof(state->init_reply_used)];
+    unsigned char reply[sizeof(state->init_reply)];
     size_t len = gather(iov, count, reply, sizeof(reply));
 
     if (len == 0) {

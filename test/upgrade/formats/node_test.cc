@@ -85,11 +85,6 @@ TEST(Formats, SessionBuffers)
                     GATHERED(buffers[1].bytes));
 }
 
-TEST(Formats, SessionNotes)
-{
-    ExpectKnown("session-notes", "1", SESSION(taken_with_notes));
-}
-
 TEST(Formats, SessionDeferred)
 {
     Goosefs__V1__SetAttributesRequest request = GOOSEFS__V1__SET_ATTRIBUTES_REQUEST__INIT;

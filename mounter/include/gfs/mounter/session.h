@@ -217,13 +217,7 @@ struct gfs_session {
 
     uint32_t init_state;     /* enum gfs_session_init_state; by the client from here on */
     uint32_t init_reply_len; /* bytes of init_reply; valid from REPLIED on */
-    union {
-        unsigned char init_reply[GFS_SESSION_INIT_MAX];
-        struct {
-            unsigned char init_reply_used[GFS_SESSION_INIT_MAX - sizeof(uint64_t)];
-            uint64_t taken_with_notes; /* of `taken`, by clients that note appends; raised first */
-        };
-    };
+    unsigned char init_reply[GFS_SESSION_INIT_MAX];
     uint64_t taken;    /* requests read from the device, by all generations */
     uint64_t answered; /* replies written, by all generations */
     uint64_t resent;   /* requests taken again from a predecessor */
