@@ -5,8 +5,7 @@
  *   "delegated", directory be64        -> id be64
  *   "delegates", id be64, directory be64 -> nothing: the directories of one delegation
  *   "growing", id be64, inode be64     -> writer be64: an open file whose synced length may be only in the log
- *   "incomplete", id be64              -> a delegation that ended without the tail of its log
- *   "delegating"                       -> nothing: there has been one, so all masters apply batches */
+ *   "incomplete", id be64              -> a delegation that ended without the tail of its log */
 #ifndef GFSI_DELEGATION_PRIV_H
 #define GFSI_DELEGATION_PRIV_H
 

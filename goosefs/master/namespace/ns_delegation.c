@@ -12,7 +12,6 @@
 #define DIRS       "delegates"
 #define GROWING    "growing"
 #define INCOMPLETE "incomplete"
-#define EVER       "delegating"
 
 #define LOOKS_MAX 4096 /* delegated directories; a directory's rename recalls those beyond unseen */
 
@@ -361,8 +360,8 @@ int gfsi_master_tx_end_delegation(struct gfsi_master_view *tx,
     return rc != 0 || !incomplete ? rc : put(tx, INCOMPLETE, d);
 }
 
-static int begin(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *entry,
-                 uint32_t mount_id, struct gfsi_master_delegation *out)
+static void begin(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *entry,
+                  uint32_t mount_id, struct gfsi_master_delegation *out)
 {
     const Goosefs__V1__DelegateEntry *e = entry->delegate;
 
@@ -377,7 +376,6 @@ static int begin(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *e
     memcpy(out->workers, e->workers, e->n_workers * sizeof(e->workers[0]));
     tx->state.next_id += e->count;
     tx->state.written = true;
-    return gfsi_master_tx_put(tx, GFSI_T_META, EVER, strlen(EVER), "", 0);
 }
 
 static bool is_listed_directory(const struct gfsi_master_inode *inode)
@@ -429,8 +427,10 @@ int64_t gfsi_master_apply_delegate(struct gfsi_master_view *tx,
         return GFS_EPRECONDITION;
     }
 
-    rc = e->delegation == 0 ? begin(tx, entry, dir.mount_id, &d) : 0;
-    rc = rc != 0 ? rc : gfsi_master_tx_delegate(tx, &d, e->directory_id);
+    if (e->delegation == 0) {
+        begin(tx, entry, dir.mount_id, &d);
+    }
+    rc = gfsi_master_tx_delegate(tx, &d, e->directory_id);
     rc = rc != 0 ? rc : put(tx, LIVE, &d); /* add_if_free() finds the directories by it */
     for (size_t i = 0; rc == 0 && i < e->n_more; i++) {
         rc = add_if_free(tx, &d, e->more[i]);
