@@ -148,16 +148,12 @@ void gfsi_worker_written_disown(struct gfsi_worker_written_file *file)
 struct gfsi_worker_written_file *gfsi_worker_written_lookup(struct gfsi_worker_written *written,
                                                             struct gfsi_worker_written_id id)
 {
-    struct gfsi_worker_written_file *found = NULL;
-    size_t n = 0;
-
     GFS_MAP_EACH_OF (file, &written->by_id, id.file_id, struct gfsi_worker_written_file, in_table) {
-        if (id.inode_id == 0 || file->inode_id == id.inode_id) {
-            found = file;
-            n++;
+        if (file->inode_id == id.inode_id) {
+            return file;
         }
     }
-    return n == 1 ? found : NULL;
+    return NULL;
 }
 
 int gfsi_worker_written_enter(struct gfsi_worker_written_file *file, struct gfs_err *err)

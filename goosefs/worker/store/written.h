@@ -62,7 +62,7 @@ struct gfsi_worker_written_file;
 /* Writer numbers repeat in time, so the inode is a part of a file's identity. */
 struct gfsi_worker_written_id {
     uint64_t file_id;
-    uint64_t inode_id; /* 0, as older masters order: means a file only if no other has the id */
+    uint64_t inode_id;
 };
 
 static inline struct gfsi_worker_written_id

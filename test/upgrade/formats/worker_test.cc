@@ -115,7 +115,7 @@ TEST_F(WorkerFormats, Directory)
 TEST_F(WorkerFormats, DirectoryWithAnOrphan)
 {
     Open();
-    gfsi_worker_written_flag(gfsi_worker_store_written(store_), {0x14, 0}, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_flag(gfsi_worker_store_written(store_), {0x14, 0x13}, GFS_LABEL_ORPHAN);
     Close();
     ExpectKnownDirectory("2");
 

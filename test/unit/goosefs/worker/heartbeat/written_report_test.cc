@@ -91,7 +91,7 @@ TEST_F(WrittenReport, OpenFilesAreNamedBesideALongPass)
     Create(4001, 4900, false);
     Create(4901, 8000);
     Beat(5);
-    gfsi_worker_written_drop(written_, {4300, 0});
+    gfsi_worker_written_drop(written_, {4300, 5300});
 
     const Ids named = Beat(2);
 
@@ -104,7 +104,7 @@ TEST_F(WrittenReport, OpenAndReleasedFilesFitOneHeartbeat)
     Create(1, 8000);
     Create(8001, 9000, false);
     for (uint64_t id = 1; id <= 2000; id++) {
-        gfsi_worker_written_flag(written_, {id, 0}, GFS_LABEL_RELEASED);
+        gfsi_worker_written_flag(written_, {id, id + 1000}, GFS_LABEL_RELEASED);
     }
     EXPECT_EQ(Beat(90).size(), 9000U);
 }
@@ -155,8 +155,8 @@ TEST_F(WrittenReport, OpenFilesOrphansAndShortListsAreNamedEveryTime)
     Beat(2);
     EXPECT_EQ(Beat().size(), 151U);
 
-    gfsi_worker_written_drop(written_, {151, 0});
-    gfsi_worker_written_flag(written_, {1, 0}, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_drop(written_, {151, 1151});
+    gfsi_worker_written_flag(written_, {1, 1001}, GFS_LABEL_ORPHAN);
     Beat(2);
     EXPECT_EQ(Beat().size(), 150U);
 }
@@ -189,11 +189,11 @@ TEST_F(WrittenReport, AReleasedFileIsNamedAgainShortlyBeforeItMayBeDropped)
 {
     Beat();
     Create(1, 2);
-    gfsi_worker_written_flag(written_, {1, 0}, GFS_LABEL_RELEASED);
+    gfsi_worker_written_flag(written_, {1, 1001}, GFS_LABEL_RELEASED);
 
     gfsi_worker_written_entry entry = {};
 
-    ASSERT_EQ(gfsi_worker_written_describe(written_, {1, 0}, &entry), 0);
+    ASSERT_EQ(gfsi_worker_written_describe(written_, {1, 1001}, &entry), 0);
     EXPECT_EQ(Beat(45), Ids{2});
     now_ = entry.released_ns + 50 * GFS_NS_PER_S;
     EXPECT_EQ(Beat(10), (Ids{1, 2}));
@@ -215,8 +215,8 @@ TEST_F(WrittenReport, APassNamesEveryFileThatStaysWhileOthersGo)
             named.insert(entries[i].file_id);
         }
         gone += 6;
-        gfsi_worker_written_drop(written_, {gone - 3, 0});
-        gfsi_worker_written_flag(written_, {gone, 0}, GFS_LABEL_RELEASED);
+        gfsi_worker_written_drop(written_, {gone - 3, gone - 3 + 1000});
+        gfsi_worker_written_flag(written_, {gone, gone + 1000}, GFS_LABEL_RELEASED);
     } while (page.at != 0);
     for (uint64_t id = 1; id <= 100; id++) {
         EXPECT_TRUE(id % 3 == 0 || named.count(id) == 1) << id;

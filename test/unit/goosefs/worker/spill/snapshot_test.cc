@@ -98,7 +98,7 @@ class Snapshot : public WrittenInBucket
 
     void ExpectCleanUp()
     {
-        gfsi_worker_written_drop(All(), {1, 0});
+        gfsi_worker_written_drop(All(), {1, kInode});
         EXPECT_TRUE(Eventually([&] { return FilesIn("/spills/").empty(); }));
         EXPECT_EQ(1U, MockBucket::State().objects.size());
     }
@@ -166,7 +166,7 @@ TEST_F(Snapshot, the_next_version_inherits_the_snapshot)
     ASSERT_EQ(0, End({1}));
     ASSERT_EQ(0, Inherit(2, 1, kLength));
     Patch(20 * kMiB, 2);
-    gfsi_worker_written_drop(All(), {1, 0});
+    gfsi_worker_written_drop(All(), {1, kInode});
     Reopen();
     ExpectUpload(2);
 }

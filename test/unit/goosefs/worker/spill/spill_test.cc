@@ -96,7 +96,7 @@ TEST_F(WrittenSpill, a_file_larger_than_the_quota_is_written_read_and_uploaded)
     version.here = true;
     EXPECT_EQ(gfs_err_name(GFS_EPRECONDITION), Read(version)) << "its holes are no cache";
     EXPECT_FALSE(Objects().empty()) << "only the leader's word frees them";
-    gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_RELEASED);
+    gfsi_worker_written_flag(All(), {1, kInode}, GFS_LABEL_RELEASED);
     EXPECT_TRUE(Eventually([&] { return IsCleanedUp(); }));
 }
 
@@ -514,7 +514,7 @@ TEST_F(WrittenSpill, objects_of_a_dropped_file_are_deleted_after_a_restart)
     ASSERT_EQ(0, WriteAll({1}, 0, data_));
     Reopen();
     origin_error_ = GFS_EUNAVAIL;
-    gfsi_worker_written_drop(All(), {1, 0});
+    gfsi_worker_written_drop(All(), {1, kInode});
     Close();
     EXPECT_FALSE(Objects().empty());
     origin_error_ = 0;
@@ -545,7 +545,7 @@ TEST_F(WrittenSpill, any_changes_versions_and_restarts_leave_the_models_bytes)
             ASSERT_EQ(0, End({id}));
             ASSERT_EQ(0, Inherit(id + 1, id, data_.size())) << step << err_.text;
             ASSERT_EQ(0, Sync({++id})) << err_.text;
-            gfsi_worker_written_drop(All(), {id - 1, 0});
+            gfsi_worker_written_drop(All(), {id - 1, kInode});
         } else {
             Reopen();
         }
@@ -554,7 +554,7 @@ TEST_F(WrittenSpill, any_changes_versions_and_restarts_leave_the_models_bytes)
     ASSERT_EQ(0, End({id}));
     ASSERT_EQ(0, Upload(id, data_.size())) << err_.text;
     EXPECT_TRUE(Uploaded() == data_);
-    gfsi_worker_written_drop(All(), {id, 0});
+    gfsi_worker_written_drop(All(), {id, kInode});
     EXPECT_TRUE(Eventually([&] { return IsCleanedUp(); }));
 }
 

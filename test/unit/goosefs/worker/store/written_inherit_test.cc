@@ -35,7 +35,7 @@ TEST_F(WrittenInherit, an_append_takes_no_room_for_the_former_bytes)
     EXPECT_EQ(1u, FilesIn("/written/").size());
     EXPECT_LE(Used(), before + 4 * kBlock);
 
-    gfsi_worker_written_drop(All(), {2, 0});
+    gfsi_worker_written_drop(All(), {2, kInode});
     EXPECT_EQ(kStale, Content(1));
     EXPECT_TRUE(Eventually([&] { return Used() == 0; }));
 }
@@ -65,7 +65,7 @@ TEST_F(WrittenInherit, two_inodes_with_one_writer_number_have_a_file_each)
     Open();
     ASSERT_EQ(0, gfsi_worker_written_describe(All(), {1, kInode + 1}, &entry));
     EXPECT_EQ(3U, entry.length);
-    gfsi_worker_written_drop(All(), {1, 0}); // an older master's order may mean either
+    gfsi_worker_written_drop(All(), {1, kInode + 2});
     EXPECT_EQ(2U, FilesIn("/written/").size());
     gfsi_worker_written_drop(All(), {1, kInode + 1});
     EXPECT_EQ(1U, FilesIn("/written/").size());
@@ -77,7 +77,7 @@ TEST_F(WrittenInherit, only_the_named_base_with_the_named_length_is_inherited)
     EXPECT_EQ(GFS_ESTALE, Inherit(2, 9, first_.size()));
     EXPECT_EQ(GFS_ESTALE, Inherit(2, 1, first_.size() - 1));
     EXPECT_EQ(kStale, Content(2));
-    gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_flag(All(), {1, kInode}, GFS_LABEL_ORPHAN);
     EXPECT_EQ(GFS_ESTALE, Inherit(2, 1, first_.size()));
 }
 
@@ -95,12 +95,12 @@ TEST_F(WrittenInherit, a_discarded_orphan_stays_while_the_journal_needs_its_form
 {
     ASSERT_EQ(0, Inherit(2, 1, first_.size()));
     ASSERT_EQ(0, Write({2}, first_.size(), "more"));
-    gfsi_worker_written_flag(All(), {2, 0}, GFS_LABEL_ORPHAN);
-    gfsi_worker_written_drop(All(), {2, 0});
+    gfsi_worker_written_flag(All(), {2, kInode}, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_drop(All(), {2, kInode});
     EXPECT_TRUE(Content(1) == first_);
 
-    gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_RELEASED);
-    gfsi_worker_written_drop(All(), {2, 0});
+    gfsi_worker_written_flag(All(), {1, kInode}, GFS_LABEL_RELEASED);
+    gfsi_worker_written_drop(All(), {2, kInode});
     EXPECT_EQ(kStale, Content(2));
     EXPECT_TRUE(Eventually([&] { return Used() == 0; }));
 }
@@ -111,7 +111,7 @@ TEST_F(WrittenInherit, the_base_is_unchanged_until_the_journal_names_the_new_fil
     EXPECT_EQ(0, Inherit(2, 1, first_.size())) << "a repeat";
     EXPECT_EQ(GFS_EBUSY, Write({2, 0}, 0, "early"));
     EXPECT_EQ(GFS_EPRECONDITION, Write({2, GFS_LABEL_INHERITS}, 0, "early"));
-    gfsi_worker_written_drop(All(), {2, 0});
+    gfsi_worker_written_drop(All(), {2, kInode});
     Restart();
     EXPECT_TRUE(Content(1) == first_);
 }
@@ -135,7 +135,7 @@ TEST_F(WrittenInherit, a_writer_waits_for_the_room_of_an_uploaded_file_that_is_b
     const std::string next = Noise(2 << 20);
 
     ASSERT_EQ(0, Upload(1, first_.size(), 55)) << err_.text;
-    gfsi_worker_written_keep(All(), {1, 0});
+    gfsi_worker_written_keep(All(), {1, kInode});
     ASSERT_EQ(0, With({1, 0, 0}, false, [&](File *, auto *) { // pins the file, as a read does
                   EXPECT_EQ(GFS_EBUSY, Write({9}, 0, next, true));
                   EXPECT_NE(nullptr, strstr(err_.text, "being read")) << err_.text;
@@ -152,7 +152,7 @@ TEST_F(WrittenInherit, a_writer_waits_for_the_room_of_an_evicted_file_that_a_cli
     int fd = -1;
 
     ASSERT_EQ(0, Upload(1, first_.size(), 55)) << err_.text;
-    gfsi_worker_written_keep(All(), {1, 0});
+    gfsi_worker_written_keep(All(), {1, kInode});
     version.version_id = 55;
     ASSERT_EQ(
         1, gfsi_worker_store_read(store_, &version, Pending::Done, &pending, &pending.read, &err_));
@@ -184,16 +184,16 @@ TEST_F(WrittenInherit, a_writer_that_missed_the_answer_can_copy_instead)
 TEST_F(WrittenInherit, a_lent_base_outlives_its_drop_and_a_restart)
 {
     ASSERT_EQ(0, Inherit(2, 1, first_.size()));
-    gfsi_worker_written_drop(All(), {1, 0});
+    gfsi_worker_written_drop(All(), {1, kInode});
     Restart();
-    gfsi_worker_written_drop(All(), {1, 0});
+    gfsi_worker_written_drop(All(), {1, kInode});
     EXPECT_TRUE(Content(2) == first_);
 
     gfs_label label = {};
 
     label.flags = GFS_LABEL_CURRENT;
-    gfsi_worker_written_label(All(), {2, 0}, &label, "/f");
-    gfsi_worker_written_drop(All(), {1, 0});
+    gfsi_worker_written_label(All(), {2, kInode}, &label, "/f");
+    gfsi_worker_written_drop(All(), {1, kInode});
     EXPECT_EQ(kStale, Content(1));
     Restart();
     EXPECT_TRUE(Content(2) == first_);
@@ -206,7 +206,7 @@ TEST_F(WrittenInherit, of_two_borrowers_the_journals_gets_the_bytes)
     ASSERT_EQ(0, Write({2}, 0, "two"));
     EXPECT_EQ(GFS_ESTALE, Write({3}, 0, "three"));
     EXPECT_EQ(kStale, Content(3));
-    gfsi_worker_written_drop(All(), {3, 0});
+    gfsi_worker_written_drop(All(), {3, kInode});
     EXPECT_TRUE(Content(2) == first_.replace(0, 3, "two"));
 }
 
@@ -230,7 +230,7 @@ TEST_F(WrittenInherit, a_kill_before_the_rename_leaves_both_files)
 TEST_F(WrittenInherit, a_clean_file_is_inherited_by_its_version_and_is_dirty_again)
 {
     ASSERT_EQ(0, Upload(1, first_.size(), 55)) << err_.text;
-    gfsi_worker_written_keep(All(), {1, 0});
+    gfsi_worker_written_keep(All(), {1, kInode});
     ASSERT_EQ(0, Inherit(2, 55, first_.size())) << err_.text;
     EXPECT_LT(Write({9}, 0, Noise(2 << 20), true), 0) << "the base was evicted";
     ASSERT_EQ(0, Write({2}, 0, "new"));
@@ -249,10 +249,10 @@ TEST_F(WrittenInherit, a_holder_that_has_not_uploaded_the_file_keeps_it_too)
 
     label.flags = GFS_LABEL_CURRENT | GFS_LABEL_CLOSED;
     label.length = first_.size();
-    gfsi_worker_written_label(All(), {1, 0}, &label, "/f");
-    gfsi_worker_written_name_version(All(), {1, 0}, 55);
+    gfsi_worker_written_label(All(), {1, kInode}, &label, "/f");
+    gfsi_worker_written_name_version(All(), {1, kInode}, 55);
     Restart();
-    gfsi_worker_written_keep(All(), {1, 0});
+    gfsi_worker_written_keep(All(), {1, kInode});
     EXPECT_EQ(0, Inherit(2, 55, first_.size())) << err_.text;
 }
 
@@ -314,7 +314,7 @@ TEST_F(WrittenInherit, each_version_reads_as_it_was_closed_or_is_gone)
             Restart();
         }
         if (what == 0) { // the writer died before the journal knew it
-            gfsi_worker_written_drop(All(), {id, 0});
+            gfsi_worker_written_drop(All(), {id, kInode});
             continue;
         }
         closed[current] = data;
@@ -326,7 +326,7 @@ TEST_F(WrittenInherit, each_version_reads_as_it_was_closed_or_is_gone)
             ASSERT_EQ(0, Write({id}, at, more)) << err_.text;
             data.replace(at, more.size(), more);
         }
-        gfsi_worker_written_drop(All(), {id - 1 - random_() % 40, 0});
+        gfsi_worker_written_drop(All(), {id - 1 - random_() % 40, kInode});
         ASSERT_TRUE(Content(id) == data) << id;
         for (const auto &[former, bytes] : closed) {
             const std::string now = Content(former);

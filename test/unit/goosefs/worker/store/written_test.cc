@@ -370,8 +370,8 @@ TEST_F(Written, a_dropped_file_frees_its_room_and_open_reads_finish)
     gfs_write_ticket ticket = Ticket(1, 0);
 
     ASSERT_EQ(0, gfsi_worker_written_find(All(), &ticket, &reader, &err_));
-    gfsi_worker_written_drop(All(), {1, 0});
-    gfsi_worker_written_drop(All(), {1, 0});
+    gfsi_worker_written_drop(All(), {1, 1001});
+    gfsi_worker_written_drop(All(), {1, 1001});
     EXPECT_EQ(GFS_ESTALE, Sync(Ticket(1)));
     EXPECT_EQ("dddd", ReadPiece(reader, 77777, 4));
     EXPECT_GE(Used(), 50 * kBlock);
@@ -433,9 +433,9 @@ TEST_F(Written, the_newest_label_and_its_path_survive_a_restart)
     ASSERT_EQ(0, Write(ticket, 0, "text"));
     label.index = 11;
     label.mode = 0640;
-    gfsi_worker_written_label(All(), {1, 0}, &label, "/final");
+    gfsi_worker_written_label(All(), {1, 1001}, &label, "/final");
     ASSERT_EQ(0, End(ticket)); // with the older label
-    gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_flag(All(), {1, 1001}, GFS_LABEL_ORPHAN);
     Restart();
 
     gfsi_worker_written_entry entry = {};
@@ -454,12 +454,12 @@ TEST_F(Written, a_label_that_lacked_a_descriptor_is_not_reported_until_it_is_sto
 {
     gfs_label label = {};
     const auto relabel = [&] {
-        gfsi_worker_written_label(All(), {1, 0}, &label, "/renamed");
-        return gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_RELEASED);
+        gfsi_worker_written_label(All(), {1, 1001}, &label, "/renamed");
+        return gfsi_worker_written_flag(All(), {1, 1001}, GFS_LABEL_RELEASED);
     };
     const auto is_reported = [&] {
         gfsi_worker_written_entry entry = {};
-        EXPECT_EQ(0, gfsi_worker_written_describe(All(), {1, 0}, &entry));
+        EXPECT_EQ(0, gfsi_worker_written_describe(All(), {1, 1001}, &entry));
         return entry.label.index == label.index || entry.label.flags == GFS_LABEL_RELEASED;
     };
 
@@ -481,12 +481,13 @@ TEST_F(Written, a_record_whose_label_is_torn_gives_way_to_the_one_before)
 
     Open();
     ASSERT_EQ(0, Write(Ticket(1), 0, "text"));
-    gfsi_worker_written_flag(All(), {1, 0}, GFS_LABEL_ORPHAN);
-    gfsi_worker_written_label(All(), {1, 0}, &label, "/x"); // the third record, in the second place
+    gfsi_worker_written_flag(All(), {1, 1001}, GFS_LABEL_ORPHAN);
+    gfsi_worker_written_label(All(), {1, 1001}, &label,
+                              "/x"); // the third record, in the second place
     Close();
     std::fstream(PathOf(1), std::ios::in | std::ios::out).seekp(8192 + 120).put('!');
     Open();
-    ASSERT_EQ(0, gfsi_worker_written_describe(All(), {1, 0}, &entry));
+    ASSERT_EQ(0, gfsi_worker_written_describe(All(), {1, 1001}, &entry));
     EXPECT_EQ(GFS_LABEL_ORPHAN, entry.label.flags);
 }
 
@@ -688,7 +689,7 @@ TEST_F(Written, does_what_a_model_does)
         } else if (what < 90) {
             m.ended = End(ticket) == 0 || m.ended;
         } else if (what < 92) {
-            gfsi_worker_written_drop(All(), {id, 0});
+            gfsi_worker_written_drop(All(), {id, id + 1000});
             m = {"", m.session + 1, false};
         } else if (what < 96) {
             Read(random() % 9 + 1, 20 * kBlock, 0, 9 * kBlock); // the cache wants room, too
