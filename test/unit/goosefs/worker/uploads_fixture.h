@@ -356,6 +356,7 @@ class Master
             }
         }
         label.writer = m->label_writer_;
+        label.inode_id = label.writer + 1000;
         label.label = {m->label_.size(), m->label_.data()};
         label.path = path;
         response.n_labels = m->label_host_ == q->worker->host && label.writer != 0 ? 1 : 0;
