@@ -61,7 +61,7 @@ for option in --property=goosefs.fuse.passthrough.enabled=false --writable; do
     exec 7<"$STATE/mnt/held"
     damage held
     cat <&7 >"$STATE/older"
-    refuse cmp -s "$STATE/older" "$ORIGIN/held"
+    refuse cmp "$STATE/older" "$ORIGIN/held"
     expect "the origin's bytes for a new open beside one that splices" cmp "$STATE/mnt/held" "$ORIGIN/held"
     expect "the same past the kernel's pages" reads_right held "$ORIGIN/held"
     exec 7<&-
