@@ -89,7 +89,7 @@ class Cluster final : public model::World
                 sandbox_, network_, number, setup.cache_bytes + DISK_BYTES_BESIDE_CACHE);
         }
         bucket_.create();
-        mount_bucket();
+        mount_bucket(setup);
         started_at_ = monotonic_time();
         sandbox_.note("the model's time is 0");
     }
@@ -190,7 +190,7 @@ class Cluster final : public model::World
     }
 
   private:
-    void mount_bucket()
+    void mount_bucket(const model::Setup &setup)
     {
         const std::string endpoint = "http://" + HUB_ADDRESS + ":" + std::to_string(PROXY_PORT);
 
@@ -199,11 +199,15 @@ class Cluster final : public model::World
             return command({"fsadmin", "report"}, 10 * model::SECOND)
                 .output.contains("Live Workers: " + std::to_string(model::NODES) + "\n");
         });
+        std::string options;
+        for (const auto &[name, value] : setup.mount_options) {
+            options += " --option " + name + "=" + value;
+        }
         // The modes are those that the controller gives a writable dataset.
         run_script(sandbox_, {},
                    PROGRAMS + "/goosefs fs mount --shared --option fs.s3a.endpoint=" + endpoint +
                        " --option fs.s3a.access.key=" + ACCESS_KEY +
-                       " --option fs.s3a.secret.key=" + SECRET_KEY +
+                       " --option fs.s3a.secret.key=" + SECRET_KEY + options +
                        " --option goosefs.underfs.default.mode=0666 /data s3://" + BUCKET_NAME +
                        "/\n" + PROGRAMS + "/goosefs fs chmod 777 /data");
         for (int node = 0; node < model::NODES; node++) {
