@@ -151,7 +151,10 @@ void for_each_scenario(Run &run, void (*check)(Scenario &))
 std::string find_temporary_object(const Run &run)
 {
     for (const auto &[key, object] : run.bucket) {
-        if (is_reserved(key) && key != ".goosefs-new-directory") {
+        // A removed file that was open is kept for a week after its client has disappeared.
+        const bool is_kept = key == ".goosefs-new-directory" || (key.contains(".goosefs.open-") && run.faults.has_lost_mount());
+
+        if (is_reserved(key) && !is_kept) {
             return key;
         }
     }

@@ -91,6 +91,13 @@ bool FaultLog::has_mount(int node) const
     });
 }
 
+bool FaultLog::has_lost_mount() const
+{
+    return std::ranges::any_of(struck_, [](const Struck &struck) {
+        return (struck.fault.machines & ALL_NODES) != 0 && (cuts_power(struck.fault.kind) || struck.fault.kind == FaultKind::LoseMount);
+    });
+}
+
 bool FaultLog::cluster_disturbed(Nanos from, Nanos to) const
 {
     return std::ranges::any_of(struck_, [=](const Struck &struck) {

@@ -25,6 +25,8 @@ class FaultLog {
     [[nodiscard]] Nanos calm_since() const;
     [[nodiscard]] bool has_mount(int node) const;
 
+    // Some node has lost its mount, with the open files of its programs.
+    [[nodiscard]] bool has_lost_mount() const;
     // A fault of a process, machine or network lasted into this interval.
     [[nodiscard]] bool cluster_disturbed(Nanos from, Nanos to = NEVER) const;
     [[nodiscard]] bool store_disturbed(Nanos from, Nanos to = NEVER) const;

@@ -77,11 +77,8 @@ class NameRace : public Scenario {
     void check_mount(int node) override;
 
   private:
-    void check_change(const BucketChange &, const std::optional<Object> &) override
-    {
-        // Any of the names may come and go. The ending compares the bucket with the mounts.
-    }
-
+    void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
+    void fail_unexplained(const std::string &name, const std::string &message);
     [[nodiscard]] std::string path_of(uint32_t name) const;
     [[nodiscard]] bool is_state_known() const;
     Call choose_call(uint64_t number, bool only_links);
@@ -91,7 +88,27 @@ class NameRace : public Scenario {
     std::string directory_; // empty after a call whose effect is unknown
     Nanos created_ = 0;
     State state_;
+    std::set<std::pair<std::string, std::string>> deleted_; // keys and their bytes
+    bool has_object_returned_ = false;
 };
+
+// Any of the names may come and go, so only the ending compares the bucket with the mounts.
+void NameRace::check_change(const BucketChange &change, const std::optional<Object> &previous)
+{
+    if (!change.object) {
+        deleted_.emplace(change.key, *previous->bytes);
+    } else if (deleted_.contains({change.key, *change.object->bytes})) {
+        has_object_returned_ = true;
+    }
+}
+
+void NameRace::fail_unexplained(const std::string &name, const std::string &message)
+{
+    if (has_object_returned_ && run.faults.may_have_lost_answers()) {
+        fail_at_origin("origin.removed-name-returns", message);
+    }
+    fail(name, message);
+}
 
 std::string NameRace::path_of(uint32_t name) const
 {
@@ -190,7 +207,7 @@ void NameRace::step(const Step &step)
     if (!is_state_known() || !succeeded(*program, result)) {
         directory_.clear();
     } else if (!can_explain(calls, state_, after)) {
-        fail_at_origin("name.race-has-no-order", text("no order of the last ", calls.size(), " calls leads from [", state_[0], ", ", state_[1], ", ",
+        fail_unexplained("name.race-has-no-order", text("no order of the last ", calls.size(), " calls leads from [", state_[0], ", ", state_[1], ", ",
                                             state_[2], "] to [", after[0], ", ", after[1], ", ", after[2], "]"));
     }
     state_ = after;
@@ -206,7 +223,7 @@ void NameRace::check_mount(int node)
     State state;
 
     if (is_state_known() && insist(node, [&](Caller &program) { return look(program, state); }) && state != state_) {
-        fail_at_origin("name.changes-by-itself", text("node ", node, " has other names in ", directory_, " than the last race has left"));
+        fail_unexplained("name.changes-by-itself", text("node ", node, " has other names in ", directory_, " than the last race has left"));
     }
 }
 

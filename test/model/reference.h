@@ -30,6 +30,7 @@ struct Inode {
     uint64_t number = 0;      // st_ino, once it is known
     std::string target;       // of a symbolic link
     bool was_linked = false;
+    bool was_removed_open = false;
 
     Content content;     // if no write was lost
     Content since_close; // what other nodes may see, and what a dead writer may leave

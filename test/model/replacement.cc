@@ -117,7 +117,11 @@ void Replacement::check_change(const BucketChange &change, const std::optional<O
         return;
     }
     if (!change.object) {
-        report("replace.object-missing", path_ + " was deleted before the file that replaces it has arrived");
+        const bool was_open = std::ranges::any_of(run.bucket, [&](const auto &object) {
+            return object.first.starts_with(root + "/.goosefs.open-") && *object.second.bytes == *previous->bytes;
+        });
+
+        report(was_open ? "origin.open-file-replaced-with-gap" : "replace.object-missing", path_ + " was deleted before the file that replaces it has arrived");
         return;
     }
 

@@ -18,6 +18,7 @@ void Tree::begin_change(int node, const std::vector<Assignment> &assignments)
     for (Handle &handle : handles_) {
         const bool is_removed = std::ranges::contains(reference_.pending.back().born_or_removed, handle.inode);
 
+        reference_.inodes[handle.inode].was_removed_open |= is_removed && reference_.links(handle.inode) == 0;
         if (is_removed && handle.caller->node != node) {
             handle.is_stale = true;
             note_failure(handle);
