@@ -8,8 +8,10 @@
 
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr int64_t READ_SIZE = 256 << 10;
 
@@ -29,14 +31,16 @@ std::string flag_names(int flags)
 
 std::string describe(const Attributes &attributes)
 {
-    return text("inode ", attributes.inode, ", mode ", octal(attributes.mode), ", ", attributes.links, " links, ", attributes.size, " bytes");
+    return text("inode ", attributes.inode, ", mode ", octal(attributes.mode), ", ",
+                attributes.links, " links, ", attributes.size, " bytes");
 }
 
 } // namespace
 
 bool is_failure(int64_t result)
 {
-    constexpr int ANSWERS[] = {ENOENT, EEXIST, ENOTDIR, EISDIR, ENOTEMPTY, EINVAL, EACCES, EPERM, ELOOP};
+    constexpr int ANSWERS[] = {ENOENT, EEXIST, ENOTDIR, EISDIR, ENOTEMPTY,
+                               EINVAL, EACCES, EPERM,   ELOOP};
 
     return result < 0 && !std::ranges::contains(ANSWERS, -result);
 }
@@ -50,9 +54,11 @@ std::string result_name(int64_t result)
     return name != nullptr ? name : text(result);
 }
 
-Caller::Caller(Scenario &scenario, int its_node, uint32_t its_uid) : node(its_node), uid(its_uid), scenario_(scenario)
+Caller::Caller(Scenario &scenario, int its_node, uint32_t its_uid)
+    : node(its_node), uid(its_uid), scenario_(scenario)
 {
-    scenario.run.watch(text("mount of node ", node), &scenario, [&] { program_ = scenario.run.world.program(node, uid); });
+    scenario.run.watch(text("mount of node ", node), &scenario,
+                       [&] { program_ = scenario.run.world.program(node, uid); });
 }
 
 bool Caller::is_alive() const
@@ -60,7 +66,8 @@ bool Caller::is_alive() const
     return program_->is_alive();
 }
 
-int Caller::call(const std::string &what, const std::function<int64_t()> &make, const std::function<std::string()> &answer)
+int Caller::call(const std::string &what, const std::function<int64_t()> &make,
+                 const std::function<std::string()> &answer)
 {
     const Nanos begin = scenario_.now();
     int64_t result = DIED;
@@ -83,7 +90,8 @@ int Caller::call(const std::string &what, const std::function<int64_t()> &make, 
 
 int Caller::open(const std::string &path, int flags, uint32_t mode)
 {
-    return call(text("open ", path, " ", flag_names(flags)), [&] { return program_->open(path, flags, mode); });
+    return call(text("open ", path, " ", flag_names(flags)),
+                [&] { return program_->open(path, flags, mode); });
 }
 
 int Caller::close(int fd)
@@ -108,7 +116,8 @@ int Caller::read(int fd, int64_t offset, int64_t length, std::string &bytes)
         bytes.clear();
         for (std::string piece; std::ssize(bytes) < length; piece.clear()) {
             const int64_t done = std::ssize(bytes);
-            const int64_t got = program_->pread(fd, offset + done, std::min(READ_SIZE, length - done), piece);
+            const int64_t got =
+                program_->pread(fd, offset + done, std::min(READ_SIZE, length - done), piece);
 
             if (got <= 0) {
                 return got;
@@ -118,7 +127,8 @@ int Caller::read(int fd, int64_t offset, int64_t length, std::string &bytes)
         return 0;
     };
 
-    return call(text("read ", fd, " at ", offset), make, [&] { return text(bytes.size(), " bytes"); });
+    return call(text("read ", fd, " at ", offset), make,
+                [&] { return text(bytes.size(), " bytes"); });
 }
 
 int Caller::read_all(int fd, std::string &bytes)
@@ -131,7 +141,8 @@ int Caller::write(int fd, int64_t offset, std::string_view bytes, const std::str
     const auto make = [&]() -> int64_t {
         for (int64_t done = 0; done < std::ssize(bytes);) {
             const std::string_view rest = bytes.substr(done);
-            const int64_t taken = offset < 0 ? program_->append(fd, rest) : program_->pwrite(fd, offset + done, rest);
+            const int64_t taken =
+                offset < 0 ? program_->append(fd, rest) : program_->pwrite(fd, offset + done, rest);
 
             if (taken <= 0) {
                 return taken < 0 ? taken : -EIO;
@@ -141,12 +152,15 @@ int Caller::write(int fd, int64_t offset, std::string_view bytes, const std::str
         return 0;
     };
 
-    return call(text("write ", fd, " at ", offset < 0 ? "the end" : text(offset), ", ", bytes.size(), " bytes of ", label), make);
+    return call(text("write ", fd, " at ", offset < 0 ? "the end" : text(offset), ", ",
+                     bytes.size(), " bytes of ", label),
+                make);
 }
 
 int Caller::ftruncate(int fd, int64_t length)
 {
-    return call(text("ftruncate ", fd, " ", length), [&] { return program_->ftruncate(fd, length); });
+    return call(text("ftruncate ", fd, " ", length),
+                [&] { return program_->ftruncate(fd, length); });
 }
 
 int Caller::fsync(int fd)
@@ -161,7 +175,9 @@ int Caller::syncfs(int fd)
 
 int Caller::fstat(int fd, Attributes &attributes)
 {
-    return call(text("fstat ", fd), [&] { return program_->fstat(fd, attributes); }, [&] { return describe(attributes); });
+    return call(
+        text("fstat ", fd), [&] { return program_->fstat(fd, attributes); },
+        [&] { return describe(attributes); });
 }
 
 int Caller::flock(int fd, int operation)
@@ -177,7 +193,9 @@ int Caller::lock_range(int fd, int type, int64_t start, int64_t length, bool wai
 
 int Caller::lstat(const std::string &path, Attributes &attributes)
 {
-    return call("lstat " + path, [&] { return program_->lstat(path, attributes); }, [&] { return describe(attributes); });
+    return call(
+        "lstat " + path, [&] { return program_->lstat(path, attributes); },
+        [&] { return describe(attributes); });
 }
 
 int Caller::list(const std::string &path, std::vector<std::string> &names)
@@ -193,7 +211,8 @@ int Caller::list(const std::string &path, std::vector<std::string> &names)
     };
 
     names.clear();
-    return call("list " + path, [&] { return std::min(0, program_->list(path, names)); }, answer);
+    return call(
+        "list " + path, [&] { return std::min(0, program_->list(path, names)); }, answer);
 }
 
 int Caller::mkdir(const std::string &path, uint32_t mode)
@@ -213,9 +232,12 @@ int Caller::unlink(const std::string &path)
 
 int Caller::rename(const std::string &from, const std::string &to, unsigned flags)
 {
-    const char *flag = flags == RENAME_EXCHANGE ? " EXCHANGE" : flags == RENAME_NOREPLACE ? " NOREPLACE" : "";
+    const char *flag = flags == RENAME_EXCHANGE    ? " EXCHANGE"
+                       : flags == RENAME_NOREPLACE ? " NOREPLACE"
+                                                   : "";
 
-    return call(text("rename ", from, " to ", to, flag), [&] { return program_->rename(from, to, flags); });
+    return call(text("rename ", from, " to ", to, flag),
+                [&] { return program_->rename(from, to, flags); });
 }
 
 int Caller::link(const std::string &from, const std::string &to)
@@ -225,22 +247,27 @@ int Caller::link(const std::string &from, const std::string &to)
 
 int Caller::symlink(const std::string &target, const std::string &path)
 {
-    return call(text("symlink ", path, " -> ", target), [&] { return program_->symlink(target, path); });
+    return call(text("symlink ", path, " -> ", target),
+                [&] { return program_->symlink(target, path); });
 }
 
 int Caller::readlink(const std::string &path, std::string &target)
 {
-    return call("readlink " + path, [&] { return std::min(0, program_->readlink(path, target)); }, [&] { return target; });
+    return call(
+        "readlink " + path, [&] { return std::min(0, program_->readlink(path, target)); },
+        [&] { return target; });
 }
 
 int Caller::chmod(const std::string &path, uint32_t mode)
 {
-    return call(text("chmod ", path, " ", octal(mode)), [&] { return program_->chmod(path, mode); });
+    return call(text("chmod ", path, " ", octal(mode)),
+                [&] { return program_->chmod(path, mode); });
 }
 
 int Caller::setxattr(const std::string &path, const std::string &name, const std::string &value)
 {
-    return call(text("setxattr ", path, " ", name, " ", value), [&] { return program_->setxattr(path, name, value); });
+    return call(text("setxattr ", path, " ", name, " ", value),
+                [&] { return program_->setxattr(path, name, value); });
 }
 
 int Caller::read_file(const std::string &path, std::string &bytes)
@@ -262,7 +289,8 @@ int Caller::write_file(const std::string &path, int flags, std::string_view byte
     if (fd < 0) {
         return fd;
     }
-    int result = write(fd, (flags & O_APPEND) != 0 ? -1 : 0, bytes, text("write ", first_write(bytes)));
+    int result =
+        write(fd, (flags & O_APPEND) != 0 ? -1 : 0, bytes, text("write ", first_write(bytes)));
     if (result == 0 && sync) {
         result = fsync(fd);
     }

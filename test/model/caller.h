@@ -5,7 +5,8 @@
 
 #include "world.h"
 
-namespace model {
+namespace model
+{
 
 class Scenario;
 
@@ -16,7 +17,8 @@ constexpr int DIED = -EOWNERDEAD;
 bool is_failure(int64_t result);
 std::string result_name(int64_t result);
 
-class Caller {
+class Caller
+{
   public:
     Caller(Scenario &scenario, int its_node, uint32_t its_uid);
 

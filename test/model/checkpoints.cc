@@ -7,10 +7,13 @@
 
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
-class Checkpoints : public Scenario {
+class Checkpoints : public Scenario
+{
   public:
     using Scenario::Scenario;
 
@@ -28,7 +31,8 @@ class Checkpoints : public Scenario {
 
     void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
     [[nodiscard]] bool are_shards_in_bucket(const Checkpoint &checkpoint) const;
-    int write_shards(Caller &caller, Checkpoint &checkpoint, const std::string &directory, const Step &step);
+    int write_shards(Caller &caller, Checkpoint &checkpoint, const std::string &directory,
+                     const Step &step);
     int save(Caller &caller, const Step &step);
     int restore(Caller &caller);
 
@@ -37,7 +41,8 @@ class Checkpoints : public Scenario {
     int newest_ = 0;                        // whose calls have all succeeded
 };
 
-int Checkpoints::write_shards(Caller &caller, Checkpoint &checkpoint, const std::string &directory, const Step &step)
+int Checkpoints::write_shards(Caller &caller, Checkpoint &checkpoint, const std::string &directory,
+                              const Step &step)
 {
     int result = caller.mkdir(directory);
 
@@ -47,7 +52,8 @@ int Checkpoints::write_shards(Caller &caller, Checkpoint &checkpoint, const std:
         const int64_t size = 16 + (i == 0 ? step.size : step.size / 7);
 
         checkpoint.shards[name].write(0, size, write);
-        result = caller.write_file(text(directory, "/", name), O_CREAT | O_EXCL, pattern(write, 0, size), true);
+        result = caller.write_file(text(directory, "/", name), O_CREAT | O_EXCL,
+                                   pattern(write, 0, size), true);
     }
     return result;
 }
@@ -60,13 +66,16 @@ int Checkpoints::save(Caller &caller, const Step &step)
     checkpoint.directory = text(root, "/step-", step.id);
 
     // Spark's committer writes below a temporary name, and renames.
-    const std::string directory = checkpoint.directory + (step.operation == "save-by-rename" ? ".tmp" : "");
+    const std::string directory =
+        checkpoint.directory + (step.operation == "save-by-rename" ? ".tmp" : "");
     int result = write_shards(caller, checkpoint, directory, step);
     if (result == 0 && directory != checkpoint.directory) {
         result = caller.rename(directory, checkpoint.directory);
     }
-    result = result < 0 ? result : caller.write_file(checkpoint.directory + "/_SUCCESS", O_CREAT, "", true);
-    result = result < 0 ? result : caller.write_file(text(latest_, step.id), O_CREAT, text(step.id), true);
+    result = result < 0 ? result
+                        : caller.write_file(checkpoint.directory + "/_SUCCESS", O_CREAT, "", true);
+    result = result < 0 ? result
+                        : caller.write_file(text(latest_, step.id), O_CREAT, text(step.id), true);
     result = result < 0 ? result : caller.rename(text(latest_, step.id), latest_);
     result = result < 0 ? result : caller.sync_directory(root);
     if (result < 0 || run.faults.may_lose_unsynced(begin)) {
@@ -93,7 +102,8 @@ int Checkpoints::restore(Caller &caller)
 
     const auto checkpoint = checkpoints_.find(atoi(bytes.c_str()));
     if (checkpoint == checkpoints_.end() || checkpoint->first < newest_) {
-        fail_at_origin("checkpoint.latest-old", text(latest_, " on node ", caller.node, " names ", bytes, " instead of ", newest_));
+        fail_at_origin("checkpoint.latest-old", text(latest_, " on node ", caller.node, " names ",
+                                                     bytes, " instead of ", newest_));
         return 0;
     }
     for (const auto &[name, content] : checkpoint->second.shards) {
@@ -104,7 +114,8 @@ int Checkpoints::restore(Caller &caller)
             return result;
         }
         if (!content.allows(bytes)) {
-            fail("checkpoint.wrong-bytes", text(path, " on node ", caller.node, " has ", content.difference(bytes)));
+            fail("checkpoint.wrong-bytes",
+                 text(path, " on node ", caller.node, " has ", content.difference(bytes)));
         }
     }
     return 0;
@@ -147,18 +158,23 @@ void Checkpoints::check_change(const BucketChange &change, const std::optional<O
                 broken = checkpoint.directory;
             }
             if (broken == checkpoint.directory && !checkpoint.is_being_removed) {
-                fail_at_origin("origin.named-object-deleted", change.key + " has left a checkpoint that no program has removed");
+                fail_at_origin("origin.named-object-deleted",
+                               change.key + " has left a checkpoint that no program has removed");
             }
             if (change.object && change.key == marker && !has_shards) {
                 report("origin.marker-overtakes-data", marker + " has arrived before the shards");
             }
         }
         if (named == text(number) && !are_shards_in_bucket(checkpoint)) {
-            report("origin.pointer-overtakes-data", text(latest_, " names ", checkpoint.directory, ", whose shards have not arrived"));
+            report("origin.pointer-overtakes-data", text(latest_, " names ", checkpoint.directory,
+                                                         ", whose shards have not arrived"));
         }
     }
-    if (!broken.empty() && std::ranges::none_of(checkpoints_, [](const auto &other) { return other.second.is_in_bucket; })) {
-        report("origin.delete-overtakes-successor", broken + " was the bucket's only whole checkpoint");
+    if (!broken.empty() && std::ranges::none_of(checkpoints_, [](const auto &other) {
+            return other.second.is_in_bucket;
+        })) {
+        report("origin.delete-overtakes-successor",
+               broken + " was the bucket's only whole checkpoint");
     }
 }
 
@@ -177,7 +193,11 @@ void Checkpoints::check_mount(int node)
 
 ScenarioKind checkpoints_scenario()
 {
-    return {"checkpoints", 1, 30, {{"save", 2, true}, {"save-by-rename", 2}, {"restore", 2, true}}, create_scenario<Checkpoints>};
+    return {"checkpoints",
+            1,
+            30,
+            {{"save", 2, true}, {"save-by-rename", 2}, {"restore", 2, true}},
+            create_scenario<Checkpoints>};
 }
 
 } // namespace model

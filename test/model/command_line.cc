@@ -11,8 +11,10 @@
 #include "runner.h"
 #include "text.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr const char *USAGE = R"(Usage: %s [OPTION...]
 Runs seeded operations and faults against a cluster, and checks the contract of docs/semantics.md.
@@ -62,7 +64,8 @@ bool take_option(int letter, const std::string &value, Options &options)
     switch (letter) {
     case 's':
         options.has_seeds = true;
-        return parse_number(value.substr(0, dash), options.first_seed) && parse_number(value.substr(dash + 1), options.last_seed) &&
+        return parse_number(value.substr(0, dash), options.first_seed) &&
+               parse_number(value.substr(dash + 1), options.last_seed) &&
                options.first_seed <= options.last_seed;
     case 't': return parse_number(value, options.seconds);
     case 'T': return parse_number(value, options.shrink_seconds);
@@ -107,7 +110,8 @@ bool parse_options(int argc, char **argv, Options &options)
         }
     }
 
-    const bool is_complete = optind == argc && (options.has_seeds || options.seconds > 0) == options.plan_file.empty();
+    const bool is_complete =
+        optind == argc && (options.has_seeds || options.seconds > 0) == options.plan_file.empty();
     optind = 1; // the simulated programs parse their own arguments with the same variable
     return is_complete;
 }
@@ -134,7 +138,8 @@ bool read_known_faults(Options &options, const Platform &platform, std::set<std:
 
     std::istringstream lines(contents);
     for (std::string line, name, platforms; std::getline(lines, line);) {
-        if (std::istringstream(line) >> name >> platforms && name[0] != '#' && name != options.pursued) {
+        if (std::istringstream(line) >> name >> platforms && name[0] != '#' &&
+            name != options.pursued) {
             options.runner.known.insert(name);
             if (text(",", platforms, ",").contains(text(",", platform.name, ","))) {
                 expected.insert(name);
@@ -144,10 +149,12 @@ bool read_known_faults(Options &options, const Platform &platform, std::set<std:
     return true;
 }
 
-class Campaign {
+class Campaign
+{
   public:
     Campaign(const char *program, const Platform &platform, const Options &options)
-        : program_(program), platform_(platform), options_(options), runner_(platform, options.runner)
+        : program_(program), platform_(platform), options_(options),
+          runner_(platform, options.runner)
     {
     }
 
@@ -181,7 +188,8 @@ void Campaign::report_failure(Result result)
     }
 
     const std::string plan = print_plan(result.plan);
-    const std::string report = text("FAILED seed ", result.plan.seed, ": ", result.violation, ": ", result.message);
+    const std::string report =
+        text("FAILED seed ", result.plan.seed, ": ", result.violation, ": ", result.message);
     std::filesystem::create_directories(result.directory);
     std::ofstream(result.directory + "/plan") << plan;
     std::ofstream(result.directory + "/history") << result.history;
@@ -191,10 +199,12 @@ void Campaign::report_failure(Result result)
         return;
     }
     if (std::ranges::count(plan, '\n') <= 60) {
-        printf("%s\n%s\n", plan.c_str(), std::ranges::count(result.history, '\n') <= 300 ? result.history.c_str() : "");
+        printf("%s\n%s\n", plan.c_str(),
+               std::ranges::count(result.history, '\n') <= 300 ? result.history.c_str() : "");
     }
-    printf("%s\nThe plan, the history and the logs are in %s. To repeat it:\n  %s --plan %s/plan --no-shrink\n", report.c_str(),
-           result.directory.c_str(), program_, result.directory.c_str());
+    printf("%s\nThe plan, the history and the logs are in %s. To repeat it:\n  %s --plan %s/plan "
+           "--no-shrink\n",
+           report.c_str(), result.directory.c_str(), program_, result.directory.c_str());
 }
 
 // Keeps the first history of a seed, and makes the second a violation if it differs.
@@ -206,11 +216,13 @@ bool Campaign::is_second_of_pair(Result &result)
         return false;
     }
     if (first->second != result.history) {
-        const size_t offset = std::ranges::mismatch(first->second, result.history).in1 - first->second.begin();
+        const size_t offset =
+            std::ranges::mismatch(first->second, result.history).in1 - first->second.begin();
         const size_t line = offset == 0 ? 0 : result.history.rfind('\n', offset - 1) + 1;
 
         result.violation = "run.not-deterministic";
-        result.message = text("two runs differ from here on:\n", first->second.substr(line, 300), "\n---\n", result.history.substr(line, 300), "\n");
+        result.message = text("two runs differ from here on:\n", first->second.substr(line, 300),
+                              "\n---\n", result.history.substr(line, 300), "\n");
     }
     first_histories_.erase(first);
     return true;
@@ -248,7 +260,8 @@ void Campaign::run_seeds()
 
     printf("%s: seeds from %ju\n", platform_.name.c_str(), uintmax_t{seed});
     while (failures_.empty() || options_.keeps_going) {
-        while (!runner_.is_full() && seed <= options_.last_seed && (limit == 0 || wall_clock() - begin_ < limit)) {
+        while (!runner_.is_full() && seed <= options_.last_seed &&
+               (limit == 0 || wall_clock() - begin_ < limit)) {
             runner_.start(generate_plan(seed++, platform_));
         }
         if (runner_.is_idle()) {
@@ -271,18 +284,23 @@ int Campaign::summarize(const std::set<std::string> &expected) const
 {
     const auto print = [](const char *label, const auto &seeds_by_name) {
         for (const auto &[name, seeds] : seeds_by_name) {
-            printf("  %s %s: %zu of the seeds, such as %ju\n", label, name.c_str(), seeds.size(), uintmax_t{std::ranges::min(seeds)});
+            printf("  %s %s: %zu of the seeds, such as %ju\n", label, name.c_str(), seeds.size(),
+                   uintmax_t{std::ranges::min(seeds)});
         }
     };
     bool has_passed = failures_.empty();
 
-    puts(text(platform_.name, ": ", runs_, " seeds, ", total_.steps, " steps, ", total_.calls, " calls, ", total_.faults, " faults, ",
-              total_.undecided, " undecided scenarios, ", total_.time / SECOND, " s in the world, ", (wall_clock() - begin_) / SECOND, " s real").c_str());
+    puts(text(platform_.name, ": ", runs_, " seeds, ", total_.steps, " steps, ", total_.calls,
+              " calls, ", total_.faults, " faults, ", total_.undecided, " undecided scenarios, ",
+              total_.time / SECOND, " s in the world, ", (wall_clock() - begin_) / SECOND,
+              " s real")
+             .c_str());
     print("known", known_);
     print("FAILED", failures_);
     for (const std::string &name : expected) {
         if (options_.expects_known && failures_.empty() && !known_.contains(name)) {
-            printf("  FAILED: %s no longer shows. If it is mended, remove it from %s.\n", name.c_str(), options_.known_file.c_str());
+            printf("  FAILED: %s no longer shows. If it is mended, remove it from %s.\n",
+                   name.c_str(), options_.known_file.c_str());
             has_passed = false;
         }
     }
@@ -298,21 +316,25 @@ int run_command_line(int argc, char **argv, const Platform &platform)
     std::string plan_text;
     Plan plan;
 
-    if (!parse_options(argc, argv, options) || (options.checks_determinism && !platform.is_deterministic)) {
+    if (!parse_options(argc, argv, options) ||
+        (options.checks_determinism && !platform.is_deterministic)) {
         fprintf(stderr, USAGE, argv[0]);
         return 2;
     }
-    if (!read_known_faults(options, platform, expected) || (!options.plan_file.empty() && !read_file(options.plan_file, plan_text))) {
+    if (!read_known_faults(options, platform, expected) ||
+        (!options.plan_file.empty() && !read_file(options.plan_file, plan_text))) {
         return 2;
     }
-    if (const std::string error = options.plan_file.empty() ? "" : parse_plan(plan_text, plan); !error.empty()) {
+    if (const std::string error = options.plan_file.empty() ? "" : parse_plan(plan_text, plan);
+        !error.empty()) {
         fprintf(stderr, "%s: %s\n", options.plan_file.c_str(), error.c_str());
         return 2;
     }
 
     const bool has_own_directory = options.runner.directory.empty();
     if (has_own_directory) {
-        options.runner.directory = text(std::filesystem::temp_directory_path().string(), "/goosefs-", platform.name, "-", getpid());
+        options.runner.directory = text(std::filesystem::temp_directory_path().string(),
+                                        "/goosefs-", platform.name, "-", getpid());
     }
 
     Campaign campaign(argv[0], platform, options);

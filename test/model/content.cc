@@ -5,8 +5,10 @@
 
 #include "text.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr int64_t WORD = 8;
 constexpr int64_t PIECE = 4096;
@@ -195,7 +197,8 @@ int64_t Content::first_wrong_byte(std::string_view bytes) const
 
     for (int64_t offset = 0; offset < size;) {
         const auto next = extents_.upper_bound(offset);
-        const int64_t end = std::min({size, offset + PIECE, next == extents_.end() ? size : next->first});
+        const int64_t end =
+            std::min({size, offset + PIECE, next == extents_.end() ? size : next->first});
         const int64_t wrong =
             check_piece(std::prev(next)->second, offset, bytes.substr(offset, end - offset));
 
@@ -218,7 +221,8 @@ std::string Content::difference(std::string_view bytes) const
     std::string message = text(bytes.size(), " bytes");
 
     if (!allows_size(std::ssize(bytes))) {
-        message += text(" instead of ", min_size_, min_size_ < max_size_ ? text(" to ", max_size_) : "");
+        message +=
+            text(" instead of ", min_size_, min_size_ < max_size_ ? text(" to ", max_size_) : "");
     }
     if (wrong >= 0) {
         const char *separator = " instead of ";

@@ -8,7 +8,8 @@
 #include <string_view>
 #include <vector>
 
-namespace model {
+namespace model
+{
 
 using WriteId = uint32_t;
 constexpr WriteId ZEROS = 0;
@@ -19,7 +20,8 @@ std::string pattern(WriteId write, int64_t offset, int64_t length);
 WriteId first_write(std::string_view bytes);
 
 // A set of possible contents: a range of sizes, and for each byte the writes that it may come from.
-class Content {
+class Content
+{
   public:
     void write(int64_t offset, int64_t length, WriteId write);
     void truncate(int64_t size);

@@ -4,8 +4,10 @@
 
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // Two refreshes of a directory in use, and time for a loaded machine.
 constexpr Nanos REFRESH_BOUND = 90 * SECOND;
@@ -24,20 +26,26 @@ Difference compare_entry(const Scenario &scenario, const Image &image, const std
     if (object == scenario.run.bucket.end()) {
         const auto child = image.lower_bound(path + "/");
 
-        if (is_directory && (scenario.has_other_tool() || (child != image.end() && child->first.starts_with(path + "/") &&
-                                                           (found.attributes.mode & 0055) == 0055))) {
+        if (is_directory && (scenario.has_other_tool() ||
+                             (child != image.end() && child->first.starts_with(path + "/") &&
+                              (found.attributes.mode & 0055) == 0055))) {
             return {};
         }
-        return {is_directory ? "origin.directory-missing" : "origin.object-missing", path + " has no object"};
+        return {is_directory ? "origin.directory-missing" : "origin.object-missing",
+                path + " has no object"};
     }
     if (*object->second.bytes != found.bytes) {
-        const bool is_unconfirmed = scenario.has_unconfirmed_bytes(path) && object->second.bytes->size() == found.bytes.size();
+        const bool is_unconfirmed = scenario.has_unconfirmed_bytes(path) &&
+                                    object->second.bytes->size() == found.bytes.size();
 
         return {is_unconfirmed ? "read.unconfirmed-copies-differ" : "origin.object-differs",
-                text(path, " has ", found.bytes.size(), " bytes, and its object has other ", object->second.bytes->size())};
+                text(path, " has ", found.bytes.size(), " bytes, and its object has other ",
+                     object->second.bytes->size())};
     }
     if (!scenario.has_other_tool() && !keeps_mode(object->second, found.attributes.mode)) {
-        return {"origin.mode-differs", text(path, " has mode ", octal(found.attributes.mode), ", and its object ", octal(stored_mode(object->second)))};
+        return {"origin.mode-differs",
+                text(path, " has mode ", octal(found.attributes.mode), ", and its object ",
+                     octal(stored_mode(object->second)))};
     }
     return {};
 }
@@ -45,7 +53,8 @@ Difference compare_entry(const Scenario &scenario, const Image &image, const std
 Difference compare_with_bucket(const Scenario &scenario, const Image &image)
 {
     for (const auto &[path, found] : image) {
-        if (Difference difference = compare_entry(scenario, image, path); !difference.name.empty()) {
+        if (Difference difference = compare_entry(scenario, image, path);
+            !difference.name.empty()) {
             return difference;
         }
     }
@@ -53,7 +62,8 @@ Difference compare_with_bucket(const Scenario &scenario, const Image &image)
         const auto found = image.find(key.ends_with('/') ? key.substr(0, key.size() - 1) : key);
 
         if (key.starts_with(scenario.root + "/") && !is_reserved(key) &&
-            (found == image.end() || S_ISDIR(found->second.attributes.mode) != key.ends_with('/'))) {
+            (found == image.end() ||
+             S_ISDIR(found->second.attributes.mode) != key.ends_with('/'))) {
             return {"origin.stray-object", key + " is in the bucket, and not on the mount"};
         }
     }
@@ -71,15 +81,18 @@ Difference await_agreement(Scenario &scenario, int node, Nanos limit)
         const auto look = [&](Caller &caller) {
             image.clear();
             result = take_image(caller, scenario.root, true, image);
-            return scenario.has_other_tool() && (result == -ENOENT || result == -ESTALE) ? 0 : result;
+            return scenario.has_other_tool() && (result == -ENOENT || result == -ESTALE) ? 0
+                                                                                         : result;
         };
 
         // The file of a dead writer gets its final length only after a minute.
         if ((round % 40 == 0 || scenario.has_other_tool()) && !scenario.insist(node, look)) {
             return {};
         }
-        const Difference difference = result < 0 ? Difference{"origin.object-missing", "a listed file gives " + result_name(result)}
-                                                 : compare_with_bucket(scenario, image);
+        const Difference difference =
+            result < 0
+                ? Difference{"origin.object-missing", "a listed file gives " + result_name(result)}
+                : compare_with_bucket(scenario, image);
         if (difference.name.empty() || scenario.now() >= deadline || !scenario.is_checked()) {
             return difference;
         }
@@ -95,7 +108,8 @@ void check_agreement(Scenario &scenario, int node, Nanos limit, const std::strin
         return;
     }
     if (scenario.has_other_tool()) {
-        scenario.fail_at_origin("other-tool.change-not-shown", text(when, ", ", difference.message));
+        scenario.fail_at_origin("other-tool.change-not-shown",
+                                text(when, ", ", difference.message));
     } else if (difference.name.starts_with("read.")) {
         scenario.fail(difference.name, text(when, ", ", difference.message));
     } else {
@@ -105,13 +119,15 @@ void check_agreement(Scenario &scenario, int node, Nanos limit, const std::strin
 
 CommandResult persist(Run &run, const std::string &path, Scenario *scenario)
 {
-    return run.command({"fs", "persist", "--timeout", text(run.patience() / SECOND, "s"), path}, run.patience() + MINUTE, scenario);
+    return run.command({"fs", "persist", "--timeout", text(run.patience() / SECOND, "s"), path},
+                       run.patience() + MINUTE, scenario);
 }
 
 void save(Scenario &scenario)
 {
     Run &run = scenario.run;
-    const bool persists = run.plan.ends_with_persist || scenario.write_type == "MUST_CACHE" || scenario.has_other_tool();
+    const bool persists = run.plan.ends_with_persist || scenario.write_type == "MUST_CACHE" ||
+                          scenario.has_other_tool();
 
     scenario.quiesce();
     if (scenario.is_checked()) {
@@ -121,11 +137,15 @@ void save(Scenario &scenario)
         const CommandResult result = persist(run, "/data/" + scenario.root, &scenario);
 
         if (result.status != 0) {
-            scenario.fail("persist.never-succeeds", "fs persist fails after all faults have ended: " + result.output);
+            scenario.fail("persist.never-succeeds",
+                          "fs persist fails after all faults have ended: " + result.output);
         }
     }
     if (scenario.is_checked()) {
-        check_agreement(scenario, 0, scenario.has_other_tool() ? REFRESH_BOUND : persists ? 0 : run.patience(),
+        check_agreement(scenario, 0,
+                        scenario.has_other_tool() ? REFRESH_BOUND
+                        : persists                ? 0
+                                                  : run.patience(),
                         persists ? "After fs persist" : "Long after the last change");
     }
 }
@@ -134,7 +154,8 @@ void check_all_mounts(Scenario &scenario)
 {
     for (int node = 0; node < NODES && scenario.is_checked(); node++) {
         scenario.check_mount(node);
-        check_agreement(scenario, node, scenario.has_other_tool() ? REFRESH_BOUND : 0, text("At the end, on node ", node));
+        check_agreement(scenario, node, scenario.has_other_tool() ? REFRESH_BOUND : 0,
+                        text("At the end, on node ", node));
     }
 }
 
@@ -152,7 +173,8 @@ std::string find_temporary_object(const Run &run)
 {
     for (const auto &[key, object] : run.bucket) {
         // A removed file that was open is kept for a week after its client has disappeared.
-        const bool is_kept = key == ".goosefs-new-directory" || (key.contains(".goosefs.open-") && run.faults.has_lost_mount());
+        const bool is_kept = key == ".goosefs-new-directory" ||
+                             (key.contains(".goosefs.open-") && run.faults.has_lost_mount());
 
         if (is_reserved(key) && !is_kept) {
             return key;
@@ -164,7 +186,9 @@ std::string find_temporary_object(const Run &run)
 void check_temporary_objects(Run &run)
 {
     // Spilled segments stay for minutes after their upload, which only the simulator can wait for.
-    const Nanos deadline = run.world.now() + (run.platform.is_deterministic ? run.patience() + 10 * MINUTE : 20 * SECOND);
+    const Nanos deadline =
+        run.world.now() +
+        (run.platform.is_deterministic ? run.patience() + 10 * MINUTE : 20 * SECOND);
 
     while (!find_temporary_object(run).empty() && run.world.now() < deadline) {
         run.world.sleep(SECOND);
@@ -172,11 +196,14 @@ void check_temporary_objects(Run &run)
 
     const std::string key = find_temporary_object(run);
     if (key.contains(".goosefs-spill/")) {
-        if (run.platform.is_deterministic && run.faults.can_lose_machine() && !run.faults.may_have_lost_answers()) {
+        if (run.platform.is_deterministic && run.faults.can_lose_machine() &&
+            !run.faults.may_have_lost_answers()) {
             run.report("origin.spill-stays", key + " stays in the bucket");
         }
     } else if (!key.empty()) {
-        run.report(key.contains(".goosefs-new-") ? "origin.probe-stays" : "origin.temporary-object-stays", key + " stays in the bucket");
+        run.report(key.contains(".goosefs-new-") ? "origin.probe-stays"
+                                                 : "origin.temporary-object-stays",
+                   key + " stays in the bucket");
     }
 }
 
@@ -186,12 +213,14 @@ void check_reports(Run &run)
     CommandResult result = persist(run, "/", nullptr);
 
     if (result.status != 0) {
-        run.report("persist.never-succeeds", "fs persist / fails although everything is saved: " + result.output);
+        run.report("persist.never-succeeds",
+                   "fs persist / fails although everything is saved: " + result.output);
     }
     check_temporary_objects(run);
 
     result = run.command({"fs", "ls", "-R", "/data"}, 2 * MINUTE, nullptr);
-    if (result.status != 0 || result.output.contains("LOST") || result.output.contains("_PERSISTED")) {
+    if (result.status != 0 || result.output.contains("LOST") ||
+        result.output.contains("_PERSISTED")) {
         run.report("status.saved-file-unsaved", "fs ls -R after fs persist:\n" + result.output);
     }
     // The doctor has other findings after faults, such as orphans, so its status proves nothing.
@@ -217,11 +246,13 @@ void check_ending(Run &run)
     }
 
     // Late requests and the leader's timers get their chance, while each change is still checked.
-    const Nanos quiet = run.faults.count() > 0 ? run.platform.run_time / 4 : run.platform.run_time / 16;
+    const Nanos quiet =
+        run.faults.count() > 0 ? run.platform.run_time / 4 : run.platform.run_time / 16;
     const Nanos begin = run.world.now();
     run.world.sleep(quiet);
     if (are_all_checked && run.last_bucket_change > begin + 3 * quiet / 4 && quiet >= MINUTE) {
-        run.report("origin.never-rests", "the bucket still changes long after everything was saved");
+        run.report("origin.never-rests",
+                   "the bucket still changes long after everything was saved");
     }
 
     // Without its cache, and with a fresh listing, the cluster shows what it believes the origin has.

@@ -6,8 +6,10 @@
 #include "plan.h"
 #include "text.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // The product's shortest limit is a minute of silence, which counts from a client's last report.
 constexpr Nanos OUTAGE = 40 * SECOND;
@@ -24,10 +26,12 @@ bool cuts_power(FaultKind kind)
 // The machines whose worker or master the quorum can't reach.
 unsigned servers_of(const Fault &fault)
 {
-    if (fault.kind == FaultKind::Partition && std::popcount(fault.machines & ALL_MASTERS) > MASTERS / 2) {
+    if (fault.kind == FaultKind::Partition &&
+        std::popcount(fault.machines & ALL_MASTERS) > MASTERS / 2) {
         return ~fault.machines & (ALL_NODES | ALL_MASTERS);
     }
-    const bool stops_servers = fault.kind == FaultKind::KillServer || fault.kind == FaultKind::FreezeServer ||
+    const bool stops_servers = fault.kind == FaultKind::KillServer ||
+                               fault.kind == FaultKind::FreezeServer ||
                                fault.kind == FaultKind::Partition || cuts_power(fault.kind);
     return stops_servers ? fault.machines : 0;
 }
@@ -44,7 +48,8 @@ unsigned silent_clients_of(const Fault &fault)
 
 bool is_of_store(FaultKind kind)
 {
-    return kind == FaultKind::StoreAway || kind == FaultKind::StoreSlow || kind == FaultKind::StoreFaulty;
+    return kind == FaultKind::StoreAway || kind == FaultKind::StoreSlow ||
+           kind == FaultKind::StoreFaulty;
 }
 
 FaultLog::FaultLog(const World &world) : world_(world)
@@ -72,7 +77,8 @@ std::string FaultLog::describe() const
     std::string lines;
 
     for (const Struck &struck : struck_) {
-        lines += text("  ", seconds(struck.begin), " to ", struck.end == NEVER ? "now" : seconds(struck.end), " ",
+        lines += text("  ", seconds(struck.begin), " to ",
+                      struck.end == NEVER ? "now" : seconds(struck.end), " ",
                       name_of(struck.fault.kind), " ", machine_list(struck.fault.machines), "\n");
     }
     return lines;
@@ -94,28 +100,32 @@ bool FaultLog::has_mount(int node) const
 bool FaultLog::has_lost_mount() const
 {
     return std::ranges::any_of(struck_, [](const Struck &struck) {
-        return (struck.fault.machines & ALL_NODES) != 0 && (cuts_power(struck.fault.kind) || struck.fault.kind == FaultKind::LoseMount);
+        return (struck.fault.machines & ALL_NODES) != 0 &&
+               (cuts_power(struck.fault.kind) || struck.fault.kind == FaultKind::LoseMount);
     });
 }
 
 bool FaultLog::cluster_disturbed(Nanos from, Nanos to) const
 {
     return std::ranges::any_of(struck_, [=](const Struck &struck) {
-        return !is_of_store(struck.fault.kind) && struck.begin <= to && struck.end + RECOVERY >= from;
+        return !is_of_store(struck.fault.kind) && struck.begin <= to &&
+               struck.end + RECOVERY >= from;
     });
 }
 
 bool FaultLog::store_disturbed(Nanos from, Nanos to) const
 {
     return std::ranges::any_of(struck_, [=](const Struck &struck) {
-        return is_of_store(struck.fault.kind) && struck.begin <= to && struck.end + RECOVERY >= from;
+        return is_of_store(struck.fault.kind) && struck.begin <= to &&
+               struck.end + RECOVERY >= from;
     });
 }
 
 bool FaultLog::may_have_lost_answers() const
 {
     return std::ranges::any_of(struck_, [](const Struck &struck) {
-        return struck.fault.kind == FaultKind::StoreFaulty || struck.fault.kind == FaultKind::StoreSlow;
+        return struck.fault.kind == FaultKind::StoreFaulty ||
+               struck.fault.kind == FaultKind::StoreSlow;
     });
 }
 
@@ -145,9 +155,11 @@ bool FaultLog::outage(Nanos since) const
     for (const Episode &episode : episodes()) {
         workers |= episode.servers & ALL_NODES;
 
-        const bool is_tolerated = episode.silent_clients == 0 && std::popcount(episode.servers & ALL_MASTERS) <= 1 &&
-                                  ((episode.servers & ALL_NODES) == 0 || std::popcount(workers) <= 1);
-        if (!is_tolerated && episode.end - episode.begin >= OUTAGE && episode.end + RECOVERY >= since) {
+        const bool is_tolerated =
+            episode.silent_clients == 0 && std::popcount(episode.servers & ALL_MASTERS) <= 1 &&
+            ((episode.servers & ALL_NODES) == 0 || std::popcount(workers) <= 1);
+        if (!is_tolerated && episode.end - episode.begin >= OUTAGE &&
+            episode.end + RECOVERY >= since) {
             return true;
         }
     }
@@ -166,7 +178,8 @@ bool FaultLog::power_failed_on_all_copies(Nanos first) const
         const auto hides_other_copy = [&](const Struck &other) {
             const bool is_partition = other.fault.kind == FaultKind::Partition;
 
-            return other.end + AVOIDANCE >= first && (is_partition || (servers_of(other.fault) & ALL_NODES & ~nodes) != 0);
+            return other.end + AVOIDANCE >= first &&
+                   (is_partition || (servers_of(other.fault) & ALL_NODES & ~nodes) != 0);
         };
         if (std::popcount(nodes) > 1 || std::ranges::any_of(struck_, hides_other_copy)) {
             return true;
@@ -179,8 +192,9 @@ bool FaultLog::may_lose_unsynced(Nanos first, Nanos last) const
 {
     // The masters drop the unjournaled changes of a client that stays away with its workers.
     const auto drops_delegation = [=](const Episode &episode) {
-        return episode.end - episode.begin >= OUTAGE && std::popcount(episode.servers & ALL_NODES) > 1 &&
-               episode.end >= first && episode.begin - RECOVERY <= last;
+        return episode.end - episode.begin >= OUTAGE &&
+               std::popcount(episode.servers & ALL_NODES) > 1 && episode.end >= first &&
+               episode.begin - RECOVERY <= last;
     };
 
     return power_failed_on_all_copies(first) || std::ranges::any_of(episodes(), drops_delegation);
@@ -191,7 +205,8 @@ bool FaultLog::can_lose_machine() const
     unsigned workers = 0;
 
     for (const Struck &struck : struck_) {
-        if (struck.fault.kind == FaultKind::LoseMachine || struck.fault.kind == FaultKind::Partition) {
+        if (struck.fault.kind == FaultKind::LoseMachine ||
+            struck.fault.kind == FaultKind::Partition) {
             return false;
         }
         workers |= servers_of(struck.fault) & ALL_NODES;

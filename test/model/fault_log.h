@@ -4,7 +4,8 @@
 
 #include "world.h"
 
-namespace model {
+namespace model
+{
 
 constexpr Nanos NEVER = INT64_MAX / 2;
 constexpr unsigned ALL_NODES = (1U << NODES) - 1;
@@ -12,7 +13,8 @@ constexpr unsigned ALL_MASTERS = ((1U << MASTERS) - 1) << NODES;
 
 bool is_of_store(FaultKind kind);
 
-class FaultLog {
+class FaultLog
+{
   public:
     explicit FaultLog(const World &world);
 

@@ -8,11 +8,14 @@
 #include "scenario.h"
 #include "text.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // SplitMix64, with integer arithmetic only, so that a seed is the same plan on every machine.
-class Random {
+class Random
+{
   public:
     explicit Random(uint64_t seed) : state_(seed)
     {
@@ -40,7 +43,8 @@ class Random {
     // Each power of two in the range is equally likely.
     int64_t log_uniform(int64_t low, int64_t high)
     {
-        const int64_t bits = between(std::bit_width<uint64_t>(std::min(low, high)), std::bit_width<uint64_t>(high));
+        const int64_t bits =
+            between(std::bit_width<uint64_t>(std::min(low, high)), std::bit_width<uint64_t>(high));
         const int64_t top = (int64_t{1} << bits) - 1;
 
         return between(std::min(high, std::max(low, top / 2 + 1)), std::min(high, top));
@@ -67,7 +71,8 @@ class Random {
     uint64_t state_;
 };
 
-class Generator {
+class Generator
+{
   public:
     Generator(uint64_t seed, const Platform &platform) : random_(seed), platform_(platform)
     {
@@ -111,7 +116,8 @@ int64_t Generator::choose_size(const Actor &actor, const Step &step)
     return random_.percent(12) ? size / 4096 * 4096 : size;
 }
 
-void Generator::add_steps(Actor &actor, const ScenarioKind &kind, const std::vector<int64_t> &weights)
+void Generator::add_steps(Actor &actor, const ScenarioKind &kind,
+                          const std::vector<int64_t> &weights)
 {
     const int64_t count = random_.between(kind.most_steps / 4, kind.most_steps);
     // An actor that stays on a node gets delegations, and one that moves has them recalled.
@@ -126,7 +132,8 @@ void Generator::add_steps(Actor &actor, const ScenarioKind &kind, const std::vec
         node = random_.percent(moves) ? static_cast<int>(random_.below(NODES)) : node;
         step.id = ++steps_;
         if (random_.percent(pauses)) {
-            step.pause = random_.time(random_.percent(50) ? MILLISECOND : longest_pause_ / 16, longest_pause_);
+            step.pause = random_.time(random_.percent(50) ? MILLISECOND : longest_pause_ / 16,
+                                      longest_pause_);
         }
         if (random_.below(150) == 0) {
             step.pause = random_.time(platform_.run_time / 16, platform_.run_time / 2);
@@ -184,7 +191,9 @@ void Generator::choose_trigger(PlannedFault &planned, int &node)
     case Trigger::StepBegins:
     case Trigger::StepEnds:
         planned.number = step.id;
-        planned.delay = random_.time(20 * MICROSECOND, planned.trigger == Trigger::StepBegins ? 50 * MILLISECOND : 4 * SECOND);
+        planned.delay =
+            random_.time(20 * MICROSECOND,
+                         planned.trigger == Trigger::StepBegins ? 50 * MILLISECOND : 4 * SECOND);
         node = random_.percent(60) ? step.node : node;
         break;
     case Trigger::BucketChanges:
@@ -233,7 +242,8 @@ Nanos Generator::choose_duration(FaultKind kind)
         long_faults_--;
         return random_.time(std::min(MINUTE, platform_.longest_fault), platform_.longest_fault);
     }
-    return random_.time(is_of_store(kind) ? 2 * SECOND : 100 * MILLISECOND, std::min(30 * SECOND, platform_.longest_fault));
+    return random_.time(is_of_store(kind) ? 2 * SECOND : 100 * MILLISECOND,
+                        std::min(30 * SECOND, platform_.longest_fault));
 }
 
 void Generator::add_faults()
@@ -268,11 +278,14 @@ Plan Generator::generate()
         plan_.properties["goosefs.user.file.persistence.initial.wait.time"] = "100ms";
     }
     longest_pause_ = random_.time(platform_.run_time / 300, platform_.run_time / 12);
-    largest_size_ = random_.log_uniform(std::min<int64_t>(16384, plan_.cache_bytes / 32), plan_.cache_bytes / 32);
+    largest_size_ = random_.log_uniform(std::min<int64_t>(16384, plan_.cache_bytes / 32),
+                                        plan_.cache_bytes / 32);
     large_files_ = random_.percent(12) ? 2 : 0;
 
     for (const ScenarioKind &kind : scenario_kinds()) {
-        const int64_t count = kind.name == "tree" ? random_.between(1, 3) : random_.percent(22) ? 1 : 0;
+        const int64_t count = kind.name == "tree"   ? random_.between(1, 3)
+                              : random_.percent(22) ? 1
+                                                    : 0;
 
         for (int64_t i = 0; i < count; i++) {
             add_scenario(kind);

@@ -6,13 +6,16 @@
 #include "register.h"
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr int RANGES = 3;
 constexpr int64_t VALUE_SIZE = 64;
 
-class Locks : public Scenario {
+class Locks : public Scenario
+{
   public:
     using Scenario::Scenario;
 
@@ -72,7 +75,10 @@ int Locks::lock(Caller &caller, int fd, const Value &value, int type, bool waits
     if (!value.uses_flock) {
         return caller.lock_range(fd, type, value.offset, VALUE_SIZE, waits);
     }
-    return caller.flock(fd, (type == F_UNLCK ? LOCK_UN : type == F_WRLCK ? LOCK_EX : LOCK_SH) | (waits ? 0 : LOCK_NB));
+    return caller.flock(fd, (type == F_UNLCK   ? LOCK_UN
+                             : type == F_WRLCK ? LOCK_EX
+                                               : LOCK_SH) |
+                                (waits ? 0 : LOCK_NB));
 }
 
 void Locks::check_exclusion(const Value &value, const Holder &holder)
@@ -83,7 +89,9 @@ void Locks::check_exclusion(const Value &value, const Holder &holder)
         }
         // A node that is silent for a minute loses its locks.
         if (!run.faults.outage(std::min(holder.since, other.since))) {
-            fail("lock.held-twice", text("nodes ", holder.caller->node, " and ", other.caller->node, " both hold the lock at ", value.offset, " of ", value.path));
+            fail("lock.held-twice",
+                 text("nodes ", holder.caller->node, " and ", other.caller->node,
+                      " both hold the lock at ", value.offset, " of ", value.path));
         }
     }
 }
@@ -91,21 +99,25 @@ void Locks::check_exclusion(const Value &value, const Holder &holder)
 void Locks::check_value(const Value &value, const std::string &bytes, Nanos time, int node)
 {
     const WriteId write = value.history.whole_write(bytes);
-    const std::string what = text("the value at ", value.offset, " of ", value.path, " on node ", node);
+    const std::string what =
+        text("the value at ", value.offset, " of ", value.path, " on node ", node);
 
     if (write == ZEROS) {
         if (!run.faults.may_lose_unsynced(0)) {
             fail("lock.wrong-bytes", what + " is no whole write");
         }
-    } else if (const WriteId later = value.history.successor(write, time, run.faults); later != ZEROS) {
-        fail("lock.update-lost", text(what, " is write ", write, ", although write ", later, " was unlocked before"));
+    } else if (const WriteId later = value.history.successor(write, time, run.faults);
+               later != ZEROS) {
+        fail("lock.update-lost",
+             text(what, " is write ", write, ", although write ", later, " was unlocked before"));
     }
 }
 
 int Locks::take_turn(Caller &caller, int fd, Value &value, const Step &step)
 {
     const Holder holder = {&caller, step.operation != "share", now()};
-    int result = lock(caller, fd, value, holder.is_exclusive ? F_WRLCK : F_RDLCK, step.operation != "try");
+    int result =
+        lock(caller, fd, value, holder.is_exclusive ? F_WRLCK : F_RDLCK, step.operation != "try");
 
     if (result < 0) {
         return result == -EAGAIN && step.operation == "try" ? 0 : result;
@@ -121,7 +133,8 @@ int Locks::take_turn(Caller &caller, int fd, Value &value, const Step &step)
     if (result == 0 && !run.faults.outage(holder.since)) {
         check_value(value, bytes, locked, caller.node);
     }
-    run.world.sleep(step.target % 16 == 0 ? step.target * 30 * MICROSECOND : step.target % 2000 * MICROSECOND);
+    run.world.sleep(step.target % 16 == 0 ? step.target * 30 * MICROSECOND
+                                          : step.target % 2000 * MICROSECOND);
     if (result == 0 && holder.is_exclusive) {
         const WriteId id = run.new_write();
 
@@ -167,10 +180,13 @@ void Locks::check_change(const BucketChange &change, const std::optional<Object>
             continue;
         }
         if (!change.object) {
-            fail_at_origin("origin.named-object-deleted", change.key + " was deleted, and no program has removed it");
+            fail_at_origin("origin.named-object-deleted",
+                           change.key + " was deleted, and no program has removed it");
         } else if (const std::string &bytes = *change.object->bytes;
-                   std::ssize(bytes) < value.offset + VALUE_SIZE || value.history.whole_write(bytes.substr(value.offset, VALUE_SIZE)) == ZEROS) {
-            fail("origin.wrong-bytes", text("the object ", change.key, " has no whole write at ", value.offset));
+                   std::ssize(bytes) < value.offset + VALUE_SIZE ||
+                   value.history.whole_write(bytes.substr(value.offset, VALUE_SIZE)) == ZEROS) {
+            fail("origin.wrong-bytes",
+                 text("the object ", change.key, " has no whole write at ", value.offset));
         }
     }
 }
@@ -206,7 +222,11 @@ void Locks::check_mount(int node)
 
 ScenarioKind locks_scenario()
 {
-    return {"locks", NODES, 30, {{"update", 4, true}, {"try", 1}, {"share", 2}}, create_scenario<Locks>};
+    return {"locks",
+            NODES,
+            30,
+            {{"update", 4, true}, {"try", 1}, {"share", 2}},
+            create_scenario<Locks>};
 }
 
 } // namespace model

@@ -8,8 +8,10 @@
 
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr uint32_t NAMES = 3;
 constexpr const char *DIRECTORY = "directory";
@@ -60,7 +62,8 @@ bool can_explain(const std::vector<Call> &calls, const State &from, const State 
         std::vector<Call> rest = calls;
 
         rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(i));
-        if (std::ranges::none_of(rest, [&](const Call &other) { return other.end < calls[i].begin; }) &&
+        if (std::ranges::none_of(rest,
+                                 [&](const Call &other) { return other.end < calls[i].begin; }) &&
             apply(calls[i], state) && can_explain(rest, state, to)) {
             return true;
         }
@@ -68,7 +71,8 @@ bool can_explain(const std::vector<Call> &calls, const State &from, const State 
     return calls.empty() && from == to;
 }
 
-class NameRace : public Scenario {
+class NameRace : public Scenario
+{
   public:
     using Scenario::Scenario;
 
@@ -122,10 +126,12 @@ bool NameRace::is_state_known() const
 
 Call NameRace::choose_call(uint64_t number, bool only_links)
 {
-    constexpr Kind OF_LINKS[] = {Kind::Symlink, Kind::Symlink, Kind::Unlink, Kind::Rename, Kind::Readlink};
+    constexpr Kind OF_LINKS[] = {Kind::Symlink, Kind::Symlink, Kind::Unlink, Kind::Rename,
+                                 Kind::Readlink};
     Call call;
 
-    call.kind = only_links ? OF_LINKS[number % std::size(OF_LINKS)] : static_cast<Kind>(number % static_cast<uint64_t>(Kind::Count));
+    call.kind = only_links ? OF_LINKS[number % std::size(OF_LINKS)]
+                           : static_cast<Kind>(number % static_cast<uint64_t>(Kind::Count));
     call.name = number / 35 % 5 % NAMES;
     call.other = (call.name + 1 + number / 175 % (NAMES - 1)) % NAMES;
     call.value = call.kind == Kind::Symlink  ? text("target-", run.new_write())
@@ -147,7 +153,9 @@ void NameRace::make(Call &call, int node)
     case Kind::Mkdir: call.result = program->mkdir(path); break;
     case Kind::Unlink: call.result = program->unlink(path); break;
     case Kind::Rmdir: call.result = program->rmdir(path); break;
-    case Kind::Rename: call.result = program->rename(path, path_of(call.other), RENAME_NOREPLACE); break;
+    case Kind::Rename:
+        call.result = program->rename(path, path_of(call.other), RENAME_NOREPLACE);
+        break;
     default: call.result = program->readlink(path, call.value); break;
     }
     call.end = now();
@@ -169,7 +177,9 @@ int NameRace::look(Caller &caller, State &state)
     for (uint32_t name = 0; name < NAMES; name++) {
         const Found &found = image[path_of(name)];
 
-        state[name] = S_ISDIR(found.attributes.mode) ? DIRECTORY : S_ISREG(found.attributes.mode) ? PLAIN_FILE : found.bytes;
+        state[name] = S_ISDIR(found.attributes.mode)   ? DIRECTORY
+                      : S_ISREG(found.attributes.mode) ? PLAIN_FILE
+                                                       : found.bytes;
     }
     return result;
 }
@@ -188,7 +198,8 @@ void NameRace::step(const Step &step)
         }
     }
 
-    uint64_t bits = (uint64_t{step.target} << 32 | step.variant << 10 | step.subject) * 0x9e3779b97f4a7c15;
+    uint64_t bits =
+        (uint64_t{step.target} << 32 | step.variant << 10 | step.subject) * 0x9e3779b97f4a7c15;
     std::vector<Call> calls(2 + step.variant % 4);
     std::vector<std::function<void()>> tasks;
     for (Call &call : calls) {
@@ -202,13 +213,16 @@ void NameRace::step(const Step &step)
 
     const auto program = caller(step.node);
     State after;
-    const bool has_failure = std::ranges::any_of(calls, [](const Call &call) { return is_failure(call.result); });
+    const bool has_failure =
+        std::ranges::any_of(calls, [](const Call &call) { return is_failure(call.result); });
     const int result = has_failure ? DIED : look(*program, after);
     if (!is_state_known() || !succeeded(*program, result)) {
         directory_.clear();
     } else if (!can_explain(calls, state_, after)) {
-        fail_unexplained("name.race-has-no-order", text("no order of the last ", calls.size(), " calls leads from [", state_[0], ", ", state_[1], ", ",
-                                            state_[2], "] to [", after[0], ", ", after[1], ", ", after[2], "]"));
+        fail_unexplained("name.race-has-no-order",
+                         text("no order of the last ", calls.size(), " calls leads from [",
+                              state_[0], ", ", state_[1], ", ", state_[2], "] to [", after[0], ", ",
+                              after[1], ", ", after[2], "]"));
     }
     state_ = after;
 }
@@ -222,8 +236,11 @@ void NameRace::check_mount(int node)
 {
     State state;
 
-    if (is_state_known() && insist(node, [&](Caller &program) { return look(program, state); }) && state != state_) {
-        fail_unexplained("name.changes-by-itself", text("node ", node, " has other names in ", directory_, " than the last race has left"));
+    if (is_state_known() && insist(node, [&](Caller &program) { return look(program, state); }) &&
+        state != state_) {
+        fail_unexplained("name.changes-by-itself",
+                         text("node ", node, " has other names in ", directory_,
+                              " than the last race has left"));
     }
 }
 

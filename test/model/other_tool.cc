@@ -7,8 +7,10 @@
 
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr const char *DIRECTORIES[] = {"/", "/d0/", "/d1/"};
 constexpr uint32_t NAMES = 3;
@@ -20,7 +22,8 @@ std::string leaf_of(const std::string &path)
     return path.substr(path.rfind('/') + 1);
 }
 
-class OtherTool : public Scenario {
+class OtherTool : public Scenario
+{
   public:
     using Scenario::Scenario;
 
@@ -64,7 +67,9 @@ class OtherTool : public Scenario {
 // Number 0 chooses the path of the step before, whose write-back is still to come.
 std::string OtherTool::choose_path(uint32_t number) const
 {
-    return number == 0 ? last_path_ : text(root, DIRECTORIES[number / NAMES % std::size(DIRECTORIES)], "k", number % NAMES);
+    return number == 0 ? last_path_
+                       : text(root, DIRECTORIES[number / NAMES % std::size(DIRECTORIES)], "k",
+                              number % NAMES);
 }
 
 // The edition that the bytes begin with, whole. Appends may follow it.
@@ -72,7 +77,10 @@ OtherTool::Edition *OtherTool::edition_in(const std::string &bytes)
 {
     const auto edition = editions_.find(first_write(bytes));
 
-    return edition != editions_.end() && bytes.starts_with(pattern(edition->first, 0, edition->second.size)) ? &edition->second : nullptr;
+    return edition != editions_.end() &&
+                   bytes.starts_with(pattern(edition->first, 0, edition->second.size))
+               ? &edition->second
+               : nullptr;
 }
 
 WriteId OtherTool::put(const std::string &path, int64_t size)
@@ -109,7 +117,9 @@ int OtherTool::write(Caller &caller, const std::string &path, const Step &step)
     const std::string bytes = pattern(id, 0, size);
 
     editions_[id] = {size, false, now(), {}};
-    const int result = destroy(path, [&] { return caller.write_file(path, O_CREAT | O_TRUNC, bytes, step.variant % 4 == 0); });
+    const int result = destroy(path, [&] {
+        return caller.write_file(path, O_CREAT | O_TRUNC, bytes, step.variant % 4 == 0);
+    });
     editions_[id].leaves.insert(leaf_of(path));
     editions_[id].may_be_destroyed = result < 0;
     return result;
@@ -132,8 +142,10 @@ int OtherTool::read(Caller &caller, const std::string &path, std::string &bytes)
     const int result = caller.read_file(path, bytes);
     const auto first = editions_.find(first_write(bytes));
 
-    if (result == 0 && first != editions_.end() && first->second.is_foreign && edition_in(bytes) == nullptr && !run.faults.may_lose_unsynced(0)) {
-        fail("other-tool.versions-mixed", text(path, " on node ", caller.node, " begins as write ", first->first, ", and does not have all its bytes"));
+    if (result == 0 && first != editions_.end() && first->second.is_foreign &&
+        edition_in(bytes) == nullptr && !run.faults.may_lose_unsynced(0)) {
+        fail("other-tool.versions-mixed", text(path, " on node ", caller.node, " begins as write ",
+                                               first->first, ", and does not have all its bytes"));
     }
     return result;
 }
@@ -144,7 +156,8 @@ void OtherTool::publish(const std::string &path, const Step &step)
     const bool idles = step.variant % 2 == 0 && run.platform.run_time >= 2 * REFRESH_BOUND;
     const Nanos begin = now();
 
-    if (run.command({"fs", "persist", "--timeout", "20s", "/data/" + root}, MINUTE, this).status != 0) {
+    if (run.command({"fs", "persist", "--timeout", "20s", "/data/" + root}, MINUTE, this).status !=
+        0) {
         return;
     }
 
@@ -162,9 +175,12 @@ void OtherTool::publish(const std::string &path, const Step &step)
             return;
         }
         if (idles && attempt == 0) {
-            report("other-tool.old-after-pause", text("the first read of ", path, " after a pause lacks the put of ", seconds(REFRESH_BOUND), " s before"));
+            report("other-tool.old-after-pause",
+                   text("the first read of ", path, " after a pause lacks the put of ",
+                        seconds(REFRESH_BOUND), " s before"));
         } else if (asked > due + (idles ? REFRESH_BOUND : 0)) {
-            fail_at_origin("other-tool.change-not-shown", text(path, " on node ", step.node, " still lacks write ", id));
+            fail_at_origin("other-tool.change-not-shown",
+                           text(path, " on node ", step.node, " still lacks write ", id));
         }
         run.world.sleep(3 * SECOND);
     }
@@ -192,15 +208,18 @@ int OtherTool::use_mount(Caller &caller, const Step &step)
         return rename(caller, from, choose_path(step.target));
     }
     if (step.operation == "rename-directory") {
-        return caller.rename(text(root, "/d", step.variant % 2), text(root, "/d", 1 - step.variant % 2));
+        return caller.rename(text(root, "/d", step.variant % 2),
+                             text(root, "/d", 1 - step.variant % 2));
     }
     if (step.operation == "directory") {
-        return step.variant % 4 < 3 ? caller.mkdir(text(root, "/d", step.target % 2)) : caller.rmdir(text(root, "/d", step.target % 2));
+        return step.variant % 4 < 3 ? caller.mkdir(text(root, "/d", step.target % 2))
+                                    : caller.rmdir(text(root, "/d", step.target % 2));
     }
     if (step.operation == "chmod") {
         return caller.chmod(path, step.variant % 2 == 0 ? 0600 : 0644);
     }
-    return step.operation == "list" ? caller.list(path.substr(0, path.rfind('/')), names) : read(caller, path, bytes);
+    return step.operation == "list" ? caller.list(path.substr(0, path.rfind('/')), names)
+                                    : read(caller, path, bytes);
 }
 
 void OtherTool::step(const Step &step)
@@ -246,12 +265,16 @@ void OtherTool::check_change(const BucketChange &change, const std::optional<Obj
     }
 
     const bool has_copy = std::ranges::any_of(run.bucket, [&](const auto &object) {
-        return (object.first.starts_with(root + "/") || is_reserved(object.first)) && edition_in(*object.second.bytes) == left;
+        return (object.first.starts_with(root + "/") || is_reserved(object.first)) &&
+               edition_in(*object.second.bytes) == left;
     });
     if (left->is_foreign && !has_copy && !removes_lost_files_) {
-        const std::string message = text(change.key, " had the only copy of the other tool's write ", first_write(*previous->bytes), ", which no program has removed or replaced");
+        const std::string message =
+            text(change.key, " had the only copy of the other tool's write ",
+                 first_write(*previous->bytes), ", which no program has removed or replaced");
 
-        fail_at_origin(change.object ? "other-tool.object-overwritten" : "other-tool.object-deleted", message);
+        fail_at_origin(
+            change.object ? "other-tool.object-overwritten" : "other-tool.object-deleted", message);
     }
 }
 
@@ -259,12 +282,18 @@ void OtherTool::quiesce()
 {
     removes_lost_files_ = run.faults.may_lose_unsynced(0);
     remove_lost_files();
-    if (!is_checked() || run.command({"fs", "persist", "--timeout", text(run.patience() / SECOND, "s"), "/data/" + root}, run.patience() + MINUTE, this).status != 0) {
+    if (!is_checked() || run.command({"fs", "persist", "--timeout",
+                                      text(run.patience() / SECOND, "s"), "/data/" + root},
+                                     run.patience() + MINUTE, this)
+                                 .status != 0) {
         return; // the ending tries again, and reports that
     }
     for (const auto &[id, edition] : editions_) {
-        if (!edition.has_arrived && !edition.may_be_destroyed && !run.faults.may_lose_unsynced(edition.time)) {
-            fail_at_origin("other-tool.own-file-lost", text("write ", id, " of a program has never reached the bucket, under any name"));
+        if (!edition.has_arrived && !edition.may_be_destroyed &&
+            !run.faults.may_lose_unsynced(edition.time)) {
+            fail_at_origin(
+                "other-tool.own-file-lost",
+                text("write ", id, " of a program has never reached the bucket, under any name"));
         }
     }
 }
@@ -281,9 +310,22 @@ void OtherTool::check_mount(int node)
 
 ScenarioKind other_tool_scenario()
 {
-    return {"other-tool", 1, 100,
-            {{"put", 6, true}, {"delete", 2}, {"write", 4, true}, {"append", 2}, {"unlink", 2}, {"rename", 3}, {"rename-directory", 2},
-             {"directory", 2}, {"chmod", 1}, {"list", 2}, {"read", 3, true}, {"refresh", 1}, {"publish", 1}},
+    return {"other-tool",
+            1,
+            100,
+            {{"put", 6, true},
+             {"delete", 2},
+             {"write", 4, true},
+             {"append", 2},
+             {"unlink", 2},
+             {"rename", 3},
+             {"rename-directory", 2},
+             {"directory", 2},
+             {"chmod", 1},
+             {"list", 2},
+             {"read", 3, true},
+             {"refresh", 1},
+             {"publish", 1}},
             create_scenario<OtherTool>};
 }
 

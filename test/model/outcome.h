@@ -6,10 +6,12 @@
 
 #include "plan.h"
 
-namespace model {
+namespace model
+{
 
 // Keeps the first CAPACITY bytes of what is appended.
-template <size_t CAPACITY> class SharedText {
+template <size_t CAPACITY> class SharedText
+{
   public:
     void append(std::string_view more)
     {

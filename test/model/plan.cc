@@ -8,12 +8,15 @@
 #include "scenario.h"
 #include "text.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr const char *FAULT_NAMES[] = {
-    "kill-client",  "kill-server", "freeze-client", "freeze-server", "partition",    "power-failure",
-    "lose-machine", "lose-mount",  "store-away",    "store-slow",    "store-faulty",
+    "kill-client", "kill-server",   "freeze-client", "freeze-server",
+    "partition",   "power-failure", "lose-machine",  "lose-mount",
+    "store-away",  "store-slow",    "store-faulty",
 };
 constexpr const char *TRIGGER_NAMES[] = {"start", "step-begins", "step-ends", "bucket-change"};
 
@@ -62,9 +65,11 @@ bool read_step(std::istream &in, Actor &actor)
     Step &step = actor.steps.emplace_back();
 
     return in >> step.id && read_time(in, step.pause) &&
-           in >> step.operation >> step.node >> step.subject >> step.target >> step.variant >> step.size &&
+           in >> step.operation >> step.node >> step.subject >> step.target >> step.variant >>
+               step.size &&
            step.node >= 0 && step.node < NODES && step.size >= 0 &&
-           std::ranges::contains(find_scenario(actor.scenario)->operations, step.operation, &Operation::name);
+           std::ranges::contains(find_scenario(actor.scenario)->operations, step.operation,
+                                 &Operation::name);
 }
 
 bool read_line(std::istream &in, Plan &plan)
@@ -129,16 +134,18 @@ std::string print_plan(const Plan &plan)
     for (const Actor &actor : plan.actors) {
         lines += text("actor ", actor.scenario, " ", actor.directory, " ", actor.write_type, "\n");
         for (const Step &step : actor.steps) {
-            lines += text("  step ", step.id, " ", seconds(step.pause), " ", step.operation, " ", step.node,
-                          " ", step.subject, " ", step.target, " ", step.variant, " ", step.size, "\n");
+            lines += text("  step ", step.id, " ", seconds(step.pause), " ", step.operation, " ",
+                          step.node, " ", step.subject, " ", step.target, " ", step.variant, " ",
+                          step.size, "\n");
         }
     }
     lines += "# fault KIND MACHINES DURATION TRIGGER NUMBER DELAY; L is the leader's machine\n";
     for (const PlannedFault &planned : plan.faults) {
-        lines += text("fault ", name_of(planned.fault.kind), " ", machine_list(planned.fault.machines),
-                      planned.strikes_leader ? "L " : " ", seconds(planned.fault.duration), " ",
-                      TRIGGER_NAMES[static_cast<size_t>(planned.trigger)], " ", planned.number, " ",
-                      seconds(planned.delay), "\n");
+        lines +=
+            text("fault ", name_of(planned.fault.kind), " ", machine_list(planned.fault.machines),
+                 planned.strikes_leader ? "L " : " ", seconds(planned.fault.duration), " ",
+                 TRIGGER_NAMES[static_cast<size_t>(planned.trigger)], " ", planned.number, " ",
+                 seconds(planned.delay), "\n");
     }
     return lines;
 }

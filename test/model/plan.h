@@ -4,10 +4,11 @@
 
 #include "world.h"
 
-namespace model {
+namespace model
+{
 
 struct Step {
-    int id = 0; // unique in the plan
+    int id = 0;      // unique in the plan
     Nanos pause = 0; // before the step
     std::string operation;
     int node = 0;

@@ -6,7 +6,8 @@
 
 #include "text.h"
 
-namespace model {
+namespace model
+{
 
 Reference::Reference(std::string root) : root_(std::move(root))
 {
@@ -36,14 +37,16 @@ bool Reference::is_directory(InodeId inode) const
 
 int Reference::links(InodeId inode) const
 {
-    return static_cast<int>(std::ranges::count_if(names, [inode](const auto &name) { return name.second == inode; }));
+    return static_cast<int>(
+        std::ranges::count_if(names, [inode](const auto &name) { return name.second == inode; }));
 }
 
 std::vector<std::string> Reference::names_in(InodeId directory) const
 {
     std::vector<std::string> all;
 
-    for (auto name = names.lower_bound({directory, ""}); name != names.end() && name->first.first == directory; ++name) {
+    for (auto name = names.lower_bound({directory, ""});
+         name != names.end() && name->first.first == directory; ++name) {
         all.push_back(name->first.second);
     }
     return all;
@@ -121,7 +124,9 @@ void Reference::sync_names(int node)
             pending.erase(pending.begin() + static_cast<std::ptrdiff_t>(i));
         } else if (durable.contains(pending[i].slot)) {
             // The inodes that it has created or removed stay in doubt, for lack of finer records.
-            pending[i].before = pending[i].slot.second.empty() ? static_cast<int>(inodes[pending[i].slot.first].mode) : at(pending[i].slot);
+            pending[i].before = pending[i].slot.second.empty()
+                                    ? static_cast<int>(inodes[pending[i].slot.first].mode)
+                                    : at(pending[i].slot);
         }
     }
 }
@@ -138,7 +143,8 @@ std::set<InodeId> Reference::origin_candidates(const std::string &path, bool wit
     const std::string name = path.substr(slash + 1);
     std::set<InodeId> found;
     for (const Tenure &tenure : tenures) {
-        if (parents.contains(tenure.slot.first) && tenure.slot.second == name && (with_gone || !tenure.is_gone_at_origin)) {
+        if (parents.contains(tenure.slot.first) && tenure.slot.second == name &&
+            (with_gone || !tenure.is_gone_at_origin)) {
             found.insert(tenure.inode);
         }
     }

@@ -8,7 +8,8 @@
 #include "content.h"
 #include "fault_log.h"
 
-namespace model {
+namespace model
+{
 
 using InodeId = int;
 constexpr InodeId NO_INODE = -1;
@@ -81,7 +82,8 @@ struct Change {
     bool is_doubtful = false; // its call has failed
 };
 
-class Reference {
+class Reference
+{
   public:
     explicit Reference(std::string root);
 
@@ -101,7 +103,8 @@ class Reference {
     void sync_names(int node);
 
     // What the path may name at the origin, which follows each directory and file in its own time.
-    [[nodiscard]] std::set<InodeId> origin_candidates(const std::string &path, bool with_gone) const;
+    [[nodiscard]] std::set<InodeId> origin_candidates(const std::string &path,
+                                                      bool with_gone) const;
 
     std::deque<Inode> inodes;
     std::map<Slot, InodeId> names;

@@ -7,9 +7,11 @@
 #include "content.h"
 #include "fault_log.h"
 
-namespace model {
+namespace model
+{
 
-class Register {
+class Register
+{
   public:
     struct Write {
         Nanos begin = 0;
@@ -23,7 +25,9 @@ class Register {
     {
         const auto write = writes.find(first_write(bytes));
 
-        return write != writes.end() && bytes == pattern(write->first, 0, write->second.size) ? write->first : ZEROS;
+        return write != writes.end() && bytes == pattern(write->first, 0, write->second.size)
+                   ? write->first
+                   : ZEROS;
     }
 
     // A write that had replaced `id` for good before the time, or ZEROS.
@@ -32,7 +36,8 @@ class Register {
         const auto later = std::ranges::find_if(writes, [&](const auto &other) {
             const Write &write = other.second;
 
-            return write.begin > writes.at(id).end && write.end < time && (write.is_synced || !faults.may_lose_unsynced(write.begin));
+            return write.begin > writes.at(id).end && write.end < time &&
+                   (write.is_synced || !faults.may_lose_unsynced(write.begin));
         });
 
         return later == writes.end() ? ZEROS : later->first;

@@ -5,10 +5,13 @@
 #include "register.h"
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
-class Replacement : public Scenario {
+class Replacement : public Scenario
+{
   public:
     using Scenario::Scenario;
 
@@ -73,10 +76,13 @@ int Replacement::read(Caller &caller)
     const Nanos begin = now();
     std::string bytes;
     const int result = caller.read_file(path_, bytes);
-    const bool has_raced = std::ranges::any_of(history_.writes, [=](const auto &write) { return write.second.end >= begin; });
+    const bool has_raced = std::ranges::any_of(
+        history_.writes, [=](const auto &write) { return write.second.end >= begin; });
 
-    if (has_raced && (result == -ESTALE || (result == -EIO && caller.failed_call.starts_with("read")))) {
-        report(caller.failed_call.starts_with("open") ? "name.open-fails-during-replacement" : "open-file.fails-after-removal-elsewhere",
+    if (has_raced &&
+        (result == -ESTALE || (result == -EIO && caller.failed_call.starts_with("read")))) {
+        report(caller.failed_call.starts_with("open") ? "name.open-fails-during-replacement"
+                                                      : "open-file.fails-after-removal-elsewhere",
                text(caller.failed_call, " gave ", result_name(result)));
         return 0;
     }
@@ -86,9 +92,13 @@ int Replacement::read(Caller &caller)
 
     const WriteId write = history_.whole_write(bytes);
     if (write == ZEROS && !may_be_damaged()) {
-        fail("replace.wrong-bytes", text("node ", caller.node, " reads ", bytes.size(), " bytes of ", path_, ", which are no whole version"));
-    } else if (const WriteId later = write == ZEROS ? ZEROS : history_.successor(write, begin, run.faults); later != ZEROS) {
-        fail_at_origin("replace.old-version", text("node ", caller.node, " reads write ", write, ", which write ", later, " had replaced"));
+        fail("replace.wrong-bytes", text("node ", caller.node, " reads ", bytes.size(),
+                                         " bytes of ", path_, ", which are no whole version"));
+    } else if (const WriteId later =
+                   write == ZEROS ? ZEROS : history_.successor(write, begin, run.faults);
+               later != ZEROS) {
+        fail_at_origin("replace.old-version", text("node ", caller.node, " reads write ", write,
+                                                   ", which write ", later, " had replaced"));
     }
     return 0;
 }
@@ -118,10 +128,12 @@ void Replacement::check_change(const BucketChange &change, const std::optional<O
     }
     if (!change.object) {
         const bool was_open = std::ranges::any_of(run.bucket, [&](const auto &object) {
-            return object.first.starts_with(root + "/.goosefs.open-") && *object.second.bytes == *previous->bytes;
+            return object.first.starts_with(root + "/.goosefs.open-") &&
+                   *object.second.bytes == *previous->bytes;
         });
 
-        report(was_open ? "origin.open-file-replaced-with-gap" : "replace.object-missing", path_ + " was deleted before the file that replaces it has arrived");
+        report(was_open ? "origin.open-file-replaced-with-gap" : "replace.object-missing",
+               path_ + " was deleted before the file that replaces it has arrived");
         return;
     }
 
@@ -130,7 +142,8 @@ void Replacement::check_change(const BucketChange &change, const std::optional<O
     if (write == ZEROS) {
         fail("origin.wrong-bytes", text("the object ", path_, " is no whole version"));
     } else if (former != ZEROS && history_.writes[write].end < history_.writes[former].begin) {
-        fail_at_origin("origin.goes-back", text("the object ", path_, " goes from write ", former, " back to write ", write));
+        fail_at_origin("origin.goes-back", text("the object ", path_, " goes from write ", former,
+                                                " back to write ", write));
     }
 }
 
@@ -138,7 +151,8 @@ void Replacement::quiesce()
 {
     is_lost_ = remove_lost_files().contains(path_);
     if (is_lost_ && !may_be_damaged()) {
-        fail("durable.synced-file-lost", path_ + " is lost, although each version was synced before its rename");
+        fail("durable.synced-file-lost",
+             path_ + " is lost, although each version was synced before its rename");
     }
 }
 
@@ -153,7 +167,11 @@ void Replacement::check_mount(int node)
 
 ScenarioKind replacement_scenario()
 {
-    return {"replace", NODES, 50, {{"replace", 2, true}, {"replace-unsynced", 2}, {"read", 4, true}}, create_scenario<Replacement>};
+    return {"replace",
+            NODES,
+            50,
+            {{"replace", 2, true}, {"replace-unsynced", 2}, {"read", 4, true}},
+            create_scenario<Replacement>};
 }
 
 } // namespace model

@@ -5,10 +5,13 @@
 #include "scenario.h"
 #include "text.h"
 
-namespace model {
+namespace model
+{
 
-Run::Run(World &its_world, const Platform &its_platform, const Plan &its_plan, std::set<std::string> known, Outcome &its_outcome)
-    : world(its_world), platform(its_platform), plan(its_plan), outcome(its_outcome), faults(its_world), known_(std::move(known))
+Run::Run(World &its_world, const Platform &its_platform, const Plan &its_plan,
+         std::set<std::string> known, Outcome &its_outcome)
+    : world(its_world), platform(its_platform), plan(its_plan), outcome(its_outcome),
+      faults(its_world), known_(std::move(known))
 {
 }
 
@@ -45,7 +48,8 @@ bool Run::has_failed() const
     return !outcome.violation.view().empty();
 }
 
-void Run::watch(const std::string &call, const Scenario *scenario, const std::function<void()> &make)
+void Run::watch(const std::string &call, const Scenario *scenario,
+                const std::function<void()> &make)
 {
     const auto entry = calls_.insert(calls_.end(), {call, scenario, world.now()});
 
@@ -54,7 +58,8 @@ void Run::watch(const std::string &call, const Scenario *scenario, const std::fu
     outcome.calls++;
 }
 
-CommandResult Run::command(const std::vector<std::string> &arguments, Nanos limit, Scenario *scenario)
+CommandResult Run::command(const std::vector<std::string> &arguments, Nanos limit,
+                           Scenario *scenario)
 {
     const Nanos begin = world.now();
     const CommandResult result = world.command(arguments, limit);
@@ -110,7 +115,8 @@ Nanos Run::patience() const
 bool Run::fills_cache() const
 {
     return std::ranges::any_of(plan.actors, [this](const Actor &actor) {
-        return std::ranges::any_of(actor.steps, [this](const Step &step) { return step.size >= plan.cache_bytes / 4; });
+        return std::ranges::any_of(
+            actor.steps, [this](const Step &step) { return step.size >= plan.cache_bytes / 4; });
     });
 }
 
@@ -159,12 +165,15 @@ void Run::observe(const BucketChange &change)
 {
     const auto owner = scenarios.find(change.key.substr(0, change.key.find('/')));
     const auto old = bucket.find(change.key);
-    const std::optional<Object> previous = old == bucket.end() ? std::nullopt : std::optional(old->second);
-    std::string line = text(change.by_other_tool ? "other tool " : "bucket ", change.object ? "put " : "delete ", change.key);
+    const std::optional<Object> previous =
+        old == bucket.end() ? std::nullopt : std::optional(old->second);
+    std::string line = text(change.by_other_tool ? "other tool " : "bucket ",
+                            change.object ? "put " : "delete ", change.key);
 
     if (change.object) {
-        line += text(": ", change.object->bytes->size(), " bytes, first write ", first_write(*change.object->bytes),
-                     ", mode ", octal(stored_mode(*change.object)));
+        line +=
+            text(": ", change.object->bytes->size(), " bytes, first write ",
+                 first_write(*change.object->bytes), ", mode ", octal(stored_mode(*change.object)));
         bucket[change.key] = *change.object;
     } else if (previous) {
         bucket.erase(old);
@@ -249,7 +258,8 @@ void Run::check_progress()
     for (const Call &call : calls_) {
         if (now - std::max(call.begin, faults.calm_since()) > patience()) {
             report("hang." + call.text.substr(0, call.text.find(' ')),
-                   text(call.text, " began at ", seconds(call.begin), " and has not returned", call.scenario->story()));
+                   text(call.text, " began at ", seconds(call.begin), " and has not returned",
+                        call.scenario->story()));
         }
     }
     if (now - std::max(deadline_ + longest_fault_, faults.calm_since()) > 5 * patience()) {
@@ -268,7 +278,8 @@ void Run::execute()
     outcome.has_ended = true;
 }
 
-void run_plan(World &world, const Platform &platform, const Plan &plan, const std::set<std::string> &known, Outcome &outcome)
+void run_plan(World &world, const Platform &platform, const Plan &plan,
+              const std::set<std::string> &known, Outcome &outcome)
 {
     // Tasks and the observer still use the run after a violation, until the process exits.
     static Run *run;

@@ -6,13 +6,16 @@
 #include "fault_log.h"
 #include "outcome.h"
 
-namespace model {
+namespace model
+{
 
 class Scenario;
 
-class Run {
+class Run
+{
   public:
-    Run(World &its_world, const Platform &its_platform, const Plan &its_plan, std::set<std::string> known, Outcome &its_outcome);
+    Run(World &its_world, const Platform &its_platform, const Plan &its_plan,
+        std::set<std::string> known, Outcome &its_outcome);
 
     // Returns at the first violation that is not known, or after the last check.
     void execute();
@@ -23,8 +26,10 @@ class Run {
     [[nodiscard]] bool has_failed() const;
 
     // Makes a call of the world that has to return once the faults have ended.
-    void watch(const std::string &call, const Scenario *scenario, const std::function<void()> &make);
-    CommandResult command(const std::vector<std::string> &arguments, Nanos limit, Scenario *scenario);
+    void watch(const std::string &call, const Scenario *scenario,
+               const std::function<void()> &make);
+    CommandResult command(const std::vector<std::string> &arguments, Nanos limit,
+                          Scenario *scenario);
     void run_together(const std::vector<std::function<void()>> &tasks);
     // Returns when no fault has been active for this long.
     void await_calm(Nanos duration);

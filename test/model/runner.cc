@@ -11,8 +11,10 @@
 
 #include "text.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 [[noreturn]] void give_up(const char *call)
 {
@@ -23,7 +25,8 @@ namespace {
 // Of real time. Hangs of the product are found by the run itself, in the world's time.
 Nanos time_limit(const Platform &platform)
 {
-    return platform.is_deterministic ? 15 * MINUTE : platform.run_time + 2 * platform.longest_fault + 30 * MINUTE;
+    return platform.is_deterministic ? 15 * MINUTE
+                                     : platform.run_time + 2 * platform.longest_fault + 30 * MINUTE;
 }
 
 void remove_directory(const std::string &path)
@@ -43,7 +46,8 @@ Nanos wall_clock()
     return time.tv_sec * SECOND + time.tv_nsec;
 }
 
-Runner::Runner(const Platform &platform, Options options) : platform_(platform), options_(std::move(options))
+Runner::Runner(const Platform &platform, Options options)
+    : platform_(platform), options_(std::move(options))
 {
 }
 
@@ -64,22 +68,27 @@ bool Runner::is_idle() const
 
 void Runner::be_child(const Child &child) const
 {
-    const Setup setup = {child.plan.seed, child.plan.cache_bytes, child.plan.properties, child.directory, options_.verbose};
+    const Setup setup = {child.plan.seed, child.plan.cache_bytes, child.plan.properties,
+                         child.directory, options_.verbose};
 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    platform_.run(setup, [&](World &world) { run_plan(world, platform_, child.plan, options_.known, *child.outcome); });
+    platform_.run(setup, [&](World &world) {
+        run_plan(world, platform_, child.plan, options_.known, *child.outcome);
+    });
     _exit(0);
 }
 
 void Runner::start(const Plan &plan)
 {
-    void *memory = mmap(nullptr, sizeof(Outcome), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    void *memory = mmap(nullptr, sizeof(Outcome), PROT_READ | PROT_WRITE,
+                        MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 
     if (memory == MAP_FAILED) {
         give_up("mmap");
     }
 
-    Child &child = children_.emplace_back(0, plan, static_cast<Outcome *>(memory), text(options_.directory, "/", plan.seed, "-", ++started_),
+    Child &child = children_.emplace_back(0, plan, static_cast<Outcome *>(memory),
+                                          text(options_.directory, "/", plan.seed, "-", ++started_),
                                           wall_clock() + time_limit(platform_));
     std::error_code error;
     remove_directory(child.directory);
@@ -99,10 +108,20 @@ void Runner::start(const Plan &plan)
 Result Runner::collect(const Child &child, int status, bool is_late)
 {
     const Outcome &outcome = *child.outcome;
-    Result result = {child.plan, std::string(outcome.violation.view()), std::string(outcome.message.view()), std::string(outcome.history.view()),
-                     child.directory, {}, outcome.steps, outcome.calls, outcome.faults, outcome.undecided, outcome.time};
+    Result result = {child.plan,
+                     std::string(outcome.violation.view()),
+                     std::string(outcome.message.view()),
+                     std::string(outcome.history.view()),
+                     child.directory,
+                     {},
+                     outcome.steps,
+                     outcome.calls,
+                     outcome.faults,
+                     outcome.undecided,
+                     outcome.time};
 
-    for (std::string_view rest = outcome.known.view(); !rest.empty(); rest.remove_prefix(rest.find('\n') + 1)) {
+    for (std::string_view rest = outcome.known.view(); !rest.empty();
+         rest.remove_prefix(rest.find('\n') + 1)) {
         result.known.emplace(rest.substr(0, rest.find('\n')));
     }
     if (result.violation.empty() && is_late) {
@@ -110,8 +129,10 @@ Result Runner::collect(const Child &child, int status, bool is_late)
         result.message = "the run was killed at its limit of real time\n";
     } else if (result.violation.empty() && (status != 0 || !outcome.has_ended)) {
         result.violation = "run.crashed";
-        result.message = WIFSIGNALED(status) ? text("the run has died of SIG", sigabbrev_np(WTERMSIG(status)), "\n")
-                                             : text("the run has exited early with status ", WEXITSTATUS(status), "\n");
+        result.message =
+            WIFSIGNALED(status)
+                ? text("the run has died of SIG", sigabbrev_np(WTERMSIG(status)), "\n")
+                : text("the run has exited early with status ", WEXITSTATUS(status), "\n");
     }
     if (result.violation.empty()) {
         remove_directory(child.directory);

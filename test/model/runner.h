@@ -5,7 +5,8 @@
 
 #include "outcome.h"
 
-namespace model {
+namespace model
+{
 
 struct Result {
     Plan plan;
@@ -21,7 +22,8 @@ struct Result {
     Nanos time = 0;
 };
 
-class Runner {
+class Runner
+{
   public:
     struct Options {
         std::set<std::string> known;

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr size_t STORY_LINES = 40;
 // After an outage, a call may still wait for the files and locks that its victims have left.
@@ -51,7 +53,8 @@ bool keeps_mode(const Object &object, uint32_t mode)
 {
     const uint32_t stored = stored_mode(object);
 
-    return stored == mode || (stored == 0 && (mode == (S_IFREG | 0666) || mode == (S_IFDIR | 0777)));
+    return stored == mode ||
+           (stored == 0 && (mode == (S_IFREG | 0666) || mode == (S_IFDIR | 0777)));
 }
 
 bool is_reserved(const std::string &key)
@@ -59,7 +62,8 @@ bool is_reserved(const std::string &key)
     return key.starts_with(".goosefs") || key.contains("/.goosefs");
 }
 
-Scenario::Scenario(Run &its_run, const Actor &actor) : run(its_run), root(actor.directory), write_type(actor.write_type)
+Scenario::Scenario(Run &its_run, const Actor &actor)
+    : run(its_run), root(actor.directory), write_type(actor.write_type)
 {
 }
 
@@ -90,11 +94,13 @@ bool Scenario::has_unconfirmed_bytes(const std::string &) const
     return run.faults.may_lose_unsynced(0) || run.faults.outage(0);
 }
 
-void Scenario::observe(const std::string &line, const BucketChange &change, const std::optional<Object> &previous)
+void Scenario::observe(const std::string &line, const BucketChange &change,
+                       const std::optional<Object> &previous)
 {
     record(line);
     if (!has_other_tool() && change.key.contains(".conflict-")) {
-        fail_at_origin("origin.false-conflict", change.key + " appeared, although no other tool writes here");
+        fail_at_origin("origin.false-conflict",
+                       change.key + " appeared, although no other tool writes here");
     }
     if (is_checked()) {
         check_change(change, previous);
@@ -174,7 +180,8 @@ void Scenario::lose_track()
 
 bool Scenario::is_excused(const Caller &caller, int64_t result, Nanos opened) const
 {
-    constexpr std::string_view NEED_ORIGIN[] = {"open", "read", "write", "ftruncate", "fsync", "close"};
+    constexpr std::string_view NEED_ORIGIN[] = {"open",      "read",  "write",
+                                                "ftruncate", "fsync", "close"};
     const Nanos since = std::min(opened, caller.failed_call_begin);
     const FaultLog &faults = run.faults;
 
@@ -198,14 +205,16 @@ bool Scenario::succeeded(const Caller &caller, int64_t result, Nanos opened)
 {
     if (result < 0 && !is_excused(caller, result, opened)) {
         fail(text("error.", verb_of(caller), "-", result_name(result)),
-             text(caller.failed_call, " on node ", caller.node, " gave ", result_name(result), ", and no fault excuses that"));
+             text(caller.failed_call, " on node ", caller.node, " gave ", result_name(result),
+                  ", and no fault excuses that"));
     }
     return result >= 0;
 }
 
 bool Scenario::succeeded_unless_lost(const Caller &caller, int64_t result, Nanos opened)
 {
-    return !(is_failure(result) && run.faults.may_lose_unsynced(0)) && succeeded(caller, result, opened);
+    return !(is_failure(result) && run.faults.may_lose_unsynced(0)) &&
+           succeeded(caller, result, opened);
 }
 
 bool Scenario::insist(int node, const std::function<int(Caller &)> &calls)
@@ -235,7 +244,8 @@ std::string Scenario::persistence_of(const std::string &path)
     return "";
 }
 
-void Scenario::await_fates(std::vector<std::string> paths, const std::function<void(const std::string &)> &remove)
+void Scenario::await_fates(std::vector<std::string> paths,
+                           const std::function<void(const std::string &)> &remove)
 {
     const Nanos deadline = now() + run.patience();
     const auto is_decided = [&](const std::string &path) {
@@ -246,7 +256,8 @@ void Scenario::await_fates(std::vector<std::string> paths, const std::function<v
         } else if (state.empty() && has_other_tool()) {
             return true; // it has followed the bucket, or has got a conflict name
         } else if (state != "PERSISTED" && now() > deadline) {
-            fail("status.neither-saved-nor-lost", text(path, " stays ", state.empty() ? "unknown" : state));
+            fail("status.neither-saved-nor-lost",
+                 text(path, " stays ", state.empty() ? "unknown" : state));
         }
         return state == "LOST" || state == "PERSISTED";
     };

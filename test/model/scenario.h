@@ -8,7 +8,8 @@
 #include "run.h"
 #include "text.h"
 
-namespace model {
+namespace model
+{
 
 // A directory tree as one mount shows it, by path.
 struct Found {
@@ -26,7 +27,8 @@ bool keeps_mode(const Object &object, uint32_t mode);
 // The key is, or lies below, one of the names that goosefs keeps for itself.
 bool is_reserved(const std::string &key);
 
-class Scenario {
+class Scenario
+{
   public:
     Scenario(Run &its_run, const Actor &actor);
     virtual ~Scenario() = default;
@@ -43,7 +45,8 @@ class Scenario {
     // Two copies of the file may differ in bytes that no call has confirmed.
     [[nodiscard]] virtual bool has_unconfirmed_bytes(const std::string &path) const;
 
-    void observe(const std::string &line, const BucketChange &change, const std::optional<Object> &previous);
+    void observe(const std::string &line, const BucketChange &change,
+                 const std::optional<Object> &previous);
     // The object lies outside all scenarios, and may be a file of any of them.
     virtual void observe_aside(const BucketChange &, const std::optional<Object> &)
     {
@@ -70,7 +73,8 @@ class Scenario {
     // Repeats calls until they succeed. Returns false if the scenario has ended instead.
     bool insist(int node, const std::function<int(Caller &)> &calls);
     // Waits until each file is saved or lost. `remove` gets those that are lost.
-    void await_fates(std::vector<std::string> paths, const std::function<void(const std::string &)> &remove);
+    void await_fates(std::vector<std::string> paths,
+                     const std::function<void(const std::string &)> &remove);
     // If a fault may have destroyed unsynced files, removes those that it has, and returns them.
     std::set<std::string> remove_lost_files();
     // The state that `fs stat` gives, such as PERSISTED, or an empty string.
@@ -83,7 +87,8 @@ class Scenario {
   protected:
     virtual int populate(Caller &caller);
     // The run's copy of the bucket already has the change.
-    virtual void check_change(const BucketChange &change, const std::optional<Object> &previous) = 0;
+    virtual void check_change(const BucketChange &change,
+                              const std::optional<Object> &previous) = 0;
     [[nodiscard]] bool is_excused(const Caller &caller, int64_t result, Nanos opened) const;
     // From now on a mismatch proves nothing, and ends the scenario without a violation.
     void lose_track();

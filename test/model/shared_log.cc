@@ -5,13 +5,16 @@
 
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // It divides a page, between which appends may interleave.
 constexpr int64_t RECORD_SIZE = 64;
 
-class SharedLog : public Scenario {
+class SharedLog : public Scenario
+{
   public:
     using Scenario::Scenario;
 
@@ -63,7 +66,9 @@ std::string SharedLog::find_damage(const std::string &bytes, std::set<WriteId> &
         } else if (!found.insert(record->first).second) {
             fault = "a record for the second time";
         } else if (!may_have_gaps && record->second.closed != NEVER &&
-                   (record->second.closed < latest_begin || (record->second.predecessor != ZEROS && !found.contains(record->second.predecessor)))) {
+                   (record->second.closed < latest_begin ||
+                    (record->second.predecessor != ZEROS &&
+                     !found.contains(record->second.predecessor)))) {
             fault = "a record out of order";
         } else {
             latest_begin = std::max(latest_begin, record->second.begin);
@@ -78,7 +83,8 @@ std::string SharedLog::find_damage(const std::string &bytes, std::set<WriteId> &
 WriteId SharedLog::find_missing(const std::set<WriteId> &found, Nanos time) const
 {
     for (const auto &[id, record] : records_) {
-        if (record.closed < time && !found.contains(id) && (record.is_synced || !run.faults.may_lose_unsynced(record.begin, record.closed))) {
+        if (record.closed < time && !found.contains(id) &&
+            (record.is_synced || !run.faults.may_lose_unsynced(record.begin, record.closed))) {
             return id;
         }
     }
@@ -143,8 +149,9 @@ int SharedLog::read(Caller &caller, uint32_t rounds)
         } else if (!damage.empty()) {
             fail("log.wrong-bytes", text("node ", caller.node, " reads ", damage));
         } else if (result == 0 && missing != ZEROS) {
-            fail("log.record-lost", text("node ", caller.node, " reads ", bytes.size(), " bytes without write ", missing,
-                                         ", which was closed at ", seconds(records_[missing].closed)));
+            fail("log.record-lost",
+                 text("node ", caller.node, " reads ", bytes.size(), " bytes without write ",
+                      missing, ", which was closed at ", seconds(records_[missing].closed)));
         }
     }
     if (fd >= 0) {
@@ -162,7 +169,8 @@ void SharedLog::step(const Step &step)
 
     const auto program = caller(step.node);
     const Nanos opened = now();
-    succeeded_unless_lost(*program, read(*program, step.operation == "follow" ? 2 + step.variant % 10 : 1), opened);
+    succeeded_unless_lost(
+        *program, read(*program, step.operation == "follow" ? 2 + step.variant % 10 : 1), opened);
 }
 
 void SharedLog::check_change(const BucketChange &change, const std::optional<Object> &previous)
@@ -173,18 +181,23 @@ void SharedLog::check_change(const BucketChange &change, const std::optional<Obj
         return;
     }
     if (!change.object) {
-        fail_at_origin("origin.named-object-deleted", path_ + " was deleted, and no program has removed it");
-    } else if (const std::string damage = find_damage(*change.object->bytes, found); !damage.empty()) {
+        fail_at_origin("origin.named-object-deleted",
+                       path_ + " was deleted, and no program has removed it");
+    } else if (const std::string damage = find_damage(*change.object->bytes, found);
+               !damage.empty()) {
         fail("origin.wrong-bytes", text("the object ", path_, " has ", damage));
     } else if (previous && !change.object->bytes->starts_with(*previous->bytes)) {
-        fail_at_origin("origin.goes-back", text("the object ", path_, " lacks records that it had"));
+        fail_at_origin("origin.goes-back",
+                       text("the object ", path_, " lacks records that it had"));
     }
 }
 
 void SharedLog::quiesce()
 {
     is_lost_ = remove_lost_files().contains(path_);
-    if (is_lost_ && std::ranges::any_of(records_, [](const auto &record) { return record.second.is_synced && record.second.closed != NEVER; })) {
+    if (is_lost_ && std::ranges::any_of(records_, [](const auto &record) {
+            return record.second.is_synced && record.second.closed != NEVER;
+        })) {
         report("durable.unsynced-edit-loses-file", path_ + " is lost, with its synced records");
     }
 }
@@ -200,7 +213,11 @@ void SharedLog::check_mount(int node)
 
 ScenarioKind shared_log_scenario()
 {
-    return {"log", NODES, 40, {{"append", 4, true}, {"append-slowly", 1}, {"read", 2, true}, {"follow", 1}}, create_scenario<SharedLog>};
+    return {"log",
+            NODES,
+            40,
+            {{"append", 4, true}, {"append-slowly", 1}, {"read", 2, true}, {"follow", 1}},
+            create_scenario<SharedLog>};
 }
 
 } // namespace model

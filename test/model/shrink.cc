@@ -5,8 +5,10 @@
 
 #include "runner.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // Returns false if it has changed nothing.
 using Cut = std::function<bool(Plan &)>;
@@ -17,7 +19,9 @@ void drop_idle_faults(Plan &plan)
     std::erase_if(plan.actors, [](const Actor &actor) { return actor.steps.empty(); });
     std::erase_if(plan.faults, [&](const PlannedFault &planned) {
         return (planned.trigger == Trigger::StepBegins || planned.trigger == Trigger::StepEnds) &&
-               std::ranges::none_of(plan.actors, [&](const Actor &actor) { return std::ranges::contains(actor.steps, planned.number, &Step::id); });
+               std::ranges::none_of(plan.actors, [&](const Actor &actor) {
+                   return std::ranges::contains(actor.steps, planned.number, &Step::id);
+               });
     });
 }
 
@@ -26,9 +30,11 @@ Cut drop_steps(int first, int last, bool with_triggers)
 {
     return [=](Plan &plan) {
         const auto is_dropped = [&](const Step &step) {
-            const bool is_trigger = std::ranges::any_of(plan.faults, [&](const PlannedFault &planned) {
-                return planned.number == step.id && (planned.trigger == Trigger::StepBegins || planned.trigger == Trigger::StepEnds);
-            });
+            const bool is_trigger =
+                std::ranges::any_of(plan.faults, [&](const PlannedFault &planned) {
+                    return planned.number == step.id && (planned.trigger == Trigger::StepBegins ||
+                                                         planned.trigger == Trigger::StepEnds);
+                });
 
             return step.id >= first && step.id <= last && (with_triggers || !is_trigger);
         };
@@ -45,14 +51,19 @@ Cut drop_steps(int first, int last, bool with_triggers)
 std::vector<Cut> cuts_of_faults(const Plan &plan)
 {
     std::vector<Cut> cuts = {
-        [](Plan &shorter) { return std::erase_if(shorter.faults, [](const auto &) { return true; }) > 0; },
-        [](Plan &shorter) { return std::erase_if(shorter.properties, [](const auto &) { return true; }) > 0; },
+        [](Plan &shorter) {
+            return std::erase_if(shorter.faults, [](const auto &) { return true; }) > 0;
+        },
+        [](Plan &shorter) {
+            return std::erase_if(shorter.properties, [](const auto &) { return true; }) > 0;
+        },
     };
 
     for (const PlannedFault &planned : plan.faults) {
         cuts.emplace_back([planned](Plan &shorter) {
             return std::erase_if(shorter.faults, [&](const PlannedFault &other) {
-                       return other.fault.kind == planned.fault.kind && other.number == planned.number && other.delay == planned.delay;
+                       return other.fault.kind == planned.fault.kind &&
+                              other.number == planned.number && other.delay == planned.delay;
                    }) > 0;
         });
     }
@@ -78,15 +89,18 @@ std::vector<Cut> cuts_of_steps(const Plan &plan, size_t length)
 
     for (const Actor &actor : plan.actors) {
         for (size_t end = actor.steps.size(); end > 0; end -= std::min(end, length)) {
-            cuts.push_back(drop_steps(actor.steps[end - std::min(end, length)].id, actor.steps[end - 1].id, length == 1));
+            cuts.push_back(drop_steps(actor.steps[end - std::min(end, length)].id,
+                                      actor.steps[end - 1].id, length == 1));
         }
     }
     return cuts;
 }
 
-class Shrinker {
+class Shrinker
+{
   public:
-    Shrinker(Runner &runner, Result failure, Nanos limit) : best(std::move(failure)), runner_(runner), deadline_(wall_clock() + limit)
+    Shrinker(Runner &runner, Result failure, Nanos limit)
+        : best(std::move(failure)), runner_(runner), deadline_(wall_clock() + limit)
     {
     }
 
@@ -108,7 +122,8 @@ bool Shrinker::try_cuts(const std::vector<Cut> &cuts)
         std::map<std::string, size_t> tried; // the index of each cut, by the plan that it makes
 
         for (; next < cuts.size() && !runner_.is_full(); next++) {
-            if (Plan plan = best.plan; cuts[next](plan) && tried.emplace(print_plan(plan), next).second) {
+            if (Plan plan = best.plan;
+                cuts[next](plan) && tried.emplace(print_plan(plan), next).second) {
                 runner_.start(plan);
             }
         }

@@ -7,7 +7,8 @@
 
 #include "world.h"
 
-namespace model {
+namespace model
+{
 
 template <typename... Parts> std::string text(const Parts &...parts)
 {

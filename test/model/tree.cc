@@ -7,8 +7,10 @@
 #include <algorithm>
 #include <utility>
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // Few, so that names are used again while the bucket still has their former objects.
 constexpr const char *NAMES[] = {"a", "b", "c", "d e", "f.txt", "g+é"};
@@ -90,7 +92,8 @@ std::optional<Entry> Tree::choose(uint32_t number, uint32_t type) const
     std::vector<Entry> all = reference_.entries();
 
     std::erase_if(all, [&](const Entry &entry) {
-        return entry.inode == ROOT_INODE || (type != 0 && (reference_.inodes[entry.inode].mode & S_IFMT) != type);
+        return entry.inode == ROOT_INODE ||
+               (type != 0 && (reference_.inodes[entry.inode].mode & S_IFMT) != type);
     });
     if (all.empty()) {
         return std::nullopt;
@@ -109,7 +112,8 @@ Entry Tree::choose_place(uint32_t number) const
 {
     std::vector<Entry> all = reference_.entries();
 
-    std::erase_if(all, [this](const Entry &entry) { return !reference_.is_directory(entry.inode); });
+    std::erase_if(all,
+                  [this](const Entry &entry) { return !reference_.is_directory(entry.inode); });
 
     const Entry &directory = all[number / std::size(NAMES) % all.size()];
     const Slot slot = {directory.inode, NAMES[number % std::size(NAMES)]};
@@ -145,7 +149,8 @@ bool Tree::accept(const Caller &caller, int result, InodeId inode, Nanos opened)
     if (inode != NO_INODE) {
         age(inode);
     }
-    if (is_uncertain() || (inode != NO_INODE && reference_.inodes[inode].may_be_lost && is_failure(result))) {
+    if (is_uncertain() ||
+        (inode != NO_INODE && reference_.inodes[inode].may_be_lost && is_failure(result))) {
         return false;
     }
     return succeeded(caller, result, opened);
@@ -165,13 +170,20 @@ void Tree::check_attributes(int node, const Entry &entry, const Attributes &attr
     const std::string place = text(entry.path, " on node ", node);
 
     if (attributes.mode != inode.mode) {
-        mismatch("name.wrong-mode", text(place, " has mode ", octal(attributes.mode), " instead of ", octal(inode.mode)));
+        mismatch("name.wrong-mode", text(place, " has mode ", octal(attributes.mode),
+                                         " instead of ", octal(inode.mode)));
     } else if (inode.number != 0 && attributes.inode != inode.number) {
-        mismatch("name.wrong-inode", text(place, " is inode ", attributes.inode, " instead of ", inode.number));
-    } else if (S_ISREG(inode.mode) && std::cmp_not_equal(attributes.links, reference_.links(entry.inode))) {
-        mismatch("name.wrong-link-count", text(place, " has ", attributes.links, " links instead of ", reference_.links(entry.inode)));
-    } else if (const Content content = expected(entry.inode, node); S_ISREG(inode.mode) && !content.allows_size(attributes.size)) {
-        mismatch("read.wrong-size", text(place, " has ", attributes.size, " bytes instead of ", content.min_size(), " to ", content.max_size()));
+        mismatch("name.wrong-inode",
+                 text(place, " is inode ", attributes.inode, " instead of ", inode.number));
+    } else if (S_ISREG(inode.mode) &&
+               std::cmp_not_equal(attributes.links, reference_.links(entry.inode))) {
+        mismatch("name.wrong-link-count",
+                 text(place, " has ", attributes.links, " links instead of ",
+                      reference_.links(entry.inode)));
+    } else if (const Content content = expected(entry.inode, node);
+               S_ISREG(inode.mode) && !content.allows_size(attributes.size)) {
+        mismatch("read.wrong-size", text(place, " has ", attributes.size, " bytes instead of ",
+                                         content.min_size(), " to ", content.max_size()));
     } else if (!is_uncertain()) {
         inode.number = attributes.inode;
     }
@@ -192,7 +204,8 @@ int Tree::check_entry(Caller &caller, const Entry &entry)
     }
     result = caller.readlink(entry.path, target);
     if (accept(caller, result) && target != reference_.inodes[entry.inode].target) {
-        mismatch("name.wrong-target", text(entry.path, " leads to ", target, " instead of ", reference_.inodes[entry.inode].target));
+        mismatch("name.wrong-target", text(entry.path, " leads to ", target, " instead of ",
+                                           reference_.inodes[entry.inode].target));
     }
     return result;
 }
@@ -213,11 +226,14 @@ int Tree::check_listing(Caller &caller, const Entry &directory)
             continue;
         }
         if (ever_stored_.contains(path)) {
-            fail_at_origin("origin.removed-name-returns", text("node ", caller.node, " lists ", path, ", which was removed or renamed"));
+            fail_at_origin(
+                "origin.removed-name-returns",
+                text("node ", caller.node, " lists ", path, ", which was removed or renamed"));
         }
         fail("name.unexpected", text("node ", caller.node, " lists ", path));
     }
-    fail("name.missing", text("the listing of ", directory.path, " on node ", caller.node, " lacks or repeats a name"));
+    fail("name.missing", text("the listing of ", directory.path, " on node ", caller.node,
+                              " lacks or repeats a name"));
     return result;
 }
 
@@ -253,13 +269,15 @@ bool Tree::has_unconfirmed_bytes(const std::string &path) const
 void Tree::stat(const Step &step)
 {
     const auto program = caller(step.node);
-    const Entry entry = step.variant % 2 == 0 ? choose_place(step.target) : choose(step.subject, 0).value_or(find(root));
+    const Entry entry = step.variant % 2 == 0 ? choose_place(step.target)
+                                              : choose(step.subject, 0).value_or(find(root));
     Attributes attributes;
 
     if (entry.inode != NO_INODE) {
         check_entry(*program, entry);
     } else {
-        expect_refusal(*program, program->lstat(entry.path, attributes), {ENOENT}, "lstat of the missing " + entry.path);
+        expect_refusal(*program, program->lstat(entry.path, attributes), {ENOENT},
+                       "lstat of the missing " + entry.path);
     }
 }
 
@@ -287,7 +305,8 @@ void Tree::intrude(const Step &step)
     const bool writes = step.variant % 2 == 0;
     bool may = (reference_.inodes[file->inode].mode & (writes ? S_IWOTH : S_IROTH)) != 0;
     for (const Entry &entry : reference_.entries()) {
-        may &= !file->path.starts_with(entry.path + "/") || (reference_.inodes[entry.inode].mode & S_IXOTH) != 0;
+        may &= !file->path.starts_with(entry.path + "/") ||
+               (reference_.inodes[entry.inode].mode & S_IXOTH) != 0;
     }
 
     const auto program = caller(step.node, OTHER_USER);
@@ -296,7 +315,8 @@ void Tree::intrude(const Step &step)
         program->discard(fd);
     }
     if (fd >= 0 && !may) {
-        mismatch("access.granted", text("user ", OTHER_USER, " has opened ", file->path, " against its mode"));
+        mismatch("access.granted",
+                 text("user ", OTHER_USER, " has opened ", file->path, " against its mode"));
     } else if (may || fd != -EACCES) {
         accept(*program, fd, file->inode);
     }

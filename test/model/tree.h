@@ -7,9 +7,11 @@
 #include "reference.h"
 #include "scenario.h"
 
-namespace model {
+namespace model
+{
 
-class Tree : public Scenario {
+class Tree : public Scenario
+{
   public:
     Tree(Run &its_run, const Actor &actor);
 
@@ -52,7 +54,8 @@ class Tree : public Scenario {
         // Whether write-back must know that it has saved the file here. It is decided when the
         // name leaves the file, because an upload that a rename overtakes is deleted and repeated.
         std::optional<bool> is_confirmed;
-        bool was_overtaken = false; // it is an edit that has arrived after its file had left the name
+        bool was_overtaken =
+            false; // it is an edit that has arrived after its file had left the name
     };
 
     // The state when a persist began.
@@ -83,7 +86,8 @@ class Tree : public Scenario {
     // tree_names.cc
     void begin_change(int node, const std::vector<Assignment> &assignments);
     bool end_change(const Caller &caller, int result);
-    void expect_refusal(const Caller &caller, int result, std::initializer_list<int> errors, const std::string &what);
+    void expect_refusal(const Caller &caller, int result, std::initializer_list<int> errors,
+                        const std::string &what);
     bool move(int node, const Entry &from, const Entry &to, unsigned flags);
     bool remove(int node, const Entry &entry);
     bool add_link(int node, const Entry &from, const Entry &to);
@@ -109,7 +113,8 @@ class Tree : public Scenario {
     void note_finish(const Handle &handle);
     void note_publication(Handle &handle, bool is_synced);
     void note_failure(Handle &handle);
-    void check_bytes(const Content &content, const std::string &bytes, InodeId id, const std::string &what);
+    void check_bytes(const Content &content, const std::string &bytes, InodeId id,
+                     const std::string &what);
 
     // tree_files.cc
     Handle *open_file(int node, const Entry &entry, int flags, uint32_t mode = 0644);
@@ -156,8 +161,10 @@ class Tree : public Scenario {
     void check_object(const BucketChange &change, const std::optional<Object> &previous);
     [[nodiscard]] Match judge(const Version &version, InodeId id) const;
     Stored identify(const std::string &key, const Object &object);
-    void check_put(const std::string &key, const Object &object, const Stored &stored, const std::optional<Stored> &before);
-    [[nodiscard]] bool goes_back(const std::string &key, const Stored &stored, const Stored &before) const;
+    void check_put(const std::string &key, const Object &object, const Stored &stored,
+                   const std::optional<Stored> &before);
+    [[nodiscard]] bool goes_back(const std::string &key, const Stored &stored,
+                                 const Stored &before) const;
     void check_removal(const BucketChange &change, const Stored &before, const Object &previous);
     void note_vacated(const std::vector<Entry> &before);
     [[nodiscard]] bool bucket_has(InodeId id, size_t version) const;
@@ -173,7 +180,8 @@ class Tree : public Scenario {
     std::list<Handle> handles_;
     std::map<std::string, Stored> stored_;
     std::map<std::string, int64_t> changed_at_; // the clock when a path last lost its inode
-    std::map<std::string, int64_t> vacated_at_; // the same, unless another file took it in that step
+    std::map<std::string, int64_t>
+        vacated_at_; // the same, unless another file took it in that step
     std::set<std::string> exchanged_;
     std::set<std::string> ever_stored_;
     int background_persists_ = 0;

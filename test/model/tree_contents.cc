@@ -13,12 +13,15 @@
 
 #include "tree.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 void add_version(Inode &inode, Version version)
 {
-    const bool repeats = !inode.versions.empty() && inode.versions.back().content == version.content &&
+    const bool repeats = !inode.versions.empty() &&
+                         inode.versions.back().content == version.content &&
                          inode.versions.back().is_finished && version.is_finished;
 
     if (!repeats) {
@@ -33,7 +36,8 @@ void Tree::age(InodeId id)
 {
     Inode &inode = reference_.inodes[id];
 
-    if (inode.first_unsynced == NEVER || !run.faults.may_lose_unsynced(inode.first_unsynced, inode.last_unsynced)) {
+    if (inode.first_unsynced == NEVER ||
+        !run.faults.may_lose_unsynced(inode.first_unsynced, inode.last_unsynced)) {
         return;
     }
     inode.content = inode.since_close = inode.since_sync;
@@ -53,18 +57,23 @@ Content Tree::expected(InodeId id, int node)
 {
     const auto hides_writes = [&](const Handle &handle) {
         return handle.inode == id && handle.dirty_since != NEVER &&
-               (handle.caller->node != node || !handle.caller->is_alive() || run.faults.outage(handle.dirty_since));
+               (handle.caller->node != node || !handle.caller->is_alive() ||
+                run.faults.outage(handle.dirty_since));
     };
 
     age(id);
-    return std::ranges::any_of(handles_, hides_writes) ? reference_.inodes[id].since_close : reference_.inodes[id].content;
+    return std::ranges::any_of(handles_, hides_writes) ? reference_.inodes[id].since_close
+                                                       : reference_.inodes[id].content;
 }
 
 // Precedes the calls that turn the content into `after`.
 void Tree::note_change(Handle &handle, const Content &after, bool is_append)
 {
     Inode &inode = reference_.inodes[handle.inode];
-    Version version = {.content = inode.content, .follows_truncation = inode.is_truncated, .is_append = is_append, .opened = handle.opened};
+    Version version = {.content = inode.content,
+                       .follows_truncation = inode.is_truncated,
+                       .is_append = is_append,
+                       .opened = handle.opened};
 
     version.content.merge(after);
     inode.content = after;
@@ -80,7 +89,9 @@ void Tree::note_change(Handle &handle, const Content &after, bool is_append)
         if (other.inode == handle.inode) {
             other.since_open.merge(after);
             other.is_outdated |= other.caller->node != handle.caller->node;
-            version.opened = (other.flags & O_ACCMODE) == O_RDONLY ? version.opened : std::min(version.opened, other.opened);
+            version.opened = (other.flags & O_ACCMODE) == O_RDONLY
+                                 ? version.opened
+                                 : std::min(version.opened, other.opened);
         }
     }
     add_version(inode, version);
@@ -94,7 +105,8 @@ void Tree::note_finish(const Handle &handle)
     if (handle.dirty_since != NEVER) {
         const bool is_whole = !has_other_dirty_handle(handle);
 
-        add_version(inode, {.content = is_whole ? inode.content : inode.since_close, .is_finished = true});
+        add_version(inode,
+                    {.content = is_whole ? inode.content : inode.since_close, .is_finished = true});
     }
 }
 
@@ -139,16 +151,20 @@ void Tree::note_failure(Handle &handle)
     age(handle.inode);
     handle.dirty_since = NEVER;
     inode.content = inode.since_close;
-    add_version(inode, {.content = inode.content, .follows_truncation = inode.is_truncated, .opened = handle.opened});
+    add_version(inode, {.content = inode.content,
+                        .follows_truncation = inode.is_truncated,
+                        .opened = handle.opened});
 }
 
-void Tree::check_bytes(const Content &content, const std::string &bytes, InodeId id, const std::string &what)
+void Tree::check_bytes(const Content &content, const std::string &bytes, InodeId id,
+                       const std::string &what)
 {
     const Inode &inode = reference_.inodes[id];
 
     if (content.allows(bytes)) {
         if (inode.at_syncfs && !inode.at_syncfs->allows(bytes) && !is_uncertain()) {
-            report("durable.syncfs-ignored", text(what, " has ", inode.at_syncfs->difference(bytes), ", although syncfs has returned"));
+            report("durable.syncfs-ignored", text(what, " has ", inode.at_syncfs->difference(bytes),
+                                                  ", although syncfs has returned"));
         }
         return;
     }
@@ -156,7 +172,9 @@ void Tree::check_bytes(const Content &content, const std::string &bytes, InodeId
     const bool is_old = std::ranges::any_of(inode.versions, [&](const Version &version) {
         return version.is_finished && version.content.allows(bytes);
     });
-    const char *name = is_old ? "read.old-version" : content.allows_size(std::ssize(bytes)) ? "read.wrong-bytes" : "read.wrong-size";
+    const char *name = is_old                                   ? "read.old-version"
+                       : content.allows_size(std::ssize(bytes)) ? "read.wrong-bytes"
+                                                                : "read.wrong-size";
     mismatch(name, text(what, " has ", content.difference(bytes)));
 }
 

@@ -8,8 +8,10 @@
 
 #include "tree.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr size_t MOST_HANDLES = 4;
 
@@ -24,7 +26,8 @@ int64_t call_size(const Step &step)
     constexpr int64_t SIZES[] = {1000, 4096, 12288, 65536, 131073, 1 << 20, 4 << 20};
     constexpr int64_t MOST_CALLS = 12;
 
-    return std::max(SIZES[step.variant / 16 % std::size(SIZES)], std::min<int64_t>(step.size / MOST_CALLS, 4 << 20));
+    return std::max(SIZES[step.variant / 16 % std::size(SIZES)],
+                    std::min<int64_t>(step.size / MOST_CALLS, 4 << 20));
 }
 
 } // namespace
@@ -76,9 +79,12 @@ bool Tree::conclude(Handle &handle, int result)
     if (result == DIED) {
         // The program is gone, or the tree gives the handle up. Neither is an error.
     } else if (handle.is_stale && (result == -ESTALE || result == -EIO || result == -ENOENT)) {
-        report("open-file.fails-after-removal-elsewhere", text(handle.caller->failed_call, " gave ", result_name(result)));
-    } else if (handle.is_outdated && result == -ESTALE && handle.caller->failed_call.starts_with("read")) {
-        report("open-file.fails-after-write-elsewhere", text(handle.caller->failed_call, " gave ESTALE"));
+        report("open-file.fails-after-removal-elsewhere",
+               text(handle.caller->failed_call, " gave ", result_name(result)));
+    } else if (handle.is_outdated && result == -ESTALE &&
+               handle.caller->failed_call.starts_with("read")) {
+        report("open-file.fails-after-write-elsewhere",
+               text(handle.caller->failed_call, " gave ESTALE"));
     } else {
         accept(*handle.caller, result, handle.inode, handle.opened);
     }
@@ -113,14 +119,17 @@ bool Tree::write_at(Handle &handle, int64_t offset, const Step &step)
 
     int result = 0;
     for (int64_t done = 0; done < step.size && result == 0; done += call_size(step)) {
-        const std::string bytes = pattern(write, offset + done, std::min(call_size(step), step.size - done));
+        const std::string bytes =
+            pattern(write, offset + done, std::min(call_size(step), step.size - done));
 
-        result = handle.caller->write(handle.fd, appends ? -1 : offset + done, bytes, text("write ", write));
+        result = handle.caller->write(handle.fd, appends ? -1 : offset + done, bytes,
+                                      text("write ", write));
     }
 
     // If a fault has cut the file meanwhile, the bytes lie at an offset that they weren't made for.
-    if (appends && (run.faults.may_lose_unsynced(unsynced) || run.faults.outage(handle.dirty_since) ||
-                    (has_other_dirty_handle(handle) && run.faults.cluster_disturbed(handle.opened)))) {
+    if (appends &&
+        (run.faults.may_lose_unsynced(unsynced) || run.faults.outage(handle.dirty_since) ||
+         (has_other_dirty_handle(handle) && run.faults.cluster_disturbed(handle.opened)))) {
         after.write(shortest, offset + step.size - shortest, ANY_BYTES);
         inode.since_close.merge(after);
         inode.since_sync.merge(after);
@@ -137,7 +146,8 @@ bool Tree::write_somewhere(Handle &handle, const Step &step)
     const Content &content = reference_.inodes[handle.inode].content;
     const int64_t size = content.max_size();
     const bool appends = (handle.flags & O_APPEND) != 0;
-    if ((appends && content.min_size() != size) || (size > run.plan.cache_bytes / 16 && size < run.plan.cache_bytes / 4)) {
+    if ((appends && content.min_size() != size) ||
+        (size > run.plan.cache_bytes / 16 && size < run.plan.cache_bytes / 4)) {
         close_file(handle);
         return false;
     }
@@ -191,9 +201,10 @@ bool Tree::close_file(Handle &handle)
     handles_.remove_if([&](const Handle &other) { return &other == &handle; });
 
     if (write_type == "CACHE_THROUGH" && was_dirty && reference_.links(id) > 0 && !is_uncertain() &&
-        !std::ranges::contains(handles_, id, &Handle::inode) && !reference_.inodes[id].may_be_lost &&
-        !bucket_has(id, reference_.inodes[id].published)) {
-        fail("origin.write-through-returns-early", "close has returned in a CACHE_THROUGH directory, and the bucket lacks that version");
+        !std::ranges::contains(handles_, id, &Handle::inode) &&
+        !reference_.inodes[id].may_be_lost && !bucket_has(id, reference_.inodes[id].published)) {
+        fail("origin.write-through-returns-early",
+             "close has returned in a CACHE_THROUGH directory, and the bucket lacks that version");
     }
     return true;
 }
@@ -207,9 +218,11 @@ bool Tree::write_whole(const Step &step, const Entry &entry)
 {
     constexpr uint32_t MODES[] = {0644, 0644, 0644, 0600, 0666};
     const int flags = entry.inode == NO_INODE && step.variant % 3 == 0 ? O_EXCL : O_TRUNC;
-    Handle *handle = open_file(step.node, entry, O_WRONLY | flags, MODES[step.variant / 7 % std::size(MODES)]);
+    Handle *handle =
+        open_file(step.node, entry, O_WRONLY | flags, MODES[step.variant / 7 % std::size(MODES)]);
 
-    return handle != nullptr && write_at(*handle, 0, step) && finish(*handle, step) && !is_uncertain();
+    return handle != nullptr && write_at(*handle, 0, step) && finish(*handle, step) &&
+           !is_uncertain();
 }
 
 // NO_INODE stands for all.
@@ -231,7 +244,8 @@ int Tree::read_file(Caller &caller, const Entry &entry)
     const int result = caller.read_file(entry.path, bytes);
 
     if (accept(caller, result, entry.inode, begin)) {
-        check_bytes(expected(entry.inode, caller.node), bytes, entry.inode, text(entry.path, " on node ", caller.node));
+        check_bytes(expected(entry.inode, caller.node), bytes, entry.inode,
+                    text(entry.path, " on node ", caller.node));
     }
     return result;
 }
@@ -241,7 +255,8 @@ Tree::Handle *Tree::choose_handle(const Step &step, bool writes)
     std::vector<Handle *> all;
 
     for (Handle &handle : handles_) {
-        if (writes ? is_writable(handle.flags) && !handle.is_stale : (handle.flags & O_ACCMODE) != O_WRONLY) {
+        if (writes ? is_writable(handle.flags) && !handle.is_stale
+                   : (handle.flags & O_ACCMODE) != O_WRONLY) {
             all.push_back(&handle);
         }
     }
@@ -291,7 +306,8 @@ void Tree::replace(const Step &step)
 void Tree::edit(const Step &step)
 {
     const std::optional<Entry> file = choose(step.subject, S_IFREG);
-    Handle *handle = file ? open_file(step.node, *file, step.variant % 3 == 0 ? O_WRONLY : O_RDWR) : nullptr;
+    Handle *handle =
+        file ? open_file(step.node, *file, step.variant % 3 == 0 ? O_WRONLY : O_RDWR) : nullptr;
 
     if (handle != nullptr && write_somewhere(*handle, step)) {
         finish(*handle, step);
@@ -335,7 +351,8 @@ void Tree::sync_file(const Step &step)
 {
     const std::optional<Entry> file = choose(step.subject, S_IFREG);
     const int node = file ? reference_.inodes[file->inode].last_writer : 0;
-    Handle *handle = file && run.faults.has_mount(node) ? open_file(node, *file, O_RDONLY) : nullptr;
+    Handle *handle =
+        file && run.faults.has_mount(node) ? open_file(node, *file, O_RDONLY) : nullptr;
 
     if (handle != nullptr && sync(*handle)) {
         close_file(*handle);
@@ -370,11 +387,15 @@ void Tree::sync_mount(const Step &step)
 
 void Tree::hold(const Step &step)
 {
-    constexpr int FLAGS[] = {O_RDWR, O_RDWR, O_WRONLY, O_RDWR | O_TRUNC, O_WRONLY | O_APPEND, O_RDWR | O_APPEND, O_RDONLY};
+    constexpr int FLAGS[] = {
+        O_RDWR,  O_RDWR, O_WRONLY, O_RDWR | O_TRUNC, O_WRONLY | O_APPEND, O_RDWR | O_APPEND,
+        O_RDONLY};
     const int flags = FLAGS[step.variant % std::size(FLAGS)];
     const bool creates = step.target % 3 == 0 && is_writable(flags);
-    const std::optional<Entry> file = creates ? choose_free_place(step.target) : choose(step.subject, S_IFREG);
-    Handle *handle = file && handles_.size() < MOST_HANDLES ? open_file(step.node, *file, flags) : nullptr;
+    const std::optional<Entry> file =
+        creates ? choose_free_place(step.target) : choose(step.subject, S_IFREG);
+    Handle *handle =
+        file && handles_.size() < MOST_HANDLES ? open_file(step.node, *file, flags) : nullptr;
 
     if (handle != nullptr && is_writable(flags) && step.target % 5 != 0) {
         write_somewhere(*handle, step);
@@ -386,7 +407,8 @@ void Tree::write_held(const Step &step)
     Handle *handle = choose_handle(step, true);
 
     if (handle != nullptr && step.variant % 11 == 0) {
-        cut(*handle, reference_.inodes[handle->inode].content.max_size() * (step.target % 1000) / 900);
+        cut(*handle,
+            reference_.inodes[handle->inode].content.max_size() * (step.target % 1000) / 900);
     } else if (handle != nullptr && write_somewhere(*handle, step) && step.variant % 4 == 0) {
         sync(*handle);
     }
@@ -407,8 +429,10 @@ void Tree::read_held(const Step &step)
         content.merge(handle->since_open);
     }
     if (!content.allows(bytes)) {
-        mismatch(handle->is_outdated ? "open-file.wrong-bytes-after-write-elsewhere" : "open-file.wrong-bytes",
-                 text("descriptor ", handle->fd, " on node ", handle->caller->node, " has ", content.difference(bytes)));
+        mismatch(handle->is_outdated ? "open-file.wrong-bytes-after-write-elsewhere"
+                                     : "open-file.wrong-bytes",
+                 text("descriptor ", handle->fd, " on node ", handle->caller->node, " has ",
+                      content.difference(bytes)));
     }
 }
 
@@ -422,7 +446,8 @@ void Tree::sync_held(const Step &step)
 void Tree::close_held(const Step &step)
 {
     if (!handles_.empty()) {
-        close_file(*std::next(handles_.begin(), static_cast<std::ptrdiff_t>(step.subject % handles_.size())));
+        close_file(*std::next(handles_.begin(),
+                              static_cast<std::ptrdiff_t>(step.subject % handles_.size())));
     }
 }
 

@@ -7,7 +7,8 @@
 
 #include "tree.h"
 
-namespace model {
+namespace model
+{
 
 void Tree::begin_change(int node, const std::vector<Assignment> &assignments)
 {
@@ -16,9 +17,11 @@ void Tree::begin_change(int node, const std::vector<Assignment> &assignments)
     reference_.change(assignments, node, now());
     note_vacated(before);
     for (Handle &handle : handles_) {
-        const bool is_removed = std::ranges::contains(reference_.pending.back().born_or_removed, handle.inode);
+        const bool is_removed =
+            std::ranges::contains(reference_.pending.back().born_or_removed, handle.inode);
 
-        reference_.inodes[handle.inode].was_removed_open |= is_removed && reference_.links(handle.inode) == 0;
+        reference_.inodes[handle.inode].was_removed_open |=
+            is_removed && reference_.links(handle.inode) == 0;
         if (is_removed && handle.caller->node != node) {
             handle.is_stale = true;
             note_failure(handle);
@@ -40,7 +43,8 @@ bool Tree::end_change(const Caller &caller, int result)
     return has_succeeded && !is_uncertain();
 }
 
-void Tree::expect_refusal(const Caller &caller, int result, std::initializer_list<int> errors, const std::string &what)
+void Tree::expect_refusal(const Caller &caller, int result, std::initializer_list<int> errors,
+                          const std::string &what)
 {
     if (std::ranges::contains(errors, -result)) {
         return;
@@ -58,15 +62,18 @@ bool Tree::move(int node, const Entry &from, const Entry &to, unsigned flags)
     const auto program = caller(node);
     const bool exchanges = flags == RENAME_EXCHANGE;
     const bool replaces = to.inode != NO_INODE && !exchanges;
-    const bool is_nested = to.path.starts_with(from.path + "/") || from.path.starts_with(to.path + "/");
+    const bool is_nested =
+        to.path.starts_with(from.path + "/") || from.path.starts_with(to.path + "/");
 
     if (from.inode == to.inode && flags != RENAME_NOREPLACE) {
         accept(*program, program->rename(from.path, to.path, flags));
         return false;
     }
-    if (is_nested || (replaces && (flags == RENAME_NOREPLACE || !reference_.names_in(to.inode).empty() ||
-                                   reference_.is_directory(from.inode) != reference_.is_directory(to.inode)))) {
-        expect_refusal(*program, program->rename(from.path, to.path, flags), {EINVAL, EEXIST, ENOTEMPTY, EISDIR, ENOTDIR},
+    if (is_nested ||
+        (replaces && (flags == RENAME_NOREPLACE || !reference_.names_in(to.inode).empty() ||
+                      reference_.is_directory(from.inode) != reference_.is_directory(to.inode)))) {
+        expect_refusal(*program, program->rename(from.path, to.path, flags),
+                       {EINVAL, EEXIST, ENOTEMPTY, EISDIR, ENOTDIR},
                        text("the rename of ", from.path, " to ", to.path));
         return false;
     }
@@ -82,7 +89,8 @@ bool Tree::remove(int node, const Entry &entry)
     const auto program = caller(node);
 
     begin_change(node, {{entry.slot, NO_INODE}});
-    return end_change(*program, reference_.is_directory(entry.inode) ? program->rmdir(entry.path) : program->unlink(entry.path));
+    return end_change(*program, reference_.is_directory(entry.inode) ? program->rmdir(entry.path)
+                                                                     : program->unlink(entry.path));
 }
 
 bool Tree::add_link(int node, const Entry &from, const Entry &to)
@@ -97,7 +105,8 @@ bool Tree::add_link(int node, const Entry &from, const Entry &to)
 void Tree::rename(const Step &step)
 {
     if (const auto from = choose(step.subject, step.variant % 3 == 0 ? 0 : S_IFREG)) {
-        move(step.node, *from, choose_place(step.target), step.variant % 5 == 0 ? RENAME_NOREPLACE : 0);
+        move(step.node, *from, choose_place(step.target),
+             step.variant % 5 == 0 ? RENAME_NOREPLACE : 0);
     }
 }
 
@@ -111,7 +120,8 @@ void Tree::rename_over(const Step &step)
 void Tree::rename_directory(const Step &step)
 {
     if (const auto from = choose(step.subject, S_IFDIR)) {
-        move(step.node, *from, choose_free_place(step.target).value_or(choose_place(step.target)), 0);
+        move(step.node, *from, choose_free_place(step.target).value_or(choose_place(step.target)),
+             0);
     }
 }
 
@@ -129,7 +139,8 @@ void Tree::swap(const Step &step)
     std::optional<Entry> first = choose(step.subject, type);
     std::optional<Entry> second = choose(step.target, type);
 
-    if (!first || !second || (first->path + "/").starts_with(second->path + "/") || second->path.starts_with(first->path + "/")) {
+    if (!first || !second || (first->path + "/").starts_with(second->path + "/") ||
+        second->path.starts_with(first->path + "/")) {
         return;
     }
 
@@ -151,12 +162,15 @@ void Tree::mkdir(const Step &step)
     const auto program = caller(step.node);
     const Entry place = choose_free_place(step.target).value_or(choose_place(step.target));
     const uint32_t mode = step.variant % 8 == 0 ? 0700 : 0755;
-    const size_t directories = std::ranges::count_if(reference_.names, [this](const auto &name) { return reference_.is_directory(name.second); });
+    const size_t directories = std::ranges::count_if(reference_.names, [this](const auto &name) {
+        return reference_.is_directory(name.second);
+    });
 
     if (place.inode != NO_INODE && step.variant % 4 != 0) {
         unlink(step); // makes room for the next one
     } else if (place.inode != NO_INODE) {
-        expect_refusal(*program, program->mkdir(place.path), {EEXIST}, "mkdir of the existing " + place.path);
+        expect_refusal(*program, program->mkdir(place.path), {EEXIST},
+                       "mkdir of the existing " + place.path);
     } else if (directories < MOST_DIRECTORIES) {
         begin_change(step.node, {{place.slot, reference_.add_inode(S_IFDIR | mode)}});
         if (end_change(*program, program->mkdir(place.path, mode))) {
@@ -174,7 +188,8 @@ void Tree::unlink(const Step &step)
     } else if (entry) {
         const auto program = caller(step.node);
 
-        expect_refusal(*program, program->rmdir(entry->path), {ENOTEMPTY}, "rmdir of the full " + entry->path);
+        expect_refusal(*program, program->rmdir(entry->path), {ENOTEMPTY},
+                       "rmdir of the full " + entry->path);
     }
 }
 
@@ -208,7 +223,8 @@ void Tree::recreate(const Step &step)
         const auto program = caller(step.node);
 
         begin_change(step.node, {{entry->slot, reference_.add_inode(S_IFDIR | 0755)}});
-        if (!end_change(*program, program->mkdir(entry->path)) || check_entry(*program, find(entry->path)) < 0 || is_uncertain()) {
+        if (!end_change(*program, program->mkdir(entry->path)) ||
+            check_entry(*program, find(entry->path)) < 0 || is_uncertain()) {
             return;
         }
         entry = Entry{entry->path + "/a", {reference_.at(entry->slot), "a"}};
@@ -238,7 +254,8 @@ void Tree::force_link(const Step &step)
     }
 
     const std::string suffix = text(".ln", ++temporary_names_);
-    const Entry temporary = {to->path + suffix, {to->slot.first, to->slot.second + suffix}, from->inode};
+    const Entry temporary = {
+        to->path + suffix, {to->slot.first, to->slot.second + suffix}, from->inode};
     if (add_link(step.node, *from, temporary)) {
         move(step.node, temporary, *to, 0);
     }
@@ -278,7 +295,9 @@ void Tree::chmod(const Step &step)
     }
 
     const auto program = caller(step.node);
-    const uint32_t mode = type == S_IFDIR ? DIRECTORY_MODES[step.target % std::size(DIRECTORY_MODES)] : FILE_MODES[step.target % std::size(FILE_MODES)];
+    const uint32_t mode = type == S_IFDIR
+                              ? DIRECTORY_MODES[step.target % std::size(DIRECTORY_MODES)]
+                              : FILE_MODES[step.target % std::size(FILE_MODES)];
     reference_.change_mode(entry->inode, type | mode, step.node, now());
     end_change(*program, program->chmod(entry->path, mode));
 }

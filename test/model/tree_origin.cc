@@ -5,8 +5,10 @@
 
 #include "tree.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // The client closes a file that is idle for 5 s, and write-back then uploads it.
 constexpr Nanos IDLE = 4 * SECOND;
@@ -32,7 +34,8 @@ bool is_changed_since(const Inode &inode, const std::string &bytes)
         return version.is_finished && version.content.allows(bytes);
     });
 
-    return S_ISREG(inode.mode) && (saved == inode.versions.end() || saved + 1 != inode.versions.end());
+    return S_ISREG(inode.mode) &&
+           (saved == inode.versions.end() || saved + 1 != inode.versions.end());
 }
 
 } // namespace
@@ -48,7 +51,8 @@ Tree::Match Tree::judge(const Version &version, InodeId id) const
     if (version.is_finished) {
         return Match::Finished;
     }
-    const bool may_be_uploaded = version.is_append || closed - version.opened >= IDLE || run.faults.cluster_disturbed(version.opened, closed);
+    const bool may_be_uploaded = version.is_append || closed - version.opened >= IDLE ||
+                                 run.faults.cluster_disturbed(version.opened, closed);
     return may_be_uploaded ? Match::Unfinished : Match::Premature;
 }
 
@@ -116,28 +120,37 @@ bool Tree::goes_back(const std::string &key, const Stored &stored, const Stored 
     return parents.size() == 1 && last_of_new < first_of_former;
 }
 
-void Tree::check_put(const std::string &key, const Object &object, const Stored &stored, const std::optional<Stored> &before)
+void Tree::check_put(const std::string &key, const Object &object, const Stored &stored,
+                     const std::optional<Stored> &before)
 {
     const std::string what = text("the object ", key, " of ", object.bytes->size(), " bytes");
     const auto has_had_mode = [&](InodeId id) {
-        return std::ranges::any_of(reference_.inodes[id].modes, [&](uint32_t mode) { return keeps_mode(object, mode); });
+        return std::ranges::any_of(reference_.inodes[id].modes,
+                                   [&](uint32_t mode) { return keeps_mode(object, mode); });
     };
 
     if (stored.match == Match::None) {
         const InodeId named = find(key).inode;
 
-        fail("origin.wrong-bytes", text(what, " is no version of a file that had this name",
-                                        named == NO_INODE ? "" : "; it has " + reference_.inodes[named].content.difference(*object.bytes)));
+        fail("origin.wrong-bytes",
+             text(what, " is no version of a file that had this name",
+                  named == NO_INODE
+                      ? ""
+                      : "; it has " + reference_.inodes[named].content.difference(*object.bytes)));
     } else if (stored.match == Match::Superseded) {
-        fail_at_origin("origin.returns-after-persist", what + " is from before the last fs persist");
+        fail_at_origin("origin.returns-after-persist",
+                       what + " is from before the last fs persist");
     } else if (stored.match == Match::Premature) {
         fail("origin.unfinished-upload", what + " is from the middle of a program's writes");
     } else if (before && goes_back(key, stored, *before)) {
         fail_at_origin("origin.goes-back", what + " is older than the one that it replaces");
     } else if (std::ranges::none_of(stored.inodes, has_had_mode)) {
-        fail("origin.wrong-mode", text(what, " has mode ", octal(stored_mode(object)), ", which its file never had"));
-    } else if (stored.match == Match::Unfinished && stored.follows_truncation && before && before->match == Match::Finished) {
-        report("origin.unfinished-replaces-whole", what + " is of a file that was truncated and not closed since");
+        fail("origin.wrong-mode",
+             text(what, " has mode ", octal(stored_mode(object)), ", which its file never had"));
+    } else if (stored.match == Match::Unfinished && stored.follows_truncation && before &&
+               before->match == Match::Finished) {
+        report("origin.unfinished-replaces-whole",
+               what + " is of a file that was truncated and not closed since");
     }
 }
 
@@ -146,23 +159,33 @@ void Tree::check_removal(const BucketChange &change, const Stored &before, const
 {
     const InodeId named = find(change.key).inode;
 
-    if (!change.object && named != NO_INODE && !reference_.is_directory(named) && !vacated_at_.contains(change.key)) {
-        const bool is_same_file = before.inodes.contains(named) && !changed_at_.contains(change.key);
+    if (!change.object && named != NO_INODE && !reference_.is_directory(named) &&
+        !vacated_at_.contains(change.key)) {
+        const bool is_same_file =
+            before.inodes.contains(named) && !changed_at_.contains(change.key);
 
         if (exchanged_.contains(change.key)) {
-            report("origin.exchange-leaves-gap", change.key + " was deleted before the file that takes its name has arrived");
-        } else if (std::ranges::any_of(before.inodes, [this](InodeId id) { return reference_.inodes[id].was_removed_open; })) {
-            report("origin.open-file-replaced-with-gap", change.key + " was open when it was replaced, and has no object now");
+            report("origin.exchange-leaves-gap",
+                   change.key + " was deleted before the file that takes its name has arrived");
+        } else if (std::ranges::any_of(before.inodes, [this](InodeId id) {
+                       return reference_.inodes[id].was_removed_open;
+                   })) {
+            report("origin.open-file-replaced-with-gap",
+                   change.key + " was open when it was replaced, and has no object now");
         } else if (is_same_file) {
-            fail_at_origin("origin.named-object-deleted", change.key + " was deleted, although its file never left this name");
+            fail_at_origin("origin.named-object-deleted",
+                           change.key + " was deleted, although its file never left this name");
         } else {
             const auto was_linked = [this](InodeId id) { return reference_.inodes[id].was_linked; };
 
-            report(was_linked(named) || std::ranges::any_of(before.inodes, was_linked) ? "origin.link-replaces-with-gap" : "origin.file-replaces-with-gap",
+            report(was_linked(named) || std::ranges::any_of(before.inodes, was_linked)
+                       ? "origin.link-replaces-with-gap"
+                       : "origin.file-replaces-with-gap",
                    change.key + " was deleted before the file that replaces it has arrived");
         }
     }
-    if (before.inodes.size() != 1 || previous.bytes->size() < DISTINCT_BYTES || before.is_confirmed != true) {
+    if (before.inodes.size() != 1 || previous.bytes->size() < DISTINCT_BYTES ||
+        before.is_confirmed != true) {
         return;
     }
 
@@ -171,7 +194,8 @@ void Tree::check_removal(const BucketChange &change, const Stored &before, const
     if (reference_.links(id) == 0 || bucket_has(id, 0) || is_uncertain()) {
         return;
     }
-    const std::string message = text(change.key, " had the bucket's only copy of inode ", inode.number, ", which still has a name");
+    const std::string message = text(change.key, " had the bucket's only copy of inode ",
+                                     inode.number, ", which still has a name");
     if (before.was_overtaken || is_changed_since(inode, *previous.bytes)) {
         report("origin.renamed-edit-leaves-bucket", message);
     } else if (inode.was_linked) {
@@ -191,8 +215,11 @@ void Tree::check_change(const BucketChange &change, const std::optional<Object> 
     if (key.ends_with('/')) {
         const std::set<InodeId> live = reference_.origin_candidates(parent_of(key), false);
 
-        if (change.object && !is_reserved(key) && std::ranges::none_of(live, [this](InodeId id) { return reference_.is_directory(id); })) {
-            fail_at_origin("origin.returns-after-persist", key + " is no directory since the last fs persist");
+        if (change.object && !is_reserved(key) && std::ranges::none_of(live, [this](InodeId id) {
+                return reference_.is_directory(id);
+            })) {
+            fail_at_origin("origin.returns-after-persist",
+                           key + " is no directory since the last fs persist");
         }
         return;
     }
@@ -213,13 +240,17 @@ void Tree::check_object(const BucketChange &change, const std::optional<Object> 
     stored_.erase(key);
     if (change.object) {
         Stored stored = identify(key, *change.object);
-        const auto is_source = [&](const auto &other) { return other.second.inodes == stored.inodes && other.second.is_confirmed == true; };
+        const auto is_source = [&](const auto &other) {
+            return other.second.inodes == stored.inodes && other.second.is_confirmed == true;
+        };
 
         if (std::ranges::any_of(stored_, is_source)) {
             stored.is_confirmed = true;
         } else if (!stored.inodes.contains(find(key).inode)) {
-            stored.is_confirmed = before && before->inodes == stored.inodes && before->is_confirmed == true;
-            stored.was_overtaken = before && (before->was_overtaken || *previous->bytes != *change.object->bytes);
+            stored.is_confirmed =
+                before && before->inodes == stored.inodes && before->is_confirmed == true;
+            stored.was_overtaken =
+                before && (before->was_overtaken || *previous->bytes != *change.object->bytes);
         }
         stored_[key] = stored;
         if (!is_reserved(key)) {
@@ -246,14 +277,17 @@ void Tree::note_vacated(const std::vector<Entry> &before)
             continue;
         }
         changed_at_[entry.path] = reference_.clock;
-        if (successor.slot != entry.slot || reference_.is_directory(successor.inode) || reference_.is_directory(entry.inode)) {
+        if (successor.slot != entry.slot || reference_.is_directory(successor.inode) ||
+            reference_.is_directory(entry.inode)) {
             vacated_at_[entry.path] = reference_.clock;
         }
         if (stored != stored_.end() && !stored->second.is_confirmed) {
             const Nanos time = stored->second.time;
 
-            stored->second.is_confirmed = time + CONFIRMATION < now() && !run.faults.cluster_disturbed(time, time + CONFIRMATION) &&
-                                          !run.faults.store_disturbed(time, time + CONFIRMATION);
+            stored->second.is_confirmed =
+                time + CONFIRMATION < now() &&
+                !run.faults.cluster_disturbed(time, time + CONFIRMATION) &&
+                !run.faults.store_disturbed(time, time + CONFIRMATION);
         }
     }
 }
@@ -269,7 +303,8 @@ bool Tree::bucket_has(InodeId id, size_t version) const
         if (version == 0 && stored.second.inodes.contains(id)) {
             return true;
         }
-        return std::any_of(inode.versions.begin() + static_cast<std::ptrdiff_t>(version), inode.versions.end(),
+        return std::any_of(inode.versions.begin() + static_cast<std::ptrdiff_t>(version),
+                           inode.versions.end(),
                            [&](const Version &later) { return later.content.allows(bytes); });
     });
 }
@@ -277,7 +312,9 @@ bool Tree::bucket_has(InodeId id, size_t version) const
 void Tree::check_saved(const Promise &promise, const Entry &entry, bool is_unchanged)
 {
     const Inode &inode = reference_.inodes[entry.inode];
-    const auto since_promise = [&](const auto &times) { return times.contains(entry.path) && times.at(entry.path) > promise.clock; };
+    const auto since_promise = [&](const auto &times) {
+        return times.contains(entry.path) && times.at(entry.path) > promise.clock;
+    };
     const bool is_directory = S_ISDIR(inode.mode);
     const auto object = run.bucket.find(is_directory ? entry.path + "/" : entry.path);
     const std::string what = text("fs persist ", promise.path, " has returned, but ", entry.path);
@@ -285,9 +322,10 @@ void Tree::check_saved(const Promise &promise, const Entry &entry, bool is_uncha
     if (since_promise(changed_at_)) {
         const size_t version = promise.versions.at(entry.inode);
 
-        if (S_ISREG(inode.mode) && !inode.was_linked && reference_.links(entry.inode) > 0 && version + 1 == inode.versions.size() &&
-            !bucket_has(entry.inode, version)) {
-            fail_at_origin("persist.renamed-file-missing", what + ", which was renamed meanwhile, has no object");
+        if (S_ISREG(inode.mode) && !inode.was_linked && reference_.links(entry.inode) > 0 &&
+            version + 1 == inode.versions.size() && !bucket_has(entry.inode, version)) {
+            fail_at_origin("persist.renamed-file-missing",
+                           what + ", which was renamed meanwhile, has no object");
         }
         return;
     }
@@ -300,7 +338,8 @@ void Tree::check_saved(const Promise &promise, const Entry &entry, bool is_uncha
     if (!is_directory && !identify(entry.path, object->second).inodes.contains(entry.inode)) {
         fail_at_origin("persist.object-old", what + " has an older object");
     } else if (is_unchanged && !keeps_mode(object->second, inode.mode)) {
-        fail_at_origin("persist.mode-old", text(what, " has an object of mode ", octal(stored_mode(object->second))));
+        fail_at_origin("persist.mode-old",
+                       text(what, " has an object of mode ", octal(stored_mode(object->second))));
     } else if (!is_directory) {
         stored_[entry.path].is_confirmed = true;
     }
@@ -313,7 +352,8 @@ void Tree::check_promise(const Promise &promise, bool is_unchanged)
         const size_t version = promise.versions.at(entry.inode);
 
         for (Tenure &tenure : reference_.tenures) {
-            tenure.is_gone_at_origin |= tenure.slot.first == entry.inode && tenure.until <= promise.clock;
+            tenure.is_gone_at_origin |=
+                tenure.slot.first == entry.inode && tenure.until <= promise.clock;
         }
         // Another link's object may lag, and may be renamed to here later.
         if (!inode.was_linked || promise.path == root) {
@@ -331,15 +371,22 @@ void Tree::check_promise(const Promise &promise, bool is_unchanged)
         if (!key.starts_with(promise.path + "/") || is_reserved(key)) {
             continue;
         }
-        if (key.ends_with('/') ? reference_.origin_candidates(parent_of(key), false).empty() : identify(key, object).inodes.empty()) {
-            fail_at_origin("persist.removed-object-stays", text("fs persist ", promise.path, " has returned, but the bucket still has an old ", key));
+        if (key.ends_with('/') ? reference_.origin_candidates(parent_of(key), false).empty()
+                               : identify(key, object).inodes.empty()) {
+            fail_at_origin("persist.removed-object-stays",
+                           text("fs persist ", promise.path,
+                                " has returned, but the bucket still has an old ", key));
         }
     }
 }
 
 void Tree::run_persist(const std::string &path, bool in_background)
 {
-    Promise promise = {path, reference_.clock, reference_.pending.empty() ? now() : reference_.pending.front().begin, {}, {}};
+    Promise promise = {path,
+                       reference_.clock,
+                       reference_.pending.empty() ? now() : reference_.pending.front().begin,
+                       {},
+                       {}};
     const bool may_wait = in_background || !handles_.empty() || run.fills_cache();
 
     for (const Entry &entry : reference_.entries()) {
@@ -351,11 +398,14 @@ void Tree::run_persist(const std::string &path, bool in_background)
 
     const auto wait = [this, promise, may_wait, in_background] {
         const Nanos limit = may_wait || run.faults.count() > 0 ? 40 * SECOND : 2 * MINUTE;
-        const CommandResult result = run.command({"fs", "persist", "--timeout", text(limit / SECOND, "s"), "/data/" + promise.path}, limit + 20 * SECOND, this);
+        const CommandResult result = run.command(
+            {"fs", "persist", "--timeout", text(limit / SECOND, "s"), "/data/" + promise.path},
+            limit + 20 * SECOND, this);
 
         if (result.status != 0 && !may_wait && run.faults.count() == 0) {
             fail("persist.fails", "fs persist has failed without any fault: " + result.output);
-        } else if (result.status == 0 && is_checked() && !run.faults.may_lose_unsynced(promise.oldest_change)) {
+        } else if (result.status == 0 && is_checked() &&
+                   !run.faults.may_lose_unsynced(promise.oldest_change)) {
             check_promise(promise, !in_background);
         }
         background_persists_ -= in_background ? 1 : 0;
@@ -370,7 +420,8 @@ void Tree::run_persist(const std::string &path, bool in_background)
 
 void Tree::persist(const Step &step)
 {
-    run_persist(step.variant % 2 == 0 ? root : choose(step.subject, 0).value_or(find(root)).path, false);
+    run_persist(step.variant % 2 == 0 ? root : choose(step.subject, 0).value_or(find(root)).path,
+                false);
 }
 
 // Only the root is sure to be the same directory when the command looks at it.
@@ -397,7 +448,8 @@ void Tree::status(const Step &step)
         return;
     }
     if (state == "PERSISTED" && !bucket_has(file->inode, inode.published)) {
-        mismatch("status.unsaved-file-saved", text("fs stat calls ", file->path, " PERSISTED, but no object has its bytes"));
+        mismatch("status.unsaved-file-saved",
+                 text("fs stat calls ", file->path, " PERSISTED, but no object has its bytes"));
     } else if (state == "LOST" && !run.faults.cluster_disturbed(begin - MINUTE)) {
         mismatch("status.sound-file-lost", text("fs stat calls ", file->path, " LOST"));
     }

@@ -7,8 +7,10 @@
 
 #include "tree.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // Changes reach the journal after 40 ms; the rest is for a loaded machine.
 constexpr Nanos JOURNALED = 10 * SECOND;
@@ -31,7 +33,9 @@ bool Tree::may_lose(const Change &change) const
 // The change of the call in progress does not count.
 bool Tree::is_uncertain() const
 {
-    return std::ranges::any_of(reference_.pending, [this](const Change &change) { return change.end != NEVER && may_lose(change); });
+    return std::ranges::any_of(reference_.pending, [this](const Change &change) {
+        return change.end != NEVER && may_lose(change);
+    });
 }
 
 // A call that waited while its own path was taken back may have changed anything. That can't happen
@@ -39,7 +43,8 @@ bool Tree::is_uncertain() const
 void Tree::note_call_in_doubt(const Caller &caller)
 {
     const auto undermines_call = [&](const Change &change) {
-        return change.end != NEVER && may_lose(change) && (caller.is_alive() || change.node != caller.node);
+        return change.end != NEVER && may_lose(change) &&
+               (caller.is_alive() || change.node != caller.node);
     };
 
     if (std::ranges::any_of(reference_.pending, undermines_call)) {
@@ -95,12 +100,14 @@ std::map<Slot, InodeId> Tree::identify_names(const Image &image)
             const Inode *inode = candidate == NO_INODE ? nullptr : &reference_.inodes[candidate];
 
             if (inode != nullptr && (inode->mode & S_IFMT) == (found.attributes.mode & S_IFMT) &&
-                (inode->number == found.attributes.inode || (inode->number == 0 && id == NO_INODE))) {
+                (inode->number == found.attributes.inode ||
+                 (inode->number == 0 && id == NO_INODE))) {
                 id = candidate;
             }
         }
         if (id == NO_INODE) {
-            const std::string message = text("after the faults, ", path, " is inode ", found.attributes.inode, ", which no step explains");
+            const std::string message = text("after the faults, ", path, " is inode ",
+                                             found.attributes.inode, ", which no step explains");
 
             if (ever_stored_.contains(path)) {
                 fail_at_origin("origin.removed-name-returns", message);
@@ -110,8 +117,10 @@ std::map<Slot, InodeId> Tree::identify_names(const Image &image)
         }
 
         Inode &inode = reference_.inodes[id];
-        if (!std::ranges::contains(allowed_values({id, ""}, static_cast<int>(inode.mode)), static_cast<int>(found.attributes.mode))) {
-            fail("durable.mode-lost", text("after the faults, ", path, " has mode ", octal(found.attributes.mode)));
+        if (!std::ranges::contains(allowed_values({id, ""}, static_cast<int>(inode.mode)),
+                                   static_cast<int>(found.attributes.mode))) {
+            fail("durable.mode-lost",
+                 text("after the faults, ", path, " has mode ", octal(found.attributes.mode)));
         }
         inode.mode = found.attributes.mode;
         inode.number = found.attributes.inode;
@@ -127,17 +136,21 @@ void Tree::check_survivors(const std::map<Slot, InodeId> &observed)
 
     for (const auto &[slot, inode] : observed) {
         if (++links[inode] > 1 && !reference_.inodes[inode].was_linked) {
-            fail("durable.name-doubled", text("after the faults, inode ", reference_.inodes[inode].number, " has two names"));
+            fail("durable.name-doubled", text("after the faults, inode ",
+                                              reference_.inodes[inode].number, " has two names"));
         }
     }
     for (const Entry &entry : reference_.entries()) {
         const auto may_lose_inode = [&](const Change &change) {
             return may_lose(change) && std::ranges::contains(change.born_or_removed, entry.inode);
         };
-        const bool lacks_name = entry.inode != ROOT_INODE && links.contains(entry.slot.first) && !observed.contains(entry.slot) &&
-                                !std::ranges::contains(allowed_values(entry.slot, entry.inode), NO_INODE);
+        const bool lacks_name =
+            entry.inode != ROOT_INODE && links.contains(entry.slot.first) &&
+            !observed.contains(entry.slot) &&
+            !std::ranges::contains(allowed_values(entry.slot, entry.inode), NO_INODE);
 
-        if (lacks_name || (!links.contains(entry.inode) && links.contains(entry.slot.first) && std::ranges::none_of(reference_.pending, may_lose_inode))) {
+        if (lacks_name || (!links.contains(entry.inode) && links.contains(entry.slot.first) &&
+                           std::ranges::none_of(reference_.pending, may_lose_inode))) {
             fail("durable.name-lost", text("after the faults, ", entry.path, " is gone"));
         }
     }
@@ -207,9 +220,11 @@ void Tree::remove_lost_file(const std::string &path)
     if (inode.at_syncfs) {
         report("durable.syncfs-ignored", path + " is lost, although syncfs has returned");
     } else if (inode.content.is_first_byte_exact()) {
-        report("durable.unsynced-edit-loses-file", path + " is lost, although only a part of it was changed after its fsync");
+        report("durable.unsynced-edit-loses-file",
+               path + " is lost, although only a part of it was changed after its fsync");
     } else if (run.bucket.contains(path)) {
-        report("durable.lost-file-hides-object", path + " is lost, and the mount does not fall back to its object");
+        report("durable.lost-file-hides-object",
+               path + " is lost, and the mount does not fall back to its object");
     }
     while (find(path).inode != NO_INODE && is_checked() && !remove(0, entry)) {
         recover();

@@ -4,7 +4,8 @@
 
 #include <algorithm>
 
-namespace model {
+namespace model
+{
 
 MemoryFiles::MemoryFiles(Defect its_defect) : defect(its_defect)
 {
@@ -12,7 +13,8 @@ MemoryFiles::MemoryFiles(Defect its_defect) : defect(its_defect)
 
 std::shared_ptr<Node> MemoryFiles::create(const std::string &path, uint32_t mode, std::string bytes)
 {
-    const auto closed = S_ISREG(mode) && bytes.empty() ? nullptr : std::make_shared<const std::string>(bytes);
+    const auto closed =
+        S_ISREG(mode) && bytes.empty() ? nullptr : std::make_shared<const std::string>(bytes);
 
     return names[path] = std::make_shared<Node>(mode, ++numbers_, std::move(bytes), closed);
 }
@@ -76,7 +78,8 @@ void MemoryFiles::write_back(const std::string &foreign_key)
     };
     const auto delete_unwanted = [&] {
         for (const auto &[key, object] : std::map(objects_)) {
-            if (!wanted.contains(key) && (defect != Defect::ForgetsDeletes || key.contains(".goosefs"))) {
+            if (!wanted.contains(key) &&
+                (defect != Defect::ForgetsDeletes || key.contains(".goosefs"))) {
                 change(key, std::nullopt);
             }
         }
@@ -84,7 +87,8 @@ void MemoryFiles::write_back(const std::string &foreign_key)
 
     for (const auto &[path, node] : names) {
         if (node->closed != nullptr) {
-            wanted[path + (S_ISDIR(node->mode) ? "/" : "")] = {node->closed, {{"mode", std::to_string(node->mode)}}};
+            wanted[path + (S_ISDIR(node->mode) ? "/" : "")] = {
+                node->closed, {{"mode", std::to_string(node->mode)}}};
         } else if (objects_.contains(path)) {
             wanted[path] = objects_[path]; // until the file that replaces it is closed
         }
@@ -99,11 +103,16 @@ void MemoryFiles::write_back(const std::string &foreign_key)
             continue;
         }
         // In a swap, the former object is the only copy of a file that has yet to get its new key.
-        if (former.bytes != object.bytes && std::ranges::any_of(wanted, [&](const auto &other) { return other.second.bytes == former.bytes; })) {
-            change(key.substr(0, key.find('/')) + "/.goosefs-moved-" + std::to_string(++numbers_), former);
+        if (former.bytes != object.bytes && std::ranges::any_of(wanted, [&](const auto &other) {
+                return other.second.bytes == former.bytes;
+            })) {
+            change(key.substr(0, key.find('/')) + "/.goosefs-moved-" + std::to_string(++numbers_),
+                   former);
         }
         if (defect == Defect::UploadsHalf) {
-            change(key, Object{std::make_shared<const std::string>(*object.bytes, 0, object.bytes->size() / 2), object.metadata});
+            change(key, Object{std::make_shared<const std::string>(*object.bytes, 0,
+                                                                   object.bytes->size() / 2),
+                               object.metadata});
         }
         change(key, object);
     }

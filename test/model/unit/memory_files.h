@@ -6,7 +6,8 @@
 
 #include "../world.h"
 
-namespace model {
+namespace model
+{
 
 enum class Defect : uint8_t {
     None,
@@ -38,7 +39,8 @@ struct Lock {
     bool is_exclusive;
 };
 
-class MemoryFiles : public Bucket {
+class MemoryFiles : public Bucket
+{
   public:
     explicit MemoryFiles(Defect its_defect);
 
@@ -63,6 +65,7 @@ class MemoryFiles : public Bucket {
 };
 
 // It dies when `*boot` changes.
-std::unique_ptr<Program> new_memory_program(World &world, MemoryFiles &files, int node, uint32_t uid, const int *boot);
+std::unique_ptr<Program> new_memory_program(World &world, MemoryFiles &files, int node,
+                                            uint32_t uid, const int *boot);
 
 } // namespace model

@@ -8,10 +8,13 @@
 
 #include "memory_files.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
-class MemoryProgram : public Program {
+class MemoryProgram : public Program
+{
   public:
     MemoryProgram(World &world, MemoryFiles &files, int node, uint32_t uid, const int *boot)
         : world_(world), files_(files), node_(node), uid_(uid), boot_(boot), first_boot_(*boot)
@@ -41,7 +44,8 @@ class MemoryProgram : public Program {
         if (file == nullptr && ((flags & O_CREAT) == 0 || !has_parent(path))) {
             return -ENOENT;
         }
-        if (file != nullptr && !may_open(path, (flags & O_ACCMODE) == O_RDONLY ? S_IROTH : S_IWOTH)) {
+        if (file != nullptr &&
+            !may_open(path, (flags & O_ACCMODE) == O_RDONLY ? S_IROTH : S_IWOTH)) {
             return -EACCES;
         }
 
@@ -66,7 +70,8 @@ class MemoryProgram : public Program {
     int64_t pread(int fd, int64_t offset, int64_t length, std::string &bytes) override
     {
         const Node &file = *use(fd).file;
-        const bool is_stale = files_.defect == Defect::StaleRead && node_ == 2 && file.closed_before != nullptr;
+        const bool is_stale =
+            files_.defect == Defect::StaleRead && node_ == 2 && file.closed_before != nullptr;
         const std::string &source = is_stale ? *file.closed_before : file.bytes;
 
         bytes = source.substr(std::min<size_t>(offset, source.size()), length);
@@ -105,7 +110,8 @@ class MemoryProgram : public Program {
         OpenFile &opened = use(fd);
 
         if (std::exchange(opened.is_dirty, false)) {
-            opened.file->closed_before = std::exchange(opened.file->closed, std::make_shared<const std::string>(opened.file->bytes));
+            opened.file->closed_before = std::exchange(
+                opened.file->closed, std::make_shared<const std::string>(opened.file->bytes));
         }
         return done();
     }
@@ -122,7 +128,9 @@ class MemoryProgram : public Program {
 
     int flock(int fd, int operation) override
     {
-        const int type = (operation & LOCK_UN) != 0 ? F_UNLCK : (operation & LOCK_EX) != 0 ? F_WRLCK : F_RDLCK;
+        const int type = (operation & LOCK_UN) != 0   ? F_UNLCK
+                         : (operation & LOCK_EX) != 0 ? F_WRLCK
+                                                      : F_RDLCK;
 
         return lock_range(fd, type, -1, 0, (operation & LOCK_NB) == 0);
     }
@@ -132,11 +140,14 @@ class MemoryProgram : public Program {
     {
         const Lock wanted = {&use(fd), node_, open_.at(fd).file.get(), start, type == F_WRLCK};
         const auto conflicts = [&](const Lock &lock) {
-            return lock.file == wanted.file && lock.start == start && (lock.is_exclusive || wanted.is_exclusive) &&
+            return lock.file == wanted.file && lock.start == start &&
+                   (lock.is_exclusive || wanted.is_exclusive) &&
                    (files_.defect != Defect::LocksOfOneNode || lock.node == node_);
         };
 
-        std::erase_if(files_.locks, [&](const Lock &lock) { return lock.owner == wanted.owner && lock.start == start; });
+        std::erase_if(files_.locks, [&](const Lock &lock) {
+            return lock.owner == wanted.owner && lock.start == start;
+        });
         while (type != F_UNLCK && std::ranges::any_of(files_.locks, conflicts)) {
             if (!wait) {
                 return -EAGAIN;
@@ -189,7 +200,9 @@ class MemoryProgram : public Program {
 
     int symlink(const std::string &target, const std::string &path) override
     {
-        return look_up(path) != nullptr && files_.defect != Defect::IgnoresExclusive ? -EEXIST : add(path, S_IFLNK | 0777, target);
+        return look_up(path) != nullptr && files_.defect != Defect::IgnoresExclusive
+                   ? -EEXIST
+                   : add(path, S_IFLNK | 0777, target);
     }
 
     int readlink(const std::string &path, std::string &target) override
@@ -265,7 +278,8 @@ class MemoryProgram : public Program {
     [[nodiscard]] bool may_open(const std::string &path, uint32_t bit) const
     {
         return uid_ == 0 || files_.defect == Defect::IgnoresModes ||
-               ((files_.find(path)->mode & bit) != 0 && (!path.contains('/') || may_open(path.substr(0, path.rfind('/')), S_IXOTH)));
+               ((files_.find(path)->mode & bit) != 0 &&
+                (!path.contains('/') || may_open(path.substr(0, path.rfind('/')), S_IXOTH)));
     }
 
     int describe(const std::shared_ptr<Node> &file, Attributes &attributes) const
@@ -273,8 +287,10 @@ class MemoryProgram : public Program {
         if (file == nullptr) {
             return -ENOENT;
         }
-        const auto links = std::ranges::count_if(files_.names, [&](const auto &name) { return name.second == file; });
-        attributes = {file->mode, 0, static_cast<uint32_t>(links), file->number, std::ssize(file->bytes)};
+        const auto links = std::ranges::count_if(
+            files_.names, [&](const auto &name) { return name.second == file; });
+        attributes = {file->mode, 0, static_cast<uint32_t>(links), file->number,
+                      std::ssize(file->bytes)};
         return 0;
     }
 
@@ -323,7 +339,8 @@ int MemoryProgram::rename(const std::string &from, const std::string &to, unsign
     if (to.starts_with(from + "/") || from.starts_with(to + "/")) {
         return -EINVAL;
     }
-    if (replaces && (flags == RENAME_NOREPLACE || S_ISDIR(source->mode) != S_ISDIR(target->mode) || !files_.names_in(to).empty())) {
+    if (replaces && (flags == RENAME_NOREPLACE || S_ISDIR(source->mode) != S_ISDIR(target->mode) ||
+                     !files_.names_in(to).empty())) {
         return -EEXIST;
     }
 
@@ -343,7 +360,8 @@ int MemoryProgram::rename(const std::string &from, const std::string &to, unsign
 
 } // namespace
 
-std::unique_ptr<Program> new_memory_program(World &world, MemoryFiles &files, int node, uint32_t uid, const int *boot)
+std::unique_ptr<Program> new_memory_program(World &world, MemoryFiles &files, int node,
+                                            uint32_t uid, const int *boot)
 {
     return std::make_unique<MemoryProgram>(world, files, node, uid, boot);
 }

@@ -9,11 +9,14 @@
 #include "../runner.h"
 #include "memory_files.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 // Its tasks are coroutines on a clock that jumps to the next one's time.
-class MemoryWorld : public World {
+class MemoryWorld : public World
+{
   public:
     explicit MemoryWorld(Defect defect) : files_(defect)
     {
@@ -48,12 +51,14 @@ class MemoryWorld : public World {
 
     void spawn(std::function<void()> function) override
     {
-        Task &task = tasks_.emplace_back(std::move(function), std::make_unique_for_overwrite<char[]>(STACK));
+        Task &task =
+            tasks_.emplace_back(std::move(function), std::make_unique_for_overwrite<char[]>(STACK));
 
         getcontext(&task.context);
         task.context.uc_stack = {task.stack.get(), 0, STACK};
         task.context.uc_link = &scheduler_;
-        makecontext(&task.context, [] { instance->running_->function(); }, 0);
+        makecontext(
+            &task.context, [] { instance->running_->function(); }, 0);
         ready_.emplace(now_, &task);
     }
 
@@ -71,8 +76,9 @@ class MemoryWorld : public World {
     {
         sleep(MILLISECOND);
         const bool waits = std::ranges::any_of(files_.names, [&](const auto &name) {
-                               return ("/data/" + name.first).starts_with(arguments.back()) && name.second->closed == nullptr;
-                           });
+            return ("/data/" + name.first).starts_with(arguments.back()) &&
+                   name.second->closed == nullptr;
+        });
         if (arguments[1] == "stat") {
             return {0, waits ? "NOT_PERSISTED" : "PERSISTED"};
         }
@@ -134,14 +140,23 @@ class MemoryWorld : public World {
 
 Platform platform_with(Defect defect)
 {
-    return {"memory", true, MINUTE, 2 * MINUTE, 1 << 20,
-            [defect](const Setup &, const std::function<void(World &)> &body) { (new MemoryWorld(defect))->run(body); }};
+    return {"memory",
+            true,
+            MINUTE,
+            2 * MINUTE,
+            1 << 20,
+            [defect](const Setup &, const std::function<void(World &)> &body) {
+                (new MemoryWorld(defect))->run(body);
+            }};
 }
 
 // Like the product, this world uploads what a dead writer has left.
 Runner::Options runner_options()
 {
-    return {{"origin.unfinished-replaces-whole"}, testing::TempDir() + "model_test-" + std::to_string(getpid()), 1, false};
+    return {{"origin.unfinished-replaces-whole"},
+            testing::TempDir() + "model_test-" + std::to_string(getpid()),
+            1,
+            false};
 }
 
 Result run(Runner &runner, const Plan &plan)
@@ -150,7 +165,8 @@ Result run(Runner &runner, const Plan &plan)
     return runner.wait();
 }
 
-class Model : public testing::Test {
+class Model : public testing::Test
+{
     void TearDown() override
     {
         std::filesystem::remove_all(runner_options().directory);
@@ -179,14 +195,17 @@ TEST_F(Model, APlanParsesFromItsText)
 
     ASSERT_EQ(parse_plan(print_plan(plan), parsed), "");
     EXPECT_EQ(run(runner, parsed).history, run(runner, plan).history);
-    EXPECT_EQ(parse_plan("cache 1\nactor tree t ASYNC_THROUGH\nstep 1 0 fly 0 0 0 0 0", parsed), "line 3 is malformed: step 1 0 fly 0 0 0 0 0");
+    EXPECT_EQ(parse_plan("cache 1\nactor tree t ASYNC_THROUGH\nstep 1 0 fly 0 0 0 0 0", parsed),
+              "line 3 is malformed: step 1 0 fly 0 0 0 0 0");
 }
 
 TEST_F(Model, ReportsARunThatCrashes)
 {
     Platform platform = platform_with(Defect::None);
 
-    platform.run = [](const model::Setup &, const std::function<void(World &)> &) { raise(SIGKILL); };
+    platform.run = [](const model::Setup &, const std::function<void(World &)> &) {
+        raise(SIGKILL);
+    };
     Runner runner(platform, runner_options());
     EXPECT_EQ(run(runner, generate_plan(1, platform)).violation, "run.crashed");
 }
@@ -197,9 +216,12 @@ TEST(Content, NamesWrongBytes)
 
     content.write(0, 100, 7);
     EXPECT_TRUE(content.allows(pattern(7, 0, 100)));
-    EXPECT_EQ(content.difference(pattern(7, 0, 40) + pattern(9, 40, 60)), "100 bytes, at offset 40 write 9 instead of write 7");
-    EXPECT_EQ(content.difference(pattern(7, 8, 100)), "100 bytes, at offset 0 write 7, moved by -8 instead of write 7");
-    EXPECT_EQ(content.difference(std::string(50, '\0')), "50 bytes instead of 100, at offset 0 zeros instead of write 7");
+    EXPECT_EQ(content.difference(pattern(7, 0, 40) + pattern(9, 40, 60)),
+              "100 bytes, at offset 40 write 9 instead of write 7");
+    EXPECT_EQ(content.difference(pattern(7, 8, 100)),
+              "100 bytes, at offset 0 write 7, moved by -8 instead of write 7");
+    EXPECT_EQ(content.difference(std::string(50, '\0')),
+              "50 bytes instead of 100, at offset 0 zeros instead of write 7");
 }
 
 struct Case {
@@ -209,7 +231,9 @@ struct Case {
     const char *violation;
 };
 
-class Defects : public Model, public testing::WithParamInterface<Case> {};
+class Defects : public Model, public testing::WithParamInterface<Case>
+{
+};
 
 TEST_P(Defects, AreFoundAndShrunk)
 {
@@ -220,7 +244,8 @@ TEST_P(Defects, AreFoundAndShrunk)
     for (uint64_t seed = 1; seed <= 100 && result.violation != GetParam().violation; seed++) {
         Plan plan = generate_plan(seed, platform);
 
-        std::erase_if(plan.actors, [](const Actor &actor) { return actor.scenario != GetParam().scenario; });
+        std::erase_if(plan.actors,
+                      [](const Actor &actor) { return actor.scenario != GetParam().scenario; });
         result = run(runner, plan);
     }
     ASSERT_EQ(result.violation, GetParam().violation);
@@ -236,18 +261,20 @@ TEST_P(Defects, AreFoundAndShrunk)
 
 INSTANTIATE_TEST_SUITE_P(
     Model, Defects,
-    testing::Values(Case{"StaleRead", Defect::StaleRead, "tree", "read.old-version"},
-                    Case{"StaleValue", Defect::StaleRead, "locks", "lock.update-lost"},
-                    Case{"LocksOfOneNode", Defect::LocksOfOneNode, "locks", "lock.held-twice"},
-                    Case{"LosesSyncedBytes", Defect::LosesSyncedBytes, "tree", "read.wrong-size"},
-                    Case{"DeletesFirst", Defect::DeletesFirst, "tree", "origin.last-copy-deleted"},
-                    Case{"ForgetsDeletes", Defect::ForgetsDeletes, "tree", "persist.removed-object-stays"},
-                    Case{"UploadsHalf", Defect::UploadsHalf, "replace", "origin.wrong-bytes"},
-                    Case{"UploadsUnfinished", Defect::UploadsHalf, "tree", "origin.unfinished-upload"},
-                    Case{"OverwritesOthers", Defect::OverwritesOthers, "other-tool", "other-tool.object-overwritten"},
-                    Case{"IgnoresModes", Defect::IgnoresModes, "tree", "access.granted"},
-                    Case{"RepeatsAppends", Defect::RepeatsAppends, "log", "origin.wrong-bytes"},
-                    Case{"IgnoresExclusive", Defect::IgnoresExclusive, "names", "name.race-has-no-order"}),
+    testing::Values(
+        Case{"StaleRead", Defect::StaleRead, "tree", "read.old-version"},
+        Case{"StaleValue", Defect::StaleRead, "locks", "lock.update-lost"},
+        Case{"LocksOfOneNode", Defect::LocksOfOneNode, "locks", "lock.held-twice"},
+        Case{"LosesSyncedBytes", Defect::LosesSyncedBytes, "tree", "read.wrong-size"},
+        Case{"DeletesFirst", Defect::DeletesFirst, "tree", "origin.last-copy-deleted"},
+        Case{"ForgetsDeletes", Defect::ForgetsDeletes, "tree", "persist.removed-object-stays"},
+        Case{"UploadsHalf", Defect::UploadsHalf, "replace", "origin.wrong-bytes"},
+        Case{"UploadsUnfinished", Defect::UploadsHalf, "tree", "origin.unfinished-upload"},
+        Case{"OverwritesOthers", Defect::OverwritesOthers, "other-tool",
+             "other-tool.object-overwritten"},
+        Case{"IgnoresModes", Defect::IgnoresModes, "tree", "access.granted"},
+        Case{"RepeatsAppends", Defect::RepeatsAppends, "log", "origin.wrong-bytes"},
+        Case{"IgnoresExclusive", Defect::IgnoresExclusive, "names", "name.race-has-no-order"}),
     [](const auto &each) { return each.param.name; });
 
 } // namespace
