@@ -4,7 +4,8 @@
 
 #include "world.h"
 
-namespace model {
+namespace model
+{
 
 constexpr Nanos NEVER = INT64_MAX / 2;
 constexpr unsigned ALL_NODES = (1U << NODES) - 1;
@@ -12,7 +13,8 @@ constexpr unsigned ALL_MASTERS = ((1U << MASTERS) - 1) << NODES;
 
 bool is_of_store(FaultKind kind);
 
-class FaultLog {
+class FaultLog
+{
   public:
     explicit FaultLog(const World &world);
 
@@ -27,6 +29,8 @@ class FaultLog {
 
     // The nodes whose worker everyone has been able to reach and write to since then.
     [[nodiscard]] unsigned sound_workers(Nanos since) const;
+    // Some node has lost its mount, with the open files of its programs.
+    [[nodiscard]] bool has_lost_mount() const;
     // A fault of a process, machine or network lasted into this interval.
     [[nodiscard]] bool cluster_disturbed(Nanos from, Nanos to = NEVER) const;
     [[nodiscard]] bool store_disturbed(Nanos from, Nanos to = NEVER) const;

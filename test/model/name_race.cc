@@ -8,8 +8,10 @@
 
 #include "scenario.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr uint32_t NAMES = 3;
 constexpr const char *DIRECTORY = "directory";
@@ -60,7 +62,8 @@ bool can_explain(const std::vector<Call> &calls, const State &from, const State 
         std::vector<Call> rest = calls;
 
         rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(i));
-        if (std::ranges::none_of(rest, [&](const Call &other) { return other.end < calls[i].begin; }) &&
+        if (std::ranges::none_of(rest,
+                                 [&](const Call &other) { return other.end < calls[i].begin; }) &&
             apply(calls[i], state) && can_explain(rest, state, to)) {
             return true;
         }
@@ -68,7 +71,8 @@ bool can_explain(const std::vector<Call> &calls, const State &from, const State 
     return calls.empty() && from == to;
 }
 
-class NameRace : public Scenario {
+class NameRace : public Scenario
+{
   public:
     using Scenario::Scenario;
 
@@ -77,11 +81,8 @@ class NameRace : public Scenario {
     void check_mount(int node) override;
 
   private:
-    void check_change(const BucketChange &, const std::optional<Object> &) override
-    {
-        // Any of the names may come and go. The ending compares the bucket with the mounts.
-    }
-
+    void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
+    void fail_unexplained(const std::string &name, const std::string &message);
     [[nodiscard]] std::string path_of(uint32_t name) const;
     [[nodiscard]] bool is_state_known() const;
     Call choose_call(uint64_t number, bool only_links);
@@ -91,7 +92,27 @@ class NameRace : public Scenario {
     std::string directory_; // empty after a call whose effect is unknown
     Nanos created_ = 0;
     State state_;
+    std::set<std::pair<std::string, std::string>> deleted_; // keys and their bytes
+    bool has_object_returned_ = false;
 };
+
+// Any of the names may come and go, so only the ending compares the bucket with the mounts.
+void NameRace::check_change(const BucketChange &change, const std::optional<Object> &previous)
+{
+    if (!change.object) {
+        deleted_.emplace(change.key, *previous->bytes);
+    } else if (deleted_.contains({change.key, *change.object->bytes})) {
+        has_object_returned_ = true;
+    }
+}
+
+void NameRace::fail_unexplained(const std::string &name, const std::string &message)
+{
+    if (has_object_returned_ && run.faults.may_have_lost_answers()) {
+        fail_at_origin("origin.removed-name-returns", message);
+    }
+    fail(name, message);
+}
 
 std::string NameRace::path_of(uint32_t name) const
 {
@@ -105,10 +126,12 @@ bool NameRace::is_state_known() const
 
 Call NameRace::choose_call(uint64_t number, bool only_links)
 {
-    constexpr Kind OF_LINKS[] = {Kind::Symlink, Kind::Symlink, Kind::Unlink, Kind::Rename, Kind::Readlink};
+    constexpr Kind OF_LINKS[] = {Kind::Symlink, Kind::Symlink, Kind::Unlink, Kind::Rename,
+                                 Kind::Readlink};
     Call call;
 
-    call.kind = only_links ? OF_LINKS[number % std::size(OF_LINKS)] : static_cast<Kind>(number % static_cast<uint64_t>(Kind::Count));
+    call.kind = only_links ? OF_LINKS[number % std::size(OF_LINKS)]
+                           : static_cast<Kind>(number % static_cast<uint64_t>(Kind::Count));
     call.name = number / 35 % 5 % NAMES;
     call.other = (call.name + 1 + number / 175 % (NAMES - 1)) % NAMES;
     call.value = call.kind == Kind::Symlink  ? text("target-", run.new_write())
@@ -130,7 +153,9 @@ void NameRace::make(Call &call, int node)
     case Kind::Mkdir: call.result = program->mkdir(path); break;
     case Kind::Unlink: call.result = program->unlink(path); break;
     case Kind::Rmdir: call.result = program->rmdir(path); break;
-    case Kind::Rename: call.result = program->rename(path, path_of(call.other), RENAME_NOREPLACE); break;
+    case Kind::Rename:
+        call.result = program->rename(path, path_of(call.other), RENAME_NOREPLACE);
+        break;
     default: call.result = program->readlink(path, call.value); break;
     }
     call.end = now();
@@ -152,7 +177,9 @@ int NameRace::look(Caller &caller, State &state)
     for (uint32_t name = 0; name < NAMES; name++) {
         const Found &found = image[path_of(name)];
 
-        state[name] = S_ISDIR(found.attributes.mode) ? DIRECTORY : S_ISREG(found.attributes.mode) ? PLAIN_FILE : found.bytes;
+        state[name] = S_ISDIR(found.attributes.mode)   ? DIRECTORY
+                      : S_ISREG(found.attributes.mode) ? PLAIN_FILE
+                                                       : found.bytes;
     }
     return result;
 }
@@ -171,7 +198,8 @@ void NameRace::step(const Step &step)
         }
     }
 
-    uint64_t bits = (uint64_t{step.target} << 32 | step.variant << 10 | step.subject) * 0x9e3779b97f4a7c15;
+    uint64_t bits =
+        (uint64_t{step.target} << 32 | step.variant << 10 | step.subject) * 0x9e3779b97f4a7c15;
     std::vector<Call> calls(2 + step.variant % 4);
     std::vector<std::function<void()>> tasks;
     for (Call &call : calls) {
@@ -185,13 +213,16 @@ void NameRace::step(const Step &step)
 
     const auto program = caller(step.node);
     State after;
-    const bool has_failure = std::ranges::any_of(calls, [](const Call &call) { return is_failure(call.result); });
+    const bool has_failure =
+        std::ranges::any_of(calls, [](const Call &call) { return is_failure(call.result); });
     const int result = has_failure ? DIED : look(*program, after);
     if (!is_state_known() || !succeeded(*program, result)) {
         directory_.clear();
     } else if (!can_explain(calls, state_, after)) {
-        fail_at_origin("name.race-has-no-order", text("no order of the last ", calls.size(), " calls leads from [", state_[0], ", ", state_[1], ", ",
-                                            state_[2], "] to [", after[0], ", ", after[1], ", ", after[2], "]"));
+        fail_unexplained("name.race-has-no-order",
+                         text("no order of the last ", calls.size(), " calls leads from [",
+                              state_[0], ", ", state_[1], ", ", state_[2], "] to [", after[0], ", ",
+                              after[1], ", ", after[2], "]"));
     }
     state_ = after;
 }
@@ -205,8 +236,11 @@ void NameRace::check_mount(int node)
 {
     State state;
 
-    if (is_state_known() && insist(node, [&](Caller &program) { return look(program, state); }) && state != state_) {
-        fail_at_origin("name.changes-by-itself", text("node ", node, " has other names in ", directory_, " than the last race has left"));
+    if (is_state_known() && insist(node, [&](Caller &program) { return look(program, state); }) &&
+        state != state_) {
+        fail_unexplained("name.changes-by-itself",
+                         text("node ", node, " has other names in ", directory_,
+                              " than the last race has left"));
     }
 }
 
