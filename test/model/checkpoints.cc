@@ -36,6 +36,7 @@ class Checkpoints : public Scenario
     int save(Caller &caller, const Step &step);
     int restore(Caller &caller);
 
+    std::set<std::string> deleted_keys_;
     const std::string latest_ = root + "/latest";
     std::map<int, Checkpoint> checkpoints_; // by the step that has written them
     int newest_ = 0;                        // whose calls have all succeeded
@@ -146,6 +147,14 @@ void Checkpoints::check_change(const BucketChange &change, const std::optional<O
 {
     const std::string named = change.object && change.key == latest_ ? *change.object->bytes : "";
     std::string broken;
+
+    // The job never uses a name again, except for `latest`.
+    if (!change.object) {
+        deleted_keys_.insert(change.key);
+    } else if (change.key != latest_ && deleted_keys_.contains(change.key) &&
+               run.faults.may_have_lost_answers()) {
+        fail_at_origin("origin.removed-name-returns", change.key + " is back after its deletion");
+    }
 
     for (auto &[number, checkpoint] : checkpoints_) {
         const std::string marker = checkpoint.directory + "/_SUCCESS";

@@ -149,6 +149,19 @@ bool read_known_faults(Options &options, const Platform &platform, std::set<std:
     return true;
 }
 
+std::string report_of(const Result &result)
+{
+    return text("FAILED seed ", result.plan.seed, ": ", result.violation, ": ", result.message);
+}
+
+void save(const Result &result)
+{
+    std::filesystem::create_directories(result.directory);
+    std::ofstream(result.directory + "/plan") << print_plan(result.plan);
+    std::ofstream(result.directory + "/history") << result.history;
+    std::ofstream(result.directory + "/report") << report_of(result);
+}
+
 class Campaign
 {
   public:
@@ -183,17 +196,14 @@ void Campaign::report_failure(Result result)
 {
     if (options_.shrink_seconds > 0 && !options_.keeps_going) {
         printf("seed %ju: %s; shrinking\n", uintmax_t{result.plan.seed}, result.violation.c_str());
+        save(result); // in case a time limit ends this program first
         runner_.cancel();
         result = shrink(runner_, result, static_cast<Nanos>(options_.shrink_seconds) * SECOND);
     }
 
     const std::string plan = print_plan(result.plan);
-    const std::string report =
-        text("FAILED seed ", result.plan.seed, ": ", result.violation, ": ", result.message);
-    std::filesystem::create_directories(result.directory);
-    std::ofstream(result.directory + "/plan") << plan;
-    std::ofstream(result.directory + "/history") << result.history;
-    std::ofstream(result.directory + "/report") << report;
+    const std::string report = report_of(result);
+    save(result);
     if (options_.keeps_going) {
         printf("%s (%s)\n", report.substr(0, report.find('\n')).c_str(), result.directory.c_str());
         return;

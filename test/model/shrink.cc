@@ -112,6 +112,7 @@ class Shrinker
   private:
     Runner &runner_;
     const Nanos deadline_;
+    const std::string original_ = best.directory; // its files stay
 };
 
 bool Shrinker::try_cuts(const std::vector<Cut> &cuts)
@@ -140,7 +141,9 @@ bool Shrinker::try_cuts(const std::vector<Cut> &cuts)
             } else if (result.violation == best.violation) {
                 next = std::min(next, tried.at(print_plan(result.plan)));
             }
-            std::filesystem::remove_all(result.directory, ignored);
+            if (result.directory != original_) {
+                std::filesystem::remove_all(result.directory, ignored);
+            }
         }
     }
     return has_shrunk;

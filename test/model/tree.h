@@ -158,6 +158,7 @@ class Tree : public Scenario
 
     // tree_origin.cc
     void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
+    void check_return(const BucketChange &change, const std::optional<Object> &previous);
     void check_object(const BucketChange &change, const std::optional<Object> &previous);
     [[nodiscard]] Match judge(const Version &version, InodeId id) const;
     Stored identify(const std::string &key, const Object &object);
@@ -182,6 +183,7 @@ class Tree : public Scenario
     std::map<std::string, int64_t> changed_at_; // the clock when a path last lost its inode
     std::map<std::string, int64_t>
         vacated_at_; // the same, unless another file took it in that step
+    std::map<std::string, std::pair<Object, int64_t>> deleted_; // with the clock at that time
     std::set<std::string> exchanged_;
     std::set<std::string> ever_stored_;
     int background_persists_ = 0;

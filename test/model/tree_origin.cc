@@ -34,8 +34,8 @@ bool is_changed_since(const Inode &inode, const std::string &bytes)
         return version.is_finished && version.content.allows(bytes);
     });
 
-    return S_ISREG(inode.mode) &&
-           (saved == inode.versions.end() || saved + 1 != inode.versions.end());
+    return S_ISREG(inode.mode) && (!inode.content.allows(bytes) || saved == inode.versions.end() ||
+                                   saved + 1 != inode.versions.end());
 }
 
 } // namespace
@@ -212,6 +212,7 @@ void Tree::check_change(const BucketChange &change, const std::optional<Object> 
     for (std::string path = key; change.object && path != root; path = parent_of(path)) {
         ever_stored_.insert(path);
     }
+    check_return(change, previous);
     if (key.ends_with('/')) {
         const std::set<InodeId> live = reference_.origin_candidates(parent_of(key), false);
 
@@ -224,6 +225,21 @@ void Tree::check_change(const BucketChange &change, const std::optional<Object> 
         return;
     }
     check_object(change, previous);
+}
+
+// A deleted object comes back, although no step has given its file that name again.
+void Tree::check_return(const BucketChange &change, const std::optional<Object> &previous)
+{
+    const std::string path = change.key.ends_with('/') ? parent_of(change.key) : change.key;
+    const auto deleted = deleted_.find(change.key);
+
+    if (!change.object) {
+        deleted_[change.key] = {*previous, reference_.clock};
+    } else if (deleted != deleted_.end() && *deleted->second.first.bytes == *change.object->bytes &&
+               run.faults.may_have_lost_answers() && changed_at_.contains(path) &&
+               changed_at_[path] <= deleted->second.second && find(path).inode == NO_INODE) {
+        fail_at_origin("origin.removed-name-returns", change.key + " is back after its deletion");
+    }
 }
 
 void Tree::observe_aside(const BucketChange &change, const std::optional<Object> &previous)
