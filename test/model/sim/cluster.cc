@@ -9,6 +9,7 @@
 #include "disk.h"
 #include "network.h"
 #include "store.h"
+#include "volume.h"
 
 namespace sim
 {
@@ -27,6 +28,11 @@ constexpr Nanos RESTART_AFTER_CRASH = 10 * SECOND;
 std::string address_of(int number)
 {
     return model::format("10.0.0.{}", number + 1);
+}
+
+bool has_volume(const model::Setup &setup)
+{
+    return setup.origin == model::Origin::Directory;
 }
 
 std::string masters_at(int port)
@@ -59,6 +65,9 @@ std::string properties_of(const model::Setup &setup)
         {"goosefs.fuse.seccomp.enabled", "false"},
         {"goosefs.fuse.busy.poll", "0"},
     });
+    if (has_volume(setup)) {
+        properties["goosefs.underfs.local.roots"] = VOLUME_PARENT;
+    }
     if (const char *levels = std::getenv("GFS_SIM_LOG"); levels != nullptr) {
         properties["goosefs.log.level"] = levels;
     }
@@ -87,10 +96,15 @@ std::vector<std::string> mount_command(const model::Setup &setup)
     options.insert({{"goosefs.underfs.s3.endpoint", STORE_ENDPOINT},
                     {"goosefs.underfs.s3.access.key", "sim"},
                     {"goosefs.underfs.s3.secret.key", "sim"}});
+    if (has_volume(setup)) {
+        std::erase_if(options, [](const auto &option) { return option.first.contains(".s3."); });
+    }
     for (const auto &[name, value] : options) {
         words.insert(words.end(), {"--option", name + "=" + value});
     }
-    words.insert(words.end(), {"/data", model::format("s3://{}", STORE_BUCKET)});
+    words.insert(words.end(),
+                 {"/data", has_volume(setup) ? model::format("file://{}", VOLUME_PATH)
+                                             : model::format("s3://{}", STORE_BUCKET)});
     return words;
 }
 
@@ -139,6 +153,9 @@ void Cluster::install_machine(int number)
     install_file(*machine.disk, PROPERTIES, properties_of(setup_));
     for (const char *directory : {"/var/goosefs", "/run", "/tmp", MOUNT_POINT}) {
         install_directory(*machine.disk, directory);
+    }
+    if (has_volume(setup_)) {
+        mount_volume(*machine.disk);
     }
 }
 
@@ -203,7 +220,7 @@ std::unique_ptr<model::Program> Cluster::program(int node, uint32_t uid)
 
 model::Bucket &Cluster::bucket()
 {
-    return store_bucket();
+    return has_volume(setup_) ? volume_bucket() : store_bucket();
 }
 
 model::CommandResult Cluster::command(const std::vector<std::string> &arguments, Nanos limit)
@@ -309,9 +326,9 @@ void Cluster::end(FaultKind kind, int number)
 void Cluster::strike(const model::Fault &fault)
 {
     if (model::is_of_store(fault.kind)) {
-        begin_store_fault(fault);
+        (has_volume(setup_) ? begin_volume_fault : begin_store_fault)(fault);
         sim::sleep(fault.duration);
-        end_store_fault(fault);
+        (has_volume(setup_) ? end_volume_fault : end_store_fault)(fault);
         return;
     }
     if (fault.kind == FaultKind::Partition) {

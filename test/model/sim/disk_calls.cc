@@ -12,9 +12,11 @@
 
 #include "disk.h"
 #include "disk_tree.h"
+#include "volume.h"
 
 using namespace sim;
 using namespace sim::disk;
+using sim::volume::Call;
 
 // Defines a function of the C library by an expression whose value is a result or -errno. The pause
 // comes after the call has taken effect, so that a killed thread holds no inode.
@@ -31,12 +33,18 @@ using namespace sim::disk;
     DISK_CALL(result, name, __VA_ARGS__)                                                           \
     DISK_CALL(result, name##64, __VA_ARGS__)
 
+// The value of the expression, which is a request if the descriptor is one of the shared volume.
+// The driver reaches that volume only through descriptors.
+#define SERVED(kind, fd, name, ...)                                                                \
+    volume::call({Call::kind, inode_of(fd), name}, [&] { return __VA_ARGS__; })
+
 namespace
 {
 
-// These two apply the call to the inode, if there is one.
-template <typename Call, typename... Arguments>
-ssize_t on_path(Call call, int directory_fd, const char *path, int flags, Arguments... arguments)
+// These two apply the action to the inode, if there is one.
+template <typename Action, typename... Arguments>
+ssize_t on_path(Action action, int directory_fd, const char *path, int flags,
+                Arguments... arguments)
 {
     if ((flags & ~(AT_SYMLINK_NOFOLLOW | AT_EACCESS | AT_NO_AUTOMOUNT)) != 0) {
         unsupported(model::format("a call on {} with flags {:#x}", path, flags));
@@ -45,18 +53,18 @@ ssize_t on_path(Call call, int directory_fd, const char *path, int flags, Argume
     const Place place = resolve(
         directory_fd, path, (flags & AT_SYMLINK_NOFOLLOW) != 0 ? LastLink::Keep : LastLink::Follow);
     const int error = place.error_unless_found();
-    return error != 0 ? error : call(*place.inode, arguments...);
+    return error != 0 ? error : action(*place.inode, arguments...);
 }
 
-template <typename Call, typename... Arguments>
-ssize_t on_descriptor(Call call, int fd, Arguments... arguments)
+template <typename Action, typename... Arguments>
+ssize_t on_descriptor(Action action, int fd, Arguments... arguments)
 {
     // A counted reference would keep the file's pages for ever if the thread were killed in a sync.
     const DiskFile *file = file_as<DiskFile>(fd).get();
     if (file == nullptr) {
         return file_of(fd) == nullptr ? -EBADF : -EINVAL;
     }
-    return call(*file->inode, arguments...);
+    return action(*file->inode, arguments...);
 }
 
 int succeed(Inode & /*inode*/)
@@ -95,12 +103,30 @@ int change_mode(Inode &inode, mode_t mode)
     return 0;
 }
 
-int change_owner(Inode & /*inode*/, uid_t user, gid_t group)
+int change_owner(Inode &inode, uid_t user, gid_t group)
 {
-    if ((user != 0 && user != static_cast<uid_t>(-1)) ||
-        (group != 0 && group != static_cast<gid_t>(-1))) {
-        unsupported("a file that does not belong to root");
+    inode.user = user != static_cast<uid_t>(-1) ? user : inode.user;
+    inode.group = group != static_cast<gid_t>(-1) ? group : inode.group;
+    return 0;
+}
+
+int change_times(Inode &inode, const timespec *times)
+{
+    if (times == nullptr || times[1].tv_nsec == UTIME_NOW) {
+        inode.touch();
+    } else if (times[1].tv_nsec != UTIME_OMIT) {
+        inode.set_modified_at(times[1].tv_sec * SECOND + times[1].tv_nsec);
     }
+    return 0;
+}
+
+// It has only what the product asks for: which mount has the file.
+int get_mount(Inode &inode, struct statx *status)
+{
+    *status = {};
+    status->stx_mask = STATX_MNT_ID;
+    status->stx_mnt_id = volume::has(&inode) ? 2 : 1;
+    status->stx_attributes = inode.parent.lock().get() == &inode ? STATX_ATTR_MOUNT_ROOT : 0;
     return 0;
 }
 
@@ -121,6 +147,17 @@ ssize_t get_attribute(Inode &inode, const char *name, void *into, size_t size)
     }
     attribute->second.copy(static_cast<char *>(into), size);
     return std::ssize(attribute->second);
+}
+
+ssize_t list_attributes(Inode &inode, char *into, size_t size)
+{
+    std::string names;
+
+    for (const auto &[name, value] : inode.attributes) {
+        names += name + '\0';
+    }
+    names.copy(into, size);
+    return size != 0 && size < names.size() ? -ERANGE : std::ssize(names);
 }
 
 int set_attribute(Inode &inode, const char *name, const void *value, size_t size, int flags)
@@ -220,9 +257,27 @@ int open_unique(char *pattern, int flags)
     return fd;
 }
 
+int rename_entry(int from_fd, const char *from, int to_fd, const char *to, unsigned flags)
+{
+    return volume::call(
+        {Call::Rename, inode_of(from_fd), from, inode_of(to_fd), flags == RENAME_NOREPLACE},
+        [&] { return rename_at(from_fd, from, to_fd, to, flags); });
+}
+
+int link_entry(int from_fd, const char *from, int to_fd, const char *to, int flags)
+{
+    if (flags != 0) {
+        unsupported("linkat with flags");
+    }
+    return volume::call({Call::Link, inode_of(from_fd), from, inode_of(to_fd)},
+                        [&] { return link_at(from_fd, from, to_fd, to); });
+}
+
 int open_and_pause(int directory_fd, const char *path, int flags, mode_t mode)
 {
-    const int fd = open_at(directory_fd, path, flags, mode);
+    const int fd = volume::call(
+        {(flags & O_CREAT) != 0 ? Call::Create : Call::Lookup, inode_of(directory_fd), path},
+        [&] { return open_at(directory_fd, path, flags, mode); });
     maybe_pause();
     return libc_result(fd);
 }
@@ -305,7 +360,7 @@ SIM_LIBC(int, posix_fadvise64, (int fd, off_t offset, off_t length, int advice))
 DISK_CALL(int, __open64_2, (const char *path, int flags), (path, flags),
           open_at(AT_FDCWD, path, flags, 0))
 DISK_CALL(int, __openat64_2, (int fd, const char *path, int flags), (fd, path, flags),
-          open_at(fd, path, flags, 0))
+          SERVED(Lookup, fd, path, open_at(fd, path, flags, 0)))
 DISK_CALL(int, mkostemp64, (char *pattern, int flags), (pattern, flags),
           open_unique(pattern, flags))
 DISK_CALL(int, memfd_create, (const char *name, unsigned flags), (name, flags),
@@ -316,7 +371,12 @@ DISK_CALL(int, memfd_create, (const char *name, unsigned flags), (name, flags),
 DISK_CALL(int, mkdir, (const char *path, mode_t mode), (path, mode),
           create_at(AT_FDCWD, path, S_IFDIR | (mode & ALLPERMS)))
 DISK_CALL(int, mkdirat, (int fd, const char *path, mode_t mode), (fd, path, mode),
-          create_at(fd, path, S_IFDIR | (mode & ALLPERMS)))
+          SERVED(MakeName, fd, path, create_at(fd, path, S_IFDIR | (mode & ALLPERMS))))
+DISK_CALL(int, symlinkat, (const char *target, int fd, const char *path), (target, fd, path),
+          SERVED(MakeName, fd, path, create_at(fd, path, S_IFLNK | ACCESSPERMS, target)))
+DISK_CALL(int, linkat, (int from_fd, const char *from, int to_fd, const char *to, int flags),
+          (from_fd, from, to_fd, to, flags),
+          link_entry(from_fd, from, to_fd, to, flags))
 DISK_CALL(int, symlink, (const char *target, const char *path), (target, path),
           create_at(AT_FDCWD, path, S_IFLNK | ACCESSPERMS, target))
 DISK_CALL(int, unlink, (const char *path), (path),
@@ -324,15 +384,15 @@ DISK_CALL(int, unlink, (const char *path), (path),
 DISK_CALL(int, rmdir, (const char *path), (path),
           unlink_at(AT_FDCWD, path, AT_REMOVEDIR))
 DISK_CALL(int, unlinkat, (int fd, const char *path, int flags), (fd, path, flags),
-          unlink_at(fd, path, flags))
+          SERVED(Remove, fd, path, unlink_at(fd, path, flags)))
 DISK_CALL(int, rename, (const char *from, const char *to), (from, to),
           rename_at(AT_FDCWD, from, AT_FDCWD, to, 0))
 DISK_CALL(int, renameat, (int from_fd, const char *from, int to_fd, const char *to),
           (from_fd, from, to_fd, to),
-          rename_at(from_fd, from, to_fd, to, 0))
+          rename_entry(from_fd, from, to_fd, to, 0))
 DISK_CALL(int, renameat2, (int from_fd, const char *from, int to_fd, const char *to, unsigned flags),
           (from_fd, from, to_fd, to, flags),
-          rename_at(from_fd, from, to_fd, to, flags))
+          rename_entry(from_fd, from, to_fd, to, flags))
 
 // ---- metadata ----
 
@@ -342,7 +402,10 @@ DISK_CALL(int, lstat64, (const char *path, struct stat *status), (path, status),
           on_path(get_status, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, status))
 DISK_CALL(int, fstatat64, (int fd, const char *path, struct stat *status, int flags),
           (fd, path, status, flags),
-          on_path(get_status, fd, path, flags, status))
+          SERVED(Lookup, fd, path, on_path(get_status, fd, path, flags, status)))
+DISK_CALL(int, statx, (int fd, const char *path, int flags, unsigned mask, struct statx *status),
+          (fd, path, flags, mask, status),
+          *path == '\0' ? on_descriptor(get_mount, fd, status) : on_path(get_mount, fd, path, 0, status))
 DISK_CALL(int, access, (const char *path, int mode), (path, mode),
           on_path(succeed, AT_FDCWD, path, 0))
 DISK_CALL(int, faccessat, (int fd, const char *path, int mode, int flags), (fd, path, mode, flags),
@@ -351,19 +414,32 @@ DISK_CALL(ssize_t, readlink, (const char *path, char *into, size_t size), (path,
           on_path(read_link, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, into, size))
 DISK_CALL(ssize_t, readlinkat, (int fd, const char *path, char *into, size_t size),
           (fd, path, into, size),
-          on_path(read_link, fd, path, AT_SYMLINK_NOFOLLOW, into, size))
+          *path == '\0' ? on_descriptor(read_link, fd, into, size)
+                        : on_path(read_link, fd, path, AT_SYMLINK_NOFOLLOW, into, size))
 DISK_CALL(int, chmod, (const char *path, mode_t mode), (path, mode),
           on_path(change_mode, AT_FDCWD, path, 0, mode))
 DISK_CALL(int, fchmod, (int fd, mode_t mode), (fd, mode),
-          on_descriptor(change_mode, fd, mode))
+          SERVED(SetAttributes, fd, "mode", on_descriptor(change_mode, fd, mode)))
+DISK_CALL(int, futimens, (int fd, const timespec *times), (fd, times),
+          SERVED(SetAttributes, fd, "times", on_descriptor(change_times, fd, times)))
+DISK_CALL(int, fchown, (int fd, uid_t user, gid_t group), (fd, user, group),
+          SERVED(SetAttributes, fd, "owner", on_descriptor(change_owner, fd, user, group)))
+DISK_CALL(int, fchownat, (int fd, const char *path, uid_t user, gid_t group, int flags),
+          (fd, path, user, group, flags),
+          SERVED(SetAttributes, fd, path, on_path(change_owner, fd, path, flags, user, group)))
 DISK_CALL(int, lchown, (const char *path, uid_t user, gid_t group), (path, user, group),
           on_path(change_owner, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, user, group))
 DISK_CALL(ssize_t, fgetxattr, (int fd, const char *name, void *into, size_t size),
           (fd, name, into, size),
-          on_descriptor(get_attribute, fd, name, into, size))
+          SERVED(Lookup, fd, name, on_descriptor(get_attribute, fd, name, into, size)))
+DISK_CALL(ssize_t, getxattr, (const char *path, const char *name, void *into, size_t size),
+          (path, name, into, size),
+          on_path(get_attribute, AT_FDCWD, path, 0, name, into, size))
+DISK_CALL(ssize_t, flistxattr, (int fd, char *into, size_t size), (fd, into, size),
+          on_descriptor(list_attributes, fd, into, size))
 DISK_CALL(int, fsetxattr, (int fd, const char *name, const void *value, size_t size, int flags),
           (fd, name, value, size, flags),
-          on_descriptor(set_attribute, fd, name, value, size, flags))
+          SERVED(SetAttributes, fd, name, on_descriptor(set_attribute, fd, name, value, size, flags)))
 DISK_CALL(int, flock, (int fd, int operation), (fd, operation),
           lock_file(fd, operation))
 
@@ -380,7 +456,7 @@ DISK_CALL(int, fstatvfs64, (int fd, struct statvfs *status), (fd, status),
 DISK_CALL(int, truncate64, (const char *path, off_t length), (path, length),
           on_path(truncate_inode, AT_FDCWD, path, 0, length))
 DISK_CALL_AND_64(int, ftruncate, (int fd, off_t length), (fd, length),
-          truncate_file(fd, length))
+          SERVED(Write, fd, "size", truncate_file(fd, length)))
 DISK_CALL(int, fallocate64, (int fd, int mode, off_t offset, off_t length), (fd, mode, offset, length),
           allocate_file(fd, mode, offset, length))
 DISK_CALL_AND_64(off_t, lseek, (int fd, off_t offset, int whence), (fd, offset, whence),
@@ -388,7 +464,7 @@ DISK_CALL_AND_64(off_t, lseek, (int fd, off_t offset, int whence), (fd, offset, 
 
 // ---- durability ----
 
-DISK_CALL(int, fsync, (int fd), (fd), on_descriptor(sync_inode, fd))
+DISK_CALL(int, fsync, (int fd), (fd), SERVED(Sync, fd, "", on_descriptor(sync_inode, fd)))
 DISK_CALL(int, fdatasync, (int fd), (fd), on_descriptor(sync_inode, fd))
 DISK_CALL(int, syncfs, (int fd), (fd), on_descriptor(sync_disk, fd))
 DISK_CALL(int, sync_file_range, (int fd, off_t offset, off_t length, unsigned flags),

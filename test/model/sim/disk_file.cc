@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "disk.h"
+#include "volume.h"
 
 namespace sim::disk
 {
@@ -107,14 +108,16 @@ void DiskFile::closed()
 
 ssize_t DiskFile::read(std::span<const iovec> into, off_t offset)
 {
-    const ssize_t result = SeekableFile::read(into, offset);
+    const ssize_t result = volume::call({volume::Call::Read, inode.get()},
+                                        [&] { return SeekableFile::read(into, offset); });
     maybe_pause();
     return result;
 }
 
 ssize_t DiskFile::write(std::span<const iovec> from, off_t offset)
 {
-    const ssize_t result = SeekableFile::write(from, offset);
+    const ssize_t result = volume::call({volume::Call::Write, inode.get()},
+                                        [&] { return SeekableFile::write(from, offset); });
     if (result > 0 && (flags & O_DSYNC) != 0) {
         inode->journal->sync(*inode);
     } else {

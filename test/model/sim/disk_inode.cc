@@ -56,6 +56,8 @@ void Inode::stat(struct stat &status) const
     status.st_dev = DEVICE;
     status.st_ino = number;
     status.st_mode = mode;
+    status.st_uid = user;
+    status.st_gid = group;
     status.st_nlink = is_directory() ? 2 * links : links;
     status.st_size = is_directory() ? PAGE : S_ISLNK(mode) ? std::ssize(target) : size();
     status.st_blksize = PAGE;
@@ -67,6 +69,12 @@ void Inode::stat(struct stat &status) const
 void Inode::touch()
 {
     modified_at_ = changed_at_ = wall_now();
+}
+
+void Inode::set_modified_at(Nanos time)
+{
+    modified_at_ = time;
+    changed_at_ = wall_now();
 }
 
 void Inode::set_mode(mode_t permissions)

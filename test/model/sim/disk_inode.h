@@ -27,8 +27,17 @@ class Inode : public std::enable_shared_from_this<Inode>
     {
         return sizes_.back().size;
     }
+    [[nodiscard]] Nanos modified_at() const
+    {
+        return modified_at_;
+    }
+    [[nodiscard]] Nanos changed_at() const
+    {
+        return changed_at_;
+    }
     void stat(struct stat &status) const;
     void touch();
+    void set_modified_at(Nanos time);
     void set_mode(mode_t permissions);
     void set_attribute(const std::string &name, std::string_view value);
     // Follows a change of `links` or `opens`: a file occupies space while it has either.
@@ -52,13 +61,15 @@ class Inode : public std::enable_shared_from_this<Inode>
     const std::shared_ptr<Journal> journal;
     const uint64_t number;
     mode_t mode;
+    uid_t user = 0;
+    gid_t group = 0;
     int links = 0; // entries of directories
     int opens = 0; // open file descriptions
     std::map<std::string, std::string> attributes;
     Locks locks;
     std::string target;                                                 // of a symbolic link
     std::map<std::string, std::shared_ptr<Inode>, std::less<>> entries; // of a directory
-    std::weak_ptr<Inode> parent;                                        // of a directory
+    std::weak_ptr<Inode> parent; // the directory that has last given it a name
 
   private:
     using Bytes = std::array<char, PAGE>;

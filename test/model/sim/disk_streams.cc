@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "disk_tree.h"
+#include "volume.h"
 
 using namespace sim;
 using namespace sim::disk;
@@ -155,12 +156,18 @@ SIM_LIBC(dirent *, readdir64, (DIR * directory))
     DirectoryStream &stream = stream_of(directory);
 
     if (!stream.unread) {
-        const auto file = file_as<DiskFile>(stream.fd);
-        if (file == nullptr) {
-            errno = EBADF;
+        const Inode *inode = inode_of(stream.fd);
+        const auto read_all = [&] {
+            stream.unread = list(*inode);
+            return 0;
+        };
+        const int error_before = errno;
+
+        if (libc_result(inode != nullptr ? volume::call({volume::Call::List, inode}, read_all)
+                                         : -EBADF) < 0) {
             return nullptr;
         }
-        stream.unread = list(*file->inode);
+        errno = error_before; // which tells the end of a directory from an error
     }
     if (stream.unread->empty()) {
         return nullptr;

@@ -23,28 +23,7 @@ Disk &current_disk()
 
 // ---- entries ----
 
-// Makes the name refer to the inode, or to nothing, and returns what it referred to before.
-std::shared_ptr<Inode> exchange_entry(Inode &directory, const std::string &name,
-                                      const std::shared_ptr<Inode> &inode)
-{
-    auto entry = directory.entries.extract(name);
-    std::shared_ptr<Inode> before = entry.empty() ? nullptr : entry.mapped();
-
-    if (inode != nullptr) {
-        directory.entries[name] = inode;
-        inode->parent = directory.weak_from_this();
-        inode->links++;
-        inode->account();
-    }
-    if (before != nullptr) {
-        before->links--;
-        before->account();
-    }
-    directory.touch();
-    return before;
-}
-
-// The same for a place. Returns the means to undo it.
+// Makes the place's name refer to the inode, or to nothing. Returns the means to undo that.
 std::function<void()> set_entry(const Place &place, const std::shared_ptr<Inode> &inode)
 {
     return [directory = place.directory, name = place.name,
@@ -231,13 +210,39 @@ int check_removal(const Inode &victim, bool expects_directory)
 
 bool is_within(std::shared_ptr<Inode> directory, const Inode &ancestor)
 {
-    while (directory.get() != &ancestor && directory != current_disk().root) {
+    while (directory.get() != &ancestor && directory != directory->parent.lock()) {
         directory = directory->parent.lock();
     }
     return directory.get() == &ancestor;
 }
 
 } // namespace
+
+std::shared_ptr<Inode> exchange_entry(Inode &directory, const std::string &name,
+                                      const std::shared_ptr<Inode> &inode)
+{
+    auto entry = directory.entries.extract(name);
+    std::shared_ptr<Inode> before = entry.empty() ? nullptr : entry.mapped();
+
+    if (inode != nullptr) {
+        directory.entries[name] = inode;
+        inode->parent = directory.weak_from_this();
+        inode->links++;
+        inode->account();
+    }
+    if (before != nullptr) {
+        before->links--;
+        before->account();
+    }
+    directory.touch();
+    return before;
+}
+
+Inode *inode_of(int fd)
+{
+    const auto file = file_as<DiskFile>(fd);
+    return file != nullptr ? file->inode.get() : nullptr;
+}
 
 Place resolve(int directory_fd, std::string_view path, LastLink last_link)
 {
@@ -303,6 +308,25 @@ int open_at(int directory_fd, std::string_view path, int flags, mode_t mode)
     return install(*current_process(), std::move(file), flags & O_CLOEXEC);
 }
 
+int open_beneath(int directory_fd, std::string_view path, int flags, bool follows_links)
+{
+    Inode *top = inode_of(directory_fd);
+    if (top == nullptr || path.starts_with('/')) {
+        return top == nullptr ? -EBADF : -EXDEV;
+    }
+
+    int links_followed = follows_links ? 0 : MOST_LINKS_FOLLOWED;
+    const Place place =
+        walk(current_disk(), top->shared_from_this(), path,
+             (flags & O_NOFOLLOW) != 0 ? LastLink::Keep : LastLink::Follow, links_followed);
+    if (place.error != 0) {
+        return place.error;
+    }
+    return is_within(place.directory != nullptr ? place.directory : place.inode, *top)
+               ? open_at(directory_fd, path, flags, 0)
+               : -EXDEV;
+}
+
 int create_at(int directory_fd, std::string_view path, mode_t mode, std::string_view target)
 {
     Place place = resolve(directory_fd, path, LastLink::Keep);
@@ -312,6 +336,21 @@ int create_at(int directory_fd, std::string_view path, mode_t mode, std::string_
         place.inode->target = target;
     }
     return error;
+}
+
+int link_at(int from_fd, std::string_view from, int to_fd, std::string_view to)
+{
+    const Place source = resolve(from_fd, from, LastLink::Keep);
+    const Place target = resolve(to_fd, to, LastLink::Keep);
+
+    if (const int error = source.error_unless_found(); error != 0 || target.error != 0) {
+        return error != 0 ? error : target.error;
+    }
+    if (target.inode != nullptr || source.inode->is_directory()) {
+        return target.inode != nullptr ? -EEXIST : -EPERM;
+    }
+    source.inode->journal->record(set_entry(target, source.inode));
+    return 0;
 }
 
 int unlink_at(int directory_fd, std::string_view path, int flags)

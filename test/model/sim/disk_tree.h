@@ -39,12 +39,20 @@ struct Place {
 
 enum class LastLink : uint8_t { Follow, Keep };
 
+// Makes the name refer to the inode, or to nothing, and returns what it referred to before.
+std::shared_ptr<Inode> exchange_entry(Inode &directory, const std::string &name,
+                                      const std::shared_ptr<Inode> &inode);
+Inode *inode_of(int fd); // null unless the descriptor is that of a disk's file
+
 Place resolve(int directory_fd, std::string_view path, LastLink last_link);
 std::string absolute_path(const Place &place);
 
 int open_at(int directory_fd, std::string_view path, int flags, mode_t mode);
+// openat2(2) with RESOLVE_BENEATH, and with RESOLVE_NO_SYMLINKS unless it follows links.
+int open_beneath(int directory_fd, std::string_view path, int flags, bool follows_links);
 // Creates anything but a regular file. `target` is that of a symbolic link.
 int create_at(int directory_fd, std::string_view path, mode_t mode, std::string_view target = {});
+int link_at(int from_fd, std::string_view from, int to_fd, std::string_view to);
 int unlink_at(int directory_fd, std::string_view path, int flags);
 int rename_at(int from_fd, std::string_view from, int to_fd, std::string_view to, unsigned flags);
 

@@ -55,7 +55,7 @@ int main(int argc, char **argv)
         .longest_fault = 20 * model::MINUTE,
         .cache_bytes = 32 << 20,
         .origins = {Origin::S3, Origin::S3, Origin::S3, Origin::S3WithoutConditions,
-                    Origin::S3WithOpaqueTags},
+                    Origin::S3WithOpaqueTags, Origin::Directory, Origin::Directory},
         .last_fault = model::FaultKind::FullDisk,
         .inspector = &sim::disk_inspector(),
         .run = run,

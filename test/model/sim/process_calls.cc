@@ -1,5 +1,7 @@
 // What a process asks about itself and its machine, its signals, and its end. Faults use no signal
 // that a process could catch, so waits for one last for ever.
+#include <linux/capability.h>
+#include <linux/openat2.h>
 #include <sched.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -7,12 +9,15 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <bit>
 #include <csignal>
 #include <cstdio>
 #include <cstring>
 
 #include "clock_calls.h"
-#include "file.h"
+#include "disk_tree.h"
+#include "volume.h"
 
 using namespace sim;
 
@@ -35,6 +40,23 @@ class SignalFile : public File
         return 0;
     }
 };
+
+int open_with_rules(int fd, const char *path, const open_how &how)
+{
+    if ((how.resolve & ~RESOLVE_NO_SYMLINKS) != RESOLVE_BENEATH) {
+        return -ENOSYS;
+    }
+    return volume::call({volume::Call::Lookup, disk::inode_of(fd), path}, [&] {
+        return disk::open_beneath(fd, path, static_cast<int>(how.flags),
+                                  (how.resolve & RESOLVE_NO_SYMLINKS) == 0);
+    });
+}
+
+int get_capabilities(__user_cap_data_struct *sets)
+{
+    std::fill_n(sets, _LINUX_CAPABILITY_U32S_3, __user_cap_data_struct{~0U, ~0U, 0});
+    return 0;
+}
 
 } // namespace
 
@@ -228,11 +250,18 @@ SIM_LIBC(ssize_t, getrandom, (uint8_t * bytes, size_t size, unsigned flags))
     return static_cast<ssize_t>(size);
 }
 
-// The product calls it for what older kernels lack, such as openat2, and copes with ENOSYS.
+// The product calls it for what the C library or older kernels lack, and mostly copes with ENOSYS.
 SIM_LIBC(long, syscall, (long number, long a, long b, long c, long d, long e, long f))
 {
     SIM_OR_HOST(syscall, number, a, b, c, d, e, f)
-    return number == SYS_seccomp ? 0 : libc_result(-ENOSYS);
+    switch (number) {
+    case SYS_seccomp: return 0;
+    case SYS_capget: return get_capabilities(std::bit_cast<__user_cap_data_struct *>(b));
+    case SYS_openat2:
+        return libc_result(open_with_rules(static_cast<int>(a), std::bit_cast<const char *>(b),
+                                           *std::bit_cast<const open_how *>(c)));
+    default: return libc_result(-ENOSYS);
+    }
 }
 
 // The listener feeds the masters' web page. It is a global, which would hear all processes.
