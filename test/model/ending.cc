@@ -148,10 +148,18 @@ void for_each_scenario(Run &run, void (*check)(Scenario &))
     run.run_together(tasks);
 }
 
+// A removed file that a vanished client had open stays for a week. In a directory, the file of a
+// writer that was killed, or could not unlink it, stays for an hour.
+bool may_stay(const Run &run, const std::string &key)
+{
+    return key == ".goosefs-new-directory" || (key.contains(".goosefs.open-") && run.faults.cluster_disturbed(0)) ||
+           (key.starts_with(".goosefs-new-") && run.plan.origin == Origin::Directory && run.faults.count() > 0);
+}
+
 std::string find_temporary_object(const Run &run)
 {
     for (const auto &[key, object] : run.bucket) {
-        if (is_reserved(key) && key != ".goosefs-new-directory") {
+        if (is_reserved(key) && !may_stay(run, key)) {
             return key;
         }
     }
@@ -173,7 +181,9 @@ void check_temporary_objects(Run &run)
             run.report("origin.spill-stays", key + " stays in the bucket");
         }
     } else if (!key.empty()) {
-        run.report(key.contains(".goosefs-new-") ? "origin.probe-stays" : "origin.temporary-object-stays", key + " stays in the bucket");
+        const bool is_probe = key.contains(".goosefs-new-") && run.plan.origin != Origin::Directory;
+
+        run.report(is_probe ? "origin.probe-stays" : "origin.temporary-object-stays", key + " stays in the bucket");
     }
 }
 

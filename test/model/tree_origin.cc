@@ -120,6 +120,10 @@ void Tree::check_put(const std::string &key, const Object &object, const Stored 
 {
     const std::string what = text("the object ", key, " of ", object.bytes->size(), " bytes");
     const auto has_had_mode = [&](InodeId id) {
+        // In a directory, a removed file that is still open is closed to others before it moves.
+        if (run.plan.origin == Origin::Directory && reference_.links(id) == 0 && stored_mode(object) == (S_IFREG | S_IRUSR)) {
+            return true;
+        }
         return std::ranges::any_of(reference_.inodes[id].modes, [&](uint32_t mode) { return keeps_mode(object, mode); });
     };
 
