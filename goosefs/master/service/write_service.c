@@ -474,6 +474,8 @@ static int open_anew(struct gfsi_master_request *r, const struct gfsi_master_ino
     write.writer = writer.at.writer;
     write.proof = writer.at.proof;
     write.opens = true;
+    /* Another writer may come and go before the entry is applied, and its bytes must stay. */
+    write.copied_node = q->truncate ? 0 : inode->node;
     write.mtime_ms = gfs_clock_wall_ms();
     write.workers = writer.at.workers;
     write.n_workers = writer.at.n;
