@@ -23,6 +23,11 @@ bool is_below(const std::string &path, const std::string &top)
     return path == top || path.starts_with(top + "/");
 }
 
+std::string parent_of(const std::string &path)
+{
+    return path.substr(0, path.rfind('/'));
+}
+
 class Moves : public Scenario
 {
   public:
@@ -43,6 +48,7 @@ class Moves : public Scenario
     void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
     [[nodiscard]] std::string choose(uint32_t number, bool only_directories) const;
     bool move(Caller &caller, const std::string &from, const std::string &to);
+    void move_upwards(const Step &step);
     bool learn_names(int node, bool with_bytes, Image &image);
 
     std::map<std::string, bool> names_; // whether each path below the root is a directory
@@ -134,6 +140,32 @@ bool Moves::move(Caller &caller, const std::string &from, const std::string &to)
     return true;
 }
 
+// Renames a file and then each directory above it, as soon as the origin shows the rename before.
+// So write-back gets the next one while it may not have recorded the last.
+void Moves::move_upwards(const Step &step)
+{
+    const auto program = caller(step.node);
+    std::vector<std::string> files;
+
+    for (const auto &[path, is_directory] : names_) {
+        if (!is_directory && parent_of(path) != root) {
+            files.push_back(path);
+        }
+    }
+    for (std::string path = files.empty() ? root : files[step.target % files.size()]; path != root;
+         path = parent_of(path)) {
+        const std::string to = text(parent_of(path), "/new", ++spare_names_);
+        const std::string key = names_.at(path) ? to + "/" : to;
+
+        if (!move(*program, path, to)) {
+            return;
+        }
+        for (const Nanos end = now() + 3 * SECOND; !run.bucket.contains(key) && now() < end;) {
+            run.world.sleep(20 * MILLISECOND);
+        }
+    }
+}
+
 void Moves::step(const Step &step)
 {
     Image image;
@@ -142,11 +174,13 @@ void Moves::step(const Step &step)
         return;
     }
 
-    // The same name again, or the directory above it, makes renames depend on each other.
-    std::string from = step.subject == 0 ? last_ : choose(step.subject, false);
-    if (step.operation == "move-parent") {
-        from = last_.substr(0, last_.rfind('/'));
+    if (step.operation == "move-upwards") {
+        move_upwards(step);
+        return;
     }
+
+    // The same name again makes renames depend on each other.
+    std::string from = step.subject == 0 ? last_ : choose(step.subject, false);
     from = names_.contains(from) ? from : choose(step.variant, false);
 
     const auto program = caller(step.node);
@@ -210,7 +244,7 @@ ScenarioKind moves_scenario()
     return {"moves",
             1,
             160,
-            {{"move", 2}, {"move-parent", 1}, {"swap", 2, true}},
+            {{"move", 2}, {"move-upwards", 2, true}, {"swap", 2}},
             create_scenario<Moves>};
 }
 
