@@ -152,7 +152,7 @@ void for_each_scenario(Run &run, void (*check)(Scenario &))
 // writer that was killed, or could not unlink it, stays for an hour.
 bool may_stay(const Run &run, const std::string &key)
 {
-    return key == ".goosefs-new-directory" || (key.contains(".goosefs.open-") && run.faults.cluster_disturbed(0)) ||
+    return key == ".goosefs-new-directory" || (key.contains(".goosefs.open-") && run.faults.has_lost_mount()) ||
            (key.starts_with(".goosefs-new-") && run.plan.origin == Origin::Directory && run.faults.count() > 0);
 }
 

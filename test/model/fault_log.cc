@@ -103,6 +103,13 @@ unsigned FaultLog::sound_workers(Nanos since) const
     return sound;
 }
 
+bool FaultLog::has_lost_mount() const
+{
+    return std::ranges::any_of(struck_, [](const Struck &struck) {
+        return (struck.fault.machines & ALL_NODES) != 0 && (cuts_power(struck.fault.kind) || struck.fault.kind == FaultKind::LoseMount);
+    });
+}
+
 bool FaultLog::cluster_disturbed(Nanos from, Nanos to) const
 {
     return std::ranges::any_of(struck_, [=](const Struck &struck) {

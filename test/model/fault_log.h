@@ -27,6 +27,8 @@ class FaultLog {
 
     // The nodes whose worker everyone has been able to reach and write to since then.
     [[nodiscard]] unsigned sound_workers(Nanos since) const;
+    // Some node has lost its mount, with the open files of its programs.
+    [[nodiscard]] bool has_lost_mount() const;
     // A fault of a process, machine or network lasted into this interval.
     [[nodiscard]] bool cluster_disturbed(Nanos from, Nanos to = NEVER) const;
     [[nodiscard]] bool store_disturbed(Nanos from, Nanos to = NEVER) const;
