@@ -119,12 +119,16 @@ bool Tree::goes_back(const std::string &key, const Stored &stored, const Stored 
 void Tree::check_put(const std::string &key, const Object &object, const Stored &stored, const std::optional<Stored> &before)
 {
     const std::string what = text("the object ", key, " of ", object.bytes->size(), " bytes");
+    // In a directory, a copy gets its full mode after its name, and a removed file that is still
+    // open is closed to others before it moves. Neither gives anybody but the owner a new right.
+    const auto is_allowed = [&](uint32_t mode) {
+        const uint32_t kept = stored_mode(object);
+        const bool is_stricter = (kept & S_IFMT) == (mode & S_IFMT) && (kept & ~mode & ~S_IRWXU) == 0;
+
+        return keeps_mode(object, mode) || (run.plan.origin == Origin::Directory && is_stricter);
+    };
     const auto has_had_mode = [&](InodeId id) {
-        // In a directory, a removed file that is still open is closed to others before it moves.
-        if (run.plan.origin == Origin::Directory && reference_.links(id) == 0 && stored_mode(object) == (S_IFREG | S_IRUSR)) {
-            return true;
-        }
-        return std::ranges::any_of(reference_.inodes[id].modes, [&](uint32_t mode) { return keeps_mode(object, mode); });
+        return std::ranges::any_of(reference_.inodes[id].modes, is_allowed);
     };
 
     if (stored.match == Match::None) {
