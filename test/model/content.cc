@@ -5,8 +5,10 @@
 
 #include "text.h"
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr int64_t WORD = 8;
 constexpr int64_t PIECE = 4096;
@@ -27,11 +29,11 @@ uint64_t encode(WriteId write, int64_t index)
     return product ^ product >> 32;
 }
 
-Source decode(const char *bytes)
+Source decode(std::string_view bytes)
 {
     uint64_t word = 0;
 
-    memcpy(&word, bytes, WORD);
+    memcpy(&word, bytes.data(), WORD);
     word = (word ^ word >> 32) * INVERSE;
     return {static_cast<WriteId>(word), static_cast<int64_t>(word >> 32) * WORD};
 }
@@ -87,7 +89,7 @@ std::string describe_bytes(std::string_view bytes, int64_t offset)
         return "zeros";
     }
     for (int64_t at = offset; at < offset + WORD && at + WORD <= std::ssize(bytes); at++) {
-        const Source source = decode(bytes.data() + at);
+        const Source source = decode(bytes.substr(at));
 
         if (source.write != ZEROS && source.write < MOST_WRITES) {
             return name_of(source.write) +
@@ -114,7 +116,7 @@ WriteId first_write(std::string_view bytes)
     if (std::ssize(bytes) < WORD) {
         return ZEROS;
     }
-    const Source source = decode(bytes.data());
+    const Source source = decode(bytes);
     return source.offset == 0 && source.write < MOST_WRITES ? source.write : ZEROS;
 }
 
@@ -195,7 +197,8 @@ int64_t Content::first_wrong_byte(std::string_view bytes) const
 
     for (int64_t offset = 0; offset < size;) {
         const auto next = extents_.upper_bound(offset);
-        const int64_t end = std::min({size, offset + PIECE, next == extents_.end() ? size : next->first});
+        const int64_t end =
+            std::min({size, offset + PIECE, next == extents_.end() ? size : next->first});
         const int64_t wrong =
             check_piece(std::prev(next)->second, offset, bytes.substr(offset, end - offset));
 
@@ -218,7 +221,8 @@ std::string Content::difference(std::string_view bytes) const
     std::string message = text(bytes.size(), " bytes");
 
     if (!allows_size(std::ssize(bytes))) {
-        message += text(" instead of ", min_size_, min_size_ < max_size_ ? text(" to ", max_size_) : "");
+        message +=
+            text(" instead of ", min_size_, min_size_ < max_size_ ? text(" to ", max_size_) : "");
     }
     if (wrong >= 0) {
         const char *separator = " instead of ";
