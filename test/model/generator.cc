@@ -83,6 +83,7 @@ class Generator
     Plan generate();
 
   private:
+    [[nodiscard]] int share_of(const ScenarioKind &kind) const;
     void add_scenario(const ScenarioKind &kind);
     void add_steps(Actor &actor, const ScenarioKind &kind, const std::vector<int64_t> &weights);
     int64_t choose_size(const Actor &actor, const Step &step);
@@ -149,6 +150,20 @@ void Generator::add_steps(Actor &actor, const ScenarioKind &kind,
         actor.steps.push_back(step);
     }
     span_ = std::max(span_, total);
+}
+
+// The percentage of mixed plans that have the scenario.
+int Generator::share_of(const ScenarioKind &kind) const
+{
+    const bool renames_in_place = plan_.origin == Origin::Directory;
+
+    if (kind.name == "moves") {
+        return renames_in_place ? 70 : 10;
+    }
+    if (kind.name == "refused") {
+        return renames_in_place ? 30 : 0;
+    }
+    return kind.name == "copies" ? 0 : 22;
 }
 
 void Generator::add_scenario(const ScenarioKind &kind)
@@ -298,9 +313,9 @@ Plan Generator::generate()
         return plan_;
     }
     for (const ScenarioKind &kind : scenario_kinds()) {
-        const int64_t count = kind.name == "tree"                            ? random_.between(1, 3)
-                              : kind.name != "copies" && random_.percent(22) ? 1
-                                                                             : 0;
+        const int64_t count = kind.name == "tree"               ? random_.between(1, 3)
+                              : random_.percent(share_of(kind)) ? 1
+                                                                : 0;
 
         for (int64_t i = 0; i < count; i++) {
             add_scenario(kind);

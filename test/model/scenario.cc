@@ -18,6 +18,20 @@ std::string verb_of(const Caller &caller)
     return caller.failed_call.substr(0, caller.failed_call.find(' '));
 }
 
+// The masters give up an upload that a directory holds for long, but its rename still takes effect.
+// The file that returns in this way can break any check.
+bool may_land_late(const Run &run)
+{
+    const auto stalls = [](const PlannedFault &planned) {
+        const Fault &fault = planned.fault;
+        return (fault.kind == FaultKind::StoreSlow || fault.kind == FaultKind::StoreAway) &&
+               fault.duration > 30 * SECOND;
+    };
+
+    return run.plan.origin == Origin::Directory && run.faults.store_disturbed(0) &&
+           std::ranges::any_of(run.plan.faults, stalls);
+}
+
 } // namespace
 
 int take_image(Caller &caller, const std::string &path, bool with_bytes, Image &image)
@@ -159,13 +173,21 @@ void Scenario::report(const std::string &name, const std::string &message)
 
 void Scenario::fail(const std::string &name, const std::string &message)
 {
-    report(name, message);
+    if (may_land_late(run) && name != "name.change-waits-for-origin") {
+        report("origin.stalled-upload-lands-late", text(name, ": ", message));
+    } else {
+        report(name, message);
+    }
     is_checked_ = false;
 }
 
 void Scenario::fail_at_origin(const std::string &name, const std::string &message)
 {
-    fail(name + (run.faults.may_have_lost_answers() ? "-after-late-request" : ""), message);
+    // A call on a directory has taken effect, or never will, when it returns.
+    const bool may_be_late =
+        run.faults.may_have_lost_answers() && run.plan.origin != Origin::Directory;
+
+    fail(name + (may_be_late ? "-after-late-request" : ""), message);
 }
 
 bool Scenario::is_checked() const
@@ -203,7 +225,12 @@ bool Scenario::is_excused(const Caller &caller, int64_t result, Nanos opened) co
 
 bool Scenario::succeeded(const Caller &caller, int64_t result, Nanos opened)
 {
-    if (result < 0 && !is_excused(caller, result, opened)) {
+    // A rename that the origin has failed is repeated at most 5 minutes later.
+    if (result == -EAGAIN && run.plan.origin == Origin::Directory &&
+        run.faults.store_disturbed(caller.failed_call_begin - 5 * MINUTE)) {
+        fail("name.change-waits-for-origin",
+             text(caller.failed_call, " on node ", caller.node, " gave EAGAIN"));
+    } else if (result < 0 && !is_excused(caller, result, opened)) {
         fail(text("error.", verb_of(caller), "-", result_name(result)),
              text(caller.failed_call, " on node ", caller.node, " gave ", result_name(result),
                   ", and no fault excuses that"));
@@ -300,11 +327,17 @@ std::set<std::string> Scenario::remove_lost_files()
     return lost;
 }
 
+ScenarioKind moves_scenario();
+ScenarioKind refused_changes_scenario();
+
 const std::vector<ScenarioKind> &scenario_kinds()
 {
     static const std::vector<ScenarioKind> kinds = {
-        tree_scenario(),        copies_scenario(),    locks_scenario(),       shared_log_scenario(),
-        replacement_scenario(), name_race_scenario(), checkpoints_scenario(), other_tool_scenario(),
+        tree_scenario(),        copies_scenario(),
+        locks_scenario(),       shared_log_scenario(),
+        replacement_scenario(), name_race_scenario(),
+        checkpoints_scenario(), other_tool_scenario(),
+        moves_scenario(),       refused_changes_scenario(),
     };
 
     return kinds;
