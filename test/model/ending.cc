@@ -169,14 +169,20 @@ void for_each_scenario(Run &run, void (*check)(Scenario &))
     run.run_together(tasks);
 }
 
+// A removed file that a vanished client had open stays for a week. In a directory, the file of a
+// writer that was killed, or could not unlink it, stays for an hour.
+bool may_stay(const Run &run, const std::string &key)
+{
+    return key == ".goosefs-new-directory" ||
+           (key.contains(".goosefs.open-") && run.faults.has_lost_mount()) ||
+           (key.starts_with(".goosefs-new-") && run.plan.origin == Origin::Directory &&
+            run.faults.count() > 0);
+}
+
 std::string find_temporary_object(const Run &run)
 {
     for (const auto &[key, object] : run.bucket) {
-        // A removed file that was open is kept for a week after its client has disappeared.
-        const bool is_kept = key == ".goosefs-new-directory" ||
-                             (key.contains(".goosefs.open-") && run.faults.has_lost_mount());
-
-        if (is_reserved(key) && !is_kept) {
+        if (is_reserved(key) && !may_stay(run, key)) {
             return key;
         }
     }
@@ -201,8 +207,9 @@ void check_temporary_objects(Run &run)
             run.report("origin.spill-stays", key + " stays in the bucket");
         }
     } else if (!key.empty()) {
-        run.report(key.contains(".goosefs-new-") ? "origin.probe-stays"
-                                                 : "origin.temporary-object-stays",
+        const bool is_probe = key.contains(".goosefs-new-") && run.plan.origin != Origin::Directory;
+
+        run.report(is_probe ? "origin.probe-stays" : "origin.temporary-object-stays",
                    key + " stays in the bucket");
     }
 }
