@@ -5,12 +5,14 @@
 
 #include "store_bucket.h"
 #include "store_exchange.h"
+#include "store_refusals.h"
 
 namespace sim::s3
 {
 namespace
 {
 
+using model::Delivery;
 using model::FaultKind;
 
 enum class Fate : uint8_t {
@@ -29,22 +31,6 @@ constexpr const char *FATE_NAMES[] = {
     "silence", "cut short", "late",         "repeated",
 };
 
-constexpr unsigned bit(Operation operation)
-{
-    return 1U << static_cast<unsigned>(operation);
-}
-
-constexpr unsigned ALL = ~0U;
-constexpr unsigned COPIES = bit(Operation::CopyObject) | bit(Operation::UploadPartCopy);
-constexpr unsigned COMPLETES = bit(Operation::CompleteMultipartUpload);
-constexpr unsigned DELETES = bit(Operation::DeleteObject) | bit(Operation::DeleteObjects);
-constexpr unsigned CHANGES =
-    bit(Operation::PutObject) | bit(Operation::CopyObject) | COMPLETES | DELETES;
-constexpr unsigned WRITES = CHANGES | COPIES | bit(Operation::CreateMultipartUpload) |
-                            bit(Operation::UploadPart) | bit(Operation::AbortMultipartUpload);
-constexpr unsigned DOWNLOADS =
-    bit(Operation::GetObject) | bit(Operation::ListObjects) | bit(Operation::ListParts);
-
 // Each fate, and the operations that can meet it.
 constexpr std::pair<Fate, unsigned> MISHAPS[] = {
     {Fate::Reset, ALL},       {Fate::ServerError, ALL},    {Fate::ErrorInBody, COPIES | COMPLETES},
@@ -59,6 +45,7 @@ constexpr unsigned TARGETS[] = {
     ALL,
     WRITES,
     WRITES,
+    COPIES,
     COPIES,
     DELETES,
     COMPLETES | bit(Operation::UploadPart),
@@ -76,6 +63,7 @@ struct ActiveFault {
     // These are for StoreFaulty.
     std::vector<std::pair<Fate, unsigned>> mishaps;
     double rate = 0;
+    std::optional<Refusals> refusals; // for StoreRefuses
 };
 
 std::vector<ActiveFault> &active_faults()
@@ -132,6 +120,10 @@ Nanos draw_slowness(Operation operation)
             longest = std::max(longest, active.fault.duration / 4);
         }
     }
+    // Now and then a listing is out of date by the time it arrives, also without a fault.
+    if (operation == Operation::ListObjects && chance(0.2)) {
+        longest = 200 * MILLISECOND;
+    }
     return longest > 0 ? random_between(0, longest) : 0;
 }
 
@@ -154,16 +146,41 @@ void trace_request(const Exchange &exchange, int status, std::string_view fate)
           exchange.request.body->size(), status != 0 ? std::to_string(status) : "no effect", fate);
 }
 
-void execute_unanswered(const std::shared_ptr<Exchange> &exchange, Nanos delay, const char *why)
+bool is_given_up(const Exchange &exchange)
 {
-    at(now() + delay, [=] { trace_request(*exchange, execute(exchange->request).status, why); });
+    return exchange.is_abandoned || (exchange.sender != nullptr && !exchange.sender->is_alive);
+}
+
+Response deliver(const Exchange &exchange, Delivery delivery)
+{
+    for (ActiveFault &active : active_faults()) {
+        if (auto refusal =
+                active.refusals ? active.refusals->answer(exchange.request) : std::nullopt) {
+            return *refusal;
+        }
+    }
+
+    model::BucketChange &cause = bucket_state().cause;
+
+    cause.delivery = delivery;
+    cause.age = now() - exchange.sent;
+    cause.source = source_key(exchange.request);
+    return execute(exchange.request);
+}
+
+void execute_unanswered(const std::shared_ptr<Exchange> &exchange, Nanos delay, Delivery delivery)
+{
+    at(now() + delay, [=] {
+        trace_request(*exchange, deliver(*exchange, delivery).status,
+                      delivery == Delivery::Late ? "arrived late" : "arrived again");
+    });
 }
 
 // A sender that was killed cannot say that it has gone, so this polls.
 void execute_when_abandoned(const std::shared_ptr<Exchange> &exchange)
 {
-    if (exchange->is_abandoned || (exchange->sender != nullptr && !exchange->sender->is_alive)) {
-        execute_unanswered(exchange, random_between(SECOND, 24 * SECOND), "arrived late");
+    if (is_given_up(*exchange)) {
+        execute_unanswered(exchange, random_between(SECOND, 24 * SECOND), Delivery::Late);
     } else {
         at(now() + SECOND, [=] { execute_when_abandoned(exchange); });
     }
@@ -211,14 +228,17 @@ void serve(const std::shared_ptr<Exchange> &exchange, Nanos response_delay)
     const bool is_answered_truly =
         fate == Fate::Served || fate == Fate::CutShort || fate == Fate::Repeated;
     const bool takes_effect = is_answered_truly || (fate != Fate::Late && chance(0.5));
-    Response response = takes_effect ? execute(exchange->request) : Response{};
+    // A request that was in flight for a moment when its sender died can overtake nothing.
+    const bool is_late = is_given_up(*exchange) && now() - exchange->sent > 100 * MILLISECOND;
+    Response response =
+        takes_effect ? deliver(*exchange, is_late ? Delivery::Late : Delivery::InTime) : Response{};
 
     trace_request(*exchange, takes_effect ? response.status : 0,
                   FATE_NAMES[static_cast<int>(fate)]);
     if (fate == Fate::Repeated) {
         const Nanos longest = chance(0.5) ? 100 * MILLISECOND : 4 * SECOND;
 
-        execute_unanswered(exchange, random_between(MILLISECOND, longest), "arrived again");
+        execute_unanswered(exchange, random_between(MILLISECOND, longest), Delivery::Repeated);
     }
     if (fate == Fate::Late) {
         execute_when_abandoned(exchange);
@@ -268,6 +288,7 @@ void submit(const std::shared_ptr<Exchange> &exchange)
     const Nanos before = slowness > 0 ? random_between(0, slowness) : 0;
     const Nanos back = slowness - before + random_between(MILLISECOND / 2, 5 * MILLISECOND);
 
+    exchange->sent = now();
     at(now() + before + random_between(5 * MILLISECOND, 40 * MILLISECOND),
        [=] { serve(exchange, back); });
 }
@@ -288,10 +309,12 @@ model::Bucket &store_bucket()
 
 void begin_store_fault(const model::Fault &fault)
 {
-    s3::ActiveFault active{fault, {}, 0};
+    s3::ActiveFault active{fault, {}, 0, {}};
 
     if (fault.kind == model::FaultKind::StoreFaulty) {
         s3::draw_mix(active);
+    } else if (fault.kind == model::FaultKind::StoreRefuses) {
+        active.refusals.emplace();
     }
     s3::active_faults().push_back(std::move(active));
 }

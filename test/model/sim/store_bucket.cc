@@ -28,8 +28,13 @@ const StoredObject *find_object(const std::string &key)
     return found != bucket_state().objects.end() ? &found->second : nullptr;
 }
 
-void publish(const model::BucketChange &change)
+void publish(const std::string &key, std::optional<model::Object> object, bool by_other_tool)
 {
+    model::BucketChange change = by_other_tool ? model::BucketChange{} : bucket_state().cause;
+
+    change.key = key;
+    change.object = std::move(object);
+    change.by_other_tool = by_other_tool;
     for (const auto &observer : bucket_state().observers) {
         observer(change);
     }
@@ -161,7 +166,7 @@ Response delete_objects(const Request &request)
     }
     for (const std::string_view entry : entries) {
         const std::string key = field_in(entry, "Key");
-        const std::string etag = field_in(entry, "ETag");
+        const std::string etag = enforces_conditions() ? field_in(entry, "ETag") : "";
         const StoredObject *object = find_object(key);
 
         if (etag.empty() || (object != nullptr && etag_matches(etag, *object))) {
@@ -218,7 +223,7 @@ Response execute(const Request &request)
 
 StoredObject new_object(Bytes bytes, const Md5 &md5)
 {
-    return {std::move(bytes), md5, '"' + hex(md5) + '"', wall_now(), {}, {}};
+    return {std::move(bytes), md5, '"' + tag_for(md5) + '"', wall_now(), {}, {}};
 }
 
 void store_object(const std::string &key, StoredObject object, bool by_other_tool)
@@ -231,16 +236,39 @@ void store_object(const std::string &key, StoredObject object, bool by_other_too
         }
     }
     object.headers.try_emplace("content-type", "binary/octet-stream");
-    object.headers.try_emplace("x-amz-server-side-encryption", "AES256");
+    object.headers.try_emplace("x-amz-server-side-encryption",
+                               store_kind == model::Origin::S3WithOpaqueTags ? "aws:kms"
+                                                                             : "AES256");
     bucket_state().objects[key] = std::move(object);
-    publish({key, std::move(seen), by_other_tool});
+    publish(key, std::move(seen), by_other_tool);
 }
 
 void remove_object(const std::string &key, bool by_other_tool)
 {
     if (bucket_state().objects.erase(key) > 0) {
-        publish({key, std::nullopt, by_other_tool});
+        publish(key, std::nullopt, by_other_tool);
     }
+}
+
+bool enforces_conditions()
+{
+    return store_kind != model::Origin::S3WithoutConditions;
+}
+
+std::string tag_for(const Md5 &md5)
+{
+    if (store_kind != model::Origin::S3WithOpaqueTags) {
+        return hex(md5);
+    }
+    return hex(md5_of(std::to_string(random_below(UINT64_MAX))));
+}
+
+std::string source_key(const Request &request)
+{
+    const std::string path = url_decode(value_of(request.headers, "x-amz-copy-source"));
+    const std::string root = model::format("{}{}/", path.starts_with('/') ? "/" : "", STORE_BUCKET);
+
+    return path.starts_with(root) ? path.substr(root.size()) : "";
 }
 
 bool etag_matches(std::string_view given, const StoredObject &object)
@@ -261,6 +289,9 @@ std::optional<Response> check_write_conditions(const Request &request)
     const std::string match = value_of(request.headers, "if-match");
     const std::string none_match = value_of(request.headers, "if-none-match");
 
+    if (!enforces_conditions()) {
+        return std::nullopt;
+    }
     if (!none_match.empty() && none_match != "*") {
         return error_response(501, "NotImplemented");
     }
@@ -294,20 +325,19 @@ std::optional<Response> take_attributes(const Request &request, StoredObject &ob
 
 std::expected<const StoredObject *, Response> copy_source(const Request &request)
 {
-    const std::string path = url_decode(value_of(request.headers, "x-amz-copy-source"));
-    const std::string root = model::format("{}{}/", path.starts_with('/') ? "/" : "", STORE_BUCKET);
+    const std::string key = source_key(request);
     const std::string match = value_of(request.headers, "x-amz-copy-source-if-match");
 
-    if (!path.starts_with(root)) {
+    if (key.empty()) {
         return std::unexpected(error_response(404, "NoSuchBucket"));
     }
 
-    const StoredObject *source = find_object(path.substr(root.size()));
+    const StoredObject *source = find_object(key);
 
     if (source == nullptr) {
         return std::unexpected(error_response(404, "NoSuchKey"));
     }
-    if (!match.empty() && !etag_matches(match, *source)) {
+    if (enforces_conditions() && !match.empty() && !etag_matches(match, *source)) {
         return std::unexpected(error_response(412, "PreconditionFailed"));
     }
     return source;

@@ -30,6 +30,7 @@ struct BucketState {
     std::map<std::string, Upload> uploads; // by id
     std::vector<std::function<void(const model::BucketChange &)>> observers;
     std::optional<bool> has_short_pages;
+    model::BucketChange cause; // what the changes of the present request have in common
 };
 
 BucketState &bucket_state();
@@ -41,6 +42,10 @@ StoredObject new_object(Bytes bytes, const Md5 &md5);
 void store_object(const std::string &key, StoredObject object, bool by_other_tool = false);
 void remove_object(const std::string &key, bool by_other_tool = false);
 
+bool enforces_conditions(); // of changes
+// What the ETag of new bytes is made from: their MD5, unless the store's tags are opaque.
+std::string tag_for(const Md5 &md5);
+std::string source_key(const Request &request); // empty unless it is a copy within the bucket
 bool etag_matches(std::string_view given, const StoredObject &object);
 std::string describe(const StoredObject &object); // its LastModified and ETag, as XML
 

@@ -13,6 +13,7 @@ constexpr Nanos TIME_PER_BYTE = 10; // 100 MB/s
 struct Exchange {
     Request request;
     Process *sender = nullptr;
+    Nanos sent = 0;
     bool is_abandoned = false; // set by the sender when it stops waiting
 
     // The store sets one of these two and wakes the waiters, unless it stays silent. The response's

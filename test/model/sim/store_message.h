@@ -32,6 +32,23 @@ enum class Operation : uint8_t {
     HeadBucket,
 };
 
+// Sets of operations.
+constexpr unsigned bit(Operation operation)
+{
+    return 1U << static_cast<unsigned>(operation);
+}
+
+constexpr unsigned ALL = ~0U;
+constexpr unsigned COPIES = bit(Operation::CopyObject) | bit(Operation::UploadPartCopy);
+constexpr unsigned COMPLETES = bit(Operation::CompleteMultipartUpload);
+constexpr unsigned DELETES = bit(Operation::DeleteObject) | bit(Operation::DeleteObjects);
+constexpr unsigned CHANGES =
+    bit(Operation::PutObject) | bit(Operation::CopyObject) | COMPLETES | DELETES;
+constexpr unsigned WRITES = CHANGES | COPIES | bit(Operation::CreateMultipartUpload) |
+                            bit(Operation::UploadPart) | bit(Operation::AbortMultipartUpload);
+constexpr unsigned DOWNLOADS =
+    bit(Operation::GetObject) | bit(Operation::ListObjects) | bit(Operation::ListParts);
+
 struct Request {
     Operation operation = Operation::GetObject;
     std::string line; // method and target, for the trace

@@ -140,7 +140,7 @@ Response complete_upload(const Request &request, const Upload &upload)
         digests.append_range(part->md5.value_or(Md5{}));
     }
     object.bytes = concatenate(*parts);
-    object.etag = model::format("\"{}-{}\"", hex(md5_of(digests)), parts->size());
+    object.etag = model::format("\"{}-{}\"", tag_for(md5_of(digests)), parts->size());
 
     Response response = xml_response("CompleteMultipartUploadResult",
                                      field("Key", request.key) + field("ETag", object.etag));
