@@ -121,7 +121,7 @@ void save(Scenario &scenario)
         const CommandResult result = persist(run, "/data/" + scenario.root, &scenario);
 
         if (result.status != 0) {
-            scenario.fail("persist.never-succeeds", "fs persist fails after all faults have ended: " + result.output);
+            scenario.fail_at_origin("persist.never-succeeds", "fs persist fails after all faults have ended: " + result.output);
         }
     }
     if (scenario.is_checked()) {
@@ -172,6 +172,8 @@ void check_temporary_objects(Run &run)
         if (run.platform.is_deterministic && run.faults.can_lose_machine() && !run.faults.may_have_lost_answers()) {
             run.report("origin.spill-stays", key + " stays in the bucket");
         }
+    } else if (key.starts_with(".goosefs-moved-") && run.faults.may_have_lost_answers()) {
+        run.report("origin.aside-stays-after-late-request", key + " stays in the bucket");
     } else if (!key.empty()) {
         run.report(key.contains(".goosefs-new-") ? "origin.probe-stays" : "origin.temporary-object-stays", key + " stays in the bucket");
     }

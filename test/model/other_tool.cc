@@ -48,6 +48,7 @@ class OtherTool : public Scenario {
     void check_change(const BucketChange &change, const std::optional<Object> &previous) override;
     [[nodiscard]] std::string choose_path(uint32_t number) const;
     Edition *edition_in(const std::string &bytes);
+    [[nodiscard]] bool may_overwrite(const Edition &foreign) const;
     WriteId put(const std::string &path, int64_t size);
     int destroy(const std::string &path, const std::function<int()> &call);
     int write(Caller &caller, const std::string &path, const Step &step);
@@ -227,6 +228,15 @@ void OtherTool::step(const Step &step)
     }
 }
 
+// Without conditions, write-back looks and then writes. Only a fault puts much time between the two.
+bool OtherTool::may_overwrite(const Edition &foreign) const
+{
+    const bool may_have_come_between = now() < foreign.time + 2 * SECOND || run.faults.store_disturbed(foreign.time, foreign.time + SECOND) ||
+                                       run.faults.cluster_disturbed(foreign.time, foreign.time + SECOND);
+
+    return conflict_policy() == "overwrite" || (!has_conditional_writes() && may_have_come_between);
+}
+
 void OtherTool::check_change(const BucketChange &change, const std::optional<Object> &previous)
 {
     Edition *arrived = change.object ? edition_in(*change.object->bytes) : nullptr;
@@ -248,7 +258,7 @@ void OtherTool::check_change(const BucketChange &change, const std::optional<Obj
     const bool has_copy = std::ranges::any_of(run.bucket, [&](const auto &object) {
         return (object.first.starts_with(root + "/") || is_reserved(object.first)) && edition_in(*object.second.bytes) == left;
     });
-    if (left->is_foreign && !has_copy && !removes_lost_files_) {
+    if (left->is_foreign && !has_copy && !removes_lost_files_ && !may_overwrite(*left)) {
         const std::string message = text(change.key, " had the only copy of the other tool's write ", first_write(*previous->bytes), ", which no program has removed or replaced");
 
         fail_at_origin(change.object ? "other-tool.object-overwritten" : "other-tool.object-deleted", message);

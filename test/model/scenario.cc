@@ -80,6 +80,11 @@ int Scenario::populate(Caller &)
     return 0;
 }
 
+bool Scenario::has_conditional_writes() const
+{
+    return run.plan.origin == Origin::S3 || run.plan.origin == Origin::S3WithOpaqueTags;
+}
+
 bool Scenario::has_other_tool() const
 {
     return false;
@@ -92,7 +97,8 @@ bool Scenario::has_unconfirmed_bytes(const std::string &) const
 
 void Scenario::observe(const std::string &line, const BucketChange &change, const std::optional<Object> &previous)
 {
-    record(line);
+    record(line + (change.delivery == Delivery::InTime ? "" : ", late"));
+    has_met_late_request_ |= change.delivery != Delivery::InTime;
     if (!has_other_tool() && change.key.contains(".conflict-")) {
         fail_at_origin("origin.false-conflict", change.key + " appeared, although no other tool writes here");
     }
@@ -122,6 +128,13 @@ std::string Scenario::story() const
 Nanos Scenario::now() const
 {
     return run.world.now();
+}
+
+std::string Scenario::conflict_policy() const
+{
+    const auto option = run.plan.mount_options.find(CONFLICT_POLICY);
+
+    return option == run.plan.mount_options.end() ? "keep-both" : option->second;
 }
 
 std::shared_ptr<Caller> Scenario::caller(int node, uint32_t uid)
@@ -159,7 +172,10 @@ void Scenario::fail(const std::string &name, const std::string &message)
 
 void Scenario::fail_at_origin(const std::string &name, const std::string &message)
 {
-    fail(name + (run.faults.may_have_lost_answers() ? "-after-late-request" : ""), message);
+    // Only the simulator tells which requests were late.
+    const bool is_late = run.platform.is_deterministic ? has_met_late_request_ : run.faults.may_have_lost_answers();
+
+    fail(name + (is_late ? "-after-late-request" : ""), message);
 }
 
 bool Scenario::is_checked() const
@@ -293,7 +309,7 @@ const std::vector<ScenarioKind> &scenario_kinds()
 {
     static const std::vector<ScenarioKind> kinds = {
         tree_scenario(), copies_scenario(),     locks_scenario(),       shared_log_scenario(), replacement_scenario(),
-        name_race_scenario(), checkpoints_scenario(), other_tool_scenario(),
+        name_race_scenario(), checkpoints_scenario(), other_tool_scenario(), shuffle_scenario(), obstacles_scenario(), fresh_listings_scenario(),
     };
 
     return kinds;

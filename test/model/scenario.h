@@ -10,6 +10,8 @@
 
 namespace model {
 
+constexpr const char *CONFLICT_POLICY = "goosefs.user.file.persistence.conflict"; // a mount option
+
 // A directory tree as one mount shows it, by path.
 struct Found {
     Attributes attributes;
@@ -51,6 +53,7 @@ class Scenario {
     void record(const std::string &line);
     [[nodiscard]] std::string story() const;
     [[nodiscard]] Nanos now() const;
+    [[nodiscard]] std::string conflict_policy() const;
     // A program that no other task has, for as long as the pointer is held.
     std::shared_ptr<Caller> caller(int node, uint32_t uid = 0);
 
@@ -58,7 +61,7 @@ class Scenario {
     void report(const std::string &name, const std::string &message);
     // Reports one that does not, so the scenario ends even if the fault is a known one.
     void fail(const std::string &name, const std::string &message);
-    // The same, for what a request that the bucket applied late or without an answer can cause.
+    // The same, for what a request that the bucket applied late or twice can cause.
     void fail_at_origin(const std::string &name, const std::string &message);
     [[nodiscard]] bool is_checked() const;
 
@@ -82,11 +85,15 @@ class Scenario {
 
   protected:
     virtual int populate(Caller &caller);
+    // The store itself refuses an upload or a copy that would replace another tool's object.
+    [[nodiscard]] bool has_conditional_writes() const;
     // The run's copy of the bucket already has the change.
     virtual void check_change(const BucketChange &change, const std::optional<Object> &previous) = 0;
     [[nodiscard]] bool is_excused(const Caller &caller, int64_t result, Nanos opened) const;
     // From now on a mismatch proves nothing, and ends the scenario without a violation.
     void lose_track();
+
+    bool has_met_late_request_ = false; // it has changed one of the scenario's objects
 
   private:
     std::deque<std::string> story_;
@@ -122,6 +129,9 @@ ScenarioKind replacement_scenario();
 ScenarioKind name_race_scenario();
 ScenarioKind checkpoints_scenario();
 ScenarioKind other_tool_scenario();
+ScenarioKind shuffle_scenario();
+ScenarioKind obstacles_scenario();
+ScenarioKind fresh_listings_scenario();
 
 const std::vector<ScenarioKind> &scenario_kinds();
 const ScenarioKind *find_scenario(const std::string &name);
