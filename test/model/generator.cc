@@ -83,6 +83,8 @@ class Generator {
     int64_t choose_size(const Actor &actor, const Step &step);
     void add_faults();
     void plan_for_copies();
+    void plan_for_names();
+    void choose_conflict_policy();
     void choose_trigger(PlannedFault &planned, int &node);
     void choose_machines(PlannedFault &planned, int node);
     Nanos choose_duration(FaultKind kind);
@@ -268,6 +270,49 @@ void Generator::plan_for_copies()
     plan_.actors.back().write_type = random_.percent(25) ? "MUST_CACHE" : "ASYNC_THROUGH";
 }
 
+// Write-back of names has its deep states where a step has failed halfway and the names change again.
+// So several small trees change side by side, while the store is faulty most of the time.
+void Generator::plan_for_names()
+{
+    constexpr FaultKind KINDS[] = {FaultKind::StoreFaulty, FaultKind::StoreRefuses, FaultKind::StoreSlow};
+    const std::vector<int64_t> weights = {random_.percent(75) ? 8 : 0, random_.between(1, 6), random_.between(0, 1)};
+
+    longest_pause_ = random_.time(SECOND, 8 * SECOND);
+    for (const char *name : {"shuffle", "shuffle", "shuffle", "shuffle", "shuffle", "obstacles"}) {
+        add_scenario(*find_scenario(name));
+    }
+    for (Nanos time = 0; time < span_; time += random_.time(200 * MILLISECOND, 10 * SECOND)) {
+        PlannedFault &planned = plan_.faults.emplace_back();
+
+        planned.fault = {KINDS[random_.weighted(weights)], 0, random_.time(2 * SECOND, 20 * SECOND)};
+        planned.delay = time;
+        time += planned.fault.duration;
+    }
+    for (int64_t count = random_.percent(50) ? random_.between(1, 6) : 0; count > 0; count--) {
+        plan_.faults.push_back({.fault = {FaultKind::KillServer, 0, SECOND},
+                                .strikes_leader = true,
+                                .trigger = Trigger::BucketChanges,
+                                .number = static_cast<int>(random_.between(1, steps_ / 2 + 1))});
+    }
+}
+
+// With `fail`, the conflicts that no scenario resolves would stop write-back for good.
+void Generator::choose_conflict_policy()
+{
+    const bool has_false_conflicts = std::ranges::any_of(plan_.faults, [](const PlannedFault &planned) {
+        return planned.fault.kind == FaultKind::StoreFaulty || planned.fault.kind == FaultKind::StoreSlow;
+    });
+
+    if (!platform_.is_deterministic) {
+        return; // the real world takes no mount options
+    }
+    if (random_.percent(25)) {
+        plan_.mount_options[CONFLICT_POLICY] = "overwrite";
+    } else if (!has_false_conflicts && !std::ranges::contains(plan_.actors, "other-tool", &Actor::scenario) && random_.percent(25)) {
+        plan_.mount_options[CONFLICT_POLICY] = "fail";
+    }
+}
+
 Plan Generator::generate()
 {
     plan_.ends_with_persist = random_.percent(60);
@@ -286,6 +331,11 @@ Plan Generator::generate()
         plan_for_copies();
         return plan_;
     }
+    if (platform_.last_fault >= FaultKind::StoreRefuses && plan_.seed % 4 == 1) {
+        plan_for_names();
+        choose_conflict_policy();
+        return plan_;
+    }
     for (const ScenarioKind &kind : scenario_kinds()) {
         const int64_t count = kind.name == "tree" ? random_.between(1, 3) : kind.name != "copies" && random_.percent(22) ? 1 : 0;
 
@@ -294,6 +344,7 @@ Plan Generator::generate()
         }
     }
     add_faults();
+    choose_conflict_policy();
     return plan_;
 }
 
