@@ -287,7 +287,15 @@ void Shuffle::step(const Step &step)
         const int result = change_names(*program, step);
 
         // The names are exact only while nothing can have taken a change back.
-        is_in_doubt_ = run.faults.may_lose_unsynced(0) || !succeeded(*program, result, begin);
+        if (run.faults.may_lose_unsynced(0)) {
+            is_in_doubt_ = true;
+        } else if (result < 0 && !is_failure(result)) {
+            // A refresh shows on the mount what write-back has left in the bucket, or has lost.
+            fail_at_origin("origin.names-differ",
+                           text(program->failed_call, " gave ", result_name(result)));
+        } else {
+            is_in_doubt_ = !succeeded(*program, result, begin);
+        }
     }
 }
 

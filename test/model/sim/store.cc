@@ -58,6 +58,19 @@ constexpr unsigned TARGETS[] = {
 // Only a rate near 1 outlasts the driver's retries.
 constexpr double RATES[] = {0.05, 0.2, 0.5, 0.9, 1};
 
+// A store with one weakness lets write-back go on, and so meets the same kind of step many times.
+struct Weakness {
+    Fate fate;
+    unsigned operations;
+    double rate;
+};
+
+constexpr Weakness WEAKNESSES[] = {
+    {Fate::Late, COPIES, 0.5},  {Fate::Late, COPIES, 0.5},         {Fate::Late, DELETES, 0.5},
+    {Fate::Late, CHANGES, 0.2}, {Fate::Reset, COPIES, 1},          {Fate::ErrorInBody, COPIES, 1},
+    {Fate::Reset, DELETES, 1},  {Fate::ServerError, CHANGES, 0.9},
+};
+
 struct ActiveFault {
     model::Fault fault;
     // These are for StoreFaulty.
@@ -80,8 +93,17 @@ template <typename Items> auto pick(const Items &items)
 
 void draw_mix(ActiveFault &active)
 {
+    static const std::optional<Weakness> weakness =
+        chance(0.6) ? std::optional(pick(WEAKNESSES)) : std::nullopt;
     const unsigned targets = pick(TARGETS);
 
+    if (weakness && chance(0.85)) {
+        active.mishaps.emplace_back(weakness->fate, weakness->operations);
+        active.rate = weakness->rate;
+        trace("store: only the fate '{}' for the operations {:#x}",
+              FATE_NAMES[static_cast<int>(weakness->fate)], weakness->operations);
+        return;
+    }
     active.rate = pick(RATES);
     while (active.mishaps.empty()) {
         for (const auto &[fate, operations] : MISHAPS) {
