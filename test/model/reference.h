@@ -8,7 +8,8 @@
 #include "content.h"
 #include "fault_log.h"
 
-namespace model {
+namespace model
+{
 
 using InodeId = int;
 constexpr InodeId NO_INODE = -1;
@@ -30,6 +31,7 @@ struct Inode {
     uint64_t number = 0;      // st_ino, once it is known
     std::string target;       // of a symbolic link
     bool was_linked = false;
+    bool was_removed_open = false;
 
     Content content;     // if no write was lost
     Content since_close; // what other nodes may see, and what a dead writer may leave
@@ -80,7 +82,8 @@ struct Change {
     bool is_doubtful = false; // its call has failed
 };
 
-class Reference {
+class Reference
+{
   public:
     explicit Reference(std::string root);
 
@@ -100,7 +103,8 @@ class Reference {
     void sync_names(int node);
 
     // What the path may name at the origin, which follows each directory and file in its own time.
-    [[nodiscard]] std::set<InodeId> origin_candidates(const std::string &path, bool with_gone) const;
+    [[nodiscard]] std::set<InodeId> origin_candidates(const std::string &path,
+                                                      bool with_gone) const;
 
     std::deque<Inode> inodes;
     std::map<Slot, InodeId> names;

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
-namespace model {
-namespace {
+namespace model
+{
+namespace
+{
 
 constexpr size_t STORY_LINES = 40;
 // After an outage, a call may still wait for the files and locks that its victims have left.
@@ -51,7 +53,8 @@ bool keeps_mode(const Object &object, uint32_t mode)
 {
     const uint32_t stored = stored_mode(object);
 
-    return stored == mode || (stored == 0 && (mode == (S_IFREG | 0666) || mode == (S_IFDIR | 0777)));
+    return stored == mode ||
+           (stored == 0 && (mode == (S_IFREG | 0666) || mode == (S_IFDIR | 0777)));
 }
 
 bool is_reserved(const std::string &key)
@@ -59,7 +62,8 @@ bool is_reserved(const std::string &key)
     return key.starts_with(".goosefs") || key.contains("/.goosefs");
 }
 
-Scenario::Scenario(Run &its_run, const Actor &actor) : run(its_run), root(actor.directory), write_type(actor.write_type)
+Scenario::Scenario(Run &its_run, const Actor &actor)
+    : run(its_run), root(actor.directory), write_type(actor.write_type)
 {
 }
 
@@ -95,12 +99,14 @@ bool Scenario::has_unconfirmed_bytes(const std::string &) const
     return run.faults.may_lose_unsynced(0) || run.faults.outage(0);
 }
 
-void Scenario::observe(const std::string &line, const BucketChange &change, const std::optional<Object> &previous)
+void Scenario::observe(const std::string &line, const BucketChange &change,
+                       const std::optional<Object> &previous)
 {
     record(line + (change.delivery == Delivery::InTime ? "" : ", late"));
     has_met_late_request_ |= change.delivery != Delivery::InTime;
     if (!has_other_tool() && change.key.contains(".conflict-")) {
-        fail_at_origin("origin.false-conflict", change.key + " appeared, although no other tool writes here");
+        fail_at_origin("origin.false-conflict",
+                       change.key + " appeared, although no other tool writes here");
     }
     if (is_checked()) {
         check_change(change, previous);
@@ -173,7 +179,8 @@ void Scenario::fail(const std::string &name, const std::string &message)
 void Scenario::fail_at_origin(const std::string &name, const std::string &message)
 {
     // Only the simulator tells which requests were late.
-    const bool is_late = run.platform.is_deterministic ? has_met_late_request_ : run.faults.may_have_lost_answers();
+    const bool is_late =
+        run.platform.is_deterministic ? has_met_late_request_ : run.faults.may_have_lost_answers();
 
     fail(name + (is_late ? "-after-late-request" : ""), message);
 }
@@ -190,7 +197,8 @@ void Scenario::lose_track()
 
 bool Scenario::is_excused(const Caller &caller, int64_t result, Nanos opened) const
 {
-    constexpr std::string_view NEED_ORIGIN[] = {"open", "read", "write", "ftruncate", "fsync", "close"};
+    constexpr std::string_view NEED_ORIGIN[] = {"open",      "read",  "write",
+                                                "ftruncate", "fsync", "close"};
     const Nanos since = std::min(opened, caller.failed_call_begin);
     const FaultLog &faults = run.faults;
 
@@ -214,14 +222,16 @@ bool Scenario::succeeded(const Caller &caller, int64_t result, Nanos opened)
 {
     if (result < 0 && !is_excused(caller, result, opened)) {
         fail(text("error.", verb_of(caller), "-", result_name(result)),
-             text(caller.failed_call, " on node ", caller.node, " gave ", result_name(result), ", and no fault excuses that"));
+             text(caller.failed_call, " on node ", caller.node, " gave ", result_name(result),
+                  ", and no fault excuses that"));
     }
     return result >= 0;
 }
 
 bool Scenario::succeeded_unless_lost(const Caller &caller, int64_t result, Nanos opened)
 {
-    return !(is_failure(result) && run.faults.may_lose_unsynced(0)) && succeeded(caller, result, opened);
+    return !(is_failure(result) && run.faults.may_lose_unsynced(0)) &&
+           succeeded(caller, result, opened);
 }
 
 bool Scenario::insist(int node, const std::function<int(Caller &)> &calls)
@@ -251,7 +261,8 @@ std::string Scenario::persistence_of(const std::string &path)
     return "";
 }
 
-void Scenario::await_fates(std::vector<std::string> paths, const std::function<void(const std::string &)> &remove)
+void Scenario::await_fates(std::vector<std::string> paths,
+                           const std::function<void(const std::string &)> &remove)
 {
     const Nanos deadline = now() + run.patience();
     const auto is_decided = [&](const std::string &path) {
@@ -262,7 +273,8 @@ void Scenario::await_fates(std::vector<std::string> paths, const std::function<v
         } else if (state.empty() && has_other_tool()) {
             return true; // it has followed the bucket, or has got a conflict name
         } else if (state != "PERSISTED" && now() > deadline) {
-            fail("status.neither-saved-nor-lost", text(path, " stays ", state.empty() ? "unknown" : state));
+            fail("status.neither-saved-nor-lost",
+                 text(path, " stays ", state.empty() ? "unknown" : state));
         }
         return state == "LOST" || state == "PERSISTED";
     };
@@ -308,8 +320,10 @@ std::set<std::string> Scenario::remove_lost_files()
 const std::vector<ScenarioKind> &scenario_kinds()
 {
     static const std::vector<ScenarioKind> kinds = {
-        tree_scenario(), copies_scenario(),     locks_scenario(),       shared_log_scenario(), replacement_scenario(),
-        name_race_scenario(), checkpoints_scenario(), other_tool_scenario(), shuffle_scenario(), obstacles_scenario(), fresh_listings_scenario(),
+        tree_scenario(),        copies_scenario(),         locks_scenario(),
+        shared_log_scenario(),  replacement_scenario(),    name_race_scenario(),
+        checkpoints_scenario(), other_tool_scenario(),     shuffle_scenario(),
+        obstacles_scenario(),   fresh_listings_scenario(),
     };
 
     return kinds;
