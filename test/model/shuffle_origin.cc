@@ -24,6 +24,14 @@ std::pair<std::string, std::string> Shuffle::difference(const Names &promised, N
         });
     };
 
+    const bool may_have_refused_link =
+        first_link_ != NEVER && !has_met_late_request_ &&
+        std::ranges::contains(run.plan.faults, FaultKind::StoreRefuses,
+                              [](const PlannedFault &planned) { return planned.fault.kind; });
+    const auto name_of_old = [&](const char *usual) {
+        return may_have_refused_link ? "origin.link-stays-old-after-refusal" : usual;
+    };
+
     for (const auto &[path, file] : promised) {
         const auto object = run.bucket.find(S_ISDIR(file->mode) ? path + "/" : path);
         const bool is_unchanged = file->changed <= since;
@@ -38,12 +46,13 @@ std::pair<std::string, std::string> Shuffle::difference(const Names &promised, N
         const std::string &bytes = *object->second.bytes;
         if (first_write(bytes) != file->write ||
             bytes != pattern(file->write, 0, is_unchanged ? file->size : std::ssize(bytes))) {
-            return {"origin.object-differs",
+            return {first_write(bytes) == file->write ? name_of_old("origin.object-differs")
+                                                      : "origin.object-differs",
                     text(path, " is write ", file->write, ", and its object has ", bytes.size(),
                          " bytes of write ", first_write(bytes))};
         }
         if (is_unchanged && !keeps_mode(object->second, file->mode)) {
-            return {"origin.mode-differs",
+            return {name_of_old("origin.mode-differs"),
                     text(path, " has mode ", octal(file->mode), ", and its object ",
                          octal(stored_mode(object->second)))};
         }
