@@ -137,8 +137,9 @@ void save(Scenario &scenario)
         const CommandResult result = persist(run, "/data/" + scenario.root, &scenario);
 
         if (result.status != 0) {
-            scenario.fail("persist.never-succeeds",
-                          "fs persist fails after all faults have ended: " + result.output);
+            scenario.fail_at_origin("persist.never-succeeds",
+                                    "fs persist fails after all faults have ended: " +
+                                        result.output);
         }
     }
     if (scenario.is_checked()) {
@@ -206,6 +207,8 @@ void check_temporary_objects(Run &run)
             !run.faults.may_have_lost_answers()) {
             run.report("origin.spill-stays", key + " stays in the bucket");
         }
+    } else if (key.starts_with(".goosefs-moved-") && run.faults.may_have_lost_answers()) {
+        run.report("origin.aside-stays-after-late-request", key + " stays in the bucket");
     } else if (!key.empty()) {
         const bool is_probe = key.contains(".goosefs-new-") && run.plan.origin != Origin::Directory;
 

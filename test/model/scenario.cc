@@ -98,6 +98,11 @@ int Scenario::populate(Caller &)
     return 0;
 }
 
+bool Scenario::has_conditional_writes() const
+{
+    return run.plan.origin == Origin::S3 || run.plan.origin == Origin::S3WithOpaqueTags;
+}
+
 bool Scenario::has_other_tool() const
 {
     return false;
@@ -111,7 +116,8 @@ bool Scenario::has_unconfirmed_bytes(const std::string &) const
 void Scenario::observe(const std::string &line, const BucketChange &change,
                        const std::optional<Object> &previous)
 {
-    record(line);
+    record(line + (change.delivery == Delivery::InTime ? "" : ", late"));
+    has_met_late_request_ |= change.delivery != Delivery::InTime;
     if (!has_other_tool() && change.key.contains(".conflict-")) {
         fail_at_origin("origin.false-conflict",
                        change.key + " appeared, although no other tool writes here");
@@ -142,6 +148,13 @@ std::string Scenario::story() const
 Nanos Scenario::now() const
 {
     return run.world.now();
+}
+
+std::string Scenario::conflict_policy() const
+{
+    const auto option = run.plan.mount_options.find(CONFLICT_POLICY);
+
+    return option == run.plan.mount_options.end() ? "keep-both" : option->second;
 }
 
 std::shared_ptr<Caller> Scenario::caller(int node, uint32_t uid)
@@ -183,11 +196,11 @@ void Scenario::fail(const std::string &name, const std::string &message)
 
 void Scenario::fail_at_origin(const std::string &name, const std::string &message)
 {
-    // A call on a directory has taken effect, or never will, when it returns.
-    const bool may_be_late =
-        run.faults.may_have_lost_answers() && run.plan.origin != Origin::Directory;
+    // Only the simulator tells which requests were late.
+    const bool is_late =
+        run.platform.is_deterministic ? has_met_late_request_ : run.faults.may_have_lost_answers();
 
-    fail(name + (may_be_late ? "-after-late-request" : ""), message);
+    fail(name + (is_late ? "-after-late-request" : ""), message);
 }
 
 bool Scenario::is_checked() const
@@ -333,11 +346,11 @@ ScenarioKind refused_changes_scenario();
 const std::vector<ScenarioKind> &scenario_kinds()
 {
     static const std::vector<ScenarioKind> kinds = {
-        tree_scenario(),        copies_scenario(),
-        locks_scenario(),       shared_log_scenario(),
-        replacement_scenario(), name_race_scenario(),
-        checkpoints_scenario(), other_tool_scenario(),
-        moves_scenario(),       refused_changes_scenario(),
+        tree_scenario(),        copies_scenario(),         locks_scenario(),
+        shared_log_scenario(),  replacement_scenario(),    name_race_scenario(),
+        checkpoints_scenario(), other_tool_scenario(),     shuffle_scenario(),
+        obstacles_scenario(),   fresh_listings_scenario(),
+moves_scenario(), refused_changes_scenario(),
     };
 
     return kinds;
