@@ -32,7 +32,8 @@ unsigned servers_of(const Fault &fault)
     }
     const bool stops_servers = fault.kind == FaultKind::KillServer ||
                                fault.kind == FaultKind::FreezeServer ||
-                               fault.kind == FaultKind::Partition || cuts_power(fault.kind);
+                               fault.kind == FaultKind::Partition ||
+                               fault.kind == FaultKind::HungDisk || cuts_power(fault.kind);
     return stops_servers ? fault.machines : 0;
 }
 
@@ -165,7 +166,13 @@ std::vector<FaultLog::Episode> FaultLog::episodes() const
 bool FaultLog::outage(Nanos since) const
 {
     unsigned workers = 0; // of earlier episodes too, which may have left a file with one copy
+    const auto refuses_changes = [since](const Struck &struck) {
+        return struck.fault.kind == FaultKind::FullDisk && struck.end + RECOVERY >= since;
+    };
 
+    if (std::ranges::any_of(struck_, refuses_changes)) {
+        return true;
+    }
     for (const Episode &episode : episodes()) {
         workers |= episode.servers & ALL_NODES;
 

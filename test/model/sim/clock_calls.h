@@ -12,4 +12,7 @@ namespace sim
 Nanos deadline_of(clockid_t clock, const timespec &time);
 Nanos deadline_after(const timespec &duration);
 
+// Moves the wall clocks of all machines and of the store.
+void step_wall_clock(Nanos ahead);
+
 } // namespace sim

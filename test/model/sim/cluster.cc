@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "../fault_log.h"
+#include "clock_calls.h"
 #include "daemons.h"
 #include "disk.h"
 #include "network.h"
@@ -22,6 +23,7 @@ constexpr const char *CONFIGURATION = "/etc/goosefs";
 constexpr const char *PROPERTIES = "/etc/goosefs/goosefs-site.properties";
 constexpr const char *MOUNT_POINT = "/mnt/goosefs";
 constexpr int64_t DISK_BYTES = int64_t{64} << 30;
+constexpr Nanos OVER_A_DAY = MINUTE * 60 * 25;
 constexpr Nanos RESTART_AFTER_CRASH = 10 * SECOND;
 
 std::string address_of(int number)
@@ -247,8 +249,9 @@ void Cluster::cut_power(int number)
     network_changed();
 }
 
-void Cluster::begin(FaultKind kind, int number, std::vector<Process *> &frozen)
+void Cluster::begin(const model::Fault &fault, int number, std::vector<Process *> &frozen)
 {
+    const FaultKind kind = fault.kind;
     Host &host = hosts_[number];
     Process *client = host.mount ? host.mount->client() : nullptr;
 
@@ -288,6 +291,10 @@ void Cluster::begin(FaultKind kind, int number, std::vector<Process *> &frozen)
         host.disk_faults++;
         set_full(*machine_at(number).disk, true);
         break;
+    case FaultKind::HungDisk:
+        trace("the disk of machine {} hangs", number);
+        hang_until(*machine_at(number).disk, sim::now() + fault.duration);
+        break;
     default: break;
     }
 }
@@ -314,6 +321,12 @@ void Cluster::strike(const model::Fault &fault)
         end_store_fault(fault);
         return;
     }
+    if (fault.kind == FaultKind::ClockJump) {
+        step_wall_clock(OVER_A_DAY);
+        sim::sleep(fault.duration);
+        step_wall_clock(OVER_A_DAY);
+        return;
+    }
     if (fault.kind == FaultKind::Partition) {
         trace("partition of the machines {:06b}", fault.machines);
         add_partition(fault.machines);
@@ -328,7 +341,7 @@ void Cluster::strike(const model::Fault &fault)
     for (int number = 0; number < model::MACHINES; number++) {
         if ((fault.machines >> number & 1) != 0) {
             struck.push_back(number);
-            begin(fault.kind, number, frozen);
+            begin(fault, number, frozen);
         }
     }
     sim::sleep(fault.duration);

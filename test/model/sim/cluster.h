@@ -53,7 +53,7 @@ class Cluster : public model::World
     void install_machine(int number);
     Process *new_daemon(int number, const std::string &name);
     void start_what_may_run(int number);
-    void begin(model::FaultKind kind, int number, std::vector<Process *> &frozen);
+    void begin(const model::Fault &fault, int number, std::vector<Process *> &frozen);
     void end(model::FaultKind kind, int number);
     void cut_power(int number);
     void end_mount(int number);

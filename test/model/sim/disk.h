@@ -18,6 +18,8 @@ void lose_power(Disk &disk);
 
 // While a disk is full, no file gets a new page, and no directory is made.
 void set_full(Disk &disk, bool is_full);
+// Syncs that begin before that time wait for it.
+void hang_until(Disk &disk, Nanos time);
 
 // What memfd_create(2) opens.
 std::shared_ptr<File> new_memory_file();

@@ -70,7 +70,7 @@ void Journal::sync_files(const std::vector<std::weak_ptr<Inode>> &files)
         }
     }
 
-    const Nanos duration = flush_duration();
+    const Nanos duration = std::max<Nanos>(hung_until - now(), 0) + flush_duration();
     at(now() + duration, [self = shared_from_this(), files, stamp = last_stamp_] {
         for (const auto &file : files) {
             if (const auto inode = file.lock(); inode != nullptr && inode->end_sync(stamp)) {

@@ -64,6 +64,7 @@ class Journal : public std::enable_shared_from_this<Journal>
     const int64_t total_pages;
     int64_t used_pages = 0;
     bool is_full = false; // another program takes every page that becomes free
+    Nanos hung_until = 0;
 
   private:
     struct Operation {

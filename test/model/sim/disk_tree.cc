@@ -420,6 +420,11 @@ void set_full(Disk &disk, bool is_full)
     disk.journal->is_full = is_full;
 }
 
+void hang_until(Disk &disk, Nanos time)
+{
+    disk.journal->hung_until = std::max(disk.journal->hung_until, time);
+}
+
 int64_t create_socket_file(const char *path)
 {
     const int error = disk::create_at(AT_FDCWD, path, S_IFSOCK | ACCESSPERMS);

@@ -56,7 +56,7 @@ int main(int argc, char **argv)
         .cache_bytes = 32 << 20,
         .origins = {Origin::S3, Origin::S3, Origin::S3, Origin::S3WithoutConditions,
                     Origin::S3WithOpaqueTags},
-        .last_fault = model::FaultKind::FullDisk,
+        .last_fault = model::FaultKind::ClockJump,
         .inspector = &sim::disk_inspector(),
         .run = run,
     };

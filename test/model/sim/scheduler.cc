@@ -14,6 +14,7 @@
 #include <queue>
 #include <span>
 
+#include "clock_calls.h"
 #include "thread.h"
 
 namespace sim
@@ -42,6 +43,7 @@ struct Timer {
 
 // These are read before any constructor has run.
 constinit Nanos clock_now = 0;
+constinit Nanos wall_steps = 0;
 constinit Thread *running = nullptr;
 constinit Process *running_process = nullptr;
 constinit uint64_t random_state = 0;
@@ -218,7 +220,12 @@ Nanos now()
 
 Nanos wall_now()
 {
-    return WALL_START + clock_now;
+    return WALL_START + wall_steps + clock_now;
+}
+
+void step_wall_clock(Nanos ahead)
+{
+    wall_steps += ahead;
 }
 
 void spend(Nanos duration)
