@@ -87,7 +87,10 @@ class Generator
     void add_steps(Actor &actor, const ScenarioKind &kind, const std::vector<int64_t> &weights);
     int64_t choose_size(const Actor &actor, const Step &step);
     void add_faults();
+    void add_aimed_fault(const Step &step, const Aim &aim);
+    void add_aimed_faults(int64_t count);
     void plan_for_copies();
+    void plan_for_sessions();
     void choose_trigger(PlannedFault &planned, int &node);
     void choose_machines(PlannedFault &planned, int node);
     Nanos choose_duration(FaultKind kind);
@@ -166,6 +169,9 @@ void Generator::add_scenario(const ScenarioKind &kind)
     if (kind.name == "tree" && random_.percent(20)) {
         write_type = random_.percent(50) ? "CACHE_THROUGH" : "MUST_CACHE";
     }
+    if (kind.name == "sessions" && random_.percent(50)) {
+        write_type = "CACHE_THROUGH";
+    }
     for (int i = 0; i < kind.actors; i++) {
         add_steps(plan_.actors.emplace_back(kind.name, directory, write_type), kind, weights);
     }
@@ -190,6 +196,7 @@ void Generator::choose_trigger(PlannedFault &planned, int &node)
     switch (planned.trigger) {
     case Trigger::Start: planned.delay = random_.below(span_ / MICROSECOND) * MICROSECOND; break;
     case Trigger::StepBegins:
+    case Trigger::StepPeaks:
     case Trigger::StepEnds:
         planned.number = step.id;
         planned.delay =
@@ -213,6 +220,7 @@ void Generator::choose_machines(PlannedFault &planned, int node)
     case FaultKind::FreezeClient:
     case FaultKind::LoseMount: machines = random_.percent(85) ? 1U << node : ALL_NODES; return;
     case FaultKind::LoseMachine: machines = 1U << node; return;
+    case FaultKind::ClockJump:
     case FaultKind::StoreAway:
     case FaultKind::StoreSlow:
     case FaultKind::StoreRefuses:
@@ -278,6 +286,65 @@ void Generator::plan_for_copies()
     plan_.actors.back().write_type = random_.percent(25) ? "MUST_CACHE" : "ASYNC_THROUGH";
 }
 
+void Generator::add_aimed_fault(const Step &step, const Aim &aim)
+{
+    // In the order of Victims.
+    const unsigned machines[] = {
+        1U << step.node,         ALL_NODES, ALL_MASTERS, ALL_MASTERS, 1U << random_.below(NODES),
+        ALL_NODES | ALL_MASTERS,
+    };
+    PlannedFault planned = {
+        .fault = {aim.kind, machines[static_cast<size_t>(aim.victims)],
+                  aim.longest > 0 ? random_.time(aim.shortest, aim.longest) : 0},
+        .strikes_leader = aim.victims == Victims::LeaderAndWorker,
+        .spares_leader = aim.victims == Victims::Followers,
+        .trigger = Trigger::StepPeaks,
+        .number = step.id,
+        .delay =
+            aim.longest_delay > 0 ? random_.time(aim.longest_delay / 32, aim.longest_delay) : 0,
+    };
+
+    plan_.faults.push_back(planned);
+    // A master has reserved room for hours of a run, and gives that up only when it restarts.
+    if (aim.kind == FaultKind::FullDisk && aim.victims == Victims::AllMasters) {
+        planned.fault.kind = FaultKind::KillServer;
+        planned.fault.duration = 100 * MILLISECOND;
+        plan_.faults.push_back(planned);
+    }
+}
+
+void Generator::add_aimed_faults(int64_t count)
+{
+    std::vector<std::pair<const Step *, const std::vector<Aim> *>> targets;
+
+    for (const Actor &actor : plan_.actors) {
+        for (const Step &step : actor.steps) {
+            const auto operation = std::ranges::find(find_scenario(actor.scenario)->operations,
+                                                     step.operation, &Operation::name);
+
+            if (!operation->aims.empty()) {
+                targets.emplace_back(&step, &operation->aims);
+            }
+        }
+    }
+    for (; count > 0 && !targets.empty(); count--) {
+        const auto target = targets.begin() + random_.below(std::ssize(targets));
+        const Aim &aim = (*target->second)[random_.below(std::ssize(*target->second))];
+
+        if (aim.kind <= platform_.last_fault && aim.longest <= platform_.longest_fault) {
+            add_aimed_fault(*target->first, aim);
+        }
+        targets.erase(target);
+    }
+}
+
+// Without other faults, whose allowances would hide the effect of the aimed ones.
+void Generator::plan_for_sessions()
+{
+    add_scenario(*find_scenario("sessions"));
+    add_aimed_faults(random_.percent(20) ? 0 : std::ssize(plan_.actors.back().steps) * 2 / 3);
+}
+
 Plan Generator::generate()
 {
     plan_.ends_with_persist = random_.percent(60);
@@ -297,6 +364,10 @@ Plan Generator::generate()
         plan_for_copies();
         return plan_;
     }
+    if (plan_.seed % 8 == 2) {
+        plan_for_sessions();
+        return plan_;
+    }
     for (const ScenarioKind &kind : scenario_kinds()) {
         const int64_t count = kind.name == "tree"                            ? random_.between(1, 3)
                               : kind.name != "copies" && random_.percent(22) ? 1
@@ -307,6 +378,7 @@ Plan Generator::generate()
         }
     }
     add_faults();
+    add_aimed_faults(random_.below(4));
     return plan_;
 }
 

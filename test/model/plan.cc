@@ -20,7 +20,8 @@ constexpr const char *FAULT_NAMES[] = {
 };
 constexpr const char *ORIGIN_NAMES[] = {"s3", "s3-without-conditions", "s3-with-opaque-tags",
                                         "directory"};
-constexpr const char *TRIGGER_NAMES[] = {"start", "step-begins", "step-ends", "bucket-change"};
+constexpr const char *TRIGGER_NAMES[] = {"start", "step-begins", "step-ends", "bucket-change",
+                                         "step-peaks"};
 
 template <typename Enum, size_t COUNT>
 bool read_name(std::istream &in, const char *const (&names)[COUNT], Enum &value)
@@ -54,6 +55,8 @@ bool read_fault(std::istream &in, PlannedFault &planned)
             planned.fault.machines |= 1U << (machine - '0');
         } else if (machine == 'L') {
             planned.strikes_leader = true;
+        } else if (machine == 'F') {
+            planned.spares_leader = true;
         } else if (machine != '-') {
             return false;
         }
@@ -151,11 +154,15 @@ std::string print_plan(const Plan &plan)
                           step.size, "\n");
         }
     }
-    lines += "# fault KIND MACHINES DURATION TRIGGER NUMBER DELAY; L is the leader's machine\n";
+    lines += "# fault KIND MACHINES DURATION TRIGGER NUMBER DELAY; L adds the leader's machine, "
+             "and F spares it\n";
     for (const PlannedFault &planned : plan.faults) {
         lines +=
             text("fault ", name_of(planned.fault.kind), " ", machine_list(planned.fault.machines),
-                 planned.strikes_leader ? "L " : " ", seconds(planned.fault.duration), " ",
+                 planned.strikes_leader  ? "L "
+                 : planned.spares_leader ? "F "
+                                         : " ",
+                 seconds(planned.fault.duration), " ",
                  TRIGGER_NAMES[static_cast<size_t>(planned.trigger)], " ", planned.number, " ",
                  seconds(planned.delay), "\n");
     }

@@ -26,11 +26,12 @@ struct Actor {
     std::vector<Step> steps;
 };
 
-enum class Trigger : uint8_t { Start, StepBegins, StepEnds, BucketChanges };
+enum class Trigger : uint8_t { Start, StepBegins, StepEnds, BucketChanges, StepPeaks };
 
 struct PlannedFault {
     Fault fault;
     bool strikes_leader = false; // in addition to the fault's machines
+    bool spares_leader = false;
     Trigger trigger = Trigger::Start;
     int number = 0; // the id of the step, or the count of changes
     Nanos delay = 0;

@@ -136,6 +136,9 @@ void Run::strike(const PlannedFault &planned)
     if (planned.strikes_leader) {
         fault.machines |= 1U << std::max(world.leader(), NODES);
     }
+    if (planned.spares_leader) {
+        fault.machines &= ~(1U << std::max(world.leader(), NODES));
+    }
     if (fault.kind == FaultKind::LoseMachine && !faults.can_lose_machine()) {
         fault.kind = FaultKind::PowerFailure;
     }

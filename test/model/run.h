@@ -40,6 +40,8 @@ class Run
     // The plan writes more than the cache holds beside other files.
     [[nodiscard]] bool fills_cache() const;
     uint32_t new_write();
+    // Starts the faults that wait for the event. They begin when the calling task next waits.
+    void trigger(Trigger event, int number);
 
     World &world;
     const Platform &platform;
@@ -59,7 +61,6 @@ class Run
 
     void perform();
     void act(const Actor &actor);
-    void trigger(Trigger event, int number);
     void strike(const PlannedFault &planned);
     void observe(const BucketChange &change);
     void check_progress();

@@ -303,8 +303,9 @@ std::set<std::string> Scenario::remove_lost_files()
 const std::vector<ScenarioKind> &scenario_kinds()
 {
     static const std::vector<ScenarioKind> kinds = {
-        tree_scenario(),        copies_scenario(),    locks_scenario(),       shared_log_scenario(),
-        replacement_scenario(), name_race_scenario(), checkpoints_scenario(), other_tool_scenario(),
+        tree_scenario(),        copies_scenario(),      locks_scenario(),
+        shared_log_scenario(),  replacement_scenario(), name_race_scenario(),
+        checkpoints_scenario(), other_tool_scenario(),  sessions_scenario(),
     };
 
     return kinds;

@@ -100,10 +100,23 @@ class Scenario
     bool has_lost_track_ = false;
 };
 
+enum class Victims : uint8_t { Node, AllNodes, AllMasters, Followers, LeaderAndWorker, Everything };
+
+// A fault that matters most at the peak of an operation: the moment at which its step triggers
+// Trigger::StepPeaks.
+struct Aim {
+    FaultKind kind;
+    Victims victims;
+    Nanos shortest;
+    Nanos longest;
+    Nanos longest_delay = 0;
+};
+
 struct Operation {
     std::string name;
     int weight;
     bool is_essential = false; // no seed turns it off
+    std::vector<Aim> aims = {};
 };
 
 struct ScenarioKind {
@@ -127,6 +140,7 @@ ScenarioKind replacement_scenario();
 ScenarioKind name_race_scenario();
 ScenarioKind checkpoints_scenario();
 ScenarioKind other_tool_scenario();
+ScenarioKind sessions_scenario();
 
 const std::vector<ScenarioKind> &scenario_kinds();
 const ScenarioKind *find_scenario(const std::string &name);

@@ -136,13 +136,15 @@ Inode::Bytes &Inode::dirty_page(int64_t index)
 
 size_t Inode::write(std::string_view bytes, int64_t offset)
 {
+    // A tiny file fits into its inode, as in Btrfs. That lets a master start on a full disk.
+    const bool is_inline = offset + std::ssize(bytes) <= PAGE / 2;
     int64_t done = 0;
 
     while (done < std::ssize(bytes)) {
         const int64_t position = offset + done;
         const int64_t count = std::min(PAGE - position % PAGE, std::ssize(bytes) - done);
 
-        if (journal->free_pages() == 0 && !pages_.contains(position / PAGE)) {
+        if (journal->free_pages() == 0 && !pages_.contains(position / PAGE) && !is_inline) {
             break;
         }
         memcpy(dirty_page(position / PAGE).data() + position % PAGE, bytes.data() + done, count);
