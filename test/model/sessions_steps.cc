@@ -66,7 +66,7 @@ void Sessions::close_idle(const Step &step)
     if (step.variant / 4 % 3 != 0) {
         sync(handle);
     }
-    reach_peak(step, IDLE - SECOND + part_of(2 * IDLE, step));
+    reach_peak(step, IDLE + part_of(2 * IDLE, step));
     if (step.variant / 16 % 4 == 0) {
         append(handle, step);
     }
@@ -344,26 +344,30 @@ const std::vector<Sessions::Action> &Sessions::actions()
     using enum Victims;
     constexpr Nanos BRIEF = 100 * MILLISECOND;
     constexpr Aim WORKERS_HANG = {FreezeServer, AllNodes, 4 * SECOND, 30 * SECOND};
-    constexpr Aim JOURNAL_FULL = {FullDisk, AllMasters, 4 * SECOND, 30 * SECOND};
+    constexpr Aim JOURNAL_FULL = {FullDisk, AllMasters, 7 * SECOND, 30 * SECOND};
     constexpr Aim CLIENT_DIES = {KillClient, Node, 0, 0, 5 * MILLISECOND};
     constexpr Aim ALL_POWER_FAILS = {PowerFailure, Everything, BRIEF, 5 * SECOND, BRIEF};
     constexpr Aim WORKERS_LOSE_POWER = {PowerFailure, AllNodes, BRIEF, 5 * SECOND, BRIEF};
-    constexpr Aim TWO_HANG = {FreezeServer, LeaderAndWorker, 4 * SECOND, 30 * SECOND,
-                              4 * MILLISECOND};
+    constexpr Aim TWO_HANG = {FreezeServer, LeaderAndWorker, 4 * SECOND, 16 * SECOND,
+                              8 * MILLISECOND};
     constexpr Aim TWO_DIE = {KillServer, LeaderAndWorker, SECOND, 30 * SECOND, 4 * MILLISECOND};
     constexpr Aim NO_COMMITS = {HungDisk, Followers, 122 * SECOND, 200 * SECOND};
     constexpr Aim TICKETS_EXPIRE = {ClockJump, Everything, 2 * SECOND, 4 * SECOND};
 
     static const std::vector<Action> all = {
-        {{"close-busy", 2, true, {WORKERS_HANG, WORKERS_HANG, TWO_HANG, CLIENT_DIES}},
+        {{"close-busy", 2, false, {WORKERS_HANG, WORKERS_HANG, TWO_HANG, CLIENT_DIES}},
          &Sessions::close_busy},
-        {{"close-idle", 2, false, {JOURNAL_FULL, JOURNAL_FULL, WORKERS_HANG, CLIENT_DIES}},
+        {{"close-idle",
+          3,
+          true,
+          {JOURNAL_FULL, JOURNAL_FULL, JOURNAL_FULL, JOURNAL_FULL, WORKERS_HANG, CLIENT_DIES}},
          &Sessions::close_idle},
         {{"hand-over", 1, false, {TWO_DIE, CLIENT_DIES}}, &Sessions::hand_over},
         {{"sync-elsewhere", 2, true, {ALL_POWER_FAILS, WORKERS_LOSE_POWER}},
          &Sessions::sync_elsewhere},
-        {{"stay-busy", 2, false, {TICKETS_EXPIRE, TICKETS_EXPIRE, TWO_DIE}}, &Sessions::stay_busy},
-        {{"edit-together", 3, false, {TWO_HANG, TWO_HANG, TWO_DIE}}, &Sessions::edit_together},
+        {{"stay-busy", 2, true, {TICKETS_EXPIRE, TICKETS_EXPIRE, TWO_DIE}}, &Sessions::stay_busy},
+        {{"edit-together", 4, true, {TWO_HANG, TWO_HANG, TWO_HANG, TWO_HANG, TWO_DIE}},
+         &Sessions::edit_together},
         {{"remove-open", 2, false, {JOURNAL_FULL}}, &Sessions::remove_open},
         {{"unlock-busy", 1, true, {WORKERS_HANG, TWO_DIE, CLIENT_DIES}}, &Sessions::unlock_busy},
         {{"lock-and-leave", 2, false, {NO_COMMITS, NO_COMMITS, TWO_DIE, CLIENT_DIES}},
