@@ -346,11 +346,20 @@ ScenarioKind refused_changes_scenario();
 const std::vector<ScenarioKind> &scenario_kinds()
 {
     static const std::vector<ScenarioKind> kinds = {
-        tree_scenario(),        copies_scenario(),         locks_scenario(),
-        shared_log_scenario(),  replacement_scenario(),    name_race_scenario(),
-        checkpoints_scenario(), other_tool_scenario(),     shuffle_scenario(),
-        obstacles_scenario(),   fresh_listings_scenario(),
-moves_scenario(), refused_changes_scenario(),
+        tree_scenario(),
+        copies_scenario(),
+        locks_scenario(),
+        shared_log_scenario(),
+        replacement_scenario(),
+        name_race_scenario(),
+        checkpoints_scenario(),
+        other_tool_scenario(),
+        shuffle_scenario(),
+        obstacles_scenario(),
+        fresh_listings_scenario(),
+        moves_scenario(),
+        refused_changes_scenario(),
+        sessions_scenario(),
     };
 
     return kinds;

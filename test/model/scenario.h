@@ -107,10 +107,23 @@ class Scenario
     bool has_lost_track_ = false;
 };
 
+enum class Victims : uint8_t { Node, AllNodes, AllMasters, Followers, LeaderAndWorker, Everything };
+
+// A fault that matters most at the peak of an operation: the moment at which its step triggers
+// Trigger::StepPeaks.
+struct Aim {
+    FaultKind kind;
+    Victims victims;
+    Nanos shortest;
+    Nanos longest;
+    Nanos longest_delay = 0;
+};
+
 struct Operation {
     std::string name;
     int weight;
     bool is_essential = false; // no seed turns it off
+    std::vector<Aim> aims = {};
 };
 
 struct ScenarioKind {
@@ -137,6 +150,7 @@ ScenarioKind other_tool_scenario();
 ScenarioKind shuffle_scenario();
 ScenarioKind obstacles_scenario();
 ScenarioKind fresh_listings_scenario();
+ScenarioKind sessions_scenario();
 
 const std::vector<ScenarioKind> &scenario_kinds();
 const ScenarioKind *find_scenario(const std::string &name);

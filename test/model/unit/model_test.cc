@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <ucontext.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "../content.h"
@@ -140,12 +141,12 @@ class MemoryWorld : public World
 
 Platform platform_with(Defect defect)
 {
-    return {"memory",
-            true,
-            MINUTE,
-            2 * MINUTE,
-            1 << 20,
-            [defect](const Setup &, const std::function<void(World &)> &body) {
+    return {.name = "memory",
+            .is_deterministic = true,
+            .run_time = MINUTE,
+            .longest_fault = 2 * MINUTE,
+            .cache_bytes = 1 << 20,
+            .run = [defect](const Setup &, const std::function<void(World &)> &body) {
                 (new MemoryWorld(defect))->run(body);
             }};
 }
