@@ -153,7 +153,11 @@ suite_model() {
 
 # the same model in the deterministic simulator: fixed seeds, or new ones for GFS_SIM_SECONDS
 suite_sim() {
+    local plan
     build release sim_model
+    for plan in test/model/plans/*.plan; do
+        record_command "sim.$(basename "$plan" .plan)" build/release/test/sim_model --plan "$plan" --no-shrink
+    done
     record_command sim.seeds run_model sim_model "$SIM_SEEDS" "${GFS_SIM_SECONDS:-}"
     record_command sim.determinism build/release/test/sim_model --seeds 1-2 --check-determinism --jobs "$JOBS"
 }

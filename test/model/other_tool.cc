@@ -280,7 +280,8 @@ void OtherTool::check_change(const BucketChange &change, const std::optional<Obj
         return (object.first.starts_with(root + "/") || is_reserved(object.first)) &&
                edition_in(*object.second.bytes) == left;
     });
-    if (left->is_foreign && !has_copy && !removes_lost_files_ && !may_overwrite(*left)) {
+    if (previous && left->is_foreign && !has_copy && !removes_lost_files_ &&
+        !may_overwrite(*left)) {
         const std::string message =
             text(change.key, " had the only copy of the other tool's write ",
                  first_write(*previous->bytes), ", which no program has removed or replaced");

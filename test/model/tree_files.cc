@@ -333,7 +333,7 @@ void Tree::truncate(const Step &step)
         return;
     }
 
-    const int64_t size = reference_.inodes[file->inode].content.max_size();
+    const int64_t size = reference_.inodes[handle->inode].content.max_size();
     if (cut(*handle, step.target % 4 == 0 ? step.size : size * (step.target % 1000) / 1000)) {
         finish(*handle, step);
     }
