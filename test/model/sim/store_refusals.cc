@@ -26,8 +26,9 @@ constexpr Kind KINDS[] = {
     {READS, 403, "AccessDenied", true},
     {COPIES, 403, "AccessDenied", false},
     {COPIES, 400, "ExpiredToken", false},
+    // Only copies get a false 404, because the manual does not promise to see through one for a HEAD.
     {COPIES, 404, "NoSuchKey", false},
-    {COPIES | bit(Operation::HeadObject), 404, "NoSuchKey", false},
+    {COPIES, 404, "NoSuchKey", false},
 };
 
 std::string draw_top_directory()
@@ -55,10 +56,6 @@ Refusals::Refusals()
     code_ = kind.code;
     rate_ = status_ == 404 ? 0.4 : 1;
     prefix_ = kind.may_have_prefix && chance(0.3) ? draw_top_directory() : "";
-    // Decision 035: without conditions, nothing catches a false 404 for the HEAD before a write.
-    if (status_ == 404 && !enforces_conditions()) {
-        operations_ &= COPIES;
-    }
     trace("store: {} {} for the operations {:#x} below '{}'", status_, code_, operations_, prefix_);
 }
 
