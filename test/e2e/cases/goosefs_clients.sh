@@ -136,6 +136,11 @@ crate_tests() {
             status=$?
         case $name in
         lowlevel_create_file | metadata_crud) expect_text "$STATE/$name.txt" "the workers have 0 bytes of" ;;
+        auth_demo) # its client without SASL cannot give the token
+            expect "auth_demo's end" test $status = 0
+            expect "one failure in auth_demo" test "$(grep -cE '❌|✗' "$STATE/$name.txt")" = 1
+            expect "the refusal of its client without SASL" grep "❌.*give the runtime's token" <(sed '/^4\. /,$d' "$STATE/$name.txt")
+            ;;
         *)
             if [ $status -ne 0 ] || grep -qE '❌|✗' "$STATE/$name.txt"; then
                 tail -n 20 "$STATE/$name.txt" >&2
