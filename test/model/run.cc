@@ -264,7 +264,9 @@ void Run::check_progress()
     const Nanos now = world.now();
 
     for (const std::string &crash : world.crashes()) {
-        report("process.crashed", crash);
+        const bool is_full =
+            crash.contains("cannot start") && crash.contains("No space left on device");
+        report(is_full ? "process.no-start-on-full-disk" : "process.crashed", crash);
     }
     for (const Call &call : calls_) {
         if (now - std::max(call.begin, faults.calm_since()) > patience()) {

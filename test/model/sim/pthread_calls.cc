@@ -113,7 +113,7 @@ int take(Semaphore &semaphore, Nanos deadline)
     }
     semaphore.value--;
     // Callers of the masters wait here, and answers of one connection would never change places.
-    if (chance(0.03)) {
+    if (chance(0.12)) {
         sim::sleep(random_between(20 * MICROSECOND, 3 * MILLISECOND));
     }
     return 0;
