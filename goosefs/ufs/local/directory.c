@@ -112,18 +112,26 @@ int gfsi_local_directory_access(void *mount, const char *path, struct gfs_ufs_ac
     return 0;
 }
 
-int gfsi_local_make_directory(void *mount, const char *path, struct gfs_err *err)
+/* Takes a directory that is there for the one to be made. GFS_ENOENT: nothing is there. */
+static int adopt_directory(void *mount, const char *path, struct gfs_err *err)
 {
-    const struct gfsi_local *local = mount;
-    const char *name = NULL;
     struct gfs_ufs_stat stat;
     int rc = gfsi_local_stat(mount, path, &stat, err);
 
     if (rc == 0 && stat.type == GFS_UFS_FILE) {
         return gfs_err_set(err, GFS_EEXIST, "%s: there is a file of this name", path);
     }
+    return rc < 0 ? rc : gfsi_local_sync_name(mount, path, err);
+}
+
+int gfsi_local_make_directory(void *mount, const char *path, struct gfs_err *err)
+{
+    const struct gfsi_local *local = mount;
+    const char *name = NULL;
+    const int rc = adopt_directory(mount, path, err);
+
     if (rc != GFS_ENOENT) {
-        return rc < 0 ? rc : gfsi_local_sync_name(local, path, err);
+        return rc;
     }
 
     /* Most often only the last one is missing: to look at each above it takes long in a deep tree. */
@@ -132,10 +140,12 @@ int gfsi_local_make_directory(void *mount, const char *path, struct gfs_err *err
     if (dir < 0) {
         return dir;
     }
-    if (mkdirat(dir, name, 0777) == 0 ? fsync(dir) < 0 : errno != EEXIST) {
-        return gfsi_local_fail(local, path, errno, err);
+    if (mkdirat(dir, name, 0777) == 0 && fsync(dir) == 0) {
+        return 0;
     }
-    return 0;
+    /* Another tool may have taken the name meanwhile, also for a file. */
+    return errno == EEXIST ? adopt_directory(mount, path, err)
+                           : gfsi_local_fail(local, path, errno, err);
 }
 
 /* What killed writers have left makes a directory look empty that is not. 1: that was all. */

@@ -41,6 +41,12 @@ class LocalFaults : public Mounted
     const std::string root_ = temp_.path();
 };
 
+TEST_F(LocalFaults, ANameThatIsTakenDuringMkdirIsLookedAtAgain)
+{
+    EXPECT_EQ(GFS_ENOENT, Failing(SYS_mkdirat, EEXIST,
+                                  [&] { return gfs_ufs_make_directory(ufs_, "d", &err_); }));
+}
+
 TEST_F(LocalFaults, AStaleHandleIsNoChangeByAnotherWriter)
 {
     EXPECT_EQ(GFS_EUNAVAIL,
