@@ -17,7 +17,7 @@ namespace
 {
 
 constexpr const char *USAGE = R"(Usage: %s [OPTION...]
-Runs seeded operations and faults against a cluster, and checks the contract of docs/semantics.md.
+Runs seeded operations and faults against a cluster, and checks the contract of test/model/README.md.
 Exits with 0 if only known faults have shown, with 1 otherwise, and with 2 on wrong usage.
 
   --seed N             run one seed

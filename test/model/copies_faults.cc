@@ -77,6 +77,10 @@ void Copies::begin(Fault fault, const Step &step)
     is_harmed_ = false;
     for (File &file : files_) {
         file.has_met_new_leader |= (fault.machines & ALL_MASTERS) != 0;
+        // A close in a delegated directory reaches the journal a moment later.
+        if (cuts_power && file.closed > now() - 2 * SECOND) {
+            file.closed = NEVER;
+        }
     }
 }
 
