@@ -17,7 +17,7 @@ THREADED=(base_test rpc_test http_test kube_test raft_node_test ufs_test client_
 
 # How many fixed seeds the suites `model` and `sim` run.
 MODEL_SEEDS=4
-SIM_SEEDS=100
+SIM_SEEDS=150
 
 # any_of WORD...: a regular expression that matches exactly these.
 any_of() {

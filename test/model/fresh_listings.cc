@@ -1,5 +1,7 @@
 // Several tools change one directory of the bucket, and each then asks for fresh names. However
 // their listings overlap, each answer has the change that came before its request.
+#include <algorithm>
+
 #include "scenario.h"
 
 namespace model

@@ -99,9 +99,9 @@ class NameRace : public Scenario
 // Any of the names may come and go, so only the ending compares the bucket with the mounts.
 void NameRace::check_change(const BucketChange &change, const std::optional<Object> &previous)
 {
-    if (!change.object) {
+    if (!change.object && previous) {
         deleted_.emplace(change.key, *previous->bytes);
-    } else if (deleted_.contains({change.key, *change.object->bytes})) {
+    } else if (change.object && deleted_.contains({change.key, *change.object->bytes})) {
         has_object_returned_ = true;
     }
 }

@@ -2,6 +2,8 @@
 // name is never missing, always whole, and never older than the last acknowledged rename.
 #include <fcntl.h>
 
+#include <algorithm>
+
 #include "register.h"
 #include "scenario.h"
 
