@@ -169,7 +169,7 @@ SIM_LIBC(dirent *, readdir64, (DIR * directory))
         }
         errno = error_before; // which tells the end of a directory from an error
     }
-    if (stream.unread->empty()) {
+    if (!stream.unread || stream.unread->empty()) {
         return nullptr;
     }
 
