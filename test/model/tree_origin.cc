@@ -241,9 +241,10 @@ void Tree::check_return(const BucketChange &change, const std::optional<Object> 
     const std::string path = change.key.ends_with('/') ? parent_of(change.key) : change.key;
     const auto deleted = deleted_.find(change.key);
 
-    if (!change.object) {
+    if (!change.object && previous) {
         deleted_[change.key] = {*previous, reference_.clock};
-    } else if (deleted != deleted_.end() && *deleted->second.first.bytes == *change.object->bytes &&
+    } else if (change.object && deleted != deleted_.end() &&
+               *deleted->second.first.bytes == *change.object->bytes &&
                run.faults.may_have_lost_answers() && changed_at_.contains(path) &&
                changed_at_[path] <= deleted->second.second && find(path).inode == NO_INODE) {
         fail_at_origin("origin.removed-name-returns", change.key + " is back after its deletion");
