@@ -195,7 +195,8 @@ class Campaign
 void Campaign::report_failure(Result result)
 {
     if (options_.shrink_seconds > 0 && !options_.keeps_going) {
-        printf("seed %ju: %s; shrinking\n", uintmax_t{result.plan.seed}, result.violation.c_str());
+        printf("seed %ju: %s: %s\nshrinking\n", uintmax_t{result.plan.seed},
+               result.violation.c_str(), result.message.c_str());
         save(result); // in case a time limit ends this program first
         runner_.cancel();
         result = shrink(runner_, result, static_cast<Nanos>(options_.shrink_seconds) * SECOND);

@@ -85,16 +85,19 @@ void FreshListings::change_and_look(const Step &step, const std::string &path, u
         return;
     }
 
+    const char *violation = run.platform.is_deterministic
+                                ? "other-tool.refresh-is-old"
+                                : "other-tool.refresh-is-old-on-real-mount";
     const auto program = caller(step.node);
     if (!succeeded(*program, program->list(root, names))) {
         return;
     }
     if (std::ranges::contains(names, path.substr(root.size() + 1)) != exists) {
-        fail("other-tool.refresh-is-old", text(path, exists ? " is missing" : " is still listed",
-                                               " on node ", step.node, " after a forced refresh"));
+        fail(violation, text(path, exists ? " is missing" : " is still listed", " on node ",
+                             step.node, " after a forced refresh"));
     } else if (exists && succeeded(*program, program->lstat(path, attributes)) &&
                attributes.size != std::ssize(bytes)) {
-        fail("other-tool.refresh-is-old",
+        fail(violation,
              text(path, " has its former size on node ", step.node, " after a forced refresh"));
     }
 }
