@@ -1,5 +1,6 @@
 #include <gfs/ticket/challenge.h>
 
+#include <assert.h>
 #include <endian.h>
 #include <string.h>
 #include <sys/random.h>

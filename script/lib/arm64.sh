@@ -11,6 +11,11 @@ arm64_system() {
     installed "debian-$(arm64_release)-arm64" arm64
 }
 
+# arm64_emulator: the path of qemu-user.
+arm64_emulator() {
+    echo "$(installed qemu-user-trixie arm64)/qemu-aarch64"
+}
+
 # make_arm64_system DIR: takes minutes, since its packages are configured under emulation.
 make_arm64_system() {
     local packages link target
@@ -29,13 +34,17 @@ configure_arm64() {
     system=$(arm64_system)
     # shellcheck disable=SC2086
     [ -f "build/$1/build.ninja" ] ||
-        quietly cmake -G Ninja -B "build/$1" --toolchain cmake/arm64.cmake "-DCMAKE_SYSROOT=$system" ${GFS_CMAKE_ARGS:-} "${@:2}"
+        quietly cmake -G Ninja -B "build/$1" --toolchain cmake/arm64.cmake "-DCMAKE_SYSROOT=$system" \
+            "-DCMAKE_CROSSCOMPILING_EMULATOR=$(arm64_emulator);-L;$system" ${GFS_CMAKE_ARGS:-} "${@:2}"
 }
 
 # with_arm64 COMMAND...: runs a command that may execute arm64 programs. If the machine cannot execute them, qemu-user is
 # registered in a user namespace of the command's own, which needs root and Linux 6.7.
 with_arm64() {
     local pid
+    # The ELF header of an arm64 executable or shared object, and the bits of it that count.
+    local magic='\x7fELF\x02\x01\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00\xb7\x00'
+    local mask='\xff\xff\xff\xff\xff\xff\xff\x00\xff\xff\xff\xff\xff\xff\xff\xff\xfe\xff\xff\xff'
     if arch-test arm64 >/dev/null; then
         "$@"
         return
@@ -45,8 +54,8 @@ with_arm64() {
     unshare --user bash -c 'until grep -q . /proc/self/gid_map; do sleep 0.01; done; exec "$@"' with_arm64 \
         unshare --mount --pid --mount-proc --kill-child bash -euc '
         mount -t binfmt_misc binfmt_misc /proc/sys/fs/binfmt_misc
-        grep "^:" /usr/lib/binfmt.d/qemu-aarch64.conf >/proc/sys/fs/binfmt_misc/register
-        "$@"; exit' with_arm64 "$@" &
+        printf %s "$1" >/proc/sys/fs/binfmt_misc/register
+        "${@:2}"; exit' with_arm64 ":qemu-aarch64:M::$magic:$mask:$(arm64_emulator):OPF" "$@" &
     pid=$!
     wait_for 30 "a user namespace" has_own_users "$pid"
     echo "0 0 65536" >"/proc/$pid/uid_map"

@@ -93,10 +93,16 @@ needs_packages() {
     install_pip "spdx-tools-$SPDX_TOOLS" "spdx-tools==$SPDX_TOOLS"
 }
 
+# Directory origins need openat2, which qemu-user has from 9.2 on. Debian 13's program is static, but its package would upgrade
+# the libraries of a Debian 12.
+unpack_qemu_user() (
+    mkdir -p "$1/apt" && cd "$1/apt" && use_debian_suite trixie "$1/apt" && apt-get download qemu-user &&
+        dpkg-deb --extract qemu-user_*.deb files && mv files/usr/bin/qemu-aarch64 .. && rm -r "$1/apt"
+)
+
 needs_arm64() {
     install_packages arch-test g++-aarch64-linux-gnu mmdebstrap
-    # Directory origins need openat2, which qemu-user has from 9.2 on. Debian 12 has 7.2.
-    has_version qemu-user-static 1:9.2 || install_newer qemu-user-static
+    install_once qemu-user-trixie unpack_qemu_user "$TOOLS/qemu-user-trixie"
     install_once "debian-$(arm64_release)-arm64" make_arm64_system "$TOOLS/debian-$(arm64_release)-arm64"
 }
 

@@ -26,7 +26,7 @@ field() {
 package=$WORK/goosefs_${VERSION}_arm64.deb
 [ "$(dpkg-deb --field "$package" Architecture)" = arm64 ] || fail "the package is not for arm64"
 dpkg-deb --extract "$package" "$WORK/package"
-[ "$(qemu-aarch64-static -L "$(arm64_system)" "$WORK/package/usr/bin/goosefs" version)" = "$VERSION" ] ||
+[ "$("$(arm64_emulator)" -L "$(arm64_system)" "$WORK/package/usr/bin/goosefs" version)" = "$VERSION" ] ||
     fail "the package's goosefs does not run"
 
 mkdir "$WORK/layout" "$WORK/root"

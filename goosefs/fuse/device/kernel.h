@@ -4,6 +4,7 @@
 #ifndef GFSI_FUSE_KERNEL_H
 #define GFSI_FUSE_KERNEL_H
 
+#include <assert.h>
 #include <stdint.h>
 
 enum {

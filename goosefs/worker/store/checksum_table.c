@@ -137,7 +137,7 @@ bool gfsi_worker_checksums_set_unknown(struct gfsi_worker_checksums *table, uint
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&table->mutex);
 
-    return length == 0 || set_groups(table, length, &(uint32_t){}, 1, GFSI_UNIT_UNKNOWN);
+    return length == 0 || set_groups(table, length, &(uint32_t){0}, 1, GFSI_UNIT_UNKNOWN);
 }
 
 bool gfsi_worker_checksums_set_pending(struct gfsi_worker_checksums *table, uint64_t length,

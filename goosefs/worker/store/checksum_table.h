@@ -19,6 +19,7 @@
 #ifndef GFSI_WORKER_CHECKSUM_TABLE_H
 #define GFSI_WORKER_CHECKSUM_TABLE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
