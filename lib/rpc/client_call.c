@@ -10,6 +10,7 @@
 
 #include <gfs/base/assert.h>
 #include <gfs/base/auto.h>
+#include <gfs/base/clock.h>
 #include <gfs/base/log.h>
 
 #define N_OPS 6
@@ -34,6 +35,11 @@ void gfsi_rpc_client_call_parse(struct gfsi_rpc_client_call *call, const char *e
                                 const uint8_t *bytes, size_t len)
 {
     struct gfs_rpc_result *result = &call->result;
+    /* The server cancels a call at its deadline, and that may arrive before this side's timer has fired. */
+    if (result->grpc_status == GRPC_STATUS_CANCELLED && gfs_clock_mono() >= call->deadline) {
+        result->grpc_status = GRPC_STATUS_DEADLINE_EXCEEDED;
+        snprintf(result->text, sizeof(result->text), "Deadline Exceeded");
+    }
     result->code = gfsi_rpc_code_of_status(result->grpc_status, error_name);
     if (result->code < 0) {
         return;
