@@ -30,6 +30,21 @@ static int open_present(const struct gfsi_local *local, const char *path, struct
     return gfsi_local_open(local, path, O_RDONLY | O_NOFOLLOW, err);
 }
 
+/* An attribute call that fails in this way says nothing about the file, or about the volume's attributes. */
+static bool is_outage(int errnum)
+{
+    return errnum == ESTALE || errnum == EIO || errnum == ETIMEDOUT;
+}
+
+/* `out` stays empty if the file has no write id. */
+static int get_maker(const struct gfsi_local *local, const char *path, int fd,
+                     char out[GFSI_UFS_MADE_BY_MAX], struct gfs_err *err)
+{
+    return fgetxattr(fd, GFSI_UFS_MADE_BY, out, GFSI_UFS_MADE_BY_MAX - 1) < 0 && is_outage(errno)
+               ? gfsi_local_fail(local, path, errno, err)
+               : 0;
+}
+
 static int local_maker(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_MAX + 1],
                        char version[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
@@ -38,7 +53,8 @@ static int local_maker(void *mount, const char *path, char id[GFS_UFS_WRITE_ID_M
     int fd gfs_auto_fd = open_present(mount, path, err);
     int rc = fd < 0 ? fd : gfsi_local_stat_fd(mount, path, fd, &stat, err);
 
-    if (rc == 0 && fgetxattr(fd, GFSI_UFS_MADE_BY, made_by, sizeof(made_by) - 1) > 0) {
+    rc = rc < 0 ? rc : get_maker(mount, path, fd, made_by, err);
+    if (rc == 0 && made_by[0] != '\0') {
         gfsi_ufs_maker_of(made_by, stat.version, id);
         memcpy(version, stat.version, sizeof(stat.version));
     }
@@ -70,7 +86,10 @@ static int check(const struct gfsi_local *local, const struct gfs_ufs_target *ta
         gfsi_ufs_made_by(target, stat.version, own);
     }
     if (rc == 0 && fd >= 0 && target->replaces != NULL &&
-        fgetxattr(fd, GFSI_UFS_MADE_BY, maker, sizeof(maker) - 1) > 0 && strcmp(maker, own) == 0) {
+        (rc = get_maker(local, target->path, fd, maker, err)) < 0) {
+        return rc;
+    }
+    if (maker[0] != '\0' && strcmp(maker, own) == 0) {
         memcpy(version, stat.version, sizeof(stat.version));
         return 1;
     }
@@ -179,8 +198,13 @@ static int finish(struct gfsi_local *local, const struct gfs_ufs_target *target,
     if (rc == 0) {
         /* Not every file system has attributes: there, a repeat is not recognised. */
         gfsi_ufs_made_by(target, stat.version, own);
+        const bool has_id = set_maker(fd, own);
+
+        if (!has_id && is_outage(errno)) {
+            return gfsi_local_fail(local, target->path, errno, err);
+        }
         gfsi_ufs_learn(&local->abilities, GFSI_CAN_KEEP_WRITE_IDS,
-                       set_maker(fd, own) ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
+                       has_id ? GFS_UFS_ABILITY_YES : GFS_UFS_ABILITY_NO);
         memcpy(version, stat.version, sizeof(stat.version));
     }
     return rc;

@@ -54,6 +54,18 @@ TEST_F(LocalFaults, AStaleHandleIsNoChangeByAnotherWriter)
     EXPECT_EQ(GFS_EUNAVAIL, Failing(SYS_fsync, ESTALE, [&] { return Rename("f", "g"); }));
 }
 
+TEST_F(LocalFaults, AnOutageDoesNotCostAFileItsWriteId)
+{
+    char id[GFS_UFS_WRITE_ID_MAX + 1];
+
+    EXPECT_EQ(GFS_EUNAVAIL, Failing(SYS_fsetxattr, ESTALE, [&] { return Put("g", "new", ""); }));
+    EXPECT_FALSE(fs::exists(root_ + "/g"));
+    EXPECT_EQ(GFS_EUNAVAIL, Failing(SYS_fgetxattr, ESTALE,
+                                    [&] { return gfs_ufs_maker(ufs_, "f", id, nullptr, &err_); }));
+    EXPECT_EQ(GFS_EUNAVAIL, Failing(SYS_fgetxattr, ESTALE, [&] { return Put("f", "bytes", ""); }));
+    EXPECT_EQ(0, Failing(SYS_fsetxattr, EOPNOTSUPP, [&] { return Put("g", "new", ""); }));
+}
+
 TEST_F(LocalFaults, ABusyFileIsNoArchivedObject)
 {
     EXPECT_EQ(GFS_EBUSY,
