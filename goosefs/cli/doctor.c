@@ -16,6 +16,7 @@
 #include <gfs/cli/cli.h>
 #include <gfs/pki/pki.h>
 #include <gfs/rpc/identity.h>
+#include <gfs/rpc/level.h>
 
 #define BEHIND_MAX 10000        /* changes that a master may lack */
 #define CLOCK_MS   5000         /* clocks may differ by so much */
@@ -31,6 +32,8 @@ enum area { CONFIGURATION = 1, STORAGE = 2, BOTH = 3 };
 #define KINDS(X)                                                                                   \
     X(NO_MASTER, BOTH, "no-master", "No master is reachable",                                      \
       "Check that the masters run and that their names resolve.")                                  \
+    X(OTHER_LEVEL, BOTH, "no-master", "No master is reachable",                                    \
+      "Finish the upgrade, or use the command of the masters' release.")                           \
     X(NO_ADDRESS, BOTH, "no-master", "No master is reachable",                                     \
       "Set GOOSEFS_CONF_DIR; with 'goosefs up' it is "                                             \
       "/var/lib/goosefs/NAME/goosefs/default/NAME/conf.")                                          \
@@ -195,6 +198,8 @@ static void check_leader(struct doctor *d, const struct gfsi_cli_cluster *c)
         found(d, NO_ADDRESS, 0,
               "no master address is configured, and the default %s is unreachable",
               c->masters[0].address);
+    } else if (answers == 0 && gfs_rpc_is_level_refusal(c->masters[0].err.text)) {
+        found(d, OTHER_LEVEL, 0, "%s", c->masters[0].err.text);
     } else if (answers == 0) {
         found(d, NO_MASTER, 0, "none of %zu masters is reachable. %s: %s", c->n_masters,
               c->masters[0].address, c->masters[0].err.text);

@@ -14,6 +14,7 @@
 #include <gfs/base/cfg.h>
 #include <gfs/base/hosts.h>
 #include <gfs/base/str.h>
+#include <gfs/rpc/level.h>
 
 #include "up_priv.h"
 
@@ -59,10 +60,11 @@ static void ask_masters(const char *dir, const struct gfsi_up_process *client,
     Goosefs__V1__GetMasterInfoRequest request = GOOSEFS__V1__GET_MASTER_INFO_REQUEST__INIT;
     Goosefs__V1__GetMasterInfoResponse *info = NULL;
     struct gfs_observation seen = {0};
+    struct gfs_err err = GFS_ERR_INIT;
     struct gfs_client *masters = gfsi_up_masters(dir, client);
 
     if (masters != NULL && gfs_client_get_master_info(masters, &request, &info,
-                                                      gfs_clock_mono() + ASK_NS, NULL) == 0) {
+                                                      gfs_clock_mono() + ASK_NS, &err) == 0) {
         snprintf(view->leader, sizeof(view->leader), "%.*s",
                  (int)strcspn(info->leader_rpc_address, ".:"), info->leader_rpc_address);
         view->web_port = info->web_port;
@@ -71,6 +73,14 @@ static void ask_masters(const char *dir, const struct gfsi_up_process *client,
         view->total = seen.ufs_total;
         view->cached = seen.cached;
         view->phase = has_mounts(masters) ? GFS_DATASET_BOUND : GFS_DATASET_NOT_BOUND;
+    }
+
+    if (view->leader[0] == '\0') {
+        snprintf(
+            view->message, sizeof(view->message), "%s",
+            gfs_rpc_is_level_refusal(err.text)
+                ? "its processes are of another protocol level: run the newer 'goosefs up' again"
+                : "no leader master answers");
     }
 
     gfs_client_free(masters);
@@ -195,8 +205,6 @@ static int print_data_set(void *arg, const char *key, const char *dir)
     gfsi_up_mountpoint(dir, mount);
     if (!view.served) {
         snprintf(view.trouble, sizeof(view.trouble), "no FUSE client runs");
-    } else if (view.leader[0] == '\0') {
-        snprintf(view.message, sizeof(view.message), "no leader master answers");
     } else if (view.phase != GFS_DATASET_BOUND) {
         snprintf(view.message, sizeof(view.message), "the masters could not mount its origin");
     }

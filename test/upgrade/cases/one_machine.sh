@@ -49,6 +49,7 @@ start_writers "$TARGET/local" "$TARGET/local"
 step true
 
 install_programs "$BIN"
+expect "the step that is left" grep -F "run the newer 'goosefs up' again" <(goosefs ps)
 expect_refusal "is up already" goosefs up --detach -f "$STATE/objects.yaml" --mount "$STATE/elsewhere"
 step up
 processes=$(goosefs ps | awk '$3 ~ /^[0-9]+$/ { print $1 }')

@@ -20,6 +20,7 @@ say "today's callers, old masters"
 install_programs "$BIN"
 expect_refusal "$OLD_SERVER" goosefs "$IMPATIENT" fs ls /
 expect_refusal "$OLD_SERVER" goosefs fsadmin doctor
+expect "the doctor's advice" grep -qF "Finish the upgrade" "$STATE/refusal"
 expect_refusal "$OLD_SERVER" goosefs "$IMPATIENT" fs mount /refused "file://$STATE/local"
 expect "no effect of the refused call" test -z "$("$OLD/goosefs" fs ls /)"
 start worker-2 worker 2
