@@ -15,7 +15,10 @@ for name in read loaded/model killed; do
 done
 head -c 100000 /dev/urandom >"$ORIGIN/loaded/config.json"
 truncate -s $((400 * MIB)) "$ORIGIN/too_large"
-NODES_QUOTA=300MB nodes_start 6 20000000
+# Six sanitized workers saturate two cores at the higher rate, and then more than one reads the origin.
+RATE=20000000
+! grep -q libasan "$BIN/goosefs-worker" || RATE=6000000
+NODES_QUOTA=300MB nodes_start 6 $RATE
 
 # The bytes that a node sends to a node of another zone pass a class of their own on the receiver's link.
 for n in "${ALL[@]}"; do

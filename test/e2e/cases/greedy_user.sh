@@ -1,7 +1,7 @@
 # One user of a mount asks for all that the client has: directory handles, threads and buffers. Another one goes on.
 # shellcheck shell=bash
 
-mkdir -p "$ORIGIN/many" "$STATE/mnt"
+mkdir -p "$ORIGIN/many" "$ORIGIN/empty" "$STATE/mnt"
 (cd "$ORIGIN/many" && seq 20000 | xargs touch)
 noise 1 $((32 << 20)) >"$ORIGIN/large"
 chmod a+rx "$STATE"
@@ -54,11 +54,11 @@ def read_large(i, start):
     return sum(os.preadv(fd, [buffer], (i % 32) << 20) for _ in range(8))
 
 
-def open_directories():
+def open_directories(name):
     """True: it was refused one."""
     try:
         for _ in range(1000):
-            os.open(mnt + "/many", os.O_DIRECTORY)
+            os.open(mnt + name, os.O_DIRECTORY)
     except OSError as error:
         return error.errno == errno.EBUSY
     return False
@@ -69,10 +69,12 @@ assert len(os.listdir(mnt + "/many")) == 20000
 before = memory_mib()
 assert as_user(1234, lambda: any(any(in_threads(140, seek_far)) for _ in range(5))), "all threads were given to one user"
 assert as_user(1234, lambda: sum(in_threads(140, read_large))) == 140 * 8 << 20
-assert any(as_user(1234, open_directories) for _ in range(9)), "all handles were given to one user"
+# Each open reads a page of entries. The pages of 2,000 handles would exceed the limit of memory below.
+names = ["/many"] * 2 + ["/empty"] * 7
+assert any(as_user(1234, lambda: open_directories(name)) for name in names), "all handles were given to one user"
 assert as_user(1235, lambda: len(os.listdir(mnt + "/many"))) == 20000
 print("memory of the client in MiB:", before, "then", memory_mib())
 assert SANITIZED or memory_mib() < before + 80
 PY
-expect "another user that goes on" timeout 200 python3 "$STATE/greedy.py" "$STATE/mnt" "$(pgrep -f "^([^ ]*/)?goosefs-fuse .*$STATE/mnt")"
+expect "another user that goes on" python3 "$STATE/greedy.py" "$STATE/mnt" "$(pgrep -f "^([^ ]*/)?goosefs-fuse .*$STATE/mnt")"
 expect "an end" goosefs down --volumes

@@ -3,12 +3,19 @@
 
 # start_python PYTHON: the image has none, so the pod gets that of the machine.
 start_python() {
-    local dir n=0 mounts='' volumes=''
-    for dir in /usr "${1%/bin/python}" "$("$1" -c 'import sys; print(sys.base_prefix)')" "$PWD/test/clients"; do
+    local dir source n=0 mounts='' volumes='' prefix
+    prefix=$("$1" -c 'import sys; print(sys.base_prefix)')
+    for dir in /usr "${1%/bin/python}" "$prefix" "$PWD/test/clients"; do
         [ $n = 0 ] || [[ $dir != /usr && $dir != /usr/* ]] || continue
         n=$((n + 1))
+        source=$dir
+        # The nodes have directories of their own in some places where Python is installed, such as /opt.
+        if [ "$dir" = "$prefix" ]; then
+            source=$WORK/python
+            cp -aT "$prefix/" "$source" || return 1
+        fi
         mounts+="{name: v$n, mountPath: \"$dir\", readOnly: true},"
-        volumes+="{name: v$n, hostPath: {path: \"$dir\"}},"
+        volumes+="{name: v$n, hostPath: {path: \"$source\"}},"
     done
     k apply -f - <<YAML && k wait --for=condition=Ready pod/python --timeout=120s
 apiVersion: v1
