@@ -171,6 +171,7 @@ void gfsi_lease_hold_release(struct gfsi_leases *l, struct gfsi_lease_hold *hold
         TAILQ_REMOVE(&l->owing, s, in_owing);
     }
 
+    l->look = l->look || (hold->recall != 0 && !TAILQ_EMPTY(&l->waiting));
     free(hold);
     s->n_holds--;
     l->hosts[s->host % GFSI_LEASE_HOSTS].leases--;

@@ -193,6 +193,20 @@ int gfsi_lease_change_add(struct gfsi_lease_change *change, uint64_t dir)
     return 0;
 }
 
+static bool has_unconfirmed_recall(const struct gfsi_leases *l, int64_t by_ms)
+{
+    const struct gfsi_lease_session *s;
+
+    TAILQ_FOREACH(s, &l->owing, in_owing)
+    {
+        if (TAILQ_FIRST(&s->recalled)->recalled_ms <= by_ms) {
+            return true;
+        }
+    }
+
+    return false;
+}
+
 /* Nobody else answers for what it changes; or it has failed. */
 static bool may_go(const struct gfsi_leases *l, const struct gfsi_lease_change *change)
 {
@@ -213,7 +227,7 @@ static bool may_go(const struct gfsi_leases *l, const struct gfsi_lease_change *
         }
     }
 
-    return true;
+    return change->recalled_by_ms == 0 || !has_unconfirmed_recall(l, change->recalled_by_ms);
 }
 
 static void look(struct gfsi_leases *l)

@@ -121,7 +121,9 @@ struct gfsi_lease_change {
     uint64_t number; /* rises in the order of counting */
     bool contends;   /* of the leader's own: see gfsi_leases_contend */
     bool early;      /* waits only until the sessions are known */
-    int rc;          /* when it comes out: 0, or it may not be made */
+    int64_t
+        recalled_by_ms; /* not 0: waits until all recalls up to this time are confirmed, or their leases have ended */
+    int rc; /* when it comes out: 0, or it may not be made */
     TAILQ_ENTRY(gfsi_lease_change) next;
 };
 
@@ -130,6 +132,11 @@ int gfsi_lease_change_add(struct gfsi_lease_change *change, uint64_t dir);
 static inline const uint64_t *gfsi_lease_change_dirs(const struct gfsi_lease_change *change)
 {
     return change->more != NULL ? change->more : change->few;
+}
+
+static inline bool gfsi_lease_change_is_empty(const struct gfsi_lease_change *change)
+{
+    return change->n == 0 && !change->early && change->recalled_by_ms == 0;
 }
 
 /* Recalls the directories, which nobody else gets until the change ends. 1: it may be made now; 0: it comes out later;

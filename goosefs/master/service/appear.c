@@ -149,6 +149,6 @@ bool gfsi_master_appear_refuses_listing(struct gfsi_master_request *r,
 {
     return is_empty_by_origin(r, dir) &&
            (gfsi_master_appear_is_on(r, dir->mount_id)
-                ? gfsi_master_refresh_absence(r->m->refresh, dir, "") == GFS_EIO
+                ? gfsi_master_refresh_absence(r->m->refresh, dir, "") != 0
                 : gfsi_master_away_spares(r->m->away, dir));
 }

@@ -34,7 +34,7 @@ int gfsi_master_appear_missed(struct gfsi_master_request *r, const struct gfsi_m
 int gfsi_master_appear_listed(struct gfsi_master_request *r, const struct gfsi_master_inode *dir,
                               struct gfs_err *err);
 
-/* Whether such a listing would fail now. A client must not answer it from a lease then. */
+/* Whether such a listing would fail or wait now. A client must not answer it from a lease then. */
 bool gfsi_master_appear_refuses_listing(struct gfsi_master_request *r,
                                         const struct gfsi_master_inode *dir);
 

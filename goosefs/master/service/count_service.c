@@ -130,6 +130,13 @@ int gfsi_master_run_load_metadata(struct gfsi_master_request *r, struct gfs_err 
     struct gfsi_master_totals totals = {0, 0, 0, 0};
     int rc;
 
+    /* Listings are recalled after they are recorded. The caller may look at a mount next. */
+    if (r->loads_recalled < r->loads) {
+        r->loads_recalled = r->loads;
+        r->change.recalled_by_ms = gfsi_master_now_ms();
+        return GFSI_RUN_WAIT;
+    }
+
     r->tree_force = q->force;
     r->own_interval = q->force; /* also where the mount has another one */
     rc = q->recursive ? run_totals(r, q->path, &totals, err) : load_one(r, q, &totals, err);

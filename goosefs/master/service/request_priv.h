@@ -74,6 +74,7 @@ struct gfsi_master_request {
     bool part;                     /* of the directory `load` will do, as in loader_priv.h */
     char below[GFSI_NAME_MAX + 1]; /* "", or how much of it is there */
     unsigned loads;                /* done so far; bounded */
+    unsigned loads_recalled;       /* of these, the ones that all clients have heard of */
     uint64_t refreshed;            /* inode that was fetched again for this request */
     uint32_t
         known; /* not 0: only to compare it, and what is known of this mount will do if that fails */

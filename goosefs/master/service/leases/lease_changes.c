@@ -68,7 +68,7 @@ int gfsi_master_lease_begin(struct gfsi_master_request *r)
     bool news;
     int rc;
 
-    if (r->change.n == 0 && !r->change.early) {
+    if (gfsi_lease_change_is_empty(&r->change)) {
         return 1;
     }
 
@@ -93,7 +93,7 @@ void gfsi_master_lease_end(struct gfsi_master_request *r)
 {
     struct gfsi_master_leases *l = r->m->leases;
 
-    if (r->change.n > 0 || r->change.early) {
+    if (!gfsi_lease_change_is_empty(&r->change)) {
         pthread_mutex_lock(&l->mutex);
         gfsi_leases_end(l->table, gfsi_master_now_ms(), &r->change);
         pthread_mutex_unlock(&l->mutex);

@@ -178,6 +178,10 @@ class BucketMount : public WritableMount
         q.n_properties = list.size();
         q.update = true;
         q.amend = amend;
+
+        std::string id = std::to_string(1000000000000000 + ++mounts); // a retry applies once
+
+        q.operation_id = {id.size(), reinterpret_cast<uint8_t *>(id.data())};
         return OnLeader("Mount", &q.base);
     }
     Caller &master()

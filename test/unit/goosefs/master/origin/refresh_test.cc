@@ -385,4 +385,25 @@ TEST_F(DirectoryInUse, IsComparedWhenItsLeaseIsRenewed)
     EXPECT_TRUE(Eventually([&] { return Known("/b") == Names{"new"}; }));
 }
 
+TEST_F(DirectoryInUse, IsNotLeasedAsEmptyWhileItsComparisonIsUnanswered)
+{
+    Start({}, kWritable);
+    bucket.Hold(true);
+    Pass(kPeriodMs);
+
+    Goosefs__V1__LeaseRequest q = GOOSEFS__V1__LEASE_REQUEST__INIT;
+    uint64_t dir = Node("/b");
+    Reply reply;
+
+    ASSERT_TRUE(Eventually([&] { return (reply = master().Fs("Lease", &q.base)).code == 0; }));
+    q.session = reply.As<Goosefs__V1__LeaseResponse>()->session;
+    ASSERT_EQ(master().List("/b").code, GFS_EABORTED);
+    q.directories = &dir;
+    q.n_directories = 1;
+    reply = master().Fs("Lease", &q.base);
+    ASSERT_EQ(reply.code, 0);
+    EXPECT_EQ(reply.As<Goosefs__V1__LeaseResponse>()->n_grants, 0U);
+    bucket.Hold(false);
+}
+
 } // namespace

@@ -204,6 +204,31 @@ TEST_F(Leases, a_comparison_with_the_origin_delays_a_delegation_and_a_first_list
     EXPECT_TRUE(gfsi_leases_is_uncontended(l, now, A, 5, false));
 }
 
+TEST_F(Leases, a_refresh_waits_for_earlier_recalls_and_not_for_later_ones)
+{
+    Add(A);
+    Add(B);
+    Ask(A, {5});
+    Ask(B, {6});
+    gfsi_leases_recall(l, now, 5);
+    gfsi_lease_change refresh = {};
+    refresh.recalled_by_ms = now;
+    ASSERT_EQ(Begin(&refresh, 0, {}), 0);
+    Pass(1);
+    gfsi_leases_recall(l, now, 6);
+    const uint64_t recall = Ask(A).answer.recall;
+    EXPECT_EQ(gfsi_leases_next_change(l), nullptr);
+    Ask(A, {}, recall);
+    EXPECT_EQ(gfsi_leases_next_change(l), &refresh);
+    gfsi_leases_end(l, now, &refresh);
+
+    refresh.recalled_by_ms = now;
+    ASSERT_EQ(Begin(&refresh, 0, {}), 0);
+    Pass(GFSI_LEASE_MS + GFSI_LEASE_MARGIN);
+    EXPECT_EQ(gfsi_leases_next_change(l), &refresh) << "the silent client's lease has ended";
+    gfsi_leases_end(l, now, &refresh);
+}
+
 TEST_F(Leases, a_client_that_does_not_answer_delays_one_change)
 {
     gfsi_lease_change change = {};
