@@ -14,6 +14,10 @@ endforeach()
 set_tests_properties(e2e.hostile PROPERTIES RUN_SERIAL ON)
 # A reader that waits long for a processor between open and read gets ESTALE, as docs/semantics.md allows for other nodes.
 set_tests_properties(e2e.removal_races PROPERTIES RUN_SERIAL ON)
+# A worker that gets no processor for 2 s counts as silent. Its peer then reads the origin, whose requests the case counts.
+set_tests_properties(e2e.loads PROPERTIES RUN_SERIAL ON)
+# These count the same, and mostly wait for their slow links, so a few others may run beside them.
+set_tests_properties(e2e.fan_out e2e.fan_out_load PROPERTIES PROCESSORS 4)
 
 gfs_suite(ufs_writes_test e2e e2e/cases/writes.sh)
 
@@ -86,7 +90,10 @@ endif()
 add_subdirectory(bench/raft)
 add_subdirectory(kubernetes)
 add_subdirectory(linear)
-add_subdirectory(model)
+# The cross-compiler for arm64 is GCC 12, which has no <format>.
+if(NOT CMAKE_CROSSCOMPILING)
+    add_subdirectory(model)
+endif()
 foreach(suite docs stores surface upgrade)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${suite}/CMakeLists.txt)
         add_subdirectory(${suite})

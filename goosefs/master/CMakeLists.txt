@@ -8,6 +8,7 @@ gfs_component(master_ns
             namespace/ns_version.c namespace/ns_view.c namespace/ns_walk.c namespace/ns_work.c namespace/unsaved_dirs.c
             namespace/ns_deleted.c namespace/ns_depth.c namespace/ns_holes.c namespace/ns_dates.c namespace/ns_differs.c namespace/ns_metadata.c
             namespace/ns_removed.c namespace/ns_batch.c namespace/ns_delegation.c namespace/ns_entry_dirs.c
+            namespace/ns_order.c namespace/ns_predecessor.c
     DEPS gfs_base gfs_proto_goosefs
     PRIVATE_DEPS gfs_ticket gfs_dep_lmdb gfs_dep_zlib)
 
@@ -30,7 +31,7 @@ gfs_component(master
             writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copies.c writeback/copy_tasks.c writeback/deletes.c writeback/follow.c writeback/follow_step.c writeback/late.c
             writeback/late_deletes.c writeback/late_dirs.c registry/lockers.c writeback/quota.c writeback/rest.c writeback/uploaded.c writeback/uploader.c writeback/silent.c writeback/step_fork.c origin/copy_budget.c writeback/step_make.c writeback/step_move.c writeback/step_tree.c
             writeback/steps.c writeback/uploads.c writeback/write_id.c writeback/writer_end.c writeback/writers.c writeback/look.c writeback/shares.c writeback/failing.c writeback/outage.c writeback/pauses.c
-            writeback/contention.c writeback/old_links.c writeback/rest_clock.c
+            writeback/contention.c writeback/old_links.c writeback/order.c writeback/rest_clock.c
             writeback/copied.c writeback/moved.c writeback/waits.c writeback/abandoned.c writeback/decommission.c
             writeback/metadata.c writeback/step_metadata.c writeback/rclone_links.c origin/stored_access.c
             writeback/retention.c writeback/step_copy.c writeback/timeline.c writeback/inventory.c writeback/orphans.c service/orphans_service.c
@@ -66,7 +67,7 @@ gfs_test(master_ns_test
             namespace/ns_walk_test.cc namespace/ns_work_test.cc
             namespace/ns_batch_test.cc namespace/ns_deleted_test.cc namespace/ns_depth_test.cc
             namespace/ns_forced_close_test.cc namespace/ns_holes_test.cc namespace/ns_removed_test.cc
-            namespace/ns_dates_test.cc
+            namespace/ns_dates_test.cc namespace/ns_order_test.cc
     DEPS gfs_master_ns gfs_ticket gfs_dep_lmdb)
 target_link_options(master_ns_test PRIVATE -Wl,--wrap=calloc)
 
@@ -81,7 +82,7 @@ gfs_test(master_test
             writeback/rest_clock_test.cc writeback/rollback_test.cc
             writeback/orphans_test.cc writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
             writeback/inside_follow.c origin/inside_loader.c
-            writeback/abandoned_test.cc writeback/overdue_test.cc writeback/retention_test.cc
+            writeback/abandoned_test.cc writeback/order_test.cc writeback/overdue_test.cc writeback/retention_test.cc
             origin/away_test.cc origin/default_access_test.cc origin/comparison_test.cc origin/owner_test.cc origin/refresh_test.cc origin/web_origin_test.cc quorum/apply_test.cc
             quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
             registry/cachemap_test.cc registry/extra_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc registry/zones_test.cc

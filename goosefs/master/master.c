@@ -252,7 +252,7 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_writers_new(GFSI_WRITERS_MAX, &m->writers);
     rc = rc != 0 ? rc : gfsi_master_contention_new(&m->contention);
     rc = rc != 0 ? rc : gfsi_master_orphans_new(m->placement, &m->orphans);
-    rc = rc != 0 ? rc : gfsi_master_inventory_new(m->placement, &m->inventory);
+    rc = rc != 0 ? rc : gfsi_master_inventory_new(m->placement, m->writers, &m->inventory);
     rc = rc != 0 ? rc : gfsi_master_lockers_new(GFSI_LOCKED_MAX, &m->lockers);
     rc = rc != 0 ? rc : gfsi_master_pins_new(m, &m->pins);
     rc = rc != 0 ? rc : gfsi_master_leases_new(m, &m->leases);

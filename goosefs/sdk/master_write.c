@@ -289,6 +289,7 @@ static void ask_origin(struct gfsi_sdk_task *t)
     uint8_t id[16];
 
     q.id = c->id;
+    q.out_of_order = true;
     q.operation_id = gfsi_sdk_operation(t, 2, id);
     gfsi_sdk_ask(t, GFSI_SDK_FS, "Persist", &q.base, on_origin);
 }

@@ -5,12 +5,14 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 STATE = Path(sys.argv[1])
 FIRST, SECOND = STATE / "first", STATE / "second"
 FILES = 40
 ATTEMPTS = 20  # on a starved machine leases and delegations run out
+BATCH_SECONDS = 0.04  # a delegation's log is sent so often, however few files it has
 
 
 def calls(method):
@@ -25,10 +27,12 @@ def expect_few(method, pattern):
         files = [directory / str(n) for n in range(FILES)]
         for file in files:
             file.write_text(file.name)
-        before = calls(method)
+        before, begin = calls(method), time.monotonic()
         for file in files:
             pattern(file)
         count = calls(method) - before
+        if method == "Batch":
+            count -= int((time.monotonic() - begin) / BATCH_SECONDS)
         if count < FILES // 2:
             return
     sys.exit(f"{pattern.__name__}: {count} calls of {method} for {FILES} files")

@@ -170,20 +170,24 @@ void Checkpoints::check_change(const BucketChange &change, const std::optional<O
                 fail_at_origin("origin.named-object-deleted",
                                change.key + " has left a checkpoint that no program has removed");
             }
-            if (change.object && change.key == marker && !has_shards) {
-                report("origin.marker-overtakes-data", marker + " has arrived before the shards");
+            // A job that removes a checkpoint leaves a marker without shards on any file system.
+            if (change.object && change.key == marker && !has_shards &&
+                !checkpoint.is_being_removed) {
+                fail_at_origin("origin.marker-overtakes-data",
+                               marker + " has arrived before the shards");
             }
         }
         if (named == text(number) && !are_shards_in_bucket(checkpoint)) {
-            report("origin.pointer-overtakes-data", text(latest_, " names ", checkpoint.directory,
-                                                         ", whose shards have not arrived"));
+            fail_at_origin(
+                "origin.pointer-overtakes-data",
+                text(latest_, " names ", checkpoint.directory, ", whose shards have not arrived"));
         }
     }
     if (!broken.empty() && std::ranges::none_of(checkpoints_, [](const auto &other) {
             return other.second.is_in_bucket;
         })) {
-        report("origin.delete-overtakes-successor",
-               broken + " was the bucket's only whole checkpoint");
+        fail_at_origin("origin.delete-overtakes-successor",
+                       broken + " was the bucket's only whole checkpoint");
     }
 }
 

@@ -33,7 +33,8 @@ Exits with 0 if only known faults have shown, with 1 otherwise, and with 2 on wr
   --shrink-seconds S   the time for shrinking (default: 300)
   --check-determinism  run each seed twice, and compare the histories
   --directory DIR      for the plans, histories and logs of failures (default: a new one in /tmp)
-  --verbose            print each history
+  --verbose            print each history; the simulator also writes a failure's trace.log
+  --help               show this
 )";
 
 struct Options {
@@ -48,6 +49,7 @@ struct Options {
     bool expects_known = false;
     bool keeps_going = false;
     bool checks_determinism = false;
+    bool wants_help = false;
     Runner::Options runner;
 };
 
@@ -79,6 +81,7 @@ bool take_option(int letter, const std::string &value, Options &options)
     case 'n': options.shrink_seconds = 0; return true;
     case 'c': options.checks_determinism = true; return true;
     case 'v': options.runner.verbose = true; return true;
+    case 'h': options.wants_help = true; return true;
     default: return false;
     }
 }
@@ -100,6 +103,7 @@ bool parse_options(int argc, char **argv, Options &options)
         {"check-determinism", no_argument, nullptr, 'c'},
         {"directory", required_argument, nullptr, 'd'},
         {"verbose", no_argument, nullptr, 'v'},
+        {"help", no_argument, nullptr, 'h'},
         {},
     };
 
@@ -113,7 +117,7 @@ bool parse_options(int argc, char **argv, Options &options)
     const bool is_complete =
         optind == argc && (options.has_seeds || options.seconds > 0) == options.plan_file.empty();
     optind = 1; // the simulated programs parse their own arguments with the same variable
-    return is_complete;
+    return is_complete || options.wants_help;
 }
 
 bool read_file(const std::string &path, std::string &contents)
@@ -138,13 +142,18 @@ bool read_known_faults(Options &options, const Platform &platform, std::set<std:
 
     std::istringstream lines(contents);
     for (std::string line, name, platforms; std::getline(lines, line);) {
-        if (std::istringstream(line) >> name >> platforms && name[0] != '#' &&
-            name != options.pursued) {
+        if (std::istringstream(line) >> name >> platforms && name[0] != '#') {
             options.runner.known.insert(name);
             if (text(",", platforms, ",").contains(text(",", platform.name, ","))) {
                 expected.insert(name);
             }
         }
+    }
+    expected.erase(options.pursued);
+    if (!options.pursued.empty() && options.runner.known.erase(options.pursued) == 0) {
+        fprintf(stderr, "%s has no fault %s\n", options.known_file.c_str(),
+                options.pursued.c_str());
+        return false;
     }
     return true;
 }
@@ -213,9 +222,10 @@ void Campaign::report_failure(Result result)
         printf("%s\n%s\n", plan.c_str(),
                std::ranges::count(result.history, '\n') <= 300 ? result.history.c_str() : "");
     }
-    printf("%s\nThe plan, the history and the logs are in %s. To repeat it:\n  %s --plan %s/plan "
-           "--no-shrink\n",
-           report.c_str(), result.directory.c_str(), program_, result.directory.c_str());
+    printf("%s\nThe plan and the history are in %s. To repeat it with logs:\n  %s --plan %s/plan "
+           "--no-shrink --verbose%s%s\n",
+           report.c_str(), result.directory.c_str(), program_, result.directory.c_str(),
+           options_.pursued.empty() ? "" : " --pursue ", options_.pursued.c_str());
 }
 
 // Keeps the first history of a seed, and makes the second a violation if it differs.
@@ -331,6 +341,10 @@ int run_command_line(int argc, char **argv, const Platform &platform)
         (options.checks_determinism && !platform.is_deterministic)) {
         fprintf(stderr, USAGE, argv[0]);
         return 2;
+    }
+    if (options.wants_help) {
+        printf(USAGE, argv[0]);
+        return 0;
     }
     if (!read_known_faults(options, platform, expected) ||
         (!options.plan_file.empty() && !read_file(options.plan_file, plan_text))) {

@@ -165,6 +165,8 @@ void Copies::close(File &file)
     if (writer->close(file.fd) == 0) {
         look();
         file.closed = now();
+        file.was_closed_without_copy =
+            (file.holders & ~run.faults.sound_workers(now() - REJOINED)) != 0;
     } else {
         file.is_followed = false;
     }
@@ -178,9 +180,12 @@ void Copies::check_status(File &file)
 
     look();
     const unsigned good = file.unharmed & file.holders & run.faults.sound_workers(begin - REJOINED);
-    if (good != 0 && file.closed < begin &&
-        (result.output.contains("LOST") || result.output.contains("is lost"))) {
-        fail("status.intact-file-lost",
+    // The file may wait for another one that is lost.
+    const bool is_called_lost =
+        result.output.contains("is lost") && !result.output.contains("it waits for");
+    if (good != 0 && file.closed < begin && (result.output.contains("LOST") || is_called_lost)) {
+        fail(file.was_closed_without_copy ? "durable.spare-copy-not-taken-back"
+                                          : "status.intact-file-lost",
              text(file.path, " is whole on ", machine_list(good), ", but:\n", result.output));
     }
 }
@@ -228,7 +233,7 @@ void Copies::check_change(const BucketChange &change, const std::optional<Object
     if (!file->bytes.starts_with(*change.object->bytes) &&
         (file->is_followed || file->was_damaged)) {
         fail("origin.damage-uploaded",
-             text("the object ", file->path, " has bytes that nobody wrote"));
+             text("the object ", file->path, " has bytes that no program wrote"));
     }
 }
 
@@ -295,7 +300,10 @@ ScenarioKind copies_scenario()
              {"lose-machine", 1},
              {"lose-mount", 1},
              {"damage", 2}},
-            create_scenario<Copies>};
+            create_scenario<Copies>,
+            0,
+            0,
+            true};
 }
 
 } // namespace model

@@ -38,7 +38,8 @@ class Copies : public Scenario
         bool was_damaged = false;
         bool has_met_new_leader = false;
         bool has_had_spare_copy = false;
-        bool is_followed = true; // false after a failed call, or when no copy is left
+        bool was_closed_without_copy = false; // its worker was away, and is no holder now
+        bool is_followed = true;              // false after a failed call, or when no copy is left
     };
 
     void check_change(const BucketChange &change, const std::optional<Object> &previous) override;

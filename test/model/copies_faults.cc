@@ -57,9 +57,6 @@ void Copies::strike(const Step &step, FaultKind kind)
 
 void Copies::begin(Fault fault, const Step &step)
 {
-    const bool cuts_power =
-        fault.kind == FaultKind::PowerFailure || fault.kind == FaultKind::LoseMachine;
-
     // Machines that return together are judged in any order.
     if (step.size % 3 == 0 && last_fault_ends_ > now() + SECOND) {
         fault.duration = last_fault_ends_ - now() - SECOND + step.target * 20 * MICROSECOND;
@@ -73,12 +70,12 @@ void Copies::begin(Fault fault, const Step &step)
     while (!is_harmed_) {
         run.world.sleep(0);
     }
-    look_after_harm(cuts_power ? fault.machines : 0);
+    look_after_harm(cuts_power(fault.kind) ? fault.machines : 0);
     is_harmed_ = false;
     for (File &file : files_) {
         file.has_met_new_leader |= (fault.machines & ALL_MASTERS) != 0;
         // A close in a delegated directory reaches the journal a moment later.
-        if (cuts_power && file.closed > now() - 2 * SECOND) {
+        if (cuts_power(fault.kind) && file.closed > now() - 2 * SECOND) {
             file.closed = NEVER;
         }
     }

@@ -2,6 +2,8 @@
 // mounts and stays so, and the cluster's own reports agree.
 #include <sys/stat.h>
 
+#include <sstream>
+
 #include "scenario.h"
 
 namespace model
@@ -123,6 +125,22 @@ CommandResult persist(Run &run, const std::string &path, Scenario *scenario)
                        run.patience() + MINUTE, scenario);
 }
 
+// A lost file holds up the later changes of all scenarios, and one that has stopped removes none.
+void remove_lost_files_as_operator(Run &run, const std::string &root)
+{
+    for (int round = 0; round < 4 && run.faults.may_lose_unsynced(0); round++) {
+        run.world.sleep(run.patience() / 8);
+
+        std::istringstream listing(
+            run.command({"fs", "ls", "-R", "/data/" + root}, MINUTE, nullptr).output);
+        for (std::string line; std::getline(listing, line);) {
+            if (line.contains(" LOST ")) {
+                run.command({"fs", "rm", line.substr(line.find("/data/"))}, MINUTE, nullptr);
+            }
+        }
+    }
+}
+
 void save(Scenario &scenario)
 {
     Run &run = scenario.run;
@@ -132,6 +150,9 @@ void save(Scenario &scenario)
     scenario.quiesce();
     if (scenario.is_checked()) {
         scenario.check_mount(static_cast<int>(run.plan.seed % NODES));
+    }
+    if (!scenario.is_checked() && !run.has_failed()) {
+        remove_lost_files_as_operator(run, scenario.root);
     }
     if (scenario.is_checked() && persists) {
         const CommandResult result = persist(run, "/data/" + scenario.root, &scenario);

@@ -18,11 +18,6 @@ constexpr Nanos RECOVERY = 15 * SECOND;
 // For so long after a fault, clients may avoid a worker, and so write only one copy.
 constexpr Nanos AVOIDANCE = 2 * MINUTE;
 
-bool cuts_power(FaultKind kind)
-{
-    return kind == FaultKind::PowerFailure || kind == FaultKind::LoseMachine;
-}
-
 // The machines whose worker or master the quorum can't reach.
 unsigned servers_of(const Fault &fault)
 {

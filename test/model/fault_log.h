@@ -7,7 +7,6 @@
 namespace model
 {
 
-constexpr Nanos NEVER = INT64_MAX / 2;
 constexpr unsigned ALL_NODES = (1U << NODES) - 1;
 constexpr unsigned ALL_MASTERS = ((1U << MASTERS) - 1) << NODES;
 

@@ -10,6 +10,7 @@ namespace
 {
 
 constexpr int TOOLS = 3;
+constexpr Nanos LEASE = 2200 * MILLISECOND;
 
 class FreshListings : public Scenario
 {
@@ -58,12 +59,16 @@ bool FreshListings::refresh(const std::string &operation)
     if (operation == "load-metadata") {
         return run.command({"fs", "loadMetadata", "-F", directory}, 20 * SECOND, this).status == 0;
     }
-    if (operation == "load") {
-        return run.command({"fs", "load", "--refresh", directory}, 20 * SECOND, this).status == 0;
-    }
+
     // While the origin fails, a listing shows the known names.
-    return run.command({"fs", "ls", "-f", directory}, 20 * SECOND, this).status == 0 &&
-           !run.faults.store_disturbed(begin);
+    const bool is_fresh =
+        operation == "load"
+            ? run.command({"fs", "load", "--refresh", directory}, 20 * SECOND, this).status == 0
+            : run.command({"fs", "ls", "-f", directory}, 20 * SECOND, this).status == 0 &&
+                  !run.faults.store_disturbed(begin);
+
+    run.world.sleep(LEASE); // these two do not wait for the clients
+    return is_fresh;
 }
 
 // A lookup of a missing name would ask the origin by itself, so the look begins with a listing.
@@ -85,19 +90,16 @@ void FreshListings::change_and_look(const Step &step, const std::string &path, u
         return;
     }
 
-    const char *violation = run.platform.is_deterministic
-                                ? "other-tool.refresh-is-old"
-                                : "other-tool.refresh-is-old-on-real-mount";
     const auto program = caller(step.node);
     if (!succeeded(*program, program->list(root, names))) {
         return;
     }
     if (std::ranges::contains(names, path.substr(root.size() + 1)) != exists) {
-        fail(violation, text(path, exists ? " is missing" : " is still listed", " on node ",
-                             step.node, " after a forced refresh"));
+        fail("other-tool.refresh-is-old", text(path, exists ? " is missing" : " is still listed",
+                                               " on node ", step.node, " after a forced refresh"));
     } else if (exists && succeeded(*program, program->lstat(path, attributes)) &&
                attributes.size != std::ssize(bytes)) {
-        fail(violation,
+        fail("other-tool.refresh-is-old",
              text(path, " has its former size on node ", step.node, " after a forced refresh"));
     }
 }

@@ -6,6 +6,7 @@
 #include "fault_log.h"
 #include "plan.h"
 #include "scenario.h"
+#include "splitmix.h"
 #include "text.h"
 
 namespace model
@@ -13,7 +14,6 @@ namespace model
 namespace
 {
 
-// SplitMix64, with integer arithmetic only, so that a seed is the same plan on every machine.
 class Random
 {
   public:
@@ -23,11 +23,7 @@ class Random
 
     int64_t below(int64_t limit)
     {
-        uint64_t x = state_ += 0x9e3779b97f4a7c15;
-
-        x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9;
-        x = (x ^ x >> 27) * 0x94d049bb133111eb;
-        return static_cast<int64_t>((x ^ x >> 31) % static_cast<uint64_t>(limit));
+        return static_cast<int64_t>(splitmix(state_) % static_cast<uint64_t>(limit));
     }
 
     int64_t between(int64_t low, int64_t high)
@@ -83,7 +79,6 @@ class Generator
     Plan generate();
 
   private:
-    [[nodiscard]] int share_of(const ScenarioKind &kind) const;
     void add_scenario(const ScenarioKind &kind);
     void add_steps(Actor &actor, const ScenarioKind &kind, const std::vector<int64_t> &weights);
     int64_t choose_size(const Actor &actor, const Step &step);
@@ -155,20 +150,6 @@ void Generator::add_steps(Actor &actor, const ScenarioKind &kind,
         actor.steps.push_back(step);
     }
     span_ = std::max(span_, total);
-}
-
-// The percentage of mixed plans that have the scenario.
-int Generator::share_of(const ScenarioKind &kind) const
-{
-    const bool renames_in_place = plan_.origin == Origin::Directory;
-
-    if (kind.name == "moves") {
-        return renames_in_place ? 70 : 10;
-    }
-    if (kind.name == "refused") {
-        return renames_in_place ? 30 : 0;
-    }
-    return kind.name == "copies" ? 0 : 22;
 }
 
 void Generator::add_scenario(const ScenarioKind &kind)
@@ -438,9 +419,8 @@ Plan Generator::generate()
         return plan_;
     }
     for (const ScenarioKind &kind : scenario_kinds()) {
-        const int64_t count = kind.name == "tree"               ? random_.between(1, 3)
-                              : random_.percent(share_of(kind)) ? 1
-                                                                : 0;
+        const int share = plan_.origin == Origin::Directory ? kind.share_on_directory : kind.share;
+        const int64_t count = kind.name == "tree" ? random_.between(1, 3) : random_.percent(share);
 
         for (int64_t i = 0; i < count; i++) {
             add_scenario(kind);

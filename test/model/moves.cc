@@ -246,7 +246,9 @@ ScenarioKind moves_scenario()
             1,
             160,
             {{"move", 2}, {"move-upwards", 2, true}, {"swap", 2}},
-            create_scenario<Moves>};
+            create_scenario<Moves>,
+            10,
+            70};
 }
 
 } // namespace model

@@ -63,7 +63,7 @@ void ReaderCrowd::read()
             !scenario_.run.faults.outage(begin_)) {
             scenario_.fail("open-file.wrong-bytes", text("node ", node_, " reads ", bytes.size(),
                                                          " other bytes at the start of ", path_,
-                                                         ", which nobody has changed"));
+                                                         ", which no step has changed"));
         }
     }
     if (fd >= 0) {

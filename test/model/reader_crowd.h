@@ -9,7 +9,7 @@ namespace model
 class ReaderCrowd
 {
   public:
-    // `prefix` is the start of the file, which nobody changes while the crowd exists. The readers
+    // `prefix` is the start of the file, which no step changes while the crowd exists. The readers
     // give up after `duration`, or after `most_reads` in all. Returns when they have the file open.
     ReaderCrowd(Scenario &scenario, int node, std::string path, std::string prefix, int readers,
                 Nanos duration, int64_t most_reads);

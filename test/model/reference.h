@@ -40,6 +40,7 @@ struct Inode {
     Nanos last_unsynced = 0;
     int last_writer = -1;
     bool is_truncated = false; // since the last close or fsync
+    Nanos cut_short = NEVER;   // when that truncation destroyed a finished version
     bool may_be_lost = false;  // its reads may fail for good
     std::optional<Content> at_syncfs;
 

@@ -193,7 +193,9 @@ ScenarioKind refused_changes_scenario()
             1,
             16,
             {{"rename", 4, true}, {"chmod", 1}, {"create", 1}, {"mkdir", 1}, {"symlink", 1}},
-            create_scenario<RefusedChanges>};
+            create_scenario<RefusedChanges>,
+            0,
+            30};
 }
 
 } // namespace model

@@ -242,9 +242,10 @@ void Run::perform()
         actors.emplace_back([this, &actor] { act(actor); });
     }
 
-    // Steps that strike and wait by themselves need the time of a planned fault.
-    deadline_ =
-        world.now() + platform.run_time + (plan.faults.empty() ? platform.longest_fault : 0);
+    const bool has_own_faults = std::ranges::any_of(plan.actors, [](const Actor &actor) {
+        return find_scenario(actor.scenario)->strikes_own_faults;
+    });
+    deadline_ = world.now() + platform.run_time + (has_own_faults ? platform.longest_fault : 0);
     faults_may_begin_ = true;
     trigger(Trigger::Start, 0);
     run_together(actors);

@@ -113,14 +113,31 @@ bool Scenario::has_unconfirmed_bytes(const std::string &) const
     return run.faults.may_lose_unsynced(0) || run.faults.outage(0);
 }
 
+bool Scenario::may_have_restored_object() const
+{
+    return false;
+}
+
 void Scenario::observe(const std::string &line, const BucketChange &change,
                        const std::optional<Object> &previous)
 {
     record(line + (change.delivery == Delivery::InTime ? "" : ", late"));
     has_met_late_request_ |= change.delivery != Delivery::InTime;
+    bool was_moved = false;
+    if (change.object) {
+        auto &keys = keys_by_write_[first_write(*change.object->bytes)];
+
+        was_moved = keys.size() > 1;
+        keys.insert(change.key);
+    }
     if (!has_other_tool() && change.key.contains(".conflict-")) {
-        fail_at_origin("origin.false-conflict",
-                       change.key + " appeared, although no other tool writes here");
+        const std::string message = change.key + " appeared, although no other tool writes here";
+
+        if (was_moved && run.plan.origin == Origin::Directory &&
+            run.faults.may_have_lost_answers()) {
+            fail("origin.false-conflict-with-own-copy", message);
+        }
+        fail_at_origin("origin.false-conflict", message);
     }
     if (is_checked()) {
         check_change(change, previous);
@@ -175,7 +192,7 @@ void Scenario::report(const std::string &name, const std::string &message)
     if (!is_checked_) {
         return;
     }
-    if (has_lost_track_) {
+    if (has_lost_track_ || may_have_restored_object()) {
         record(text("undecided: ", name, ": ", message));
         run.outcome.undecided++;
         is_checked_ = false;
@@ -222,6 +239,10 @@ bool Scenario::is_excused(const Caller &caller, int64_t result, Nanos opened) co
 
     if (result == DIED) {
         return true;
+    }
+    // A store that denies an object denies the read of it.
+    if (result == -EACCES && verb_of(caller) == "read") {
+        return faults.store_disturbed(since);
     }
     if (!is_failure(result)) {
         return false;

@@ -46,6 +46,8 @@ class Scenario
     [[nodiscard]] virtual bool has_other_tool() const;
     // Two copies of the file may differ in bytes that no call has confirmed.
     [[nodiscard]] virtual bool has_unconfirmed_bytes(const std::string &path) const;
+    // A lost writer's truncated file may have got another name, and its object the former one.
+    [[nodiscard]] virtual bool may_have_restored_object() const;
 
     void observe(const std::string &line, const BucketChange &change,
                  const std::optional<Object> &previous);
@@ -102,6 +104,7 @@ class Scenario
 
   private:
     std::deque<std::string> story_;
+    std::map<WriteId, std::set<std::string>> keys_by_write_; // that its objects have had
     std::vector<std::shared_ptr<Caller>> callers_;
     bool is_checked_ = true;
     bool has_lost_track_ = false;
@@ -132,6 +135,10 @@ struct ScenarioKind {
     int most_steps; // of each actor
     std::vector<Operation> operations;
     std::shared_ptr<Scenario> (*create)(Run &, const Actor &);
+    // The percentages of mixed plans that have it, on a bucket and on a directory origin.
+    int share = 22;
+    int share_on_directory = share;
+    bool strikes_own_faults = false; // and waits for their end
 };
 
 template <typename Kind> std::shared_ptr<Scenario> create_scenario(Run &run, const Actor &actor)

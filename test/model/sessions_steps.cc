@@ -199,7 +199,7 @@ void Sessions::edit_together(const Step &step)
     run.run_together(editors);
     check_written_through(file);
 
-    // After a single fault that no editor has died of, nobody has a silent writer to wait for.
+    // After a single fault that no editor has died of, no call has a silent writer to wait for.
     if (was_calm && run.faults.count() <= faults_before + 1 && is_trusted(file) &&
         !run.fills_cache() && !run.faults.outage(begin) && !run.faults.store_disturbed(begin) &&
         last_write > std::max(begin, run.faults.calm_since()) + RECOVERY + bound()) {

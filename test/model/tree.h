@@ -20,6 +20,7 @@ class Tree : public Scenario
     void check_mount(int node) override;
     void observe_aside(const BucketChange &change, const std::optional<Object> &previous) override;
     [[nodiscard]] bool has_unconfirmed_bytes(const std::string &path) const override;
+    [[nodiscard]] bool may_have_restored_object() const override;
 
     struct Action {
         Operation operation;

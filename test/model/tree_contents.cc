@@ -132,6 +132,7 @@ void Tree::note_publication(Handle &handle, bool is_synced)
         inode.published = inode.versions.size() - 1;
         inode.since_close = inode.content;
         inode.is_truncated = false;
+        inode.cut_short = NEVER;
         inode.last_unsynced = now();
     }
     if (is_synced) {

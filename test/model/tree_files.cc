@@ -48,6 +48,7 @@ Tree::Handle *Tree::open_file(int node, const Entry &entry, int flags, uint32_t 
     }
     if (creates || (flags & O_TRUNC) != 0) {
         inode.is_truncated = true;
+        inode.cut_short = creates ? NEVER : std::min(inode.cut_short, now());
         note_change(handle, Content());
     }
     handle.fd = program->open(entry.path, flags | (creates ? O_CREAT : 0), mode);
@@ -171,6 +172,7 @@ bool Tree::cut(Handle &handle, int64_t size)
     Inode &inode = reference_.inodes[handle.inode];
     Content after = inode.content;
     inode.is_truncated |= size < after.max_size();
+    inode.cut_short = std::min(inode.cut_short, size < after.max_size() ? now() : NEVER);
     after.truncate(size);
     note_change(handle, after);
     return conclude(handle, handle.caller->ftruncate(handle.fd, size));

@@ -14,6 +14,8 @@ namespace
 
 // Changes reach the journal after 40 ms; the rest is for a loaded machine.
 constexpr Nanos JOURNALED = 10 * SECOND;
+// The masters wait a minute from a writer's last report, which may precede the truncation.
+constexpr Nanos WRITER_SILENT = 40 * SECOND;
 
 bool has_same_names(const Image &first, const Image &second)
 {
@@ -52,8 +54,21 @@ void Tree::note_call_in_doubt(const Caller &caller)
     }
 }
 
+bool Tree::may_have_restored_object() const
+{
+    return std::ranges::any_of(reference_.entries(), [this](const Entry &entry) {
+        const Nanos since = reference_.inodes[entry.inode].cut_short;
+
+        return since != NEVER && now() - since >= WRITER_SILENT &&
+               (run.faults.outage(since) || run.faults.may_lose_unsynced(since));
+    });
+}
+
 void Tree::prepare_step()
 {
+    if (may_have_restored_object()) {
+        lose_track();
+    }
     for (auto next = handles_.begin(); next != handles_.end();) {
         Handle &handle = *next++;
 

@@ -19,6 +19,7 @@ constexpr Nanos MICROSECOND = 1000;
 constexpr Nanos MILLISECOND = 1000 * MICROSECOND;
 constexpr Nanos SECOND = 1000 * MILLISECOND;
 constexpr Nanos MINUTE = 60 * SECOND;
+constexpr Nanos NEVER = INT64_MAX / 2; // leaves room to add a duration
 
 // Machines 0 to 2 are nodes, each with a worker and a mount. Machines 3 to 5 have a master each.
 constexpr int NODES = 3;
@@ -104,8 +105,8 @@ class Bucket
 
     virtual void put(const std::string &key, std::string bytes) = 0;
     virtual void remove(const std::string &key) = 0;
-    // The observer gets every change, in the order in which they took effect, and before whoever
-    // made it has the answer. It runs as a task does, and does not call the world, except for now().
+    // The observer gets every change, in the order in which they took effect, and before its
+    // sender has the answer. It runs as a task does, and does not call the world, except for now().
     virtual void observe(std::function<void(const BucketChange &)> observer) = 0;
 };
 
@@ -130,6 +131,11 @@ enum class FaultKind : uint8_t {
     HungDisk,  // no fsync on the machines completes
     ClockJump, // all wall clocks step a day ahead, at the begin and again at the end
 };
+
+constexpr bool cuts_power(FaultKind kind)
+{
+    return kind == FaultKind::PowerFailure || kind == FaultKind::LoseMachine;
+}
 
 struct Fault {
     FaultKind kind = FaultKind::KillClient;

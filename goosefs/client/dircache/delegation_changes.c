@@ -497,6 +497,8 @@ static bool write_progress(struct change *c, const Goosefs__V1__WriteProgressReq
     entry.writer = q->writer;
     entry.closes = q->closes;
     entry.syncs_growth = q->syncs_growth;
+    entry.synced = q->synced;
+    entry.flushed = q->flushed;
     entry.length = q->length;
     entry.mtime_ms = keeps_date ? info->mtime_ms : q->mtime_ms;
     entry.mtime_ns = keeps_date ? info->mtime_ns : q->mtime_ns;

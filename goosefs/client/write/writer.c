@@ -295,6 +295,7 @@ static int shrink(struct gfs_writer *w, struct gfsi_write_request *request, int6
     const uint64_t before = w->state.length;
     const bool tells = request->offset < w->told_length && w->lost == 0;
     gfsi_writer_note_change(w, request->offset);
+    w->flushed_at = 0;
     pthread_mutex_unlock(&w->mutex);
 
     /* A power failure may lose a delegation's log. The leader would then take the stump for a longer version of the object. */
@@ -315,6 +316,7 @@ static int shrink(struct gfs_writer *w, struct gfsi_write_request *request, int6
         gfsi_writer_note_change(w, before);
     } else {
         gfsi_holes_truncate(&w->holes, request->offset);
+        w->stays_open |= request->offset < before; /* a delegation's log gives no grant */
     }
     return rc;
 }

@@ -13,6 +13,7 @@
 #define LOCK_MS  100
 #define LOOK_NS  (1 * GFS_NS_PER_S)
 #define TELL_NS  (15 * GFS_NS_PER_S) /* the masters want to hear every 20 s */
+#define RIVAL_NS (5 * GFS_NS_PER_S)  /* an idle writer that stays open asks whether others wait */
 #define PATIENCE (5 * GFS_NS_PER_S)  /* one writer does not keep the others waiting for longer */
 /* The rest of a round after a timeout. A stuck delegation can hold the reports of many files, and the leader hears a writer
  * even if its answer comes too late. */
@@ -56,7 +57,8 @@ static bool report_if_due(struct gfs_writer *w, bool hurried)
     pthread_mutex_lock(&w->mutex);
     /* Where room is limited, others have to know soon how much of it is taken. */
     const bool limited = w->length_max != 0 && w->reported != w->changes;
-    const bool silent = now - w->told >= (limited || w->late ? GFSI_DATE_NS : TELL_NS);
+    const int64_t interval = w->stays_open && w->reported == w->changes ? RIVAL_NS : TELL_NS;
+    const bool silent = now - w->told >= (limited || w->late ? GFSI_DATE_NS : interval);
     const bool due = w->lost == 0 && (silent || w->completed);
     pthread_mutex_unlock(&w->mutex);
 

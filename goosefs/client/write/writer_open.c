@@ -432,6 +432,7 @@ int gfs_writer_open_cut(struct gfs_client *client, const Goosefs__V1__FileInfo *
     /* Not earlier: a takeover trusts every copy, and a new one may have stale bytes of this file. */
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
     w->fills = true;
+    w->flushed = w->changes;
     *out = w;
     return 0;
 }

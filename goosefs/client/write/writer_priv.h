@@ -137,6 +137,7 @@ struct gfs_writer {
     uint64_t length_max; /* by the quota of the namespace; 0: there is none */
     bool through;        /* the origin has the file when it is closed */
     bool may_linger;     /* as of the last grant */
+    bool stays_open;     /* the same, until a program closes or syncs the file */
     bool lags;           /* FileInfo.length_lags, as of the grant */
     bool opened;         /* the masters know it as the writer: it brings no bytes any more */
     bool fills;          /* between open and close: the background thread may add copies */
@@ -158,10 +159,15 @@ struct gfs_writer {
     uint64_t reported;    /* ... and up to which one the masters know */
     uint64_t synced;      /* ... the last before a sync */
     uint64_t vital;       /* ... the last of length or workers: they know it when a sync returns */
-    bool late;            /* a sync has left it to the reporter to tell them the date */
-    uint64_t holders;     /* the sum of the ids of the workers that they know to have all bytes */
-    int64_t told;         /* when they heard of it last, monotonic ns */
-    int64_t ask_again;    /* for another worker, not before; 0: at once */
+    uint64_t flushed;     /* ... the last before a close(2), or that the open itself has made */
+    int64_t flushed_at;   /* when a program last closed the changed file, monotonic ns; 0: never */
+    bool was_synced;      /* by a program */
+    bool told_flushed;    /* as in the last report */
+    bool told_synced;
+    bool late;         /* a sync has left it to the reporter to tell them the date */
+    uint64_t holders;  /* the sum of the ids of the workers that they know to have all bytes */
+    int64_t told;      /* when they heard of it last, monotonic ns */
+    int64_t ask_again; /* for another worker, not before; 0: at once */
     unsigned failed_greetings; /* of new workers, in a row */
     atomic_int lost;           /* why it can't be written any more; 0: it can */
 

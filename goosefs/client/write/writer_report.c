@@ -11,6 +11,9 @@
 
 #include "dircache/delegation_priv.h"
 
+/* If no RELEASE follows a FLUSH within this time, another descriptor keeps the file open, and later changes stop waiting for it. */
+#define FLUSHED_NS (5 * GFS_NS_PER_S)
+
 /* Workers that are new get the file from those that have it (writer_fill.c). */
 int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *grant, bool begins)
 {
@@ -29,6 +32,7 @@ int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *
     w->length_max = grant->length_max;
     w->through = grant->through;
     w->may_linger = grant->may_linger;
+    w->stays_open = grant->stays_open;
     for (size_t i = 0; i < grant->n_workers; i++) {
         gfsi_writer_add(w, grant->workers[i], begins);
     }
@@ -36,6 +40,12 @@ int gfsi_writer_take_grant(struct gfs_writer *w, const Goosefs__V1__WriteGrant *
     w->wanted = grant->copies > 0 ? grant->copies : w->wanted;
     w->wanted = w->wanted < GFSI_COPIES_MAX ? w->wanted : GFSI_COPIES_MAX;
     return 0;
+}
+
+/* With `mutex`. */
+static bool is_flushed(const struct gfs_writer *w)
+{
+    return w->flushed_at != 0 && (!w->fills || gfs_clock_mono() - w->flushed_at < FLUSHED_NS);
 }
 
 /* With `mutex`: what the masters are to know now. Returns up to which change. */
@@ -50,6 +60,8 @@ static uint64_t fill(const struct gfs_writer *w, enum gfsi_report what,
     request->closes = what == GFSI_REPORT_CLOSES;
     request->replace = what == GFSI_REPORT_REPLACE;
     request->syncs_growth = what == GFSI_REPORT_SYNCED;
+    request->synced = w->was_synced;
+    request->flushed = is_flushed(w);
     request->left = what == GFSI_REPORT_LEFT;
     request->opened = w->opened;
     request->changed = w->reported != w->changes;
@@ -104,6 +116,8 @@ static int take_answer(struct gfs_writer *w, const Goosefs__V1__WriteProgressReq
 
     w->reported = changes;
     w->told_length = request->length;
+    w->told_flushed = request->flushed;
+    w->told_synced = request->synced;
     w->late = false;
     w->told_holes = request->n_holes > 0;
     if (response == NULL) {
@@ -259,7 +273,8 @@ static int report_if_changed(struct gfs_writer *w, enum gfsi_report what, int64_
 {
     deadline = gfsi_client_deadline(w->client, deadline);
     pthread_mutex_lock(&w->mutex);
-    const bool known = w->reported == w->changes;
+    const bool known = w->reported == w->changes && w->told_synced == w->was_synced &&
+                       (w->told_flushed || !is_flushed(w));
     pthread_mutex_unlock(&w->mutex);
     return known ? 0 : gfsi_writer_report(w, what, deadline, err);
 }
@@ -296,6 +311,9 @@ int gfs_writer_flush(struct gfs_writer *w, int64_t deadline, struct gfs_err *err
 {
     w->awaits_close = false;
     pthread_mutex_lock(&w->mutex);
+    /* A shell closes the descriptor that it has just opened for a command, and each child that exits closes a copy. */
+    w->flushed_at = w->changes > w->flushed ? gfs_clock_mono() : w->flushed_at;
+    w->flushed = w->changes;
     if (!w->tells_holes && gfsi_holes_bytes(&w->holes, w->state.length) > 0) {
         w->tells_holes = true;
         w->changes++;
@@ -326,7 +344,7 @@ int gfsi_writer_finish(struct gfs_writer *w, enum gfs_data_type type, int64_t de
 static bool may_tell_later(struct gfs_writer *w)
 {
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
-    w->late = w->reported >= w->vital && w->reported != w->changes &&
+    w->late = w->told_synced && w->reported >= w->vital && w->reported != w->changes &&
               gfs_clock_mono() - w->told < GFSI_DATE_NS;
     return w->late;
 }
@@ -356,6 +374,10 @@ static bool syncs_growth(struct gfs_writer *w)
 /* The end of a sync: 1 if the date is reported later. */
 static int report_sync(struct gfs_writer *w, int64_t deadline, struct gfs_err *err)
 {
+    pthread_mutex_lock(&w->mutex);
+    w->was_synced = true;
+    pthread_mutex_unlock(&w->mutex);
+
     const bool later = may_tell_later(w);
     const bool logs = syncs_growth(w);
     if (wants_another_worker(w, !later && !logs)) {
@@ -409,4 +431,11 @@ bool gfs_writer_may_linger(struct gfs_writer *w)
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
 
     return w->may_linger;
+}
+
+bool gfs_writer_stays_open(struct gfs_writer *w)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&w->mutex);
+
+    return w->stays_open && w->lost == 0 && w->flushed_at == 0 && !w->was_synced;
 }

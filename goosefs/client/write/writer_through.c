@@ -70,6 +70,7 @@ static int look(struct gfs_client *client, uint64_t inode_id, struct wait *wait,
 
     gfs_client_operation_id(id);
     request.id = inode_id;
+    request.out_of_order = true;
     request.index_to = wait->index;
     request.ids_below = inode_id + 1;
     request.operation_id = (ProtobufCBinaryData){.data = id, .len = sizeof(id)};

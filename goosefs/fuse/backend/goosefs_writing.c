@@ -270,6 +270,12 @@ static bool backend_may_linger(void *ctx, void *writer)
     return gfs_writer_may_linger(writer);
 }
 
+static bool backend_stays_open(void *ctx, void *writer)
+{
+    (void)ctx;
+    return gfs_writer_stays_open(writer);
+}
+
 static bool backend_is_through(void *ctx, void *writer)
 {
     (void)ctx;
@@ -527,6 +533,7 @@ const struct gfs_fuse_write_ops gfsi_fuse_goosefs_write_ops = {
     .close = backend_close_writer,
     .abandon = backend_abandon,
     .may_linger = backend_may_linger,
+    .stays_open = backend_stays_open,
     .is_through = backend_is_through,
     .wait_for_origin = backend_wait_for_origin,
     .remove = backend_remove,

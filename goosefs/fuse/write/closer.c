@@ -55,9 +55,16 @@ static bool is_due_as_log(const struct gfsi_fuse_writer *w, int64_t now)
            gfsi_fuse_open_log_is_due(&w->pattern, now - w->began, w->acked->length);
 }
 
+static bool stays_open(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w)
+{
+    return w->state == GFSI_WRITER_OPEN && w->handles > 0 && t->writing->stays_open != NULL &&
+           t->writing->stays_open(t->backend->ctx, w->writer);
+}
+
 static bool is_due(const struct gfsi_fuse_inodes *t, const struct gfsi_fuse_writer *w, int64_t now)
 {
-    return (gfsi_fuse_writer_idle_at(w) <= now && may_end(t, w)) || is_due_as_log(w, now);
+    return ((gfsi_fuse_writer_idle_at(w) <= now && may_end(t, w)) || is_due_as_log(w, now)) &&
+           !stays_open(t, w);
 }
 
 static void end_if_due(void *arg)

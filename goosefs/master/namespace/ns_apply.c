@@ -244,6 +244,8 @@ static int apply_entry(struct gfsi_master_view *tx, const struct gfsi_master_ns_
     tx->tracks_metadata = rc == 0 && decoded->tracks_metadata;
     tx->splits_links = rc == 0 && decoded->splits_links;
     tx->all_upgraded = rc == 0 && decoded->all_upgraded;
+    tx->keeps_order = rc == 0 && decoded->keeps_order;
+    tx->order_steps = 0;
     /* Only leaders that set this field have timelines. An older follower gets the end from the leader's next setting. */
     if (tx->tracks_metadata && entry->term != tx->state.applied_term) {
         rc = gfsi_master_tx_end_timeline(tx);

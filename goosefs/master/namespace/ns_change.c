@@ -7,6 +7,7 @@
 
 #include "namespace/holes_priv.h"
 #include "namespace/dates_priv.h"
+#include "namespace/order_priv.h"
 
 /* An inode that outlives changes of the database. */
 struct node {
@@ -175,7 +176,7 @@ static int make(struct gfsi_master_view *tx, const struct gfsi_master_inode *dir
     set_kind(&inode, entry);
     inode.version_id = entry->directory ? 0 : gfsi_master_version_id("", 0, 0, id);
     rc = entry->special != 0 ? 0 : gfsi_master_tx_mark(tx, id, &mark);
-    rc = rc != 0 ? rc : gfsi_master_tx_arrive(tx, &inode);
+    rc = rc != 0 ? rc : gfsi_master_tx_arrive(tx, &inode, 0);
     rc = rc != 0 ? rc : gfsi_master_tx_put_new(tx, &inode);
     *out_id = id;
     return rc != 0 || entry->link.len == 0 ? rc : gfsi_master_tx_set_link(tx, id, &entry->link);
@@ -270,16 +271,16 @@ static int is_within(struct gfsi_master_view *tx, uint64_t id, uint64_t dir)
     return id == dir;
 }
 
-/* Puts an inode, which has been cut, under another name. */
+/* Puts an inode, which has been cut, under another name. `replaces`: another inode has had that. */
 static int put_under(struct gfsi_master_view *tx, struct gfsi_master_inode *inode, uint64_t dir,
-                     struct gfsi_master_str name, int64_t time_ms)
+                     struct gfsi_master_str name, int64_t time_ms, bool replaces)
 {
     int rc;
 
     inode->parent_id = dir;
     inode->name = name;
     inode->ctime_ms = time_ms;
-    rc = gfsi_master_tx_arrive(tx, inode);
+    rc = gfsi_master_tx_arrive(tx, inode, replaces ? GFSI_ORDER_IS_OVERWRITE : 0);
     rc = rc != 0 ? rc : gfsi_master_tx_paste(tx, inode);
     return rc != 0 || (inode->flags & GFSI_LINK) == 0
                ? rc
@@ -375,6 +376,12 @@ static int check_rename(struct gfsi_master_view *tx, const Goosefs__V1__RenameEn
     return check_target(tx, entry, r);
 }
 
+/* It has one name, and one object. */
+static bool is_plain_file(const struct gfsi_master_inode *inode)
+{
+    return (inode->flags & (GFSI_DIRECTORY | GFSI_LINK | GFSI_SPECIAL)) == 0 && inode->links == 0;
+}
+
 int64_t gfsi_master_apply_rename(struct gfsi_master_view *tx, const Goosefs__V1__RenameEntry *entry)
 {
     struct renaming r;
@@ -401,17 +408,22 @@ int64_t gfsi_master_apply_rename(struct gfsi_master_view *tx, const Goosefs__V1_
     from->flags |= entry->inode_id != 0 ? GFSI_ABSENT : 0;
     rc = gfsi_master_tx_leave(tx, from, false);
     rc = rc != 0 ? rc : gfsi_master_tx_cut(tx, from);
+    if (r.replaces && !entry->exchange && is_plain_file(from) && is_plain_file(to)) {
+        rc = rc != 0 ? rc : gfsi_master_tx_order_hand_over(tx, to->id, from->id);
+    }
+
     if (r.replaces && (entry->exchange || keeps)) {
         rc = rc != 0 ? rc : gfsi_master_tx_leave(tx, to, false);
         rc = rc != 0 ? rc : gfsi_master_tx_cut(tx, to);
         rc = rc != 0 ? rc
                      : put_under(tx, to, keeps ? r.to_dir.id : r.from_dir.id,
-                                 name_of(keeps ? &entry->keep_as : &entry->name), time_ms);
+                                 name_of(keeps ? &entry->keep_as : &entry->name), time_ms, !keeps);
     } else if (r.replaces) {
         rc = rc != 0 ? rc : gfsi_master_tx_remove_name(tx, to, time_ms);
     }
 
-    rc = rc != 0 ? rc : put_under(tx, from, r.to_dir.id, name_of(&entry->to_name), time_ms);
+    rc = rc != 0 ? rc
+                 : put_under(tx, from, r.to_dir.id, name_of(&entry->to_name), time_ms, r.replaces);
     rc = rc != 0 ? rc : gfsi_master_tx_touch(tx, r.from_dir.id, entry->exchange ? 0 : -1, time_ms);
     rc =
         rc != 0 ? rc : gfsi_master_tx_touch(tx, r.to_dir.id, r.replaces && !keeps ? 0 : 1, time_ms);
@@ -488,7 +500,8 @@ static int begin_writing(struct gfsi_master_view *tx, struct gfsi_master_inode *
     }
 
     if (rc == 0 && mark->at.len != 0) {
-        rc = gfsi_master_tx_discard(tx, &mark->at, mark->mount_id, &expected, false);
+        rc = gfsi_master_tx_discard_after(tx, &mark->at, mark->mount_id, &expected, false,
+                                          inode->id);
         mark->at.len = 0;
         mark->expected.known &= (mark->flags & GFSI_MARK_COPYING) == 0;
         mark->flags &= ~(uint32_t)GFSI_MARK_COPYING;
@@ -504,6 +517,53 @@ static int begin_writing(struct gfsi_master_view *tx, struct gfsi_master_inode *
     inode->listed_min = 0;
     inode->mtime_granularity_ms = 0;
     return rc;
+}
+
+/* Only the leader's close for a silent writer names a mark. */
+static bool is_forced(const Goosefs__V1__WriteEntry *entry)
+{
+    return entry->mark != 0;
+}
+
+static bool truncates(const Goosefs__V1__WriteEntry *entry, const struct gfsi_master_inode *inode)
+{
+    return entry->length < inode->length && !is_forced(entry);
+}
+
+/* The flags of the file's mark. */
+static uint32_t flags_after(const struct gfsi_master_view *tx, const Goosefs__V1__WriteEntry *entry,
+                            const struct gfsi_master_inode *inode, uint32_t flags)
+{
+    const bool protects_object =
+        tx->keeps_order && (inode->flags & GFSI_ABSENT) == 0 && inode->links == 0;
+
+    /* A database shrinks its files between syncs. The origin's version may be older than what it has synced. */
+    if (truncates(entry, inode) && (entry->opens || (flags & GFSI_MARK_SYNCED) == 0)) {
+        flags &= ~(uint32_t)GFSI_MARK_SYNCED;
+        flags |= protects_object ? GFSI_MARK_UNFINISHED : 0;
+    }
+
+    if (entry->synced || entry->flushed || (entry->closes && !is_forced(entry))) {
+        flags &= ~(uint32_t)GFSI_MARK_UNFINISHED;
+    }
+
+    flags &= ~(uint32_t)(GFSI_MARK_KEPT | GFSI_MARK_LAGS | GFSI_MARK_FLUSHED);
+    return flags | (entry->closes && entry->keep ? GFSI_MARK_KEPT : 0) |
+           (entry->synced ? GFSI_MARK_SYNCED : 0) |
+           (entry->flushed && !entry->closes ? GFSI_MARK_FLUSHED : 0);
+}
+
+/* For gfsi_master_tx_order_change. The close that follows a flush changes nothing. */
+static uint32_t done_by(const Goosefs__V1__WriteEntry *entry, const struct gfsi_master_inode *inode)
+{
+    if (truncates(entry, inode)) {
+        return GFSI_ORDER_IS_OVERWRITE;
+    }
+
+    return entry->length != inode->length || entry->mtime_ms != inode->mtime_ms ||
+                   entry->mtime_ns != inode->mtime_ns
+               ? GFSI_ORDER_IS_CHANGED
+               : 0;
 }
 
 /* Returns the node of the version that is written. */
@@ -534,14 +594,16 @@ int64_t gfsi_master_apply_write(struct gfsi_master_view *tx, const Goosefs__V1__
         return rc;
     }
 
+    const uint32_t done = done_by(entry, inode);
+
+    mark.flags = flags_after(tx, entry, inode, mark.flags);
     inode->flags &= entry->closes ? ~(uint32_t)GFSI_OPEN : UINT32_MAX;
     inode->edit_of = entry->length < inode->length ? 0 : inode->edit_of;
     inode->length = entry->length;
     inode->mtime_ms = entry->mtime_ms;
     inode->mtime_ns = entry->mtime_ns;
     inode->ctime_ms = entry->keeps_ctime ? inode->ctime_ms : entry->mtime_ms;
-    mark.flags &= ~(uint32_t)(GFSI_MARK_KEPT | GFSI_MARK_LAGS);
-    mark.flags |= entry->closes && entry->keep ? GFSI_MARK_KEPT : 0;
+
     mark.writer = entry->writer;
     mark.proof = entry->proof;
     mark.n_workers = entry->n_workers;
@@ -550,6 +612,7 @@ int64_t gfsi_master_apply_write(struct gfsi_master_view *tx, const Goosefs__V1__
     }
 
     rc = gfsi_master_tx_mark(tx, inode->id, &mark);
+    rc = rc != 0 ? rc : gfsi_master_tx_order_change(tx, inode, done);
     rc = rc != 0 ? rc : gfsi_master_tx_put_inode(tx, inode);
     rc = rc != 0 ? rc : gfsi_master_tx_set_holes(tx, inode, entry);
     return rc != 0 ? rc : (int64_t)inode->node;

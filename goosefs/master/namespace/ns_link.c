@@ -16,6 +16,7 @@
 #include <gfs/base/str.h>
 
 #include "namespace/metadata_priv.h"
+#include "namespace/order_priv.h"
 
 #define FILE_BYTES 8 /* of the id that an edge of a further name holds */
 
@@ -330,7 +331,11 @@ static int discard_object(struct gfsi_master_view *tx, uint64_t id, uint32_t mou
         gfsi_master_view_link_is_saved(tx, id, name) ? gfsi_master_link_series(id, &object) : 0;
     gfs_str_copy(mark.expected.version, sizeof(mark.expected.version),
                  strcmp(object.version, GFSI_LINK_NO_OBJECT) == 0 ? "" : object.version);
-    return gfsi_master_tx_hide(tx, GFSI_LINK_OBJECT_IDS + hash % GFSI_LINK_OBJECT_IDS, &mark);
+    id = GFSI_LINK_OBJECT_IDS + hash % GFSI_LINK_OBJECT_IDS;
+
+    const int hid = gfsi_master_tx_hide(tx, id, &mark);
+
+    return hid != 0 ? hid : gfsi_master_tx_order_delete(tx, id, mount_id, 0);
 }
 
 int gfsi_master_tx_leave_link(struct gfsi_master_view *tx, const struct gfsi_master_inode *link)
@@ -392,7 +397,7 @@ static int hand_over(struct gfsi_master_view *tx, struct gfsi_master_inode *inod
     inode->ctime_ms = time_ms;
     inode->parent_id = gfsi_master_from_be64(name.bytes);
     inode->name = (struct gfsi_master_str){(const char *)name.bytes + 8, name.len - 8};
-    rc = gfsi_master_tx_arrive(tx, inode);
+    rc = gfsi_master_tx_arrive(tx, inode, GFSI_ORDER_IS_LINKED);
     rc = rc != 0 ? rc : gfsi_master_tx_paste(tx, inode);
     inode->name = (struct gfsi_master_str){"", 0};
     return rc;

@@ -33,6 +33,7 @@
 #include <string.h>
 
 #include "namespace/delegation_priv.h"
+#include "namespace/order_priv.h"
 
 #define MARK_FIXED     40
 #define EXPECTED_FIXED 32
@@ -227,7 +228,7 @@ static void todo_key(uint8_t key[24], const struct gfsi_master_mark *mark, uint6
     gfsi_master_be64(key + 16, id);
 }
 
-int gfsi_master_tx_unmark(struct gfsi_master_view *tx, uint64_t id)
+static int erase(struct gfsi_master_view *tx, uint64_t id)
 {
     struct gfsi_master_mark mark;
     uint8_t todo[24];
@@ -244,13 +245,20 @@ int gfsi_master_tx_unmark(struct gfsi_master_view *tx, uint64_t id)
     return rc == GFS_ENOENT ? gfsi_master_view_failed(tx, MDB_CORRUPTED) : rc;
 }
 
+int gfsi_master_tx_unmark(struct gfsi_master_view *tx, uint64_t id)
+{
+    const int rc = erase(tx, id);
+
+    return rc != 0 ? rc : gfsi_master_tx_order_forget(tx, id);
+}
+
 int gfsi_master_tx_mark(struct gfsi_master_view *tx, uint64_t id, struct gfsi_master_mark *mark)
 {
     struct gfsi_master_mark former;
     uint8_t todo[24];
     int rc = gfsi_master_view_mark(tx, id, &former);
 
-    rc = rc == 0 ? gfsi_master_tx_unmark(tx, id) : rc;
+    rc = rc == 0 ? erase(tx, id) : rc;
     if (rc != 0 && rc != GFS_ENOENT) {
         return rc;
     }
@@ -301,6 +309,17 @@ int gfsi_master_tx_discard(struct gfsi_master_view *tx, const struct gfsi_master
     };
 
     return gfsi_master_tx_hide(tx, tx->state.next_id++, &mark);
+}
+
+int gfsi_master_tx_discard_after(struct gfsi_master_view *tx,
+                                 const struct gfsi_master_edge_key *name, uint32_t mount_id,
+                                 const struct gfsi_master_expected *expected, bool directory,
+                                 uint64_t successor)
+{
+    const uint64_t id = tx->state.next_id;
+    const int rc = gfsi_master_tx_discard(tx, name, mount_id, expected, directory);
+
+    return rc != 0 ? rc : gfsi_master_tx_order_delete(tx, id, mount_id, successor);
 }
 
 void gfsi_master_expect_inode(const struct gfsi_master_inode *inode,
@@ -360,7 +379,7 @@ int gfsi_master_tx_leave(struct gfsi_master_view *tx, struct gfsi_master_inode *
     }
 
     mark.expected.known &= (mark.flags & GFSI_MARK_COPYING) == 0;
-    mark.flags &= ~(uint32_t)GFSI_MARK_COPYING;
+    mark.flags &= ~(uint32_t)(GFSI_MARK_COPYING | GFSI_MARK_UNFINISHED);
     gfsi_master_edge_key(&name, inode->parent_id, inode->name.s, inode->name.len);
     inode->flags |= GFSI_ABSENT;
     if (rc == 0 && !absent) {
@@ -368,9 +387,12 @@ int gfsi_master_tx_leave(struct gfsi_master_view *tx, struct gfsi_master_inode *
             mark.at = name;
             inode->flags |= GFSI_MOVED;
         } else {
-            rc = gfsi_master_tx_discard(tx, &name, inode->mount_id, &mark.expected, directory);
+            rc = gfsi_master_tx_discard_after(tx, &name, inode->mount_id, &mark.expected, directory,
+                                              removed ? 0 : inode->id);
         }
     }
+
+    rc = rc != 0 || !removed ? rc : gfsi_master_tx_order_delete(tx, inode->id, inode->mount_id, 0);
 
     if (rc != 0) {
         return rc == GFS_ENOENT ? gfsi_master_view_failed(tx, MDB_CORRUPTED) : rc;
@@ -404,7 +426,7 @@ static int take_over(struct gfsi_master_view *tx, struct gfsi_master_inode *inod
     return gfsi_master_tx_amend(tx, inode->id, &mark);
 }
 
-int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode *inode)
+static int arrive(struct gfsi_master_view *tx, struct gfsi_master_inode *inode)
 {
     struct gfsi_master_edge_key name;
     struct gfsi_master_mark mark;
@@ -445,6 +467,15 @@ int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode 
 
     rc = rc != 0 ? rc : gfsi_master_tx_unhide(tx, &name);
     return rc != 0 ? rc : gfsi_master_tx_unmark(tx, id);
+}
+
+int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
+                          uint32_t done)
+{
+    const int rc = arrive(tx, inode);
+
+    done |= GFSI_ORDER_IS_NAMED | ((inode->flags & GFSI_ABSENT) == 0 ? GFSI_ORDER_IS_OVERWRITE : 0);
+    return rc != 0 ? rc : gfsi_master_tx_order_change(tx, inode, done);
 }
 
 /* Whether the origin has something in a directory that readers don't see there, or a client may have made something there that

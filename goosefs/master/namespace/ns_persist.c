@@ -5,6 +5,7 @@
 
 #include <gfs/base/str.h>
 
+#include "namespace/order_priv.h"
 #include "namespace/write_type_priv.h"
 
 #define TYPE_OF_INODE "user.goosefs.writetype"
@@ -199,6 +200,10 @@ int64_t gfsi_master_apply_persist(struct gfsi_master_view *tx,
 
     mark.flags &= ~(uint32_t)GFSI_MARK_KEPT;
     mark.expected.known &= !entry->replace;
+    char text[GFSI_INODE_TEXT_MAX];
+
+    gfsi_master_inode_keep(&inode, text);
     rc = gfsi_master_tx_mark(tx, inode.id, &mark);
+    rc = rc != 0 ? rc : gfsi_master_tx_order_change(tx, &inode, 0);
     return rc != 0 ? rc : (int64_t)inode.id;
 }

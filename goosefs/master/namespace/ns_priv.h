@@ -2,7 +2,7 @@
  *
  *   meta     "state"                  -> counters, applied index, epoch (struct gfsi_master_state)
  *            "ticket-keys"            -> the keys that sign read tickets, newest first
- *            others                   -> era_priv.h, delegation_priv.h, metadata_priv.h
+ *            others                   -> era_priv.h, delegation_priv.h, metadata_priv.h, order_priv.h
  *   edge     parent id be64, name     -> inode record: a listing is one cursor walk. Of a further
  *                                        name: the file's id be64
  *   inode    id be64                  -> key of its edge; also for the node of a changed file
@@ -383,7 +383,8 @@ struct gfsi_master_work {
     uint64_t length;                      /* of the file */
     uint64_t
         share; /* whose it is: the same number for the same user on the same client; 0: removed */
-    bool too_long; /* WAITS, because a rename has made its path longer than GFSI_PATH_MAX */
+    bool unfinished; /* UPLOAD: its writer has truncated it, and is gone */
+    bool too_long;   /* WAITS, because a rename has made its path longer than GFSI_PATH_MAX */
     size_t n_workers;
     uint64_t workers[GFSI_HOLDERS_MAX];
     char from[GFSI_PATH_MAX]; /* paths as gfsi_master_view_ufs_path has them */
@@ -416,8 +417,11 @@ static inline bool gfsi_master_proves(uint64_t kept, uint64_t proof)
 
 /* Who has written a file last, and may have it open; and the workers that have its bytes. */
 struct gfsi_master_holders {
-    bool kept;       /* the file stays with them until somebody asks for it at the origin */
-    bool lags;       /* they may have synced bytes behind the length of an open file */
+    bool kept;   /* the file stays with them until somebody asks for it at the origin */
+    bool lags;   /* they may have synced bytes behind the length of an open file */
+    bool synced; /* as the flags of the mark */
+    bool flushed;
+    bool unfinished;
     uint64_t writer; /* 0: nobody */
     uint64_t proof;  /* the writer's; secret */
     uint64_t mark;   /* its number: another one when the file gets another name, or other bytes */

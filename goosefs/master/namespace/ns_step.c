@@ -6,6 +6,8 @@
 
 #include <gfs/base/str.h>
 
+#include "namespace/order_priv.h"
+
 /* From now on the origin may have something under the name to which the work goes. 1: it may begin. `inode`
  * is NULL when it was removed. */
 static int begin(struct gfsi_master_view *tx, const Goosefs__V1__OriginStepsEntry__Step *step,
@@ -304,6 +306,7 @@ static int end_late(struct gfsi_master_view *tx, const Goosefs__V1__OriginStepsE
     }
 
     rc = gfsi_master_tx_amend(tx, id, &mark);
+    rc = rc != 0 ? rc : gfsi_master_tx_order_saved(tx, id, step->mark);
     return rc != 0 ? rc : 1;
 }
 

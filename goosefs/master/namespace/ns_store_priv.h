@@ -83,10 +83,12 @@ struct gfsi_master_view {
     bool tracks_metadata; /* ... and its fields of these names */
     bool splits_links;
     bool all_upgraded;
-    int failure;     /* LMDB's code behind a GFS_EIO */
-    uint64_t writes; /* within the transaction */
-    uint64_t reads;  /* records that were looked up: tests compare what questions cost */
-    bool careful;    /* each entry has a transaction of its own within the batch's */
+    bool keeps_order;
+    uint32_t order_steps; /* changes of this entry that have got a position (order_priv.h) */
+    int failure;          /* LMDB's code behind a GFS_EIO */
+    uint64_t writes;      /* within the transaction */
+    uint64_t reads;       /* records that were looked up: tests compare what questions cost */
+    bool careful;         /* each entry has a transaction of its own within the batch's */
     const Goosefs__V1__JournalEntry *batch; /* whose records are being applied, or NULL */
     bool torn;                              /* an entry has failed halfway: again, carefully */
 };
@@ -189,6 +191,12 @@ enum gfsi_master_mark_flags {
     GFSI_MARK_KEPT = 1u << 6,
     /* Open: its workers may have synced bytes behind its length. The next WriteEntry ends that. */
     GFSI_MARK_LAGS = 1u << 7,
+    /* Written: a program has synced the file since it was created or truncated. */
+    GFSI_MARK_SYNCED = 1u << 8,
+    /* Open: as WriteEntry.flushed of the last entry. */
+    GFSI_MARK_FLUSHED = 1u << 9,
+    /* Written: it was truncated, and no program has closed or synced it since. It must not replace its object. */
+    GFSI_MARK_UNFINISHED = 1u << 10,
 };
 
 /* A walk up the origin's tree. Entries of earlier releases can break that tree: a directory that was recorded as lost, or the
@@ -240,6 +248,11 @@ int gfsi_master_tx_unhide(struct gfsi_master_view *tx, const struct gfsi_master_
 int gfsi_master_tx_discard(struct gfsi_master_view *tx, const struct gfsi_master_edge_key *name,
                            uint32_t mount_id, const struct gfsi_master_expected *expected,
                            bool directory);
+/* The same once the origin has the file `successor` under its present name. 0: once it has all files that are closed now. */
+int gfsi_master_tx_discard_after(struct gfsi_master_view *tx,
+                                 const struct gfsi_master_edge_key *name, uint32_t mount_id,
+                                 const struct gfsi_master_expected *expected, bool directory,
+                                 uint64_t successor);
 /* What the origin has of an inode that nobody has written to, where it has it. */
 void gfsi_master_expect_inode(const struct gfsi_master_inode *inode,
                               struct gfsi_master_expected *out);
@@ -247,8 +260,10 @@ void gfsi_master_expect_inode(const struct gfsi_master_inode *inode,
 /* An inode leaves its name: for another one, or for good. Changes its flags, not its record. */
 int gfsi_master_tx_leave(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
                          bool removed);
-/* An inode has got a name. Changes its flags and its mark, which it must have, but not its record. */
-int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode *inode);
+/* An inode has got a name. Changes its flags and its mark, which it must have, but not its record. `done`: further flags for
+ * gfsi_master_tx_order_change. */
+int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
+                          uint32_t done);
 
 /* Whether a listing that began at index `since` may lack the inode though it exists: it or something below it has a mark, is
  * known here alone, or has reached the origin since. 1 or 0. */

@@ -277,6 +277,9 @@ int gfsi_master_view_holders(struct gfsi_master_view *view, uint64_t id,
     if (rc == 0) {
         out->kept = (mark.flags & GFSI_MARK_KEPT) != 0;
         out->lags = (mark.flags & GFSI_MARK_LAGS) != 0;
+        out->synced = (mark.flags & GFSI_MARK_SYNCED) != 0;
+        out->flushed = (mark.flags & GFSI_MARK_FLUSHED) != 0;
+        out->unfinished = (mark.flags & GFSI_MARK_UNFINISHED) != 0;
         out->writer = mark.writer;
         out->proof = mark.proof;
         out->mark = mark.number;
@@ -331,6 +334,7 @@ static int plan(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_w
     work->directory = (mark.flags & GFSI_MARK_DIRECTORY) != 0;
     work->renaming = (mark.flags & GFSI_MARK_RENAMING) != 0;
     work->copying = (mark.flags & GFSI_MARK_COPYING) != 0;
+    work->unfinished = (mark.flags & GFSI_MARK_UNFINISHED) != 0;
     work->expected = mark.expected;
     work->writer = mark.writer;
     work->n_workers = mark.n_workers;

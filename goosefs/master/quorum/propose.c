@@ -115,6 +115,7 @@ int gfsi_master_entry_encode(struct gfs_master *m, const Goosefs__V1__JournalEnt
     stamped.tracks_metadata = true;
     stamped.splits_links = true;
     stamped.all_upgraded = true;
+    stamped.keeps_order = true;
     rc = gfsi_master_journal_encode(&stamped, out);
     rc = rc != 0 ? rc : gfsi_master_journal_decode(out->data, out->len, &decoded, &err);
     gfsi_master_journal_free(decoded);

@@ -10,6 +10,7 @@
 #include <gfs/ufs/hub.h>
 
 #include "namespace/holes_priv.h"
+#include "namespace/order_priv.h"
 #include "writeback/follow_priv.h"
 #include "registry/registry_priv.h"
 #include "service/appear_priv.h"
@@ -110,7 +111,9 @@ static int run_get_status(struct gfsi_master_request *r, struct gfs_err *err)
 
     if (rc == 0 && info.written) {
         gfsi_master_follow_trouble(r->m->follow, inode.id, trouble);
-        if (*trouble == '\0') {
+        /* GooseFS's clients take any text for a refusal, which a file's place in the order is not. */
+        if (*trouble == '\0' &&
+            (q->origin_error || gfsi_master_view_predecessor(r->view, inode.id) == 0)) {
             (void)gfsi_master_follow_waits(r->m->follow, r->view, inode.id, trouble);
         }
 

@@ -7,6 +7,7 @@
 #include <gfs/base/name.h>
 #include <gfs/base/str.h>
 
+#include "namespace/order_priv.h"
 #include "writeback/inventory_priv.h"
 #include "writeback/metadata_priv.h"
 #include "writeback/uploaded_priv.h"
@@ -109,8 +110,12 @@ static int answer_below(struct gfsi_master_request *r, const struct gfsi_master_
 
     if (rc == 1) {
         response.deleting = removed;
-        (void)gfsi_master_follow_wanted(r->m->follow, at.inode_id);
+        (void)gfsi_master_follow_wanted(r->m->follow,
+                                        gfsi_master_view_first_in_line(r->view, at.inode_id));
         gfsi_master_follow_trouble(r->m->follow, at.inode_id, trouble);
+        if (*trouble == '\0') {
+            (void)gfsi_master_follow_waits(r->m->follow, r->view, at.inode_id, trouble);
+        }
     } else if (updates == 1) {
         response.updating = removed;
         gfsi_master_metadata_wanted(r->m->follow);
@@ -265,7 +270,8 @@ int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err)
             struct gfsi_master_state state;
 
             if ((inode.flags & GFSI_MARKS) != 0) {
-                response.error = gfsi_master_follow_await(r->m->follow, r->view, &inode, trouble);
+                response.error = gfsi_master_follow_await(r->m->follow, r->view, &inode,
+                                                          q->out_of_order, trouble);
             } else {
                 gfsi_master_follow_trouble(r->m->follow, inode.id, trouble);
             }

@@ -86,6 +86,7 @@ static bool says_nothing_new(const Goosefs__V1__WriteProgressRequest *q,
                              const struct gfsi_master_holders *at)
 {
     return !q->opens && !q->closes && !q->changed && q->length == inode->length &&
+           q->flushed == at->flushed && (!q->synced || at->synced) &&
            (keeps_date(q, inode) || (q->mtime_ms == 0 && !q->dated) ||
             (gfsi_master_permit_date(q->mtime_ms) == inode->mtime_ms &&
              q->mtime_ns == inode->mtime_ns)) &&
@@ -107,6 +108,8 @@ static int propose_progress(struct gfsi_master_request *r, const struct gfsi_mas
     write.opens = q->opens;
     write.copied_node = q->opens ? q->node : 0;
     write.closes = q->closes;
+    write.synced = q->synced;
+    write.flushed = q->flushed;
     write.keep = q->closes && gfsi_master_keeps_written(r->m, r->view, inode, at);
     /* A stream that has broken off may be behind another one of the same block. */
     write.length = q->left && q->length < inode->length ? inode->length : q->length;

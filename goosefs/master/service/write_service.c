@@ -187,6 +187,14 @@ int gfsi_master_write_check_length(struct gfsi_master_request *r,
                              length);
 }
 
+static bool is_unfinished(struct gfsi_master_request *r, const struct gfsi_master_inode *inode)
+{
+    struct gfsi_master_holders at;
+
+    return (inode->flags & (GFSI_OPEN | GFSI_ABSENT)) == GFSI_OPEN &&
+           gfsi_master_view_holders(r->view, inode->id, &at) == 0 && at.unfinished;
+}
+
 int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_master_inode *inode,
                            const struct gfsi_master_writer *writer, Goosefs__V1__WriteGrant *out,
                            struct gfs_err *err)
@@ -205,6 +213,9 @@ int gfsi_master_write_fill(struct gfsi_master_request *r, const struct gfsi_mast
         gfsi_master_view_write_type(r->view, inode, (enum gfsi_master_write_type)r->m->write_type));
     out->may_linger =
         !gfsi_master_contention_is_shared(r->m->contention, gfsi_master_now_ms(), inode->id);
+    out->stays_open =
+        is_unfinished(r, inode) &&
+        !gfsi_master_contention_is_awaited(r->m->contention, gfsi_master_now_ms(), inode->id);
     out->n_workers = writer->at.n;
     out->workers = gfs_arena_alloc(&r->arena, size);
     if (out->workers == NULL) {
@@ -374,6 +385,9 @@ static int end_writer(struct gfsi_master_request *r, const struct gfsi_master_in
 {
     Goosefs__V1__WriteEntry write;
 
+    /* Write-back must not rename an unfinished file before the caller has opened it. */
+    gfsi_master_contention_wait(r->m->contention, gfsi_master_now_ms(), inode->id,
+                                (uint32_t)(writer->at.writer >> 32));
     gfsi_master_writers_closed(r->m->writers, inode->id, writer->at.writer);
     gfsi_master_writers_end_entry(r->m, r->view, inode, &writer->at, writer, &write);
     r->ends_other = true;

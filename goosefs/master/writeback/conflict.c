@@ -203,6 +203,33 @@ int gfsi_master_conflict(struct gfsi_master_job *job, const char *found)
     return rc != 0 ? rc : GFS_EABORTED;
 }
 
+int gfsi_master_conflict_unfinished(struct gfsi_master_job *job)
+{
+    struct gfsi_master_step *step = job->step;
+    char name[GFSI_NAME_MAX + 1];
+
+    gfsi_master_step_abort_upload(job, step->work.to);
+
+    const int rc = step_aside(job, name);
+
+    if (rc != 0) {
+        return rc;
+    }
+
+    gfs_metric_add(job->m->count.conflicts, 1);
+    gfs_warn(GFSI_LOG, "a lost writer's unfinished file is kept beside the earlier version",
+             "inode=%" PRIu64 " path=%s kept=%s", step->work.inode_id, GFS_Q(step->work.to),
+             GFS_Q(name));
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&step->follow->mutex);
+
+    snprintf(step->follow->conflict, sizeof(step->follow->conflict),
+             "%.150s keeps its earlier version, because its writer was lost before it had closed "
+             "the file: the unfinished one is %.250s",
+             step->work.to, name);
+    return GFS_EABORTED;
+}
+
 int gfsi_master_conflict_directory(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;

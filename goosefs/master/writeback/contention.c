@@ -106,6 +106,14 @@ bool gfsi_master_contention_want_closed(struct gfsi_master_contention *t, int64_
     return now_ms - f->shared_since < GFSI_CONTENTION_LINGER_MS;
 }
 
+bool gfsi_master_contention_is_awaited(struct gfsi_master_contention *t, int64_t now_ms,
+                                       uint64_t inode_id)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+
+    return now_ms < t->files[inode_id % GFSI_CONTENTION_FILES].awaited_until;
+}
+
 bool gfsi_master_contention_is_shared(struct gfsi_master_contention *t, int64_t now_ms,
                                       uint64_t inode_id)
 {

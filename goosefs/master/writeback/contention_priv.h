@@ -27,6 +27,9 @@ bool gfsi_master_contention_admit(struct gfsi_master_contention *t, int64_t now_
 /* A request that needs the file closed has found it open. True: its writer may only be lingering, so a retry is worth while. */
 bool gfsi_master_contention_want_closed(struct gfsi_master_contention *t, int64_t now_ms,
                                         uint64_t inode_id);
+/* Whether a client polls for the file now, or for one that has taken its place in the table. */
+bool gfsi_master_contention_is_awaited(struct gfsi_master_contention *t, int64_t now_ms,
+                                       uint64_t inode_id);
 /* Whether a second client has lately written the file, or waited for it. */
 bool gfsi_master_contention_is_shared(struct gfsi_master_contention *t, int64_t now_ms,
                                       uint64_t inode_id);

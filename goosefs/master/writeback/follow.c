@@ -174,7 +174,9 @@ static int take_over(struct gfsi_master_follow *f, struct gfsi_master_step *step
     int rc = gfsi_master_view_open(f->m->ns, &view, &step->err);
 
     rc = rc != 0 ? rc : gfsi_master_view_work(view, step->work.inode_id, &work);
-    if (rc != 0 || work.mark != index || work.kind == GFSI_WORK_WAITS) {
+    /* The circle for which a move aside has begun may be gone. The journal then knows of no copy at the inode's own name. */
+    if (rc != 0 || work.mark != index || work.kind == GFSI_WORK_WAITS ||
+        work.aside != step->work.aside) {
         return GFS_EABORTED;
     }
 

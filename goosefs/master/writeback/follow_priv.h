@@ -86,9 +86,11 @@ void gfsi_master_follow_trouble(struct gfsi_master_follow *f, uint64_t inode_id,
 int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                              uint64_t inode_id, char out[GFS_ERR_TEXT_MAX]);
 /* A caller waits for an inode's change: hurries it, and those that have to come first. Returns the code with which it fails, or
- * 0, and why it has not arrived. Another change's failure counts as an outage: the origin has not refused this file. */
+ * 0, and why it has not arrived. Another change's failure counts as an outage: the origin has not refused this file.
+ * `out_of_order`: as in PersistRequest. */
 int gfsi_master_follow_await(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             const struct gfsi_master_inode *inode, char out[GFS_ERR_TEXT_MAX]);
+                             const struct gfsi_master_inode *inode, bool out_of_order,
+                             char out[GFS_ERR_TEXT_MAX]);
 /* How many changes have such paths or refused names, with the name of one; "": none. */
 void gfsi_master_follow_too_long(struct gfsi_master_follow *f, char out[GFS_ERR_TEXT_MAX]);
 /* Somebody waits for an inode: after a failure it is tried again soon. Returns the failure's code, 0 if nothing has

@@ -136,7 +136,7 @@ static int delete (struct gfsi_master_job *job)
 static bool knows_what_is_there(const struct gfsi_master_step *step)
 {
     return step->work.expected.known && step->work.expected.n_writes <= 1 && !step->looks &&
-           !step->work.inherited;
+           !step->work.inherited && !step->work.unfinished;
 }
 
 /* A lost history may have uploaded the file, and the workers have dropped it since. 1: step->version is that of its object. */
@@ -185,6 +185,10 @@ static int expect(struct gfsi_master_job *job)
 
     if (rc < 0) {
         return rc;
+    }
+
+    if (rc == 1 && step->work.unfinished) {
+        return gfsi_master_conflict_unfinished(job);
     }
 
     gfs_str_copy(step->expected, sizeof(step->expected), now.version);

@@ -1,6 +1,7 @@
 #include "writeback/inventory_priv.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/log.h>
@@ -32,6 +33,7 @@ struct worker {
 struct gfsi_master_inventory {
     pthread_mutex_t mutex;
     struct gfsi_master_placement *placement;
+    struct gfsi_master_writers *writers;
     struct gfs_map workers;
     int64_t started_ms;   /* monotonic */
     uint64_t warned_term; /* in which the table was last full */
@@ -40,6 +42,7 @@ struct gfsi_master_inventory {
 };
 
 int gfsi_master_inventory_new(struct gfsi_master_placement *placement,
+                              struct gfsi_master_writers *writers,
                               struct gfsi_master_inventory **out)
 {
     struct gfsi_master_inventory *all = calloc(1, sizeof(*all));
@@ -50,6 +53,7 @@ int gfsi_master_inventory_new(struct gfsi_master_placement *placement,
 
     pthread_mutex_init(&all->mutex, NULL);
     all->placement = placement;
+    all->writers = writers;
     all->started_ms = gfsi_master_now_ms();
     *out = all;
     return 0;
@@ -266,8 +270,10 @@ static bool lacks_bytes(struct gfsi_master_inventory *all, uint64_t worker, uint
 static bool is_away(const struct gfsi_master_inventory *all, uint64_t worker)
 {
     const int64_t now_ms = gfsi_master_now_ms();
+    const int64_t listens_ms =
+        MAX(all->started_ms, gfsi_master_writers_stalled_until(all->writers));
 
-    return now_ms - all->started_ms > GFSI_WORKER_GONE &&
+    return now_ms - listens_ms > GFSI_WORKER_GONE &&
            !gfsi_master_placement_is_live(all->placement, worker, now_ms) &&
            !gfsi_master_placement_heard(all->placement, worker, now_ms - GFSI_WORKER_GONE);
 }

@@ -25,6 +25,7 @@ enum gfsi_master_loss {
 };
 
 int gfsi_master_inventory_new(struct gfsi_master_placement *placement,
+                              struct gfsi_master_writers *writers,
                               struct gfsi_master_inventory **out);
 void gfsi_master_inventory_free(struct gfsi_master_inventory *all); /* NULL is fine */
 
@@ -49,8 +50,8 @@ size_t gfsi_master_inventory_holding(struct gfsi_master_inventory *all, uint64_t
 bool gfsi_master_inventory_lacks(struct gfsi_master_inventory *all, uint64_t worker,
                                  const struct gfsi_master_inode *inode,
                                  const struct gfsi_master_holders *at);
-/* `index`: of the view that has the file. A holder is away after GFSI_WORKER_GONE of silence, so not during a restart of its own or
- * of this master. A loss that one call has found stays known while calls go on; a busy journal can hide it from a single one. */
+/* `index`: of the view that has the file. A holder is away after GFSI_WORKER_GONE of silence, so not during its restart, or a
+ * restart or pause of this master. A loss that one call has found stays known while calls go on; a busy journal can hide it from a single one. */
 enum gfsi_master_loss gfsi_master_inventory_judge(struct gfsi_master_inventory *all, uint64_t index,
                                                   const struct gfsi_master_inode *inode,
                                                   const struct gfsi_master_holders *at);

@@ -12,6 +12,7 @@
 
 #include <gfs/base/str.h>
 
+#include "namespace/order_priv.h"
 #include "quorum/transport_priv.h"
 #include "writeback/metadata_priv.h"
 #include "writeback/writers_priv.h"
@@ -21,6 +22,7 @@
 #define CROWDED_MIN 500  /* ... in one go */
 #define IDLE_MS     250  /* after a pass without progress, for each LOOK_MAX in all lists */
 #define IDLE_MAX_MS 5000
+#define CHAIN_MAX   64 /* synced files that are looked at in each turn */
 
 #define CHOOSY_TRIES 8 /* then any copy is uploaded: the other worker may never succeed */
 
@@ -224,7 +226,9 @@ static enum go_end go_on(struct gfsi_master_follow *f, struct gfsi_master_view *
         *at = next;
         f->looked++;
         if (!can_pass(f, view, at) && gfsi_master_view_work(view, at->inode_id, &work) == 0) {
-            if (!gfsi_master_metadata_holds_up(view, &work)) {
+            if (gfsi_master_order_holds_up(f, view, &work, false)) {
+                f->crowded++;
+            } else if (!gfsi_master_metadata_holds_up(view, &work)) {
                 look_at(f, mount, &work, too_long);
             }
 
@@ -265,13 +269,39 @@ static void look_for_overdue(struct gfsi_master_follow *f)
 
         while (gfsi_master_view_next_todo(view, &at) == 1 && at.mount_id == mount.id) {
             if (is_overdue(f, view, at.inode_id) &&
-                gfsi_master_view_work(view, at.inode_id, &work) == 0) {
+                gfsi_master_view_work(view, at.inode_id, &work) == 0 &&
+                !gfsi_master_order_holds_up(f, view, &work, true)) {
                 look_at(f, &mount, &work, NULL);
             }
         }
     }
 
     f->noted_to = gfsi_master_view_index(view);
+}
+
+/* Files that a program has synced one by one follow each other, so the next one must not wait for a pass through a long list.
+ * Returns whether one of them waits. */
+static bool look_at_synced(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                           const struct gfsi_master_mount *mount)
+{
+    struct gfsi_master_order_row row = {0, 0};
+    struct gfsi_master_work work;
+
+    for (int i = 0; i < CHAIN_MAX &&
+                    gfsi_master_view_next_in_order(view, mount->id, GFSI_ORDER_SYNCED, &row) == 1;
+         i++) {
+        if (gfsi_master_view_work(view, row.id, &work) != 0 || work.mark > f->rested) {
+            continue;
+        }
+
+        if (gfsi_master_order_holds_up(f, view, &work, false)) {
+            return true;
+        }
+
+        look_at(f, mount, &work, NULL);
+    }
+
+    return false;
 }
 
 /* One go of the pass through a mount's whole list. Returns how many pieces of work it has seen. */
@@ -364,6 +394,7 @@ bool gfsi_master_choose(struct gfsi_master_follow *f)
     const uint32_t first = f->next_mount;
     size_t n_mounts = 0;
     size_t seen = 0;
+    bool has_chain = false;
     bool more = false;
 
     f->share_is_full = false;
@@ -382,6 +413,7 @@ bool gfsi_master_choose(struct gfsi_master_follow *f)
 
         f->share_is_full = false;
         c->progressed |= f->progressed;
+        has_chain |= look_at_synced(f, view, &mount);
         more |= go_on(f, view, &mount, &c->new_at, NULL) == MORE;
         if (mount.id >= first && seen < LOOK_MAX) {
             seen += look_at_all(f, view, &mount, c);
@@ -400,5 +432,9 @@ bool gfsi_master_choose(struct gfsi_master_follow *f)
     f->progressed = false;
     f->listed = all.length;
     gfsi_master_too_long_tell(f, &all.too_long);
+
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+    f->ordering.has_chain = has_chain;
     return more || f->next_mount != 0;
 }

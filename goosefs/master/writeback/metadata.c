@@ -14,6 +14,7 @@
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
+#include "namespace/order_priv.h"
 #include "quorum/transport_priv.h"
 #include "writeback/late_priv.h"
 #include "writeback/steps_priv.h"
@@ -287,7 +288,9 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     struct gfsi_master_step *step = NULL;
     const int rc = gfsi_master_metadata_plan(view, at, &inode, &work);
 
-    if (rc != 0 && rc != GFS_ENOENT) {
+    if ((rc != 0 && rc != GFS_ENOENT) ||
+        (rc == 0 && at->parent_id != 0 &&
+         gfsi_master_view_link_predecessor(view, inode.mount_id, at->first_index) != 0)) {
         return true;
     }
 

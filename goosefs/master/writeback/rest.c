@@ -20,7 +20,7 @@
 
 /* ---- since when files have unsaved changes; under the mutex --------------------------------- */
 
-static int64_t overdue_ms(const struct gfsi_master_follow *f)
+int64_t gfsi_master_rest_overdue_ms(const struct gfsi_master_follow *f)
 {
     return f->m->opts.rest_ms != 0 ? OVERDUE_RESTS * (int64_t)f->m->opts.rest_ms : OVERDUE_MS;
 }
@@ -28,7 +28,8 @@ static int64_t overdue_ms(const struct gfsi_master_follow *f)
 static bool is_overdue(const struct gfsi_master_follow *f, const struct gfsi_master_dirty *row,
                        int64_t now_ms)
 {
-    return now_ms - row->since_ms >= overdue_ms(f) && now_ms - row->since_ms >= row->copy_ms;
+    return now_ms - row->since_ms >= gfsi_master_rest_overdue_ms(f) &&
+           now_ms - row->since_ms >= row->copy_ms;
 }
 
 /* A file that was left alone for longer than this has had its turn. */
@@ -136,7 +137,8 @@ void gfsi_master_rest_given_up(struct gfsi_master_follow *f, const struct gfsi_m
     for (size_t i = 0; step->dirty_ms != 0 && i < GFSI_DIRTY_KEYS; i++) {
         struct gfsi_master_dirty *row = note(f, step->dirty_keys[i], step->dirty_ms, now_ms);
 
-        if (step->overwritten && !step->stopped && now_ms - step->dirty_ms >= overdue_ms(f)) {
+        if (step->overwritten && !step->stopped &&
+            now_ms - step->dirty_ms >= gfsi_master_rest_overdue_ms(f)) {
             row->copy_ms = 1 + 1000 * (int32_t)(copy_s < COPY_MAX_S ? copy_s : COPY_MAX_S);
         }
     }
@@ -150,7 +152,8 @@ bool gfsi_master_rest_finishes(struct gfsi_master_follow *f, struct gfsi_master_
     struct gfsi_master_inode now;
 
     /* A worker that was told to stop does not begin again. */
-    step->stopped = step->stopped || gfsi_master_now_ms() - step->dirty_ms < overdue_ms(f) ||
+    step->stopped = step->stopped ||
+                    gfsi_master_now_ms() - step->dirty_ms < gfsi_master_rest_overdue_ms(f) ||
                     gfsi_master_view_child(view, step->parent_id, name, strlen(name), &now) != 0 ||
                     (now.flags & GFSI_DIRECTORY) != 0;
     return !step->stopped;
@@ -185,7 +188,7 @@ bool gfsi_master_follow_holds(struct gfsi_master_follow *f, struct gfsi_master_v
     }
 
     /* An upload that can't begin delays the writer once in each period. */
-    if (row->held_ms == 0 || now_ms - row->held_ms >= overdue_ms(f)) {
+    if (row->held_ms == 0 || now_ms - row->held_ms >= gfsi_master_rest_overdue_ms(f)) {
         row->held_ms = now_ms;
     }
 
@@ -250,7 +253,8 @@ void gfsi_master_gather_steps(struct gfsi_master_follow *f)
     int64_t until = gfs_clock_mono() + GATHER;
 
     while (f->m->opts.rest_ms != 0 && !f->stopping && !f->hurries && !f->holds &&
-           gfsi_master_steps_run(f) && gfs_clock_mono() < until) {
+           !(f->ordering.has_chain && f->awake) && gfsi_master_steps_run(f) &&
+           gfs_clock_mono() < until) {
         gfs_cond_wait(&f->changed, &f->mutex, until);
     }
 }

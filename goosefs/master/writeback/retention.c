@@ -134,10 +134,12 @@ static bool has_writer(const struct check *c, const struct report *r)
 static bool may_become_current(const struct check *c, const struct report *r)
 {
     struct gfs_master *m = c->f->m;
+    /* A worker lists a file that it is just creating as empty and without its label. */
+    const bool may_be_copy = r->label.time_ms != 0 || r->file->length == 0;
 
     return r->exists && (r->label.flags & (GFS_LABEL_CURRENT | GFS_LABEL_RELEASED)) == 0 &&
            (gfsi_master_ns_applied(m->ns) != c->state.applied_index ||
-            (r->label.time_ms != 0 && gfsi_master_writers_is_new(m->writers, c->f->term)));
+            (may_be_copy && gfsi_master_writers_is_new(m->writers, c->f->term)));
 }
 
 /* A copy beside those that the journal counts on is spare only while one of these was seen to be good, and can be reached. */

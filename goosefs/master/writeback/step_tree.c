@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/clock.h>
@@ -481,7 +482,26 @@ static int for_each(const struct tree *tree)
     return rc;
 }
 
-/* In a file system, another writer's directory keeps its mode and owner, and a volume may refuse any. */
+/* A volume may refuse every mode. Files must not enter a directory that is open to more users than their source. */
+static int protect_target(const struct tree *tree, const struct gfs_ufs_access *access)
+{
+    struct gfsi_master_job *job = tree->job;
+    const struct gfs_ufs_target target = {.path = tree->to, .access = access};
+    struct gfs_ufs_access now;
+    const int rc = gfs_ufs_set_access(job->ufs, &target, NULL, job->err);
+
+    if (rc == 0 || rc == GFS_EUNSUPPORTED) {
+        return 0;
+    }
+
+    return gfs_ufs_directory_access(job->ufs, tree->to, &now, NULL) == 0 &&
+                   (now.mode & ~access->mode & (S_IRWXG | S_IRWXO)) == 0
+               ? 0
+               : rc;
+}
+
+/* In a file system, another writer's directory keeps its mode and owner. An empty one may be from an attempt that failed before
+ * it had set the mode, and is made anew. */
 static int make_target(const struct tree *tree, const struct gfs_ufs_access *access)
 {
     struct gfsi_master_job *job = tree->job;
@@ -490,14 +510,14 @@ static int make_target(const struct tree *tree, const struct gfs_ufs_access *acc
         return gfs_ufs_make_directory_with(job->ufs, tree->to, access, job->err);
     }
 
-    const struct gfs_ufs_target target = {.path = tree->to, .access = access};
-    const int rc = gfs_ufs_make_directory(job->ufs, tree->to, job->err);
+    int rc = tree->is_new ? 0 : gfs_ufs_remove_directory(job->ufs, tree->to, job->err);
 
-    if (rc == 0 && tree->is_new) {
-        (void)gfs_ufs_set_access(job->ufs, &target, NULL, NULL);
+    if (rc == GFS_ENOTEMPTY) {
+        return 0;
     }
 
-    return rc;
+    rc = rc != 0 && rc != GFS_ENOTDIR ? rc : gfs_ufs_make_directory(job->ufs, tree->to, job->err);
+    return rc != 0 ? rc : protect_target(tree, access);
 }
 
 static int copy_tree(const struct tree *tree)

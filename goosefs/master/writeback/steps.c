@@ -189,6 +189,7 @@ bool gfsi_master_steps_run(const struct gfsi_master_follow *f)
 void gfsi_master_steps_end(struct gfsi_master_follow *f, struct gfsi_master_step *step)
 {
     step->state = GFSI_STEP_ENDED;
+    f->ordering.chain_ms = f->ordering.has_chain ? gfsi_master_now_ms() : f->ordering.chain_ms;
     if (!f->awake || !gfsi_master_steps_run(f)) {
         f->awake = true;
         pthread_cond_signal(&f->changed);

@@ -182,6 +182,19 @@ struct gfsi_master_failing_name {
     char cause[GFSI_CAUSE_MAX];
 };
 
+#define GFSI_URGENT_MAX                                                                            \
+    4093 /* by inode; one that is displaced comes back with its caller's next poll */
+
+/* order.c */
+struct gfsi_master_ordering {
+    struct gfsi_master_urgent {
+        uint64_t inode_id;
+        int64_t until_ms;
+    } urgent[GFSI_URGENT_MAX];
+    bool has_chain;   /* the last turn has found a synced file that waits for another one */
+    int64_t chain_ms; /* when a step last ended beside such a file */
+};
+
 #define GFSI_LATE_DELETES 4096
 
 /* Until when unanswered deletes may arrive (late_deletes.c). */
@@ -215,6 +228,7 @@ struct gfsi_master_follow {
     uint64_t noted;  /* late uploads, ever */
     uint64_t beside; /* steps that the journal knows nothing of, so far */
     struct gfsi_master_metadata_steps metadata;
+    struct gfsi_master_ordering ordering;
     char conflict[GFS_ERR_TEXT_MAX]; /* the last one */
     struct gfsi_master_outage outages[GFSI_OUTAGES_MAX];
     struct gfsi_master_cut_off cut_off[GFSI_CUT_OFF_MAX];
@@ -296,6 +310,8 @@ void gfsi_master_abandoned_turn(struct gfsi_master_follow *f);
 /* Hashes of the file's id, and of its name. */
 void gfsi_master_rest_keys(const struct gfsi_master_follow *f,
                            const struct gfsi_master_inode *inode, uint64_t keys[GFSI_DIRTY_KEYS]);
+/* How long a change may be unsaved before it is overdue. */
+int64_t gfsi_master_rest_overdue_ms(const struct gfsi_master_follow *f);
 /* A file has changed. Returns whether it is overdue. */
 bool gfsi_master_rest_note(struct gfsi_master_follow *f, const struct gfsi_master_inode *inode);
 /* The step takes the file's unsaved changes over; and gives them back, when it ends without saving them. */
@@ -316,6 +332,15 @@ void gfsi_master_gather_steps(struct gfsi_master_follow *f);
 /* For the journal. Strings stay the step's. No mutex. */
 void gfsi_master_steps_describe(const struct gfsi_master_step *step, bool done,
                                 Goosefs__V1__OriginStepsEntry__Step *out);
+
+/* ---- order.c; without the mutex --------------------------------------------------------------- */
+
+/* On the thread: whether work has to wait for an earlier change. `is_overdue`: as gfsi_master_rest_note says. */
+bool gfsi_master_order_holds_up(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                                const struct gfsi_master_work *work, bool is_overdue);
+/* For the next second, the change waits for no earlier one. */
+void gfsi_master_order_exempt(struct gfsi_master_follow *f, uint64_t inode_id);
+bool gfsi_master_order_is_exempt(struct gfsi_master_follow *f, uint64_t inode_id);
 
 /* ---- pauses.c; under the mutex ---------------------------------------------------------------- */
 

@@ -14,6 +14,7 @@
 #include "quorum/quorum_priv.h"
 
 #define REPEAT_MS 1000 /* a task is told again: a worker gives up one of which it hears nothing */
+#define CHAIN_MS  2000 /* that workers ask often after an upload for which another one waited */
 #define WANTED_MS 1000 /* before the next try, when somebody waits */
 
 /* Whether a copy in doubt has to leave the upload to another holder, also one that may be about to register. */
@@ -155,6 +156,8 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
         return rc;
     }
 
+    response->uploads_follow =
+        f->ordering.chain_ms != 0 && now_ms - f->ordering.chain_ms < CHAIN_MS;
     if (beat->sequence == 0) {
         note_restart(f, worker);
     }

@@ -9,6 +9,8 @@
 
 #include <gfs/base/str.h>
 
+#include "namespace/order_priv.h"
+
 /* ---- paths that are too long ---------------------------------------------------------------- */
 
 bool gfsi_master_work_fits(struct gfs_master *m, const struct gfsi_master_mount *mount,
@@ -133,13 +135,20 @@ static int describe(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     return 0;
 }
 
+static uint64_t first_in_line(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                              uint64_t inode_id)
+{
+    return gfsi_master_order_is_exempt(f, inode_id)
+               ? gfsi_master_view_last_blocker(view, inode_id)
+               : gfsi_master_view_first_in_line(view, inode_id);
+}
+
 int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                              uint64_t inode_id, char out[GFS_ERR_TEXT_MAX])
 {
     char why[GFS_ERR_TEXT_MAX];
     const int rc = describe(f, view, inode_id, out);
-    const uint64_t blocker =
-        *out == '\0' ? gfsi_master_view_last_blocker(view, inode_id) : inode_id;
+    const uint64_t blocker = *out == '\0' ? first_in_line(f, view, inode_id) : inode_id;
 
     if (blocker == inode_id) {
         return rc;
@@ -151,11 +160,15 @@ int gfsi_master_follow_waits(struct gfsi_master_follow *f, struct gfsi_master_vi
     const bool is_refused = !has_failed && describe(f, view, blocker, why) != 0;
     char path[GFSI_PATH_MAX];
 
+    if (gfsi_master_view_path(view, blocker, path, sizeof(path)) != 0) {
+        gfs_str_copy(path, sizeof(path), "a removed name");
+    }
+
     if (has_failed || is_refused) {
-        snprintf(out, GFS_ERR_TEXT_MAX, "it waits for a change of %.100s: %.350s",
-                 gfsi_master_view_path(view, blocker, path, sizeof(path)) == 0 ? path
-                                                                               : "a removed name",
-                 why);
+        snprintf(out, GFS_ERR_TEXT_MAX, "it waits for a change of %.100s: %.350s", path, why);
+    } else if (blocker != gfsi_master_view_last_blocker(view, inode_id)) {
+        snprintf(out, GFS_ERR_TEXT_MAX, "it waits for an earlier change of %.100s%s%.330s", path,
+                 *why != '\0' ? ": " : "", why);
     }
 
     return is_refused ? GFS_EUNAVAIL : 0;
@@ -189,9 +202,15 @@ static int standstill(struct gfsi_master_follow *f, uint32_t mount_id, uint64_t 
 }
 
 int gfsi_master_follow_await(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             const struct gfsi_master_inode *inode, char out[GFS_ERR_TEXT_MAX])
+                             const struct gfsi_master_inode *inode, bool out_of_order,
+                             char out[GFS_ERR_TEXT_MAX])
 {
-    const uint64_t blocker = gfsi_master_view_last_blocker(view, inode->id);
+    if (out_of_order) {
+        gfsi_master_order_exempt(f, inode->id);
+        gfsi_master_order_exempt(f, gfsi_master_view_last_blocker(view, inode->id));
+    }
+
+    const uint64_t blocker = first_in_line(f, view, inode->id);
 
     gfsi_master_follow_hurry(f);
 

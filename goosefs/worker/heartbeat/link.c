@@ -26,8 +26,8 @@ static void take_response(struct gfsi_worker_master *m, int64_t asked_ns,
 {
     struct gfsi_worker_link *link = m->link;
 
-    m->busy =
-        response->n_uploads + response->n_copies + response->n_free > 0 || response->delegates;
+    m->busy = response->n_uploads + response->n_copies + response->n_free > 0 ||
+              response->delegates || response->uploads_follow;
     m->passes = response->proves_drops ? m->passes : 0;
     m->leads = response->proves_drops;
     gfsi_worker_tickets_take(link->worker->tickets, response);

@@ -62,5 +62,6 @@ echo -n new >"$MNT/other/file"
 wait_for 60 "a new directory beside the renames" has_body other/file new
 expect "a listing beside the renames" test -f "$MNT/unlisted/f"
 rm "$MNT/other/file"
-expect "a delete beside the renames" goosefs fs persist --timeout 1m /other
+refuse goosefs fs persist --timeout 3s /other
+expect_text "$STATE/output" "it waits for an earlier change of /shards.new"
 expect "an end during the copies" goosefs down --volumes --discard-unsaved

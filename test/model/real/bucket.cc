@@ -109,7 +109,7 @@ void Bucket::create()
     run_script(sandbox_, {}, put + "\n" + put + "'?policy=' -d '" + policy + "'");
 }
 
-// After a request without an answer, nobody would know the state of the bucket.
+// After a request without an answer, the state of the bucket would be unknown.
 Response Bucket::ask_minio(const Request &request)
 {
     Response response = fetch(HOST, PORT, request, model::MINUTE);

@@ -11,11 +11,6 @@ namespace
 
 using enum model::FaultKind;
 
-bool cuts_power(model::FaultKind kind)
-{
-    return kind == PowerFailure || kind == LoseMachine;
-}
-
 } // namespace
 
 Machine::Machine(const Sandbox &sandbox, Network &network, int number, int64_t disk_bytes)

@@ -1,7 +1,7 @@
 // A network namespace for each machine, with a link to a bridge in the hub.
 //
 // Machines have permanent ARP entries for each other. A partition points those at an address that
-// nobody has, so packets vanish without an error. The hub reaches every machine that has power.
+// no machine has, so packets vanish without an error. The hub reaches every machine that has power.
 #pragma once
 
 #include <mutex>

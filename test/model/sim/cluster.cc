@@ -8,6 +8,7 @@
 #include "clock_calls.h"
 #include "daemons.h"
 #include "disk.h"
+#include "inspector.h"
 #include "network.h"
 #include "store.h"
 #include "volume.h"
@@ -56,7 +57,7 @@ std::string properties_of(const model::Setup &setup)
         {"goosefs.master.embedded.journal.addresses", masters_at(9202)},
         {"goosefs.master.journal.folder", "/var/goosefs/journal"},
         {"goosefs.worker.tieredstore.level0.alias", "HDD"},
-        {"goosefs.worker.tieredstore.level0.dirs.path", "/var/goosefs/cache"},
+        {"goosefs.worker.tieredstore.level0.dirs.path", CACHE_DIRECTORY},
         {"goosefs.worker.tieredstore.level0.dirs.quota", std::to_string(setup.cache_bytes)},
         {"goosefs.worker.data.server.domain.socket.group", "0"},
         {"goosefs.fuse.writable", "true"},

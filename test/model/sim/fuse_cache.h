@@ -77,7 +77,7 @@ struct Inode {
     bool is_bad = false;              // Everything fails with EIO.
     bool is_dead = false;             // A directory that this mount has removed.
     bool lacks_capabilities = false;  // S_NOSEC: security.capability is known to be absent.
-    bool advises_readdirplus = false; // Somebody has looked up a name in this directory.
+    bool advises_readdirplus = false; // A program has looked up a name in this directory.
     bool is_from_readdirplus = false; // No path has used the entry since.
     std::weak_ptr<Dentry> alias;      // The only dentry of a directory.
     RwLock lock;
@@ -90,7 +90,7 @@ struct Dentry : std::enable_shared_from_this<Dentry> {
     // Takes the dentry out of its parent, so that no path leads to it.
     void unhash();
     void invalidate(); // unhash(), and prune()
-    // Frees what nobody uses below this dentry, each leaf with the probability.
+    // Frees the unused dentries below this one, each leaf with the probability.
     void prune(double probability = 1);
     // Hashes the dentry at that place, instead of any other.
     void move_to(const std::shared_ptr<Dentry> &directory, const std::string &new_name);

@@ -73,7 +73,7 @@ class Device : public File
     // Blocks until the client has answered. A successful reply outside the sizes becomes EIO.
     Reply call(Credentials caller, fuse_opcode opcode, uint64_t node, std::string_view body,
                size_t min_reply = 0, size_t max_reply = 0);
-    // Nobody waits for the reply. The request holds `pinned` until then.
+    // No thread waits for the reply. The request holds `pinned` until then.
     void send_in_background(fuse_opcode opcode, uint64_t node, std::string_view body,
                             std::shared_ptr<void> pinned);
     void forget(uint64_t node, uint64_t lookups);

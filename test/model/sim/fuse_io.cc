@@ -57,7 +57,7 @@ int64_t Program::read_buffered(const OpenFile &file, int64_t offset, int64_t len
         }
 
         // A short reply is the end of the file, unless the size has changed or is changing. Then
-        // the rest of the pages is zeros, if nobody has written or dropped them meanwhile.
+        // the rest of the pages is zeros, unless they were written or dropped meanwhile.
         const int64_t reached = start + std::ssize(reply.body);
         if (reached < start + size && reached < inode.size() && inode.attr_version <= version &&
             !inode.is_size_unstable) {

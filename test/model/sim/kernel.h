@@ -24,9 +24,8 @@ using model::MICROSECOND;
 using model::MILLISECOND;
 using model::MINUTE;
 using model::Nanos;
+using model::NEVER;
 using model::SECOND;
-
-constexpr Nanos NEVER = INT64_MAX;
 
 class Disk;
 class File;

@@ -11,7 +11,7 @@ class Mount
   public:
     virtual ~Mount() = default;
 
-    // The client that the keeper started last. Whoever kills it makes the keeper start another.
+    // The client that the keeper started last. When it is killed, the keeper starts another.
     virtual Process *client() = 0;
     // A program whose paths begin at `root`, a directory of the mount. Its calls come from threads
     // of the simulator, and wait while no client serves the mount.

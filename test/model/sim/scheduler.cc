@@ -14,6 +14,7 @@
 #include <queue>
 #include <span>
 
+#include "../splitmix.h"
 #include "clock_calls.h"
 #include "thread.h"
 
@@ -63,11 +64,8 @@ std::span<char> live_locals;
 std::vector<char> initial_locals;
 
 uint64_t next_random()
-{ // SplitMix64
-    uint64_t bits = random_state += 0x9e3779b97f4a7c15;
-    bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9;
-    bits = (bits ^ (bits >> 27)) * 0x94d049bb133111eb;
-    return bits ^ (bits >> 31);
+{
+    return model::splitmix(random_state);
 }
 
 double random_fraction()
@@ -375,7 +373,7 @@ void end_thread(Thread &thread)
         thread.process->threads.erase(thread.place);
     }
     if (thread.stack != nullptr) {
-        free_stacks.push_back(thread.stack); // nobody takes it before the next turn
+        free_stacks.push_back(thread.stack); // no thread takes it before the next turn
     }
     thread.joiners.wake_all();
 }

@@ -169,7 +169,7 @@ static int check_written(struct page *page, const struct gfsi_master_inode *inod
         return 0;
     }
 
-    return gfsi_master_follow_await(page->r.m->follow, page->r.view, inode, why) == 0
+    return gfsi_master_follow_await(page->r.m->follow, page->r.view, inode, false, why) == 0
                ? AWAITS_UPLOAD
                : gfs_err_set(err, GFS_EUNAVAIL, "its write-back fails: %s", why);
 }

@@ -73,6 +73,7 @@ struct FakeCluster {
         std::vector<uint64_t> workers;
         bool left, changed;
         uint64_t node;
+        bool synced, flushed;
     };
     uint64_t later_node = 0; // the origin has got another version
     std::vector<Progress> progress;

@@ -44,7 +44,7 @@ void FakeMaster::WriteProgress(gfs_rpc_call *call, const ProtobufCMessage *reque
         workers.assign(r->workers, r->workers + r->n_workers);
         self->cluster_->progress.push_back({r->opens != 0, r->closes != 0, r->replace != 0,
                                             r->length, workers, r->left != 0, r->changed != 0,
-                                            r->node});
+                                            r->node, r->synced != 0, r->flushed != 0});
         if (r->changed) {
             self->cluster_->length_lags = false;
         }

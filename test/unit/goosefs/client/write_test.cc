@@ -272,6 +272,24 @@ TEST_F(WriteTest, SyncReachesTheDisksAndThenTheMasters)
     EXPECT_EQ(Progress().size(), 1u) << "nothing has changed since";
 }
 
+TEST_F(WriteTest, TheMastersHearOfTheFirstSyncAndOfACloseThatFollowsAChange)
+{
+    ASSERT_EQ(Open(), 0) << err_.text;
+    ASSERT_EQ(gfs_writer_flush(writer_, 0, &err_), 0);
+    EXPECT_TRUE(Progress().empty()) << "a shell closes its copy of the descriptor";
+
+    ASSERT_EQ(Write("abc", 0), 0);
+    ASSERT_EQ(gfs_writer_report(writer_, 0, &err_), 0);
+    EXPECT_FALSE(Progress().back().synced || Progress().back().flushed);
+
+    ASSERT_NO_FATAL_FAILURE(Sync());
+    EXPECT_TRUE(Progress().back().synced);
+    EXPECT_FALSE(Progress().back().flushed);
+
+    ASSERT_EQ(gfs_writer_flush(writer_, 0, &err_), 0);
+    EXPECT_TRUE(Progress().back().flushed);
+}
+
 // The only copy of a file has grown since its sync.
 class UnsyncedEnd : public WriteTest
 {

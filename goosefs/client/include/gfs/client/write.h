@@ -105,6 +105,10 @@ bool gfs_writer_is_through(struct gfs_writer *writer);
 /* Whether the leader's last answer says that no other client wants the file. Does not wait. */
 bool gfs_writer_may_linger(struct gfs_writer *writer);
 
+/* Whether ending the writer would replace a whole object with a truncated file that no program has closed or synced. False while
+ * another client wants the file. Does not wait. */
+bool gfs_writer_stays_open(struct gfs_writer *writer);
+
 /* Ends the writing and frees the writer, also when it fails. Then the masters end it after a minute of
  * silence. NULL is fine. */
 int gfs_writer_close(struct gfs_writer *writer, int64_t deadline, struct gfs_err *err);

@@ -171,6 +171,8 @@ struct gfs_fuse_write_ops {
     bool (*changed_since)(void *ctx, uint64_t node, int64_t since);
     /* NULL, or: whether the writer may stay open after close(2), since no other machine wants the file. Must not wait. */
     bool (*may_linger)(void *ctx, void *writer);
+    /* NULL, or: whether the writer must not end before close(2), although it is idle or writes a log. Must not wait. */
+    bool (*stays_open)(void *ctx, void *writer);
     /* NULL, or: frees an unused writer and leaves its file open. A repeated `create` has made it, beside one from `open`. */
     void (*abandon)(void *ctx, void *writer);
 };

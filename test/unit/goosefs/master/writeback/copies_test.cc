@@ -214,6 +214,16 @@ TEST_F(LostCopies,
     EXPECT_EQ(Losses(), "stranded 1 /m/x");
 }
 
+TEST_F(LostCopies, a_master_that_was_paused_gives_the_workers_time_to_be_heard)
+{
+    Jump(160000);
+    gfs_test_end_stall(cluster.Master(1));
+    EXPECT_FALSE(ShowsLost());
+    EXPECT_EQ(Losses(), "");
+    Jump(21000);
+    EXPECT_EQ(Losses(), "stranded 1 /m/x");
+}
+
 TEST_F(LostCopies, restarted_masters_give_the_workers_time_to_register)
 {
     cluster.Stop(1, 0);

@@ -427,6 +427,7 @@ TEST_F(Follow, the_origin_gets_the_modes_that_clients_have_set)
     }));
     EXPECT_EQ(tasks[0].mode, 0640u);
     EXPECT_EQ(tasks[0].uid, 1000u);
+    Upload(1);
 
     const Reply opened = edit.OpenWrite(Node("/m/old"), 7, true);
     const auto *old = opened.As<Goosefs__V1__OpenWriteResponse>();
@@ -435,9 +436,9 @@ TEST_F(Follow, the_origin_gets_the_modes_that_clients_have_set)
         0);
     ASSERT_TRUE(Eventually([&] {
         tasks = Tasks(1);
-        return tasks.size() == 2;
+        return tasks.size() == 1 && tasks[0].path == "old";
     }));
-    EXPECT_EQ(tasks[1].mode, 0u) << "nobody has set it";
+    EXPECT_EQ(tasks[0].mode, 0u) << "nobody has set it";
 
     const Reply made = edit.MakeDirectory(dir, "d");
     ASSERT_EQ(edit.SetMode(made.As<Goosefs__V1__CreateResponse>()->info->id, 0700).code, 0);

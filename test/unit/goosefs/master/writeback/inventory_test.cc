@@ -20,7 +20,8 @@ class Inventory : public ::testing::Test
     void SetUp() override
     {
         ASSERT_EQ(0, gfsi_master_placement_new(3600000, &placement_));
-        ASSERT_EQ(0, gfsi_master_inventory_new(placement_, &inventory_));
+        ASSERT_EQ(0, gfsi_master_writers_new(1, &writers_));
+        ASSERT_EQ(0, gfsi_master_inventory_new(placement_, writers_, &inventory_));
         inode_.id = 7;
         inode_.length = 5;
         at_.writer = 3;
@@ -31,6 +32,7 @@ class Inventory : public ::testing::Test
     void TearDown() override
     {
         gfsi_master_inventory_free(inventory_);
+        gfsi_master_writers_free(writers_);
         gfsi_master_placement_free(placement_);
     }
     // A whole list in one heartbeat, which the leader checks at `index`.
@@ -49,6 +51,7 @@ class Inventory : public ::testing::Test
     }
 
     gfsi_master_placement *placement_ = nullptr;
+    gfsi_master_writers *writers_ = nullptr;
     gfsi_master_inventory *inventory_ = nullptr;
     gfsi_master_inode inode_ = {};
     gfsi_master_holders at_ = {};

@@ -147,6 +147,22 @@ TEST_F(Moving, a_directory_that_is_merged_into_another_keeps_modes_and_links)
     EXPECT_FALSE(fs::exists(origin.Sub("full")));
 }
 
+// As after an attempt that has made the directory, and failed to set its mode.
+TEST_F(Moving, an_empty_directory_at_the_new_place_gets_the_mode_of_its_source)
+{
+    origin.Write("taken/other", "somebody else's");
+    fs::create_directory(origin.Sub("taken/deep"));
+    fs::permissions(origin.Sub("taken/deep"), fs::perms(0755));
+    fs::permissions(origin.Sub("full/deep"), fs::perms(0700));
+    ASSERT_EQ(edit.Rename(dir, "full", dir, "taken").code, 0);
+    EXPECT_TRUE(Eventually([&] {
+        Jump(100);
+        return Unsaved() == 0;
+    }));
+    EXPECT_EQ(Content("taken/deep/er"), "y");
+    EXPECT_EQ(fs::status(origin.Sub("taken/deep")).permissions(), fs::perms(0700));
+}
+
 // Threads get 2 MiB, as under `ulimit -s unlimited`.
 class SmallStacks
 {

@@ -549,6 +549,20 @@ TEST_F(Retention, a_new_leader_keeps_the_copy_that_a_writer_is_still_making)
     EXPECT_EQ(released, std::vector<uint64_t>{});
 }
 
+TEST_F(Retention, a_new_leader_keeps_a_copy_that_its_worker_is_just_creating)
+{
+    Exchange();
+    const Reply opened = edit.OpenWrite(Node("/m/old"), 7);
+    const auto *answer = opened.As<Goosefs__V1__OpenWriteResponse>();
+    ASSERT_TRUE(answer->write->copy);
+    Write(dir, "x", "/m/x");
+    held[answer->write->writer] = {.inode = answer->info->id, .label = {}, .path = "", .length = 0};
+    Restart();
+    Settle();
+    EXPECT_EQ(held.count(answer->write->writer), 1u);
+    EXPECT_EQ(released, std::vector<uint64_t>{});
+}
+
 TEST_F(Retention, a_silent_writer_can_not_open_a_copy_that_may_be_dropped)
 {
     Held copy = held[Write(dir, "x", "/m/x")];
