@@ -26,33 +26,40 @@ file(CONFIGURE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/web_page.c CONTENT "${texts}" 
 
 gfs_component(master
     SOURCES counters.c master.c rights.c
-            web/events.c web/files.c web/forward.c web/health.c web/history.c web/overview.c web/questions.c
-            web/routes.c web/series.c web/totals.c ${CMAKE_CURRENT_BINARY_DIR}/web_page.c
-            writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copies.c writeback/copy_tasks.c writeback/deletes.c writeback/follow.c writeback/follow_step.c writeback/late.c
-            writeback/late_deletes.c writeback/late_dirs.c registry/lockers.c writeback/quota.c writeback/rest.c writeback/uploaded.c writeback/uploader.c writeback/silent.c writeback/step_fork.c origin/copy_budget.c writeback/step_make.c writeback/step_move.c writeback/step_tree.c
-            writeback/steps.c writeback/uploads.c writeback/write_id.c writeback/writer_end.c writeback/writers.c writeback/look.c writeback/shares.c writeback/failing.c writeback/outage.c writeback/pauses.c
-            writeback/contention.c writeback/old_links.c writeback/order.c writeback/rest_clock.c
-            writeback/copied.c writeback/moved.c writeback/waits.c writeback/abandoned.c writeback/decommission.c
-            writeback/metadata.c writeback/step_metadata.c writeback/rclone_links.c origin/stored_access.c
-            writeback/retention.c writeback/step_copy.c writeback/timeline.c writeback/inventory.c writeback/orphans.c service/orphans_service.c
-            service/decommission_service.c service/mount_amend.c service/mount_pin.c service/mount_users.c
-            origin/ahead.c origin/away.c origin/default_access.c origin/listing.c origin/load.c origin/loader.c origin/origin.c origin/tree.c
-            origin/comparison.c origin/owner.c origin/refresh.c origin/refresh_jobs.c service/appear.c
-            quorum/callbacks.c quorum/founding.c quorum/identity.c quorum/journal.c quorum/link.c
-            quorum/members.c quorum/propose.c quorum/rejoin.c quorum/space.c quorum/step_down.c quorum/ticket_key.c
-            quorum/transport.c
-            registry/cachemap.c registry/lease_calls.c registry/lease_table.c registry/leases.c registry/placement.c
-            registry/registry.c registry/zones.c registry/load.c registry/load_parts.c
-            service/backup_service.c service/restore.c service/change_service.c service/count_service.c service/cpu_budget.c service/find.c service/fs_service.c service/info.c service/block_service.c
+            ${CMAKE_CURRENT_BINARY_DIR}/web_page.c
+            origin/ahead.c origin/away.c origin/comparison.c origin/copy_budget.c origin/default_access.c origin/listing.c
+            origin/load.c origin/loader.c origin/origin.c origin/owner.c origin/refresh.c origin/refresh_jobs.c
+            origin/stored_access.c origin/tree.c
+            orphans/orphans.c orphans/timeline.c
+            quorum/callbacks.c quorum/founding.c quorum/identity.c quorum/journal.c quorum/link.c quorum/members.c quorum/propose.c
+            quorum/rejoin.c quorum/space.c quorum/step_down.c quorum/ticket_key.c quorum/transport.c
+            quota/quota.c
+            registry/cachemap.c registry/lease_calls.c registry/lease_table.c registry/leases.c registry/load.c
+            registry/load_parts.c registry/lockers.c registry/placement.c registry/registry.c registry/zones.c
+            replication/copy_tasks.c replication/decommission.c replication/inventory.c replication/replicator.c
+            replication/retention.c
+            service/appear.c service/backup_service.c service/block_service.c service/change_service.c service/count_service.c
+            service/cpu_budget.c service/decommission_service.c service/find.c service/fs_service.c service/info.c
+            service/list_service.c service/lock_service.c service/meta_service.c service/mount_amend.c service/mount_pin.c
+            service/mount_service.c service/mount_users.c service/obsolete.c service/orphans_service.c service/permit.c
+            service/persist_service.c service/pins.c service/policy.c service/progress_service.c service/quorum_service.c
+            service/removed.c service/request.c service/restore.c service/trial_service.c service/ttl.c service/ttl_end.c
+            service/unsaved_service.c service/walks.c service/worker_service.c service/write_service.c service/xattr_service.c
             service/leases/delegation_recall.c service/leases/delegation_recovery.c service/leases/delegation_service.c
-            service/leases/holdoff.c
-            service/leases/lease_changes.c service/leases/lease_service.c service/leases/lease_thread.c
-            service/loads/load_job.c service/loads/load_list.c service/loads/load_record.c service/loads/load_service.c service/loads/load_thread.c
-            service/loads/load_walk.c service/loads/load_place.c service/loads/load_work.c service/loads/load_pinned.c service/policy.c service/ttl.c service/ttl_end.c
-            service/obsolete.c service/list_service.c service/lock_service.c service/meta_service.c service/mount_service.c
-            service/permit.c service/persist_service.c service/pins.c service/progress_service.c
-            service/quorum_service.c service/removed.c service/request.c service/worker_service.c
-            service/trial_service.c service/unsaved_service.c service/walks.c service/write_service.c service/xattr_service.c
+            service/leases/holdoff.c service/leases/lease_changes.c service/leases/lease_service.c service/leases/lease_thread.c
+            service/loads/load_job.c service/loads/load_list.c service/loads/load_pinned.c service/loads/load_place.c
+            service/loads/load_record.c service/loads/load_service.c service/loads/load_thread.c service/loads/load_walk.c
+            service/loads/load_work.c
+            web/events.c web/files.c web/forward.c web/health.c web/history.c web/overview.c web/questions.c web/routes.c
+            web/series.c web/totals.c
+            writeback/access.c writeback/barrier.c writeback/conflict.c writeback/copied.c writeback/deletes.c writeback/failing.c
+            writeback/follow.c writeback/follow_step.c writeback/late.c writeback/late_deletes.c writeback/late_dirs.c
+            writeback/look.c writeback/metadata.c writeback/moved.c writeback/old_links.c writeback/order.c writeback/outage.c
+            writeback/pauses.c writeback/rclone_links.c writeback/rest.c writeback/rest_clock.c writeback/shares.c
+            writeback/step_copy.c writeback/step_fork.c writeback/step_make.c writeback/step_metadata.c writeback/step_move.c
+            writeback/step_tree.c writeback/steps.c writeback/uploaded.c writeback/uploader.c writeback/uploads.c writeback/waits.c
+            writeback/write_id.c
+            writers/abandoned_files.c writers/contention.c writers/forced_close.c writers/silent_writers.c writers/writers.c
     DEPS gfs_base
     PRIVATE_DEPS gfs_master_ns gfs_data_proto gfs_sdk_master gfs_sdk_model gfs_sdk_sessions gfs_ticket gfs_raft_node gfs_rpc_tls gfs_http gfs_ufs gfs_proto_goosefs
                  gfs_dep_json)
@@ -75,21 +82,23 @@ gfs_fuzzer(journal_entry_fuzz DEPS gfs_master_ns)
 gfs_fuzzer(backup_record_fuzz DEPS gfs_master_ns)
 
 gfs_test(master_test
-    SOURCES cluster_test.cc writeback/conflict_test.cc writeback/follow_test.cc
-            writeback/late_test.cc writeback/moved_test.cc writeback/long_paths_test.cc writeback/persist_test.cc writeback/worker_test.cc
-            writeback/inventory_test.cc
-            writeback/copies_test.cc writeback/rebooted_test.cc writeback/silent_holders_test.cc writeback/refused_names_test.cc
-            writeback/rest_clock_test.cc writeback/rollback_test.cc
-            writeback/orphans_test.cc writeback/writers_test.cc writeback/contention_test.cc inside.c origin/long_directory_test.cc writeback/fair_test.cc
-            writeback/inside_follow.c origin/inside_loader.c
-            writeback/abandoned_test.cc writeback/order_test.cc writeback/overdue_test.cc writeback/retention_test.cc
-            origin/away_test.cc origin/default_access_test.cc origin/comparison_test.cc origin/owner_test.cc origin/refresh_test.cc origin/web_origin_test.cc quorum/apply_test.cc
-            quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
-            registry/cachemap_test.cc registry/extra_test.cc registry/load_test.cc registry/load_parts_test.cc registry/placement_test.cc registry/registry_test.cc registry/zones_test.cc
-            service/change_service_test.cc service/cpu_budget_test.cc service/fs_service_test.cc service/permit_test.cc
-            service/loads/load_service_test.cc service/loads/load_pinned_test.cc service/ttl_test.cc
-            service/decommission_service_test.cc service/mount_amend_test.cc service/obsolete_test.cc
-            service/worker_service_test.cc service/write_service_test.cc service/write_type_test.cc rights_test.cc
+    SOURCES cluster_test.cc inside.c rights_test.cc
+            origin/away_test.cc origin/comparison_test.cc origin/default_access_test.cc origin/inside_loader.c
+            origin/long_directory_test.cc origin/owner_test.cc origin/refresh_test.cc origin/web_origin_test.cc
+            orphans/orphans_test.cc
+            quorum/apply_test.cc quorum/members_test.cc quorum/quorum_test.cc quorum/transport_test.cc
+            registry/cachemap_test.cc registry/extra_test.cc registry/load_parts_test.cc registry/load_test.cc
+            registry/placement_test.cc registry/registry_test.cc registry/zones_test.cc
+            replication/inventory_test.cc replication/replicator_test.cc replication/retention_test.cc
+            service/change_service_test.cc service/cpu_budget_test.cc service/decommission_service_test.cc
+            service/fs_service_test.cc service/mount_amend_test.cc service/obsolete_test.cc service/permit_test.cc
+            service/ttl_test.cc service/worker_service_test.cc service/write_service_test.cc service/write_type_test.cc
+            service/loads/load_pinned_test.cc service/loads/load_service_test.cc
+            writeback/conflict_test.cc writeback/fair_test.cc writeback/follow_test.cc writeback/inside_follow.c
+            writeback/late_test.cc writeback/long_paths_test.cc writeback/moved_test.cc writeback/order_test.cc
+            writeback/overdue_test.cc writeback/persist_test.cc writeback/rebooted_test.cc writeback/refused_names_test.cc
+            writeback/rest_clock_test.cc writeback/rollback_test.cc writeback/worker_test.cc
+            writers/abandoned_files_test.cc writers/contention_test.cc writers/silent_holders_test.cc writers/writers_test.cc
     DEPS gfs_master gfs_master_ns gfs_worker gfs_data_proto gfs_sdk_model gfs_ticket gfs_raft_node gfs_rpc_tls gfs_pki gfs_http
          gfs_proto_goosefs gfs_proto_sdk gfs_ufs
     TIMEOUT 300)

@@ -3,10 +3,10 @@
 
 #include <inttypes.h>
 
-#include "writeback/decommission_priv.h"
+#include "replication/decommission_priv.h"
 #include "writeback/follow_priv.h"
 #include "namespace/ns_priv.h"
-#include "writeback/orphans_priv.h"
+#include "orphans/orphans_priv.h"
 #include "registry/registry_priv.h"
 #include "service/leases/lease_priv.h"
 #include "web/health_priv.h"

@@ -19,15 +19,17 @@
 
 #include "writeback/follow_priv.h"
 #include "registry/lockers_priv.h"
-#include "writeback/contention_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/contention_priv.h"
+#include "writers/writers_priv.h"
 #include "namespace/locks_priv.h"
 #include "origin/loader_priv.h"
 #include "origin/origin_priv.h"
 #include "origin/refresh_priv.h"
 #include "quorum/quorum_priv.h"
-#include "writeback/inventory_priv.h"
-#include "writeback/orphans_priv.h"
+#include "replication/inventory_priv.h"
+#include "replication/replicator_priv.h"
+#include "replication/retention_priv.h"
+#include "orphans/orphans_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 #include "registry/zones_priv.h"
@@ -253,6 +255,8 @@ static int make_parts(struct gfs_master *m, struct gfs_err *err)
     rc = rc != 0 ? rc : gfsi_master_contention_new(&m->contention);
     rc = rc != 0 ? rc : gfsi_master_orphans_new(m->placement, &m->orphans);
     rc = rc != 0 ? rc : gfsi_master_inventory_new(m->placement, m->writers, &m->inventory);
+    rc = rc != 0 ? rc : gfsi_master_replicator_new(m, &m->replicator);
+    rc = rc != 0 ? rc : gfsi_master_retention_new(m, &m->retention);
     rc = rc != 0 ? rc : gfsi_master_lockers_new(GFSI_LOCKED_MAX, &m->lockers);
     rc = rc != 0 ? rc : gfsi_master_pins_new(m, &m->pins);
     rc = rc != 0 ? rc : gfsi_master_leases_new(m, &m->leases);
@@ -457,6 +461,8 @@ void gfs_master_stop(struct gfs_master *m, uint32_t timeout_ms)
     gfsi_master_zones_free(m->zones);
     gfsi_master_contention_free(m->contention);
     gfsi_master_writers_free(m->writers);
+    gfsi_master_retention_free(m->retention);
+    gfsi_master_replicator_free(m->replicator);
     gfsi_master_inventory_free(m->inventory);
     gfsi_master_orphans_free(m->orphans);
     gfsi_master_lockers_free(m->lockers);

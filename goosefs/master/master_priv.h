@@ -84,6 +84,13 @@ struct gfs_sdk_master;
 
 #define GFSI_LOCK_COUNTERS 1021
 
+/* What the thread of write-back has confirmed of this master's leadership. Times are monotonic. */
+struct gfsi_master_leadership {
+    uint64_t term;     /* 0: this master does not lead */
+    int64_t sure_ms;   /* when it last passed a barrier; 0: not yet in this term */
+    int64_t begins_ms; /* by when the requests of the former leader have ended */
+};
+
 struct gfs_master {
     struct gfs_master_opts opts; /* strings are copies */
     struct gfsi_master_members members;
@@ -117,6 +124,8 @@ struct gfs_master {
     struct gfsi_master_writers *writers;
     struct gfsi_master_orphans *orphans;
     struct gfsi_master_inventory *inventory;
+    struct gfsi_master_replicator *replicator;
+    struct gfsi_master_retention *retention;
     struct gfsi_master_lockers *lockers;
     atomic_uint locks_in_flight[GFSI_LOCK_COUNTERS]; /* proposed, by a hash of their clients */
     struct gfsi_master_follow *follow;

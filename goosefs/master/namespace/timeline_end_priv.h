@@ -1,4 +1,4 @@
-/* Where timelines (writeback/timeline_priv.h) end in this journal. */
+/* Where timelines (orphans/timeline_priv.h) end in this journal. */
 #ifndef GFSI_TIMELINE_END_PRIV_H
 #define GFSI_TIMELINE_END_PRIV_H
 

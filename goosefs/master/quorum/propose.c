@@ -9,7 +9,7 @@
 #include "namespace/era_priv.h"
 #include "namespace/journal_priv.h"
 #include "quorum/transport_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 static int refuse_as_full(struct gfs_master *m, struct gfs_err *err)
 {

@@ -9,6 +9,8 @@
 
 #include "goosefs_master.pb-c.h"
 
+#define GFSI_WORKER_GONE 20000 /* ms of silence; a worker that restarts is back by then */
+
 struct gfsi_master_placement;
 
 /* A worker that was silent for timeout_ms gets nothing. */

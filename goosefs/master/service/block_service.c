@@ -6,7 +6,7 @@
 
 #include <gfs/sdk/model.h>
 
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 ProtobufCBinaryData gfsi_master_sdk_note(struct gfsi_master_view *view,
                                          const struct gfsi_master_inode *inode)

@@ -86,7 +86,7 @@ struct gfsi_master_whereabouts gfsi_master_removed_find(struct gfsi_master_reque
 
 /* ---- write_service.c ------------------------------------------------------------------------ */
 
-struct gfsi_master_writer; /* writeback/writers_priv.h */
+struct gfsi_master_writer; /* writers/writers_priv.h */
 
 /* UNAVAIL while a restarted master would give a file too few copies, only because it has not heard of all workers. */
 int gfsi_master_write_await_workers(struct gfsi_master_request *r, uint32_t mount_id,

@@ -10,7 +10,7 @@
 #include "namespace/write_type_priv.h"
 #include "quorum/transport_priv.h"
 #include "writeback/follow_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 int gfsi_master_edit_begin(struct gfsi_master_request *r, const ProtobufCBinaryData *operation_id,
                            struct gfs_err *err)

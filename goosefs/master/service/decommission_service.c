@@ -1,5 +1,5 @@
 /* Decommission: records that workers are on their way out, or take part again, and tells what still needs them.
- * writeback/copies.c moves the files. */
+ * replication/replicator.c moves the files. */
 #include "service/change_priv.h"
 
 #include <inttypes.h>
@@ -8,10 +8,10 @@
 
 #include <gfs/base/auto.h>
 
-#include "writeback/decommission_priv.h"
+#include "replication/decommission_priv.h"
 #include "writeback/follow_priv.h"
-#include "writeback/writers_priv.h"
-#include "writeback/orphans_priv.h"
+#include "writers/writers_priv.h"
+#include "orphans/orphans_priv.h"
 #include "registry/placement_priv.h"
 
 #define SETTLE_MS 6000 /* clients ask for the list of workers each 5 s */

@@ -7,9 +7,9 @@
 #include <gfs/base/uri.h>
 
 #include "namespace/holes_priv.h"
-#include "writeback/inventory_priv.h"
-#include "writeback/timeline_priv.h"
-#include "writeback/writers_priv.h"
+#include "replication/inventory_priv.h"
+#include "orphans/timeline_priv.h"
+#include "writers/writers_priv.h"
 #include "namespace/dates_priv.h"
 #include "origin/default_access_priv.h"
 #include "registry/placement_priv.h"

@@ -8,7 +8,7 @@
 
 #include "registry/lockers_priv.h"
 #include "namespace/locks_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 static void note_heard(struct gfsi_master_request *r, uint32_t client, uint64_t proof,
                        uint64_t host, int64_t heard_ms)

@@ -10,7 +10,7 @@
 
 #include "quorum/quorum_priv.h"
 #include "registry/registry_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 void gfsi_master_info_master(const struct gfs_master *m, const struct raft_node_peer_status *peer,
                              Goosefs__V1__MasterAddress *out)

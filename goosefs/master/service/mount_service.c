@@ -15,6 +15,7 @@
 #include "namespace/journal_priv.h"
 #include "origin/default_access_priv.h"
 #include "origin/origin_priv.h"
+#include "quota/quota_priv.h"
 #include "quorum/quorum_priv.h"
 #include "quorum/transport_priv.h"
 #include "service/backup_priv.h"

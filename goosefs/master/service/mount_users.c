@@ -1,7 +1,7 @@
 /* What keeps a mount from going, or from becoming read-only: its writers, and the changes that its origin lacks. */
 #include "service/change_priv.h"
 
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 struct search {
     struct gfsi_master_view *view;

@@ -6,7 +6,7 @@
 
 #include <gfs/base/auto.h>
 
-#include "writeback/orphans_priv.h"
+#include "orphans/orphans_priv.h"
 #include "registry/placement_priv.h"
 
 #define PAGE_FILES  200

@@ -8,7 +8,7 @@
 #include <gfs/base/str.h>
 
 #include "namespace/order_priv.h"
-#include "writeback/inventory_priv.h"
+#include "replication/inventory_priv.h"
 #include "writeback/metadata_priv.h"
 #include "writeback/uploaded_priv.h"
 #include "service/leases/delegation_priv.h"

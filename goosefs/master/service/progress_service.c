@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "writeback/decommission_priv.h"
-#include "writeback/writers_priv.h"
+#include "replication/decommission_priv.h"
+#include "writers/writers_priv.h"
 #include "registry/placement_priv.h"
 
 /* Adds workers to those that have all bytes, as many as are missing. */

@@ -21,6 +21,7 @@
 
 #include "writeback/follow_priv.h"
 #include "namespace/backup_priv.h"
+#include "quota/quota_priv.h"
 #include "quorum/quorum_priv.h"
 
 #define SETTING  "backup" /* in the journal: "begun" or "done", and which one */

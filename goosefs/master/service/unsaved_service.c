@@ -4,9 +4,9 @@
 #include <gfs/base/str.h>
 
 #include "writeback/metadata_priv.h"
-#include "writeback/writers_priv.h"
-#include "writeback/orphans_priv.h"
-#include "writeback/inventory_priv.h"
+#include "writers/writers_priv.h"
+#include "orphans/orphans_priv.h"
+#include "replication/inventory_priv.h"
 #include "registry/placement_priv.h"
 #include "service/leases/delegation_priv.h"
 

@@ -4,9 +4,11 @@
 #include <gfs/base/auto.h>
 #include <gfs/ticket/proof.h>
 
-#include "writeback/decommission_priv.h"
+#include "replication/decommission_priv.h"
+#include "replication/replicator_priv.h"
+#include "replication/retention_priv.h"
 #include "writeback/follow_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 #include "registry/zones_priv.h"
@@ -47,7 +49,12 @@ static int beat(struct gfs_master *m, uint64_t host, const Goosefs__V1__WorkerHe
     gfsi_master_writers_beat(m->writers, mono_ms());
     rc = gfsi_master_delegations_beat(m->delegations, q, arena, response);
     rc = rc != 0 ? rc : gfsi_master_follow_uploads(m->follow, view, q, arena, response);
-    rc = rc != 0 ? rc : gfsi_master_follow_drops(m->follow, view, q, arena, response);
+    rc = rc != 0 ? rc
+                 : gfsi_master_replicator_tasks(m->replicator, view, worker.id, arena, response);
+    rc = rc != 0
+             ? rc
+             : gfsi_master_retention_beat(m->retention, gfsi_master_follow_leadership(m->follow),
+                                          view, q, arena, response);
     if (rc != 0) {
         return rc;
     }
@@ -232,6 +239,16 @@ static int run_decommission(struct gfsi_master_request *r, struct gfs_err *err)
 
 GFSI_METHOD(decommission, run_decommission, GFSI_CHANGE)
 
+static void take_report(struct gfsi_master_request *r, const Goosefs__V1__ReportUploadRequest *q)
+{
+    if (q->copied != 0) {
+        gfsi_master_replicator_report(r->m->replicator, q);
+        gfsi_master_follow_wake(r->m->follow);
+    } else {
+        gfsi_master_follow_report(r->m->follow, r->view, q);
+    }
+}
+
 static int run_report_upload(struct gfsi_master_request *r, struct gfs_err *err)
 {
     Goosefs__V1__ReportUploadResponse response = GOOSEFS__V1__REPORT_UPLOAD_RESPONSE__INIT;
@@ -244,9 +261,9 @@ static int run_report_upload(struct gfsi_master_request *r, struct gfs_err *err)
     const Goosefs__V1__ReportUploadRequest *q =
         (const Goosefs__V1__ReportUploadRequest *)r->message;
 
-    gfsi_master_follow_report(r->m->follow, r->view, q);
+    take_report(r, q);
     for (size_t i = 0; i < q->n_more; i++) {
-        gfsi_master_follow_report(r->m->follow, r->view, q->more[i]);
+        take_report(r, q->more[i]);
     }
 
     gfs_rpc_reply(r->call, &response.base);

@@ -9,7 +9,7 @@
 #include <gfs/base/str.h>
 #include <gfs/base/version.h>
 
-#include "writeback/decommission_priv.h"
+#include "replication/decommission_priv.h"
 #include "namespace/ns_priv.h"
 #include "origin/loader_priv.h"
 #include "quorum/quorum_priv.h"

@@ -10,11 +10,12 @@
 #include <gfs/base/thread.h>
 
 #include "origin/default_access_priv.h"
-#include "writeback/copies_priv.h"
+#include "quota/quota_priv.h"
+#include "replication/replicator_priv.h"
 #include "writeback/late_priv.h"
 #include "writeback/metadata_priv.h"
-#include "writeback/timeline_priv.h"
-#include "writeback/writers_priv.h"
+#include "orphans/timeline_priv.h"
+#include "writers/writers_priv.h"
 #include "quorum/quorum_priv.h"
 
 #define TICK      (250 * GFS_NS_PER_MS) /* to notice workers that are gone, and pauses that are over */
@@ -278,6 +279,22 @@ static void set_term(struct gfsi_master_follow *f, uint64_t term)
     f->term = term;
     f->sure_ms = 0;
     f->barrier_ms = 0;
+    f->begins_ms = gfsi_master_now_ms() + HAND_OVER;
+}
+
+struct gfsi_master_leadership gfsi_master_follow_leadership(struct gfsi_master_follow *f)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+    return (struct gfsi_master_leadership){f->term, f->sure_ms, f->begins_ms};
+}
+
+void gfsi_master_follow_wake(struct gfsi_master_follow *f)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+
+    f->awake = true;
+    pthread_cond_signal(&f->changed);
 }
 
 /* Whether this master may change origins. */
@@ -294,8 +311,7 @@ static bool leads(struct gfsi_master_follow *f)
         forget(f);
         set_term(f, info.term);
         gfsi_master_look_begin(f);
-        gfsi_master_copies_new_term(f);
-        f->begins_ms = now_ms + HAND_OVER;
+        f->silent.term = info.term;
     }
 
     if (f->term == 0) {
@@ -345,21 +361,22 @@ static bool take_turn(struct gfsi_master_follow *f)
         gfsi_master_old_links_turn(f);
     }
 
+    gfsi_master_replicator_turn(f->m->replicator, gfsi_master_follow_leadership(f),
+                                gfsi_master_upload_state_of(f));
     if (!begins) {
         return false;
     }
 
     take_from_silent(f);
     gfsi_master_late_turn(f);
-    gfsi_master_copies_turn(f);
-    gfsi_master_abandoned_turn(f);
+    gfsi_master_abandoned_turn(&f->abandoned, f->m, f->term);
     gfsi_master_uploads_record(f);
     end_steps(f);
     drop_stale_pauses(f);
     gfsi_master_let_rest(f);
     gfsi_master_metadata_turn(f);
     more = gfsi_master_choose(f);
-    gfsi_master_silent_end(f);
+    gfsi_master_silent_end(&f->silent);
     begin_steps(f);
     return more;
 }
@@ -409,11 +426,10 @@ int gfsi_master_follow_new(struct gfs_master *m, struct gfsi_master_follow **out
     }
 
     f->m = m;
+    f->silent.m = m;
     TAILQ_INIT(&f->active);
     TAILQ_INIT(&f->paused);
     TAILQ_INIT(&f->late);
-    TAILQ_INIT(&f->unneeded_by_seen[0]);
-    TAILQ_INIT(&f->unneeded_by_seen[1]);
     pthread_mutex_init(&f->mutex, NULL);
     gfs_cond_init(&f->changed);
     if (gfs_hash_secret_init(&f->secret) != 0 ||
@@ -454,8 +470,6 @@ void gfsi_master_follow_free(struct gfsi_master_follow *f)
     gfs_map_fini(&f->steps);
     gfsi_master_cursors_forget(f, NULL);
     gfs_map_fini(&f->cursors);
-    gfsi_master_unneeded_forget(f);
-    gfs_map_fini(&f->unneeded);
     gfsi_master_pauses_forget(f);
     gfsi_master_late_free(f);
     pthread_cond_destroy(&f->changed);

@@ -43,6 +43,10 @@ void gfsi_master_follow_stop(struct gfsi_master_follow *f);
 /* After the pool for origins has ended. NULL is fine. */
 void gfsi_master_follow_free(struct gfsi_master_follow *f);
 
+struct gfsi_master_leadership gfsi_master_follow_leadership(struct gfsi_master_follow *f);
+/* Has the thread take a turn. Does not block. */
+void gfsi_master_follow_wake(struct gfsi_master_follow *f);
+
 /* A client has changed something. Any thread, does not block. */
 void gfsi_master_follow_changed(struct gfsi_master_follow *f);
 /* Somebody waits for the origin: what has been changed so far rests no longer. The same. */
@@ -65,12 +69,6 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
 /* How an upload ended. One that this master does not wait for has no effect. */
 void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                                const Goosefs__V1__ReportUploadRequest *q);
-
-/* Adds what becomes of the written files that a worker has named: new labels, and which may go (retention.c). */
-int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             const Goosefs__V1__WorkerHeartbeatRequest *beat,
-                             struct gfs_arena *arena,
-                             Goosefs__V1__WorkerHeartbeatResponse *response);
 
 /* For how long the change that has been failing longest does so, and the cause of its last failure; 0: none fails. */
 int64_t gfsi_master_follow_failing_ms(struct gfsi_master_follow *f, struct gfsi_master_view *view,
@@ -242,9 +240,6 @@ bool gfsi_master_still_leads(struct gfs_master *m);
 
 /* The same for steps, which share a barrier for a short time. */
 bool gfsi_master_follow_leads(struct gfsi_master_follow *f);
-
-/* quota.c: records this leader's quota, if the journal has another one. Blocks. */
-void gfsi_master_quota_record(struct gfs_master *m);
 
 /* Whether the origin of a mount gives objects another name at once. Touches no network. */
 bool gfsi_master_origin_renames(struct gfs_master *m, const struct gfsi_master_mount *mount);

@@ -15,7 +15,7 @@
 #include "namespace/order_priv.h"
 #include "quorum/transport_priv.h"
 #include "writeback/metadata_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 #define LOOK_MAX    2000 /* pieces of work that are looked at in one go */
 #define CROWDED_MS  100  /* between two goes, when most of the list waits for its turn */
@@ -232,7 +232,7 @@ static enum go_end go_on(struct gfsi_master_follow *f, struct gfsi_master_view *
                 look_at(f, mount, &work, too_long);
             }
 
-            gfsi_master_silent_look(f, view, &work);
+            gfsi_master_silent_look(&f->silent, view, &work);
         }
     }
 

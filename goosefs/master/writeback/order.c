@@ -5,7 +5,7 @@
 #include <gfs/base/clock.h>
 
 #include "namespace/order_priv.h"
-#include "writeback/contention_priv.h"
+#include "writers/contention_priv.h"
 
 #define EXEMPT_MS 1000 /* callers poll five times as often */
 

@@ -1,6 +1,6 @@
 /* Which origins take no write-back. An outage lasts from a step that gets no answer, or whose key is refused, until one succeeds.
  *
- * Meanwhile no file of the mount will be uploaded soon, whether its step hangs or waits for a turn (copies.c). Afterwards the
+ * Meanwhile no file of the mount will be uploaded soon, whether its step hangs or waits for a turn (replication/replicator.c). Afterwards the
  * steps that have failed need not sit out their pauses, which may be minutes long by then. */
 #include "writeback/steps_priv.h"
 

@@ -6,61 +6,22 @@
 #include <gfs/base/cond.h>
 #include <gfs/base/hash.h>
 
+#include "replication/replicator_priv.h"
 #include "writeback/follow_priv.h"
 #include "writeback/rest_clock_priv.h"
 #include "writeback/uploaded_priv.h"
+#include "writers/abandoned_files_priv.h"
+#include "writers/silent_writers_priv.h"
 
 #include "goosefs_journal.pb-c.h"
 
 #define GFSI_POOL_SHARE(mount_id) (UINT64_MAX - (mount_id)) /* readers have their own */
 
-#define GFSI_PAUSE_MAX_MS 300000 /* of a step that has failed */
-#define GFSI_UNNEEDED_MAX 262144
-#define GFSI_SILENT_MAX   64      /* writers that are ended in one go */
+#define GFSI_PAUSE_MAX_MS 300000  /* of a step that has failed */
 #define GFSI_PAUSES_MAX   1048573 /* a prime: the ids of delegations are a power of two apart */
-
-/* A written file that a worker has, and the journal does not need. */
-struct gfsi_master_unneeded {
-    struct gfs_map_node link; /* by gfs_label_file_key() */
-    TAILQ_ENTRY(gfsi_master_unneeded) by_seen;
-    bool lasts; /* until the file is named again: it is over, and no worker was told to drop it */
-    int64_t since_ms;
-    int64_t seen_ms;
-};
 
 TAILQ_HEAD(gfsi_master_step_list, gfsi_master_step);
 struct gfsi_master_late; /* late.c */
-
-#define GFSI_COPIES_MAX        1024  /* that run or rest */
-#define GFSI_WORKER_COPIES_MAX 256   /* that one worker has to copy */
-#define GFSI_WORKER_GONE       20000 /* ms; a worker that is started anew is back by then */
-#define GFSI_ADDRESS_MAX       300   /* "host:port" */
-
-/* A closed file that one worker copies from another (copies.c). */
-enum gfsi_master_copy_state {
-    GFSI_COPY_NONE, /* the place is free */
-    GFSI_COPY_RUNS,
-    GFSI_COPY_DONE,  /* to be recorded */
-    GFSI_COPY_RESTS, /* until `rests_ms`: is recorded, or has failed */
-};
-
-struct gfsi_master_copy_source {
-    uint64_t worker; /* 0: there is none */
-    char address[GFSI_ADDRESS_MAX + 1];
-};
-
-struct gfsi_master_copy {
-    enum gfsi_master_copy_state state;
-    uint64_t inode_id;
-    uint64_t writer;
-    struct gfsi_master_copy_source from;
-    struct gfsi_master_copy_source other; /* in case the copy of `from` is in doubt or unreadable */
-    uint64_t to;
-    uint64_t replaces; /* a worker that must be left, whose place `to` takes; 0: one was lost */
-    bool repairs;      /* `to` is a holder already */
-    bool lacks_room;   /* it rests because `to` is full */
-    int64_t rests_ms;
-};
 
 /* A step that failed and is not kept as a whole (pauses.c). */
 struct gfsi_master_pause {
@@ -70,16 +31,6 @@ struct gfsi_master_pause {
     uint32_t mount_id;
     int16_t rc;
     uint16_t failures;
-};
-
-/* The search for files that were removed, and whose client is gone (abandoned.c). */
-struct gfsi_master_abandoned {
-    struct gfsi_master_removed_at at;
-    int64_t look_ms;   /* ... goes on there, and then */
-    uint64_t term;     /* in which ... */
-    int64_t offset_ms; /* ... the wall clock is so much ahead of the monotonic one, ... */
-    int64_t steady_ms; /* ... which counts from then on */
-    int64_t first_ms;  /* when a leader looked first, by the wall clock; 0: not known yet */
 };
 
 #define GFSI_DIRTY_MAX 65536
@@ -233,19 +184,16 @@ struct gfsi_master_follow {
     struct gfsi_master_outage outages[GFSI_OUTAGES_MAX];
     struct gfsi_master_cut_off cut_off[GFSI_CUT_OFF_MAX];
     struct gfsi_master_failing_name failing[GFSI_FAILING_NAMES];
-    struct gfsi_master_copy copies[GFSI_COPIES_MAX];
     uint64_t term;      /* 0: this master does not lead */
     int64_t sure_ms;    /* when it was last sure of that, and had applied all that was committed */
+    int64_t begins_ms;  /* in this term, nothing begins before */
     int64_t barrier_ms; /* when the last barrier of a step began that passed */
     _Atomic int64_t changed_ms; /* when a client last changed something; no mutex */
-    struct gfs_map unneeded;
-    TAILQ_HEAD(, gfsi_master_unneeded) unneeded_by_seen[2]; /* by `lasts`; oldest first */
     struct gfsi_master_dirty dirty[GFSI_DIRTY_MAX];
     struct gfsi_master_uploaded uploaded[GFSI_UPLOADED_MAX];
 
     /* The thread's own. */
-    int64_t begins_ms; /* in this term, nothing begins before */
-    uint64_t rested;   /* changes up to this entry are old enough */
+    uint64_t rested; /* changes up to this entry are old enough */
     struct gfsi_master_rest_clock resting;
     uint64_t noted_to;      /* `dirty` has the changes up to this entry */
     struct gfs_map cursors; /* by mount */
@@ -259,11 +207,7 @@ struct gfsi_master_follow {
     bool progressed;  /* since the last look, a step has succeeded or a client has waited */
     int64_t pulse_ns; /* when the last one was sent */
     bool refused;     /* the journal had no room for this turn's steps */
-    struct gfsi_master_todo copies_at; /* where the search for lost copies goes on */
-    int64_t copies_ms;                 /* ... and when */
-    int64_t n_lost;                    /* files that it has found lost so far */
-    uint64_t silent[GFSI_SILENT_MAX];  /* inodes whose writers are gone */
-    size_t n_silent;
+    struct gfsi_master_silent silent;
     struct gfsi_master_abandoned abandoned;
     struct gfsi_master_old_links old_links;
 };
@@ -301,9 +245,6 @@ void gfsi_master_steps_move(struct gfsi_master_step *step, enum gfsi_master_step
 /* deletes.c: whether a step that has begun can run in a list; has the pool run such steps. Without the mutex. */
 bool gfsi_master_deletes_take(const struct gfsi_master_step *step);
 void gfsi_master_deletes_run(struct gfs_master *m, struct gfsi_master_step **steps, size_t n);
-
-/* abandoned.c; on the thread. */
-void gfsi_master_abandoned_turn(struct gfsi_master_follow *f);
 
 /* ---- rest.c; under the mutex ----------------------------------------------------------------- */
 
@@ -394,6 +335,9 @@ void gfsi_master_too_long_add(struct gfsi_master_too_long *to,
 void gfsi_master_too_long_tell(struct gfsi_master_follow *f,
                                const struct gfsi_master_too_long *all);
 
+/* For the replicator, which asks on the thread. */
+struct gfsi_master_upload_state gfsi_master_upload_state_of(struct gfsi_master_follow *f);
+
 /* ---- shares.c -------------------------------------------------------------------------------- */
 
 #define GFSI_LARGE_FILE (UINT64_C(64) << 20) /* bytes; the upload of a longer one takes long */
@@ -421,16 +365,5 @@ void gfsi_master_cursors_forget(struct gfsi_master_follow *f, struct gfsi_master
 
 /* uploads.c: the names of uploads in parts that have begun. Blocks. */
 void gfsi_master_uploads_record(struct gfsi_master_follow *f);
-
-/* ---- silent.c: writers that are gone; on the thread ------------------------------------------- */
-
-/* Notes the writer of a file, if that is open and nothing was heard of it for too long. */
-void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             const struct gfsi_master_work *work);
-/* Closes the files of those that were noted, with what they had reported. No view may be open. */
-void gfsi_master_silent_end(struct gfsi_master_follow *f);
-
-/* retention.c, under the mutex: frees all rows. */
-void gfsi_master_unneeded_forget(struct gfsi_master_follow *f);
 
 #endif

@@ -5,7 +5,7 @@
 #include "writeback/steps_priv.h"
 
 #include "registry/placement_priv.h"
-#include "writeback/inventory_priv.h"
+#include "replication/inventory_priv.h"
 
 #define PROBE_MS 60000
 

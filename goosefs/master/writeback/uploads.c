@@ -8,7 +8,6 @@
 #include <gfs/base/log.h>
 #include <gfs/base/str.h>
 
-#include "writeback/copies_priv.h"
 #include "writeback/late_priv.h"
 #include "registry/placement_priv.h"
 #include "quorum/quorum_priv.h"
@@ -151,7 +150,6 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
     uint64_t worker = beat->worker->id;
     int rc = fill_stops(f, view, worker, arena, response);
 
-    rc = rc != 0 ? rc : gfsi_master_copies_fill(f, view, worker, arena, response);
     if (rc != 0) {
         return rc;
     }
@@ -236,11 +234,6 @@ void gfsi_master_follow_report(struct gfsi_master_follow *f, struct gfsi_master_
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_step *step = gfsi_master_steps_find(f, q->inode_id);
     struct gfsi_master_state state;
-
-    if (q->copied != 0) {
-        gfsi_master_copies_report(f, q);
-        return;
-    }
 
     if (step == NULL || step->state != GFSI_STEP_UPLOADS || step->work.mark != q->mark) {
         return;

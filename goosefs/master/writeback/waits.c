@@ -1,7 +1,7 @@
 /* What a change waits for that nothing has gone wrong with, for people; and changes whose paths are too long for their origin,
  * or whose names it refuses: these cost it no request. */
 #include "writeback/steps_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -226,4 +226,45 @@ int gfsi_master_follow_await(struct gfsi_master_follow *f, struct gfsi_master_vi
     }
 
     return is_blocked ? GFS_EUNAVAIL : standstill(f, inode->mount_id, blocker, out);
+}
+
+/* ---- what the replicator asks --------------------------------------------------------------- */
+
+static bool is_stalled(void *arg, struct gfsi_master_view *view,
+                       const struct gfsi_master_inode *inode, const struct gfsi_master_holders *at)
+{
+    struct gfsi_master_follow *f = arg;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode->id);
+    const struct gfsi_master_pause *pause = gfsi_master_pauses_find(f, inode->id);
+    struct gfsi_master_work work;
+
+    if (pause != NULL && !at->kept) {
+        return pause->rc != GFS_ECORRUPT; /* it does not say which copy is damaged */
+    }
+
+    if (at->kept || gfsi_master_outage_lasts(f, inode->mount_id)) {
+        return true;
+    }
+
+    if (step != NULL) {
+        return step->state == GFSI_STEP_PAUSES;
+    }
+
+    return at->mark <= f->rested && gfsi_master_view_work(view, inode->id, &work) == 0 &&
+           work.kind == GFSI_WORK_WAITS;
+}
+
+static uint64_t damaged_holder(void *arg, uint64_t inode_id, uint64_t writer)
+{
+    struct gfsi_master_follow *f = arg;
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
+    const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
+
+    return step != NULL && step->work.writer == writer ? step->damaged : 0;
+}
+
+struct gfsi_master_upload_state gfsi_master_upload_state_of(struct gfsi_master_follow *f)
+{
+    return (struct gfsi_master_upload_state){is_stalled, damaged_holder, f};
 }

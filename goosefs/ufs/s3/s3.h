@@ -52,11 +52,9 @@ struct gfsi_s3 {
     const char *unknown_encryption; /* that the mount wants; NULL: none */
     struct gfsi_ufs_abilities abilities;
     pthread_mutex_t probe_mutex; /* held while a scratch object tries an ability */
-    /* Under that mutex: a scratch object that may still exist, or "". */
-    char probe_path[GFS_UFS_PATH_MAX + GFSI_UFS_TEMP_MAX];
-    bool asked_retention;  /* under that mutex */
-    bool has_placeholders; /* as a listing has shown; atomic */
-    uint64_t small_puts;   /* of new objects, while If-None-Match was only accepted; atomic */
+    bool asked_retention;        /* under that mutex */
+    bool has_placeholders;       /* as a listing has shown; atomic */
+    uint64_t small_puts;         /* of new objects, while If-None-Match was only accepted; atomic */
 
     pthread_mutex_t mutex;
     char region[GFSI_S3_REGION_MAX]; /* the store may name another one than was set */

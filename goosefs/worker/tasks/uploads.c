@@ -353,6 +353,7 @@ static struct gfs_ufs_access access_of(const Goosefs__V1__UploadTask *task)
         .has_uid = task->has_uid,
         .has_gid = task->has_gid,
         .has_mtime = task->has_mtime,
+        .inherits_none = task->replaces_other,
         .mode = task->mode,
         .uid = task->uid,
         .gid = task->gid,

@@ -12,7 +12,7 @@
 #include "quorum/quorum_priv.h"
 #include "service/leases/lease_priv.h"
 #include "namespace/era_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 #define TICK_MS      50
 #define IDLE_TICK_MS 500

@@ -10,8 +10,8 @@
 
 #include "quorum/quorum_priv.h"
 #include "writeback/follow_priv.h"
-#include "writeback/orphans_priv.h"
-#include "writeback/writers_priv.h"
+#include "orphans/orphans_priv.h"
+#include "writers/writers_priv.h"
 
 #define HOLDER_MS  1000 /* that a holder has to end a recalled delegation */
 #define FENCED_MS  (GFS_DELEGATION_TRUST_MS + 100)

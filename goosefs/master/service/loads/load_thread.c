@@ -10,7 +10,7 @@
 #include <gfs/base/ticker.h>
 #include <gfs/client/placement.h>
 
-#include "writeback/decommission_priv.h"
+#include "replication/decommission_priv.h"
 #include "writeback/follow_priv.h"
 #include "quorum/quorum_priv.h"
 #include "service/loads/load_job_priv.h"

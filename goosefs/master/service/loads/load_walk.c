@@ -13,7 +13,7 @@
 #include "origin/tree_priv.h"
 #include "service/loads/load_job_priv.h"
 #include "writeback/follow_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 #define PAGE      1000
 #define LACKS_MAX 128 /* questions to origins for one page */

@@ -8,7 +8,7 @@
 #include "master_priv.h"
 #include "namespace/ns_priv.h"
 #include "quorum/link_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 int64_t gfs_test_clock_jump_ms;
 

@@ -46,7 +46,9 @@ struct gfs_ufs_access {
     bool has_uid;
     bool has_gid;
     bool has_mtime;
-    uint32_t mode; /* as in st_mode, without the type */
+    bool
+        inherits_none; /* of a write to a bucket: the replaced object's mode and owner are dropped */
+    uint32_t mode;     /* as in st_mode, without the type */
     uint32_t uid;
     uint32_t gid;
     uint32_t mtime_ns; /* behind mtime_ms, less than a million */

@@ -6,7 +6,7 @@
  *
  * Clients of earlier versions touch nothing. So the journal has when a leader looked first, and nothing goes before the time of a
  * silent client has passed since then: an upgrade is over by that time. */
-#include "writeback/steps_priv.h"
+#include "writers/abandoned_files_priv.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -74,15 +74,15 @@ static int64_t find_first_look(struct gfs_master *m)
     return gfsi_master_propose_setting(m, FIRST_LOOK, value, NULL, NULL) == 0 ? now_ms : 0;
 }
 
-/* A file that has a writer is not looked at: a writer that is gone ends first (silent.c). */
-static size_t find(struct gfsi_master_follow *f, int64_t before_ms, struct found *out)
+/* A file that has a writer is not looked at: a writer that is gone ends first (silent_writers.c). */
+static size_t find(struct gfsi_master_abandoned *a, struct gfs_master *m, int64_t before_ms,
+                   struct found *out)
 {
-    struct gfsi_master_abandoned *a = &f->abandoned;
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_inode inode;
     size_t looks = LOOKS;
     size_t n = 0;
-    int rc = gfsi_master_view_open(f->m->ns, &view, NULL);
+    int rc = gfsi_master_view_open(m->ns, &view, NULL);
 
     while (rc == 0 && n < TURN_MAX &&
            gfsi_master_view_next_removed(view, &a->at, &looks, &inode) == 1) {
@@ -97,7 +97,7 @@ static size_t find(struct gfsi_master_follow *f, int64_t before_ms, struct found
     return n;
 }
 
-static void remove_all(struct gfsi_master_follow *f, const struct found *files, size_t n)
+static void remove_all(struct gfs_master *m, const struct found *files, size_t n)
 {
     struct gfsi_master_flight flight = GFSI_FLIGHT_INIT;
 
@@ -113,32 +113,32 @@ static void remove_all(struct gfsi_master_follow *f, const struct found *files, 
         removal.time_ms = gfs_clock_wall_ms();
         entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_REMOVE;
         entry.remove = &removal;
-        gfsi_master_flight_propose(f->m, &flight, &entry, TURN_MAX);
+        gfsi_master_flight_propose(m, &flight, &entry, TURN_MAX);
     }
 
     (void)gfsi_master_flight_end(&flight); /* the next pass finds what is still there */
 }
 
-void gfsi_master_abandoned_turn(struct gfsi_master_follow *f)
+void gfsi_master_abandoned_turn(struct gfsi_master_abandoned *a, struct gfs_master *m,
+                                uint64_t term)
 {
-    struct gfsi_master_abandoned *a = &f->abandoned;
-    int64_t interval = gfs_name_hidden_interval(f->m->opts.removed_timeout_ms, HOUR);
-    int64_t before_ms = gfs_clock_wall_ms() - f->m->opts.removed_timeout_ms;
+    int64_t interval = gfs_name_hidden_interval(m->opts.removed_timeout_ms, HOUR);
+    int64_t before_ms = gfs_clock_wall_ms() - m->opts.removed_timeout_ms;
     int64_t now_ms = gfsi_master_now_ms();
     struct found files[TURN_MAX];
     int64_t pause_ms;
 
-    if (f->m->opts.removed_timeout_ms < 0 || !is_steady(a, f->term, now_ms, interval) ||
+    if (m->opts.removed_timeout_ms < 0 || !is_steady(a, term, now_ms, interval) ||
         now_ms < a->look_ms) {
         return;
     }
 
-    a->first_ms = a->first_ms != 0 ? a->first_ms : find_first_look(f->m);
+    a->first_ms = a->first_ms != 0 ? a->first_ms : find_first_look(m);
     if (a->first_ms != 0 && a->first_ms < before_ms) {
-        remove_all(f, files, find(f, before_ms, files));
+        remove_all(m, files, find(a, m, before_ms, files));
     }
 
     /* A pass reads a page of each directory, so there are few. */
-    pause_ms = a->at.len == 0 ? f->m->opts.removed_timeout_ms / 8 : 0;
+    pause_ms = a->at.len == 0 ? m->opts.removed_timeout_ms / 8 : 0;
     a->look_ms = now_ms + (pause_ms > LOOK_EACH ? pause_ms : LOOK_EACH);
 }

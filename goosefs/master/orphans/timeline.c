@@ -1,4 +1,4 @@
-#include "writeback/timeline_priv.h"
+#include "orphans/timeline_priv.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include <gfs/base/str.h>
 
 #include "namespace/timeline_end_priv.h"
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 #include "quorum/quorum_priv.h"
 #include "quorum/transport_priv.h"
 

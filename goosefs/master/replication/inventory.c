@@ -1,4 +1,4 @@
-#include "writeback/inventory_priv.h"
+#include "replication/inventory_priv.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
@@ -9,7 +9,6 @@
 
 #include "master_priv.h"
 #include "registry/placement_priv.h"
-#include "writeback/steps_priv.h"
 
 #define ROWS_MAX  1000000 /* 40 MB. A worker whose copies do not all fit is not judged. */
 #define VERDICT_S 600     /* since its last use; the search for missing copies renews it */

@@ -1,5 +1,5 @@
 /* The key of a record is PREFIX and the worker's id in hexadecimal digits. Its value is the time of the request. */
-#include "writeback/decommission_priv.h"
+#include "replication/decommission_priv.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,9 +8,9 @@
 
 #include <gfs/base/str.h>
 
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 #include "quorum/quorum_priv.h"
-#include "writeback/inventory_priv.h"
+#include "replication/inventory_priv.h"
 #include "registry/placement_priv.h"
 #include "registry/registry_priv.h"
 

@@ -5,7 +5,7 @@
 
 #include <gfs/ticket/label.h>
 
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 struct gfsi_master_inventory;
 struct gfsi_master_placement;

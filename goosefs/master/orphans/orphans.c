@@ -1,4 +1,4 @@
-#include "writeback/orphans_priv.h"
+#include "orphans/orphans_priv.h"
 
 #include <pthread.h>
 #include <stdlib.h>

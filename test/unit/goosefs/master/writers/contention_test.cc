@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 extern "C" {
-#include "writeback/contention_priv.h"
+#include "writers/contention_priv.h"
 }
 
 namespace

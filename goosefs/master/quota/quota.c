@@ -1,9 +1,10 @@
 /* The leader records its quota of the namespace, so that all masters count for it. */
-#include "writeback/steps_priv.h"
+#include "quota/quota_priv.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "namespace/ns_priv.h"
 #include "quorum/quorum_priv.h"
 
 void gfsi_master_quota_record(struct gfs_master *m)

@@ -1,4 +1,4 @@
-#include "writeback/contention_priv.h"
+#include "writers/contention_priv.h"
 
 #include <pthread.h>
 #include <stdlib.h>

@@ -1,8 +1,9 @@
-/* What workers are told with their heartbeats: files to copy from each other (copies.c). */
-#include "writeback/copies_priv.h"
+/* What workers are told with their heartbeats: files to copy from each other (replicator.c). */
+#include "replication/copy_table_priv.h"
 
 #include <string.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/ticket/ticket.h>
 
 /* The newest key is left alone until the next one comes, as for clients. */
@@ -64,15 +65,17 @@ static int fill(const struct gfsi_master_copy *copy, struct gfsi_master_view *vi
                : sign(view, &ticket, arena, &out->ticket);
 }
 
-int gfsi_master_copies_fill(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                            uint64_t worker, struct gfs_arena *arena,
-                            Goosefs__V1__WorkerHeartbeatResponse *response)
+int gfsi_master_replicator_tasks(struct gfsi_master_replicator *r, struct gfsi_master_view *view,
+                                 uint64_t worker, struct gfs_arena *arena,
+                                 Goosefs__V1__WorkerHeartbeatResponse *response)
 {
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->mutex);
+
     for (size_t i = 0; i < GFSI_COPIES_MAX && response->n_copies < GFSI_WORKER_COPIES_MAX; i++) {
         Goosefs__V1__CopyTask *task;
         int rc;
 
-        if (f->copies[i].state != GFSI_COPY_RUNS || f->copies[i].to != worker) {
+        if (r->copies[i].state != GFSI_COPY_RUNS || r->copies[i].to != worker) {
             continue;
         }
 
@@ -82,7 +85,7 @@ int gfsi_master_copies_fill(struct gfsi_master_follow *f, struct gfsi_master_vie
 
         task = gfs_arena_alloc(arena, sizeof(*task));
         rc = task == NULL || response->copies == NULL ? GFS_ENOMEM
-                                                      : fill(&f->copies[i], view, arena, task);
+                                                      : fill(&r->copies[i], view, arena, task);
         if (rc == GFS_ENOMEM) {
             return rc;
         }
@@ -90,7 +93,7 @@ int gfsi_master_copies_fill(struct gfsi_master_follow *f, struct gfsi_master_vie
         if (rc == 0) {
             response->copies[response->n_copies++] = task;
         } else { /* it was uploaded, rewritten or removed, or there is no key yet */
-            f->copies[i].state = GFSI_COPY_NONE;
+            r->copies[i].state = GFSI_COPY_NONE;
         }
     }
 

@@ -5,7 +5,7 @@
 
 extern "C" {
 #include "registry/placement_priv.h"
-#include "writeback/inventory_priv.h"
+#include "replication/inventory_priv.h"
 }
 
 namespace

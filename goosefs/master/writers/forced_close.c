@@ -1,5 +1,5 @@
 /* When, and at which length, the leader closes the file of a silent writer (docs/decisions/015-written-files-on-workers.md). */
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 #include <inttypes.h>
 

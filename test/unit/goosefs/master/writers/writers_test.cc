@@ -6,7 +6,7 @@
 #include <gfs/base/clock.h>
 
 extern "C" {
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 }
 #include <gfs/base/err.h>
 

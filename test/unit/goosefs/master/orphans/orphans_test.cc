@@ -5,7 +5,7 @@
 
 extern "C" {
 #include "registry/placement_priv.h"
-#include "writeback/orphans_priv.h"
+#include "orphans/orphans_priv.h"
 }
 #include <gfs/base/clock.h>
 

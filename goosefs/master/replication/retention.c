@@ -6,31 +6,52 @@
  *   no                          orphan, until both agree    orphan
  *
  * Only a confirmed leader decides. */
-#include "writeback/steps_priv.h"
+#include "replication/retention_priv.h"
 
 #include <stdlib.h>
+#include <sys/queue.h>
 
+#include <gfs/base/auto.h>
 #include <gfs/base/hash.h>
 #include <gfs/base/log.h>
+#include <gfs/base/map.h>
 
-#include "writeback/copies_priv.h"
-#include "writeback/timeline_priv.h"
-#include "writeback/writers_priv.h"
-#include "writeback/orphans_priv.h"
-#include "writeback/inventory_priv.h"
+#include "replication/replicator_priv.h"
+#include "orphans/timeline_priv.h"
+#include "writers/writers_priv.h"
+#include "orphans/orphans_priv.h"
+#include "replication/inventory_priv.h"
 #include "namespace/delegation_priv.h"
 #include "namespace/era_priv.h"
 #include "registry/placement_priv.h"
 
-#define KEPT_MS     (INT64_C(60) * 1000)   /* readers who have just looked a file up go on */
-#define PASS_MAX_MS (INT64_C(3600) * 1000) /* a worker names its million files in that time */
-#define SURE_MS     (INT64_C(10) * 1000)
-#define FOLLOW_MS   1000         /* between two labels that differ only in their position */
-#define LABELS_MAX  (512u << 10) /* bytes of the paths in one response; the other labels follow */
+#define KEPT_MS      (INT64_C(60) * 1000)   /* readers who have just looked a file up go on */
+#define PASS_MAX_MS  (INT64_C(3600) * 1000) /* a worker names its million files in that time */
+#define SURE_MS      (INT64_C(10) * 1000)
+#define FOLLOW_MS    1000         /* between two labels that differ only in their position */
+#define LABELS_MAX   (512u << 10) /* bytes of the paths in one response; the other labels follow */
+#define UNNEEDED_MAX 262144
+
+/* A written file that a worker has, and the journal does not need. */
+struct unneeded {
+    struct gfs_map_node link; /* by gfs_label_file_key() */
+    TAILQ_ENTRY(unneeded) by_seen;
+    bool lasts; /* until the file is named again: it is over, and no worker was told to drop it */
+    int64_t since_ms;
+    int64_t seen_ms;
+};
+
+struct gfsi_master_retention {
+    struct gfs_master *m;
+    pthread_mutex_t mutex; /* held for a whole heartbeat */
+    struct gfs_map unneeded;
+    TAILQ_HEAD(, unneeded) unneeded_by_seen[2]; /* by `lasts`; oldest first */
+};
 
 /* One heartbeat. */
 struct check {
-    struct gfsi_master_follow *f;
+    struct gfs_master *m;
+    uint64_t term;
     struct gfsi_master_view *view;
     const Goosefs__V1__WorkerHeartbeatRequest *beat;
     struct gfs_arena *arena;
@@ -125,7 +146,7 @@ static bool has_writer(const struct check *c, const struct report *r)
 {
     struct gfsi_master_writer writer;
 
-    return gfsi_master_writers_get(c->f->m->writers, c->f->term, r->file->inode_id, &writer) &&
+    return gfsi_master_writers_get(c->m->writers, c->term, r->file->inode_id, &writer) &&
            writer.at.writer == r->file->writer && c->now_ms - writer.heard_ms <= GFSI_WRITER_SILENT;
 }
 
@@ -133,21 +154,22 @@ static bool has_writer(const struct check *c, const struct report *r)
  * writer may have finished since the view was opened. */
 static bool may_become_current(const struct check *c, const struct report *r)
 {
-    struct gfs_master *m = c->f->m;
+    struct gfs_master *m = c->m;
     /* A worker lists a file that it is just creating as empty and without its label. */
     const bool may_be_copy = r->label.time_ms != 0 || r->file->length == 0;
 
     return r->exists && (r->label.flags & (GFS_LABEL_CURRENT | GFS_LABEL_RELEASED)) == 0 &&
            (gfsi_master_ns_applied(m->ns) != c->state.applied_index ||
-            (may_be_copy && gfsi_master_writers_is_new(m->writers, c->f->term)));
+            (may_be_copy && gfsi_master_writers_is_new(m->writers, c->term)));
 }
 
 /* A copy beside those that the journal counts on is spare only while one of these was seen to be good, and can be reached. */
 static bool is_spare(const struct check *c, const struct report *r)
 {
-    return gfsi_master_inventory_holding(c->f->m->inventory, r->inode.id, &r->at, GFSI_HELD_GOOD,
+    return gfsi_master_inventory_holding(c->m->inventory, r->inode.id, &r->at, GFSI_HELD_GOOD,
                                          NULL) > 0 &&
-           gfsi_master_copies_has_too_many(c->f, c->view, c->beat->worker->id, r->file, &r->at);
+           gfsi_master_replicator_has_too_many(c->m->replicator, c->view, c->beat->worker->id,
+                                               r->file, &r->at);
 }
 
 /* ---- what the worker is told ---------------------------------------------------------------- */
@@ -159,51 +181,71 @@ static bool is_spare(const struct check *c, const struct report *r)
         (response)->what##_inodes[(response)->n_##what##_inodes++] = (file)->inode_id;             \
     } while (0)
 
-static void forget_before(struct gfsi_master_follow *f, bool lasts, int64_t seen_before_ms)
+static void forget_before(struct gfsi_master_retention *t, bool lasts, int64_t seen_before_ms)
 {
-    struct gfsi_master_unneeded *next;
+    struct unneeded *next;
 
-    for (struct gfsi_master_unneeded *row = TAILQ_FIRST(&f->unneeded_by_seen[lasts]);
+    for (struct unneeded *row = TAILQ_FIRST(&t->unneeded_by_seen[lasts]);
          row != NULL && row->seen_ms < seen_before_ms; row = next) {
         next = TAILQ_NEXT(row, by_seen);
-        TAILQ_REMOVE(&f->unneeded_by_seen[lasts], row, by_seen);
-        gfs_map_remove(&f->unneeded, &row->link);
+        TAILQ_REMOVE(&t->unneeded_by_seen[lasts], row, by_seen);
+        gfs_map_remove(&t->unneeded, &row->link);
         free(row);
     }
 }
 
-void gfsi_master_unneeded_forget(struct gfsi_master_follow *f)
+int gfsi_master_retention_new(struct gfs_master *m, struct gfsi_master_retention **out)
 {
-    forget_before(f, false, INT64_MAX);
-    forget_before(f, true, INT64_MAX);
+    struct gfsi_master_retention *t = calloc(1, sizeof(*t));
+
+    if (t == NULL) {
+        return GFS_ENOMEM;
+    }
+
+    t->m = m;
+    pthread_mutex_init(&t->mutex, NULL);
+    TAILQ_INIT(&t->unneeded_by_seen[0]);
+    TAILQ_INIT(&t->unneeded_by_seen[1]);
+    *out = t;
+    return 0;
+}
+
+void gfsi_master_retention_free(struct gfsi_master_retention *t)
+{
+    if (t != NULL) {
+        forget_before(t, false, INT64_MAX);
+        forget_before(t, true, INT64_MAX);
+        gfs_map_fini(&t->unneeded);
+        pthread_mutex_destroy(&t->mutex);
+        free(t);
+    }
 }
 
 /* Whether a file has not been needed for long enough, or `at_once`. Without room for its row, the time begins when there is
  * some. `is_over`: the file is never needed again, so its row may wait for a worker's longest pass. */
-static bool may_drop(struct gfsi_master_follow *f, uint64_t key, int64_t now_ms, bool at_once,
+static bool may_drop(struct gfsi_master_retention *t, uint64_t key, int64_t now_ms, bool at_once,
                      bool is_over)
 {
-    struct gfsi_master_unneeded *row =
-        GFS_MAP_FIND(&f->unneeded, key, struct gfsi_master_unneeded, link);
+    struct unneeded *row = GFS_MAP_FIND(&t->unneeded, key, struct unneeded, link);
 
     if (row != NULL) {
-        TAILQ_REMOVE(&f->unneeded_by_seen[row->lasts], row, by_seen);
+        TAILQ_REMOVE(&t->unneeded_by_seen[row->lasts], row, by_seen);
     } else {
-        forget_before(f, true, now_ms - PASS_MAX_MS);
-        forget_before(f, false, now_ms - 2 * KEPT_MS);
-        row = f->unneeded.n < GFSI_UNNEEDED_MAX ? malloc(sizeof(*row)) : NULL;
+        forget_before(t, true, now_ms - PASS_MAX_MS);
+        forget_before(t, false, now_ms - 2 * KEPT_MS);
+        row = t->unneeded.n < UNNEEDED_MAX ? malloc(sizeof(*row)) : NULL;
         if (row == NULL) {
             return at_once;
         }
         row->since_ms = now_ms;
-        gfs_map_insert(&f->unneeded, &row->link, key);
+        gfs_map_insert(&t->unneeded, &row->link, key);
     }
 
     const bool drops = at_once || now_ms - row->since_ms >= KEPT_MS;
 
     row->seen_ms = now_ms;
     row->lasts = is_over && !drops;
-    TAILQ_INSERT_TAIL(&f->unneeded_by_seen[row->lasts], row, by_seen);
+    TAILQ_INSERT_TAIL(&t->unneeded_by_seen[row->lasts], row, by_seen);
     return drops;
 }
 
@@ -212,7 +254,7 @@ static void drop_later(struct check *c, const struct report *r, bool is_over)
 {
     const bool at_once = c->beat->short_of_room && (r->current || is_over);
 
-    if (may_drop(c->f, gfsi_master_file_key(r->file), c->now_ms, at_once, is_over)) {
+    if (may_drop(c->m->retention, gfsi_master_file_key(r->file), c->now_ms, at_once, is_over)) {
         ORDER(c->response, drop, r->file);
     }
 }
@@ -231,7 +273,7 @@ static int relabel(struct check *c, const struct report *r, bool anyway)
     char path[GFSI_PATH_MAX];
 
     if (c->label_bytes > LABELS_MAX ||
-        gfsi_master_label_make(c->f->m, c->view, &r->inode, r->file->writer, c->beat->worker->id,
+        gfsi_master_label_make(c->m, c->view, &r->inode, r->file->writer, c->beat->worker->id,
                                &label, path) != 0 ||
         (!anyway && r->label.timeline != 0 && gfs_label_same(&label, &r->label))) {
         return 0;
@@ -282,7 +324,7 @@ static int cut(struct check *c, const struct report *r)
 /* A discarded orphan that the journal needs stays, as an ordinary file. */
 static int keep_orphan(struct check *c, const struct report *r)
 {
-    if (!gfsi_master_orphans_note(c->f->m->orphans, c->f->term, c->beat->worker->id, r->file)) {
+    if (!gfsi_master_orphans_note(c->m->orphans, c->term, c->beat->worker->id, r->file)) {
         if ((r->label.flags & GFS_LABEL_ORPHAN) == 0) {
             ORDER(c->response, orphan, r->file);
         }
@@ -331,7 +373,7 @@ static int decide(struct check *c, const struct report *r)
 
     /* A silent writer that was copying must not return and open what the workers have dropped. */
     if (is_over && r->exists) {
-        gfsi_master_writers_closed(c->f->m->writers, r->file->inode_id, r->file->writer);
+        gfsi_master_writers_closed(c->m->writers, r->file->inode_id, r->file->writer);
     }
 
     if (is_over) {
@@ -389,8 +431,8 @@ static int check_file(struct check *c, const Goosefs__V1__WrittenFile *file)
 
     r.current = r.exists && mark_rc == 0 && r.at.writer == file->writer;
     if (r.current && held_as(&r) != GFSI_HELD_UNSEEN) {
-        gfsi_master_inventory_note(c->f->m->inventory, c->beat->worker->id,
-                                   gfsi_master_file_key(file), held_as(&r), false);
+        gfsi_master_inventory_note(c->m->inventory, c->beat->worker->id, gfsi_master_file_key(file),
+                                   held_as(&r), false);
     }
 
     return decide(c, &r);
@@ -434,41 +476,44 @@ static int check_files(struct check *c)
     return rc;
 }
 
-int gfsi_master_follow_drops(struct gfsi_master_follow *f, struct gfsi_master_view *view,
-                             const Goosefs__V1__WorkerHeartbeatRequest *beat,
-                             struct gfs_arena *arena,
-                             Goosefs__V1__WorkerHeartbeatResponse *response)
+int gfsi_master_retention_beat(struct gfsi_master_retention *t,
+                               struct gfsi_master_leadership leadership,
+                               struct gfsi_master_view *view,
+                               const Goosefs__V1__WorkerHeartbeatRequest *beat,
+                               struct gfs_arena *arena,
+                               Goosefs__V1__WorkerHeartbeatResponse *response)
 {
-    const bool leads = raft_node_is_leader(f->m->node);
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-    struct check c = {.f = f,
+    const bool leads = raft_node_is_leader(t->m->node);
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct check c = {.m = t->m,
+                      .term = leadership.term,
                       .view = view,
                       .beat = beat,
                       .arena = arena,
                       .response = response,
-                      .group = raft_node_group(f->m->node),
+                      .group = raft_node_group(t->m->node),
                       .timeline = gfsi_master_timeline_current(view),
                       .now_ms = gfsi_master_now_ms()};
 
-    for (size_t i = 0; f->term != 0 && i < beat->n_written; i++) {
-        gfsi_master_writers_has(f->m->writers, f->term, beat->worker->id, beat->written[i]);
+    for (size_t i = 0; c.term != 0 && i < beat->n_written; i++) {
+        gfsi_master_writers_has(t->m->writers, c.term, beat->worker->id, beat->written[i]);
     }
 
     gfsi_master_view_state(view, &c.state);
 
     /* Not a master that was replaced, lags behind, or has yet to end its predecessor's timeline. */
-    const bool decides = leads && f->term != 0 && f->sure_ms != 0 &&
-                         c.now_ms - f->sure_ms <= SURE_MS &&
-                         (!c.state.written || (c.timeline != 0 && c.state.applied_term == f->term));
+    const bool decides = leads && c.term != 0 && leadership.sure_ms != 0 &&
+                         c.now_ms - leadership.sure_ms <= SURE_MS &&
+                         (!c.state.written || (c.timeline != 0 && c.state.applied_term == c.term));
 
-    gfsi_master_inventory_beat(f->m->inventory, leads ? f->term : 0, beat->worker->id,
+    gfsi_master_inventory_beat(t->m->inventory, leads ? c.term : 0, beat->worker->id,
                                c.state.applied_index);
 
     const int rc = decides ? check_files(&c) : 0;
 
     response->ignores_written = !leads;
-    if (gfsi_master_orphans_beat(f->m->orphans, decides && rc == 0 ? f->term : 0, beat)) {
-        gfsi_master_inventory_end_pass(f->m->inventory, beat->worker->id, c.state.applied_index);
+    if (gfsi_master_orphans_beat(t->m->orphans, decides && rc == 0 ? c.term : 0, beat)) {
+        gfsi_master_inventory_end_pass(t->m->inventory, beat->worker->id, c.state.applied_index);
     }
 
     return rc;

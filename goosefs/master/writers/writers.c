@@ -1,4 +1,4 @@
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 
 #include <inttypes.h>
 #include <pthread.h>

@@ -1,12 +1,12 @@
 /* A writer that is gone would keep its file from the origin for ever. */
-#include "writeback/steps_priv.h"
+#include "writers/silent_writers_priv.h"
 
 #include <inttypes.h>
 #include <string.h>
 
 #include <gfs/base/name.h>
 
-#include "writeback/writers_priv.h"
+#include "writers/writers_priv.h"
 #include "quorum/quorum_priv.h"
 
 /* The table of writers does not follow what the end of a delegation changes in the journal. */
@@ -19,7 +19,7 @@ static bool may_end(const struct gfs_master *m, struct gfsi_master_view *view,
 }
 
 /* A writer that only the journal knows: its minute begins with this leader. BUSY: at a later look. */
-static int adopt(struct gfsi_master_follow *f, struct gfsi_master_view *view, uint64_t inode_id,
+static int adopt(struct gfsi_master_silent *s, struct gfsi_master_view *view, uint64_t inode_id,
                  uint64_t number)
 {
     struct gfsi_master_holders at = {.n = 0};
@@ -28,29 +28,29 @@ static int adopt(struct gfsi_master_follow *f, struct gfsi_master_view *view, ui
     at.writer = number;
 
     const struct gfsi_master_writer writer = gfsi_master_writer_begin(view, inode_id, &at);
-    return gfsi_master_writers_adopt(f->m->writers, f->term, &writer, f->m->ns);
+    return gfsi_master_writers_adopt(s->m->writers, s->term, &writer, s->m->ns);
 }
 
-void gfsi_master_silent_look(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+void gfsi_master_silent_look(struct gfsi_master_silent *s, struct gfsi_master_view *view,
                              const struct gfsi_master_work *work)
 {
-    struct gfsi_master_writers *writers = f->m->writers;
+    struct gfsi_master_writers *writers = s->m->writers;
     struct gfsi_master_writer writer;
     struct gfsi_master_inode inode;
 
-    if (work->kind != GFSI_WORK_WAITS || work->writer == 0 || f->n_silent == GFSI_SILENT_MAX ||
+    if (work->kind != GFSI_WORK_WAITS || work->writer == 0 || s->n == GFSI_SILENT_MAX ||
         gfsi_master_view_inode(view, work->inode_id, &inode) != 0 ||
         (inode.flags & GFSI_OPEN) == 0) {
         return;
     }
 
-    if (!gfsi_master_writers_get(writers, f->term, inode.id, &writer) ||
+    if (!gfsi_master_writers_get(writers, s->term, inode.id, &writer) ||
         writer.at.writer != work->writer) {
-        if (adopt(f, view, inode.id, work->writer) == GFS_ECHANGED) {
-            f->silent[f->n_silent++] = inode.id; /* end_writer() has a fresh view */
+        if (adopt(s, view, inode.id, work->writer) == GFS_ECHANGED) {
+            s->inodes[s->n++] = inode.id; /* end_writer() has a fresh view */
         }
-    } else if (may_end(f->m, view, &writer)) {
-        f->silent[f->n_silent++] = inode.id;
+    } else if (may_end(s->m, view, &writer)) {
+        s->inodes[s->n++] = inode.id;
     }
 }
 
@@ -117,7 +117,7 @@ static bool is_half(struct gfsi_master_view *view, const struct gfsi_master_inod
     return true;
 }
 
-static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
+static void end_writer(struct gfsi_master_silent *s, uint64_t inode_id)
 {
     Goosefs__V1__JournalEntry entry = GOOSEFS__V1__JOURNAL_ENTRY__INIT;
     Goosefs__V1__WriteEntry write;
@@ -127,18 +127,18 @@ static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
     struct gfsi_master_inode inode;
     struct half half;
     bool discards = false;
-    int rc = gfsi_master_view_open(f->m->ns, &view, NULL);
+    int rc = gfsi_master_view_open(s->m->ns, &view, NULL);
 
     rc = rc != 0 ? rc : gfsi_master_view_inode(view, inode_id, &inode);
     rc = rc != 0 ? rc : gfsi_master_view_holders(view, inode_id, &at);
     /* Since the look it may have reported, or another client may have taken the file over. */
-    if (rc == 0 && (!gfsi_master_writers_get(f->m->writers, f->term, inode_id, &writer) ||
+    if (rc == 0 && (!gfsi_master_writers_get(s->m->writers, s->term, inode_id, &writer) ||
                     writer.at.writer != at.writer)) {
         if ((inode.flags & GFSI_OPEN) != 0) {
-            (void)adopt(f, view, inode_id, at.writer);
+            (void)adopt(s, view, inode_id, at.writer);
         }
         rc = GFS_EABORTED;
-    } else if (rc == 0 && !may_end(f->m, view, &writer)) {
+    } else if (rc == 0 && !may_end(s->m, view, &writer)) {
         rc = GFS_EABORTED;
     }
 
@@ -147,24 +147,24 @@ static void end_writer(struct gfsi_master_follow *f, uint64_t inode_id)
     }
 
     if (rc == 0 && !discards) {
-        gfsi_master_writers_end_entry(f->m, view, &inode, &at, &writer, &write);
+        gfsi_master_writers_end_entry(s->m, view, &inode, &at, &writer, &write);
         entry.body_case = GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE;
         entry.write = &write;
     }
 
     gfsi_master_view_close(view);
     if (rc == 0) {
-        rc = discards ? discard(f->m, &half) : gfsi_master_propose(f->m, &entry, NULL, NULL);
+        rc = discards ? discard(s->m, &half) : gfsi_master_propose(s->m, &entry, NULL, NULL);
     }
 
     if (rc == 0) {
-        gfsi_master_writers_closed(f->m->writers, inode_id, at.writer);
+        gfsi_master_writers_closed(s->m->writers, inode_id, at.writer);
     }
 }
 
-void gfsi_master_silent_end(struct gfsi_master_follow *f)
+void gfsi_master_silent_end(struct gfsi_master_silent *s)
 {
-    while (f->n_silent > 0) {
-        end_writer(f, f->silent[--f->n_silent]);
+    while (s->n > 0) {
+        end_writer(s, s->inodes[--s->n]);
     }
 }
