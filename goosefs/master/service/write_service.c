@@ -386,8 +386,8 @@ static int end_writer(struct gfsi_master_request *r, const struct gfsi_master_in
     Goosefs__V1__WriteEntry write;
 
     /* Write-back must not rename an unfinished file before the caller has opened it. */
-    gfsi_master_contention_wait(r->m->contention, gfsi_master_now_ms(), inode->id,
-                                (uint32_t)(writer->at.writer >> 32));
+    gfsi_master_contention_take_over(r->m->contention, gfsi_master_now_ms(), inode->id,
+                                     (uint32_t)(writer->at.writer >> 32));
     gfsi_master_writers_closed(r->m->writers, inode->id, writer->at.writer);
     gfsi_master_writers_end_entry(r->m, r->view, inode, &writer->at, writer, &write);
     r->ends_other = true;

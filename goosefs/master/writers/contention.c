@@ -83,6 +83,17 @@ void gfsi_master_contention_wait(struct gfsi_master_contention *t, int64_t now_m
     }
 }
 
+void gfsi_master_contention_take_over(struct gfsi_master_contention *t, int64_t now_ms,
+                                      uint64_t inode_id, uint32_t holder)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&t->mutex);
+    struct file *f = hold(t, now_ms, inode_id, holder);
+
+    if (f != NULL) {
+        share(f, now_ms);
+    }
+}
+
 bool gfsi_master_contention_admit(struct gfsi_master_contention *t, int64_t now_ms,
                                   uint64_t inode_id, uint32_t client)
 {

@@ -21,6 +21,9 @@ void gfsi_master_contention_free(struct gfsi_master_contention *t); /* NULL is f
 /* Another client was refused because `holder` writes the file. */
 void gfsi_master_contention_wait(struct gfsi_master_contention *t, int64_t now_ms,
                                  uint64_t inode_id, uint32_t holder);
+/* A client ends the silent writer of `holder`, which may be its own, and opens the file next. That ends no turn. */
+void gfsi_master_contention_take_over(struct gfsi_master_contention *t, int64_t now_ms,
+                                      uint64_t inode_id, uint32_t holder);
 /* Whether `client` may open a file that has no writer. False: it had the file last, and its turn is over. */
 bool gfsi_master_contention_admit(struct gfsi_master_contention *t, int64_t now_ms,
                                   uint64_t inode_id, uint32_t client);

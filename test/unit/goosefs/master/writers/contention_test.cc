@@ -46,6 +46,15 @@ TEST_F(Contention, the_only_writer_is_never_refused)
     }
 }
 
+TEST_F(Contention, a_client_that_ends_its_own_former_writer_is_not_refused)
+{
+    gfsi_master_contention_take_over(t_, now_, FILE_ID, 7);
+    now_ += GFSI_CONTENTION_TURN_MS;
+
+    EXPECT_TRUE(Admit(7));
+    EXPECT_TRUE(IsShared());
+}
+
 TEST_F(Contention, a_writer_yields_when_its_turn_is_over)
 {
     WaitFor(7);
