@@ -2,7 +2,7 @@
  *
  * A predecessor is always older than what waits for it, so the order alone has no circle. Together with the blockers of ns_work.c
  * it can have one: a directory can't take the name of a removed one before that is deleted, and the deletes wait for its files.
- * The name wins then. A failed read counts as no predecessor, and the step that follows fails by it, too. */
+ * The name wins then. */
 #include "namespace/order_priv.h"
 
 #include <sys/param.h>
@@ -153,7 +153,13 @@ static bool waits_for(struct gfsi_master_view *view, uint64_t first, uint64_t id
 
 uint64_t gfsi_master_view_predecessor(struct gfsi_master_view *view, uint64_t id)
 {
+    view->failure = 0;
+
     const uint64_t predecessor = before(view, id);
+
+    if (view->failure != 0) {
+        return GFSI_ORDER_UNKNOWN;
+    }
 
     return predecessor != 0 && !waits_for(view, predecessor, id) ? predecessor : 0;
 }
@@ -166,7 +172,11 @@ uint64_t gfsi_master_view_link_predecessor(struct gfsi_master_view *view, uint32
                                            .begun = gfsi_master_order_position(index),
                                            .changed = gfsi_master_order_position(index)};
 
-    return before_file(view, &link);
+    view->failure = 0;
+
+    const uint64_t predecessor = before_file(view, &link);
+
+    return view->failure != 0 ? GFSI_ORDER_UNKNOWN : predecessor;
 }
 
 uint64_t gfsi_master_view_first_in_line(struct gfsi_master_view *view, uint64_t id)

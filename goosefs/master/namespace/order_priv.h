@@ -12,8 +12,10 @@
 
 /* ---- reading (ns_predecessor.c) --------------------------------------------------------------- */
 
+#define GFSI_ORDER_UNKNOWN UINT64_MAX /* no change has this id */
+
 /* The id of a change that has to reach the origin before that of `id`, or 0. A change that is in the way of its predecessor, by its
- * name, has none. */
+ * name, has none. GFSI_ORDER_UNKNOWN: a record could not be read. */
 uint64_t gfsi_master_view_predecessor(struct gfsi_master_view *view, uint64_t id);
 
 /* The same for the object of a hard link that entry `index` has made. */

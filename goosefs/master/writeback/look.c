@@ -156,10 +156,19 @@ static size_t count_active(struct gfsi_master_follow *f)
     return f->n_active;
 }
 
-/* `too_long`: counts the work if the origin can't take it; may be NULL. */
-static void look_at(struct gfsi_master_follow *f, const struct gfsi_master_mount *mount,
-                    const struct gfsi_master_work *work, struct gfsi_master_too_long *too_long)
+/* `too_long`: counts the work if the origin can't take it; may be NULL. False: the work waits for an earlier change. */
+static bool look_at(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                    const struct gfsi_master_mount *mount, const struct gfsi_master_work *work,
+                    bool is_overdue, struct gfsi_master_too_long *too_long)
 {
+    if (gfsi_master_order_holds_up(f, view, work, is_overdue)) {
+        return false;
+    }
+
+    if (gfsi_master_metadata_holds_up(view, work)) {
+        return true;
+    }
+
     const char *refusal = gfsi_master_origin_refusal(f->m, mount, work->to);
 
     if (refusal == NULL && gfsi_master_work_fits(f->m, mount, work)) {
@@ -170,6 +179,8 @@ static void look_at(struct gfsi_master_follow *f, const struct gfsi_master_mount
     } else if (too_long != NULL) {
         gfsi_master_too_long_add(too_long, mount, work, refusal);
     }
+
+    return true;
 }
 
 /* Whether a change can be passed without its plan, which reads every directory above it. Most of a long list can. */
@@ -226,12 +237,9 @@ static enum go_end go_on(struct gfsi_master_follow *f, struct gfsi_master_view *
         *at = next;
         f->looked++;
         if (!can_pass(f, view, at) && gfsi_master_view_work(view, at->inode_id, &work) == 0) {
-            if (gfsi_master_order_holds_up(f, view, &work, false)) {
-                f->crowded++;
-            } else if (!gfsi_master_metadata_holds_up(view, &work)) {
-                look_at(f, mount, &work, too_long);
-            }
+            const bool is_held = !look_at(f, view, mount, &work, false, too_long);
 
+            f->crowded += is_held;
             gfsi_master_silent_look(&f->silent, view, &work);
         }
     }
@@ -269,9 +277,8 @@ static void look_for_overdue(struct gfsi_master_follow *f)
 
         while (gfsi_master_view_next_todo(view, &at) == 1 && at.mount_id == mount.id) {
             if (is_overdue(f, view, at.inode_id) &&
-                gfsi_master_view_work(view, at.inode_id, &work) == 0 &&
-                !gfsi_master_order_holds_up(f, view, &work, true)) {
-                look_at(f, &mount, &work, NULL);
+                gfsi_master_view_work(view, at.inode_id, &work) == 0) {
+                (void)look_at(f, view, &mount, &work, true, NULL);
             }
         }
     }
@@ -290,15 +297,10 @@ static bool look_at_synced(struct gfsi_master_follow *f, struct gfsi_master_view
     for (int i = 0; i < CHAIN_MAX &&
                     gfsi_master_view_next_in_order(view, mount->id, GFSI_ORDER_SYNCED, &row) == 1;
          i++) {
-        if (gfsi_master_view_work(view, row.id, &work) != 0 || work.mark > f->rested) {
-            continue;
-        }
-
-        if (gfsi_master_order_holds_up(f, view, &work, false)) {
+        if (gfsi_master_view_work(view, row.id, &work) == 0 && work.mark <= f->rested &&
+            !look_at(f, view, mount, &work, false, NULL)) {
             return true;
         }
-
-        look_at(f, mount, &work, NULL);
     }
 
     return false;
