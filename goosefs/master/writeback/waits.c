@@ -252,7 +252,7 @@ static bool is_stalled(void *arg, struct gfsi_master_view *view,
     }
 
     return at->mark <= f->rested && gfsi_master_view_work(view, inode->id, &work) == 0 &&
-           work.kind == GFSI_WORK_WAITS;
+           (work.kind == GFSI_WORK_WAITS || gfsi_master_view_predecessor(view, inode->id) != 0);
 }
 
 static uint64_t damaged_holder(void *arg, uint64_t inode_id, uint64_t writer)

@@ -72,6 +72,34 @@ class Copies : public Follow
     uint64_t writer = 0, stays = 0, lost = 0, third = 0;
 };
 
+TEST_F(Copies, a_file_that_waits_for_an_earlier_one_gets_another_holder)
+{
+    ASSERT_NO_FATAL_FAILURE(LoseWorker());
+    Mount("/m", false, false, "goosefs.user.file.writetype.default", "ASYNC_THROUGH");
+
+    // A rename over an object waits for this file, whose upload never ends.
+    WriteFile(dir, "shard", "some bytes");
+    ASSERT_EQ(edit.Rename(dir, "x", dir, "old").code, 0);
+
+    const std::string operation = "0123456789abcdef";
+    Goosefs__V1__PersistRequest q = GOOSEFS__V1__PERSIST_REQUEST__INIT;
+
+    q.operation_id = Bytes(operation);
+    q.id = written[0].first;
+    ASSERT_EQ(OnLeader("Persist", &q.base).code, 0);
+
+    EXPECT_TRUE(Eventually([&] {
+        Jump(2000);
+        Beat(stays);
+
+        const Reply beat = Beat(third);
+        const auto *answer = beat.As<Goosefs__V1__WorkerHeartbeatResponse>();
+
+        return std::any_of(answer->copies, answer->copies + answer->n_copies,
+                           [&](const auto *task) { return task->writer == writer; });
+    }));
+}
+
 TEST_F(Copies, a_file_is_lost_only_when_each_holder_says_so)
 {
     int losses = 0;
