@@ -1,4 +1,5 @@
 /* Copies and renames. A copy counts only when a look shows it (docs/decisions/035-no-delete-without-proof.md). */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -157,6 +158,14 @@ static int copy_once(struct copying *c, char *version_out, struct gfs_err *err)
     rc = rc < 0 ? rc : gfsi_blob_look(c->mount, c->to, &c->there, err);
     if (rc < 0) {
         return rc;
+    }
+    /* Readers would take it for the file, and the next attempt for another tool's object. */
+    if (rc == 1 && strcmp(version, c->there.version) == 0 && c->there.size != c->source.size) {
+        (void)gfsi_blob_delete(c->mount, c->to, version, NULL);
+        return gfs_err_set(err, GFS_EUNAVAIL,
+                           "%.300s: the store has made an object of %" PRIu64
+                           " bytes instead of %" PRIu64,
+                           c->wanted->path, c->there.size, c->source.size);
     }
     if (rc == 0 || strcmp(version, c->there.version) != 0 ||
         !gfsi_blob_is_copy(&c->there, c->to, c->from, &c->source)) {

@@ -9,6 +9,7 @@
  * Any request may be sent again after an answer that got lost. PUT writes the same bytes once more, and
  * DELETE finds nothing. With a condition the repeat is refused, which is why objects have the id of
  * their write: an object with ours is a success. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -123,8 +124,18 @@ static int confirm(struct attempt *a, struct gfs_err *err)
     if (rc < 0) {
         return rc;
     }
-    if (!is_own(change, &now) && !equals_source(change, &now) &&
-        !(has_size(change, &now) && strcasecmp(now.version, a->reply->version) == 0)) {
+
+    const bool is_confirmed = now.exists && strcasecmp(now.version, a->reply->version) == 0;
+
+    if (is_confirmed && !has_size(change, &now)) {
+        a->reply->wrong_size = true;
+        memcpy(a->reply->version, now.version, sizeof(now.version));
+        return gfs_err_set(err, GFS_EUNAVAIL,
+                           "%s: the store has made an object of %" PRIu64
+                           " bytes instead of %" PRIu64,
+                           change->path, now.size, change->size);
+    }
+    if (!is_confirmed && !is_own(change, &now) && !equals_source(change, &now)) {
         return gfs_err_set(err, GFS_EUNAVAIL,
                            "%s: the store reports version %s, and then does not have that object",
                            change->path, a->reply->version);

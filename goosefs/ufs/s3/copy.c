@@ -394,6 +394,10 @@ static int copy(struct copy *c, struct gfs_err *err)
         c->change.any_source = true;
         rc = copy_any_way(c, err);
     }
+    /* Readers would take it for the file, and the next attempt for another tool's object. */
+    if (rc < 0 && c->reply.wrong_size && !c->onto_itself && check_source(c, NULL) == 0) {
+        (void)gfsi_s3_remove(c->s3, c->change.path, c->reply.version, NULL);
+    }
     if (rc < 0 || !c->change.any_source) {
         return rc < 0 ? explain(c, rc, err) : 0;
     }

@@ -19,7 +19,8 @@ enum gfsi_s3_proof {
 
 struct gfsi_s3_reply {
     struct gfsi_s3_refusal refusal;
-    bool unproven; /* 2xx without the proof: the request may or may not have had its effect */
+    bool unproven;   /* 2xx without the proof: the request may or may not have had its effect */
+    bool wrong_size; /* the store has the object that it confirmed, but not of the wanted size */
     char version[GFS_UFS_VERSION_MAX + 1];
 };
 

@@ -263,6 +263,19 @@ TEST_P(Blob, ARepeatedCopyKnowsItsFirstTry)
     EXPECT_EQ(GFS_EEXIST, gfs_ufs_copy_to(ufs_, "from", nullptr, &to, nullptr, &err_));
 }
 
+TEST_P(Blob, ACopyOfTheWrongLengthIsDeleted)
+{
+    const gfs_ufs_target to = {"to", GFS_UFS_NO_OBJECT, nullptr, nullptr, nullptr};
+
+    Theirs("from", "bytes");
+    service_.copied_max = 2;
+
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_copy_to(ufs_, "from", nullptr, &to, nullptr, &err_));
+    EXPECT_TRUE(std::string(err_.text).contains("2 bytes instead of 5")) << err_.text;
+    EXPECT_FALSE(service_.blobs.contains("p/to"));
+    EXPECT_EQ("bytes", service_.blobs.at("p/from").bytes);
+}
+
 TEST_P(Blob, ADirectoryIsMadeAndRemovedDespiteEachFault)
 {
     const gfs_ufs_access access = ModeAndOwner(0750, 12, 34);

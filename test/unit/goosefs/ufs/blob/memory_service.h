@@ -58,6 +58,7 @@ class MemoryService : public gfsi_blob_mount
     std::map<std::string, std::string> parts;
     size_t page_size = 2;
     bool copies = true;
+    size_t copied_max = std::string::npos; // bytes that a copy keeps
     bool pages_end = true;
     int changes = 0; // requests that change something
     int faulty = -1; // of these
@@ -197,7 +198,9 @@ class MemoryService : public gfsi_blob_mount
                          const gfsi_blob_target *target, char *version, gfs_err *) {
             return !Of(m).copies ? int{GFS_EUNSUPPORTED} : Of(m).Change([&] {
                 return Of(m).Holds(from, source->version)
-                           ? Of(m).Make(target, Of(m).blobs.at(from).bytes, version)
+                           ? Of(m).Make(target,
+                                        Of(m).blobs.at(from).bytes.substr(0, Of(m).copied_max),
+                                        version)
                            : int{GFS_ECHANGED};
             });
         };

@@ -285,6 +285,19 @@ TEST_F(S3Posix, AStoreThatIgnoresTheRangesOfPartsKeepsALargeObjectWhole)
     EXPECT_EQ("f=firstlast ", State().Contents());
 }
 
+TEST_F(S3Posix, ACopyOfTheWrongLengthIsDeleted)
+{
+    const gfs_ufs_target to = {"to", GFS_UFS_NO_OBJECT, nullptr, nullptr, nullptr};
+
+    // Without a list of the parts, nothing shows that each has the whole source.
+    Begin("aws", std::string("'set': {'part_copy': 'whole'}, 'objects': {'f': {") + kLarge + "}}");
+    Order("'faults': [{'operation': 'ListParts', 'status': 403, 'times': -1}]");
+
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_copy_to(ufs_, "f", nullptr, &to, nullptr, &err_));
+    EXPECT_TRUE(std::string(err_.text).contains("bytes instead of 2147483657")) << err_.text;
+    EXPECT_EQ("f=firstlast ", State().Contents());
+}
+
 TEST_F(S3Posix, AChangeOfTheModeLeavesAnotherWritersVersionAlone)
 {
     BeginWith(Objects("f", 1));
