@@ -11,6 +11,10 @@
 
 #define RCLONE_MD5 GFSI_S3_META_PREFIX "md5chksum" /* of the bytes, where the ETag is none */
 
+/* All probes have one name, so that each deletes what a killed process has left. It has the form of gfsi_ufs_temp_name. */
+#define PROBE_NAME   GFSI_UFS_TEMP_PREFIX "00000000000000000000000000000000"
+#define PROBE_ROUNDS 3 /* before a store counts as unable: another cluster's probe can spoil one */
+
 /* ---- header lines --------------------------------------------------------------------------- */
 
 /* As in gfsi_s3_attributes.metadata_bytes. */
@@ -96,23 +100,18 @@ static bool may_pass(int rc)
     return gfs_err_retryable(rc) || rc == GFS_ECANCELLED || rc == GFS_EUNAUTH;
 }
 
-/* 1: the scratch object has kept its bytes and got the time. A store that twice fails to confirm the copy counts as one
- * without it. */
+/* 1: the scratch object has kept its bytes and got the time. */
 static int copy_probe(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
 {
     const struct gfs_ufs_access access = {.has_mtime = true, .mtime_ms = 1000};
     const struct gfs_ufs_target target = {.path = path, .access = &access};
     char version[GFS_UFS_VERSION_MAX + 1];
     struct gfs_ufs_stat after;
-    int copied = gfsi_s3_copy_onto_itself(s3, &target, version, err);
-
-    if (copied == GFS_EPROTO) {
-        copied = gfsi_s3_copy_onto_itself(s3, &target, version, err);
-    }
-
+    const int copied = gfsi_s3_copy_onto_itself(s3, &target, version, err);
     const int rc = gfsi_ufs_s3.stat(s3, path, &after, copied < 0 ? NULL : err);
 
-    if (rc == 0 && after.size != strlen(GFSI_S3_PROBE_TEXT)) {
+    if ((rc == 0 && after.size != strlen(GFSI_S3_PROBE_TEXT)) ||
+        (rc == GFS_ENOENT && copied == 0)) {
         return 0;
     }
     if (copied < 0) {
@@ -121,48 +120,46 @@ static int copy_probe(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
     return rc < 0 ? rc : after.stored.has_mtime && after.stored.mtime_ms == access.mtime_ms;
 }
 
-/* After an error that may pass, the next probe tries again. */
-static int remove_probe(struct gfsi_s3 *s3, struct gfs_err *err)
-{
-    struct gfs_err why = GFS_ERR_INIT;
-    const int rc = *s3->probe_path != '\0' ? gfsi_s3_remove(s3, s3->probe_path, NULL, &why) : 0;
-
-    if (may_pass(rc)) {
-        return gfs_err_set(err, rc, "%s", gfs_err_text(&why, rc));
-    }
-    *s3->probe_path = '\0';
-    return 0;
-}
-
-/* As copy_probe. The scratch object lies beside the real one: the key may be limited to that prefix. */
-static int probe_self_copy(struct gfsi_s3 *s3, const char *beside, struct gfs_err *err)
+static int put_probe(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)
 {
     const struct gfs_ufs_source source = {.length = strlen(GFSI_S3_PROBE_TEXT), .read = read_probe};
-    const struct gfs_ufs_target target = {.path = s3->probe_path};
-    const char *slash = strrchr(beside, '/');
-    char name[GFSI_UFS_TEMP_MAX];
+    const struct gfs_ufs_target target = {.path = path};
     char version[GFS_UFS_VERSION_MAX + 1];
 
-    gfsi_ufs_temp_name(name);
-    snprintf(s3->probe_path, sizeof(s3->probe_path), "%.*s%s",
-             slash != NULL ? (int)(slash + 1 - beside) : 0, beside, name);
+    return gfsi_s3_put(s3, &target, &source, version, err);
+}
 
-    int rc = gfsi_s3_put(s3, &target, &source, version, err);
+/* As copy_probe. The scratch object lies in the mount's root, or beside the real object if the key is limited to that prefix. */
+static int probe_self_copy(struct gfsi_s3 *s3, const char *beside, struct gfs_err *err)
+{
+    const char *slash = strrchr(beside, '/');
+    char path[GFS_UFS_PATH_MAX + GFSI_UFS_TEMP_MAX] = PROBE_NAME;
+    struct gfs_err why = GFS_ERR_INIT;
+    int rc = put_probe(s3, path, err);
 
-    rc = rc < 0 ? rc : copy_probe(s3, target.path, err);
+    if (rc == GFS_EPERM && slash != NULL) {
+        snprintf(path, sizeof(path), "%.*s" PROBE_NAME, (int)(slash + 1 - beside), beside);
+        rc = put_probe(s3, path, err);
+    }
+    for (int round = 0; rc == 0 && round < PROBE_ROUNDS; round++) {
+        rc = round > 0 ? put_probe(s3, path, err) : 0;
+        rc = rc < 0 ? rc : copy_probe(s3, path, err);
+    }
 
-    const int removed = remove_probe(s3, rc < 0 ? NULL : err);
+    /* Without a verdict, the next change probes again, and repeats the delete. */
+    const int removed = gfsi_s3_remove(s3, path, NULL, &why);
 
-    return rc < 0 || removed == 0 ? rc : removed;
+    return rc < 0 || !may_pass(removed)
+               ? rc
+               : gfs_err_set(err, removed, "%s", gfs_err_text(&why, removed));
 }
 
 /* A store that knows no copy takes the request for a put without bytes. So the first one of a mount goes to a scratch object. */
 static int check_self_copy(struct gfsi_s3 *s3, const char *beside, struct gfs_err *err)
 {
     if (gfsi_ufs_ability(&s3->abilities, GFSI_CAN_COPY_ONTO_ITSELF) == GFS_UFS_ABILITY_UNKNOWN) {
-        int rc = remove_probe(s3, err);
+        const int rc = probe_self_copy(s3, beside, err);
 
-        rc = rc < 0 ? rc : probe_self_copy(s3, beside, err);
         if (rc < 0) {
             return rc;
         }

@@ -316,6 +316,32 @@ TEST_F(S3Posix, AStoreThatTakesACopyForAPutNeverGetsOneForARealObject)
     EXPECT_EQ("f=the only copy ", State().Contents());
 }
 
+TEST_F(S3Posix, AProbeDeletesWhatThatOfAnotherProcessHasLeft)
+{
+    BeginWith(Objects("a/f", 1) + Objects("b/f", 1));
+    Order(
+        "'faults': [{'operation': 'DeleteObject', 'applied': false, 'status': 403, 'times': -1}]");
+    ASSERT_EQ(0, SetAccess("a/f0", ModeAndOwner(0750))) << err_.text;
+    ASSERT_EQ(3u, State().objects.size());
+
+    Order("'faults': []");
+    Open("s3://data/", {{"goosefs.underfs.s3.endpoint", Endpoint()},
+                        {"fs.s3a.access.key", "testkey"},
+                        {"fs.s3a.secret.key", "testsecret"}});
+    ASSERT_EQ(0, SetAccess("b/f0", ModeAndOwner(0750))) << err_.text;
+    EXPECT_EQ(2u, State().objects.size()) << State().Contents();
+}
+
+TEST_F(S3Posix, AKeyThatMayNotWriteToTheRootProbesBesideTheObject)
+{
+    BeginWith(Objects("d/f", 1));
+    Order("'faults': [{'operation': 'PutObject', 'applied': false, 'status': 403, 'times': 1}]");
+
+    ASSERT_EQ(0, SetAccess("d/f0", ModeAndOwner(0750))) << err_.text;
+    EXPECT_EQ("33256", State().objects["d/f0"].headers["x-amz-meta-mode"]);
+    EXPECT_EQ(1u, State().objects.size()) << State().Contents();
+}
+
 TEST_F(S3Posix, AStoreThatNeverConfirmsSuchACopyIsNotAskedForEver)
 {
     BeginWith(Objects("f", 1));
