@@ -269,3 +269,13 @@ bool gfsi_ufs_posix_line(const struct gfs_ufs_access *access, enum gfsi_ufs_posi
     default: return false;
     }
 }
+
+bool gfsi_ufs_posix_drops(const struct gfs_ufs_access *access, enum gfsi_ufs_posix_field field,
+                          bool new_bytes)
+{
+    char replacement[GFSI_UFS_POSIX_LINE_MAX];
+
+    return gfsi_ufs_posix_line(access, field, replacement) ||
+           (new_bytes && (field == GFSI_UFS_POSIX_MTIME ||
+                          (access->inherits_none && field != GFSI_UFS_POSIX_NONE)));
+}

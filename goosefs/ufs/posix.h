@@ -33,4 +33,8 @@ enum gfsi_ufs_posix_field gfsi_ufs_posix_field_of(const char *name);
 bool gfsi_ufs_posix_line(const struct gfs_ufs_access *access, enum gfsi_ufs_posix_field field,
                          char out[GFSI_UFS_POSIX_LINE_MAX]);
 
+/* Whether a write with `access` drops the field from the metadata that the object has had. */
+bool gfsi_ufs_posix_drops(const struct gfs_ufs_access *access, enum gfsi_ufs_posix_field field,
+                          bool new_bytes);
+
 #endif

@@ -379,7 +379,7 @@ int gfsi_master_tx_leave(struct gfsi_master_view *tx, struct gfsi_master_inode *
     }
 
     mark.expected.known &= (mark.flags & GFSI_MARK_COPYING) == 0;
-    mark.flags &= ~(uint32_t)(GFSI_MARK_COPYING | GFSI_MARK_UNFINISHED);
+    mark.flags &= ~(uint32_t)(GFSI_MARK_COPYING | GFSI_MARK_UNFINISHED | GFSI_MARK_REPLACES);
     gfsi_master_edge_key(&name, inode->parent_id, inode->name.s, inode->name.len);
     inode->flags |= GFSI_ABSENT;
     if (rc == 0 && !absent) {
@@ -422,6 +422,7 @@ static int take_over(struct gfsi_master_view *tx, struct gfsi_master_inode *inod
     }
 
     inode->flags &= ~(uint32_t)GFSI_ABSENT;
+    mark.flags |= tx->keeps_order ? GFSI_MARK_REPLACES : 0;
     mark.expected = *expected;
     return gfsi_master_tx_amend(tx, inode->id, &mark);
 }

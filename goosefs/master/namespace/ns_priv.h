@@ -383,8 +383,9 @@ struct gfsi_master_work {
     uint64_t length;                      /* of the file */
     uint64_t
         share; /* whose it is: the same number for the same user on the same client; 0: removed */
-    bool unfinished; /* UPLOAD: its writer has truncated it, and is gone */
-    bool too_long;   /* WAITS, because a rename has made its path longer than GFSI_PATH_MAX */
+    bool unfinished;     /* UPLOAD: its writer has truncated it, and is gone */
+    bool replaces_other; /* UPLOAD: the object at `to` is another file's */
+    bool too_long;       /* WAITS, because a rename has made its path longer than GFSI_PATH_MAX */
     size_t n_workers;
     uint64_t workers[GFSI_HOLDERS_MAX];
     char from[GFSI_PATH_MAX]; /* paths as gfsi_master_view_ufs_path has them */

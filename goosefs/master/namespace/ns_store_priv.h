@@ -197,6 +197,8 @@ enum gfsi_master_mark_flags {
     GFSI_MARK_FLUSHED = 1u << 9,
     /* Written: it was truncated, and no program has closed or synced it since. It must not replace its object. */
     GFSI_MARK_UNFINISHED = 1u << 10,
+    /* The object under its name is that of another file, which was removed or replaced. */
+    GFSI_MARK_REPLACES = 1u << 11,
 };
 
 /* A walk up the origin's tree. Entries of earlier releases can break that tree: a directory that was recorded as lost, or the

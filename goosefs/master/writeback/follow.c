@@ -194,6 +194,7 @@ static int take_over(struct gfsi_master_follow *f, struct gfsi_master_step *step
     step->removed = gfsi_master_is_removed(&inode);
     gfsi_master_access_of(&inode, &step->access);
     gfsi_master_access_keep_owner(view, &inode, &step->access);
+    step->access.inherits_none = work.replaces_other;
     if (inode.id != 0 && !work.directory) {
         gfsi_master_rest_begun(f, step, &inode);
     }

@@ -59,6 +59,7 @@ static int fill_task(const struct gfsi_master_follow *f, struct gfs_arena *arena
     task->expected = gfs_arena_strdup(arena, step->expected);
     /* A damaged copy's parts outlive an abort that fails. */
     task->upload = gfs_arena_strdup(arena, step->damaged == 0 ? step->work.expected.upload : "");
+    task->replaces_other = step->access.inherits_none;
     task->has_mode = step->access.has_mode;
     task->mode = step->access.mode;
     task->has_owner = step->access.has_uid && step->access.has_gid;

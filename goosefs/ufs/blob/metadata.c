@@ -48,11 +48,9 @@ static bool is_outdated(const char *name, const json_t *value, const struct gfs_
 {
     struct gfsi_ufs_posix old = {.directory = false};
     const enum gfsi_ufs_posix_field field = take(&old, name, value);
-    char line[GFSI_UFS_POSIX_LINE_MAX];
 
-    return gfsi_ufs_posix_line(access, field, line) ||
-           (new_bytes && (field == GFSI_UFS_POSIX_MTIME || old.access.type == S_IFLNK ||
-                          strcasecmp(name, SOURCE) == 0));
+    return gfsi_ufs_posix_drops(access, field, new_bytes) ||
+           (new_bytes && (old.access.type == S_IFLNK || strcasecmp(name, SOURCE) == 0));
 }
 
 json_t *gfsi_blob_metadata_new(json_t *old, const struct gfs_ufs_access *access, bool new_bytes)

@@ -26,7 +26,6 @@ static size_t counted_bytes(const char *line)
 static bool is_outdated(const char *line, const struct gfs_ufs_access *access, bool new_bytes)
 {
     struct gfsi_ufs_posix old = {.directory = false};
-    char replacement[GFSI_UFS_POSIX_LINE_MAX];
     char name[GFSI_UFS_POSIX_LINE_MAX];
     const size_t len = strcspn(line, ":;");
 
@@ -35,9 +34,8 @@ static bool is_outdated(const char *line, const struct gfs_ufs_access *access, b
     const enum gfsi_ufs_posix_field field = gfsi_ufs_posix_field_of(name);
 
     gfsi_ufs_posix_take(&old, name, line[len] == ':' ? line + len + 2 : "");
-    return gfsi_ufs_posix_line(access, field, replacement) ||
-           (new_bytes && (field == GFSI_UFS_POSIX_MTIME || old.access.type == S_IFLNK ||
-                          strcmp(name, RCLONE_MD5) == 0));
+    return gfsi_ufs_posix_drops(access, field, new_bytes) ||
+           (new_bytes && (old.access.type == S_IFLNK || strcmp(name, RCLONE_MD5) == 0));
 }
 
 bool gfsi_s3_attributes_set(struct gfsi_s3_attributes *attributes,
