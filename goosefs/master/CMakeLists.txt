@@ -57,7 +57,7 @@ gfs_component(master
             writeback/look.c writeback/metadata.c writeback/moved.c writeback/old_links.c writeback/order.c writeback/outage.c
             writeback/pauses.c writeback/rclone_links.c writeback/rest.c writeback/rest_clock.c writeback/shares.c
             writeback/step_copy.c writeback/step_fork.c writeback/step_make.c writeback/step_metadata.c writeback/step_move.c
-            writeback/step_tree.c writeback/steps.c writeback/uploaded.c writeback/uploader.c writeback/uploads.c writeback/waits.c
+            writeback/step_tree.c writeback/steps.c writeback/upload_budget.c writeback/uploaded.c writeback/uploader.c writeback/uploads.c writeback/waits.c
             writeback/write_id.c
             writers/abandoned_files.c writers/contention.c writers/forced_close.c writers/silent_writers.c writers/writers.c
     DEPS gfs_base
@@ -97,7 +97,7 @@ gfs_test(master_test
             writeback/conflict_test.cc writeback/fair_test.cc writeback/follow_test.cc writeback/inside_follow.c
             writeback/late_test.cc writeback/long_paths_test.cc writeback/moved_test.cc writeback/order_test.cc
             writeback/overdue_test.cc writeback/persist_test.cc writeback/rebooted_test.cc writeback/refused_names_test.cc
-            writeback/rest_clock_test.cc writeback/rollback_test.cc writeback/worker_test.cc
+            writeback/rest_clock_test.cc writeback/rollback_test.cc writeback/upload_budget_test.cc writeback/worker_test.cc
             writers/abandoned_files_test.cc writers/contention_test.cc writers/silent_holders_test.cc writers/writers_test.cc
     DEPS gfs_master gfs_master_ns gfs_worker gfs_data_proto gfs_sdk_model gfs_ticket gfs_raft_node gfs_rpc_tls gfs_pki gfs_http
          gfs_proto_goosefs gfs_proto_sdk gfs_ufs

@@ -327,6 +327,7 @@ static int plan(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_w
     work->aside = false;
     work->too_long = false;
     work->inherited = false;
+    work->is_edit = false;
     work->length = 0;
     work->share = 0;
     *work->from = '\0';
@@ -357,6 +358,7 @@ static int plan(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_w
         return rc == GFS_ENOENT ? plan_removed(view, &mark, work) : rc;
     }
 
+    work->is_edit = !work->directory && inode.edit_of != 0;
     work->length = inode.length;
     work->share = share_of(&inode, mark.writer);
     rc = gfsi_master_is_unnamed(&inode) ? 1 : waits_for_parent(view, &inode);

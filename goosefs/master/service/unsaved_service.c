@@ -260,6 +260,11 @@ int gfsi_master_run_get_unsaved(struct gfsi_master_request *r, struct gfs_err *e
     int rc = gfsi_master_delegation_guard_all(r);
 
     (void)err;
+    /* Callers that poll ask for an estimate. The others may be waiting to stop or delete workers. */
+    if (!((const Goosefs__V1__GetUnsavedRequest *)r->message)->estimate) {
+        gfsi_master_follow_waive_all(r->m->follow);
+    }
+
     c.workers = gfs_arena_alloc(&r->arena, WORKERS_MAX * sizeof(*c.workers));
     c.response.workers = gfs_arena_alloc(&r->arena, WORKERS_MAX * sizeof(*c.response.workers));
     c.response.checked = gfs_arena_alloc(&r->arena, WORKERS_MAX * sizeof(*c.response.checked));

@@ -154,6 +154,7 @@ static void end_steps(struct gfsi_master_follow *f)
     for (size_t i = 0; i < n; i++) {
         gfsi_master_outage_note(f, ended[i]);
         if (ended[i]->rc == 0) {
+            gfsi_master_budget_charge(f, ended[i]);
             gfsi_master_failing_end(f, ended[i]);
             gfsi_master_late_step_done(f, ended[i]);
             gfsi_master_steps_remove(f, ended[i]);

@@ -97,6 +97,10 @@ int gfsi_master_follow_wanted(struct gfsi_master_follow *f, uint64_t inode_id);
 /* The same for every change that has failed. */
 void gfsi_master_follow_all_wanted(struct gfsi_master_follow *f);
 
+/* The next upload of the file, or of every file, does not wait for its budget (upload_budget.c). */
+void gfsi_master_follow_waive(struct gfsi_master_follow *f, uint64_t inode_id);
+void gfsi_master_follow_waive_all(struct gfsi_master_follow *f);
+
 /* The last conflict with somebody else at an origin, for people; "" if there was none since this master started. */
 void gfsi_master_follow_conflict(struct gfsi_master_follow *f, char out[GFS_ERR_TEXT_MAX]);
 

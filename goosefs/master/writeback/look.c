@@ -165,7 +165,7 @@ static bool look_at(struct gfsi_master_follow *f, struct gfsi_master_view *view,
         return false;
     }
 
-    if (gfsi_master_metadata_holds_up(view, work)) {
+    if (gfsi_master_metadata_holds_up(view, work) || gfsi_master_budget_defers(f, work)) {
         return true;
     }
 

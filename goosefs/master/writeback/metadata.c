@@ -287,10 +287,16 @@ static bool begin(struct gfsi_master_follow *f, struct gfsi_master_view *view,
     struct gfsi_master_work work;
     struct gfsi_master_step *step = NULL;
     const int rc = gfsi_master_metadata_plan(view, at, &inode, &work);
+    const uint64_t predecessor =
+        rc == 0 && at->parent_id != 0
+            ? gfsi_master_view_link_predecessor(view, inode.mount_id, at->first_index)
+            : 0;
 
-    if ((rc != 0 && rc != GFS_ENOENT) ||
-        (rc == 0 && at->parent_id != 0 &&
-         gfsi_master_view_link_predecessor(view, inode.mount_id, at->first_index) != 0)) {
+    if (predecessor != 0) {
+        gfsi_master_follow_waive(f, predecessor);
+    }
+
+    if ((rc != 0 && rc != GFS_ENOENT) || predecessor != 0) {
         return true;
     }
 

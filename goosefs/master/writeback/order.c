@@ -60,6 +60,8 @@ bool gfsi_master_order_holds_up(struct gfsi_master_follow *f, struct gfsi_master
         return false;
     }
 
+    gfsi_master_follow_waive(f, predecessor);
+
     /* In a steady stream of files some always rest. They would starve a file that keeps changing, and a delete that waits for
      * one temporary file after another. */
     is_overdue |= work->kind == GFSI_WORK_DELETE &&

@@ -183,6 +183,7 @@ bool gfsi_master_follow_holds(struct gfsi_master_follow *f, struct gfsi_master_v
     struct gfsi_master_dirty *row = find(f, keys[0], now_ms);
 
     if (row == NULL || row->first_version != 0 || !is_overdue(f, row, now_ms) ||
+        (inode.edit_of != 0 && gfsi_master_budget_wait_ms(f, inode_id) > 0) ||
         (step != NULL && step->state != GFSI_STEP_CHOSEN && step->state != GFSI_STEP_PAUSES)) {
         return false;
     }
@@ -219,7 +220,8 @@ bool gfsi_master_follow_needs_copy(struct gfsi_master_follow *f,
     const struct gfsi_master_dirty *row = find(f, keys[0], now_ms);
 
     return (step != NULL && step->needs_copy) ||
-           (row != NULL && row->copy_ms != 0 && is_overdue(f, row, now_ms));
+           (row != NULL && row->copy_ms != 0 && is_overdue(f, row, now_ms) &&
+            gfsi_master_budget_wait_ms(f, inode->id) == 0);
 }
 
 /* ---- the rest ------------------------------------------------------------------------------- */

@@ -146,6 +146,15 @@ struct gfsi_master_ordering {
     int64_t chain_ms; /* when a step last ended beside such a file */
 };
 
+#define GFSI_DEBTS_MAX 4096
+
+/* What the repeated uploads of a file have cost (upload_budget.c). */
+struct gfsi_master_debt {
+    uint64_t inode_id;
+    int64_t paid_ms; /* when they are paid for */
+    int64_t due_ms;  /* when the next one may begin */
+};
+
 #define GFSI_LATE_DELETES 4096
 
 /* Until when unanswered deletes may arrive (late_deletes.c). */
@@ -180,6 +189,7 @@ struct gfsi_master_follow {
     uint64_t beside; /* steps that the journal knows nothing of, so far */
     struct gfsi_master_metadata_steps metadata;
     struct gfsi_master_ordering ordering;
+    struct gfsi_master_debt debts[GFSI_DEBTS_MAX];
     char conflict[GFS_ERR_TEXT_MAX]; /* the last one */
     struct gfsi_master_outage outages[GFSI_OUTAGES_MAX];
     struct gfsi_master_cut_off cut_off[GFSI_CUT_OFF_MAX];
@@ -282,6 +292,15 @@ bool gfsi_master_order_holds_up(struct gfsi_master_follow *f, struct gfsi_master
 /* For the next second, the change waits for no earlier one. */
 void gfsi_master_order_exempt(struct gfsi_master_follow *f, uint64_t inode_id);
 bool gfsi_master_order_is_exempt(struct gfsi_master_follow *f, uint64_t inode_id);
+
+/* ---- upload_budget.c -------------------------------------------------------------------------- */
+
+/* Under the mutex: the step has succeeded. */
+void gfsi_master_budget_charge(struct gfsi_master_follow *f, const struct gfsi_master_step *step);
+/* Under the mutex: for how long an edit of the file is not uploaded. */
+int64_t gfsi_master_budget_wait_ms(struct gfsi_master_follow *f, uint64_t inode_id);
+/* Without the mutex: whether the work is such an upload. */
+bool gfsi_master_budget_defers(struct gfsi_master_follow *f, const struct gfsi_master_work *work);
 
 /* ---- pauses.c; under the mutex ---------------------------------------------------------------- */
 

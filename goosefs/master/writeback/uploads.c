@@ -145,6 +145,10 @@ int gfsi_master_follow_uploads(struct gfsi_master_follow *f, struct gfsi_master_
                                struct gfs_arena *arena,
                                Goosefs__V1__WorkerHeartbeatResponse *response)
 {
+    if (beat->short_of_room) {
+        gfsi_master_follow_waive_all(f); /* only uploaded files can be evicted */
+    }
+
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     const int64_t now_ms = gfsi_master_now_ms();
     struct gfsi_master_step *step;
@@ -334,6 +338,8 @@ void gfsi_master_uploads_record(struct gfsi_master_follow *f)
 
 int gfsi_master_follow_wanted(struct gfsi_master_follow *f, uint64_t inode_id)
 {
+    gfsi_master_follow_waive(f, inode_id);
+
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
     int64_t soon_ms = gfsi_master_now_ms() + WANTED_MS;

@@ -122,9 +122,15 @@ static int describe(struct gfsi_master_follow *f, struct gfsi_master_view *view,
 
     pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
     const struct gfsi_master_step *step = gfsi_master_steps_find(f, inode_id);
+    const int64_t wait_ms = work.is_edit ? gfsi_master_budget_wait_ms(f, inode_id) : 0;
 
     if (step != NULL && step->state == GFSI_STEP_UPLOADS) {
         describe_upload(f, step, out);
+    } else if (wait_ms > 0) {
+        snprintf(out, GFS_ERR_TEXT_MAX,
+                 "it has been uploaded often for its size: the next upload begins in %" PRId64
+                 " s, or with 'goosefs fs persist'",
+                 wait_ms / 1000 + 1);
     } else if (step == NULL && f->term != 0 && work.kind != GFSI_WORK_WAITS &&
                !gfsi_master_has_turn(f, mount.id, &work)) {
         gfs_str_copy(out, GFS_ERR_TEXT_MAX,
@@ -252,7 +258,8 @@ static bool is_stalled(void *arg, struct gfsi_master_view *view,
     }
 
     return at->mark <= f->rested && gfsi_master_view_work(view, inode->id, &work) == 0 &&
-           (work.kind == GFSI_WORK_WAITS || gfsi_master_view_predecessor(view, inode->id) != 0);
+           (work.kind == GFSI_WORK_WAITS || gfsi_master_view_predecessor(view, inode->id) != 0 ||
+            (work.is_edit && gfsi_master_budget_wait_ms(f, inode->id) > 0));
 }
 
 static uint64_t damaged_holder(void *arg, uint64_t inode_id, uint64_t writer)
