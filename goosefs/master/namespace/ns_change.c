@@ -176,7 +176,7 @@ static int make(struct gfsi_master_view *tx, const struct gfsi_master_inode *dir
     set_kind(&inode, entry);
     inode.version_id = entry->directory ? 0 : gfsi_master_version_id("", 0, 0, id);
     rc = entry->special != 0 ? 0 : gfsi_master_tx_mark(tx, id, &mark);
-    rc = rc != 0 ? rc : gfsi_master_tx_arrive(tx, &inode, 0);
+    rc = rc != 0 ? rc : gfsi_master_tx_arrive(tx, &inode, GFSI_ORDER_IS_NAMED);
     rc = rc != 0 ? rc : gfsi_master_tx_put_new(tx, &inode);
     *out_id = id;
     return rc != 0 || entry->link.len == 0 ? rc : gfsi_master_tx_set_link(tx, id, &entry->link);
@@ -271,16 +271,16 @@ static int is_within(struct gfsi_master_view *tx, uint64_t id, uint64_t dir)
     return id == dir;
 }
 
-/* Puts an inode, which has been cut, under another name. `replaces`: another inode has had that. */
+/* Puts an inode, which has been cut, under another name. `done`: as for gfsi_master_tx_order_change. */
 static int put_under(struct gfsi_master_view *tx, struct gfsi_master_inode *inode, uint64_t dir,
-                     struct gfsi_master_str name, int64_t time_ms, bool replaces)
+                     struct gfsi_master_str name, int64_t time_ms, uint32_t done)
 {
     int rc;
 
     inode->parent_id = dir;
     inode->name = name;
     inode->ctime_ms = time_ms;
-    rc = gfsi_master_tx_arrive(tx, inode, replaces ? GFSI_ORDER_IS_OVERWRITE : 0);
+    rc = gfsi_master_tx_arrive(tx, inode, done);
     rc = rc != 0 ? rc : gfsi_master_tx_paste(tx, inode);
     return rc != 0 || (inode->flags & GFSI_LINK) == 0
                ? rc
@@ -376,6 +376,13 @@ static int check_rename(struct gfsi_master_view *tx, const Goosefs__V1__RenameEn
     return check_target(tx, entry, r);
 }
 
+/* A file that the leader sets aside keeps its place in the order, so what has waited for it goes on waiting. */
+static uint32_t done_by_rename(const Goosefs__V1__RenameEntry *entry, bool replaces)
+{
+    return entry->inode_id != 0 ? 0
+                                : GFSI_ORDER_IS_NAMED | (replaces ? GFSI_ORDER_IS_OVERWRITE : 0);
+}
+
 /* It has one name, and one object. */
 static bool is_plain_file(const struct gfsi_master_inode *inode)
 {
@@ -417,13 +424,15 @@ int64_t gfsi_master_apply_rename(struct gfsi_master_view *tx, const Goosefs__V1_
         rc = rc != 0 ? rc : gfsi_master_tx_cut(tx, to);
         rc = rc != 0 ? rc
                      : put_under(tx, to, keeps ? r.to_dir.id : r.from_dir.id,
-                                 name_of(keeps ? &entry->keep_as : &entry->name), time_ms, !keeps);
+                                 name_of(keeps ? &entry->keep_as : &entry->name), time_ms,
+                                 done_by_rename(entry, !keeps));
     } else if (r.replaces) {
         rc = rc != 0 ? rc : gfsi_master_tx_remove_name(tx, to, time_ms);
     }
 
     rc = rc != 0 ? rc
-                 : put_under(tx, from, r.to_dir.id, name_of(&entry->to_name), time_ms, r.replaces);
+                 : put_under(tx, from, r.to_dir.id, name_of(&entry->to_name), time_ms,
+                             done_by_rename(entry, r.replaces));
     rc = rc != 0 ? rc : gfsi_master_tx_touch(tx, r.from_dir.id, entry->exchange ? 0 : -1, time_ms);
     rc =
         rc != 0 ? rc : gfsi_master_tx_touch(tx, r.to_dir.id, r.replaces && !keeps ? 0 : 1, time_ms);

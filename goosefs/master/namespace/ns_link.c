@@ -397,7 +397,7 @@ static int hand_over(struct gfsi_master_view *tx, struct gfsi_master_inode *inod
     inode->ctime_ms = time_ms;
     inode->parent_id = gfsi_master_from_be64(name.bytes);
     inode->name = (struct gfsi_master_str){(const char *)name.bytes + 8, name.len - 8};
-    rc = gfsi_master_tx_arrive(tx, inode, GFSI_ORDER_IS_LINKED);
+    rc = gfsi_master_tx_arrive(tx, inode, GFSI_ORDER_IS_NAMED | GFSI_ORDER_IS_LINKED);
     rc = rc != 0 ? rc : gfsi_master_tx_paste(tx, inode);
     inode->name = (struct gfsi_master_str){"", 0};
     return rc;

@@ -475,7 +475,7 @@ int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode 
 {
     const int rc = arrive(tx, inode);
 
-    done |= GFSI_ORDER_IS_NAMED | ((inode->flags & GFSI_ABSENT) == 0 ? GFSI_ORDER_IS_OVERWRITE : 0);
+    done |= (inode->flags & GFSI_ABSENT) == 0 ? GFSI_ORDER_IS_OVERWRITE : 0;
     return rc != 0 ? rc : gfsi_master_tx_order_change(tx, inode, done);
 }
 

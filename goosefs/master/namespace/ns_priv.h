@@ -382,10 +382,10 @@ struct gfsi_master_work {
     uint64_t writer;                      /* who has written it last, and may have it open */
     uint64_t length;                      /* of the file */
     uint64_t
-        share; /* whose it is: the same number for the same user on the same client; 0: removed */
-    bool unfinished; /* UPLOAD: its writer has truncated it, and is gone */
-    bool
-        is_edit; /* UPLOAD: the file has the bytes of an earlier version, with additions or changes */
+        share;   /* whose it is: the same number for the same user on the same client; 0: removed */
+    bool synced; /* UPLOAD: by a program, in this version or one that it continues */
+    bool unfinished;     /* UPLOAD: its writer has truncated it, and is gone */
+    bool is_edit;        /* UPLOAD: the file continues an earlier version */
     bool replaces_other; /* UPLOAD: the object at `to` is another file's */
     bool too_long;       /* WAITS, because a rename has made its path longer than GFSI_PATH_MAX */
     size_t n_workers;

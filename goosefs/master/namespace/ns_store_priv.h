@@ -262,7 +262,7 @@ void gfsi_master_expect_inode(const struct gfsi_master_inode *inode,
 /* An inode leaves its name: for another one, or for good. Changes its flags, not its record. */
 int gfsi_master_tx_leave(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
                          bool removed);
-/* An inode has got a name. Changes its flags and its mark, which it must have, but not its record. `done`: further flags for
+/* An inode has got a name. Changes its flags and its mark, which it must have, but not its record. `done`: as for
  * gfsi_master_tx_order_change. */
 int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
                           uint32_t done);

@@ -336,6 +336,7 @@ static int plan(struct gfsi_master_view *view, uint64_t id, struct gfsi_master_w
     work->renaming = (mark.flags & GFSI_MARK_RENAMING) != 0;
     work->copying = (mark.flags & GFSI_MARK_COPYING) != 0;
     work->unfinished = (mark.flags & GFSI_MARK_UNFINISHED) != 0;
+    work->synced = (mark.flags & GFSI_MARK_SYNCED) != 0;
     work->replaces_other = (mark.flags & GFSI_MARK_REPLACES) != 0;
     work->expected = mark.expected;
     work->writer = mark.writer;

@@ -9,6 +9,7 @@
 #include "writeback/steps_priv.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -49,9 +50,22 @@ void gfsi_master_follow_conflict(struct gfsi_master_follow *f, char out[GFS_ERR_
     memcpy(out, f->conflict, sizeof(f->conflict));
 }
 
+/* Counts a conflict, and keeps its text for operators. */
+__attribute__((format(printf, 2, 3))) static void
+count_conflict(const struct gfsi_master_step *step, const char *format, ...)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&step->follow->mutex);
+    va_list arguments;
+
+    gfs_metric_add(step->follow->m->count.conflicts, 1);
+    va_start(arguments, format);
+    vsnprintf(step->follow->conflict, sizeof(step->follow->conflict), format, arguments);
+    va_end(arguments);
+}
+
 /* Logged and counted once for each conflict. */
-static void tell(struct gfs_master *m, const struct gfsi_master_step *step, const char *path,
-                 const char *found, const char *what)
+static void tell(const struct gfsi_master_step *step, const char *path, const char *found,
+                 const char *what)
 {
     if (*found == '\0') { /* it may have been a master that died before it said so */
         gfs_info(GFSI_LOG, "the origin no longer has what was changed here",
@@ -60,15 +74,11 @@ static void tell(struct gfs_master *m, const struct gfsi_master_step *step, cons
         return;
     }
 
-    gfs_metric_add(m->count.conflicts, 1);
     gfs_warn(GFSI_LOG, "somebody else has changed at the origin what was changed here",
              "inode=%" PRIu64 " path=%s expected=%s found=%s then=%s", step->work.inode_id,
              GFS_Q(path), GFS_Q(shown(step->work.expected.version)), GFS_Q(shown(found)), what);
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&step->follow->mutex);
-
-    snprintf(step->follow->conflict, sizeof(step->follow->conflict),
-             "%.200s was changed here and by somebody else at the origin: %.250s", path, what);
+    count_conflict(step, "%.200s was changed here and by somebody else at the origin: %.250s", path,
+                   what);
 }
 
 /* "model.pt" becomes "model.pt.conflict-20260102T030405Z-1f". A long name loses bytes before that, whole characters
@@ -125,6 +135,9 @@ static int step_aside(struct gfsi_master_job *job, char to[GFSI_NAME_MAX + 1])
     struct gfsi_master_flight flight = GFSI_FLIGHT_INIT;
     struct gfsi_master_inode inode;
     char name[GFSI_NAME_MAX + 1] = "";
+
+    gfsi_master_step_abort_upload(job, step->work.to); /* its parts are bound to the name */
+
     int rc = gfsi_master_view_open(m->ns, &view, &step->err);
 
     rc = rc != 0 ? rc
@@ -170,7 +183,6 @@ static int step_aside(struct gfsi_master_job *job, char to[GFSI_NAME_MAX + 1])
 
 int gfsi_master_conflict(struct gfsi_master_job *job, const char *found)
 {
-    struct gfs_master *m = job->m;
     struct gfsi_master_step *step = job->step;
     const char *expected = step->work.expected.version;
     char name[GFSI_NAME_MAX + 1];
@@ -178,7 +190,7 @@ int gfsi_master_conflict(struct gfsi_master_job *job, const char *found)
 
     if (step->policy == GFSI_FAIL || (!step->looks && step->policy != GFSI_OVERWRITE)) {
         if (step->looks && step->failures == 1) {
-            tell(m, step, step->work.to, found, "it waits for an operator");
+            tell(step, step->work.to, found, "it waits for an operator");
         }
 
         return gfs_err_set(&step->err,
@@ -189,44 +201,34 @@ int gfsi_master_conflict(struct gfsi_master_job *job, const char *found)
     }
 
     if (step->policy == GFSI_OVERWRITE || *found == '\0') {
-        tell(m, step, step->work.to, found,
+        tell(step, step->work.to, found,
              *found != '\0' ? "the other one is replaced" : "it is written there again");
         return 0;
     }
 
-    gfsi_master_step_abort_upload(job, step->work.to); /* its parts are bound to the name */
     rc = step_aside(job, name);
     if (rc == 0) {
-        tell(m, step, step->work.to, found, name);
+        tell(step, step->work.to, found, name);
     }
 
     return rc != 0 ? rc : GFS_EABORTED;
 }
 
-int gfsi_master_conflict_unfinished(struct gfsi_master_job *job)
+int gfsi_master_conflict_fall_back(struct gfsi_master_job *job, const char *why)
 {
-    struct gfsi_master_step *step = job->step;
+    const struct gfsi_master_step *step = job->step;
     char name[GFSI_NAME_MAX + 1];
-
-    gfsi_master_step_abort_upload(job, step->work.to);
-
     const int rc = step_aside(job, name);
 
     if (rc != 0) {
         return rc;
     }
 
-    gfs_metric_add(job->m->count.conflicts, 1);
-    gfs_warn(GFSI_LOG, "a lost writer's unfinished file is kept beside the earlier version",
-             "inode=%" PRIu64 " path=%s kept=%s", step->work.inode_id, GFS_Q(step->work.to),
-             GFS_Q(name));
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&step->follow->mutex);
-
-    snprintf(step->follow->conflict, sizeof(step->follow->conflict),
-             "%.150s keeps its earlier version, because its writer was lost before it had closed "
-             "the file: the unfinished one is %.250s",
-             step->work.to, name);
+    gfs_warn(GFSI_LOG, "a name shows the origin's version again, and its file is kept beside it",
+             "inode=%" PRIu64 " path=%s kept=%s why=%s", step->work.inode_id, GFS_Q(step->work.to),
+             GFS_Q(name), GFS_Q(why));
+    count_conflict(step, "%.150s keeps its earlier version, because %s: the newer one is %.250s",
+                   step->work.to, why, name);
     return GFS_EABORTED;
 }
 
@@ -269,7 +271,7 @@ int gfsi_master_conflict_below(struct gfsi_master_job *job, char *path, size_t s
     }
 
     conflict_name((struct gfsi_master_str){slash + 1, strlen(slash + 1)}, ++step->conflicts, name);
-    tell(job->m, step, path, found, name);
+    tell(step, path, found, name);
     return len + strlen(name) < size
                ? gfs_str_copy(path + len, size - len, name)
                : gfs_err_set(job->err, GFS_ENAMETOOLONG, "%s has no other name", path);
@@ -279,24 +281,18 @@ void gfsi_master_conflict_uncopied(struct gfsi_master_job *job, const char *path
 {
     struct gfsi_master_step *step = job->step;
 
-    gfs_metric_add(job->m->count.conflicts, 1);
     gfs_warn(GFSI_LOG, "an object can't be copied, and stays behind when its directory is renamed",
              "path=%s to=%s error=%s", GFS_Q(path), GFS_Q(step->work.to),
              GFS_Q(gfs_err_text(job->err, rc)));
-
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&step->follow->mutex);
-
-    snprintf(step->follow->conflict, sizeof(step->follow->conflict),
-             "%.200s keeps its old path, because the origin can't copy it: %.240s", path,
-             gfs_err_text(job->err, rc));
+    count_conflict(step, "%.200s keeps its old path, because the origin can't copy it: %.240s",
+                   path, gfs_err_text(job->err, rc));
 }
 
 bool gfsi_master_conflict_keeps(struct gfsi_master_job *job, const char *found)
 {
     struct gfsi_master_step *step = job->step;
 
-    tell(job->m, step, step->work.from, found,
-         step->policy == GFSI_OVERWRITE ? "deleted" : "it stays");
+    tell(step, step->work.from, found, step->policy == GFSI_OVERWRITE ? "deleted" : "it stays");
     step->stays = step->policy != GFSI_OVERWRITE;
     return step->stays;
 }

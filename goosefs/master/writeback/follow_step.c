@@ -132,11 +132,24 @@ static int delete (struct gfsi_master_job *job)
     return rc == GFS_ENOTEMPTY || gfsi_master_is_gone(rc) ? 0 : rc;
 }
 
+/* Why the file must not replace an object, or NULL. A lost file that was synced stays in place: its program relies on those bytes,
+ * and must get an error instead of older ones. */
+static const char *why_unfit(const struct gfsi_master_step *step)
+{
+    if (step->work.unfinished) {
+        return "its writer was lost before it had closed the file";
+    }
+
+    return step->told_lost && !step->work.synced
+               ? "the workers have lost bytes that were never synced"
+               : NULL;
+}
+
 /* Former writes of this name may have come since, or come now: what is there is theirs then, and no conflict. */
 static bool knows_what_is_there(const struct gfsi_master_step *step)
 {
     return step->work.expected.known && step->work.expected.n_writes <= 1 && !step->looks &&
-           !step->work.inherited && !step->work.unfinished;
+           !step->work.inherited && why_unfit(step) == NULL;
 }
 
 /* A lost history may have uploaded the file, and the workers have dropped it since. 1: step->version is that of its object. */
@@ -187,13 +200,13 @@ static int expect(struct gfsi_master_job *job)
         return rc;
     }
 
-    if (rc == 1 && step->work.unfinished) {
-        return gfsi_master_conflict_unfinished(job);
-    }
-
     gfs_str_copy(step->expected, sizeof(step->expected), now.version);
     if (rc == 1) {
         rc = has_arrived(job, &now);
+        if (rc == 0 && why_unfit(step) != NULL) {
+            return gfsi_master_conflict_fall_back(job, why_unfit(step));
+        }
+
         rc = rc != 0 ? rc : gfsi_master_is_expected(job, step->work.to, &now);
     } else {
         rc = gfsi_master_has_version(e, "");

@@ -53,8 +53,9 @@ void gfsi_master_conflict_lost(struct gfsi_master_job *job);
 /* A directory that readers don't see is where the step would put a file. 0: it held nothing, and is gone. ABORTED, or
  * another error: as above. */
 int gfsi_master_conflict_directory(struct gfsi_master_job *job);
-/* The step would replace an object with an unfinished file, which gets another name instead. ABORTED, or another error. */
-int gfsi_master_conflict_unfinished(struct gfsi_master_job *job);
+/* The step's file must not replace the object under its name, and gets another name. `why`: a clause of at most 70 bytes.
+ * ABORTED, or another error. */
+int gfsi_master_conflict_fall_back(struct gfsi_master_job *job, const char *why);
 
 /* An object of a directory that moves can't be copied, for the error `rc`, and stays. Tells the operator. */
 void gfsi_master_conflict_uncopied(struct gfsi_master_job *job, const char *path, int rc);

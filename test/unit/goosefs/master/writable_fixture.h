@@ -108,6 +108,7 @@ class Editor
         bool opened = false;
         bool left = false;
         bool changed = false;
+        bool synced = false;
     };
     Reply WriteProgress(uint64_t id, uint64_t writer, Progress p)
     {
@@ -127,6 +128,7 @@ class Editor
         q.opened = p.opened;
         q.left = p.left;
         q.changed = p.changed;
+        q.synced = p.synced;
         q.proof = proof;
         return Call("WriteProgress", q);
     }

@@ -120,6 +120,69 @@ TEST_F(Ordered, what_a_lost_writer_leaves_of_a_truncated_file_is_kept_beside_the
                     .contains("old keeps its earlier version"));
 }
 
+// /m/old is written anew, and its only worker loses the bytes.
+class LostReplacement : public Ordered
+{
+  protected:
+    void Replace(bool synced)
+    {
+        Beat(1);
+        id = Id("/m/old");
+
+        const Reply opened = edit.OpenWrite(id, 7, true);
+        ASSERT_EQ(opened.code, 0) << opened.text;
+        const uint64_t writer = opened.As<Goosefs__V1__OpenWriteResponse>()->write->writer;
+
+        ASSERT_EQ(
+            edit.WriteProgress(id, writer, {.length = 9, .closes = true, .synced = synced}).code,
+            0);
+    }
+
+    // Answers the worker's tasks, and returns how many it has had so far.
+    int FailUploads()
+    {
+        Jump(1000);
+        for (const Task &task : Tasks(1)) {
+            Report(task, "", GFS_ESTALE, "no such file");
+            last_path = task.path;
+            failures_++;
+        }
+        return failures_;
+    }
+
+    uint64_t id = 0;
+    std::string last_path;
+
+  private:
+    int failures_ = 0;
+};
+
+TEST_F(LostReplacement, an_unsynced_one_gives_way_to_the_object_and_still_holds_up_its_marker)
+{
+    ASSERT_NO_FATAL_FAILURE(Replace(false));
+    WriteFile(dir, "_SUCCESS", "");
+    ASSERT_TRUE(Eventually([&] { return FailUploads() >= 3; }));
+
+    ASSERT_TRUE(last_path.starts_with("old.conflict-")) << last_path;
+    EXPECT_EQ(Id("/m/" + last_path), id);
+    EXPECT_FALSE(IsBehind("/m/old"));
+    EXPECT_EQ(Stat("/m/old").As<Goosefs__V1__GetStatusResponse>()->info->length, 5u);
+    EXPECT_EQ(Content("_SUCCESS"), "-");
+
+    ASSERT_EQ(edit.Remove(dir, last_path).code, 0);
+    ASSERT_TRUE(SavesAll());
+    EXPECT_EQ(Content("old"), "12345");
+    EXPECT_EQ(Content("_SUCCESS"), "");
+}
+
+TEST_F(LostReplacement, a_synced_one_keeps_its_name)
+{
+    ASSERT_NO_FATAL_FAILURE(Replace(true));
+    ASSERT_TRUE(Eventually([&] { return FailUploads() >= 3; }));
+
+    EXPECT_EQ(Id("/m/old"), id);
+}
+
 TEST_F(Ordered, a_job_that_is_restarted_writes_its_unfinished_file_under_the_same_name)
 {
     Beat(1);
