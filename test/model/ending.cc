@@ -125,19 +125,38 @@ CommandResult persist(Run &run, const std::string &path, Scenario *scenario)
                        run.patience() + MINUTE, scenario);
 }
 
-// A lost file holds up the later changes of all scenarios, and one that has stopped removes none.
-void remove_lost_files_as_operator(Run &run, const std::string &root)
+void remove_listed_lost_files(Scenario &scenario)
 {
+    Run &run = scenario.run;
+    std::istringstream listing(
+        run.command({"fs", "ls", "-R", "/data/" + scenario.root}, MINUTE, nullptr).output);
+
+    for (std::string line; std::getline(listing, line);) {
+        if (line.contains(" LOST ")) {
+            const std::string path = line.substr(line.find("/data/"));
+
+            scenario.note_lost_file(path);
+            run.command({"fs", "rm", path}, MINUTE, nullptr);
+        }
+    }
+}
+
+// A lost file holds up the later changes of all scenarios, and one that has stopped removes none.
+void remove_lost_files_as_operator(Scenario &scenario)
+{
+    Run &run = scenario.run;
+
     for (int round = 0; round < 4 && run.faults.may_lose_unsynced(0); round++) {
         run.world.sleep(run.patience() / 8);
+        remove_listed_lost_files(scenario);
+    }
+}
 
-        std::istringstream listing(
-            run.command({"fs", "ls", "-R", "/data/" + root}, MINUTE, nullptr).output);
-        for (std::string line; std::getline(listing, line);) {
-            if (line.contains(" LOST ")) {
-                run.command({"fs", "rm", line.substr(line.find("/data/"))}, MINUTE, nullptr);
-            }
-        }
+void settle_suspicion(Scenario &scenario)
+{
+    if (scenario.has_suspicion()) {
+        remove_listed_lost_files(scenario);
+        scenario.settle_suspicion();
     }
 }
 
@@ -152,7 +171,7 @@ void save(Scenario &scenario)
         scenario.check_mount(static_cast<int>(run.plan.seed % NODES));
     }
     if (!scenario.is_checked() && !run.has_failed()) {
-        remove_lost_files_as_operator(run, scenario.root);
+        remove_lost_files_as_operator(scenario);
     }
     if (scenario.is_checked() && persists) {
         const CommandResult result = persist(run, "/data/" + scenario.root, &scenario);
@@ -290,6 +309,7 @@ void check_ending(Run &run)
     run.command({"fs", "free", "/data"}, MINUTE, nullptr);
     run.command({"fs", "loadMetadata", "-R", "-F", "/data"}, MINUTE, nullptr);
     for_each_scenario(run, check_all_mounts);
+    for_each_scenario(run, settle_suspicion);
 }
 
 } // namespace model

@@ -31,7 +31,7 @@ void Run::report(const std::string &name, const std::string &message)
     if (has_failed()) {
         return;
     }
-    if (known_.contains(name)) {
+    if (is_known_fault(name)) {
         record(text("known fault ", name, ": ", message.substr(0, message.find('\n'))));
         if (shown_.insert(name).second) {
             outcome.known.append(name + "\n");
@@ -41,6 +41,11 @@ void Run::report(const std::string &name, const std::string &message)
     record("violation " + name);
     outcome.violation.append(name);
     outcome.message.append(text(message, "\nFaults:\n", faults.describe()));
+}
+
+bool Run::is_known_fault(const std::string &name) const
+{
+    return known_.contains(name);
 }
 
 bool Run::has_failed() const

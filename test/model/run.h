@@ -24,6 +24,7 @@ class Run
     std::string record(const std::string &line);
     void report(const std::string &name, const std::string &message);
     [[nodiscard]] bool has_failed() const;
+    [[nodiscard]] bool is_known_fault(const std::string &name) const;
 
     // Makes a call of the world that has to return once the faults have ended.
     void watch(const std::string &call, const Scenario *scenario,

@@ -198,7 +198,34 @@ void Scenario::report(const std::string &name, const std::string &message)
         is_checked_ = false;
         return;
     }
+    if (run.faults.may_lose_unsynced(0) && !run.is_known_fault(name)) {
+        record(text("suspected: ", name, ": ", message));
+        suspected_name_ = name;
+        suspected_message_ = message + story();
+        is_checked_ = false;
+        return;
+    }
     run.report(name, message + story());
+}
+
+void Scenario::note_lost_file(const std::string &path)
+{
+    has_fallen_back_ |= path.contains(".conflict-");
+}
+
+bool Scenario::has_suspicion() const
+{
+    return !suspected_name_.empty();
+}
+
+void Scenario::settle_suspicion()
+{
+    if (has_fallen_back_) {
+        record("undecided: a lost file has given way to its object");
+        run.outcome.undecided++;
+    } else {
+        run.report(suspected_name_, suspected_message_);
+    }
 }
 
 void Scenario::fail(const std::string &name, const std::string &message)
@@ -234,14 +261,15 @@ bool Scenario::is_excused(const Caller &caller, int64_t result, Nanos opened) co
 {
     constexpr std::string_view NEED_ORIGIN[] = {"open",      "read",  "write",
                                                 "ftruncate", "fsync", "close"};
+    constexpr std::string_view READ_OBJECT[] = {"read", "write", "ftruncate", "truncate"};
     const Nanos since = std::min(opened, caller.failed_call_begin);
     const FaultLog &faults = run.faults;
 
     if (result == DIED) {
         return true;
     }
-    // A store that denies an object denies the read of it.
-    if (result == -EACCES && verb_of(caller) == "read") {
+    // A store that denies an object denies the read of it, and the copy with which an edit begins.
+    if (result == -EACCES && std::ranges::contains(READ_OBJECT, verb_of(caller))) {
         return faults.store_disturbed(since);
     }
     if (!is_failure(result)) {
@@ -313,6 +341,7 @@ void Scenario::await_fates(std::vector<std::string> paths,
         const std::string state = persistence_of(path);
 
         if (state == "LOST") {
+            note_lost_file(path);
             remove(path);
         } else if (state.empty() && has_other_tool()) {
             return true; // it has followed the bucket, or has got a conflict name

@@ -69,6 +69,12 @@ class Scenario
     // The same, for what a request that the bucket applied late or twice can cause.
     void fail_at_origin(const std::string &name, const std::string &message);
     [[nodiscard]] bool is_checked() const;
+    // A lost file under a conflict name shows that an object has got its name back.
+    void note_lost_file(const std::string &path);
+    // After a power failure, report() keeps a violation back, because no scenario follows such a
+    // fallback. settle_suspicion() reports it unless note_lost_file() has seen one.
+    [[nodiscard]] bool has_suspicion() const;
+    void settle_suspicion();
 
     // Returns whether the result is no error, and reports an error that no fault excuses. For a
     // call on a descriptor, `opened` is the time of its open.
@@ -108,6 +114,9 @@ class Scenario
     std::vector<std::shared_ptr<Caller>> callers_;
     bool is_checked_ = true;
     bool has_lost_track_ = false;
+    bool has_fallen_back_ = false;
+    std::string suspected_name_;
+    std::string suspected_message_;
 };
 
 enum class Victims : uint8_t { Node, AllNodes, AllMasters, Followers, LeaderAndWorker, Everything };

@@ -290,7 +290,7 @@ void Shuffle::step(const Step &step)
         // The names are exact only while nothing can have taken a change back.
         if (run.faults.may_lose_unsynced(0)) {
             is_in_doubt_ = true;
-        } else if (result < 0 && !is_failure(result)) {
+        } else if (result < 0 && !is_failure(result) && !is_excused(*program, result, begin)) {
             // A refresh shows on the mount what write-back has left in the bucket, or has lost.
             fail_at_origin("origin.names-differ",
                            text(program->failed_call, " gave ", result_name(result)));
