@@ -5,6 +5,7 @@
 #include <gfs/base/clock.h>
 
 #include "namespace/order_priv.h"
+#include "replication/inventory_priv.h"
 #include "writers/contention_priv.h"
 
 #define EXEMPT_MS 1000 /* callers poll five times as often */
@@ -40,6 +41,20 @@ static bool is_resting(struct gfsi_master_follow *f, struct gfsi_master_view *vi
     return gfsi_master_steps_find(f, id) == NULL; /* the begin of a step renews the mark */
 }
 
+/* Its upload can only fail, and the name then falls back to the object. That must not wait for another lost file. */
+static bool is_lost_replacement(struct gfsi_master_follow *f, struct gfsi_master_view *view,
+                                const struct gfsi_master_work *work)
+{
+    struct gfsi_master_holders at;
+    struct gfsi_master_inode inode;
+
+    return work->kind == GFSI_WORK_UPLOAD && !work->synced && *work->expected.version != '\0' &&
+           gfsi_master_view_inode(view, work->inode_id, &inode) == 0 &&
+           gfsi_master_view_holders(view, work->inode_id, &at) == 0 &&
+           gfsi_master_inventory_judge(f->m->inventory, gfsi_master_view_index(view), &inode,
+                                       &at) == GFSI_LOSS_FINAL;
+}
+
 bool gfsi_master_order_holds_up(struct gfsi_master_follow *f, struct gfsi_master_view *view,
                                 const struct gfsi_master_work *work, bool is_overdue)
 {
@@ -56,7 +71,8 @@ bool gfsi_master_order_holds_up(struct gfsi_master_follow *f, struct gfsi_master
 
     const uint64_t predecessor = gfsi_master_view_predecessor(view, work->inode_id);
 
-    if (predecessor == 0 || gfsi_master_order_is_exempt(f, work->inode_id)) {
+    if (predecessor == 0 || gfsi_master_order_is_exempt(f, work->inode_id) ||
+        is_lost_replacement(f, view, work)) {
         return false;
     }
 

@@ -175,6 +175,23 @@ TEST_F(LostReplacement, an_unsynced_one_gives_way_to_the_object_and_still_holds_
     EXPECT_EQ(Content("_SUCCESS"), "");
 }
 
+TEST_F(LostReplacement, it_does_not_wait_for_an_earlier_lost_file)
+{
+    wiped = 1;
+    Beat(1);
+    WriteFile(dir, "shard", "bytes");
+    ASSERT_NO_FATAL_FAILURE(Replace(false));
+
+    EXPECT_TRUE(Eventually([&] {
+        FailUploads();
+
+        const Reply status = Stat("/m/old");
+
+        return status.code == 0 && status.As<Goosefs__V1__GetStatusResponse>()->info->length == 5;
+    }));
+    EXPECT_TRUE(IsBehind("/m/shard"));
+}
+
 TEST_F(LostReplacement, a_synced_one_keeps_its_name)
 {
     ASSERT_NO_FATAL_FAILURE(Replace(true));
