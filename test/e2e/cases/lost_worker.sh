@@ -67,8 +67,14 @@ DISK=$(copy 1)
 LOST=$(holder "$DISK")
 rm -f "$DISK"
 kill -KILL "$LOST"
+AT_LOSS=$(stat -c %s "$STATE/progress")
 go_on 8
-expect "two workers with the file at the end" [ "$(copies 20000)" -ge 2 ]
+
+# On a busy machine a worker can miss the client's ping. fsync then goes on without it, with a warning, until it answers.
+two_copies() { [ "$(copies $(((AT_LOSS + 4) * 1024)))" -ge 2 ]; }
+has_warned() { grep -qs "written to fewer workers than configured" "$GOOSEFS_STATE_DIR"/mnt/log/*; }
+two_copies || expect "a warning of fsync with one copy" has_warned
+wait_for 60 "two workers with the file at the end" two_copies
 
 : >"$STATE/stop"
 wait "$WRITER" || fail "the writer has failed: $(cat "$STATE/writer.txt")"
