@@ -11,8 +11,11 @@ expect "the listing" goosefs fs loadMetadata /
 rmdir "$MNT/probed"
 wait_for 40 "no leftover of a probe in a removed directory" has_objects "answered cut gateway renamed"
 
+declare -A BEGAN # seconds, by key: before its request was sent
+
 # remove KEY FAULT
 remove() {
+    BEGAN[$1]=$SECONDS
     mock "{\"faults\": [{\"operation\": \"DeleteObject\", \"key\": \"$1\", \"applied\": false, $2}]}"
     rm "$MNT/$1"
     wait_for 40 "the repeated delete of $1" has_body "$1" None
@@ -22,13 +25,26 @@ remove cut '"cut": "before"'
 remove gateway '"status": 504'
 
 mock '{"faults": [{"operation": "CopyObject", "key": "target", "applied": false, "cut": "before"}]}'
+BEGAN[renamed]=$SECONDS
 mv "$MNT/renamed" "$MNT/target"
 wait_for 40 "the repeated rename" has_objects target
 
 printf new | tee "$MNT"/{cut,gateway,answered,renamed} >/dev/null
 wait_for 20 "the name whose delete was refused" has_body answered new
-refuse goosefs fs persist --timeout 3s /
-expect "no upload that a late request could hit" has_objects "answered target"
-expect "the uploads in the end" goosefs fs persist --timeout 2m /
+
+have_all_arrived() {
+    local key missing=0
+    for key in cut gateway renamed; do
+        if has_body "$key" new; then
+            echo "$key $((SECONDS - BEGAN[$key]))" >>"$STATE/arrivals"
+        else
+            missing=1
+        fi
+    done
+    return $missing
+}
+wait_for 120 "the uploads in the end" have_all_arrived
+expect "no upload that a late request could hit" test -z "$(awk '$2 < 30' "$STATE/arrivals")"
+expect "the end of write-back" goosefs fs persist --timeout 2m /
 expect "all objects" has_objects "answered cut gateway renamed target"
 expect "an end" goosefs down --volumes
