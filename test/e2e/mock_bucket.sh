@@ -48,3 +48,7 @@ has_objects() { # has_objects "KEY...": the bucket has just these, and directory
 has_failed() { # has_failed PATH: an attempt to write it back has failed
     grep -qs "is tried again.* path=$1 " "$STATE"/node/mnt/log/*master*.log
 }
+
+delete_waits() { # delete_waits KEY: the object outlasts a request to save everything
+    ! goosefs fs persist --timeout 2s / && ! has_body "$1" None
+}

@@ -33,7 +33,7 @@ refused() { # refused PATH PATTERN
 }
 wait_for 60 "persist to name the refused delete" refused /denied "/denied/a is to be deleted still: "
 expect "a removal that has to wait for the refused one" rmdir "$MNT/denied"
-wait_for 60 "persist to name the cause of that wait" refused / "/denied is to be deleted still: another change fails: "
+wait_for 60 "persist to name the cause of that wait" refused / "/denied is to be deleted still: it waits for a change of "
 mock '{"set": {"deny": []}}'
 expect "the delete in the end" goosefs fs persist --timeout 2m /
 expect "an end" goosefs down --volumes

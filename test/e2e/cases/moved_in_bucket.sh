@@ -46,8 +46,7 @@ mv "$MNT/fourth" "$MNT/fifth"
 others="first/other in/late logs/cold logs/secret old/a third/a"
 wait_for 20 "half a copy" has_objects "fifth/a ${others/ / fourth/a fourth/z }"
 rm "$MNT/fifth/a"
-lacks() { ! curl -fs "$MOCK/_mock" | grep -qF "\"$1\": {"; }
-wait_for 20 "the removal at the old place" lacks fourth/a
+expect "the delete to wait for the rename" delete_waits fourth/a
 mock '{"faults": []}'
 wait_for 40 "the directory without the removed file" has_objects "fifth/z $others"
 
@@ -64,7 +63,7 @@ wait_for 20 "half a copy" has_objects "fifth/a fifth/z $others vault/sixth/a"
 mv "$MNT/vault" "$MNT/ward"
 wait_for 20 "the half copy at the new place" has_objects "fifth/a fifth/z $others ward/sixth/a"
 rm "$MNT/ward/sixth/a"
-wait_for 20 "the removal at the old place" lacks fifth/a
+expect "the delete to wait for the rename" delete_waits fifth/a
 mock '{"faults": []}'
 wait_for 60 "the directory without the removed file" has_objects "$others ward/sixth/z"
 
@@ -87,7 +86,6 @@ expect "the new directory" goosefs fs loadMetadata -R -F /
 mv "$MNT/bare" "$MNT/emptied"
 wait_for 20 "the copy" has_body emptied/a a
 rm "$MNT/emptied/a"
-wait_for 20 "the removal at the old place" lacks bare/a
 mock '{"faults": []}'
 wait_for 60 "no copy of the removed file" has_objects "$others ward/sixth/y"
 

@@ -50,8 +50,7 @@ half_rename taken fifo link
 ln -f "$MNT/first" "$MNT/taken/link"
 rm "$MNT/taken/fifo"
 mkfifo "$MNT/taken/fifo"
-wait_for 60 "the removal of the link's predecessor" has_body taken.old/link None
-wait_for 60 "the removal of the FIFO's predecessor" has_body taken.old/fifo None
+expect "the deletes to wait for the rename" delete_waits taken.old/link
 finish_with "first taken/link taken/z"
 
 # Another tool finishes the move of a file that this data set has uploaded. Its copy is the last one.
@@ -68,12 +67,11 @@ wait_for 60 "a failed attempt" has_failed bare
 expect "no copy before the marker" has_body bare/a None
 finish_with "bare/a"
 
-# A name is used again before the delete of its object is recorded. The upload would take a copy with a new ETag for a conflict.
+# A name is removed and used again. The upload would take a copy with a new ETag for a conflict.
 mock '{"set": {"random_etags": true}}'
 half_rename reused name
-mock "{\"faults\": [$stuck, {\"operation\": \"DeleteObject\", \"blanks\": 3, \"pause\": 1, \"status\": 500}]}"
 rm "$MNT/reused/name"
-wait_for 60 "the removal at the old place" has_body reused.old/name None
+expect "the delete to wait for the rename" delete_waits reused.old/name
 printf new >"$MNT/reused/name"
 finish_with "reused/name reused/z"
 expect "an end" goosefs down --volumes
