@@ -106,14 +106,6 @@ static uint64_t before(struct gfsi_master_view *view, uint64_t id)
     return closed != 0 ? closed : find_reopened(view, &order);
 }
 
-/* What `id` waits for first, or 0. */
-static uint64_t next_in_line(struct gfsi_master_view *view, uint64_t id)
-{
-    uint64_t blocker = 0;
-
-    return gfsi_master_find_blocker(view, id, &blocker) == 1 ? blocker : before(view, id);
-}
-
 /* The removed directory in which the origin has `id`, or 0. */
 static uint64_t removed_parent(struct gfsi_master_view *view, uint64_t id)
 {
@@ -129,20 +121,26 @@ static uint64_t removed_parent(struct gfsi_master_view *view, uint64_t id)
     return gfsi_master_view_inode(view, parent, &inode) == GFS_ENOENT ? parent : 0;
 }
 
-/* Whether `first` waits for `id`. A removed directory names one blocker at a time, but waits for all that is in it. */
-static bool waits_for(struct gfsi_master_view *view, uint64_t first, uint64_t id)
+/* Whether `id` blocks `first`, or something that `first` waits for. A change that the line reaches by the order alone does not:
+ * that circle has to open at its blocker. A removed directory names one blocker at a time, but waits for all that is in it. */
+static bool is_in_the_way(struct gfsi_master_view *view, uint64_t first, uint64_t id)
 {
-    uint64_t line[LINE_MAX_LENGTH] = {first};
-    size_t n = 1;
+    uint64_t blockers[LINE_MAX_LENGTH];
+    uint64_t at = first;
+    size_t n = 0;
 
-    while (n < LINE_MAX_LENGTH && (line[n] = next_in_line(view, line[n - 1])) != 0) {
-        n++;
+    for (int i = 0; i < LINE_MAX_LENGTH && at != 0; i++) {
+        if (gfsi_master_find_blocker(view, at, &blockers[n]) == 1) {
+            at = blockers[n++];
+        } else {
+            at = before(view, at);
+        }
     }
 
     for (struct gfsi_master_ascent up = {0, 0};
-         n > 1 && id != 0 && !gfsi_master_ascent_loops(&up, id); id = removed_parent(view, id)) {
+         n > 0 && id != 0 && !gfsi_master_ascent_loops(&up, id); id = removed_parent(view, id)) {
         for (size_t i = 0; i < n; i++) {
-            if (line[i] == id) {
+            if (blockers[i] == id) {
                 return true;
             }
         }
@@ -161,7 +159,7 @@ uint64_t gfsi_master_view_predecessor(struct gfsi_master_view *view, uint64_t id
         return GFSI_ORDER_UNKNOWN;
     }
 
-    return predecessor != 0 && !waits_for(view, predecessor, id) ? predecessor : 0;
+    return predecessor != 0 && !is_in_the_way(view, predecessor, id) ? predecessor : 0;
 }
 
 uint64_t gfsi_master_view_link_predecessor(struct gfsi_master_view *view, uint32_t mount_id,

@@ -302,6 +302,23 @@ TEST_F(Order, deletes_that_are_in_the_way_of_their_successor_go_first)
     EXPECT_EQ(Ready(), (Names{"delete from=out/a", "delete from=out/b"}));
 }
 
+TEST_F(Order, a_pointer_that_such_a_delete_waits_for_still_follows_its_data)
+{
+    const auto replace_pointer = [this] {
+        Save("latest.tmp");
+        Do(Rename(root_, "latest.tmp", root_, "latest"));
+    };
+
+    replace_pointer();
+    Save("a", {}, Do(Create(root_, "directory", DIRECTORY_KIND)));
+    Do(Remove(root_, "old"));
+    Do(Rename(root_, "directory", root_, "old"));
+    Save("shard");
+    replace_pointer();
+
+    EXPECT_EQ(Ready(), (Names{"delete from=old", "upload to=shard"}));
+}
+
 TEST_F(Order, only_a_truncation_that_no_program_has_finished_is_unfinished)
 {
     const auto is_unfinished_after = [this](const std::string &name, const Report &report) {
