@@ -28,6 +28,8 @@ noise 9 $((72 << 20)) >"$STATE/model"
 patch() { printf patched | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; }
 objects() { find "$ORIGIN/data/hbase" -path '*/.goosefs-spill/*' -type f -print -quit | grep -q .; }
 no_objects() { ! objects; }
+# A worker that comes back too late for the end of the file keeps its copy, and so its objects, for a minute after the upload.
+await_no_objects() { wait_for 180 "$1" no_objects; }
 
 exec 7>"$STATE/mnt/checkpoint.tmp"
 expect "twice the cache" head -c 48M "$STATE/model" >&7
@@ -51,7 +53,7 @@ exec 7>&-
 mv "$STATE/mnt/checkpoint.tmp" "$STATE/mnt/checkpoint"
 expect "an upload" timeout 120 goosefs fs persist /
 expect "the checkpoint in the bucket" cmp "$STATE/model" "$ORIGIN/data/hbase/checkpoint"
-wait_for 60 "the end of the temporary objects" no_objects
+await_no_objects "the end of the temporary objects"
 
 before=$(worker_total goosefs_worker_written_bytes_total)
 echo appended >>"$STATE/model"
@@ -67,7 +69,7 @@ expect "reads of the snapshot" cmp "$STATE/model" <(dd if="$STATE/mnt/checkpoint
 exec 7>&-
 expect "another upload" timeout 120 goosefs fs persist /
 expect "the append in the bucket" cmp "$STATE/model" "$ORIGIN/data/hbase/checkpoint"
-wait_for 60 "the end of its temporary objects" no_objects
+await_no_objects "the end of its temporary objects"
 
 before=$(worker_total goosefs_worker_ufs_read_bytes_total)
 expect "small reads through the full cache" cmp "$STATE/model" <(dd if="$STATE/mnt/checkpoint" iflag=direct bs=64k status=none)
