@@ -90,7 +90,7 @@ gfs_test(controller_webhook_test
     DEPS gfs_controller_webhook gfs_pki gfs_dep_curl gfs_dep_json)
 gfs_fuzzer(webhook_review_fuzz DEPS gfs_controller_webhook gfs_dep_json)
 gfs_test(controller_masters_test
-    SOURCES masters/loads_test.cc masters/mounts_test.cc
+    SOURCES masters/loads_test.cc masters/mounts_test.cc masters/unsaved_test.cc
     DEPS gfs_controller_masters gfs_rpc_tls gfs_proto_goosefs)
 gfs_fuzzer(manifest_fuzz DEPS gfs_controller)
 gfs_fuzzer(hadoop_fuzz DEPS gfs_controller)

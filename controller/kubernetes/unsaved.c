@@ -104,11 +104,12 @@ void gfsi_kube_check_reports(struct gfs_unsaved *unsaved, size_t ready_workers)
     }
 }
 
+/* A runtime that is deleted has lost its claim by now, so the freeze stops no pod. */
 static void ask(struct gfsi_kube_round *r, struct gfs_unsaved *out)
 {
     const size_t workers = count_ready(r, GFS_ROLE_WORKER);
 
-    gfs_masters_unsaved(r->masters, out);
+    gfs_masters_unsaved(r->masters, gfsi_kube_deleting(r->runtime), out);
     gfsi_kube_check_reports(out, workers);
     if (out->known) {
         r->kept->last_answer = *out;

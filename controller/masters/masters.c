@@ -97,6 +97,7 @@ static bool ask_unsaved(struct gfs_client *masters, bool estimate, struct gfs_un
     out->bytes = answer->bytes;
     gfs_status_origins(answer->error, out->error, sizeof(out->error));
     gfs_status_origins(answer->conflict, out->conflict, sizeof(out->conflict));
+    out->lost = answer->lost + answer->stranded;
     out->kept = answer->kept;
     out->open = answer->open;
     gfs_str_copy(out->kept_path, sizeof(out->kept_path), answer->kept_path);
@@ -109,12 +110,61 @@ static bool ask_unsaved(struct gfs_client *masters, bool estimate, struct gfs_un
     return true;
 }
 
+static int ask_freeze(struct gfs_client *masters, bool thaw, struct gfs_err *err)
+{
+    Goosefs__V1__FreezeRequest request = GOOSEFS__V1__FREEZE_REQUEST__INIT;
+    Goosefs__V1__FreezeResponse *answer auto_answer = NULL;
+
+    request.thaw = thaw;
+    return gfs_client_freeze(masters, &request, &answer, in(ASK_NS), err);
+}
+
+void gfs_masters_thaw(struct gfs_client *masters)
+{
+    (void)ask_freeze(masters, true, NULL);
+}
+
+static bool needs_operator(const struct gfs_unsaved *unsaved)
+{
+    return unsaved->changes > 0 && (unsaved->kept > 0 || unsaved->orphans > 0 ||
+                                    unsaved->lost > 0 || unsaved->error[0] != '\0');
+}
+
+/* *out has an estimate from before the freeze, whose "nothing" does not count. */
+static void ask_frozen(struct gfs_client *masters, struct gfs_unsaved *out)
+{
+    struct gfs_err err = GFS_ERR_INIT;
+    const int rc = ask_freeze(masters, false, &err);
+
+    if (rc == 0 && ask_unsaved(masters, false, out)) {
+        return;
+    }
+
+    out->known = out->changes > 0;
+    if (rc == GFS_ENOSPC) {
+        gfs_str_copy(out->error, sizeof(out->error), gfs_err_text(&err, rc));
+    }
+}
+
 /* The exact answer recalls delegations, which takes too long if a holder has died. The estimate counts each as a change. */
-void gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out)
+void gfs_masters_unsaved(struct gfs_client *masters, bool freezes, struct gfs_unsaved *out)
 {
     *out = (struct gfs_unsaved){0};
-    if (ask_unsaved(masters, true, out) && out->changes > 0) {
+    if (!ask_unsaved(masters, true, out)) {
+        return;
+    }
+
+    const bool is_stuck = needs_operator(out);
+
+    if (freezes && !is_stuck) {
+        ask_frozen(masters, out);
+    } else if (out->changes > 0) {
         ask_unsaved(masters, false, out);
+    }
+
+    if (freezes && is_stuck) {
+        gfs_masters_thaw(masters);
+        out->known = out->changes > 0;
     }
 }
 

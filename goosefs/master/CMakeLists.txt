@@ -7,7 +7,7 @@ gfs_component(master_ns
             namespace/ns_timeline_end.c namespace/ns_tx.c
             namespace/ns_version.c namespace/ns_view.c namespace/ns_walk.c namespace/ns_work.c namespace/unsaved_dirs.c
             namespace/ns_deleted.c namespace/ns_depth.c namespace/ns_holes.c namespace/ns_dates.c namespace/ns_differs.c namespace/ns_metadata.c
-            namespace/ns_removed.c namespace/ns_batch.c namespace/ns_delegation.c namespace/ns_entry_dirs.c
+            namespace/ns_removed.c namespace/ns_batch.c namespace/ns_delegation.c namespace/ns_entry_dirs.c namespace/ns_freeze.c
             namespace/ns_order.c namespace/ns_predecessor.c
     DEPS gfs_base gfs_proto_goosefs
     PRIVATE_DEPS gfs_ticket gfs_dep_lmdb gfs_dep_zlib)
@@ -44,7 +44,7 @@ gfs_component(master
             service/mount_service.c service/mount_users.c service/obsolete.c service/orphans_service.c service/permit.c
             service/persist_service.c service/pins.c service/policy.c service/progress_service.c service/quorum_service.c
             service/removed.c service/request.c service/restore.c service/trial_service.c service/ttl.c service/ttl_end.c
-            service/unsaved_service.c service/walks.c service/worker_service.c service/write_service.c service/xattr_service.c
+            service/freeze_service.c service/unsaved_service.c service/walks.c service/worker_service.c service/write_service.c service/xattr_service.c
             service/leases/delegation_recall.c service/leases/delegation_recovery.c service/leases/delegation_service.c
             service/leases/holdoff.c service/leases/lease_changes.c service/leases/lease_service.c service/leases/lease_thread.c
             service/loads/load_job.c service/loads/load_list.c service/loads/load_pinned.c service/loads/load_place.c
@@ -74,7 +74,7 @@ gfs_test(master_ns_test
             namespace/ns_walk_test.cc namespace/ns_work_test.cc
             namespace/ns_batch_test.cc namespace/ns_deleted_test.cc namespace/ns_depth_test.cc
             namespace/ns_forced_close_test.cc namespace/ns_holes_test.cc namespace/ns_removed_test.cc
-            namespace/ns_dates_test.cc namespace/ns_order_test.cc
+            namespace/ns_dates_test.cc namespace/ns_freeze_test.cc namespace/ns_order_test.cc
     DEPS gfs_master_ns gfs_ticket gfs_dep_lmdb)
 target_link_options(master_ns_test PRIVATE -Wl,--wrap=calloc)
 
@@ -91,7 +91,7 @@ gfs_test(master_test
             registry/placement_test.cc registry/registry_test.cc registry/zones_test.cc
             replication/inventory_test.cc replication/replicator_test.cc replication/retention_test.cc
             service/change_service_test.cc service/cpu_budget_test.cc service/decommission_service_test.cc
-            service/fs_service_test.cc service/mount_amend_test.cc service/obsolete_test.cc service/permit_test.cc
+            service/freeze_test.cc service/fs_service_test.cc service/mount_amend_test.cc service/obsolete_test.cc service/permit_test.cc
             service/ttl_test.cc service/worker_service_test.cc service/write_service_test.cc service/write_type_test.cc
             service/loads/load_pinned_test.cc service/loads/load_service_test.cc
             writeback/conflict_test.cc writeback/fair_test.cc writeback/follow_test.cc writeback/inside_follow.c

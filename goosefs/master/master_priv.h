@@ -141,7 +141,8 @@ struct gfs_master {
     atomic_bool making_key;              /* for read tickets */
     pthread_mutex_t key_mutex;           /* held by the thread that makes one */
     pthread_mutex_t decommission_mutex;  /* held from the check of such a request to its entries */
-    pthread_mutex_t amend_mutex;         /* ... and from reading a mount's options to their entry */
+    pthread_mutex_t
+        amend_mutex; /* ... and from reading a mount's options to their entry; and while it is frozen */
 
     struct gfs_rpc_server *rpc;
     struct gfs_sdk_master *sdk; /* NULL: not for GooseFS's own clients */

@@ -31,6 +31,7 @@ const struct gfs_rpc_right gfsi_master_rights[] = {
     {FS "SetXattr", CALLER},
     {FS "GetXattr", CALLER},
     {FS "GetUnsaved", GFS_RPC_ADMIN},
+    {FS "Freeze", GFS_RPC_ADMIN},
     {FS "TryWrites", GFS_RPC_ADMIN},
     {FS "Persist", CALLER},
     {FS "Lock", CALLER},

@@ -338,20 +338,14 @@ int gfs_up_down(const char *state_dir, const char *name, enum gfs_up_volumes vol
                            c.n == 0 ? name : c.names);
     }
 
-    bool unmounted = false;
-    int saved = volumes == GFS_UP_REMOVE_SAVED ? gfsi_up_save(c.dir, out, &unmounted, err) : 0;
-
-    if (saved < 0 && !unmounted) {
-        return saved;
+    rc = volumes == GFS_UP_REMOVE_SAVED ? gfsi_up_save(c.dir, out, err) : 0;
+    if (rc < 0) {
+        return rc;
     }
 
     end_supervisor(c.dir);
-    rc = gfsi_up_lock(c.dir, &lock, saved < 0 ? NULL : err);
-    rc = rc < 0 ? rc : gfsi_up_stop_all(c.dir, -1, saved < 0 ? NULL : err);
-    if (saved < 0) {
-        return saved;
-    }
-
+    rc = gfsi_up_lock(c.dir, &lock, err);
+    rc = rc < 0 ? rc : gfsi_up_stop_all(c.dir, -1, err);
     rc = rc < 0 || volumes != GFS_UP_REMOVE_SAVED ? rc : gfsi_up_check_saved(c.dir, err);
     rc = rc < 0 || volumes == GFS_UP_KEEP ? rc : remove_volumes(c.dir, err);
     if (rc == 0) {

@@ -1,33 +1,29 @@
 /* What was written and the origin lacks. It would go with the caches, so `down --volumes` waits for it:
  *
- *   mounted --- the origin has everything, or somebody writes all the time ---> unmounted --- everything ---> stopped
- *      |                                                                            |                            |
- *      +--- refused: nothing has changed                    stopped, and refused ---+      the masters' last word: DIR/unsaved
+ *   running ---> frozen --- the origin has everything ---> stopped, with the masters' last word in DIR/unsaved
+ *      ^           |
+ *      +- refused -+
  */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include <gfs/base/auto.h>
 #include <gfs/base/file.h>
 #include <gfs/base/log.h>
 #include <gfs/controller/reconcile.h>
-#include <gfs/mounter/keeper_client.h>
 
 #include "up_priv.h"
 
 #define LOOK_MS 200
 #define SAY_NS  (5 * GFS_NS_PER_S)
 #define STUCK   (20 * GFS_NS_PER_S) /* without an answer, or with errors alone */
-#define BUSY    (10 * GFS_NS_PER_S) /* somebody writes all the time: then it is unmounted */
-#define OPEN                                                                                       \
-    (90 *                                                                                          \
-     GFS_NS_PER_S) /* one file is written; if its client is gone, masters close it after a minute */
-#define UNMOUNT (20 * GFS_NS_PER_S)
+/* For one open file. If its client is gone, the masters close it after a minute. */
+#define OPEN (90 * GFS_NS_PER_S)
 
 #define SETTLE_TRIES 3
 #define SETTLE_LOOKS 10
@@ -99,28 +95,38 @@ static bool may_have_orphans(const char *dir, const struct gfsi_up_processes *li
     return written;
 }
 
-/* False: no master runs. Their addresses are in the configuration of the client, which need not run. */
-static bool ask(const char *dir, struct gfs_unsaved *out)
+/* NULL: no master runs, or there is no way to ask one. Their addresses are in the configuration of the client, which need not run. */
+static struct gfs_client *connect_masters(const char *dir, const struct gfsi_up_processes *list,
+                                          bool *out_runs)
+{
+    const struct gfsi_up_process *client = NULL;
+
+    *out_runs = false;
+    for (size_t i = 0; i < list->n; i++) {
+        const struct gfsi_up_process *process = &list->items[i];
+
+        *out_runs = *out_runs || (process->role == GFSI_UP_MASTER && process->pid != 0);
+        client = process->role == GFSI_UP_CLIENT ? process : client;
+    }
+
+    return *out_runs && client != NULL ? gfsi_up_masters(dir, client) : NULL;
+}
+
+/* False: no master runs. */
+static bool ask(const char *dir, bool freezes, struct gfs_unsaved *out)
 {
     struct gfsi_up_processes list gfsi_auto_up_processes = {0};
-    const struct gfsi_up_process *client = NULL;
     bool runs = false;
 
     *out = (struct gfs_unsaved){0};
     if (gfsi_up_list(dir, &list, NULL) < 0) {
         return false;
     }
-    for (size_t i = 0; i < list.n; i++) {
-        const struct gfsi_up_process *process = &list.items[i];
 
-        runs = runs || (process->role == GFSI_UP_MASTER && process->pid != 0);
-        client = process->role == GFSI_UP_CLIENT ? process : client;
-    }
-
-    struct gfs_client *masters = runs && client != NULL ? gfsi_up_masters(dir, client) : NULL;
+    struct gfs_client *masters = connect_masters(dir, &list, &runs);
 
     if (masters != NULL) {
-        gfs_masters_unsaved(masters, out);
+        gfs_masters_unsaved(masters, freezes, out);
     }
     if (out->known && out->changes == 0 && may_have_orphans(dir, &list, out)) {
         out->known = false;
@@ -131,12 +137,25 @@ static bool ask(const char *dir, struct gfs_unsaved *out)
     return runs;
 }
 
+static void thaw(const char *dir)
+{
+    struct gfsi_up_processes list gfsi_auto_up_processes = {0};
+    bool runs = false;
+    struct gfs_client *masters =
+        gfsi_up_list(dir, &list, NULL) == 0 ? connect_masters(dir, &list, &runs) : NULL;
+
+    if (masters != NULL) {
+        gfs_masters_thaw(masters);
+    }
+    gfs_client_free(masters);
+}
+
 /* For a read-only data set whose journal alone has changes. */
-static int note_if_unsaved(const char *dir, struct gfs_err *err)
+static int note_if_unsaved(const char *dir, bool freezes, struct gfs_err *err)
 {
     struct gfs_unsaved now;
 
-    return !has_note(dir) && ask(dir, &now) && now.known && now.changes > 0
+    return !has_note(dir) && ask(dir, freezes, &now) && now.known && now.changes > 0
                ? gfsi_up_note_unsaved(dir, true, err)
                : 0;
 }
@@ -147,13 +166,13 @@ void gfsi_up_settle(const char *dir)
     struct gfs_unsaved now = {0};
     struct gfs_err err = GFS_ERR_INIT;
 
-    if (note_if_unsaved(dir, &err) < 0) {
+    if (note_if_unsaved(dir, false, &err) < 0) {
         gfs_warn("up", "the origin lacks changes, and `down --volumes` will not know", "error=%s",
                  GFS_Q(err.text));
     }
 
     for (int tries = 0; tries < SETTLE_TRIES && !now.known && has_note(dir);) {
-        if (!ask(dir, &now)) {
+        if (!ask(dir, false, &now)) {
             return;
         }
         if (!now.known && now.checking && gfs_clock_mono() < deadline) {
@@ -165,7 +184,7 @@ void gfsi_up_settle(const char *dir)
     /* Attributes rest for seconds, and follow at once when somebody asks. */
     for (int i = 0; i < SETTLE_LOOKS && now.known && now.changes > 0 && now.bytes == 0; i++) {
         poll(NULL, 0, LOOK_MS);
-        ask(dir, &now);
+        ask(dir, false, &now);
     }
     if (now.known && now.changes == 0) {
         remove_note(dir, UNSAVED);
@@ -178,18 +197,16 @@ void gfsi_up_settle(const char *dir)
 struct wait {
     const char *dir;
     FILE *out;
-    bool mounted;
-    int64_t began, said;
-    int64_t moved;  /* when the origin took something last, or could have */
-    int64_t opened; /* since when the same file is the first that is written */
-    struct gfs_unsaved before;
+    int64_t said;
+    int64_t moved;             /* when the origin took something last, or could have */
+    int64_t opened;            /* since when the same file is the first that is written */
+    struct gfs_unsaved before; /* with the lowest counts since the last answer without an error */
 };
 
-static int refuse(const struct wait *w, const char *why, struct gfs_err *err)
+static int refuse(const char *why, const char *outcome, struct gfs_err *err)
 {
     return gfs_err_set(err, GFS_EPRECONDITION, "%.380s. %s: --discard-unsaved gives them up", why,
-                       w->mounted ? "They would be lost with the caches"
-                                  : "It is stopped, and 'goosefs up' goes on with them");
+                       outcome);
 }
 
 static void describe(const struct gfs_unsaved *now, char out[GFS_ERR_TEXT_MAX])
@@ -207,14 +224,22 @@ static void note_progress(struct wait *w, const struct gfs_unsaved *now, int64_t
     if (!now->known) { /* that says nothing of the files */
         return;
     }
-    if (now->error[0] == '\0' || now->changes < w->before.changes || now->bytes < w->before.bytes) {
-        w->moved = time;
-    }
     if (now->open == 0 || strcmp(now->open_path, w->before.open_path) != 0) {
         w->opened = time;
     }
 
+    /* While something fails nothing is frozen, and the ups and downs of a steady writer are no progress. */
+    const bool fails = now->error[0] != '\0' && w->before.known;
+    const uint64_t changes = fails ? MIN(now->changes, w->before.changes) : now->changes;
+    const uint64_t bytes = fails ? MIN(now->bytes, w->before.bytes) : now->bytes;
+
+    if (!fails || changes < w->before.changes || bytes < w->before.bytes) {
+        w->moved = time;
+    }
+
     w->before = *now;
+    w->before.changes = changes;
+    w->before.bytes = bytes;
 }
 
 /* 1: there is nothing to wait for any more, 0: later, or refused. */
@@ -223,7 +248,7 @@ static int look(struct wait *w, struct gfs_err *err)
     struct gfs_unsaved now;
     char text[GFS_ERR_TEXT_MAX];
 
-    if (!ask(w->dir, &now)) {
+    if (!ask(w->dir, true, &now)) {
         return gfs_err_set(
             err, GFS_EPRECONDITION,
             "it was stopped while its origin lacked changes. 'goosefs up' goes on with "
@@ -239,14 +264,12 @@ static int look(struct wait *w, struct gfs_err *err)
     describe(&now, text);
     if (!now.known) {
         snprintf(text, sizeof(text), "%s",
-                 now.checking ? "a worker has not reported its written files"
-                              : "no master says whether the origin has all changes");
+                 now.checking           ? "a worker has not reported its written files"
+                 : now.error[0] != '\0' ? now.error
+                                        : "no master says whether the origin has all changes");
     }
     if (now.kept > 0 || now.orphans > 0 || time - w->moved > STUCK || time - w->opened > OPEN) {
-        return refuse(w, text, err);
-    }
-    if (w->mounted && time - w->began > BUSY && time - w->opened < BUSY && time == w->moved) {
-        return 1;
+        return refuse(text, "They would be lost with the caches", err);
     }
     if (time - w->said > SAY_NS) {
         fprintf(w->out, "%s: waiting\n", now.known || now.checking ? text : "no master answers");
@@ -257,16 +280,10 @@ static int look(struct wait *w, struct gfs_err *err)
     return 0;
 }
 
-static int wait_until_saved(const char *dir, bool mounted, FILE *out, struct gfs_err *err)
+static int wait_until_saved(const char *dir, FILE *out, struct gfs_err *err)
 {
     const int64_t now = gfs_clock_mono();
-    struct wait w = {.dir = dir,
-                     .out = out,
-                     .mounted = mounted,
-                     .began = now,
-                     .said = now,
-                     .moved = now,
-                     .opened = now};
+    struct wait w = {.dir = dir, .out = out, .said = now, .moved = now, .opened = now};
     int rc = 0;
 
     while ((rc = look(&w, err)) == 0) {
@@ -276,65 +293,22 @@ static int wait_until_saved(const char *dir, bool mounted, FILE *out, struct gfs
     return rc < 0 ? rc : 0;
 }
 
-/* ---- unmounting ---- */
-
-struct ids {
-    char (*items)[GFS_KEEPER_ID_MAX + 1];
-    size_t n;
-};
-
-static bool add_id(void *arg, const struct gfs_keeper_info *info)
+int gfsi_up_save(const char *dir, FILE *out, struct gfs_err *err)
 {
-    struct ids *ids = arg;
+    int rc = note_if_unsaved(dir, true, err);
 
-    snprintf(ids->items[ids->n++], sizeof(ids->items[0]), "%s", info->id);
-    return ids->n < GFS_KEEPER_MOUNTS_MAX;
-}
-
-/* Files that are open stay so until the keeper ends. What fails here, the keeper does then. */
-static void unmount_all(const char *dir)
-{
-    const int64_t deadline = gfs_clock_mono() + UNMOUNT;
-    struct ids ids = {.items = calloc(GFS_KEEPER_MOUNTS_MAX, sizeof(ids.items[0]))};
-    struct gfs_keeper_client *keeper = NULL;
-    char socket[GFSI_UP_PATH_MAX];
-
-    gfsi_up_path(socket, "%s/keeper.sock", dir);
-    if (ids.items != NULL && gfs_keeper_client_connect(socket, deadline, &keeper, NULL) == 0) {
-        gfs_keeper_client_list(keeper, deadline, add_id, &ids, NULL);
-    }
-    for (size_t i = 0; i < ids.n; i++) {
-        gfs_keeper_client_unmount(keeper, ids.items[i], GFS_KEEPER_LAZY, deadline, NULL);
-    }
-
-    gfs_keeper_client_free(keeper);
-    free(ids.items);
-}
-
-int gfsi_up_save(const char *dir, FILE *out, bool *out_unmounted, struct gfs_err *err)
-{
-    int rc = note_if_unsaved(dir, err);
-
-    if (rc < 0 || !has_note(dir)) {
-        return rc;
-    }
-
-    rc = wait_until_saved(dir, true, out, err);
+    rc = rc < 0 || !has_note(dir) ? rc : wait_until_saved(dir, out, err);
     if (rc < 0) {
-        return rc;
+        thaw(dir);
     }
 
-    unmount_all(dir);
-    *out_unmounted = true;
-    return wait_until_saved(dir, false, out, err);
+    return rc;
 }
 
 int gfsi_up_check_saved(const char *dir, struct gfs_err *err)
 {
-    const struct wait stopped = {.dir = dir};
-
     return !has_note(dir)
                ? 0
-               : refuse(&stopped, "something was written while it stopped, and the origin lacks it",
-                        err);
+               : refuse("something was written while it stopped, and the origin lacks it",
+                        "It is stopped, and 'goosefs up' goes on with them", err);
 }

@@ -121,10 +121,9 @@ struct gfs_client *gfsi_up_masters(const char *dir, const struct gfsi_up_process
 int gfsi_up_note_unsaved(const char *dir, bool writable, struct gfs_err *err);
 /* When nothing but the masters runs any more: forgets the note if the origin has everything. */
 void gfsi_up_settle(const char *dir);
-/* Waits until the origin has everything, or for a moment if somebody writes all the time. Then unmounts the data set
- * and waits for the rest. GFS_EPRECONDITION: the origin does not get it, or nobody knows. If *out_unmounted is
- * false then, nothing has changed. */
-int gfsi_up_save(const char *dir, FILE *out, bool *out_unmounted, struct gfs_err *err);
+/* Freezes the data set, and waits until the origin has everything. GFS_EPRECONDITION: the origin does not get it, or that is
+ * not known. After any error the data set goes on as before. */
+int gfsi_up_save(const char *dir, FILE *out, struct gfs_err *err);
 /* Once all is stopped. GFS_EPRECONDITION: the note is still there. */
 int gfsi_up_check_saved(const char *dir, struct gfs_err *err);
 

@@ -25,7 +25,7 @@ int __wrap_gfs_masters_mount(struct gfs_client *masters, const struct gfs_datase
 int __wrap_gfsi_kube_masters_hand_over(struct gfsi_kube_round *r);
 int __wrap_gfs_masters_load(struct gfs_client *masters, struct gfs_err *err);
 void __wrap_gfs_masters_compare(struct gfs_client *masters, struct gfs_comparison *out);
-void __wrap_gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out);
+void __wrap_gfs_masters_unsaved(struct gfs_client *masters, bool freezes, struct gfs_unsaved *out);
 int __real_gfs_client_call(struct gfs_client *masters, enum gfs_client_method method,
                            const ProtobufCMessage *message, ProtobufCMessage **out,
                            int64_t deadline, struct gfs_err *err);
@@ -135,15 +135,15 @@ int __wrap_gfs_masters_load(struct gfs_client *masters, struct gfs_err *err)
     return 0;
 }
 
-/* One more byte in the file GFS_ASKED for each. */
-void __wrap_gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out)
+/* One more byte in the file GFS_ASKED for each: '!' with a freeze, else '?'. */
+void __wrap_gfs_masters_unsaved(struct gfs_client *masters, bool freezes, struct gfs_unsaved *out)
 {
     const char *name = getenv("GFS_ASKED");
     FILE *file = name != NULL ? fopen(name, "ae") : NULL;
 
     *out = masters != NULL ? unsaved() : (struct gfs_unsaved){0};
     if (file != NULL) {
-        fputc('?', file);
+        fputc(freezes ? '!' : '?', file);
         fclose(file);
     }
 }

@@ -16,6 +16,7 @@
 #include <gfs/base/log.h>
 
 #include "namespace/delegation_priv.h"
+#include "namespace/freeze_priv.h"
 #include "namespace/timeline_end_priv.h"
 
 /* It may be writable from now on, or no more. */
@@ -66,13 +67,19 @@ static int64_t change_written(struct gfsi_master_view *tx, const Goosefs__V1__Jo
     }
 }
 
-static int64_t change(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *entry)
+/* The leader has looked before it proposed the entry, but a delegation or a freeze may have begun since. 1, 0 or IO. */
+static int has_to_wait(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *entry)
 {
     uint64_t delegation;
     uint64_t dir;
-    /* The leader has looked before it proposed the entry, but a delegation may have begun since. */
-    int rc =
-        tx->batch != NULL ? 0 : gfsi_master_view_delegation_in_way(tx, entry, &delegation, &dir);
+    const int rc = gfsi_master_view_delegation_in_way(tx, entry, &delegation, &dir);
+
+    return rc != 0 ? rc : gfsi_master_view_freeze_in_way(tx, entry, entry->time_ms);
+}
+
+static int64_t change(struct gfsi_master_view *tx, const Goosefs__V1__JournalEntry *entry)
+{
+    const int rc = tx->batch != NULL ? 0 : has_to_wait(tx, entry);
 
     if (rc != 0) {
         return rc < 0 ? rc : GFS_EABORTED;

@@ -5,6 +5,7 @@
 
 #include <gfs/ticket/change_log.h>
 
+#include "namespace/freeze_priv.h"
 #include "namespace/ns_store_priv.h"
 
 #define LIVE       "delegation"
@@ -223,7 +224,7 @@ int gfsi_master_view_delegation_in_way(struct gfsi_master_view *view,
         return rc < 0 ? rc : 0;
     }
 
-    /* A delegation presumes that there is no quota, and the default write type. */
+    /* A delegation presumes that there is no quota and no freeze, and the default write type. */
     bool concerns_all = false;
     if (entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_SET_XATTR) {
         const ProtobufCBinaryData *name = &entry->set_xattr->name;
@@ -231,7 +232,8 @@ int gfsi_master_view_delegation_in_way(struct gfsi_master_view *view,
         concerns_all = gfsi_master_is_write_type(
             (struct gfsi_master_str){(const char *)name->data, name->len});
     } else if (entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_SETTING) {
-        concerns_all = strcmp(entry->setting->key, GFSI_QUOTA) == 0;
+        concerns_all = strcmp(entry->setting->key, GFSI_QUOTA) == 0 ||
+                       gfsi_master_freeze_begins(entry->setting);
     }
 
     rc = concerns_all

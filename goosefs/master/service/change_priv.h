@@ -164,6 +164,11 @@ int gfsi_master_run_set_attributes(struct gfsi_master_request *r, struct gfs_err
 int gfsi_master_run_set_xattr(struct gfsi_master_request *r, struct gfs_err *err);
 int gfsi_master_run_get_xattr(struct gfsi_master_request *r, struct gfs_err *err);
 
+/* freeze_service.c. The first two take a mount's id or GFSI_FREEZE_ALL. They block, and no view may be open. */
+int gfsi_master_freeze(struct gfs_master *m, uint32_t mount_id, struct gfs_err *err);
+int gfsi_master_thaw(struct gfs_master *m, uint32_t mount_id, struct gfs_err *err);
+int gfsi_master_run_freeze(struct gfsi_master_request *r, struct gfs_err *err);
+
 /* persist_service.c */
 int gfsi_master_run_persist(struct gfsi_master_request *r, struct gfs_err *err);
 

@@ -257,6 +257,7 @@ GFSI_METHOD(set_xattr, gfsi_master_run_set_xattr, GFSI_EDIT)
 GFSI_METHOD(get_xattr, gfsi_master_run_get_xattr, GFSI_READ)
 GFSI_METHOD(try_writes, gfsi_master_run_try_writes, GFSI_CHANGE)
 GFSI_METHOD(get_unsaved, gfsi_master_run_get_unsaved, GFSI_CHANGE)
+GFSI_METHOD(freeze, gfsi_master_run_freeze, GFSI_CHANGE)
 GFSI_METHOD(persist, gfsi_master_run_persist, GFSI_EDIT)
 GFSI_METHOD(delegate, gfsi_master_run_delegate, GFSI_EDIT)
 GFSI_METHOD(batch, gfsi_master_run_batch, GFSI_EDIT)
@@ -292,6 +293,7 @@ int gfsi_master_fs_service_add(struct gfs_master *m, struct gfs_err *err)
         {"SetXattr", on_set_xattr},
         {"GetXattr", on_get_xattr},
         {"GetUnsaved", on_get_unsaved},
+        {"Freeze", on_freeze},
         {"TryWrites", on_try_writes},
         {"Persist", on_persist},
         {"Lock", on_lock},

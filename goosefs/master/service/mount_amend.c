@@ -12,10 +12,10 @@
 
 typedef Goosefs__V1__MountEntry__PropertiesEntry property;
 
-/* The mount as it is, and as it is to be. Strings are in the request, or in its arena. */
+/* The mount as it is to be. Strings are in the request, or in its arena. */
 struct amendment {
     uint32_t id;
-    Goosefs__V1__MountEntry before;
+    bool was_writable;
     Goosefs__V1__MountEntry after;
 };
 
@@ -59,21 +59,17 @@ static int merge(struct gfsi_master_request *r, const struct gfsi_master_mount *
     int rc = 0;
 
     a->id = mount->id;
-    goosefs__v1__mount_entry__init(&a->before);
-    a->before.path = gfs_arena_strdup(&r->arena, mount->path);
-    a->before.ufs_uri = gfs_arena_strdup(&r->arena, mount->uri);
-    a->before.read_only = mount->read_only;
-    a->before.writable = mount->given_writable;
-    a->before.for_all = mount->given_for_all;
-    a->before.shared = mount->shared;
-    a->before.time_ms = gfs_clock_wall_ms();
-    a->after = a->before;
+    a->was_writable = mount->given_writable && !mount->read_only;
+    goosefs__v1__mount_entry__init(&a->after);
+    a->after.path = gfs_arena_strdup(&r->arena, mount->path);
+    a->after.ufs_uri = gfs_arena_strdup(&r->arena, mount->uri);
     a->after.read_only = q->has_read_only ? q->read_only : mount->read_only;
+    a->after.writable = mount->given_writable;
+    a->after.for_all = mount->given_for_all;
     a->after.shared = q->has_shared ? q->shared : mount->shared;
-    a->before.properties = gfs_arena_alloc(&r->arena, size);
+    a->after.time_ms = gfs_clock_wall_ms();
     a->after.properties = gfs_arena_alloc(&r->arena, size);
-    if (a->before.path == NULL || a->before.ufs_uri == NULL || a->before.properties == NULL ||
-        a->after.properties == NULL) {
+    if (a->after.path == NULL || a->after.ufs_uri == NULL || a->after.properties == NULL) {
         return GFS_ENOMEM;
     }
 
@@ -81,8 +77,7 @@ static int merge(struct gfsi_master_request *r, const struct gfsi_master_mount *
         const char *value;
         const char *key = gfsi_master_next_prop(&at, &value);
 
-        rc = add_property(&r->arena, &a->before, key, value);
-        rc = rc != 0 || is_named(q, 0, key) ? rc : add_property(&r->arena, &a->after, key, value);
+        rc = is_named(q, 0, key) ? 0 : add_property(&r->arena, &a->after, key, value);
     }
 
     for (size_t i = 0; rc == 0 && i < q->n_properties; i++) {
@@ -156,23 +151,16 @@ static int check_unused(struct gfsi_master_request *r, const struct amendment *a
 static int replace(struct gfsi_master_request *r, struct amendment *a,
                    enum gfsi_master_mount_change change, struct gfs_err *err)
 {
-    const bool ends_writes =
-        a->before.writable && !a->before.read_only && (!a->after.writable || a->after.read_only);
-    int rc = ends_writes ? check_unused(r, a, change, err) : 0;
-
-    rc = rc != 0 ? rc : put(r->m, &a->after, err);
-    if (rc != 0 || !ends_writes) {
-        return rc;
+    if (!a->was_writable || (a->after.writable && !a->after.read_only)) {
+        return put(r->m, &a->after, err);
     }
 
-    /* A change may have entered the journal between the check and the entry. Then the former options come back. */
-    rc = check_unused(r, a, change, err);
-    return rc == 0 || put(r->m, &a->before, NULL) == 0
-               ? rc
-               : gfs_err_set(err, GFS_EPRECONDITION,
-                             "%s may be read-only while a file is being written there: "
-                             "make it writable again",
-                             a->after.path);
+    int rc = gfsi_master_freeze(r->m, a->id, err);
+
+    rc = rc != 0 ? rc : check_unused(r, a, change, err);
+    rc = rc != 0 ? rc : put(r->m, &a->after, err);
+    (void)gfsi_master_thaw(r->m, a->id, NULL); /* else it lapses */
+    return rc;
 }
 
 int gfsi_master_mount_update(struct gfsi_master_request *r, const Goosefs__V1__MountEntry *after,

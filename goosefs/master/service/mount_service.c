@@ -1,6 +1,6 @@
 /* Mount and Unmount. A mount is listed at its origin first, so that one that does not work is never
  * recorded; then it is proposed, and what the origin listed becomes its first content. */
-#include "service/request_priv.h"
+#include "service/change_priv.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -407,33 +407,76 @@ static int unmount_failed(const char *path, int code, struct gfs_err *err)
     }
 }
 
-/* Names the cause of a refusal. */
-static int check_unmount(struct gfsi_master_request *r, const Goosefs__V1__JournalEntry *entry,
-                         struct gfs_err *err)
+/* *out: the id of the mount that the entry is to remove. It stays 0 if only the journal can answer: it repeats the first result of
+ * a repeated call, and knows mounts that have lost their mount point. */
+static int find_unmounted(struct gfs_master *m, const Goosefs__V1__JournalEntry *entry,
+                          uint32_t *out, struct gfs_err *err)
 {
-    const char *path = entry->unmount->path;
     struct gfsi_master_view *view gfsi_master_auto_view = NULL;
     struct gfsi_master_inode point;
-    struct gfsi_master_mount nested;
     const char *rest;
     int64_t result;
-    int rc = gfsi_master_view_open(r->m->ns, &view, err);
+    const int rc = gfsi_master_view_open(m->ns, &view, err);
 
-    /* The journal answers a repeated call with its first result. */
-    if (rc != 0 ||
-        (entry->operation_id.len != 0 &&
-         gfsi_master_view_op(view, entry->operation_id.data, &result) == 0) ||
-        gfsi_master_view_resolve(view, path, &point, &rest) != 0 ||
-        (point.flags & GFSI_MOUNT_POINT) == 0) {
-        return rc;
+    if (rc == 0 &&
+        (entry->operation_id.len == 0 ||
+         gfsi_master_view_op(view, entry->operation_id.data, &result) != 0) &&
+        gfsi_master_view_resolve(view, entry->unmount->path, &point, &rest) == 0 &&
+        (point.flags & GFSI_MOUNT_POINT) != 0) {
+        *out = point.mount_id;
     }
 
-    rc = gfsi_master_mount_check_unused(r, view, point.mount_id, path, GFSI_MOUNT_UNMOUNT, err);
-    rc = rc != 0 ? rc : gfsi_master_view_nested_mount(view, point.id, &nested);
+    return rc;
+}
+
+/* Names the cause of a refusal. */
+static int check_unmount(struct gfsi_master_request *r, uint32_t mount_id, const char *path,
+                         struct gfs_err *err)
+{
+    struct gfsi_master_view *view gfsi_master_auto_view = NULL;
+    struct gfsi_master_mount mount;
+    struct gfsi_master_mount nested;
+    int rc = gfsi_master_view_open(r->m->ns, &view, err);
+
+    rc = rc != 0 ? rc : gfsi_master_view_mount(view, mount_id, &mount);
+    rc = rc != 0 ? rc
+                 : gfsi_master_mount_check_unused(r, view, mount_id, path, GFSI_MOUNT_UNMOUNT, err);
+    rc = rc != 0 ? rc : gfsi_master_view_nested_mount(view, mount.inode_id, &nested);
     return rc != 1
                ? rc
-               : gfs_err_set(err, point.id == GFSI_ROOT_ID ? GFS_ENOTEMPTY : GFS_EPRECONDITION,
+               : gfs_err_set(err,
+                             mount.inode_id == GFSI_ROOT_ID ? GFS_ENOTEMPTY : GFS_EPRECONDITION,
                              "%s has another mount below it: unmount %s first", path, nested.path);
+}
+
+static int propose_unmount(struct gfs_master *m, const Goosefs__V1__JournalEntry *entry,
+                           int64_t *out_mount_id, struct gfs_err *err)
+{
+    const int rc = gfsi_master_propose(m, entry, out_mount_id, err);
+
+    return rc != 0 ? unmount_failed(entry->unmount->path, rc, err) : 0;
+}
+
+/* The mutex keeps another request from ending this one's freeze. */
+static int remove_mount(struct gfsi_master_request *r, const Goosefs__V1__JournalEntry *entry,
+                        int64_t *out_mount_id, struct gfs_err *err)
+{
+    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&r->m->amend_mutex);
+    const char *path = entry->unmount->path;
+    uint32_t mount_id = 0;
+    int rc = find_unmounted(r->m, entry, &mount_id, err);
+
+    if (rc != 0 || mount_id == 0) {
+        return rc != 0 ? rc : propose_unmount(r->m, entry, out_mount_id, err);
+    }
+
+    /* The flush skips a mount that is behind, so it follows the check. */
+    rc = gfsi_master_freeze(r->m, mount_id, err);
+    rc = rc != 0 ? rc : check_unmount(r, mount_id, path, err);
+    rc = rc != 0 ? rc : gfsi_master_metadata_flush(r->m->follow, path, err);
+    rc = rc != 0 ? rc : propose_unmount(r->m, entry, out_mount_id, err);
+    (void)gfsi_master_thaw(r->m, mount_id, NULL); /* else it lapses */
+    return rc;
 }
 
 int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
@@ -462,16 +505,10 @@ int gfsi_master_run_unmount(struct gfsi_master_request *r, struct gfs_err *err)
         return rc;
     }
 
-    /* A delegation's log may have attributes that the origin lacks. The flush skips a mount that is behind, so it comes last. */
-    gfsi_master_delegations_make_way(r->m->delegations, &entry);
-
-    int refused = check_unmount(r, &entry, err);
-
-    refused = refused != 0 ? refused : gfsi_master_metadata_flush(r->m->follow, path, err);
-    rc = refused != 0 ? refused : gfsi_master_propose(r->m, &entry, &mount_id, err);
+    rc = remove_mount(r, &entry, &mount_id, err);
     if (rc != 0) {
         gfsi_master_follow_hurry(r->m->follow); /* what it lacks may be in the way */
-        return refused != 0 ? refused : unmount_failed(path, rc, err);
+        return rc;
     }
 
     gfsi_master_origins_drop(r->m->origins, (uint32_t)mount_id);

@@ -14,6 +14,7 @@
 #include <gfs/base/pool.h>
 
 #include "writeback/follow_priv.h"
+#include "namespace/freeze_priv.h"
 #include "namespace/journal_priv.h"
 #include "origin/refresh_priv.h"
 #include "quorum/quorum_priv.h"
@@ -217,6 +218,11 @@ int gfsi_master_request_edit(struct gfsi_master_request *r, const Goosefs__V1__J
     rc = rc != 0 ? rc : gfsi_master_delegation_guard_entry(r, &own);
     if (rc != 0) {
         return rc;
+    }
+
+    if (gfsi_master_view_freeze_in_way(r->view, entry, gfs_clock_wall_ms()) == 1) {
+        return gfs_err_set(err, GFS_EBUSY,
+                           "changes are frozen while the dataset or this mount is being removed");
     }
 
     if (entry->body_case == GOOSEFS__V1__JOURNAL_ENTRY__BODY_WRITE && entry->write->opens &&

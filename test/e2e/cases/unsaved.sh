@@ -21,6 +21,7 @@ echo precious >"$STATE/mnt/precious"
 refuse goosefs down --volumes
 expect_text "$STATE/output" "the origin lacks 1 change "
 expect "that it goes on" grep -q precious "$STATE/mnt/precious"
+expect "that it takes changes" timeout 20 mkdir "$STATE/mnt/after-the-refusal"
 expect "an end that keeps everything" goosefs down
 refuse goosefs down --volumes
 expect_text "$STATE/output" "it was stopped while its origin lacked changes"
@@ -41,9 +42,23 @@ mkdir "$STATE/mnt/d" # which is not there once the mount is gone
         i=$((i + 1))
     done
 ) 2>/dev/null &
+writer=$!
+# A command needs no mount, and a directory no worker.
+: >"$STATE/made"
+(
+    i=0
+    while GOOSEFS_CONF_DIR="$STATE/node/mnt/goosefs/default/mnt/conf" timeout 20 goosefs fs mkdir "/made-$i"; do
+        echo "$i" >>"$STATE/made"
+        i=$((i + 1))
+    done
+) >/dev/null 2>&1 &
 wait_for 20 "something written" test -s "$STATE/acknowledged"
+wait_for 20 "a directory" test -s "$STATE/made"
 expect "an end" goosefs down --volumes
-wait $! || true
+wait "$writer" $! || true
+while read -r i; do
+    expect "directory $i at the origin" test -d "$ORIGIN/made-$i"
+done <"$STATE/made"
 while read -r i; do
     expect "file $i at the origin" grep -qx "$i" "$ORIGIN/d/$i"
 done <"$STATE/acknowledged"

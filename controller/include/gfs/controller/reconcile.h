@@ -125,6 +125,7 @@ struct gfs_unsaved {
     uint64_t changes;   /* of files and names */
     uint64_t bytes;     /* that only workers have */
     uint64_t alone;     /* files that one worker has alone */
+    uint64_t lost;      /* files that no live worker has whole */
     char error[256];    /* why it is so, if something failed */
     char conflict[512]; /* the last change that met one of somebody else at the origin; "": none */
     /* Files that no origin gets by itself: they stay with the workers until somebody asks (MUST_CACHE). And

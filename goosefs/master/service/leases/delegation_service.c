@@ -7,6 +7,7 @@
 #include <gfs/ticket/change_log.h>
 #include <gfs/ticket/range.h>
 
+#include "namespace/freeze_priv.h"
 #include "namespace/journal_priv.h"
 #include "namespace/write_type_priv.h"
 #include "writeback/follow_priv.h"
@@ -60,6 +61,9 @@ static const char *find_objection(struct gfsi_master_request *r,
     }
     if (gfsi_master_restore_check(r->m->restore, NULL) != 0) {
         return "a backup is being restored";
+    }
+    if (gfsi_master_view_is_frozen(r->view, dir->mount_id, gfs_clock_wall_ms()) != 0) {
+        return "changes are frozen";
     }
     if (state.quota != 0) {
         return "the namespace has a quota";

@@ -213,6 +213,32 @@ TEST_F(KubernetesNamespace, ARuntimeIsNotDeletedOnAnOldWordOfItsDataset)
     EXPECT_EQ(cluster_->Paths(JOURNALS).size(), 3u);
 }
 
+TEST_F(KubernetesNamespace, ADataSetIsFrozenOnlyWhenNoPodHasItsClaim)
+{
+    const std::string claim = path("/api/v1/namespaces/default/persistentvolumeclaims", "hbase");
+    const auto has_asked = [&](char how) {
+        std::string asked;
+        std::ifstream(dir_ + "/asked") >> asked;
+        return asked.find(how) != std::string::npos;
+    };
+
+    Begin("0");
+    cluster_->Create("/api/v1/namespaces/default/pods", R"({"metadata":{"name":"writer"},
+        "spec":{"volumes":[{"persistentVolumeClaim":{"claimName":"hbase"}}]}})");
+    cluster_->Edit(claim, R"({"metadata":{"finalizers":["kubernetes.io/pvc-protection"]}})");
+    cluster_->Delete(path(DATASETS, "hbase"));
+    ASSERT_TRUE(Eventually([&] { return has_asked('?'); })) << picture();
+    cluster_->Delete(path(RUNTIMES, "hbase"));
+    ASSERT_TRUE(cluster_->WaitFor([&] {
+        return cluster_->Get(claim).at("metadata", "deletionTimestamp") != nullptr;
+    })) << picture();
+    EXPECT_FALSE(has_asked('!'));
+
+    cluster_->Edit(claim, R"({"metadata":{"finalizers":null}})");
+    ASSERT_TRUE(cluster_->WaitFor([&] { return cluster_->Paths(JOURNALS).empty(); })) << picture();
+    EXPECT_TRUE(has_asked('!'));
+}
+
 // The refusal of that edit advises deleting the runtime.
 TEST_F(KubernetesNamespace, ARuntimeWaitsForTheOriginAfterItsDatasetWasMadeReadOnly)
 {

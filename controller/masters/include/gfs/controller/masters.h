@@ -31,8 +31,12 @@ void gfs_masters_observe(struct gfs_client *masters, const struct gfs_dataset *d
  * answer. */
 bool gfs_masters_observe_size(struct gfs_client *masters, struct gfs_observation *seen);
 
-/* What the origins lack; not `known` when no leader answers. */
-void gfs_masters_unsaved(struct gfs_client *masters, struct gfs_unsaved *out);
+/* What the origins lack; not `known` when no leader answers. A caller that is about to delete journals or caches sets
+ * `freezes`: then the answer that nothing is missing stays true for 20 s, because new changes wait. They go on while only
+ * an operator can end the wait, since that may take changes. */
+void gfs_masters_unsaved(struct gfs_client *masters, bool freezes, struct gfs_unsaved *out);
+/* For such a caller that gives up. If it fails, the freeze lapses. */
+void gfs_masters_thaw(struct gfs_client *masters);
 
 /* Mounts an origin and lists it, so that success means that it can be read. The same origin at this
  * path already is success, another one there is replaced. The error has the origin's words. */

@@ -121,6 +121,7 @@ int gfs_client_find_master(const struct gfs_client *client, const char *address)
     X(set_xattr, file_system_master, SetXattr, LEADER)                                             \
     X(get_xattr, file_system_master, GetXattr, READ)                                               \
     X(get_unsaved, file_system_master, GetUnsaved, LEADER)                                         \
+    X(freeze, file_system_master, Freeze, LEADER)                                                  \
     X(try_writes, file_system_master, TryWrites, LEADER_SLOW)                                      \
     X(persist, file_system_master, Persist, LEADER)                                                \
     X(lock, file_system_master, Lock, LEADER)                                                      \
