@@ -2,10 +2,7 @@
  *
  * Clients that live touch theirs (goosefs/fuse/inode/removed.c), so the date of the last change tells when one was heard of. It
  * is in the journal, and each leader knows it. But it is of a wall clock, and those of leaders differ, or jump. So a leader
- * removes nothing before its own clock has gone steadily for so long that each client has touched its files by it.
- *
- * Clients of earlier versions touch nothing. So the journal has when a leader looked first, and nothing goes before the time of a
- * silent client has passed since then: an upgrade is over by that time. */
+ * removes nothing before its own clock has gone steadily for so long that each client has touched its files by it. */
 #include "writers/abandoned_files_priv.h"
 
 #include <inttypes.h>
@@ -13,11 +10,8 @@
 #include <string.h>
 
 #include <gfs/base/name.h>
-#include <gfs/base/str.h>
 
 #include "quorum/quorum_priv.h"
-
-#define FIRST_LOOK "removed.first.look" /* a setting: wall clock, ms */
 
 #define HOUR      (INT64_C(3600) * 1000)
 #define LOOK_EACH 250  /* ms between two parts of a pass through all directories */
@@ -40,38 +34,9 @@ static bool is_steady(struct gfsi_master_abandoned *a, uint64_t term, int64_t no
         a->term = term;
         a->offset_ms = offset;
         a->steady_ms = now_ms + 2 * interval;
-        a->first_ms = 0;
     }
 
     return now_ms >= a->steady_ms;
-}
-
-/* When a leader looked first; 0: that is not known yet, or nothing was ever changed by a client. */
-static int64_t find_first_look(struct gfs_master *m)
-{
-    struct gfsi_master_state state = {.written = false};
-    struct gfsi_master_view *view = NULL;
-    int64_t now_ms = gfs_clock_wall_ms();
-    int64_t first_ms;
-    char value[24];
-    int rc = gfsi_master_view_open(m->ns, &view, NULL);
-
-    if (rc == 0) {
-        gfsi_master_view_state(view, &state);
-        rc = gfsi_master_view_setting(view, FIRST_LOOK, value, sizeof(value));
-    }
-
-    gfsi_master_view_close(view);
-    if (rc == 0 && gfs_parse_i64(value, 1, now_ms, &first_ms) == 0) {
-        return first_ms;
-    }
-
-    if ((rc != 0 && rc != GFS_ENOENT) || !state.written) {
-        return 0;
-    }
-
-    snprintf(value, sizeof(value), "%" PRId64, now_ms);
-    return gfsi_master_propose_setting(m, FIRST_LOOK, value, NULL, NULL) == 0 ? now_ms : 0;
 }
 
 /* A file that has a writer is not looked at: a writer that is gone ends first (silent_writers.c). */
@@ -133,10 +98,7 @@ void gfsi_master_abandoned_turn(struct gfsi_master_abandoned *a, struct gfs_mast
         return;
     }
 
-    a->first_ms = a->first_ms != 0 ? a->first_ms : find_first_look(m);
-    if (a->first_ms != 0 && a->first_ms < before_ms) {
-        remove_all(m, files, find(a, m, before_ms, files));
-    }
+    remove_all(m, files, find(a, m, before_ms, files));
 
     /* A pass reads a page of each directory, so there are few. */
     pause_ms = a->at.len == 0 ? m->opts.removed_timeout_ms / 8 : 0;

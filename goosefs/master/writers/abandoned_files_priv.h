@@ -12,7 +12,6 @@ struct gfsi_master_abandoned {
     uint64_t term;                    /* to which the following fields belong */
     int64_t offset_ms;                /* of the wall clock from the monotonic one */
     int64_t steady_ms;                /* from when on that offset is trusted */
-    int64_t first_ms; /* when a leader looked first, by the wall clock; 0: not known yet */
 };
 
 /* Goes on with the search, as the leader of `term`. Blocks. */

@@ -62,7 +62,7 @@ class Abandoned : public Follow
             ASSERT_TRUE(Eventually([&] { return Content(name).empty(); }));
         }
     }
-    // The leader has looked first.
+    // The leader trusts its clock.
     void Begin()
     {
         AwaitTurns();
@@ -101,20 +101,6 @@ TEST_F(Abandoned, an_unnamed_file_goes_too)
         Pass(DAY);
         return !IsThere(id);
     }));
-}
-
-TEST_F(Abandoned, a_week_begins_when_masters_of_this_version_do)
-{
-    const uint64_t gone =
-        RemoveOpen("gone"); // by a client of an earlier version, which touches nothing
-    AwaitTurns();
-    Pass(20 * DAY);
-    AwaitTurns();
-    Pass(6 * DAY);
-    AwaitTurns();
-    EXPECT_TRUE(IsThere(gone));
-    Pass(2 * DAY);
-    EXPECT_TRUE(Eventually([&] { return !IsThere(gone); }));
 }
 
 TEST_F(Abandoned, clients_have_time_to_touch_their_files_after_the_clock_has_jumped)
