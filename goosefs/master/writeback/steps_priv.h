@@ -151,8 +151,9 @@ struct gfsi_master_ordering {
 /* What the repeated uploads of a file have cost (upload_budget.c). */
 struct gfsi_master_debt {
     uint64_t inode_id;
-    int64_t paid_ms; /* when they are paid for */
-    int64_t due_ms;  /* when the next one may begin */
+    int64_t paid_ms;  /* when they are paid for */
+    int64_t due_ms;   /* when the next one may begin ... */
+    uint64_t waivers; /* ... unless `all_waived` has changed since */
 };
 
 #define GFSI_LATE_DELETES 4096
@@ -190,6 +191,7 @@ struct gfsi_master_follow {
     struct gfsi_master_metadata_steps metadata;
     struct gfsi_master_ordering ordering;
     struct gfsi_master_debt debts[GFSI_DEBTS_MAX];
+    _Atomic uint64_t all_waived;     /* how often; no mutex */
     char conflict[GFS_ERR_TEXT_MAX]; /* the last one */
     struct gfsi_master_outage outages[GFSI_OUTAGES_MAX];
     struct gfsi_master_cut_off cut_off[GFSI_CUT_OFF_MAX];

@@ -47,6 +47,7 @@ void gfsi_master_budget_charge(struct gfsi_master_follow *f, const struct gfsi_m
     /* Uploads that a caller has asked for must not add up to a wait of hours. */
     row->paid_ms = now_ms + MIN(owed_ms, credit_ms) + cost_ms;
     row->due_ms = row->paid_ms - credit_ms;
+    row->waivers = atomic_load(&f->all_waived);
     row->inode_id = step->work.inode_id;
 }
 
@@ -54,7 +55,9 @@ int64_t gfsi_master_budget_wait_ms(struct gfsi_master_follow *f, uint64_t inode_
 {
     const struct gfsi_master_debt *row = row_for(f, inode_id);
 
-    return row->inode_id == inode_id ? MAX(row->due_ms - gfsi_master_now_ms(), 0) : 0;
+    return row->inode_id == inode_id && row->waivers == atomic_load(&f->all_waived)
+               ? MAX(row->due_ms - gfsi_master_now_ms(), 0)
+               : 0;
 }
 
 bool gfsi_master_budget_defers(struct gfsi_master_follow *f, const struct gfsi_master_work *work)
@@ -80,9 +83,5 @@ void gfsi_master_follow_waive(struct gfsi_master_follow *f, uint64_t inode_id)
 
 void gfsi_master_follow_waive_all(struct gfsi_master_follow *f)
 {
-    pthread_mutex_t *guard gfs_auto_mutex = gfs_lock(&f->mutex);
-
-    for (size_t i = 0; i < GFSI_DEBTS_MAX; i++) {
-        f->debts[i].due_ms = 0;
-    }
+    atomic_fetch_add(&f->all_waived, 1);
 }
