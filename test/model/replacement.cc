@@ -134,8 +134,9 @@ void Replacement::check_change(const BucketChange &change, const std::optional<O
                    *object.second.bytes == *previous->bytes;
         });
 
-        report(was_open ? "origin.open-file-replaced-with-gap" : "origin.file-replaces-with-gap",
-               path_ + " was deleted before the file that replaces it has arrived");
+        report_gap(was_open ? "origin.open-file-replaced-with-gap"
+                            : "origin.file-replaces-with-gap",
+                   path_ + " was deleted before the file that replaces it has arrived");
         return;
     }
 

@@ -247,6 +247,12 @@ void Scenario::fail_at_origin(const std::string &name, const std::string &messag
     fail(name + (is_late ? "-after-late-request" : ""), message);
 }
 
+void Scenario::report_gap(const std::string &name, const std::string &message)
+{
+    report(run.plan.origin == Origin::Directory ? "origin.rename-leaves-gap-in-directory" : name,
+           message);
+}
+
 bool Scenario::is_checked() const
 {
     return is_checked_ && !run.has_failed();

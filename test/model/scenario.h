@@ -68,6 +68,8 @@ class Scenario
     void fail(const std::string &name, const std::string &message);
     // The same, for what a request that the bucket applied late or twice can cause.
     void fail_at_origin(const std::string &name, const std::string &message);
+    // Reports that the name of a file has lost its object.
+    void report_gap(const std::string &name, const std::string &message);
     [[nodiscard]] bool is_checked() const;
     // A lost file under a conflict name shows that an object has got its name back.
     void note_lost_file(const std::string &path);

@@ -173,23 +173,23 @@ void Tree::check_removal(const BucketChange &change, const Stored &before, const
             before.inodes.contains(named) && !changed_at_.contains(change.key);
 
         if (exchanged_.contains(change.key)) {
-            report("origin.exchange-leaves-gap",
-                   change.key + " was deleted before the file that takes its name has arrived");
+            report_gap("origin.exchange-leaves-gap",
+                       change.key + " was deleted before the file that takes its name has arrived");
         } else if (std::ranges::any_of(before.inodes, [this](InodeId id) {
                        return reference_.inodes[id].was_removed_open;
                    })) {
-            report("origin.open-file-replaced-with-gap",
-                   change.key + " was open when it was replaced, and has no object now");
+            report_gap("origin.open-file-replaced-with-gap",
+                       change.key + " was open when it was replaced, and has no object now");
         } else if (is_same_file) {
             fail_at_origin("origin.named-object-deleted",
                            change.key + " was deleted, although its file never left this name");
         } else {
             const auto was_linked = [this](InodeId id) { return reference_.inodes[id].was_linked; };
 
-            report(was_linked(named) || std::ranges::any_of(before.inodes, was_linked)
-                       ? "origin.link-replaces-with-gap"
-                       : "origin.file-replaces-with-gap",
-                   change.key + " was deleted before the file that replaces it has arrived");
+            report_gap(was_linked(named) || std::ranges::any_of(before.inodes, was_linked)
+                           ? "origin.link-replaces-with-gap"
+                           : "origin.file-replaces-with-gap",
+                       change.key + " was deleted before the file that replaces it has arrived");
         }
     }
     if (before.inodes.size() != 1 || previous.bytes->size() < DISTINCT_BYTES ||

@@ -41,6 +41,8 @@ int gfsi_master_view_is_in_place(struct gfsi_master_view *view,
                                  const struct gfsi_master_inode *inode);
 
 #define GFSI_LINK_NO_OBJECT "-" /* as a version: the origin has refused the first copy */
+/* As a version id: the object is that of a removed file, and the first copy replaces it. */
+#define GFSI_LINK_OTHER_BYTES UINT64_MAX
 
 struct gfsi_master_link_object {
     uint64_t version_id;                /* of the file when it was copied */

@@ -259,6 +259,35 @@ int gfsi_master_view_link_object(struct gfsi_master_view *view,
     return rc == GFS_ENODATA ? GFS_ENOENT : rc;
 }
 
+int gfsi_master_tx_link_takes_over(struct gfsi_master_view *tx, uint64_t id,
+                                   const struct gfsi_master_edge_key *name,
+                                   const struct gfsi_master_expected *expected)
+{
+    struct gfsi_master_link_object object;
+    int rc = get_object(tx, id, name, &object);
+
+    if (rc != GFS_ENODATA || !expected->known || *expected->version == '\0' ||
+        expected->n_writes > 0) {
+        return rc == GFS_EIO ? rc : 0;
+    }
+
+    rc = gfsi_master_tx_note_link(tx, id, name);
+    return rc != 0 ? rc : put_object(tx, id, name, GFSI_LINK_OTHER_BYTES, expected->version);
+}
+
+/* The origin has refused the copy for good. The bytes of a removed file must not pass for those of the link. Returns 1. */
+static int give_up_takeover(struct gfsi_master_view *tx, uint64_t id,
+                            const struct gfsi_master_edge_key *name, const char *version)
+{
+    struct gfsi_master_expected expected = {.known = true, .deleting = true};
+    struct gfsi_master_inode file;
+    int rc = gfsi_master_view_inode(tx, id, &file);
+
+    gfs_str_copy(expected.version, sizeof(expected.version), version);
+    rc = rc != 0 ? rc : gfsi_master_tx_discard(tx, name, file.mount_id, &expected, false);
+    return rc != 0 ? rc : put_object(tx, id, name, 0, GFSI_LINK_NO_OBJECT);
+}
+
 int gfsi_master_tx_link_copied(struct gfsi_master_view *tx, const struct gfsi_master_edge_key *name,
                                const Goosefs__V1__MetadataSaved *saved)
 {
@@ -274,6 +303,10 @@ int gfsi_master_tx_link_copied(struct gfsi_master_view *tx, const struct gfsi_ma
 
     if (rc != 0) {
         return rc == GFS_ENOENT || rc == GFS_ENODATA ? 0 : rc;
+    }
+
+    if (!saved->begins && saved->index != 0 && saved->version_id == GFSI_LINK_OTHER_BYTES) {
+        return give_up_takeover(tx, saved->inode_id, name, saved->version);
     }
 
     return put_object(tx, saved->inode_id, name, saved->version_id,

@@ -22,6 +22,7 @@
  *   a removed file         if it is a file, too: that is forgotten, since an upload or copy replaces it
  *   anything else          ABSENT, and its work waits until the other has been moved or deleted
  *
+ *   a removed file whose turn comes while readers see a file or a hard link under its name: the same, it is forgotten
  *   a moved file that is written to: the object at its old place is discarded
  *   what the origin renames at this moment: ABORTED, since nobody knows under which name it is
  *   what is discarded is *removed* under an id of its own
@@ -477,6 +478,60 @@ int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode 
 
     done |= (inode->flags & GFSI_ABSENT) == 0 ? GFSI_ORDER_IS_OVERWRITE : 0;
     return rc != 0 ? rc : gfsi_master_tx_order_change(tx, inode, done);
+}
+
+/* 1, or 0 if no upload or copy of the file is to come. */
+static int file_takes_over(struct gfsi_master_view *tx, struct gfsi_master_inode *file,
+                           const struct gfsi_master_expected *expected)
+{
+    char text[GFSI_INODE_TEXT_MAX];
+    struct gfsi_master_mark mark;
+
+    if ((file->flags & GFSI_ABSENT) == 0 || gfsi_master_is_removed(file)) {
+        return 0;
+    }
+
+    int rc = gfsi_master_view_mark(tx, file->id, &mark);
+
+    if (rc != 0 || (mark.flags & GFSI_MARK_KEPT) != 0) {
+        return rc == GFS_ENOENT ? gfsi_master_view_failed(tx, MDB_CORRUPTED) : rc;
+    }
+
+    gfsi_master_inode_keep(file, text);
+    rc = take_over(tx, file, expected);
+    rc = rc != 0 ? rc : gfsi_master_tx_put_inode(tx, file);
+    return rc != 0 ? rc : 1;
+}
+
+int gfsi_master_tx_leave_to_heir(struct gfsi_master_view *tx, uint64_t id,
+                                 const struct gfsi_master_mark *removed)
+{
+    struct gfsi_master_inode heir;
+
+    /* A delete that may have been sent has to end first, since it could arrive after the heir. */
+    if (!tx->keeps_order || removed->at.len == 0 || removed->expected.deleting ||
+        (removed->flags & (GFSI_MARK_DIRECTORY | GFSI_MARK_TREE)) != 0) {
+        return 0;
+    }
+
+    int rc =
+        gfsi_master_view_child(tx, gfsi_master_from_be64(removed->at.bytes),
+                               (const char *)removed->at.bytes + 8, removed->at.len - 8, &heir);
+
+    if (rc != 0 || (heir.flags & (GFSI_DIRECTORY | GFSI_SPECIAL)) != 0) {
+        return rc == GFS_ENOENT ? 0 : rc;
+    }
+
+    rc = (heir.flags & GFSI_LINK) != 0
+             ? gfsi_master_tx_link_takes_over(tx, heir.id, &removed->at, &removed->expected)
+             : file_takes_over(tx, &heir, &removed->expected);
+    if (rc != 1) {
+        return rc;
+    }
+
+    rc = gfsi_master_tx_unhide(tx, &removed->at);
+    rc = rc != 0 ? rc : gfsi_master_tx_unmark(tx, id);
+    return rc != 0 ? rc : 1;
 }
 
 /* Whether the origin has something in a directory that readers don't see there, or a client may have made something there that

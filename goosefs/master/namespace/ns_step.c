@@ -69,7 +69,7 @@ static void take_version(struct gfsi_master_inode *inode,
 }
 
 /* What is at the former place of an inode that has moved. Of a directory, the leader tells how it has moved. */
-static void expect_former(const struct gfsi_master_inode *inode,
+static void expect_former(const struct gfsi_master_view *tx, const struct gfsi_master_inode *inode,
                           const struct gfsi_master_mark *mark,
                           const Goosefs__V1__OriginStepsEntry__Step *step,
                           struct gfsi_master_expected *out)
@@ -78,6 +78,8 @@ static void expect_former(const struct gfsi_master_inode *inode,
     out->since_ms = mark->expected.since_ms;
     if ((inode->flags & GFSI_DIRECTORY) != 0) {
         gfs_str_copy(out->version, sizeof(out->version), step->version);
+    } else { /* an origin that renames has taken the object along */
+        out->deleting = tx->keeps_order && (mark->flags & GFSI_MARK_RENAMING) != 0;
     }
 }
 
@@ -103,10 +105,10 @@ static int finish_aside(struct gfsi_master_view *tx,
         return rc == GFS_ENOENT ? 0 : rc; /* never begun, or deleted again */
     }
 
+    expect_former(tx, inode, mark, step, &expected);
     mark->flags &= ~(uint32_t)(GFSI_MARK_RENAMING | GFSI_MARK_ASIDE);
     rc = gfsi_master_tx_unmark(tx, id);
     rc = rc != 0 ? rc : gfsi_master_tx_hide(tx, inode->id, mark);
-    expect_former(inode, mark, step, &expected);
     take_version(inode, step);
     rc = rc != 0 ? rc : gfsi_master_tx_put_inode(tx, inode);
     rc = rc != 0 ? rc : gfsi_master_tx_discard(tx, &former, mark->mount_id, &expected, directory);
@@ -177,7 +179,7 @@ static int finish(struct gfsi_master_view *tx, const Goosefs__V1__OriginStepsEnt
     rc = gfsi_master_tx_unmark(tx, inode->id);
     rc = rc != 0 ? rc : gfsi_master_tx_settle(tx, &name);
     if (rc == 0 && (inode->flags & GFSI_MOVED) != 0) {
-        expect_former(inode, mark, step, &expected);
+        expect_former(tx, inode, mark, step, &expected);
         rc = gfsi_master_tx_discard(tx, &mark->at, mark->mount_id, &expected, directory);
     }
 
@@ -320,6 +322,11 @@ static int apply_begin(struct gfsi_master_view *tx, const Goosefs__V1__OriginSte
     rc = begin(tx, step, inode, mark);
     if (rc != 1) {
         return rc;
+    }
+
+    rc = inode == NULL ? gfsi_master_tx_leave_to_heir(tx, step->inode_id, mark) : 0;
+    if (rc != 0) {
+        return rc < 0 ? rc : 0;
     }
 
     /* One that neither renames nor copies follows an attempt that is known to have changed nothing. */

@@ -266,6 +266,10 @@ int gfsi_master_tx_leave(struct gfsi_master_view *tx, struct gfsi_master_inode *
  * gfsi_master_tx_order_change. */
 int gfsi_master_tx_arrive(struct gfsi_master_view *tx, struct gfsi_master_inode *inode,
                           uint32_t done);
+/* Instead of the delete `id`: the file or hard link that has the name by now replaces the object, so that the name is never without
+ * one. 1, or 0 if the object has to be deleted. */
+int gfsi_master_tx_leave_to_heir(struct gfsi_master_view *tx, uint64_t id,
+                                 const struct gfsi_master_mark *removed);
 
 /* Whether a listing that began at index `since` may lack the inode though it exists: it or something below it has a mark, is
  * known here alone, or has reached the origin since. 1 or 0. */
@@ -408,6 +412,10 @@ int gfsi_master_view_next_link(struct gfsi_master_view *view, uint64_t id,
                                struct gfsi_master_edge_key *name);
 /* A further name is left: its object at the origin, if it has one, is of no use any more. */
 int gfsi_master_tx_leave_link(struct gfsi_master_view *tx, const struct gfsi_master_inode *link);
+/* The copy to a further name is to replace what is `expected` there. 1, or 0 if that is not known exactly. */
+int gfsi_master_tx_link_takes_over(struct gfsi_master_view *tx, uint64_t id,
+                                   const struct gfsi_master_edge_key *name,
+                                   const struct gfsi_master_expected *expected);
 /* Records the object of a further name, or that a copy begins. 1, or 0 if the name is gone. */
 int gfsi_master_tx_link_copied(struct gfsi_master_view *tx, const struct gfsi_master_edge_key *name,
                                const Goosefs__V1__MetadataSaved *saved);

@@ -225,25 +225,10 @@ static bool waits_for_marker(struct gfsi_master_view *view, uint64_t id)
            gfsi_master_view_is_in_place(view, &dir) == 1;
 }
 
-/* As after `ln -f`. Only the link's copy waits for this delete, so the upload does not. */
-static bool is_replaced_by_dirty_link(struct gfsi_master_view *view,
-                                      const struct gfsi_master_work *work)
-{
-    const char *slash = strrchr(work->from, '/');
-    const char *name = slash != NULL ? slash + 1 : work->from;
-    struct gfsi_master_inode inode;
-
-    return !work->directory &&
-           gfsi_master_view_child(view, work->from_dir, name, strlen(name), &inode) == 0 &&
-           (inode.flags & GFSI_LINK) != 0 && gfsi_master_view_inode(view, inode.id, &inode) == 0 &&
-           (inode.flags & GFSI_WRITTEN) != 0;
-}
-
 bool gfsi_master_metadata_holds_up(struct gfsi_master_view *view,
                                    const struct gfsi_master_work *work)
 {
-    return work->kind == GFSI_WORK_DELETE &&
-           (waits_for_marker(view, work->from_dir) || is_replaced_by_dirty_link(view, work));
+    return work->kind == GFSI_WORK_DELETE && waits_for_marker(view, work->from_dir);
 }
 
 static bool is_due(struct gfsi_master_follow *f, const struct gfsi_master_metadata *at,

@@ -17,7 +17,7 @@ int gfsi_master_metadata_flush(struct gfsi_master_follow *f, const char *path, s
 
 /* On the thread of write-back: begins the steps that are due. */
 void gfsi_master_metadata_turn(struct gfsi_master_follow *f);
-/* Whether a delete has to wait for the marker of the directory that it empties, or for the upload of a hard link that has its name now. */
+/* Whether a delete has to wait for the marker of the directory that it empties. */
 bool gfsi_master_metadata_holds_up(struct gfsi_master_view *view,
                                    const struct gfsi_master_work *work);
 

@@ -7,25 +7,30 @@
 
 #include "writeback/step_priv.h"
 
+int gfsi_master_rclone_object_delete(struct gfsi_master_job *job, const char *name,
+                                     const char *version)
+{
+    char path[GFSI_PATH_MAX + sizeof(GFS_UFS_RCLONE_SUFFIX)];
+
+    snprintf(path, sizeof(path), "%s" GFS_UFS_RCLONE_SUFFIX, name);
+    return gfs_ufs_delete(job->ufs, path, version + strlen(GFS_UFS_RCLONE_VERSION), job->err);
+}
+
 int gfsi_master_rclone_link_delete(struct gfsi_master_job *job)
 {
     struct gfsi_master_step *step = job->step;
     struct gfsi_master_expected *expected = &step->work.expected;
     const bool deletes = step->work.kind == GFSI_WORK_DELETE;
-    char path[GFSI_PATH_MAX + sizeof(GFS_UFS_RCLONE_SUFFIX)];
 
     if (!gfs_ufs_is_rclone_link(expected->version)) {
         return 0;
     }
 
-    snprintf(path, sizeof(path), "%s" GFS_UFS_RCLONE_SUFFIX,
-             deletes ? step->work.from : step->work.to);
-
     int rc = gfsi_master_step_confirm(job);
 
     rc = rc != 0 ? rc
-                 : gfs_ufs_delete(job->ufs, path,
-                                  expected->version + strlen(GFS_UFS_RCLONE_VERSION), &step->err);
+                 : gfsi_master_rclone_object_delete(job, deletes ? step->work.from : step->work.to,
+                                                    expected->version);
     step->stays |= deletes && rc == GFS_ECHANGED; /* somebody else's by now */
     *expected->version = '\0';
     return rc == GFS_ECHANGED ? 0 : rc;

@@ -346,9 +346,15 @@ static int save(struct save *s)
         return 0;
     }
 
-    int rc = link
+    int rc = s->has_object && gfs_ufs_is_rclone_link(s->object.version)
+                 ? gfsi_master_rclone_object_delete(&s->job, step->work.to, s->object.version)
+                 : 0;
+
+    if (rc == 0 || rc == GFS_ECHANGED) {
+        rc = link
                  ? save_link(s)
                  : save_attributes(s, step->work.from, *s->job.known != '\0' ? s->job.known : NULL);
+    }
 
     if (rc == GFS_ENOENT && !link && s->at_bucket && step->access.type != S_IFDIR) {
         rc = check_source_gone(s);

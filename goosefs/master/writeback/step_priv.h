@@ -31,6 +31,9 @@ void gfsi_master_job_know(struct gfsi_master_job *job, struct gfsi_master_view *
 
 /* rclone_links.c: deletes the object of such a link if the step expects one, and expects nothing there instead. */
 int gfsi_master_rclone_link_delete(struct gfsi_master_job *job);
+/* Deletes the object of the link `name` that has this version. CHANGED: it has another one. */
+int gfsi_master_rclone_object_delete(struct gfsi_master_job *job, const char *name,
+                                     const char *version);
 /* COPY of such a link. */
 int gfsi_master_rclone_link_move(struct gfsi_master_job *job, const char *replaces);
 

@@ -6,6 +6,7 @@
 #include "change_fixture.h"
 
 extern "C" {
+#include "namespace/metadata_priv.h"
 #include "namespace/order_priv.h"
 }
 
@@ -109,11 +110,12 @@ class Order : public testing::Test
         return ready;
     }
 
-    Step Begin(const gfsi_master_work &work)
+    // `may_have_heir`: a delete may end with its begin.
+    Step Begin(const gfsi_master_work &work, bool may_have_heir = false)
     {
         Step step = {.id = work.inode_id, .mark = work.mark, .aside = work.aside};
 
-        EXPECT_EQ(Do(Steps(false, step)), 1u) << Describe(work);
+        EXPECT_TRUE(Do(Steps(false, step)) == 1 || may_have_heir) << Describe(work);
         step.mark = gfsi_master_ns_applied(ns_.ns);
         step.version = "v" + std::to_string(step.mark);
         step.write = work.kind == GFSI_WORK_UPLOAD
@@ -166,6 +168,134 @@ TEST_F(Order, like_changes_go_in_parallel)
     Save("b");
     EXPECT_EQ(Ready(), (Names{"delete from=old", "upload to=latest", "upload to=other",
                               "upload to=a", "upload to=b"}));
+}
+
+// The name of a file is never without an object (rule 4 of the contract).
+class Heir : public Order
+{
+  protected:
+    // The turn of a delete comes, and no request follows from it.
+    void ExpectNoDelete(const std::string &name)
+    {
+        const gfsi_master_work work = Find("delete from=" + name);
+
+        EXPECT_EQ(Do(Steps(false, {.id = work.inode_id, .mark = work.mark})), 0u);
+        EXPECT_FALSE(Ready().contains("delete from=" + name));
+    }
+
+    gfsi_master_link_object LinkObject(const std::string &name)
+    {
+        gfsi_master_view *view = nullptr;
+        gfsi_master_inode link{};
+        gfsi_master_link_object object{};
+
+        EXPECT_EQ(gfsi_master_view_open(ns_.ns, &view, nullptr), 0);
+        EXPECT_EQ(gfsi_master_view_child(view, root_, name.data(), name.size(), &link), 0);
+        EXPECT_EQ(gfsi_master_view_link_object(view, &link, &object), 0);
+        gfsi_master_view_close(view);
+        return object;
+    }
+
+    void ReplaceByLink(const std::string &name)
+    {
+        Do(HardLink(Id("other"), root_, "tmp"));
+        Do(Rename(root_, "tmp", root_, name));
+    }
+};
+
+TEST_F(Heir, a_file_replaces_the_object_of_one_that_a_reader_has_open)
+{
+    Save("tmp");
+    Do(Rename(root_, "tmp", root_, "latest", KEEP));
+    Finish("copy from=latest to=kept");
+    ExpectNoDelete("latest");
+    EXPECT_STREQ(Find("upload to=latest").expected.version, "v1");
+}
+
+TEST_F(Heir, a_file_replaces_the_object_of_one_that_was_renamed_and_then_removed)
+{
+    Do(Rename(root_, "latest", root_, "backup"));
+    Save("latest");
+    Do(Remove(root_, "backup"));
+    ExpectNoDelete("latest");
+    EXPECT_EQ(Ready(), Names{"upload to=latest"});
+}
+
+TEST_F(Heir, exchanged_files_replace_each_other)
+{
+    const uint64_t first = Id("old");
+    const std::string aside = ".goosefs-moved-" + std::to_string(first);
+
+    Do(Rename(root_, "old", root_, "other", EXCHANGE));
+    Finish("copy aside from=old to=" + aside);
+    ExpectNoDelete("old");
+    Finish("copy from=other to=old");
+    ExpectNoDelete("other");
+    Finish("copy from=" + aside + " to=other");
+    EXPECT_EQ(Ready(), Names{"delete from=" + aside});
+}
+
+TEST_F(Heir, the_object_is_deleted_if_its_heir_goes_too)
+{
+    Do(Rename(root_, "latest", root_, "backup"));
+    Save("latest");
+    Finish("copy from=latest to=backup");
+    ExpectNoDelete("latest");
+    Do(Remove(root_, "latest"));
+    EXPECT_STREQ(Find("delete from=latest").expected.version, "v1");
+}
+
+TEST_F(Heir, a_directory_does_not_replace_an_object)
+{
+    Do(Remove(root_, "latest"));
+    Do(Create(root_, "latest", DIRECTORY_KIND));
+    Finish("delete from=latest");
+    EXPECT_EQ(Ready(), Names{"mkdir to=latest"});
+}
+
+TEST_F(Heir, a_delete_that_may_have_been_sent_is_finished)
+{
+    Do(Remove(root_, "latest"));
+    Begin(Find("delete from=latest"));
+    Do(HardLink(Id("other"), root_, "latest"));
+    Finish("delete from=latest");
+}
+
+TEST_F(Heir, the_copy_of_a_hard_link_replaces_the_object_until_the_link_goes)
+{
+    ReplaceByLink("latest");
+    ExpectNoDelete("latest");
+    EXPECT_STREQ(LinkObject("latest").version, "v1");
+    Do(Remove(root_, "latest"));
+    EXPECT_STREQ(Find("delete from=latest").expected.version, "v1");
+}
+
+TEST_F(Heir, the_object_is_deleted_if_the_origin_refuses_that_copy_for_good)
+{
+    Goosefs__V1__MetadataSaved saved = GOOSEFS__V1__METADATA_SAVED__INIT;
+    const std::string name = "latest";
+
+    ReplaceByLink(name);
+    ExpectNoDelete(name);
+
+    gfsi_master_link_object object = LinkObject(name);
+    const auto record = [&] {
+        GFS_TEST_ENTRY(pin_versions, PIN_VERSIONS, PinVersions, pin_versions.saved = &saved);
+    };
+
+    saved.inode_id = Id("other");
+    saved.link = 1;
+    saved.directory_id = root_;
+    saved.name = Bytes(name);
+    saved.version = object.version;
+    saved.version_id = object.version_id;
+    Do(record()); // to be tried again
+    EXPECT_EQ(Ready(), Names{});
+
+    saved.index = gfsi_master_ns_applied(ns_.ns);
+    Do(record());
+    EXPECT_STREQ(Find("delete from=latest").expected.version, "v1");
+    Finish("delete from=latest");
 }
 
 TEST_F(Order, marker_pointer_and_delete_follow_the_data_in_turn)
@@ -351,7 +481,9 @@ TEST_F(Order, any_history_drains_and_leaves_no_rows)
         const std::vector<gfsi_master_work> ready = ReadyWork();
 
         if (!ready.empty()) {
-            Do(Steps(true, Begin(ready[random() % ready.size()])));
+            const gfsi_master_work &work = ready[random() % ready.size()];
+
+            Do(Steps(true, Begin(work, work.kind == GFSI_WORK_DELETE)));
         }
         return !ready.empty();
     };
