@@ -149,6 +149,23 @@ static int pass_through(struct copying *c, char *version_out, struct gfs_err *er
 
 /* ---- copies --------------------------------------------------------------------------------- */
 
+/* Readers would take a copy of the wrong length for the file, and the next attempt for another tool's object. But it is all that
+ * is left of a source that has been deleted or replaced since. */
+static int discard_copy(const struct copying *c, struct gfs_err *err)
+{
+    struct gfsi_blob_object now = {.size = 0};
+
+    if (gfsi_blob_look(c->mount, c->from, &now, NULL) == 1 &&
+        strcmp(now.version, c->source.version) == 0) {
+        (void)gfsi_blob_delete(c->mount, c->to, c->there.version, NULL);
+    }
+    gfsi_blob_object_fini(&now);
+    return gfs_err_set(err, GFS_EUNAVAIL,
+                       "%.300s: the store has made an object of %" PRIu64
+                       " bytes instead of %" PRIu64,
+                       c->wanted->path, c->there.size, c->source.size);
+}
+
 static int copy_once(struct copying *c, char *version_out, struct gfs_err *err)
 {
     char version[GFS_UFS_VERSION_MAX + 1] = "";
@@ -159,13 +176,8 @@ static int copy_once(struct copying *c, char *version_out, struct gfs_err *err)
     if (rc < 0) {
         return rc;
     }
-    /* Readers would take it for the file, and the next attempt for another tool's object. */
     if (rc == 1 && strcmp(version, c->there.version) == 0 && c->there.size != c->source.size) {
-        (void)gfsi_blob_delete(c->mount, c->to, version, NULL);
-        return gfs_err_set(err, GFS_EUNAVAIL,
-                           "%.300s: the store has made an object of %" PRIu64
-                           " bytes instead of %" PRIu64,
-                           c->wanted->path, c->there.size, c->source.size);
+        return discard_copy(c, err);
     }
     if (rc == 0 || strcmp(version, c->there.version) != 0 ||
         !gfsi_blob_is_copy(&c->there, c->to, c->from, &c->source)) {

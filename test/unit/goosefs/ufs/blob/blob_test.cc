@@ -276,6 +276,27 @@ TEST_P(Blob, ACopyOfTheWrongLengthIsDeleted)
     EXPECT_EQ("bytes", service_.blobs.at("p/from").bytes);
 }
 
+TEST_P(Blob, ACopyOfTheWrongLengthStaysIfItsSourceIsGone)
+{
+    Theirs("from", "bytes");
+    service_.copied_max = 2;
+    service_.after_make = [&] { service_.blobs.erase("p/from"); };
+
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_copy(ufs_, "from", nullptr, "to", nullptr, &err_));
+    EXPECT_EQ("by", Bytes("to"));
+}
+
+TEST_P(Blob, ACopyOfTheWrongLengthStaysIfItsSourceIsReplaced)
+{
+    Theirs("from", "bytes");
+    service_.copied_max = 2;
+    service_.after_make = [&] { Theirs("from", "other"); };
+
+    EXPECT_EQ(GFS_EUNAVAIL, gfs_ufs_copy(ufs_, "from", nullptr, "to", nullptr, &err_));
+    EXPECT_EQ("by", Bytes("to"));
+    EXPECT_EQ("other", Bytes("from"));
+}
+
 TEST_P(Blob, ADirectoryIsMadeAndRemovedDespiteEachFault)
 {
     const gfs_ufs_access access = ModeAndOwner(0750, 12, 34);

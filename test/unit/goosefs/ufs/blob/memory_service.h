@@ -59,6 +59,7 @@ class MemoryService : public gfsi_blob_mount
     size_t page_size = 2;
     bool copies = true;
     size_t copied_max = std::string::npos; // bytes that a copy keeps
+    std::function<void()> after_make;      // another writer, once an object has been made
     bool pages_end = true;
     int changes = 0; // requests that change something
     int faulty = -1; // of these
@@ -135,6 +136,9 @@ class MemoryService : public gfsi_blob_mount
               {bytes, "", MapOf(target->attributes.metadata), type != nullptr ? type : "",
                target->directory && *table_.marker_end == '\0'});
         snprintf(version_out, GFS_UFS_VERSION_MAX, "%d", clock_);
+        if (after_make) {
+            after_make();
+        }
         return 0;
     }
 
