@@ -35,7 +35,7 @@ gfs_test(ufs_blob_test
 # bad answer to every request of a write.
 gfs_test(ufs_faults_test
     SOURCES trial_test.cc hdfs/faults_test.cc s3/attributes_test.cc s3/posix_test.cc s3/delete_test.cc s3/faults_test.cc s3/quirks_test.cc
-            s3/empty_prefix_test.cc
+            s3/empty_prefix_test.cc s3/many_copies_test.cc
     DEPS gfs_ufs gfs_dep_json)
 
 # Servers as they are installed, and behind a proxy that breaks their answers.

@@ -53,9 +53,12 @@ struct gfsi_ufs_writes {
                            char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
     int (*upload_abort)(void *mount, const char *path, const char *upload, struct gfs_err *err);
 
-    /* NULL: copy.c reads the object and puts it. The id of `to` may be NULL. `checked`: as in gfs_ufs_copy_checked. */
+    /* NULL: copy.c reads the object and puts it. The id of `to` may be NULL. */
     int (*copy)(void *mount, const char *from, const char *version, const struct gfs_ufs_target *to,
-                bool checked, char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
+                enum gfs_ufs_copy_checks checks, char version_out[GFS_UFS_VERSION_MAX + 1],
+                struct gfs_err *err);
+    int (*list_after)(void *mount, const char *path, const char *after, size_t max,
+                      struct gfs_ufs_listing *out, struct gfs_err *err);
     /* In place of the copy that a move begins with: keeps all attributes. GFS_EUNSUPPORTED: copy.c reads the object and puts it. */
     int (*hard_link)(void *mount, const char *from, const struct gfs_ufs_target *to,
                      char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);

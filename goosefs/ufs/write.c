@@ -458,8 +458,9 @@ static int check_two(const char *from, const char *version, const char *to, stru
     return rc < 0 ? rc : check_name(to, err);
 }
 
-static int copy(struct gfs_ufs *ufs, const char *from, const char *version,
-                const struct gfs_ufs_target *to, bool seen, char *version_out, struct gfs_err *err)
+int gfs_ufs_copy_checked(struct gfs_ufs *ufs, const char *from, const char *version,
+                         const struct gfs_ufs_target *to, enum gfs_ufs_copy_checks checks,
+                         char *version_out, struct gfs_err *err)
 {
     const struct gfsi_ufs_writes *writes = writes_of(ufs);
     char copied[GFS_UFS_VERSION_MAX + 1] = "";
@@ -480,7 +481,7 @@ static int copy(struct gfs_ufs *ufs, const char *from, const char *version,
         return gfs_err_set(err, GFS_EINVAL, "'%.256s' can't be copied onto itself", from);
     }
     rc = writes->copy != NULL
-             ? writes->copy(ufs->mount, from, version, to, seen, copied, err)
+             ? writes->copy(ufs->mount, from, version, to, checks, copied, err)
              : gfsi_ufs_copy_through(ufs, from, version, &checked,
                                      to->id == NULL && to->access == NULL, copied, err);
     if (rc == 0 && version_out != NULL) {
@@ -492,13 +493,31 @@ static int copy(struct gfs_ufs *ufs, const char *from, const char *version,
 int gfs_ufs_copy_to(struct gfs_ufs *ufs, const char *from, const char *version,
                     const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
 {
-    return copy(ufs, from, version, to, false, version_out, err);
+    return gfs_ufs_copy_checked(ufs, from, version, to, GFS_UFS_COPY_UNCHECKED, version_out, err);
 }
 
-int gfs_ufs_copy_checked(struct gfs_ufs *ufs, const char *from, const char *version,
-                         const struct gfs_ufs_target *to, char *version_out, struct gfs_err *err)
+int gfs_ufs_list_after(struct gfs_ufs *ufs, const char *path, const char *after, size_t max,
+                       struct gfs_ufs_listing **out, struct gfs_err *err)
 {
-    return copy(ufs, from, version, to, true, version_out, err);
+    const struct gfsi_ufs_writes *writes = writes_of(ufs);
+    int rc = writes->list_after != NULL ? gfsi_ufs_check_path(path, err)
+                                        : unsupported(ufs, "list a part of a directory", err);
+
+    if (rc < 0) {
+        return rc;
+    }
+
+    struct gfs_ufs_listing *listing = gfsi_ufs_listing_new();
+
+    rc = listing != NULL ? writes->list_after(ufs->mount, path, after, max, listing, err)
+                         : gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    if (rc < 0) {
+        gfs_ufs_listing_free(listing);
+        return rc;
+    }
+    gfsi_ufs_listing_finish(listing);
+    *out = listing;
+    return 0;
 }
 
 int gfs_ufs_copy(struct gfs_ufs *ufs, const char *from, const char *version, const char *to,

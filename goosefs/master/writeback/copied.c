@@ -13,6 +13,7 @@
 #include <gfs/base/auto.h>
 #include <gfs/base/str.h>
 
+#include "writeback/moved_priv.h"
 #include "writeback/step_priv.h"
 #include "quorum/quorum_priv.h"
 
@@ -172,5 +173,33 @@ void gfsi_master_copied_record(struct gfs_master *m, const struct gfsi_master_st
         for (size_t k = 0; k < N_FIELDS; k++) {
             free(rows[i].fields[k]);
         }
+    }
+}
+
+void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master_step *step)
+{
+    struct gfsi_master_view *view = NULL;
+    struct gfsi_master_inode inode = {.id = step->work.inode_id, .flags = GFSI_MOVED};
+    char path[GFSI_PATH_MAX];
+
+    if (step->work.kind != GFSI_WORK_COPY || !step->work.directory ||
+        gfsi_master_view_open(m->ns, &view, NULL) != 0) {
+        return;
+    }
+
+    /* The record has no effect if the directory got another name first, or its old one back. Then the copy is to be deleted by
+     * this log, and the files keep their versions. A directory that was removed since may have arrived. */
+    const bool exists = gfsi_master_view_inode(view, step->work.inode_id, &inode) == 0;
+    const bool arrived = gfsi_master_view_ufs_path(view, &inode, path, sizeof(path)) == 0 &&
+                         strcmp(path, step->work.to) == 0;
+
+    gfsi_master_view_close(view);
+    if (arrived) {
+        gfsi_master_copied_record(m, step);
+    }
+
+    if (arrived && exists && (inode.flags & GFSI_MOVED) == 0) {
+        (void)gfsi_master_moved_erase(
+            m, gfsi_master_moved_targets(step->work.to_dir, step->work.to), NULL);
     }
 }

@@ -9,16 +9,18 @@
 
 #define CHUNK ((size_t)4 << 20)
 #define END   (UINT64_C(256) << 10)
+/* Keys that a listing of a page's targets may have besides them. With more, others write there, or the store can't skip keys. */
+#define OTHER_KEYS_MAX 1000
 
 int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
                           const struct gfs_ufs_stat *stat, const struct gfs_ufs_target *to,
-                          bool checked, char *version)
+                          enum gfs_ufs_copy_checks checks, char *version)
 {
     __atomic_store_n(&job->step->untouched, false, __ATOMIC_RELAXED);
 
     const uint64_t unanswered = gfs_ufs_unanswered();
-    const int rc = (checked ? gfs_ufs_copy_checked : gfs_ufs_copy_to)(
-        job->ufs, from, stat->version_exact ? stat->version : NULL, to, version, job->err);
+    const int rc = gfs_ufs_copy_checked(job->ufs, from, stat->version_exact ? stat->version : NULL,
+                                        to, checks, version, job->err);
 
     /* The repeat of a request whose answer was lost may have met that request's copy. */
     if ((rc == GFS_EEXIST || rc == GFS_ECHANGED) && gfs_ufs_unanswered() != unanswered) {
@@ -36,6 +38,44 @@ bool gfsi_master_same_etag(struct gfsi_master_job *job, const struct gfs_ufs_sta
 
     (void)gfs_ufs_write_limits_of(job->ufs, &limits, NULL);
     return limits.versions_are_digests && a->size == b->size && strcmp(a->version, b->version) == 0;
+}
+
+void gfsi_master_copies_list(struct gfsi_master_job *job, const char *to, const char *after,
+                             const struct gfs_ufs_listing *page, enum gfsi_master_copy_state from,
+                             enum gfsi_master_copy_state *states)
+{
+    const size_t n = gfs_ufs_listing_count(page);
+    struct gfs_ufs_listing *rows = NULL;
+    size_t at = 0;
+
+    for (size_t i = 0; i < n; i++) {
+        const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(page, i);
+        const struct gfs_ufs_entry *row;
+
+        if (states[i] != from || entry->stat.type != GFS_UFS_FILE) {
+            continue;
+        }
+
+        if (rows == NULL &&
+            gfs_ufs_list_after(job->ufs, to, after, n + OTHER_KEYS_MAX, &rows, NULL) != 0) {
+            return;
+        }
+
+        while ((row = gfs_ufs_listing_at(rows, at)) != NULL && strcmp(row->name, entry->name) < 0) {
+            at++;
+        }
+
+        const bool is_listed = row != NULL && strcmp(row->name, entry->name) == 0;
+
+        if (from == GFSI_COPY_UNCHECKED && !is_listed) {
+            states[i] = GFSI_COPY_FREE;
+        } else if (from == GFSI_COPY_REPORTED && is_listed && row->stat.type == GFS_UFS_FILE &&
+                   gfsi_master_same_etag(job, &row->stat, &entry->stat)) {
+            states[i] = GFSI_COPY_LISTED;
+        }
+    }
+
+    gfs_ufs_listing_free(rows);
 }
 
 struct object {

@@ -278,7 +278,8 @@ static int copy_object(struct save *s, const char *replaces)
     gfs_str_copy(source.version, sizeof(source.version), job->known);
     rc = *job->link != '\0'
              ? gfs_ufs_put_link(job->ufs, &target, job->link, step->version, &step->err)
-             : gfsi_master_step_copy(job, step->work.from, &source, &target, false, step->version);
+             : gfsi_master_step_copy(job, step->work.from, &source, &target, GFS_UFS_COPY_UNCHECKED,
+                                     step->version);
     if (rc != 0 && !may_pass(rc)) {
         take_back(s);
     }

@@ -147,7 +147,8 @@ static int copy_as_expected(struct gfsi_master_job *job)
     const struct gfs_ufs_target target = {.path = step->work.to, .replaces = to.version};
 
     gfs_str_copy(from.version, sizeof(from.version), job->known);
-    rc = gfsi_master_step_copy(job, step->work.from, &from, &target, true, step->version);
+    rc = gfsi_master_step_copy(job, step->work.from, &from, &target, GFS_UFS_COPY_CHECKED_BEFORE,
+                               step->version);
     if (rc == GFS_ENOENT || rc == GFS_ECHANGED || rc == GFS_EUNSUPPORTED) {
         step->again = true; /* the source may have changed after it was copied */
         return 0;
@@ -235,7 +236,8 @@ static int move_file(struct gfsi_master_job *job)
         const struct gfs_ufs_target target = {.path = step->work.to,
                                               .replaces = step->work.aside ? NULL : seen.version};
 
-        rc = gfsi_master_step_copy(job, step->work.from, &from, &target, false, to.version);
+        rc = gfsi_master_step_copy(job, step->work.from, &from, &target, GFS_UFS_COPY_UNCHECKED,
+                                   to.version);
     } else {
         rc = rc != 0 ? rc : gfsi_master_step_look(job, &to);
         same = same && rc == 1;

@@ -2,6 +2,8 @@
 #ifndef GFSI_STEP_PRIV_H
 #define GFSI_STEP_PRIV_H
 
+#include <gfs/ufs/bulk.h>
+
 #include "origin/copy_budget_priv.h"
 #include "writeback/follow_priv.h"
 
@@ -93,11 +95,10 @@ int gfsi_master_step_probe(struct gfsi_master_job *job, const char *path);
 
 /* ---- step_copy.c ------------------------------------------------------------------------------ */
 
-/* Copies the object that `stat` describes. `checked`: the caller has just looked at the target. `version`: that of
- * the copy, GFS_UFS_VERSION_MAX + 1 bytes. */
+/* Copies the object that `stat` describes. `version`: that of the copy, GFS_UFS_VERSION_MAX + 1 bytes. */
 int gfsi_master_step_copy(struct gfsi_master_job *job, const char *from,
                           const struct gfs_ufs_stat *stat, const struct gfs_ufs_target *to,
-                          bool checked, char *version);
+                          enum gfs_ufs_copy_checks checks, char *version);
 /* Whether two objects of a bucket have the same ETag, and so the same bytes. A file system's versions prove nothing. */
 bool gfsi_master_same_etag(struct gfsi_master_job *job, const struct gfs_ufs_stat *a,
                            const struct gfs_ufs_stat *b);
@@ -108,6 +109,24 @@ int gfsi_master_same_bytes(struct gfsi_master_job *job, const struct gfs_ufs_sta
 int gfsi_master_same_ends(struct gfsi_master_job *job, const char *from_path,
                           const struct gfs_ufs_stat *from, const char *to_path,
                           const struct gfs_ufs_stat *to);
+
+/* How far an entry of a directory's page has come. Two listings of the target directory stand in for the looks at each target:
+ *
+ *   UNCHECKED --the first lacks its name--> FREE --the store reports the source's version--> REPORTED --the second has it--> LISTED
+ *
+ * Only LISTED is proof of a copy. Every other entry that is not finished by then gets a look of its own. */
+enum gfsi_master_copy_state : uint8_t {
+    GFSI_COPY_UNCHECKED,
+    GFSI_COPY_FREE,
+    GFSI_COPY_REPORTED,
+    GFSI_COPY_LISTED,
+};
+
+/* Lists the new directory `to` behind the name `after`, and moves on those files of `page` whose state is `from`: UNCHECKED or
+ * REPORTED. A listing that fails moves none. */
+void gfsi_master_copies_list(struct gfsi_master_job *job, const char *to, const char *after,
+                             const struct gfs_ufs_listing *page, enum gfsi_master_copy_state from,
+                             enum gfsi_master_copy_state *states);
 
 /* ---- copied.c --------------------------------------------------------------------------------- */
 

@@ -45,12 +45,15 @@ struct tree {
     int64_t
         since_ms; /* delete, after a copy by an older master: what is older has a copy; else 0 */
     int rc;
+    char *after; /* copy: the last name of the page before, or NULL; owned by for_each */
+    enum gfsi_master_copy_state *state; /* copy: of the branch's entry */
 };
 
 struct page {
     const struct tree *tree;
     const struct gfs_ufs_listing *listing;
-    bool *skipped; /* for each entry */
+    bool *skipped;                       /* for each entry */
+    enum gfsi_master_copy_state *states; /* the same */
 };
 
 static int copy_tree(const struct tree *tree);
@@ -144,9 +147,10 @@ static int is_copy(const struct tree *tree, const char *path, const struct gfs_u
         return there->type == of->type;
     }
 
-    /* A link's version is a digest of its text. */
+    /* A link's version is a digest of its text. A copy with the reported version is ours, whatever its length. */
     if (gfsi_master_same_etag(tree->job, there, of) ||
-        (of->link && strcmp(there->version, of->version) == 0)) {
+        ((of->link || *tree->state == GFSI_COPY_REPORTED) &&
+         strcmp(there->version, of->version) == 0)) {
         return 1;
     }
 
@@ -218,15 +222,15 @@ static int note_copy(struct tree *tree, const char *from, const struct gfs_ufs_s
 /* An object that can't be copied stays under its old name, so that the rest of the directory, and all that is written into
  * it, does not wait for ever. That needs an archived source, or a refusal that comes again while the target takes others. */
 static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_target *to,
-                     const struct gfs_ufs_stat *stat, bool checked)
+                     const struct gfs_ufs_stat *stat, enum gfs_ufs_copy_checks checks)
 {
     struct gfsi_master_job *job = tree->job;
     char version[GFS_UFS_VERSION_MAX + 1] = "";
-    int rc = gfsi_master_step_copy(job, from, stat, to, checked, version);
+    int rc = gfsi_master_step_copy(job, from, stat, to, checks, version);
     bool stays = rc == GFS_EPRECONDITION;
 
     if (is_refusal(rc) && job->step->failures >= REFUSALS && takes_objects(tree)) {
-        rc = gfsi_master_step_copy(job, from, stat, to, false, version);
+        rc = gfsi_master_step_copy(job, from, stat, to, GFS_UFS_COPY_UNCHECKED, version);
         stays = is_refusal(rc);
     }
 
@@ -238,18 +242,34 @@ static int copy_file(struct tree *tree, const char *from, const struct gfs_ufs_t
         return 0;
     }
 
+    if (rc == 0 && checks == GFS_UFS_COPY_CHECKED_AFTER && strcmp(version, stat->version) == 0) {
+        *tree->state = GFSI_COPY_REPORTED;
+        return 0;
+    }
+
     return rc != 0 ? rc : note_copy(tree, from, stat, version);
 }
 
-/* Whether a former attempt's copy needs no repeat. A source that is not older may have got other attributes since. */
+/* Whether a copy needs no repeat. A source that is not older than a former attempt's copy may have got other attributes since. */
 static bool is_finished(const struct tree *tree, const char *to, const struct gfs_ufs_stat *there,
                         const struct gfs_ufs_stat *of)
 {
-    return of->type == GFS_UFS_FILE && there->mtime_ms > of->mtime_ms &&
-           is_logged(tree, to, there) && gfsi_master_same_etag(tree->job, there, of);
+    return of->type == GFS_UFS_FILE && gfsi_master_same_etag(tree->job, there, of) &&
+           (*tree->state == GFSI_COPY_REPORTED ||
+            (there->mtime_ms > of->mtime_ms && is_logged(tree, to, there)));
 }
 
-static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *from)
+/* GFS_EEXIST: another writer has taken the name since the listing. */
+static int copy_to_free_name(struct tree *tree, const struct gfs_ufs_entry *entry, const char *from)
+{
+    char to[GFSI_PATH_MAX];
+    const struct gfs_ufs_target target = {.path = to, .replaces = GFS_UFS_NO_OBJECT};
+    const int rc = join(tree->job, tree->to, entry->name, to);
+
+    return rc != 0 ? rc : copy_file(tree, from, &target, &entry->stat, GFS_UFS_COPY_CHECKED_AFTER);
+}
+
+static int look_and_copy(struct tree *tree, const struct gfs_ufs_entry *entry, const char *from)
 {
     struct tree below = *tree;
     struct gfs_ufs_stat there;
@@ -285,7 +305,16 @@ static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, cons
 
     return entry->stat.type == GFS_UFS_DIRECTORY
                ? copy_tree(&below)
-               : copy_file(tree, from, &target, &entry->stat, checked);
+               : copy_file(tree, from, &target, &entry->stat,
+                           checked ? GFS_UFS_COPY_CHECKED_BEFORE : GFS_UFS_COPY_UNCHECKED);
+}
+
+static int copy_entry(struct tree *tree, const struct gfs_ufs_entry *entry, const char *from)
+{
+    const int rc =
+        *tree->state == GFSI_COPY_FREE ? copy_to_free_name(tree, entry, from) : GFS_EEXIST;
+
+    return rc == GFS_EEXIST ? look_and_copy(tree, entry, from) : rc;
 }
 
 /* ---- deleting ------------------------------------------------------------------------------- */
@@ -440,9 +469,54 @@ static int on_branch(void *arg, struct gfsi_master_job *job, size_t i)
     const unsigned taken = gfsi_master_copy_budget_take(job->budget, size, job->step->failures);
     int rc = share_failure(&tree, 0);
 
+    tree.state = &page->states[i];
     rc = rc != 0 ? rc : share_failure(&tree, on_entry(&tree, entry));
     gfsi_master_copy_budget_give(job->budget, taken);
     return rc;
+}
+
+static int confirm_branch(void *arg, struct gfsi_master_job *job, size_t i)
+{
+    const struct page *page = arg;
+
+    return page->states[i] == GFSI_COPY_REPORTED ? on_branch(arg, job, i) : 0;
+}
+
+/* In a new directory, listings stand in for most looks at targets (docs/decisions/047-origin-requests.md). */
+static int copy_page(struct tree *tree, const struct gfs_ufs_listing *part)
+{
+    struct gfsi_master_job *job = tree->job;
+    const size_t n = gfs_ufs_listing_count(part);
+    const char *after = tree->after != NULL ? tree->after : "";
+    enum gfsi_master_copy_state *states gfs_auto_free = calloc(n, sizeof(*states));
+    struct page page = {.tree = tree, .listing = part, .states = states};
+    bool has_unlisted = false;
+    int rc = states != NULL ? log_targets(tree, part) : GFS_ENOMEM;
+
+    if (rc == 0 && tree->is_new) {
+        gfsi_master_copies_list(job, tree->to, after, part, GFSI_COPY_UNCHECKED, states);
+    }
+
+    rc = rc != 0 ? rc : gfsi_master_step_fork(job, n, on_branch, &page);
+    if (rc != 0) {
+        return rc;
+    }
+
+    gfsi_master_copies_list(job, tree->to, after, part, GFSI_COPY_REPORTED, states);
+    for (size_t i = 0; rc == 0 && i < n; i++) {
+        const struct gfs_ufs_entry *entry = gfs_ufs_listing_at(part, i);
+        char from[GFSI_PATH_MAX];
+
+        has_unlisted |= states[i] == GFSI_COPY_REPORTED;
+        if (states[i] == GFSI_COPY_LISTED) {
+            rc = join(job, tree->from, entry->name, from);
+            rc = rc != 0 ? rc : note_copy(tree, from, &entry->stat, entry->stat.version);
+        }
+    }
+
+    free(tree->after);
+    tree->after = strdup(gfs_ufs_listing_at(part, n - 1)->name); /* NULL only costs requests */
+    return rc != 0 || !has_unlisted ? rc : gfsi_master_step_fork(job, n, confirm_branch, &page);
 }
 
 static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *below,
@@ -464,8 +538,11 @@ static int on_page(void *arg, const struct gfs_ufs_listing *part, const char *be
         }
     }
 
-    tree->rc = tree->rc == 0 && tree->to != NULL && n > 0 ? log_targets(tree, part) : tree->rc;
-    tree->rc = tree->rc == 0 ? gfsi_master_step_fork(tree->job, n, on_branch, &page) : tree->rc;
+    if (tree->rc == 0 && n > 0) {
+        tree->rc = tree->to != NULL ? copy_page(tree, part)
+                                    : gfsi_master_step_fork(tree->job, n, on_branch, &page);
+    }
+
     return tree->rc;
 }
 
@@ -475,10 +552,14 @@ static int for_each(const struct tree *tree)
     const struct gfs_ufs_pages pages = {
         .page = on_page, .arg = &now, .kind = GFS_UFS_LISTING_EXACT};
     struct gfs_ufs_listing *last = NULL;
+
+    now.after = NULL;
+
     int rc = gfs_ufs_list_pages(now.job->ufs, now.from, &pages, &last, now.job->err);
 
     rc = rc != 0 ? rc : on_page(&now, last, "", NULL);
     gfs_ufs_listing_free(last);
+    free(now.after);
     return rc;
 }
 
@@ -690,34 +771,6 @@ int gfsi_master_copy_directory(struct gfsi_master_job *job)
 
     snprintf(step->version, sizeof(step->version), "0 %" PRIu64, log); /* as clear() reads it */
     return rc;
-}
-
-void gfsi_master_directory_copied(struct gfs_master *m, const struct gfsi_master_step *step)
-{
-    struct gfsi_master_view *view = NULL;
-    struct gfsi_master_inode inode = {.id = step->work.inode_id, .flags = GFSI_MOVED};
-    char path[GFSI_PATH_MAX];
-
-    if (step->work.kind != GFSI_WORK_COPY || !step->work.directory ||
-        gfsi_master_view_open(m->ns, &view, NULL) != 0) {
-        return;
-    }
-
-    /* The record has no effect if the directory got another name first, or its old one back. Then the copy is to be deleted by
-     * this log, and the files keep their versions. A directory that was removed since may have arrived. */
-    const bool exists = gfsi_master_view_inode(view, step->work.inode_id, &inode) == 0;
-    const bool arrived = gfsi_master_view_ufs_path(view, &inode, path, sizeof(path)) == 0 &&
-                         strcmp(path, step->work.to) == 0;
-
-    gfsi_master_view_close(view);
-    if (arrived) {
-        gfsi_master_copied_record(m, step);
-    }
-
-    if (arrived && exists && (inode.flags & GFSI_MOVED) == 0) {
-        (void)gfsi_master_moved_erase(
-            m, gfsi_master_moved_targets(step->work.to_dir, step->work.to), NULL);
-    }
 }
 
 void gfsi_master_directory_renamed(struct gfsi_master_step *step)

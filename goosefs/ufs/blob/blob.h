@@ -66,7 +66,7 @@ int gfsi_blob_delete(struct gfsi_blob_mount *mount, const char *key, const char 
 /* ---- copy.c ---- */
 
 int gfsi_blob_copy(void *mount, const char *from, const char *version,
-                   const struct gfs_ufs_target *to, bool checked,
+                   const struct gfs_ufs_target *to, enum gfs_ufs_copy_checks checks,
                    char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 int gfsi_blob_rename(void *mount, const char *from, const char *version, const char *to,
                      struct gfs_err *err);

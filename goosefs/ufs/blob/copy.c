@@ -226,13 +226,13 @@ static int copy(struct copying *c, bool checked, char *version_out, struct gfs_e
 }
 
 int gfsi_blob_copy(void *mount, const char *from, const char *version,
-                   const struct gfs_ufs_target *to, bool checked,
+                   const struct gfs_ufs_target *to, enum gfs_ufs_copy_checks checks,
                    char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
     struct copying c auto_copying = {.mount = mount, .path = from, .wanted = to};
     const int rc = look_at_source(&c, version, err);
 
-    return rc < 0 ? rc : copy(&c, checked, version_out, err);
+    return rc < 0 ? rc : copy(&c, checks == GFS_UFS_COPY_CHECKED_BEFORE, version_out, err);
 }
 
 /* ---- renames -------------------------------------------------------------------------------- */

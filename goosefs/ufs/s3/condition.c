@@ -351,6 +351,44 @@ static int after_failure(struct attempt *a, int rc, struct gfs_err *err)
                : unexplained(a, rc, err);
 }
 
+/* Repeats a copy in the form that has just succeeded. It follows a HEAD of the target, as does every copy at a store that
+ * ignores the condition. Such a store makes the copy anew. */
+static int probe_copy(struct attempt *a, struct gfs_err *err)
+{
+    struct gfsi_s3_reply again;
+    struct attempt repeat = *a;
+
+    repeat.reply = &again;
+
+    const int rc = send_form(&repeat, NULL);
+
+    if (rc == GFS_ECHANGED && again.refusal.status == 412) {
+        a->reply->repeat_refused = true;
+        return 0;
+    }
+    if (rc == 0) {
+        memcpy(a->reply->version, again.version, sizeof(again.version));
+    }
+    return confirm(a, err);
+}
+
+/* After the store has reported a success. */
+static int finish(struct attempt *a, struct gfs_err *err)
+{
+    const struct gfsi_s3_change *change = a->change;
+    const bool probes = change->probes && must_be_new(a) && a->form.standard;
+
+    if (actions[change->action].proof != GFSI_S3_PROOF_RESULT ||
+        (change->caller_confirms && !probes &&
+         strcmp(a->reply->version, change->source_version) == 0)) {
+        return 0;
+    }
+
+    const int rc = confirm(a, err);
+
+    return rc == 0 && probes ? probe_copy(a, err) : rc;
+}
+
 int gfsi_s3_check(struct gfsi_s3 *s3, const struct gfsi_s3_change *change,
                   struct gfsi_s3_reply *reply, struct gfs_err *err)
 {
@@ -382,7 +420,7 @@ int gfsi_s3_change(struct gfsi_s3 *s3, struct gfsi_s3_change *change, struct gfs
         rc = send_form(&a, err);
         if (rc == 0) {
             learn_form(&a);
-            return actions[change->action].proof == GFSI_S3_PROOF_RESULT ? confirm(&a, err) : 0;
+            return finish(&a, err);
         }
         rc = after_failure(&a, rc, err);
         if (rc <= 0) {

@@ -12,6 +12,8 @@
 #include "s3/parts.h"
 #include "s3/write.h"
 
+#define PROBE_MAX (UINT64_C(16) << 20) /* bytes of an object that may be copied twice */
+
 struct copy {
     struct gfsi_s3 *s3;
     const char *from;
@@ -22,7 +24,8 @@ struct copy {
     struct gfsi_s3_change change; /* without action and request */
     struct gfsi_s3_reply reply;
     bool onto_itself;
-    bool refused; /* the way that was tried last, as such */
+    bool one_of_many; /* GFS_UFS_COPY_CHECKED_AFTER */
+    bool refused;     /* the way that was tried last, as such */
 };
 
 static void copy_fini(struct copy *c)
@@ -127,6 +130,14 @@ static bool replaces_metadata(const struct copy *c)
            c->attributes.metadata.error == 0;
 }
 
+static bool is_due_for_probe(const struct copy *c)
+{
+    return c->one_of_many && c->source.size <= PROBE_MAX &&
+           gfsi_ufs_ability(&c->s3->abilities, GFSI_CAN_COPY_IF_ABSENT) ==
+               GFS_UFS_ABILITY_ACCEPTED &&
+           __atomic_add_fetch(&c->s3->small_copies, 1, __ATOMIC_RELAXED) == GFSI_S3_PROBE_AFTER;
+}
+
 static int send_whole(struct gfsi_s3 *s3, void *arg, struct gfsi_s3_headers *headers,
                       struct gfsi_s3_reply *reply, struct gfs_err *err)
 {
@@ -141,10 +152,17 @@ static int send_whole(struct gfsi_s3 *s3, void *arg, struct gfsi_s3_headers *hea
     change.request.method = GFSI_HTTP_PUT;
     change.request.headers = headers->lines;
     change.request.work_ns = gfsi_s3_work_ns(c->source.size);
+    change.caller_confirms = c->one_of_many;
+    change.probes = is_due_for_probe(c);
 
     int rc = add_source(c, headers, err);
 
-    return rc < 0 ? rc : gfsi_s3_change(s3, &change, reply, err);
+    rc = rc < 0 ? rc : gfsi_s3_change(s3, &change, reply, err);
+    /* A source that has changed is refused with the same status. */
+    if (rc == 0 && reply->repeat_refused && check_source(c, NULL) == 0) {
+        gfsi_ufs_learn(&s3->abilities, GFSI_CAN_COPY_IF_ABSENT, GFS_UFS_ABILITY_YES);
+    }
+    return rc;
 }
 
 static int copy_whole(struct copy *c, struct gfs_err *err)
@@ -409,13 +427,17 @@ static int copy(struct copy *c, struct gfs_err *err)
 }
 
 int gfsi_s3_copy(void *mount, const char *from, const char *version,
-                 const struct gfs_ufs_target *to, bool checked,
+                 const struct gfs_ufs_target *to, enum gfs_ufs_copy_checks checks,
                  char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err)
 {
     struct copy c auto_copy;
     int rc = copy_init(&c, mount, from, version, to, err);
 
-    c.change.checked = checked;
+    c.one_of_many = checks == GFS_UFS_COPY_CHECKED_AFTER;
+    c.change.checked =
+        checks == GFS_UFS_COPY_CHECKED_BEFORE ||
+        (c.one_of_many && to->replaces != NULL && to->replaces[0] == '\0' &&
+         gfsi_ufs_ability(&c.s3->abilities, GFSI_CAN_COPY_IF_ABSENT) == GFS_UFS_ABILITY_YES);
     rc = rc < 0 ? rc : copy(&c, err);
     if (rc == 0) {
         memcpy(version_out, c.reply.version, sizeof(c.reply.version));

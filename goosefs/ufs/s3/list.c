@@ -29,6 +29,7 @@ struct fetch {
     struct gfsi_s3 *s3;
     const char *prefix; /* of the directory */
     const char *start;  /* of the keys that are asked for; NULL: `prefix` */
+    const char *after;  /* the key behind which the first page begins; may be NULL */
     struct gfs_ufs_listing *out;
     struct gfsi_s3_page *page;
     uint64_t bytes;  /* of the page */
@@ -119,6 +120,9 @@ static int make_query(const struct fetch *f, const struct gfsi_s3_next *from, si
         add_param(query, "metadata", "true");
     }
     add_param(query, "prefix", f->start != NULL ? f->start : f->prefix);
+    if (f->after != NULL && !old && from->token[0] == '\0') {
+        add_param(query, "start-after", f->after);
+    }
     return query->error < 0 ? page_error(f, GFS_ENAMETOOLONG, err) : 0;
 }
 
@@ -293,6 +297,43 @@ int gfsi_s3_list(void *mount, const char *path, struct gfs_ufs_listing *out, str
         return 0;
     }
     return rc;
+}
+
+/* Prefixes are not checked for objects. */
+int gfsi_s3_list_after(void *mount, const char *path, const char *after, size_t max,
+                       struct gfs_ufs_listing *out, struct gfs_err *err)
+{
+    struct gfsi_s3_next *next gfs_auto_free = calloc(1, sizeof(*next));
+    struct gfs_buf prefix gfs_auto_buf;
+    struct gfs_buf key gfs_auto_buf;
+
+    gfs_buf_init(&prefix, GFSI_URL_MAX);
+    gfs_buf_init(&key, GFSI_URL_MAX);
+
+    int rc = gfsi_s3_key(mount, path, "/", &prefix, err);
+
+    if (rc < 0) {
+        return rc;
+    }
+    if (next == NULL || gfs_buf_printf(&key, "%s%s", gfs_buf_str(&prefix), after) < 0) {
+        return gfs_err_set(err, GFS_ENOMEM, "out of memory");
+    }
+
+    struct fetch f = {.s3 = mount,
+                      .prefix = gfs_buf_str(&prefix),
+                      .after = *after != '\0' ? gfs_buf_str(&key) : NULL,
+                      .out = out};
+
+    for (size_t total = 0, keys = 0; total <= max; total += keys > 0 ? keys : 1) {
+        rc = fetch_page(&f, ALL_KEYS, next, &keys, err);
+        if (rc < 0 || (!next->more && total + keys <= max)) {
+            return rc;
+        }
+        if (next->more && next->token[0] == '\0' && next->marker[0] == '\0') {
+            return page_error(&f, GFS_EPROTO, err);
+        }
+    }
+    return gfs_err_set(err, GFS_ERANGE, "'%.200s' has more than %zu keys", f.prefix, max);
 }
 
 int gfsi_s3_look_below(struct gfsi_s3 *s3, const char *path, struct gfs_err *err)

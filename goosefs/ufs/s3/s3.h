@@ -55,6 +55,7 @@ struct gfsi_s3 {
     bool asked_retention;        /* under that mutex */
     bool has_placeholders;       /* as a listing has shown; atomic */
     uint64_t small_puts;         /* of new objects, while If-None-Match was only accepted; atomic */
+    uint64_t small_copies;       /* the same */
 
     pthread_mutex_t mutex;
     char region[GFSI_S3_REGION_MAX]; /* the store may name another one than was set */
@@ -146,6 +147,9 @@ int gfsi_s3_look_below(struct gfsi_s3 *s3, const char *path, struct gfs_err *err
  * GFS_ENOENT: there are none. */
 int gfsi_s3_peek(struct gfsi_s3 *s3, const char *path, size_t keys, bool flat,
                  struct gfs_ufs_listing *out, bool *marked, struct gfs_err *err);
+
+int gfsi_s3_list_after(void *mount, const char *path, const char *after, size_t max,
+                       struct gfs_ufs_listing *out, struct gfs_err *err);
 
 /* What a listing shows of one key. */
 struct gfsi_s3_listed {

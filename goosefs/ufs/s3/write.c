@@ -13,8 +13,7 @@
 
 #define MD5_LINE "content-md5: %s"
 /* Up to this size, a HEAD before the put of a new object costs more than sending the bytes in vain now and then. */
-#define SMALL_PUT   (UINT64_C(1) << 20)
-#define PROBE_AFTER 100 /* such puts: a mount that writes few gains nothing from the probe */
+#define SMALL_PUT (UINT64_C(1) << 20)
 
 int gfsi_s3_md5_line(const void *body, size_t len, char out[GFSI_S3_MD5_LINE_MAX],
                      struct gfs_err *err)
@@ -69,7 +68,7 @@ static int send_put(struct gfsi_s3 *s3, void *arg, struct gfsi_s3_headers *heade
                 : gfsi_s3_change(s3, &put->change, reply, err);
     if (rc == 0 && is_small_and_new(&put->change) &&
         gfsi_ufs_ability(&s3->abilities, GFSI_CAN_PUT_IF_ABSENT) == GFS_UFS_ABILITY_ACCEPTED &&
-        __atomic_add_fetch(&s3->small_puts, 1, __ATOMIC_RELAXED) == PROBE_AFTER) {
+        __atomic_add_fetch(&s3->small_puts, 1, __ATOMIC_RELAXED) == GFSI_S3_PROBE_AFTER) {
         gfsi_s3_probe_put(s3, &put->change, reply);
     }
     return rc;
@@ -161,6 +160,7 @@ const struct gfsi_ufs_writes gfsi_s3_writes = {
     .upload_complete = gfsi_s3_upload_complete,
     .upload_abort = gfsi_s3_upload_abort,
     .copy = gfsi_s3_copy,
+    .list_after = gfsi_s3_list_after,
     .rename = gfsi_s3_rename,
     .remove = gfsi_s3_remove,
     .confirm_gone = gfsi_s3_confirm_gone,

@@ -21,6 +21,7 @@ struct gfsi_s3_reply {
     struct gfsi_s3_refusal refusal;
     bool unproven;   /* 2xx without the proof: the request may or may not have had its effect */
     bool wrong_size; /* the store has the object that it confirmed, but not of the wanted size */
+    bool repeat_refused; /* with 412, see gfsi_s3_change.probes */
     char version[GFS_UFS_VERSION_MAX + 1];
 };
 
@@ -51,6 +52,8 @@ struct gfsi_s3_change {
     bool any_source;                /* the store is not asked to compare source_version */
     const struct gfsi_s3_now *seen; /* the object a moment ago; NULL: not looked at. Used once */
     bool checked;                   /* no HEAD before the first request. Used once */
+    bool caller_confirms;           /* no HEAD after a copy whose result is source_version */
+    bool probes; /* a copy to a new key is sent again, which its condition should forbid */
     /* For trials: sends only the header of this ability, without a look before or a fallback. */
     const enum gfsi_ufs_ability *only;
 };
@@ -67,6 +70,9 @@ int gfsi_s3_check(struct gfsi_s3 *s3, const struct gfsi_s3_change *change,
  * the same bytes again, and reply->version is updated. */
 void gfsi_s3_probe_put(struct gfsi_s3 *s3, const struct gfsi_s3_change *change,
                        struct gfsi_s3_reply *reply);
+
+/* The small put, and the small copy, that is repeated: a mount that makes few gains nothing from a probe. */
+#define GFSI_S3_PROBE_AFTER 100
 
 #define GFSI_S3_WRONG_VERSION "\"00000000000000000000000000000001\"" /* that no object has */
 
@@ -155,7 +161,7 @@ int gfsi_s3_upload_finish(struct gfsi_s3 *s3, const struct gfsi_s3_change *objec
 #define GFSI_S3_COPY_PARTS_AT_ONCE 8
 
 int gfsi_s3_copy(void *mount, const char *from, const char *version,
-                 const struct gfs_ufs_target *to, bool checked,
+                 const struct gfs_ufs_target *to, enum gfs_ufs_copy_checks checks,
                  char version_out[GFS_UFS_VERSION_MAX + 1], struct gfs_err *err);
 int gfsi_s3_copy_part(void *mount, const char *path, const char *upload, uint32_t number,
                       const struct gfs_ufs_range *from, struct gfs_err *err);

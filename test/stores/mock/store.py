@@ -113,9 +113,9 @@ class Store:
                 )
                 pieces = [body, given.get("zeros", 0), given.get("tail", "").encode()]
                 tags = dict(parse_qsl(given.get("tags", ""), keep_blank_values=True))
+                headers, etag = given.get("headers", {}), given.get("etag")
                 bucket.store(
-                    key,
-                    bucket.new_object(Content(pieces), given.get("headers", {}), tags),
+                    key, bucket.new_object(Content(pieces), headers, tags, etag)
                 )
 
     def configure(self, order):
